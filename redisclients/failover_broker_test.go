@@ -24,11 +24,12 @@ type broker interface {
 	cut(server int) (heal func()) // from all but its clients
 }
 
-// brokerSystem is a kind of broker, and the events that it goes through.
+// brokerSystem is a kind of broker, the events that it goes through, and its clients.
 type brokerSystem struct {
-	name   string
-	start  func(*testing.T) broker
-	events []brokerEvent
+	name      string
+	start     func(*testing.T) broker
+	events    []brokerEvent
+	libraries []jobLibrary
 }
 
 func startWaitingBroker(t *testing.T) broker { return startDrystoneBroker(t, "--resp-wait", "20s") }
@@ -40,13 +41,15 @@ var (
 	}
 
 	fullSystems = []brokerSystem{
-		{"drystone", startWaitingBroker, allEvents},
-		{"redis", startRedisBroker, allEvents},
+		{"drystone", startWaitingBroker, allEvents, jobLibraries},
+		{"redis", startRedisBroker, allEvents, jobLibraries},
 		{"drystone-no-wait", func(t *testing.T) broker { return startDrystoneBroker(t) },
-			[]brokerEvent{rollingRestart}},
+			[]brokerEvent{rollingRestart}, jobLibraries},
+		{"groups", startWaitingBroker, append(allEvents, remainingJobs), groupLibraries},
 	}
 	smallSystems = []brokerSystem{
-		{"drystone", startWaitingBroker, []brokerEvent{oneStall, rollingRestart, leaderKill}},
+		{"drystone", startWaitingBroker,
+			[]brokerEvent{oneStall, rollingRestart, leaderKill}, jobLibraries},
 	}
 )
 

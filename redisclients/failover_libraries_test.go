@@ -35,6 +35,7 @@ type jobLibrary struct {
 	start       func(*jobTrial, *jobQueue) // its producer and workers, which end with the test
 	concurrency int
 	hasLeases   bool
+	hasGroup    bool // see groupLibraries
 	database    int
 	backlog     []any // the keys that exist while a job may still run
 }
@@ -56,6 +57,14 @@ var jobLibraries = []jobLibrary{{
 	concurrency: 8, database: 2, backlog: []any{"queue:default", "retry"},
 }}
 
+// backlogQuery returns a command that replies 0 once no job can run any more.
+func (l jobLibrary) backlogQuery() []any {
+	if l.hasGroup {
+		return []any{"EVAL", groupBacklog, 0}
+	}
+	return append([]any{"EXISTS"}, l.backlog...)
+}
+
 // jobQueue is a library at work. The library's start sets the functions.
 type jobQueue struct {
 	jobLibrary
@@ -71,7 +80,11 @@ type jobQueue struct {
 func (q *jobQueue) produce(ctx context.Context) {
 	const maxInFlight, maxPause = 4, 2 * time.Second
 	var last time.Time
-	for tick := time.Tick(25 * time.Millisecond); ctx.Err() == nil; <-tick {
+	interval := 25 * time.Millisecond
+	if q.hasGroup {
+		interval = 4 * time.Millisecond
+	}
+	for tick := time.Tick(interval); ctx.Err() == nil; <-tick {
 		p := q.current()
 		isDue := p.sent-p.newestRun < 3*q.concurrency || time.Since(last) > maxPause
 		if isDue && p.sent-p.answered < maxInFlight {

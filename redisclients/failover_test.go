@@ -40,7 +40,7 @@ func TestFailover(t *testing.T) {
 				defer idle()
 				t.Run(fmt.Sprint(system.name, "/", run+1), func(t *testing.T) {
 					r := &jobTrial{t: t, broker: system.start(t), events: system.events, scripts: scripts}
-					r.runEvents()
+					r.runEvents(system.libraries)
 					idle()
 					r.drain()
 					if finished[i][run] = r; system.name != "redis" {
@@ -60,7 +60,7 @@ func printTrials(t *testing.T, finished [][3]*jobTrial) {
 	var rows string
 	for i, system := range fullSystems {
 		for j, event := range system.events {
-			for k, library := range jobLibraries {
+			for k, library := range system.libraries {
 				var cells [5]string
 				for _, r := range finished[i] {
 					if r == nil {
@@ -89,13 +89,18 @@ func printTrials(t *testing.T, finished [][3]*jobTrial) {
 
 func needFailoverPrograms(t *testing.T) {
 	var missing []string
-	for _, check := range [][]string{
+	checks := [][]string{
 		{"nodejs", "node", "--version"}, {"npm", "npm", "--version"},
 		{"redis-server", "redis-server", "--version"},
 		{"python3-celery", debianPython, "-c", "import celery"},
 		{"python3-rq", debianPython, "-c", "import rq"},
 		{"ruby-sidekiq", "/usr/bin/sidekiq", "--version"},
-	} {
+	}
+	if *fullFailover {
+		checks = append(checks, []string{"php-cli php-redis php-symfony-messenger", "php", "-r",
+			"new Redis; require 'Symfony/Component/Messenger/autoload.php';"})
+	}
+	for _, check := range checks {
 		if exec.Command(check[1], check[2:]...).Run() != nil {
 			missing = append(missing, check[0])
 		}

@@ -19,12 +19,12 @@ type jobTrial struct {
 
 // runEvents keeps the libraries busy through all events. A job belongs to the event in which it was
 // enqueued, so each event begins and ends by waiting for new jobs to run.
-func (r *jobTrial) runEvents() {
+func (r *jobTrial) runEvents(libraries []jobLibrary) {
 	ctx, stop := context.WithCancel(r.t.Context())
 	var producers sync.WaitGroup
 	defer producers.Wait()
 	defer stop()
-	for _, library := range jobLibraries {
+	for _, library := range libraries {
 		r.queues = append(r.queues, &jobQueue{jobLibrary: library, hung: make(chan struct{})})
 	}
 	for i, event := range r.events {
@@ -32,6 +32,9 @@ func (r *jobTrial) runEvents() {
 			if q.beginEvent(); i == 0 {
 				q.start(r, q)
 				producers.Go(func() { q.produce(ctx) })
+				if q.hasGroup {
+					producers.Go(func() { q.killWorkers(ctx) })
+				}
 			}
 		}
 		r.awaitNewJobs()
@@ -77,7 +80,7 @@ func (r *jobTrial) drain() {
 		})
 		for empty := 0; empty < emptyChecks && (*fullFailover || len(r.missing(q)) > 0); <-tick {
 			keys, err := queryServer(r.broker.server(r.broker.leader()), q.database,
-				append([]any{"EXISTS"}, q.backlog...)...).Int()
+				q.backlogQuery()...).Int()
 			if empty++; err != nil || keys > 0 {
 				empty = 0
 			}
@@ -110,7 +113,7 @@ func (r *jobTrial) checkPromises() {
 			r.t.Errorf("%s: these jobs were acknowledged and never ran: %v", q.name, jobs)
 		}
 		for i, event := range r.events {
-			if exits := q.count(i).exits; exits > 0 && !event.dropsReplies {
+			if exits := q.count(i).exits; exits > 0 && !event.dropsReplies && !q.hasGroup {
 				r.t.Errorf("%s: %d workers exited in the %s", q.name, exits, event.name)
 			}
 		}

@@ -90,3 +90,33 @@ func useRedisRate(t *testing.T, nodes []string, token string, tlsConfig *tls.Con
 	}
 	equal(t, "[1 1 1 0]", allowed)
 }
+
+// useGroup runs a job whose first consumer never acknowledges it.
+func useGroup(t *testing.T, nodes []string, token string, tlsConfig *tls.Config) {
+	ctx, client := t.Context(), failoverClient(t, nodes, token, tlsConfig)
+	must(client.XGroupCreateMkStream(ctx, "jobs", "workers", "0").Result())
+	id := must(client.XAdd(ctx, &redis.XAddArgs{Stream: "jobs", Values: []any{"to", "anna"}}).Result())
+	equal(t, id, must(takeJobs(ctx, client, "first", time.Hour))[0].ID)
+	equal(t, "map[to:anna]", must(takeJobs(ctx, client, "second", 0))[0].Values)
+	equal(t, "map[second:1]", must(client.XPending(ctx, "jobs", "workers").Result()).Consumers)
+	equal(t, "1", must(client.XAck(ctx, "jobs", "workers", id).Result()))
+}
+
+// takeJobs returns jobs that have been pending for the timeout, or else waits for new ones.
+func takeJobs(ctx context.Context, client *redis.Client, name string, timeout time.Duration) (
+	[]redis.XMessage, error,
+) {
+	jobs, _, err := client.XAutoClaim(ctx, &redis.XAutoClaimArgs{
+		Stream: "jobs", Group: "workers", Consumer: name, MinIdle: timeout, Start: "0", Count: 10,
+	}).Result()
+	if err != nil || len(jobs) > 0 {
+		return jobs, err
+	}
+	streams, err := client.XReadGroup(ctx, &redis.XReadGroupArgs{
+		Streams: []string{"jobs", ">"}, Group: "workers", Consumer: name, Count: 10, Block: time.Second,
+	}).Result()
+	if err != nil {
+		return nil, err
+	}
+	return streams[0].Messages, nil
+}

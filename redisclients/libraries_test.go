@@ -31,7 +31,7 @@ func TestLibraries(t *testing.T) {
 		return strings.TrimSpace(string(must(exec.Command(proc.Binary(t), flags...).Output())))
 	}
 	tokens := map[string]string{"": addToken("jobs")} // by prefix
-	for _, prefix := range []string{"bull:", "asynq:", "locks:", "rlflx:", "rate:"} {
+	for _, prefix := range []string{"bull:", "asynq:", "locks:", "rlflx:", "rate:", "jobs"} {
 		tokens[prefix] = addToken(strings.TrimSuffix(prefix, ":"), "--prefix", prefix)
 	}
 	c := proc.StartSecure(t, proc.Options{RESP: true, Flags: stableLeader}, certs)
@@ -53,6 +53,7 @@ func TestLibraries(t *testing.T) {
 		"rate-limiter-flexible": func(t *testing.T) { program(t, "rlflx:", "node", "limiter.mjs") },
 
 		"asynq":      func(t *testing.T) { useAsynq(t, nodes, tokens["asynq:"], certs.TLS) },
+		"go-redis":   func(t *testing.T) { useGroup(t, nodes, tokens["jobs"], certs.TLS) },
 		"redsync":    func(t *testing.T) { useRedsync(t, nodes, tokens["locks:"], certs.TLS) },
 		"redis_rate": func(t *testing.T) { useRedisRate(t, nodes, tokens["rate:"], certs.TLS) },
 
@@ -103,7 +104,7 @@ func runLibrary(t *testing.T, dir string, environment []string, line ...string) 
 	return string(output)
 }
 
-// TestLibrariesGuide checks that each snippet of the guide is code that TestLibraries runs.
+// TestLibrariesGuide checks that each snippet of the guide is code that a test runs.
 func TestLibrariesGuide(t *testing.T) {
 	compact := func(code []byte) string { return strings.Join(strings.Fields(string(code)), " ") }
 	var tested string

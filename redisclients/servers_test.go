@@ -19,6 +19,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && filepath.Base(os.Args[1]) == goRedisProgram {
+		runGoRedisProgram(os.Args[2])
+	}
 	status := proc.Main(m)
 	os.RemoveAll(installed)
 	os.Exit(status)
