@@ -17,6 +17,8 @@ type Dict struct {
 	Expires  uint64
 	Revision uint64 // the op of its last change
 	Tree     bool   // it has been too large to be packed
+
+	Groups map[string]Group // of a stream; they do not count in Bytes
 }
 
 // Member is a member of a Dict.

@@ -45,13 +45,20 @@ func (s *Stack) markNative(ctx *statemachine.Context) {
 	s.Native = s.Transient && ctx.Version >= api.QueuesSince
 }
 
-// listQueues has no bound on its bytes, or on the stacks that it passes.
+// listQueues has no bound on its bytes, or on the stacks that it passes. A list with groups must
+// fit on one page.
 func (s *Store) listQueues(ctx *statemachine.Context, q native.ListQueues) execution.Reply {
 	p, next := &execution.Page{LogTime: ctx.LogTime}, ""
 	from, after := q.Cursor()
 	for n, database := range s.Databases() {
 		hasRow := map[string]bool{}
-		for stack := range named[*Stack](database, ctx.Index, native.ListStacks{Prefix: q.Prefix}) {
+		for stack, thing := range named[Thing](database, ctx.Index, native.ListStacks{Prefix: q.Prefix}) {
+			if d, isDict := thing.(*Dict); isDict {
+				p.Rows = append(p.Rows, d.groupRows(ctx, n, stack)...)
+			}
+			if _, isStack := thing.(*Stack); !isStack {
+				continue
+			}
 			name := strings.TrimSuffix(stack, ".dead")
 			if n > 0 || name == "" || !strings.HasPrefix(name, q.Prefix) {
 				name = stack

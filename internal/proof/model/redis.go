@@ -74,6 +74,8 @@ func (r redisRules) do(argument any) execution.Reply {
 		return r.doToSorted(argument)
 	case redis.AddEntry, redis.TrimStream, redis.ReadEntries, redis.ReadStreams:
 		return r.doToStream(argument)
+	case redis.Words, redis.ReadWords, redis.Poll, redis.AwaitGroup:
+		return r.doToGroup(argument)
 	case redis.Eval, redis.ReadEval, redis.LoadScript, redis.FindScripts, redis.FlushScripts:
 		return r.doToScripts(argument)
 	case redis.EditBits:

@@ -41,6 +41,8 @@ func (r redisRules) putList(name string, s *Stack) execution.Reply {
 func (r redisRules) mustWait(argument any) bool {
 	var names []string
 	switch c := argument.(type) {
+	case redis.AwaitGroup:
+		return r.newGroupCall(c.Words).mustWait()
 	case native.Pop:
 		names = []string{c.Stack}
 	case redis.Move:

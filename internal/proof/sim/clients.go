@@ -98,6 +98,7 @@ type attempt struct {
 	named     api.RequestID // what its node called it last
 	waits     bool          // for something, if it must
 	class     uint8         // api.Wait.Class
+	group     string        // api.Wait.Group
 	pausable  bool          // api.Wait.Pausable
 	strict    *api.Wait     // how it waits, if it is an application's
 	slept     bool          // it was seen asleep in a wait queue

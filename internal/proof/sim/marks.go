@@ -131,7 +131,8 @@ var (
 	markElsewhere       = newMark("read elsewhere")      // by the leader, for a full disk
 	markRaised          = newMark("version raised")      // although old programs took part
 
-	markPopOvertakes = newMark("pop passes reserve") // both were blocked on a paused stack
+	markPopOvertakes  = newMark("pop passes reserve") // both were blocked on a paused stack
+	markGroupsBlocked = newMark("two groups blocked") // on one stream, at one node
 
 	markRetryReplayed = newMark("retry by ID replayed") // a write without a key had been executed
 	markRetryExecuted = newMark("retry by ID executed") // it had been refused, or had not arrived

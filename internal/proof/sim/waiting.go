@@ -26,7 +26,7 @@ func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	wait := new(w.truth.store.Awaited(c.ops[a.op].command))
 	wait.AtMostMs, wait.TimeoutMs, a.pausable = atMost, timeout, wait.Pausable
 	// It may look, recall, try, review and ask at its end.
-	a.waits, a.class, a.timeoutMs = true, wait.Class, atMost+8*wait.TimeoutMs
+	a.waits, a.class, a.group, a.timeoutMs = true, wait.Class, wait.Group, atMost+8*wait.TimeoutMs
 	// A client is tired by its own clock. By that of a slow node which stands still it would wait for
 	// more than a minute, and where nobody else asks for anything, nothing gets done meanwhile.
 	patience, unnoticed := int64(atMost+3*wait.TimeoutMs)*ms+3*second, false
@@ -87,12 +87,14 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 // checkQueues checks that no offer is lost, by what the log says is there.
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, uint64(h.replica.Status().Applied)
-	var waiting, awake [2]uint64       // in the order of workload.Store.Available
+	var waiting, awake [3]uint64       // in the order of workload.Store.Available, and then in groups
 	var reserves, awakeReserves uint64 // among those of class 0
 	overtakes := false                 // a pop was woken behind a reserve that sleeps
 	h.node.Queued(func(t replica.Ticket, id api.RequestID, sleeps bool) {
 		of := min(c.attempts[t-1].class, 1)
-		if a := &c.attempts[t-1]; a.pausable {
+		if a := &c.attempts[t-1]; a.group != "" {
+			of = 2
+		} else if a.pausable {
 			if reserves++; !sleeps {
 				awakeReserves++
 			}
@@ -125,6 +127,9 @@ func (c *clients) checkQueues(h *server) {
 		c.checkSleepers(h, at)
 		return
 	}
+	if awake[2] < waiting[2] {
+		c.checkGroups(h, at)
+	}
 	available, paused := w.truth.store.Available(at, c.names[w.plan.stacks])
 	if paused { // only pops can take the items
 		waiting[0], awake[0] = waiting[0]-reserves, awake[0]-awakeReserves
@@ -135,6 +140,26 @@ func (c *clients) checkQueues(h *server) {
 			w.fail(noOfferLost, "%d requests wait at n%d and only %d were woken, although at entry %d "+
 				"there are %d items",
 				waiting[of], h.id, awake[of], at, items)
+		}
+	}
+}
+
+// checkGroups checks that a new entry of a stream wakes a consumer of each group.
+func (c *clients) checkGroups(h *server, at uint64) {
+	var sleeping []string
+	awake := map[string]uint64{}
+	h.node.Queued(func(t replica.Ticket, _ api.RequestID, sleeps bool) {
+		if group := c.attempts[t-1].group; !sleeps {
+			awake[group]++
+		} else if group != "" {
+			sleeping = append(sleeping, group)
+		}
+	})
+	for _, group := range sleeping {
+		c.world.reachIf(group != sleeping[0], markGroupsBlocked)
+		if entries := c.world.truth.store.Undelivered(at, group); awake[group] < entries {
+			h.fail(noOfferLost, "has woken only %d consumers of group %q, although at entry %d there "+
+				"are replies for %d", awake[group], group, at, entries)
 		}
 	}
 }

@@ -34,6 +34,8 @@ type Store interface {
 	// class 0, from the stack named queue, and then for the other classes. It also reports
 	// whether that stack is paused.
 	Available(index uint64, queue string) (items [2]uint64, paused bool)
+	// Undelivered is like Available, for the requests with an api.Wait.Group.
+	Undelivered(index uint64, group string) uint64
 	// Queries yields queries that together read the whole state, each after its description.
 	Queries() iter.Seq2[string, []byte]
 	// Observe calls Config.Reach for the marks that the result of a command has reached.
@@ -91,6 +93,13 @@ const (
 	DeadListed    Mark = "dead job listed"   // with its error
 	AgeListed     Mark = "queue age listed"  // of over a second
 	AgesBegun     Mark = "ages from upgrade" // items waited when version 5 ended
+
+	GroupRead      Mark = "group read"    // a consumer got entries
+	GroupAwaited   Mark = "group awaited" // by a read that may block
+	GroupGone      Mark = "group gone"    // such a read found it deleted
+	Claimed        Mark = "entry claimed"
+	EntryAcked     Mark = "entry acked"
+	PendingDeleted Mark = "pending deleted" // a consumer's history had an entry that the stream had not
 )
 
 // Marks lists all marks.
@@ -98,4 +107,5 @@ var Marks = []Mark{
 	LeaseLost, Returned, Delayed, BackedOff, Cancelled, ReservedMany,
 	NoScript, ScriptFailed, ScriptUndone, LongScript,
 	GivenUp, JobRequeued, JobCancelled, JobKept, PausedReserve, DeadListed, AgeListed, AgesBegun,
+	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,
 }

@@ -43,6 +43,8 @@ func (s *Store) Draw(name int, read, preferRedis bool) workload.Request {
 	switch {
 	case !preferRedis || s.StacksOnly || s.log.Version < api.RedisSince:
 		return s.drawNative(name, read)
+	case s.log.Version >= api.GroupsSince && s.Below(3) == 0:
+		r.Encoded, r.Waits = s.drawForGroup(read, name == s.Stacks)
 	case name == s.Stacks:
 		r.Encoded, r.Waits = s.drawForQueue(s.Names[name])
 	default:
@@ -73,6 +75,8 @@ func (*Store) Awaited(command []byte) api.Wait {
 	switch o := store.WriteOf(command); {
 	case o == nil || !o.MayWait():
 		return api.Wait{}
+	case o.WaitGroup != nil:
+		return api.Wait{Names: o.Names(command), Class: o.WaitClass, Group: o.WaitGroup(command)}
 	case o.Awaited != nil:
 		return api.Wait{Names: o.Awaited(command), Class: o.WaitClass, Pausable: o.Pausable}
 	default:
@@ -101,6 +105,9 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 			queries := []any{redis.Count{}}
 			for name := range database.All(s.log.Index) {
 				queries = append(queries, redis.ReadObject{Name: name, Limit: redis.PageRows})
+				if name == groupStream {
+					queries = append(queries, listPending(groupNames[0], ""), listPending(groupNames[1], ""))
+				}
 			}
 			for _, q := range queries {
 				if !yield(fmt.Sprintf("%+v of database %d", q, n), redis.EncodeIn(nil, n, q)) {
@@ -122,6 +129,7 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 func (s *Store) Observe(command []byte, result *api.Result) {
 	s.markLease(result.Reply)
 	s.markJob(command, result.Reply)
+	s.markGroup(command, result.Reply)
 	s.markUpgrade()
 	if isLuaScript(command) {
 		s.markLuaScript(command, result)

@@ -1,0 +1,86 @@
+package model
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// Group is a consumer group, without its consumers' idle times and its count of read entries.
+//
+// A read gets the entries right after LastID, so none is skipped. A pending entry changes its
+// consumer only by a claim, or by a read after XGROUP SETID has moved LastID back.
+type Group struct {
+	LastID  string
+	Pending map[string]Delivery // by ID
+}
+
+// Delivery is the last delivery of a pending entry.
+type Delivery struct {
+	Consumer       string
+	LogTime, Count uint64
+}
+
+func (g Group) pendingIDs() []string { return slices.Sorted(maps.Keys(g.Pending)) }
+
+func (d *Dict) undelivered(g Group) []Member {
+	return slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Name <= g.LastID })
+}
+
+// Undelivered returns the number of new entries that a group had after an entry of the log. If the
+// group did not exist, no read waits, so the result is the largest number.
+func (s *Store) Undelivered(index uint64, stream, group string) uint64 {
+	if d, is := s.things.At(index, stream).(*Dict); is {
+		if g, found := d.Groups[group]; found {
+			return uint64(len(d.undelivered(g)))
+		}
+	}
+	return math.MaxUint64
+}
+
+// StreamIDs returns the IDs of a stream's entries, and of the pending entries of one of its groups.
+func (s *Store) StreamIDs(index uint64, stream, group string) (ids []string) {
+	if d, is := s.things.At(index, stream).(*Dict); is {
+		ids = d.Groups[group].pendingIDs()
+		for _, m := range d.Members {
+			ids = append(ids, m.Name)
+		}
+	}
+	return ids
+}
+
+// groupRows returns the rows of a stream in the list of queues.
+func (d *Dict) groupRows(ctx *statemachine.Context, database int, name string) []execution.Row {
+	var rows []execution.Row
+	for _, group := range slices.Sorted(maps.Keys(d.Groups)) {
+		waiting := d.undelivered(d.Groups[group])
+		row := execution.Row{
+			Name: name, Value: []byte(group), IsGroup: true, Database: uint64(database),
+			Size: uint64(len(waiting)), Reserved: uint64(len(d.Groups[group].Pending)),
+			Since: math.MaxUint64,
+		}
+		if len(waiting) > 0 && ctx.Now > 0 {
+			if added := redis.StreamIDOf(waiting[0].Name).Ms; added >= 1e12 {
+				row.Since = uint64(max(0, int64(added+ctx.LogTime-ctx.Now)))
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func parseNumber(text string) uint64 {
+	n, _ := strconv.ParseUint(text, 10, 64)
+	return n
+}
+
+func parseID(text string) string {
+	ms, seq, _ := strings.Cut(text, "-")
+	return redis.StreamID{Ms: parseNumber(ms), Seq: parseNumber(seq)}.Member()
+}
