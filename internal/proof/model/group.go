@@ -30,7 +30,8 @@ type Delivery struct {
 func (g Group) pendingIDs() []string { return slices.Sorted(maps.Keys(g.Pending)) }
 
 func (d *Dict) undelivered(g Group) []Member {
-	return slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Name <= g.LastID })
+	delivered := func(m Member) bool { return m.Name <= g.LastID }
+	return slices.DeleteFunc(slices.Clone(d.Members), delivered)
 }
 
 // Undelivered returns the number of new entries that a group had after an entry of the log. If the
@@ -75,12 +76,13 @@ func (d *Dict) groupRows(ctx *statemachine.Context, database int, name string) [
 	return rows
 }
 
-func parseNumber(text string) uint64 {
+// drawnNumber and drawnID convert arguments that a test has drawn, which are always valid.
+func drawnNumber(text string) uint64 {
 	n, _ := strconv.ParseUint(text, 10, 64)
 	return n
 }
 
-func parseID(text string) string {
+func drawnID(text string) string {
 	ms, seq, _ := strings.Cut(text, "-")
-	return redis.StreamID{Ms: parseNumber(ms), Seq: parseNumber(seq)}.Member()
+	return redis.StreamID{Ms: drawnNumber(ms), Seq: drawnNumber(seq)}.Member()
 }

@@ -114,28 +114,28 @@ func (c *groupCall) run(command string) elements {
 	case "xgroup|create":
 		return elements{"-BUSYGROUP Consumer Group name already exists"}
 	case "xgroup|setid":
-		c.LastID = parseID(a[0])
+		c.LastID = drawnID(a[0])
 		return elements{"+OK"}
 	case "xgroup|destroy":
 		c.hasGroup = false
 		return integer(1)
 	case "xreadgroup":
-		return c.read(a[0], parseNumber(a[2]), a[3] == "NOACK", a[len(a)-1])
+		return c.read(a[0], drawnNumber(a[2]), a[3] == "NOACK", a[len(a)-1])
 	case "xclaim":
 		var claimed []elements
 		for _, id := range a[2:] {
-			claimed = append(claimed, c.claim(parseID(id), a[0], parseNumber(a[1]))...)
+			claimed = append(claimed, c.claim(drawnID(id), a[0], drawnNumber(a[1]))...)
 		}
 		return array(claimed...)
 	case "xautoclaim":
-		return c.autoClaim(a[0], parseNumber(a[1]), parseID(a[2]), int(parseNumber(a[4])))
+		return c.autoClaim(a[0], drawnNumber(a[1]), drawnID(a[2]), int(drawnNumber(a[4])))
 	case "xpending":
 		return c.listPending()
 	case "xgroup|delconsumer":
 		maps.DeleteFunc(c.Pending, func(_ string, d Delivery) bool { return d.Consumer == a[0] })
 	case "xack":
 		for _, id := range a {
-			delete(c.Pending, parseID(id))
+			delete(c.Pending, drawnID(id))
 		}
 	}
 	return integer(before - len(c.Pending))
@@ -167,7 +167,7 @@ func (c *groupCall) read(consumer string, count uint64, noAck bool, from string)
 	switch {
 	case from != ">":
 		for _, id := range c.pendingIDs() {
-			if c.Pending[id].Consumer == consumer && id > parseID(from) && len(entries) < int(count) {
+			if c.Pending[id].Consumer == consumer && id > drawnID(from) && len(entries) < int(count) {
 				entries = append(entries, c.redeliver(id, consumer))
 			}
 		}
@@ -229,7 +229,7 @@ func (c *groupCall) listPending() elements {
 			array(bulkID(id), elements{"$" + d.Consumer}, integer(c.logTime-d.LogTime), integer(d.Count)))
 	}
 	if len(c.arguments) > 0 {
-		return array(first(rows, parseNumber(c.arguments[2]))...)
+		return array(first(rows, drawnNumber(c.arguments[2]))...)
 	} else if len(ids) == 0 {
 		return elements{"*4", ":0", "_", "_", "N"}
 	}

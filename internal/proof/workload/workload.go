@@ -99,7 +99,7 @@ const (
 	GroupGone      Mark = "group gone"    // such a read found it deleted
 	Claimed        Mark = "entry claimed"
 	EntryAcked     Mark = "entry acked"
-	PendingDeleted Mark = "pending deleted" // a consumer's history had an entry that the stream had not
+	PendingDeleted Mark = "pending deleted" // a consumer's history had a deleted entry
 )
 
 // Marks lists all marks.
