@@ -36,7 +36,8 @@ func TestCommandsSurviveEncoding(t *testing.T) {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)
 		}
 		cut := rapid.IntRange(0, len(encoded)-1).Draw(t, "cut")
-		atTail := bytes.Equal(encoded[:cut], withoutJobs(store.WriteOf(encoded), encoded))
+		atTail := bytes.Equal(encoded[:cut], withoutJobs(store.WriteOf(encoded), encoded)) ||
+			bytes.Equal(encoded[:cut], forVersion(4, encoded))
 		if _, err := native.DecodeCommand(encoded[:cut]); (err == nil) != atTail {
 			t.Fatalf("cut to %d of %d bytes its error is %v", cut, len(encoded), err)
 		}

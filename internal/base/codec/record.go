@@ -130,7 +130,7 @@ func (r *Record) Tail(numbers ...*uint64) {
 // Optional is fields that a later release has added: a zero byte and the fields, or nothing unless
 // isSet. Only a Tail of one number may follow, which never begins with a zero byte.
 func (r *Record) Optional(isSet func() bool, fields func()) {
-	if next := r.from; r.reads && (next.Len() == 0 || next.Byte() != 0) || !r.reads && !isSet() {
+	if next := r.from; r.reads && (next.Len() < 2 || next.Byte() != 0) || !r.reads && !isSet() {
 		return
 	}
 	r.Byte(new(byte))
