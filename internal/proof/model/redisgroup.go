@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
@@ -66,6 +67,9 @@ func (r redisRules) newGroupCall(w redis.Words) *groupCall {
 }
 
 func (r redisRules) doToGroup(argument any) execution.Reply {
+	if r.ctx.Version < api.GroupsSince { // a stale read at a node that has not applied the upgrade
+		return refuse(execution.BadRequest)
+	}
 	switch w := argument.(type) {
 	case redis.ReadWords:
 		return replyOf(r.newGroupCall(w.Words).run(w.Command))
