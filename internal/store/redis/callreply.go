@@ -22,7 +22,6 @@ func (c *call) replyDouble(n float64)   { replyElement(c, ',', EncodeScore(n)) }
 func (c *call) replyNull()              { replyElement(c, '_', "") }
 func (c *call) replyNullArray()         { replyElement(c, 'N', "") }
 func (c *call) replyArray(elements int) { replyElement(c, '*', strconv.Itoa(elements)) }
-func (c *call) replySet(elements int)   { replyElement(c, '~', strconv.Itoa(elements)) }
 func (c *call) replyMap(pairs int)      { replyElement(c, '%', strconv.Itoa(pairs)) }
 
 // replyPairs begins an array of pairs, which is flat in RESP2, as for WITHSCORES. Each pair is a
@@ -60,7 +59,6 @@ var elementWriters = [...]func(*resp.Writer, []byte){
 	'_': func(w *resp.Writer, _ []byte) { w.Null() },
 	'N': func(w *resp.Writer, _ []byte) { w.NullArray() },
 	'*': headerWriter((*resp.Writer).Array, (*resp.Writer).Array),
-	'~': headerWriter((*resp.Writer).Array, (*resp.Writer).Set),
 	'%': headerWriter((*resp.Writer).Map, (*resp.Writer).Map),
 	'P': headerWriter((*resp.Writer).Map, (*resp.Writer).Array),
 	'M': headerWriter((*resp.Writer).Array, (*resp.Writer).Map),
