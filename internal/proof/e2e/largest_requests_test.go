@@ -73,10 +73,13 @@ func largestField(
 	}
 	switch f.Value.(type) {
 	case *string:
-		if f.In == operation.Query && !past {
-			return "", keyspace.MaxNameBytes // without a prefix, a list is longest
+		limit := max(int(f.Most), keyspace.MaxNameBytes)
+		if f.In == operation.Body { // an error, which is cut
+			return largeValue, 0
+		} else if f.In == operation.Query && !past {
+			return "", limit // without a prefix, a list is longest
 		}
-		return largeName(o.Type) + "x"[:more], keyspace.MaxNameBytes
+		return o.Type + strings.Repeat("x", limit+more-len(o.Type)), limit
 	case *[]byte:
 		return `"` + "x"[:more] + largeValue[1:], maxValueBytes
 	case *[][]byte:
@@ -92,6 +95,9 @@ func largestField(
 		if (f.In == operation.Query || f.Strict) && f.Most > 0 {
 			return fmt.Sprint(int(f.Most) + more), int(f.Most)
 		}
+		if f.Name == "job" { // it selects one item in place of many
+			break
+		}
 		if f.In == operation.Body { // more than the most counts as the most; a short lease returns
 			return fmt.Sprint(max(f.Most, f.Least)), 0
 		}
@@ -104,6 +110,7 @@ func largestField(
 		const large = execution.MaxReplyBytes / maxValueBytes
 		return "[" + repeated(fmt.Sprintf(`{"do":"get","key":%q}`, largeName("key")), large) + "," +
 			repeated(`{"do":"size","stack":"ordinary"}`, native.MaxSteps-large+more) + "]", native.MaxSteps
+	case *bool: // no cost
 	case *int64, *operation.Duration, *operation.Time, *operation.Not, operation.Choice: // no cost
 	default:
 		if f.In != operation.Header {
