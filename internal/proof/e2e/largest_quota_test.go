@@ -65,6 +65,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 		return commands
 	}
 	multi(append(fill("SET key 1"), []string{"ZADD", "scored", "1", "v"})...)
+	multi(append(fill("XADD stream * f v"), strings.Fields("XGROUP CREATE stream g 0"))...)
 	multi(append(fill("SADD set key"), []string{"SADD", "few", "v"})...)
 	for multi(append([]string{"RPUSH", name("jobs", 0)}, slices.Repeat([]string{"j"}, 50_000)...)) {
 	}
@@ -91,6 +92,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 		"addScored": "ZADD new 1 v", "popScored": "ZPOPMIN new", "addEntry": "XADD new * f v",
 		"removeInterval": "ZREMRANGEBYRANK new 0 0", "combineScored": "ZUNIONSTORE new 1 few",
 		"trimStream": "XTRIM new MAXLEN 0", "words": "ZRANGESTORE new scored 0 -1",
+		"xreadgroup": "XREADGROUP GROUP g new COUNT 1 STREAMS stream >",
 
 		"trim": "LTRIM jobs 1 -1", "remove": "LREM jobs 1 j", "setItem": "LSET jobs 0 new",
 		"insert": "LINSERT jobs BEFORE j new", "delete": "DEL new new", "expire": "EXPIRE key 2000",
