@@ -16,6 +16,14 @@ const notInScripts = `multi exec discard watch unwatch once hello auth reset qui
 	cluster info client config function command subscribe unsubscribe psubscribe punsubscribe
 	sentinel role wait`
 
+// refusedArities has the arities of those commands, unless they take any arguments. Redis checks
+// the arity first, and from cluster version api.RefusalsSince on, so does a script.
+var refusedArities = map[string]int{
+	"multi": 1, "exec": 1, "discard": 1, "unwatch": 1, "reset": 1, "readonly": 1, "readwrite": 1,
+	"role": 1, "wait": 3, "watch": -2, "auth": -2, "cluster": -2, "client": -2, "config": -2,
+	"function": -2, "slowlog": -2, "subscribe": -2, "psubscribe": -2,
+}
+
 func init() {
 	scriptTable = NewTable(slices.Concat(Commands, []*Command{
 		data("ping", -1, 0, noKeys, planScriptPing),
@@ -62,7 +70,8 @@ func (c *scriptCommand) lookUp() (*Command, error) {
 	switch {
 	case cmd == nil || cmd.since > c.ctx.Version:
 		return nil, errUnknownInScript
-	case !cmd.takes(len(a)):
+	case !cmd.takes(len(a)), cmd.Flags&NotInScript != 0 && c.ctx.Version >= api.RefusalsSince &&
+		!(&Command{Arity: refusedArities[cmd.Name]}).takes(len(a)):
 		return nil, ReplyError("ERR Wrong number of args calling Redis command from script")
 	case cmd.Flags&NotInScript != 0:
 		return nil, ReplyError("ERR This Redis command is not allowed from script")
