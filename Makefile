@@ -49,7 +49,7 @@ golden: ## rewrite the golden scripts; read the diff, commit only what you can e
 	@git --no-pager diff --stat -- raft/testdata
 
 # Without tables for debuggers the tests, and the programs that they build, are linked in half the time.
-test test-slow race browser pictures: export GOFLAGS += -ldflags=-w
+test test-slow test-heavy race browser pictures: export GOFLAGS += -ldflags=-w
 SUITE = GO='$(GO)' sh internal/proof/slow/suite.sh
 
 test: ## the unit tests, and a sample of the simulator and of real clusters; needs only Go and make
@@ -57,6 +57,9 @@ test: ## the unit tests, and a sample of the simulator and of real clusters; nee
 
 test-slow: ## the rest: the simulator, real clusters, old releases, docs, examples, the race detector, the browser
 	@$(SUITE) long slow race browser
+
+test-heavy: ## before a release: installing without a clone, a second build, the largest requests that the settings allow
+	@$(SUITE) heavy
 
 race: ## all packages that start goroutines, with the race detector; needs a C compiler
 	@$(SUITE) raceall
@@ -159,5 +162,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow race browser pictures types sim reach explore mutants fuzz failover quota housekeeping bench bench-peers record replay instructions compare module
+.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow test-heavy race browser pictures types sim reach explore mutants fuzz failover quota housekeeping bench bench-peers record replay instructions compare module
 .DEFAULT_GOAL := help

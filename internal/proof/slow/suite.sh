@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs the suites that its arguments name (fast, long, slow, race, raceall, browser), then prints what
-# was left out and why. The Makefile calls it from the root of the repository. It installs nothing.
+# Runs the suites that its arguments name (fast, long, slow, heavy, race, raceall, browser), then prints
+# what was left out and why. The Makefile calls it from the root of the repository. It installs nothing.
 #
 # Package slow, in this directory, explains the variables TEST_*.
 set -u
@@ -19,6 +19,8 @@ sample='TestAllKilled|TestSeedCalls|TestSnapshotCatchUp|TestReleasedData|TestRel
 sample="$sample|TestSeeds|TestScripts|TestCallJobQueue|TestLogLeaderStops|TestCommandReference"
 long="$sampled ./drystonetest ./internal/core/etcdraft"
 long="$long $(printf './internal/proof/%s ' docs torture mutants seeds deploy)"
+# These slow tests take minutes of CPU time each, so only the heavy suite runs them.
+heavy='TestInstall|TestLargestOfTheSettings|TestReproducible'
 examples=$(ls -d examples/*/)
 
 # except prints its input without the lines that equal an argument.
@@ -79,8 +81,9 @@ suite_slow() {
 	files=$(find . -name '*_test.go' ! -path './browser/*' ! -path './redisclients/*' \
 		! -path '*/testdata/*' ! -path '*/.*' -exec grep -l 'slow\.Only(' {} +)
 	tests=$(awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ && name ~ /^Test/ { print name }' $files |
-		sort -u | paste -s -d '|' -)
+		sort -u | grep -vxE "$heavy" | paste -s -d '|' -)
 	others=$(for file in $files; do dirname "$file"; done | sort -u | except $e2e)
+	note "heavy (make test-heavy runs them)" "$(echo "$heavy" | sed 's/|/, /g')"
 	# Most tests of e2e run one after another, so some of them follow the other packages instead.
 	later='^Test(Re|Ro|S|T|Up)'
 	TEST_SLOW=1 gotest -run "^($tests)\$" -skip "$later" $e2e &
@@ -93,6 +96,8 @@ suite_slow() {
 		result=1
 	wait $running || result=1
 }
+
+suite_heavy() { TEST_SLOW=1 gotest -run "^($heavy)\$" $e2e ./internal/proof/deploy || result=1; }
 
 # race runs tests with the race detector, which also turns on the deep checks of package raft.
 race() {
