@@ -84,16 +84,12 @@ suite_slow() {
 		sort -u | grep -vxE "$heavy" | paste -s -d '|' -)
 	others=$(for file in $files; do dirname "$file"; done | sort -u | except $e2e)
 	note "heavy (make test-heavy runs them)" "$(echo "$heavy" | sed 's/|/, /g')"
-	# Most tests of e2e run one after another, so some of them follow the other packages instead.
-	later='^Test(Re|Ro|S|T|Up)'
-	TEST_SLOW=1 gotest -run "^($tests)\$" -skip "$later" $e2e &
+	TEST_SLOW=1 gotest -run "^($tests)\$" $e2e &
 	running=$!
 	TEST_SLOW=1 gotest -run "^($tests)\$" $others || result=1
 	(cd bench && gotest ./...) || result=1
 	(cd examples/sqlite && gotest .) || result=1
 	(cd redisclients && TEST_SLOW=1 gotest .) || result=1
-	TEST_SLOW=1 gotest -run "^($(echo "$tests" | tr '|' '\n' | grep -E "$later" | paste -s -d '|' -))\$" $e2e ||
-		result=1
 	wait $running || result=1
 }
 
