@@ -187,7 +187,7 @@ func TestQueuesBeforeUpgrade(t *testing.T) {
 	p.press(".detail", "Dead 1")
 	p.says("invoice-1040")
 	p.picture("version5.png", "")
-	if value[bool](p, `/Pause|Retry/.test(document.querySelector(".detail").innerText)`) {
+	if value[bool](p, `/Pause|Retry(?! all)/.test(document.querySelector(".detail").innerText)`) {
 		t.Error("the card offers an action of cluster version 6")
 	}
 	p.press(".detail", "Retry all dead items")
