@@ -71,11 +71,26 @@ func BenchmarkGroups(t *testing.B) {
 			})
 		}
 		printMedian("XADD, until a consumer of each group has the entry", 10, wake)
-		for _, command := range []string{"XGROUP DELCONSUMER s g w3", "XGROUP DESTROY s g"} {
-			printMedian(command, 1, func(int) { b.run(command) })
-		}
+		b.deleteConsumers()
+		printMedian("XGROUP DESTROY", 1, func(int) { b.run("XGROUP DESTROY s g") })
 		printMedian("draining at the quota", 1, func(int) { b.drain(n.HTTP) })
 	}
+}
+
+// deleteConsumers tells the cost of a group's size from that of the consumer's own entries.
+func (b groupBench) deleteConsumers() {
+	const rounds = 9
+	for i := range rounds {
+		b.run("XAUTOCLAIM s g gone", i, " 0 ", i*1000+1, " COUNT 1000 JUSTID")
+	}
+	printMedian("XGROUP DELCONSUMER, with 1,000 entries", rounds, func(i int) {
+		if r := b.run("XGROUP DELCONSUMER s g gone", i); r.Text != "1000" {
+			b.Fatalf("the consumer had %s entries", r)
+		}
+	})
+	printMedian("XGROUP DELCONSUMER, with a tenth of all entries", 1, func(int) {
+		b.run("XGROUP DELCONSUMER s g w3")
+	})
 }
 
 // blockConsumers blocks ten consumers in each group. Its result serves one of each.
