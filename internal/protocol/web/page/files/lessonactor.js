@@ -1,0 +1,182 @@
+// The actions of lessons on a cluster, real or modelled. They make the calls that any client could.
+import { curl } from "./act.js";
+import { failure, newKey } from "./api.js";
+import { entryAt } from "./cut.js";
+import { resumeAll } from "./disturb.js";
+import { sceneAt } from "./scene.js";
+
+const timeoutMs = 8000; // of the cluster's time, for what a step waits for
+
+/** @param {number} ms */
+export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+
+/** Returns a fault for each link from some nodes to others. @type {(from:number[], to:number[], fault:any)=>any[]} */
+export const links = (from, to, fault) => from.flatMap((a) => to.filter((b) => b !== a).map((b) => ({ link: [a, b], ...fault })));
+
+/** Returns faults that lose all messages of a type. @type {(type:string, from:number[], to:number[])=>any[]} */
+export const lose = (type, from, to) => links(from, to, { type, loss: 1 });
+
+export class Actor {
+  /** @param {import("./main.js").App} app */
+  constructor(app) {
+    this.app = app;
+    this.source = app.source;
+    this.real = app.source.kind === "live";
+    this.stopped = false;
+    /** The link faults and partitions that the lesson has in force, by ID. @type {Map<string, any>} */
+    this.faults = new Map();
+    /** What the steps pass on to each other. @type {any} */
+    this.memory = {};
+  }
+
+  /** The cluster's time, whatever moment is shown. */
+  get now() {
+    return this.source.edge(0);
+  }
+
+  get scene() {
+    return sceneAt(this.source.recording, this.now, 0);
+  }
+
+  /** The node that the page uses, which takes the requests. 0 in the model. */
+  get self() {
+    return /** @type {any} */ (this.source).status?.node_id || 0;
+  }
+
+  /** Voters, the leader first and the node of this page last. */
+  get order() {
+    const { leader, voters } = this.scene;
+    const rank = (/** @type {number} */ id) => (id === leader?.id ? 0 : id === this.self ? 2 : 1);
+    return [...voters].sort((a, b) => rank(a) - rank(b) || a - b);
+  }
+
+  /** The type of message with which an election begins. */
+  get campaign() {
+    return this.real ? "PreVote" : "RequestVote";
+  }
+
+  /** @param {number} id */
+  node(id) {
+    return this.scene.nodes.find((n) => n.id === id);
+  }
+
+  /** The entry of a node at an index. @param {number} id @param {number} index */
+  entry(id, index) {
+    const n = this.node(id);
+    return n && entryAt(n.state, index);
+  }
+
+  /** Makes a call that belongs to the step, so that its curl line is shown. @type {import("./live.js").Source["call"]} */
+  call(method, path, body, headers) {
+    this.checkStopped();
+    this.app.line = curl({ method, path, body, headers });
+    return this.source.call(method, path, body, headers);
+  }
+
+  /** Makes one log entry: a push, if the cluster has stacks. @param {string} value */
+  push(value, timeout = "10s") {
+    const headers = { "Drystone-Timeout": timeout };
+    if (!this.source.data) return this.call("POST", "v1/sessions", undefined, headers);
+    return this.call("POST", "v1/stacks/lesson/push", value, { ...headers, "Idempotency-Key": newKey() });
+  }
+
+  /** Injects faults. A node that is killed takes the faults on its links with it. @param {any[]} bodies */
+  async fault(...bodies) {
+    const problems = await Promise.all(bodies.map(async (f) => {
+      const r = await this.call("POST", "v1/faults", f);
+      if (failure(r)) return failure(r);
+      if (f.link || f.cut) this.faults.set((r.body.faults?.[0] || r.body).id, f);
+      if (f.do === "kill") await this.heal((other) => other.link?.[0] === f.node);
+      return f.cut && r.body.silent?.length ? "A node did not respond." : "";
+    }));
+    if (problems.some(Boolean)) throw new Error(problems.find(Boolean));
+  }
+
+  /** Heals some of the lesson's faults, or all faults. @param {(fault:any)=>boolean} [which] */
+  async heal(which) {
+    const ids = [...this.faults].filter(([, f]) => !which || which(f)).map(([id]) => id);
+    for (const id of ids) this.faults.delete(id);
+    if (which) await Promise.all(ids.map((id) => this.source.call("DELETE", `v1/faults/${id}`)));
+    else await this.call("DELETE", "v1/faults");
+  }
+
+  /** Starts a node. It does not wait for the response, which needs a committed entry. @param {number} id */
+  async start(id) {
+    this.call("POST", "v1/faults", { node: id, do: "start" });
+    await this.until(() => this.node(id)?.life === "up");
+  }
+
+  /** Has election timers run out. @param {number[]} ids */
+  fire(ids) {
+    return Promise.all(ids.map((id) => this.call("POST", "v1/faults", { clock: id, fire: "election" })));
+  }
+
+  checkStopped() {
+    if (this.stopped) throw new Error("The step was stopped.");
+  }
+
+  /** Waits for a condition, and reports whether it holds. @param {()=>any} holds @param {number} [ms] of the cluster's time */
+  async within(holds, ms = timeoutMs) {
+    for (const began = this.now; !holds(); await sleep(this.real ? 20 : 0)) {
+      this.checkStopped();
+      if (this.now - began > ms) return false;
+    }
+    return true;
+  }
+
+  /** @param {()=>any} holds @param {number} [ms] of the cluster's time */
+  async until(holds, ms) {
+    if (!(await this.within(holds, ms))) throw new Error("The cluster did not do what this step is about.");
+  }
+
+  /** Has a node campaign until it leads. @param {number} id */
+  async elect(id) {
+    const leads = () => this.scene.leader?.id === id;
+    for (let i = 0; i < 20 && !leads(); i++) {
+      await this.fire([id]);
+      await this.within(leads, this.real ? 450 : 60);
+    }
+    await this.until(leads, 0);
+  }
+
+  /** Hands leadership to a node, as an operator does. @param {number} to */
+  async transfer(to) {
+    if (this.scene.leader?.id === to) return;
+    await this.call("POST", "v1/leader/transfer", { to });
+    await this.until(() => this.scene.leader?.id === to && this.settled);
+  }
+
+  /** Whether there is no fault, and all nodes have committed the log of one leader. */
+  get settled() {
+    const { leader, nodes, faults } = this.scene;
+    return !!leader && !faults.length && nodes.every((n) => n.life === "up" && n.state.leader === leader.id && n.state.commit === leader.state.last);
+  }
+
+  /** Starts and resumes all nodes, and heals all faults. */
+  async restore() {
+    this.faults.clear();
+    await Promise.all(resumeAll(this.app).map((c) => this.source.call(c.method, c.path, c.body)));
+  }
+
+  /** Restores the cluster, until all nodes have reported that it is settled. */
+  async calm() {
+    for (let attempt = 0; attempt < 15; attempt++) {
+      await this.restore();
+      const began = this.now + 100;
+      if (await this.within(() => this.settled && this.scene.nodes.every((n) => n.state.at > began), 2000)) return;
+    }
+    throw new Error("Not all nodes follow one leader. Start the missing ones.");
+  }
+
+  /**
+   * Calms the cluster, and stores its leader, the followers, the term and the next index in `memory`.
+   * @param {boolean} [here] whether the page's node leads. It is never killed, since not every page can fail over.
+   */
+  async begin(here = false) {
+    await this.calm();
+    if (this.self && here !== (this.scene.leader?.id === this.self)) await this.transfer(here ? this.self : this.order[1]);
+    const [leader, ...followers] = this.order;
+    const { term, last = 0 } = this.node(leader)?.state || {};
+    return Object.assign(this.memory, { leader, followers, term, index: last + 1 });
+  }
+}

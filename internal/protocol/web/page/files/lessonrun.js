@@ -1,0 +1,222 @@
+// One walk through a lesson. A step acts on the cluster at the cluster's own pace, and then searches the recording
+// for the first scene that satisfies its claims. The player follows in slow motion, and pauses at that scene.
+import { falseClaim } from "./claims.js";
+import { silentMs } from "./cut.js";
+import { Actor, sleep } from "./lessonactor.js";
+import { after, timeOf } from "./recording.js";
+import { advance, sceneAt } from "./scene.js";
+
+/** @typedef {import("./claims.js").Claims} Claims */
+/** @typedef {import("./events.js").Entry} Entry */
+/** @typedef {import("./recording.js").Recording} Recording */
+/** @typedef {import("./scene.js").Scene} Scene */
+
+/**
+ * @typedef {Object} Step
+ * @property {string|((l:Run)=>string)} say what happens, for a reader who does not know the paper; a paragraph a line
+ * @property {string|((l:Run)=>string)} [watch] where to look
+ * @property {string} button
+ * @property {(l:Run)=>Promise<any>} [run] without it, the step plays on from where the previous one has paused
+ * @property {(l:Run, s:Scene)=>Claims|null|undefined|false} claims is called after `run`, for each scene since `l.watch()`.
+ *   It must read `s` and `l.memory`, and not the cluster's present state.
+ */
+/**
+ * @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, model?:boolean, steps:Step[],
+ *   label?:(memory:any, e:Entry)=>string}} Lesson model: it never uses a real cluster. label: its name for an entry; "": as usual
+ */
+/**
+ * A finished step. It keeps its scene, because the recording forgets.
+ * @typedef {{began:number, scene:Scene, claims:Claims, texts:string[], memory:any, line:string}} Pause
+ */
+
+const lessonSpeed = 1 / 5;
+const maxPlayMs = 9000; // of real time, from when a step has found its scene until it shows it
+const maxAttempts = 5; // a busy machine holds elections that no step has asked for
+
+export class Run extends Actor {
+  /** @param {import("./main.js").App} app @param {Lesson} lesson */
+  constructor(app, lesson) {
+    super(app);
+    this.lesson = lesson;
+    this.step = 0; // the one that is shown
+    /** By step. @type {Pause[]} */
+    this.pauses = [];
+    this.running = false;
+    this.began = 0; // the moment at which the running step's action began
+    this.broken = false; // the cluster may not be as the earlier steps left it
+    this.preparing = false; // the earlier steps are being repeated
+    this.skipping = false;
+    this.borrowed = false; // the model has replaced the cluster only for this lesson
+    this.texts = this.textsOf(0); // of the first step that is not finished
+    /** Why attempts at the latest step have failed. @type {string[]} */
+    this.failures = [];
+    this.trouble = "";
+  }
+
+  get phase() {
+    return this.running ? "runs" : this.pauses[this.step] ? "happened" : "ready";
+  }
+
+  /** The pause at which the player stands, if any. */
+  get shown() {
+    return [this.pauses[this.step], this.pauses[this.step - 1]].find((p) => p?.scene.at === this.app.player.at);
+  }
+
+  /** @param {Entry} e */
+  label(e) {
+    return this.lesson.label?.((this.shown || this).memory, e);
+  }
+
+  /** @param {number} step */
+  textsOf(step) {
+    const { say, watch = "" } = this.lesson.steps[step];
+    return [say, watch].map((text) => (typeof text === "string" ? text : text(this)));
+  }
+
+  /** Begins the part of a step that is worth watching. */
+  watch(from = this.now) {
+    this.checkStopped();
+    this.began = from;
+    if (!this.preparing) this.play(from, Infinity);
+  }
+
+  /** @param {number} from @param {number} to */
+  play(from, to) {
+    this.app.player.seek(from);
+    this.app.player.stopAt = to;
+    this.app.speed(lessonSpeed);
+  }
+
+  /** Waits for the first scene that satisfies a step's claims. @param {Step} step */
+  async find(step) {
+    /** @type {{scene:Scene, claims:Claims}[]} */
+    const found = [];
+    let [searched, wrong] = [this.began, ""];
+    await this.within(() => {
+      const { recording: r } = this.source;
+      for (const { at, kind } of r.events.slice(after(r.events, searched, timeOf), after(r.events, this.now, timeOf))) {
+        if (at === searched || !["node", "fault", "request"].includes(kind)) continue;
+        const scene = sceneAt(r, at, 0);
+        const complete = !this.real || isComplete(r, scene);
+        if (!complete && this.now - at < silentMs) break;
+        searched = at;
+        const claims = complete && isAsReported(r, scene) && step.claims(this, scene);
+        if (claims && !(wrong = falseClaim(claims, scene, [...this.faults.keys()]))) return found.push({ scene, claims });
+      }
+      return false;
+    });
+    if (!found.length) throw new Error(`The cluster did not do what this step is about${wrong && `: see ${wrong}`}.`);
+    return found[0];
+  }
+
+  /** Runs a step. The model's time passes in small steps meanwhile, whatever the frame rate. @param {number} i @returns {Promise<Pause>} */
+  async perform(i) {
+    const step = this.lesson.steps[i];
+    const clock = setInterval(() => this.real || this.source.edge(5));
+    try {
+      if (this.preparing && i === 0) await this.calm();
+      this.began = this.now;
+      if (step.run) await step.run(this);
+      else this.watch(this.pauses[i - 1]?.scene.at);
+      return { ...await this.find(step), began: this.began, texts: this.textsOf(i), memory: { ...this.memory }, line: this.app.line };
+    } finally {
+      clearInterval(clock);
+    }
+  }
+
+  /** Runs the step that is shown. After a failure, it first repeats the earlier steps. */
+  async attempt() {
+    if (this.real && (this.broken || this.step === 0)) this.app.player.live();
+    else this.app.player.paused = true;
+    this.preparing = this.broken;
+    this.broken = true;
+    for (let i = 0; this.preparing && i < this.step; i++) this.pauses[i] = await this.perform(i);
+    this.preparing = false;
+    this.texts = this.textsOf(this.step);
+    const pause = await this.perform(this.step);
+    this.broken = false;
+    return pause;
+  }
+
+  /** Plays on to a moment, and hurries evenly if that would take too long. A user's own speed is left alone. @param {number} end */
+  async playTo(end) {
+    this.checkStopped();
+    const { player, recording, all } = this.app;
+    if (player.at < this.began) this.play(this.began, end);
+    player.stopAt = end;
+    const frames = [];
+    for (let at = player.at; at < end && frames.length < 20_000; at = advance(recording, at, 16, lessonSpeed, all)) frames.push(at);
+    for (let played = 0; player.at < end && !this.skipping && !this.stopped;) {
+      const before = performance.now();
+      await sleep(10);
+      if (player.paused || player.back || player.speed !== lessonSpeed) continue;
+      played += performance.now() - before;
+      player.at = Math.max(player.at, frames[Math.floor((frames.length * played) / maxPlayMs)] ?? end);
+    }
+  }
+
+  async go() {
+    if (this.phase !== "ready") return; // a double click
+    Object.assign(this, { running: true, trouble: "", failures: [], stopped: false, skipping: false });
+    this.app.line = "";
+    this.app.draw();
+    while (!this.pauses[this.step] && !this.trouble) {
+      try {
+        const pause = await this.attempt();
+        this.broken = this.stopped;
+        await this.playTo(pause.scene.at);
+        this.pauses[this.step] = pause;
+      } catch (err) {
+        const why = err instanceof Error ? err.message : String(err);
+        if (this.failures.push(why) === maxAttempts || this.stopped) this.trouble = `${why} Trying again first sets up what the step needs.`;
+      }
+    }
+    this.running = false;
+    if (this.app.memory.lesson !== this) return;
+    if (this.trouble) this.showPresent();
+    else this.turnTo(this.step);
+  }
+
+  /** Shows a finished step, or the one after the last, without any effect on the cluster. @param {number} step */
+  turnTo(step) {
+    if (this.running || step < 0 || step > this.pauses.length) return;
+    if (step === this.lesson.steps.length) return this.leave();
+    if (step === this.pauses.length) this.texts = this.textsOf(step);
+    this.step = step;
+    this.app.line = this.pauses[step]?.line || "";
+    this.app.seek((this.pauses[step] || this.pauses[step - 1]).scene.at);
+    Object.assign(this.app.player, { paused: true, stopAt: Infinity });
+  }
+
+  showPresent() {
+    this.app.player.live();
+    this.app.speed(this.real ? 1 : lessonSpeed);
+  }
+
+  leave() {
+    const { app } = this;
+    this.stopped = true;
+    app.memory.lesson = null;
+    app.line = "";
+    if (this.borrowed) return app.live();
+    this.showPresent();
+    if (this.pauses.length || this.broken || this.running) this.restoreWhenIdle();
+  }
+
+  /** Waits for the running step to stop, whose last faults may still be on their way. */
+  async restoreWhenIdle() {
+    while (this.running) await sleep(20);
+    await this.restore();
+  }
+}
+
+/** Whether each running voter has reported since a scene, so that no late event can change it. @type {(r:Recording, s:Scene)=>boolean} */
+const isComplete = (r, s) => s.nodes.every((n) => n.life !== "up" || !s.voters.includes(n.id) ||
+  (r.states.get(n.id)?.findLast((e) => !e.paused)?.at || 0) > s.at);
+
+/** Whether each running node is drawn as it has last reported: cut.js holds nothing back. @type {(r:Recording, s:Scene)=>boolean} */
+const isAsReported = (r, s) => s.nodes.every(({ id, life, state, reported }) => {
+  const own = r.states.get(id)?.findLast((e) => e.at <= s.at);
+  const summary = (/** @type {any} */ e) => String([e.at, e.commit || 0, Object.keys(e.votes || {})]);
+  return life !== "up" || (reported === Infinity && summary(own) === summary(state));
+});
