@@ -33,7 +33,12 @@ var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## `)
 func TestPages(t *testing.T) {
 	followPages(t, "README.md", "docs/reference/http.md", "docs/guides/faults.md",
 		"docs/operate/lost-nodes.md", "docs/guides/once.md", "docs/operate/backup.md",
-		"docs/guides/queue.md", "docs/operate/tokens.md", "docs/start/tutorial.md")
+		"docs/guides/queue.md", "docs/operate/tokens.md")
+}
+
+func TestTutorial(t *testing.T) {
+	slow.Needs(t, "redis-cli")
+	followPages(t, "docs/start/tutorial.md")
 }
 
 // TestPagesThatCompile follows the pages whose readers build programs.
