@@ -1,6 +1,6 @@
 // The actions of lessons on a cluster, real or modelled. They make the calls that any client could.
 import { curl } from "./act.js";
-import { failure, newKey } from "./api.js";
+import { endpoints, failure, newKey } from "./api.js";
 import { entryAt } from "./cut.js";
 import { resumeAll } from "./disturb.js";
 import { sceneAt } from "./scene.js";
@@ -73,11 +73,32 @@ export class Actor {
     return this.source.call(method, path, body, headers);
   }
 
-  /** Makes one log entry: a push, if the cluster has stacks. @param {string} value */
-  push(value, timeout = "10s") {
+  /**
+   * Makes one log entry: a push, if the cluster has stacks.
+   * @param {string} value
+   * @param {string} [timeout]
+   * @param {number} [node] takes the request, if the page can call it
+   */
+  push(value, timeout = "10s", node = 0) {
     const headers = { "Drystone-Timeout": timeout };
     if (!this.source.data) return this.call("POST", "v1/sessions", undefined, headers);
-    return this.call("POST", "v1/stacks/lesson/push", value, { ...headers, "Idempotency-Key": newKey() });
+    const base = (this.real && endpoints.members.get(node)) || "";
+    return this.call("POST", `${base}v1/stacks/lesson/push`, value, { ...headers, "Idempotency-Key": newKey() });
+  }
+
+  /** Waits for a write, and returns the index of its entry. @param {Promise<import("./api.js").Reply>} write */
+  async indexOf(write) {
+    const r = await write;
+    if (failure(r)) throw new Error(failure(r));
+    return Number(r.headers?.get("Drystone-Index"));
+  }
+
+  /** Waits until some nodes have a push at the index that `begin` has stored, and stores its text. @param {number[]} ids */
+  async appended(ids) {
+    const { index } = this.memory;
+    await this.until(() => ids.every((id) => this.entry(id, index)));
+    const text = (this.memory.text = this.entry(ids[0], index)?.text);
+    await this.until(() => !this.source.data || text?.startsWith("push"), 0);
   }
 
   /** Injects faults. A node that is killed takes the faults on its links with it. @param {any[]} bodies */

@@ -56,6 +56,9 @@ class Clock {
 /** Whether an event is the relaying node's report that another one is silent. @param {import("./events.js").Event} e */
 const reportedByOthers = (e) => e.kind === "node" && e.role === undefined && !e.health;
 
+/** The node that has a fault in its memory. All nodes have a partition. @param {import("./events.js").Event} e */
+const injector = ({ fault }) => fault?.link?.[0] || fault?.disk;
+
 const noNode = "The page can reach no node. It reconnects when one is back.";
 
 export class Live {
@@ -151,17 +154,25 @@ export class Live {
     }
   }
 
-  /** Learns of faults that began before this page listened, or of which nobody told. */
+  /**
+   * Learns of faults that began before this page listened, or whose events are missing. The list is from some
+   * moment during the call, so it says nothing about a fault that began or ended meanwhile.
+   */
   async recall() {
     if (!this.faults || this.polling || !this.clocks.size) return;
-    const r = await call("GET", "v1/faults");
+    const asked = this.edge();
+    const r = await this.call("GET", "v1/faults");
     if (r.status !== 200) return;
-    const at = performance.now() + this.main.ahead;
-    const known = new Map(faultsAt(this.recording, at).map((e) => [String(e.id), e]));
-    for (const { id, text, ...fault } of r.body.faults || []) {
-      if (!known.delete(String(id))) this.recording.add({ at, node: 0, kind: "fault", id, text, fault, healed: false });
+    const { recording } = this;
+    const changed = new Set(recording.faults.filter((e) => e.at > asked).map((e) => e.id));
+    const known = new Map(faultsAt(recording, asked).map((e) => [e.id, e]));
+    for (const { id, text, ...fault } of r.body.faults) {
+      if (!known.delete(id) && !changed.has(id)) recording.add({ at: asked, node: 0, kind: "fault", id, text, fault, healed: false });
     }
-    for (const e of known.values()) this.recording.add({ ...e, at, healed: true });
+    const unsure = (/** @type {number} */ id) => r.body.silent?.includes(id) && recording.states.get(id)?.at(-1)?.up !== false;
+    for (const e of known.values()) {
+      if (!changed.has(e.id) && !unsure(injector(e))) recording.add({ ...e, at: this.edge(), healed: true });
+    }
   }
 
   /** Says why no events come, or asks anew: the node may have another program now. @param {{open:boolean, refused:boolean}} told */
@@ -200,7 +211,12 @@ export class Live {
       if (!clock) this.clocks.set(e.node, (clock = this.clocks.size ? new Clock() : this.main));
       clock.heard(e.at);
     }
-    this.recording.add(this.timed(e));
+    e = this.timed(e);
+    this.recording.add(e);
+    if (e.up !== false) return;
+    for (const f of faultsAt(this.recording, e.at)) { // they end with the process
+      if (injector(f) === e.node) this.recording.add({ ...f, at: e.at, healed: true });
+    }
   }
 
   /** An event in the time of the main clock, if its node's differs much. @param {import("./events.js").Event} e */

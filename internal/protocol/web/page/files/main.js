@@ -8,6 +8,7 @@ import { draw, repaint, spots } from "./flights.js";
 import { Help } from "./help.js";
 import { html } from "./html.js";
 import { onKey } from "./keys.js";
+import { followLessonLink } from "./lessons.js";
 import { File, Live } from "./live.js";
 import { Login } from "./login.js";
 import { Logs } from "./logs.js";
@@ -216,6 +217,7 @@ export class App {
   tick(now) {
     const ms = Math.min(250, now - (this.frame || now));
     this.frame = now;
+    followLessonLink(this);
     const { player, source } = this;
     const view = chooseView(this);
     if (view !== this.view) this.show(view);
@@ -227,7 +229,7 @@ export class App {
     const goes = source.kind === "model" && player.follows && !player.paused && !player.back;
     this.edge = source.edge(goes ? next(this.edge) - this.edge : 0);
     player.tick(ms, this.recording.first, this.edge, source.kind === "model", next);
-    this.scene = sceneAt(this.recording, player.at, waits ? 0 : seenMs * player.speed, this.all);
+    this.scene = this.memory.lesson?.shown?.scene || sceneAt(this.recording, player.at, waits ? 0 : seenMs * player.speed, this.all);
     this.now = player.at === this.edge ? this.scene : sceneAt(this.recording, this.edge, 0);
     const { width, height } = this.size;
     if (width > 0) {

@@ -284,7 +284,8 @@ export class Recording {
     this.slow = this.slow.filter((f) => f.end >= from);
     cut(this.requests, timeOf);
     cut(this.notes, timeOf);
-    cut(this.faults, timeOf);
+    const old = new Map(cut(this.faults, timeOf).map((e) => [e.id, e]));
+    this.faults.unshift(...[...old.values()].filter((e) => !e.healed && (e.fault?.link || e.fault?.cut)).sort((a, b) => a.at - b.at)); // still in force
     cut(this.skips, Number);
     for (const list of this.heard.values()) cut(list, Number);
     for (const list of this.states.values()) {

@@ -21,7 +21,7 @@ export function chooseView(app) {
   const { source } = app;
   if (!(source instanceof Live)) return "raft";
   if (!source.status) return "";
-  return viewsOf(app).find(([id]) => location.hash === `#${id}`)?.[0] || (source.status.flags.dev ? "raft" : "cluster");
+  return viewsOf(app).find(([id]) => location.hash === `#${id}`)?.[0] || (source.status.flags.dev || app.memory.lesson ? "raft" : "cluster");
 }
 
 /** @param {{app:App}} p */
