@@ -98,7 +98,7 @@ export class Actor {
     const { index } = this.memory;
     await this.until(() => ids.every((id) => this.entry(id, index)));
     const text = (this.memory.text = this.entry(ids[0], index)?.text);
-    await this.until(() => !this.source.data || text?.startsWith("push"), 0);
+    await this.until(() => /push|KiB|session/.test(text || ""), 0); // and not an entry of the cluster itself
   }
 
   /** Injects faults. A node that is killed takes the faults on its links with it. @param {any[]} bodies */
