@@ -1,0 +1,25 @@
+// Reads the page's picture from its elements alone, as the type drawing of pause_test.go.
+(() => {
+  const all = (selector, below = document) => [...below.querySelectorAll(selector)];
+  const text = (selector, below = document) => below.querySelector(selector)?.textContent.trim() || "";
+  const numbers = (s) => (s.match(/\d+/g) || []).map(Number);
+  const columns = all(".grid thead th").map((th) => Number(th.textContent)).filter(Boolean);
+  const nodes = all("#ring .node").map((g) => {
+    const row = all(".grid tbody tr").find((tr) => text("th", tr) === text(".id", g));
+    const cells = all("td", row).slice(0, columns.length);
+    const among = (...classes) => classes.find((c) => g.classList.contains(c));
+    return [numbers(text(".id", g))[0], {
+      life: among("up", "down", "paused", "silent"), role: among("leader", "follower", "candidate", "pre_candidate", "learner"),
+      term: numbers(text(".term", g))[0], words: text(".role", g), tally: all(".vote", g).map((e) => e.textContent.trim()),
+      match: columns[cells.findIndex((td) => text(".match", td) === "●")],
+      log: cells.flatMap((td, i) => all(".key", td).map((e) =>
+        ({ index: columns[i], term: Number(text("b", e)), committed: e.classList.contains("done") }))),
+    }];
+  });
+  return {
+    nodes: Object.fromEntries(nodes), first: columns[0],
+    links: Object.fromEntries(all("#ring .cut, #ring .slow").map((g) => [numbers(text("title", g)).join(">"), text("text", g)])),
+    head: text(".verdict h1"), rest: text(".verdict p"), green: all(".verdict.good").length > 0,
+    text: all(".lesson > p").map((p) => p.textContent).join("\n"), proof: text(".lesson .proof"),
+  };
+})()
