@@ -19,6 +19,10 @@ build: ## ./drystone
 dist: ## archives, Debian packages and an image in dist/; ARCH=amd64,arm64 VERSION=1.2.3
 	GOOS= GOARCH= $(GO) run -C tools -buildvcs=false ./dist -arch '$(DIST_ARCH)' -version '$(DIST_VERSION)'
 
+site: ## the lessons and recordings as a static web site in dist/site
+	GOOS= GOARCH= $(GO) run -C tools -buildvcs=false ./site
+	@echo 'Serve dist/site with any web server, such as: python3 -m http.server --bind 127.0.0.1 -d dist/site'
+
 reproducible: ## check that a second `make dist`, elsewhere and with an empty build cache, gives the same bytes
 	TEST_SLOW=1 TEST_COMPLETE=1 $(GO) test -count=1 -timeout 0 -v ./internal/proof/deploy -run TestReproducible -dist.full
 
@@ -69,6 +73,9 @@ browser: ## the page in a real browser; needs Chromium
 
 pictures: ## retake the screenshots in docs/pictures; needs Chromium
 	cd browser && $(GO) test -count=1 -run 'TestLiveCluster|TestPartition|ClusterView|Edit|DeadLetters' . -pictures ../docs/pictures
+
+recordings: ## record the page's "Break a rule" again, from package raft with and without five mutants
+	$(GO) run ./internal/proof/mutants -record internal/protocol/web/page/files
 
 types: ## type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/protocol/web/page
@@ -162,5 +169,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist reproducible scale interference help build quick check fix golden test test-slow test-heavy race browser pictures types sim reach explore mutants fuzz failover quota housekeeping bench bench-peers record replay instructions compare module
+.PHONY: dist site reproducible scale interference help build quick check fix golden test test-slow test-heavy race browser pictures recordings types sim reach explore mutants fuzz failover quota housekeeping bench bench-peers record replay instructions compare module
 .DEFAULT_GOAL := help

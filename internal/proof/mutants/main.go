@@ -26,6 +26,7 @@ func main() {
 	flag.BoolVar(&c.write, "write", false, "write the table in the mutants' README.md")
 	flag.StringVar(&c.output, "o", "", "only build the binary of the mutant that -only names, at "+
 		"this path")
+	flag.StringVar(&c.record, "record", "", "only write the page's recordings into this directory")
 	flag.Parse()
 	if only != "" {
 		c.only = strings.Split(only, ",")
@@ -43,6 +44,7 @@ type command struct {
 	layers bool
 	write  bool
 	output string
+	record string
 }
 
 func (c *command) run() error {
@@ -67,6 +69,9 @@ func (c *command) run() error {
 		return err
 	}
 	defer os.RemoveAll(temp)
+	if c.record != "" {
+		return record(code, all, temp, c.record)
+	}
 	if c.output != "" {
 		if len(c.only) != 1 {
 			return fmt.Errorf("-o needs exactly one mutant, named by -only")

@@ -19,6 +19,7 @@ import (
 )
 
 //go:embed files/*.html files/*.css files/*.js files/*.svg files/vendor/*.js files/vendor/*.woff2
+//go:embed files/recordings/*.gz
 var embedded embed.FS
 
 // policy lets the page load its own files and call its own node. The members' origins follow.
@@ -28,6 +29,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; font-sr
 var types = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
 	".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml", ".woff2": "font/woff2",
+	".gz": "application/gzip",
 }
 
 // File is a part of the page.
@@ -47,7 +49,7 @@ var Files = sync.OnceValue(func() map[string]*File {
 				return err
 			}
 			body, err := fs.ReadFile(root, name)
-			files["page/"+name] = newFile(name, body)
+			files["page/"+strings.TrimPrefix(name, "recordings/")] = newFile(name, body)
 			return err
 		})
 	}

@@ -43,8 +43,12 @@ func TestUnchangedFilesTravelOnce(t *testing.T) {
 func TestThePageIsSmall(t *testing.T) {
 	const most = 160 << 10
 	total := 0
-	for _, f := range Files() {
-		total += f.Size()
+	for name, f := range Files() {
+		if !strings.HasSuffix(name, ".jsonl.gz") {
+			total += f.Size()
+		} else if f.Size() > 8<<10 { // a recording is loaded only when it is opened
+			t.Errorf("the recording %s has %d bytes", name, f.Size())
+		}
 	}
 	if total > most {
 		t.Errorf("all files have %d bytes; %d is the most", total, most)

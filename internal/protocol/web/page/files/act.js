@@ -2,6 +2,7 @@
 // the same.
 import { url } from "./api.js";
 import { html } from "./html.js";
+import { isSite } from "./site.js";
 import { hasToken } from "./token.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -54,7 +55,7 @@ export function Do({ app, calls, children, kind = "", title }) {
 
 /** The line of the control that was last pointed at. @param {{app:App}} p */
 export function Line({ app }) {
-  if (!app.line) return null;
+  if (!app.line || isSite) return null;
   const copy = async () => {
     await navigator.clipboard?.writeText(app.line);
     app.say("Copied.");

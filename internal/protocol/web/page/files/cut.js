@@ -45,6 +45,7 @@ export function cutAt(r, at, heardAt) {
     return [{ list, i, node: /** @type {Node} */ ({ id, state, life: lifeOf(state, heardAt), timer: 0, reported: Infinity }) }];
   });
   const nodes = places.map((p) => p.node);
+  if (r.source === "rule") return nodes; // its reports are exact, and a broken Raft proves nothing
   const known = new Map(nodes.filter((n) => n.state.log).map((n) => [n.id, n]));
   const early = (/** @type {typeof places[0]} */ p) =>
     p.i > 0 && known.has(p.node.id) && heardAt - (p.node.state.since || 0) < silentMs && !hasCause(p.node, known);

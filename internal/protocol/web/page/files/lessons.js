@@ -5,6 +5,7 @@ import { Legend } from "./legend.js";
 import { lessons } from "./lessonlist.js";
 import { Run } from "./lessonrun.js";
 import { Live } from "./live.js";
+import { isSite } from "./site.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./lessonrun.js").Lesson} Lesson */
@@ -23,7 +24,7 @@ function begin(app, lesson) {
     app.source.edge(1500); // it elects its first leader
   }
   const run = new Run(app, lesson);
-  run.borrowed = live && !real;
+  run.borrowed = isSite || (live && !real);
   run.showPresent();
   app.memory.lesson = run;
   app.tab = "lessons";

@@ -9,6 +9,7 @@ import { Help } from "./help.js";
 import { html } from "./html.js";
 import { onKey } from "./keys.js";
 import { followLessonLink } from "./lessons.js";
+import { followLink } from "./links.js";
 import { File, Live } from "./live.js";
 import { Login } from "./login.js";
 import { Logs } from "./logs.js";
@@ -16,8 +17,10 @@ import { modelOf, Modelled } from "./modelcalls.js";
 import { Player } from "./player.js";
 import { sampleQueues } from "./queuerows.js";
 import { layout, Ring } from "./ring.js";
+import { RuleRecording } from "./rules.js";
 import { advance, fade, ratesAt, sceneAt } from "./scene.js";
 import { Side } from "./side.js";
+import { isSite } from "./site.js";
 import { Members } from "./status.js";
 import { Time } from "./time.js";
 import { Top } from "./top.js";
@@ -38,7 +41,7 @@ export class App {
   constructor() {
     this.player = new Player();
     /** @type {Source} */
-    this.source = new Live(() => this.draw());
+    this.source = this.home();
     this.edge = 0;
     this.scene = sceneAt(this.recording, 0, 0);
     /** @type {{node:number, message:Flight|null}} */
@@ -70,6 +73,7 @@ export class App {
 
   /** @param {Source} source */
   play(source) {
+    if (location.hash.startsWith("#rule=") && this.source instanceof RuleRecording && !(source instanceof RuleRecording)) history.pushState(null, "", "#raft");
     this.source.close();
     this.source = source;
     if (this.memory.lesson) this.memory.lesson.stopped = true;
@@ -81,8 +85,13 @@ export class App {
     this.draw();
   }
 
+  /** Returns the cluster. The static site has none, and shows its first screen for an empty recording. */
+  home() {
+    return isSite ? new File({ header: null, events: [] }) : new Live(() => this.draw());
+  }
+
   live() {
-    this.play(new Live(() => this.draw()));
+    this.play(this.home());
   }
 
   /** Opens a model: a copy of what is shown, or new. @param {number} [nodes] */
@@ -223,13 +232,16 @@ export class App {
     if (view !== this.view) this.show(view);
     if (view === "raft" && source instanceof Live) source.listen();
     player.target?.visit(this);
+    const rule = source instanceof RuleRecording;
+    if (rule) player.stopAt = source.pauseAfter(player.at);
+    const all = this.all || rule; // its few heartbeats all matter
     // Slow motion waits for each message. At full speed, and under load, a message lingers after its effect.
     const waits = player.speed < 1 && !player.back && !this.recording.sampledAt(player.at);
-    const next = (/** @type {number} */ at) => (waits ? advance(this.recording, at, ms, player.speed, this.all) : at + ms * player.speed);
+    const next = (/** @type {number} */ at) => (waits ? advance(this.recording, at, ms, player.speed, all) : at + ms * player.speed);
     const goes = source.kind === "model" && player.follows && !player.paused && !player.back;
     this.edge = source.edge(goes ? next(this.edge) - this.edge : 0);
     player.tick(ms, this.recording.first, this.edge, source.kind === "model", next);
-    this.scene = this.memory.lesson?.shown?.scene || sceneAt(this.recording, player.at, waits ? 0 : seenMs * player.speed, this.all);
+    this.scene = this.memory.lesson?.shown?.scene || sceneAt(this.recording, player.at, waits || rule ? 0 : seenMs * player.speed, all);
     this.now = player.at === this.edge ? this.scene : sceneAt(this.recording, this.edge, 0);
     const { width, height } = this.size;
     if (width > 0) {
@@ -245,7 +257,7 @@ export class App {
     render(html`<${Top} app=${this} />`, element("top"));
     render(html`<${Operate} app=${this} />`, element("operate"));
     if (view === "raft") this.drawPanels();
-    document.body.classList.toggle("learning", view === "raft" && this.tab === "lessons" && !!this.memory.lesson);
+    document.body.classList.toggle("learning", rule || (view === "raft" && this.tab === "lessons" && !!this.memory.lesson));
     render(html`<${Help} app=${this} /><${Login} app=${this} /><${Question} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
   }
 
@@ -262,7 +274,7 @@ export class App {
   drawPanels() {
     const { source, scene } = this;
     const { rate, p50 } = ratesAt(this.recording, scene.at, 2000);
-    this.rate = rate < 0.5 ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
+    this.rate = rate < 0.5 || source instanceof RuleRecording ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
     this.rate.push(...(scene.sampled ? ["only a sample of the messages is shown"] : []), ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
     const width = element("logs").clientWidth;
     const columns = width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
@@ -330,7 +342,8 @@ function start() {
     e.preventDefault();
     if (e.dataTransfer?.files.length) app.open(e.dataTransfer.files[0]);
   });
-  if (location.hash.startsWith("#model")) app.model(Number(location.hash.slice(6)) || 5);
+  followLink(app);
+  window.addEventListener("hashchange", () => followLink(app));
   setInterval(() => app.recording.trim(), 5000);
   setInterval(sampleQueues, 5000, app);
   const next = () => requestAnimationFrame(frame);

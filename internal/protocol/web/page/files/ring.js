@@ -96,7 +96,7 @@ export function doing(n, scene) {
     return n.state.health.replaceAll("_", " ");
   }
   const s = n.state;
-  if (s.role === "leader") return scene.leader === n ? "leader" : "stale leader";
+  if (s.role === "leader") return scene.leader?.state.term === s.term ? "leader" : "stale leader";
   if (s.role === "candidate") {
     const yes = Object.values(s.votes || {}).filter(Boolean).length;
     return `${yes} of ${scene.voters.length} votes`;
@@ -129,7 +129,7 @@ function Circle({ n, scene, r, place, above, picked, pick }) {
     <circle class="body" r=${r} />
     <text class="id" y=${r * 0.08}>${name(n.id)}</text>
     <text class="term" y=${r * 0.5 + (r < 30 ? 2 : 0)}>${r < 25 ? "" : "term "}${s.term}</text>
-    <text class="role" y=${above ? -rim - 10 : rim + 20}>${leads && scene.leader === n ? "★ " : ""}${role}</text>
+    <text class="role" y=${above ? -rim - 10 : rim + 20}>${leads && scene.leader?.state.term === s.term ? "★ " : ""}${role}</text>
     ${n.life === "up" && s.role === "candidate" && votes(s, scene, above ? rim + 18 : -rim - 8)}
   </g>`;
 }

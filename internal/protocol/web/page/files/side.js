@@ -7,17 +7,19 @@ import { html } from "./html.js";
 import { Lessons } from "./lessons.js";
 import { Live } from "./live.js";
 import { Numbers } from "./numbers.js";
+import { RuleList, RulePanel, RuleRecording } from "./rules.js";
 
 /** @typedef {import("./main.js").App} App */
 
 /** @type {[string, string, any][]} */
 export const tabs = [
   ["try", "Try it", Corner], ["data", "Data", Data], ["lessons", "Lessons", Lessons],
-  ["faults", "Faults", Disturb], ["numbers", "Numbers", Numbers],
+  ["rules", "Rules", RuleList], ["faults", "Faults", Disturb], ["numbers", "Numbers", Numbers],
 ];
 
 /** @param {{app:App}} p */
 export function Side({ app }) {
+  if (app.source instanceof RuleRecording) return html`<${RulePanel} app=${app} source=${app.source} />`;
   const { kind, data } = app.source;
   const live = app.source instanceof Live ? app.source : null;
   const may = (/** @type {string} */ role) => !live || live.may(role);

@@ -4,6 +4,8 @@ import { html } from "./html.js";
 import { repaint } from "./flights.js";
 import { Live } from "./live.js";
 import { useToken } from "./login.js";
+import { RuleRecording } from "./rules.js";
+import { isSite } from "./site.js";
 import { hasToken } from "./token.js";
 import { name, verdict } from "./verdict.js";
 import { Navigation } from "./views.js";
@@ -11,36 +13,51 @@ import { Navigation } from "./views.js";
 /** @typedef {import("./main.js").App} App */
 
 const signs = { good: "✓", warn: "!", bad: "✕", wait: "…" };
+const kinds = {
+  live: ["Real cluster", "These nodes are running processes"],
+  file: ["Recording", "These events were recorded earlier"],
+  model: ["Model", "A simplified Raft that runs inside this page"],
+};
 
 /** @param {{app:App}} p */
 export function Top({ app }) {
   const { source } = app;
+  const brand = html`<a class="brand" href=${location.pathname} aria-label="drystone"><img src="page/icon.svg" alt="" width="26" height="26" /><span>drystone</span></a>`;
+  const dark = html`<button type="button" class="plain" onClick=${theme} aria-label="Toggle dark mode" title="Toggle dark mode">◐</button>`;
+  if (app.view === "welcome") return html`${brand}<div class="source">${dark}</div>`;
   const blind = { tone: /** @type {const} */ ("bad"), head: "Disconnected from the cluster", rest: source.trouble };
   const check = source instanceof Live ? source.check : null;
   const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
   const locked = source instanceof Live && source.locked && { tone: /** @type {const} */ ("wait"), head: "A token is required", rest: "" };
-  const v = locked ? locked : source.trouble ? blind : check?.wrong.length ? wrong : verdict(app.view === "raft" ? app.scene : app.now);
+  const v = locked ? locked : source.trouble ? blind : check?.wrong.length ? wrong
+    : source instanceof RuleRecording ? source.verdict(app.player.at) : verdict(app.view === "raft" ? app.scene : app.now);
   const choose = () => {
     const input = Object.assign(document.createElement("input"), { type: "file", accept: ".gz,.jsonl,.json,.txt" });
     input.onchange = () => input.files?.length && app.open(input.files[0]);
     input.click();
   };
   return html`
-    <a class="brand" href="." aria-label="drystone"><img src="page/icon.svg" alt="" width="26" height="26" /><span>drystone</span></a>
+    ${brand}
     <${Navigation} app=${app} />
     <div class=${`verdict ${v.tone}`} role="status"><b aria-hidden="true">${signs[v.tone]}</b>
       <h1>${v.head}</h1><p>${v.rest}${source.trouble ? others(source) : check && v !== wrong && check.run > 0 && html`<span aria-live="off"> ${String(check)}.</span>`}</p></div>
     <div class="source">
-      ${source instanceof Live ? failedOver() && source.status && html`<span class="what" title="The node that served this page went away">via ${name(source.status.node_id)}</span>`
-        : html`<span class=${`what ${source.kind}`}>${source.kind === "file" ? "Recording" : "Model"}</span>`}
-      ${source.kind !== "live" && html`<button type="button" onClick=${() => app.live()}>Back to the cluster</button>`}
+      <span class=${`kind ${source.kind}`} title=${kinds[source.kind][1]}>${kinds[source.kind][0]}</span>
+      ${source instanceof Live && failedOver() && source.status && html`<span class="what" title="The node that served this page went away">via ${name(source.status.node_id)}</span>`}
+      ${source.kind !== "live" && html`<button type="button" onClick=${() => goHome(app)}>${isSite ? "Home" : "Back to the cluster"}</button>`}
       ${source instanceof Live && hasToken() && !locked && html`<button type="button" onClick=${() => useToken(app, "")}
         title=${`The token has the role ${source.role}${source.prefix && ` and the prefix ${source.prefix}`}`}>Forget token</button>`}
       ${app.view === "raft" && html`<button type="button" onClick=${choose} title="Open a recording, or a trace of the simulator">Open</button>
       <button type="button" onClick=${() => app.save()} title="Save the recorded events to a file">Save</button>`}
-      <button type="button" class="plain" onClick=${theme} aria-label="Toggle dark mode" title="Toggle dark mode">◐</button>
+      ${dark}
       <button type="button" class="plain" onClick=${() => { app.help = true; app.draw(); }} aria-label="Help" title="Help ( ? )">?</button>
     </div>`;
+}
+
+/** @param {App} app */
+function goHome(app) {
+  if (isSite) history.pushState(null, "", location.pathname);
+  app.live();
 }
 
 /** The same page at other nodes. @param {any} source */

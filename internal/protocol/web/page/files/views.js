@@ -5,6 +5,8 @@ import { html } from "./html.js";
 import { Live } from "./live.js";
 import { Operations } from "./operations.js";
 import { Queues } from "./queues.js";
+import { isSite } from "./site.js";
+import { Welcome } from "./welcome.js";
 
 /** @typedef {import("./main.js").App} App */
 
@@ -19,6 +21,7 @@ export function viewsOf({ source }) {
 /** The view to show: that in the URL, or else the ring for a cluster of `dev`. It is "" until that is known. @param {App} app */
 export function chooseView(app) {
   const { source } = app;
+  if (isSite && source.kind === "file" && source.recording.events.length === 0) return "welcome";
   if (!(source instanceof Live)) return "raft";
   if (!source.status) return "";
   return viewsOf(app).find(([id]) => location.hash === `#${id}`)?.[0] || (source.status.flags.dev || app.memory.lesson ? "raft" : "cluster");
@@ -33,6 +36,7 @@ export function Navigation({ app }) {
 
 /** @param {{app:App}} p */
 export function Operate({ app }) {
+  if (app.view === "welcome") return html`<${Welcome} />`;
   const [id, , View] = viewsOf(app).find(([key]) => key === app.view) || [];
   return View && html`<div key=${id} class=${`view ${id}`}><${View} app=${app} /></div>`;
 }

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/node/events"
+	"github.com/drystone-store/drystone/raft"
+)
+
+const (
+	hopMs     = 14 // the latency of a message
+	timeoutMs = 20 // the part of an election timeout that is recorded
+	pauseMs   = 4  // from an event to its caption
+	stackName = "lesson"
+)
+
+var voters = []raft.NodeID{1, 2, 3}
+
+// cluster is the network, the disks and the client of three nodes. Messages travel in rounds, and a
+// node's clock ticks only when the script says so. Raft's safety must not depend on either.
+type cluster struct {
+	nodes        []*node
+	flying       []raft.Message
+	cuts         [][2]raft.NodeID // from, to
+	acknowledged []string
+
+	mutated  bool // selects the captions, and nothing that the nodes do
+	nowMs    int64
+	lines    []byte // the events
+	captions []caption
+	err      error
+}
+
+type node struct {
+	id       raft.NodeID
+	raft     *raft.Raft
+	down     bool
+	disk     raft.Restored
+	slowDisk bool             // no write completes before the next crash
+	stack    []string         // the state machine
+	waiting  map[string]int64 // the client's unanswered pushes, with their times of arrival
+	timer    events.Timer
+}
+
+func newCluster(mutated bool) *cluster {
+	c := &cluster{mutated: mutated, acknowledged: []string{}}
+	for _, id := range voters {
+		n := &node{id: id}
+		n.disk.Snapshot.Members.Voters = voters
+		n.load()
+		c.nodes = append(c.nodes, n)
+	}
+	return c
+}
+
+// load discards everything that is not on the node's disk.
+func (n *node) load() {
+	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 1}, n.disk) // one entry in a message
+	n.raft.DeferCommit(true)
+	n.stack, n.waiting, n.slowDisk = nil, map[string]int64{}, false
+}
+
+func (c *cluster) node(id raft.NodeID) *node { return c.nodes[id-1] }
+
+func (c *cluster) running() []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.down })
+}
+
+func commandOf(value string) []byte { return fmt.Appendf(nil, "push %s %q", stackName, value) }
+
+// valueOf returns the value that an entry pushes, or "-" for a no-op.
+func valueOf(e raft.Entry) string {
+	if e.Kind != raft.EntryCommand {
+		return "-"
+	}
+	return strings.Split(string(e.Data), `"`)[1]
+}
+
+// drain fulfils the host's contract with package raft.
+func (c *cluster) drain(n *node) {
+	for rd, ok := n.raft.Ready(); ok; rd, ok = n.raft.Ready() {
+		c.flying = append(c.flying, rd.Send...)
+		if a := rd.Append; a.Seq != 0 && !n.slowDisk {
+			n.disk.Hard, n.disk.Commit = a.Hard, a.Commit
+			if len(a.Entries) > 0 {
+				n.disk.Entries = slices.Concat(n.disk.Entries[:a.Entries[0].Index-1], a.Entries)
+			}
+			c.flying = append(c.flying, a.After...)
+			n.raft.Persisted(a.Seq)
+		}
+		for _, e := range rd.Apply {
+			c.apply(n, e)
+			n.raft.Applied(e.Index)
+		}
+	}
+	c.report(n)
+}
+
+func (c *cluster) apply(n *node, e raft.Entry) {
+	if e.Kind != raft.EntryCommand {
+		return
+	}
+	value := valueOf(e)
+	n.stack = append(n.stack, value)
+	if _, ok := n.waiting[value]; ok {
+		c.acknowledged = append(c.acknowledged, value)
+		c.reply(n, value, events.Request{Outcome: "applied", Index: uint64(e.Index)})
+	}
+}
+
+func (c *cluster) reply(n *node, value string, r events.Request) {
+	r.ID, r.Operation, r.Name, r.Ms = value, "push", stackName, float64(c.nowMs-n.waiting[value])
+	delete(n.waiting, value)
+	c.emit(n.id, r)
+}
+
+// deliver runs some rounds. In each, all messages that are ready travel to their receivers.
+func (c *cluster) deliver(rounds int) {
+	for ; rounds > 0 && len(c.flying) > 0; rounds-- {
+		round := c.flying
+		c.flying = nil
+		for _, m := range round {
+			c.emit(m.From, events.Sent{Message: events.DescribeMessage(&m)})
+		}
+		c.nowMs += hopMs
+		for _, m := range round {
+			to, described := c.node(m.To), events.DescribeMessage(&m)
+			switch {
+			case to.down:
+				c.emit(m.From, events.Lost{Message: described, Why: "its receiver is down"})
+			case slices.Contains(c.cuts, [2]raft.NodeID{m.From, m.To}):
+				c.emit(m.From, events.Lost{Message: described, Why: "the link is cut"})
+			default:
+				c.emit(m.To, events.Got{Message: described})
+				to.raft.Step(m)
+				c.drain(to)
+			}
+		}
+	}
+}
+
+// deliverAll runs rounds until no message is left.
+func (c *cluster) deliverAll() {
+	if c.deliver(100); len(c.flying) > 0 {
+		c.failf("the messages do not end")
+	}
+}

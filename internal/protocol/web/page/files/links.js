@@ -1,0 +1,12 @@
+// The links that choose what the page plays: #model5 and #rule=ID.
+import { openRule, RuleRecording } from "./rules.js";
+import { isSite } from "./site.js";
+
+/** Plays what the URL names, at load and whenever it changes. @param {import("./main.js").App} app */
+export function followLink(app) {
+  const { hash } = location;
+  if (/^#(rule=|model)/.test(hash)) app.memory.lesson?.leave(); // it heals its faults
+  if (hash.startsWith("#rule=")) openRule(app, hash);
+  else if (hash.startsWith("#model")) app.model(Math.min(9, Number(hash.slice(6)) || 5));
+  else if (app.source instanceof RuleRecording || (isSite && hash === "")) app.live();
+}
