@@ -64,7 +64,7 @@ func TestTortureRun(t *testing.T) {
 	p.show(`drystone.player.paused = true; drystone.tab = "numbers"
 		drystone.seek(drystone.recording.faults[0].at + 100)`)
 	p.wait("dead node", `drystone.scene.nodes.some((n) => n.life === "down")`)
-	p.wait("reason", `document.querySelector(".middle").textContent.includes("kill -9 of")`)
+	p.wait("reason", `document.querySelector("#ring .summary").textContent.includes("kill -9 of")`)
 	p.picture("torture.png", "")
 }
 

@@ -112,6 +112,9 @@ func TestSilenceIsNoOutage(t *testing.T) {
 	p.run("drystone.recording.add = () => {}, look()")
 	p.says("The page has heard nothing for")
 	p.wait("nodes without news", `document.querySelectorAll(".node.silent").length === 3`)
+	p.wait("their last known colours", `[...document.querySelectorAll(".silent .body")].every((e) =>
+		!e.getAnimations().length && getComputedStyle(e).strokeDasharray === "none" &&
+		getComputedStyle(e).fill === getComputedStyle([...document.querySelectorAll(".bands i")].at(-1)).backgroundColor)`)
 	if value[bool](p, "saw") {
 		t.Error("the page has counted nodes as down")
 	}

@@ -94,7 +94,9 @@ type Config struct {
 	// ObserveFsync receives the duration of each write and sync of the log, and ObserveSnapshot that
 	// of each snapshot saved. They must not block, and may be nil.
 	ObserveFsync, ObserveSnapshot func(time.Duration)
-	PeerSecurity                  *transport.Security // nil: no TLS between peers
+	// ObserveState may read the replicated state after it has changed, until it returns. Optional.
+	ObserveState func(*statemachine.State)
+	PeerSecurity *transport.Security // nil: no TLS between peers
 
 	BackupQueue *backup.Queue // receives every applied entry; may be nil
 

@@ -280,6 +280,14 @@ func (s *State) Warnings() []warning.Warning {
 	return nil
 }
 
+// StackTop returns the result of Traits.StackTop, or the zero value.
+func (s *State) StackTop() api.StackTop {
+	if s.traits.StackTop != nil {
+		return s.traits.StackTop()
+	}
+	return api.StackTop{}
+}
+
 func (s *State) machineHash() uint64 {
 	if s.traits.Hash == nil {
 		return 0

@@ -19,6 +19,8 @@ type Traits struct {
 	Diverged func() bool
 	// Warnings returns the warnings about the state.
 	Warnings func() []warning.Warning
+	// StackTop returns the stack of the last push or pop that this machine has executed.
+	StackTop func() api.StackTop
 	// Queues returns the totals of the store's stacks, in constant time.
 	Queues func() api.QueueStats
 	// View freezes the data in constant time, for an export. Any goroutine may read the result.

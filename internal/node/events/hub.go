@@ -14,6 +14,8 @@ import (
 
 // Hub keeps what one node told in the last minutes. Its methods may be called from any goroutine.
 type Hub struct {
+	Stacks StackTracker
+
 	node uint64
 	life string // names this run of the node
 
@@ -65,7 +67,10 @@ func NewHub(node uint64) *Hub {
 
 // Watcher returns one whose events the Hub keeps.
 func (h *Hub) Watcher() Watcher {
-	return Watcher{Now: now, Tell: h.tell, Text: h.describe, Listens: h.listens}
+	return Watcher{
+		Now: now, Tell: h.tell, Text: h.describe, Listens: h.listens,
+		Stack: func(uint64) *Stack { return h.Stacks.Stack() },
+	}
 }
 
 func now() int64 { return time.Now().UnixMicro() }

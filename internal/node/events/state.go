@@ -24,6 +24,7 @@ type State struct {
 	Answered uint64          `json:"answered"` // requests of clients, since it started
 	Health   string          `json:"health"`
 	Reason   string          `json:"reason"` // a sentence
+	Stack    *Stack          `json:"stack,omitempty"`
 }
 
 // Members are who takes part. While they change, Next are the new voters.

@@ -11,6 +11,8 @@ type Watcher struct {
 	Tell func(Event)
 	Text func(command []byte) string // what one of the machine does; "": it is not known
 
+	Stack func(node uint64) *Stack // see StackTracker; optional
+
 	// Listens says whether somebody wants to see each change of the node, and whether he has just
 	// come. Otherwise the node is told when it changes its role, and once a second.
 	Listens func() (now, anew bool)
@@ -105,6 +107,7 @@ type outline struct {
 	}
 	commit, last, matched raft.Index // matched: the sum of the peers' match indexes
 	votes                 int
+	stack                 *Stack
 	lagging               struct{ applied, durable raft.Index } // these wait for the next sample
 }
 
@@ -268,6 +271,9 @@ func (e *watched) look(now int64, sample bool) {
 	for _, p := range s.Progress {
 		o.matched += p.Match
 	}
+	if e.Stack != nil {
+		o.stack = e.Stack(e.node)
+	}
 	due := o.fate != e.last.fate || e.listens && o != e.last
 	o.lagging.applied, o.lagging.durable = s.Applied, s.Durable
 	if since := now - e.told; sample {
@@ -283,5 +289,7 @@ func (e *watched) look(now int64, sample bool) {
 		tail = log.Tail(LogTold)
 	}
 	e.told, e.last, e.log = now, o, entriesOf(tail, e.log, e.Text)
-	e.tell(stateOf(&s, e.log, e.tick))
+	state := stateOf(&s, e.log, e.tick)
+	state.Stack = o.stack
+	e.tell(state)
 }

@@ -4,8 +4,11 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node/events"
 	"github.com/drystone-store/drystone/internal/proof/sim"
 	"github.com/drystone-store/drystone/internal/store"
@@ -19,6 +22,9 @@ type recorder struct {
 	out    *events.Writer
 	began  bool
 	writes map[uint64]writes // by node
+	stacks map[uint64]*events.StackTracker
+
+	service bool // the commands are not those of the store
 }
 
 // writes hears of a write as soon as it is durable.
@@ -28,10 +34,12 @@ type writes interface{ Wrote(seq uint64) }
 func record(o sim.Options, out io.Writer) (sim.Report, error) {
 	buffered := bufio.NewWriterSize(out, 1<<16)
 	r := &recorder{out: events.NewWriter(buffered), writes: map[uint64]writes{}}
+	r.stacks, r.service, o.Observer = map[uint64]*events.StackTracker{}, o.Service, r
 	r.hears = r.hear
 	r.listen(&o)
 	watched := events.Watcher{
 		Now: r.clock, Tell: r.tell, Text: store.Words, All: true,
+		Stack:   func(node uint64) *events.Stack { return r.tracker(node).Stack() },
 		Listens: func() (bool, bool) { return true, false },
 	}.Watch(o.Engine)
 	o.Engine.Name, o.Engine.New = watched.Name, func(c raft.Config, d raft.Restored) replica.Engine {
@@ -50,6 +58,34 @@ func (r *recorder) tell(e events.Event) {
 		r.out.Begin("sim", 0, numbers(r.nodes))
 	}
 	r.out.Write(e.Append(nil))
+}
+
+func (r *recorder) tracker(node uint64) *events.StackTracker {
+	if r.stacks[node] == nil {
+		r.stacks[node] = &events.StackTracker{}
+	}
+	return r.stacks[node]
+}
+
+// Applied implements sim.Observer.
+func (r *recorder) Applied(node uint64, s *statemachine.State) { r.tracker(node).Observe(s) }
+
+var outcomeNames = map[api.Outcome]string{
+	api.Applied: "applied", api.NotApplied: "not_applied", api.Unknown: "unknown",
+}
+
+// Answered implements sim.Observer.
+func (r *recorder) Answered(node uint64, command []byte, result *api.Result, took time.Duration) {
+	request := events.Request{
+		Operation: "command", Outcome: outcomeNames[result.Outcome], Code: string(result.Code),
+		Index: result.Index, Replayed: result.Replayed, Ms: 1000 * took.Seconds(),
+	}
+	if operation, names := store.DescribeWrite(command); operation != "" && !r.service {
+		if request.Operation = operation; len(names) == 1 {
+			request.Name = names[0]
+		}
+	}
+	r.tell(events.Event{At: r.now, Node: node, Of: request})
 }
 
 // numbers are those of the first nodes.

@@ -57,6 +57,7 @@ func (h *server) onApply() {
 			}
 		}
 	}
+	h.observeState()
 	h.snapshotIfDue()
 	if x.step = 0; len(x.queue) > 0 {
 		h.startApply()

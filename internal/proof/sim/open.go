@@ -82,6 +82,7 @@ func (h *server) open() {
 	h.space = host.DiskSpace{Reserve: h.flags.reserveBytes(), Segment: h.flags.segmentBytes}
 	w.check.opened(h)
 	w.check.applied(h, h.state)
+	h.observeState()
 	w.check.observe(h)
 	h.echoes()
 	w.after(h.local(w.random.between(1, 10*ms)), h, h.onTick)

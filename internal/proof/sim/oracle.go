@@ -106,6 +106,7 @@ func (c *clients) onAnswer(h *server, ticket replica.Ticket, result *api.Result)
 		c.retryByID(op, a)
 	}
 	op.code = result.Code
+	h.observeAnswer(a, op, result)
 	c.settle(op.client, result.Outcome)
 }
 

@@ -43,7 +43,8 @@ type Options struct {
 	Calm    string // troubles that do not happen, like loss,skew
 	Clients int    // so many clients
 
-	Trace io.Writer // a line for every event; nil: none
+	Trace    io.Writer // a line for every event; nil: none
+	Observer Observer  // optional
 
 	OnProgress func(now time.Duration) // is called now and then; nil: nobody wants to know
 	StepsMax   uint64                  // the run ends unfinished after so many events; 0: it does not

@@ -149,6 +149,7 @@ func Start(c Config) (*Server, error) {
 	s.metrics, s.queues = metrics.New(s.sample), newQueueReader(s, &c)
 	c.Node.ObserveFsync, c.Node.ObserveSnapshot = s.metrics.ObserveFsync, s.metrics.ObserveSnapshot
 	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
+	c.Node.ObserveState = s.events.Stacks.Observe
 	if newMachine := c.Node.Machine; newMachine != nil {
 		c.Node.Machine = func() statemachine.Machine { // first called by Load, when s.gateway is set
 			m := newMachine()

@@ -64,6 +64,10 @@ export function cutAt(r, at, heardAt) {
     const votes = Object.entries(n.state.votes || {}).filter(([id]) => reached(known.get(Number(id)), termOf(n.state)));
     n.state = { ...n.state, votes: Object.fromEntries(votes) };
   }
+  for (const { node, list, i } of places) { // a stack is held back with the commit that has changed it
+    const fits = (/** @type {Event} */ s) => (s.stack?.index || 0) <= (node.state.commit || 0);
+    if (!fits(node.state)) node.state = { ...node.state, stack: list.slice(Math.max(0, i - 32), i).findLast(fits)?.stack };
+  }
   return nodes;
 }
 

@@ -40,6 +40,7 @@
  * @property {number|{index:number,term:number}} [snapshot]
  * @property {{voters:number[],next?:number[],learners?:number[]}} [members]
  * @property {Entry[]} [log]
+ * @property {{name:string, size:number, top:string[], index:number}} [stack] from its own state machine, after that index
  * @property {Peer[]} [peers]
  * @property {Object<string,boolean>} [votes]
  * @property {{waited_ms:number,timeout_ms:number}} [timer]
@@ -61,6 +62,7 @@
  * @property {string} [id]
  * @property {string} [operation]
  * @property {string} [name]
+ * @property {string} [name_encoding]
  * @property {string} [who] the name of the request's token
  * @property {string} [outcome]
  * @property {string} [code]

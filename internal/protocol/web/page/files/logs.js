@@ -1,6 +1,7 @@
 // The logs, side by side: equal columns are equal indexes. A node's cells are filled up to its commitIndex.
 import { entryAt } from "./cut.js";
 import { html } from "./html.js";
+import { entryLabels } from "./labels.js";
 import { doing, hue } from "./ring.js";
 import { printable } from "./text.js";
 import { name } from "./verdict.js";
@@ -8,7 +9,8 @@ import { name } from "./verdict.js";
 /** @typedef {import("./scene.js").Scene} Scene */
 /** @typedef {import("./scene.js").Node} Node */
 /** @typedef {import("./events.js").Peer} Peer */
-/** @typedef {(e:import("./events.js").Entry)=>string|undefined} Label what a lesson calls an entry */
+/** @typedef {import("./events.js").Entry} Entry */
+/** @typedef {(e:Entry)=>string|undefined} Label what a lesson calls an entry */
 
 /** @param {{scene:Scene, columns:number, pick:(id:number)=>void, say:(text:string)=>void, label:Label}} p */
 export function Logs({ scene, columns, pick, say, label }) {
@@ -16,6 +18,11 @@ export function Logs({ scene, columns, pick, say, label }) {
   const indexes = Array.from({ length: columns }, (_, i) => end - columns + 1 + i);
   const peers = new Map((scene.leader?.state.peers || []).filter((p) => p.id !== scene.leader?.id).map((p) => [p.id, p]));
   const gap = scene.nodes.some((n) => indexes.some((i) => i <= (n.state.last || 0) && (i > n.reported || !entryAt(n.state, i))));
+  const short = entryLabels(scene.nodes.flatMap((n) => indexes.flatMap((i) => entryAt(n.state, i) || [])).map(textOf));
+  const parts = (/** @type {Entry} */ e) => {
+    const own = label(e) || (e.kind === "noop" && "no-op");
+    return own ? [own] : short.get(textOf(e)) || [];
+  };
   const explain = (/** @type {any} */ e) => e.target.closest(".key")?.title && say(e.target.closest(".key").title);
   return html`<p class="caption"><b>Logs</b>
       <small><i class="key done">3</i> committed; the number is its term</small>
@@ -28,23 +35,26 @@ export function Logs({ scene, columns, pick, say, label }) {
     <thead><tr><td></td>${indexes.map((i) => html`<th scope="col">${i}</th>`)}<td class="lag"></td></tr></thead>
     <tbody>${scene.nodes.map((n) => html`<tr key=${n.id} class=${n.life}>
       <th scope="row"><button onClick=${() => pick(n.id)}>${name(n.id)}</button></th>
-      ${indexes.map((i) => html`<td>${cell(n, i, label)}${marks(peers.get(n.id), i, indexes[0])}</td>`)}
+      ${indexes.map((i) => html`<td>${cell(n, i, parts)}${marks(peers.get(n.id), i, indexes[0])}</td>`)}
       <td class="lag">${lag(n, scene)}</td>
     </tr>`)}</tbody>
   </table>`;
 }
 
-/** @type {(n:Node, index:number, label:Label)=>any} */
-function cell({ state, reported }, index, label) {
+/** @param {Entry} e */
+const textOf = (e) => printable(e.text || e.kind);
+
+/** @type {(n:Node, index:number, parts:(e:Entry)=>string[])=>any} */
+function cell({ state, reported }, index, parts) {
   if (index > (state.last || 0)) return html`<i class="none"></i>`;
   const e = entryAt(state, index);
   const done = index <= (state.commit || 0);
   if (!e) return html`<i class="key gap" title=${`Entry ${index}: the node has it, but has not reported it.`}></i>`;
-  const text = printable(e.text || e.kind);
+  const [verb, rest] = parts(e);
   const note = index > reported ? " The node has not reported it; another node's report proves that it has it." : "";
   return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""} ${note && "gap"}`}
-    title=${`Entry ${index}, term ${e.term}, ${done ? "committed" : "not committed here"}: ${text}.${note}`}>
-    <b>${e.term}</b><bdi>${label(e) || (e.kind === "noop" ? "no-op" : text)}</bdi></i>`;
+    title=${`Entry ${index}, term ${e.term}, ${done ? "committed" : "not committed here"}: ${textOf(e)}.${note}`}>
+    <b>${e.term}</b><bdi><span>${verb}</span>${rest && html`<span>${` ${rest}`}</span>`}</bdi></i>`;
 }
 
 /** A mark before the first column is shown there, with its index. @type {(p:Peer|undefined, index:number, first:number)=>any} */

@@ -64,7 +64,7 @@ export class App {
     this.drawn = 0;
     this.frame = 0;
     /** @type {string[]} */
-    this.rate = []; // what the middle of the ring says of requests, and of faults that have no place in it
+    this.rate = []; // what the corner of the ring says of requests, and of faults that have no place in it
   }
 
   get recording() {

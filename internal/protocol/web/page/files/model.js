@@ -4,6 +4,8 @@
 //
 // Its state is plain data and its chance has a seed. So it can go back to any moment, and on from
 // there in another way.
+import { serve } from "./modelclients.js";
+import { stackOf } from "./modelstore.js";
 
 /** @typedef {import("./events.js").Event} Event */
 /** @typedef {import("./events.js").Entry} Entry */
@@ -68,6 +70,8 @@ export class Model {
       wires: [],
       /** @type {{id:string, fault:any}[]} */
       links: [],
+      /** @type {import("./modelclients.js").Request[]} */
+      requests: [],
     };
     for (const s of this.state.servers) this.reset(s);
   }
@@ -111,11 +115,13 @@ export class Model {
     for (;;) {
       let due = to;
       for (const w of state.wires) due = Math.min(due, w.due);
+      for (const q of state.requests) due = Math.min(due, q.entry ? q.due : q.arrives);
       for (const s of state.servers) if (runs(s)) due = Math.min(due, this.alarm(s), s.told + 250);
       state.now = Math.max(state.now, due);
       const arrived = state.wires.filter((w) => w.due <= state.now);
       state.wires = state.wires.filter((w) => w.due > state.now);
       for (const w of arrived) this.arrive(w);
+      state.requests = state.requests.filter((q) => !serve(this, q));
       for (const s of state.servers) {
         if (runs(s) && this.alarm(s) <= state.now) this.ring(s);
         if (runs(s) && s.told + 250 <= state.now) this.show(s);
@@ -354,7 +360,7 @@ export class Model {
       at: this.now, node: s.id, kind: "node", up: s.up, paused: s.paused, role: s.role, term: s.term,
       vote: s.vote, leader: s.leader, commit: s.commit, applied: s.commit, durable: last(s).index,
       first: s.base.index + 1, last: last(s).index, snapshot: 0, members: { voters: servers.map((x) => x.id) },
-      log: s.log.slice(-24),
+      log: s.log.slice(-24), stack: stackOf(s),
       peers: s.role === "leader" ? Object.entries(s.peers).map(([id, p]) => ({
         id: Number(id), match: p.match, next: p.next, quiet_ms: Math.round(this.now - p.heard),
       })) : undefined,

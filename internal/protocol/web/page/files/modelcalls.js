@@ -1,16 +1,20 @@
 // The model as a source: it takes the calls of a node, so that everything that is tried on it can
 // be tried on a real cluster as it is.
 import { Model } from "./model.js";
+import { submit } from "./modelclients.js";
+import { execute } from "./modelstore.js";
 import { decodeName } from "./names.js";
 import { Recording } from "./recording.js";
 
 /** @typedef {import("./api.js").Reply} Reply */
 /** @typedef {import("./scene.js").Scene} Scene */
 
-/**
- * A request that is in the log, and has no answer yet.
- * @typedef {{index:number, term:number, at:number, due:number, command:any, answer:(r:Reply)=>void}} Waiting
- */
+/** By error code. @type {Object<string, [number, string]>} */
+const failures = {
+  no_leader: [503, "There is no leader. The request was not applied: retry it."],
+  overwritten: [409, "A new leader overwrote the entry. The request was not applied."],
+  outcome_unknown: [504, "The request ended before its node saw it committed. Its outcome is unknown: it may still be applied."],
+};
 
 const saveEvery = 200; // ms of the model, between the states to which it can go back
 
@@ -25,11 +29,11 @@ export class Modelled {
     this.faults = true;
     this.data = true;
     this.trouble = "";
-    this.model = new Model((e) => this.recording.add(e), ids, seed);
+    this.model = new Model((e) => this.record(e), ids, seed);
     /** @type {any[]} */
     this.saved = [this.model.save()];
-    /** @type {Waiting[]} */
-    this.waiting = [];
+    /** The calls without a reply, by request ID. @type {Map<string|undefined, (r:Reply)=>void>} */
+    this.waiting = new Map();
   }
 
   /** @param {number} ms */
@@ -42,7 +46,6 @@ export class Modelled {
   run(to) {
     while (this.model.now < to) {
       this.model.run(Math.min(to, this.model.now + 5));
-      this.waiting = this.waiting.filter((w) => !this.settled(w));
       if (this.model.now >= this.saved[this.saved.length - 1].now + saveEvery) this.saved.push(this.model.save());
     }
     if (this.saved.length > 3000) this.saved.splice(0, 1000);
@@ -58,6 +61,11 @@ export class Modelled {
     this.recording = this.recording.until(state.now);
     this.model.restore(state);
     this.model.run(at);
+    for (const [id, answer] of this.waiting) {
+      if (this.model.state.requests.some((q) => q.id === id)) continue;
+      this.waiting.delete(id);
+      answer(problem(409, "The model went back to before this request."));
+    }
   }
 
   /**
@@ -73,30 +81,15 @@ export class Modelled {
     return dropped;
   }
 
-  /** @param {Waiting} w */
-  settled(w) {
-    if (this.model.now < w.at) w.due = 0; // its time was forgotten
-    for (const s of this.model.state.servers) {
-      const e = s.log[w.index - s.base.index - 1];
-      if (!e || s.commit < w.index) continue;
-      if (e.term === w.term) this.answer(w, "applied", reply(200, this.data_().replies.get(w.index)));
-      else this.answer(w, "not_applied", problem(409, "A new leader overwrote the entry. The request was not applied."));
-      return true;
-    }
-    if (this.model.now < w.due) return false;
-    this.answer(w, "unknown", problem(504, "The request timed out before a majority stored it. Its outcome is unknown: it may still be applied."));
-    return true;
-  }
-
-  /** @type {(w:Waiting, outcome:string, r:Reply)=>void} */
-  answer(w, outcome, r) {
-    const { does, name } = w.command;
-    r.ms = Math.max(0, this.model.now - w.at);
-    if (outcome === "applied") r.headers?.set("Drystone-Index", String(w.index));
-    this.model.tell({
-      at: this.model.now, node: 0, kind: "request", operation: does, name, outcome, ms: r.ms, replayed: !!r.body?.replayed,
-    });
-    w.answer(r);
+  /** Passes an event on, and completes the call that it answers. @param {import("./events.js").Event} e */
+  record(e) {
+    this.recording.add(e);
+    const answer = e.kind === "request" && this.waiting.get(e.id);
+    if (!answer) return;
+    this.waiting.delete(e.id);
+    const r = e.outcome === "applied" ? reply(200, this.data_().replies.get(e.index || 0)) : problem(...failures[e.code || ""]);
+    if (e.index) r.headers?.set("Drystone-Index", String(e.index));
+    answer({ ...r, ms: e.ms || 0 });
   }
 
   /** What the committed commands make of stacks, keys and decisions. */
@@ -126,16 +119,14 @@ export class Modelled {
     const does = kind === "kv" ? (method === "DELETE" ? "delete" : "put") : kind === "decide" ? "decide" : verb;
     const leader = this.model.state.servers
       .filter((s) => s.up && !s.paused && s.role === "leader").sort((a, b) => b.term - a.term)[0];
-    if (!leader) return problem(503, "There is no leader. The request was not applied: retry it.");
+    if (!leader) return problem(...failures.no_leader);
     const value = typeof body === "string" ? body : body?.value ?? "";
     const shown = value.length > 40 ? `${value.length.toLocaleString("en")} bytes` : JSON.stringify(value);
     const text = `${does} ${name}${value && ` ${shown}`}`;
     const command = { does, name, value, key: headers["Idempotency-Key"] || "" };
-    const e = this.model.append(leader, "command", text, command);
-    const at = this.model.now;
+    const id = submit(this.model, leader.id, text, command, 1000 * (parseFloat(headers["Drystone-Timeout"]) || 10));
     this.saved.push(this.model.save());
-    const due = at + 1000 * (parseFloat(headers["Drystone-Timeout"]) || 10);
-    return new Promise((answer) => this.waiting.push({ index: e.index, term: e.term, at, due, command, answer }));
+    return new Promise((answer) => this.waiting.set(id, answer));
   }
 
   /** @type {(method:string, id:string, f:any)=>Promise<Reply>} */
@@ -214,53 +205,6 @@ function reply(status, body) {
 
 /** @type {(status:number, detail:string)=>Reply} */
 const problem = (status, detail) => reply(status, { detail });
-
-/**
- * The state that commands lead to, and the reply to each. A key that was seen is not done again.
- * @param {any[]} log
- */
-export function execute(log) {
-  /** @type {Map<string, string[]>} */
-  const stacks = new Map();
-  /** @type {Map<string, {value:string, revision:string}>} */
-  const keys = new Map();
-  /** @type {Map<string, string>} */
-  const decisions = new Map();
-  /** @type {Map<string, any>} */
-  const seen = new Map();
-  /** @type {Map<number, any>} */
-  const replies = new Map();
-  for (const e of log) {
-    if (!e.command) continue;
-    const { does, name, value, key } = e.command;
-    if (key && seen.has(key)) {
-      replies.set(e.index, { ...seen.get(key), replayed: true });
-      continue;
-    }
-    const stack = stacks.get(name) || [];
-    let r = {};
-    if (does === "push") {
-      stack.push(value);
-      stacks.set(name, stack);
-      r = { size: stack.length, index: e.index };
-    } else if (does === "pop") {
-      const empty = stack.length === 0;
-      r = { values: empty ? [] : [stack.pop()], empty, size: stack.length, index: e.index };
-    } else if (does === "put") {
-      keys.set(name, { value, revision: `r${e.index}` });
-      r = { revision: `r${e.index}` };
-    } else if (does === "delete") {
-      r = { deleted: keys.delete(name) };
-    } else if (does === "decide") {
-      const won = !decisions.has(name);
-      if (won) decisions.set(name, value);
-      r = { value: decisions.get(name), won, index: e.index };
-    }
-    replies.set(e.index, r);
-    if (key) seen.set(key, r);
-  }
-  return { stacks, keys, decisions, replies };
-}
 
 /** Answers GET /v1/browse, the only read of the model. @type {(data:ReturnType<typeof execute>, query:URLSearchParams)=>Reply} */
 function browse({ stacks, keys, decisions }, query) {

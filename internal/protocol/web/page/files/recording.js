@@ -81,6 +81,10 @@ export class Recording {
     this.flights = [];
     /** @type {Event[]} */
     this.requests = [];
+    /** The requests without the answered reads and the page's own listings. @type {Event[]} */
+    this.writes = [];
+    /** The model's requests that have no reply yet, by ID. @type {Map<string|undefined, Event>} */
+    this.asked = new Map();
     /** Elections, refusals, snapshots and the like, without what happens all the time. @type {Event[]} */
     this.notes = [];
     /** @type {Event[]} */
@@ -135,7 +139,11 @@ export class Recording {
       case "got":
       case "lost":
         return this.#ended(e);
+      case "asked":
+        return void this.asked.set(e.id, e);
       case "request":
+        this.asked.delete(e.id);
+        if (e.outcome && e.operation !== "browse") insert(this.writes, e, timeOf);
         return insert(this.requests, e, timeOf);
       case "skipped":
         this.skipped += e.count || 0;
@@ -283,6 +291,7 @@ export class Recording {
     cut(this.flights, startOf);
     this.slow = this.slow.filter((f) => f.end >= from);
     cut(this.requests, timeOf);
+    cut(this.writes, timeOf);
     cut(this.notes, timeOf);
     const old = new Map(cut(this.faults, timeOf).map((e) => [e.id, e]));
     this.faults.unshift(...[...old.values()].filter((e) => !e.healed && (e.fault?.link || e.fault?.cut)).sort((a, b) => a.at - b.at)); // still in force

@@ -1,6 +1,7 @@
 // The ring: one circle for each node. Colour is the term, the arc is the election timer, and the
 // words below say the rest, so that nobody needs to see colours.
 import { html } from "./html.js";
+import { Client, Stack } from "./ringdata.js";
 import { disturbed } from "./scene.js";
 import { name } from "./verdict.js";
 
@@ -17,6 +18,9 @@ export const hue = (term) => `t${(term || 0) % 6}`;
 
 /** How far the rim of a node is from its circle. What moves on it is drawn with the messages. */
 export const rimAt = 7;
+
+/** The width of the stack beside each node; 0: there is no space for one. @type {(scene:Scene, size:Size)=>number} */
+const stackWidth = ({ nodes }, { width }) => (width > 700 ? 72 : nodes.length > 6 ? 0 : 44);
 
 /**
  * Where the nodes stand, and how large they are.
@@ -36,7 +40,7 @@ export function layout(scene, size) {
     radius--;
     half = size.height / 2 - radius - rimAt - 30;
     down = (2 * half) / (1 + Math.max(lowest, 0));
-    across = Math.min(size.width / 2 - Math.max(radius * 1.9, 46), down * (count > 5 ? 2.2 : 1.5));
+    across = Math.min(size.width / 2 - Math.max(radius + rimAt + 8 + stackWidth(scene, size), 46), down * (count > 5 ? 2.2 : 1.7));
   } while (radius > 16 && count > 1 && !angles.every((a, i) => apart(a, angles[(i + 1) % count])));
   const center = { x: size.width / 2, y: size.height / 2 - half + down };
   const at = new Map();
@@ -53,14 +57,22 @@ export function layout(scene, size) {
 export function Ring({ scene, size, picked, pick, rate, line }) {
   const { radius, at, center } = layout(scene, size);
   const leader = scene.leader;
+  const [rim, width] = [radius + rimAt, stackWidth(scene, size)];
+  const beside = (/** @type {Place} */ { x, y }) => { // on the outer side; at the top and the bottom, away from the neighbours
+    const shift = Math.abs(x - center.x) > 1 ? 0 : y < center.y ? -16 : 16;
+    return { x: x < center.x - 1 ? x - rim - 8 - width : x + rim + 8, y: y + width / 3 + shift };
+  };
+  const client = at.size > 2 ? center : { x: Math.max(40, center.x - 200), y: size.height / 2 };
   return html`<svg width=${size.width} height=${size.height} role="group" aria-label="Nodes">
     ${links(scene, at)}
-    ${size.width > 480 && html`<g class="middle" text-anchor="middle">
-      <text class="large" x=${center.x} y=${center.y - 8}>${leader ? `term ${leader.state.term}` : ""}</text>
-      ${rate.map((text, i) => html`<text x=${center.x} y=${center.y + 11 + 16 * i}>${text}</text>`)}
+    ${size.width > 480 && html`<g class="summary">
+      <text class="large" y="30">${leader ? `term ${leader.state.term}` : ""}</text>
+      ${rate.map((text, i) => html`<text y=${49 + 16 * i}>${text}</text>`)}
     </g>`}
     ${scene.nodes.map((n) => html`<${Circle} key=${n.id} n=${n} scene=${scene} r=${radius}
       place=${at.get(n.id)} above=${(at.get(n.id)?.y || 0) < center.y - 1} picked=${picked === n.id} pick=${pick} />`)}
+    ${width > 0 && scene.nodes.map((n) => html`<${Stack} key=${n.id} n=${n} place=${beside(at.get(n.id) || center)} width=${width} />`)}
+    <${Client} scene=${scene} at=${at} place=${client} rim=${rim} narrow=${size.width <= 480} />
     ${line && html`<line class="knife" x1=${line[0].x} y1=${line[0].y} x2=${line[1].x} y2=${line[1].y} />`}
   </svg>`;
 }

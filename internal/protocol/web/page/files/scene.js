@@ -2,6 +2,7 @@
 // pause, a rewind and a file need no code of their own.
 import { cutAt, silentMs } from "./cut.js";
 import { after, arrived, slowMs, startOf, timeOf } from "./recording.js";
+import { departures, exchangesAt, hopMs } from "./requests.js";
 
 /** @typedef {import("./events.js").Event} Event */
 /** @typedef {import("./recording.js").Recording} Recording */
@@ -15,6 +16,7 @@ import { after, arrived, slowMs, startOf, timeOf } from "./recording.js";
  * @property {Node|null} leader the one of the highest term
  * @property {number[]} voters
  * @property {{flight:Flight, way:number}[]} flights way: how much of its way is behind it
+ * @property {import("./requests.js").Exchange[]} exchanges of clients with nodes
  * @property {Event[]} faults those in force
  * @property {Map<number, number>} beats when each leader last sent a heartbeat
  * @property {number} unheard for how many ms the page had got no event
@@ -49,7 +51,7 @@ export function sceneAt(r, at, least, all = false) {
   const members = new Set([...voters, ...nodes.flatMap((n) => n.state.members?.learners || [])]);
   return {
     at, leader, voters, flights: flightsAt(r, at, least, all), faults: faultsAt(r, at), beats: beatsAt(r, at),
-    unheard: at - heardAt, sampled: r.sampledAt(at),
+    unheard: at - heardAt, sampled: r.sampledAt(at), exchanges: exchangesAt(r, at, least),
     nodes: nodes.filter((n) => members.size === 0 || members.has(n.id) || n.life === "up"),
   };
 }
@@ -104,6 +106,9 @@ export function advance(r, at, ms, speed, all) {
   for (const f of recent(r, to, 0)) {
     const shown = (all || matters(f)) && f.start + duration(f) * (f.lost ? lostWay : 1) > at;
     if (shown) to = Math.min(to, Math.max(at, f.start) + (duration(f) * ms) / watchMs);
+  }
+  for (const left of departures(r, to)) {
+    if (left + hopMs > at) to = Math.min(to, Math.max(at, left) + (hopMs * ms) / watchMs);
   }
   return to;
 }

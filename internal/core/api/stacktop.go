@@ -1,0 +1,8 @@
+package api
+
+// StackTop is the top of a stack, for a picture of a node's state. It is not replicated.
+type StackTop struct {
+	Name  string // "": there is no stack to show
+	Size  uint64
+	Items [3]string // the topmost first
+}

@@ -1,0 +1,59 @@
+package events
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// Stack is the top of one stack in a node's own state machine. Listeners cannot derive it from the
+// log, of which they see only the end, and in which a duplicate looks like any other request.
+type Stack struct {
+	Name  string   `json:"name"`
+	Size  uint64   `json:"size"`
+	Top   []string `json:"top"`   // up to three items, the topmost first
+	Index uint64   `json:"index"` // the applied index at which it was first seen like this
+}
+
+// StackTracker passes a Stack from the goroutine that applies the log to a Watcher.
+type StackTracker struct {
+	mu    sync.Mutex
+	top   api.StackTop
+	index uint64
+	stack *Stack // nil: top is not formatted yet
+}
+
+// Observe reads a state after it has changed. It does not allocate.
+func (t *StackTracker) Observe(s *statemachine.State) {
+	top := s.StackTop()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if top != t.top {
+		t.top, t.index, t.stack = top, s.Point().Index, nil
+	}
+}
+
+// Stack returns the same pointer until the stack changes, and nil if there is none.
+func (t *StackTracker) Stack() *Stack {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.stack == nil && t.top.Name != "" {
+		t.stack = &Stack{Name: abbreviate(t.top.Name), Size: t.top.Size, Index: t.index, Top: []string{}}
+		for _, item := range t.top.Items[:min(t.top.Size, uint64(len(t.top.Items)))] {
+			t.stack.Top = append(t.stack.Top, abbreviate(item))
+		}
+	}
+	return t.stack
+}
+
+// abbreviate returns the first 24 characters of s as valid UTF-8.
+func abbreviate(s string) string {
+	short := fmt.Sprintf("%.24s", s)
+	if len(short) < len(s) {
+		short += "…"
+	}
+	return strings.ToValidUTF8(short, "\uFFFD")
+}

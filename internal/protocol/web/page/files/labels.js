@@ -1,0 +1,46 @@
+// Short labels for texts that stand side by side. They leave out what the texts have in common.
+
+/** @type {(a:string, b:string)=>number} */
+function commonLength(a, b) {
+  let i = 0;
+  while (i < a.length && a[i] === b[i]) i++;
+  return i;
+}
+
+/** @type {(text:string, max:number)=>string} */
+export function clip(text, max) {
+  const chars = [...text];
+  return chars.length > max ? `${chars.slice(0, max - 1).join("")}…` : text;
+}
+
+/** Shortens a word, and keeps the place where it differs from the most similar other one. @type {(word:string, others:string[], max:number)=>string} */
+export function distinguish(word, others, max) {
+  const chars = [...word];
+  const same = Math.max(0, ...others.filter((o) => o !== word).map((o) => [...word.slice(0, commonLength(word, o))].length));
+  if (chars.length <= max || same < max - 1) return clip(word, max);
+  return `…${clip(chars.slice(Math.min(same - 1, chars.length - max + 1)).join(""), max - 1)}`;
+}
+
+/** @type {(text:string)=>string[]} */
+const wordsOf = (text) => text.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) || [];
+
+/**
+ * Returns for each entry's text its verb, which may be cut, and the words that tell it from the others.
+ * @param {string[]} texts
+ * @returns {Map<string, [string, string]>}
+ */
+export function entryLabels(texts) {
+  const all = new Map([...new Set(texts)].map((text) => [text, wordsOf(text)]));
+  return new Map([...all].map(([text, words]) => {
+    let similar = [...all.values()]; // those with the same words so far
+    const rest = words.map((word, i) => {
+      const others = similar.map((o) => o[i] || "").filter((o) => o !== word);
+      similar = similar.filter((o) => o[i] === word);
+      return { word, others };
+    }).slice(1);
+    const differing = rest.filter((w) => w.others.length);
+    const kept = text.length <= 12 ? rest : differing.length ? differing.slice(-2) : /["…]$/.test(text) ? rest.slice(-1) : null;
+    if (!kept) return [text, [text, ""]];
+    return [text, [words[0] || "", kept.map((w) => distinguish(w.word, w.others, kept.length > 1 ? 5 : 10)).join(" ")]];
+  }));
+}
