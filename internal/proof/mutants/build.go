@@ -16,14 +16,16 @@ const tag = "mutants"
 
 // versionSuffix is what a mutated binary adds to its version, so that nobody takes it for a real
 // one.
-const versionSuffix = "+mutant.%s"
+const versionSuffix = "+mutant."
 
-// signature is the file that does so, in package main of cmd/drystone.
+// signature is the file that does so, in package main of cmd/drystone. It takes a mutant's ID.
 const signature = `//go:build ` + tag + `
 
 package main
 
-func init() { app.Version += "` + versionSuffix + `" }
+import "os"
+
+func init() { app.Version += os.ExpandEnv("` + versionSuffix + `%s") }
 `
 
 // moduleRoot returns the directory of go.mod.
@@ -47,39 +49,36 @@ func (t *tree) overlay(dir string, m *mutant) (replace string, changed []string,
 		return "", nil, err
 	}
 	changed = packages(files)
-	files["cmd/drystone/mutant.go"] = fmt.Sprintf(signature, m.id)
+	replace, err = t.writeOverlay(dir, files, m.id)
+	return replace, changed, err
+}
+
+// writeOverlay is overlay for given files. The binary's version ends with id.
+func (t *tree) writeOverlay(dir string, files map[string]string, id string) (string, error) {
+	files["cmd/drystone/mutant.go"] = fmt.Sprintf(signature, id)
 	paths := map[string]string{}
 	for name, text := range files {
 		at := filepath.Join(dir, strings.ReplaceAll(name, "/", "_"))
 		if err := os.WriteFile(at, []byte(text), 0o600); err != nil {
-			return "", nil, err
+			return "", err
 		}
 		paths[filepath.Join(t.root, name)] = at
 	}
 	b, err := json.Marshal(map[string]any{"Replace": paths})
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
-	replace = filepath.Join(dir, "overlay.json")
-	return replace, changed, os.WriteFile(replace, b, 0o600)
+	replace := filepath.Join(dir, "overlay.json")
+	return replace, os.WriteFile(replace, b, 0o600)
 }
 
-// buildBinary builds the binary of a mutant, or the unchanged one if m is nil. It writes the
-// overlay into dir.
-func buildBinary(t *tree, dir, binary string, m *mutant) error {
+// buildBinary builds drystone with an overlay, or for "" unchanged.
+func buildBinary(t *tree, overlay, binary string) error {
 	binary, err := filepath.Abs(binary)
 	if err != nil {
 		return err
 	}
-	args := []string{"build", "-o", binary}
-	if m != nil {
-		replace, _, err := t.overlay(dir, m)
-		if err != nil {
-			return err
-		}
-		args = append(args, "-overlay", replace, "-tags", tag)
-	}
-	c := exec.Command("go", append(args, "./cmd/drystone")...)
+	c := exec.Command("go", "build", "-o", binary, "-overlay", overlay, "-tags", tag, "./cmd/drystone")
 	c.Dir = t.root
 	if out, err := c.CombinedOutput(); err != nil {
 		return fmt.Errorf("build: %w\n%s", err, bytes.TrimSpace(out))

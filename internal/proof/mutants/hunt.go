@@ -1,13 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 )
 
 // hunt finds out which tests notice mutants. It tries several mutants at a time.
@@ -15,21 +14,33 @@ type hunt struct {
 	tree     *tree
 	temp     string
 	original string // the binary without a mutant
+	combined string // the binary with all of them
 	limits   limits
 	layers   bool
 	jobs     int
-	baseline *baseline
+	bench    *bench
 	told     *progress
+
+	confirmed onceEach
+}
+
+// build builds the binaries. They have all mutants, so that the build cache serves any selection.
+func (h *hunt) build(all []mutant) error {
+	files, err := h.tree.withAll(all)
+	if err != nil {
+		return err
+	}
+	overlay, err := h.tree.writeOverlay(h.temp, files, "$"+selector)
+	if err != nil {
+		return err
+	}
+	h.bench = &bench{root: h.tree.root, dir: h.temp, overlay: overlay}
+	h.original, h.combined = filepath.Join(h.temp, "original"), filepath.Join(h.temp, "combined")
+	return errors.Join(buildBinary(h.tree, "", h.original), buildBinary(h.tree, overlay, h.combined))
 }
 
 // all tries mutants, and calls done with each as soon as it has been tried, one call at a time.
 func (h *hunt) all(mutants []*mutant, done func(*mutant, *outcome) error) ([]outcome, error) {
-	h.original = filepath.Join(h.temp, "original")
-	if err := buildBinary(h.tree, h.temp, h.original, nil); err != nil {
-		return nil, err
-	}
-	h.baseline = &baseline{checked: map[string]error{},
-		bench: bench{root: h.tree.root, dir: h.temp, built: map[string]string{}}}
 	outcomes := make([]outcome, len(mutants))
 	var mu sync.Mutex
 	var first error
@@ -73,39 +84,30 @@ func (h *hunt) all(mutants []*mutant, done func(*mutant, *outcome) error) ([]out
 
 // try tries one mutant.
 func (h *hunt) try(m *mutant) (o outcome, err error) {
-	dir, err := os.MkdirTemp(h.temp, m.id+"-")
-	if err != nil {
-		return o, err
-	}
-	defer os.RemoveAll(dir)
 	if h.limits.runs > 0 {
-		binary := filepath.Join(dir, "drystone")
-		if err := buildBinary(h.tree, dir, binary, m); err != nil {
+		if err := saysWhatItIs(h.combined, m); err != nil {
 			return o, err
 		}
-		if err := saysWhatItIs(binary, m); err != nil {
+		if o, err = simulate(h.combined, m, h.limits); err != nil {
 			return o, err
 		}
-		if o, err = simulate(binary, m.flags, h.limits); err != nil {
-			return o, err
-		}
-		if err := confirm(h.original, m.flags, &o); err != nil {
+		if err := h.confirm(m, &o); err != nil {
 			return o, err
 		}
 	}
-	if h.layers {
-		o.tests, err = h.noticedBy(dir, m)
+	if h.layers || !o.killed() {
+		o.tests, err = h.noticedBy(m)
 	}
 	return o, err
 }
 
 // saysWhatItIs returns an error for a binary that was built without its overlay.
 func saysWhatItIs(binary string, m *mutant) error {
-	out, err := exec.Command(binary, "version").Output()
+	out, err := selecting(m.id, exec.Command(binary, "version")).Output()
 	if err != nil {
 		return fmt.Errorf("query the binary's version: %w", err)
 	}
-	if !strings.Contains(string(out), fmt.Sprintf(versionSuffix, m.id)) {
+	if !strings.Contains(string(out), versionSuffix+m.id) {
 		return fmt.Errorf("the binary reports the unexpected version %s", out)
 	}
 	return nil
@@ -113,19 +115,25 @@ func saysWhatItIs(binary string, m *mutant) error {
 
 // confirm runs the seeds that failed again with the unchanged binary. One that fails there too says
 // nothing about the mutant, and is an error.
-func confirm(original, flags string, o *outcome) error {
+func (h *hunt) confirm(m *mutant, o *outcome) error {
 	for run, n := range o.seeds {
 		if n == survived {
 			continue
 		}
-		seed := firstSeed(run) + n - 1
-		v, err := simulateFrom(original, flags, seed, 2, time.Minute, 1)
-		if err != nil {
-			return err
-		}
-		if v.seeds == 1 {
-			return fmt.Errorf("seed %d fails without a mutant as well: %s", seed, v.property)
+		args := fmt.Sprint("sim --no-shrink --seed ", firstSeed(run)+n-1, " ", m.flags)
+		if err := h.confirmed.do(args, func() error {
+			return exec.Command(h.original, strings.Fields(args)...).Run()
+		}); err != nil {
+			return fmt.Errorf("`drystone %s` fails without a mutant as well: %w", args, err)
 		}
 	}
 	return nil
+}
+
+// onceEach runs one function for each key, and remembers its error.
+type onceEach struct{ functions sync.Map }
+
+func (o *onceEach) do(key string, f func() error) error {
+	once, _ := o.functions.LoadOrStore(key, sync.OnceValue(f))
+	return once.(func() error)()
 }

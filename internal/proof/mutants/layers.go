@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 )
 
 // layer is a part of the tests, other than the simulator's seeds.
@@ -48,72 +47,54 @@ var otherLayers = []layer{
 	{"scenarios", "internal/proof/sim", []string{"-test.run=^TestScenarios$"}}, own("internal/node"),
 }
 
-// bench builds and runs tests of the repository, with a mutant or without.
+// bench builds the tests of the repository with all mutants, and runs them with one or none.
 type bench struct {
-	root, dir string
-	overlay   string            // "": without a mutant
-	built     map[string]string // test binaries by package
+	root, dir, overlay string
+	built, checked     onceEach
 }
 
 // noticedBy returns the tests of other layers that notice a mutant.
-func (h *hunt) noticedBy(dir string, m *mutant) (tests []string, err error) {
-	replace, changed, err := h.tree.overlay(dir, m)
+func (h *hunt) noticedBy(m *mutant) (tests []string, err error) {
+	files, err := h.tree.with(m)
 	if err != nil {
 		return nil, err
 	}
-	b := bench{h.tree.root, dir, replace, map[string]string{}}
-	try := func(l layer) error {
-		test, err := b.try(l)
-		if err != nil || test == "" {
-			return err
+	nearest := layers(packages(files))
+	for i, l := range append(nearest, otherLayers...) {
+		if i >= len(nearest) && len(tests) > 0 {
+			break
 		}
-		tests = append(tests, test)
-		return h.baseline.check(l)
-	}
-	for _, l := range layers(changed) {
-		if err := try(l); err != nil {
-			return tests, err
+		test, err := h.bench.try(l, m.id)
+		if err == nil && test != "" {
+			tests, err = append(tests, test), h.bench.check(l)
 		}
-	}
-	for i := 0; i < len(otherLayers) && len(tests) == 0; i++ {
-		if err := try(otherLayers[i]); err != nil {
+		if err != nil {
 			return tests, err
 		}
 	}
 	return tests, nil
 }
 
-// baseline checks that the tests which notice a mutant pass without it. It runs each layer once.
-type baseline struct {
-	mu      sync.Mutex
-	bench   bench
-	checked map[string]error
-}
-
-func (s *baseline) check(l layer) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err, known := s.checked[l.name]
-	if known {
+// check returns an error unless a layer passes without a mutant.
+func (b *bench) check(l layer) error {
+	return b.checked.do(l.name, func() error {
+		test, err := b.try(l, "")
+		if err == nil && test != "" {
+			err = fmt.Errorf("it fails without a mutant as well: %s", test)
+		}
 		return err
-	}
-	test, err := s.bench.try(l)
-	if err == nil && test != "" {
-		err = fmt.Errorf("it fails without a mutant as well: %s", test)
-	}
-	s.checked[l.name] = err
-	return err
+	})
 }
 
-// try runs a layer and returns the test that fails, "" if none does.
-func (b *bench) try(l layer) (string, error) {
+// try runs a layer with a mutant, and returns the test that fails, "" if none does.
+func (b *bench) try(l layer, id string) (string, error) {
 	binary, err := b.build(l.dir)
 	if err != nil {
 		return "", err
 	}
-	c := exec.Command(binary, append([]string{"-test.timeout=5m"}, l.args...)...)
+	c := exec.Command(binary, append([]string{"-test.timeout=5m", "-test.failfast"}, l.args...)...)
 	c.Dir = filepath.Join(b.root, l.dir)
-	out, err := c.CombinedOutput()
+	out, err := selecting(id, c).CombinedOutput()
 	var exit *exec.ExitError
 	switch {
 	case err == nil:
@@ -125,20 +106,15 @@ func (b *bench) try(l layer) (string, error) {
 }
 
 func (b *bench) build(dir string) (string, error) {
-	if b.built[dir] == "" {
-		binary := filepath.Join(b.dir, dir+".test")
-		args := []string{"test", "-c", "-o", binary}
-		if b.overlay != "" {
-			args = append(args, "-overlay", b.overlay, "-tags", tag)
-		}
-		c := exec.Command("go", append(args, "./"+dir)...)
+	binary := filepath.Join(b.dir, dir+".test")
+	return binary, b.built.do(dir, func() error {
+		c := exec.Command("go", "test", "-c", "-vet=off", "-o", binary, "-overlay", b.overlay, "./"+dir)
 		c.Dir = b.root
 		if out, err := c.CombinedOutput(); err != nil {
-			return "", fmt.Errorf("build the tests of %s: %w\n%s", dir, err, out)
+			return fmt.Errorf("build the tests of %s: %w\n%s", dir, err, out)
 		}
-		b.built[dir] = binary
-	}
-	return b.built[dir], nil
+		return nil
+	})
 }
 
 var (

@@ -15,14 +15,14 @@ func main() {
 	var c command
 	var only string
 	flag.StringVar(&only, "only", "", "comma-separated IDs of the mutants to run (default all)")
-	flag.IntVar(&c.limits.runs, "runs", 5,
+	flag.IntVar(&c.limits.runs, "runs", 1,
 		"simulator runs for each mutant, from different seeds; 0: only the other tests")
-	flag.IntVar(&c.limits.seeds, "seeds", 20_000, "maximum number of seeds for each mutant, over "+
+	flag.IntVar(&c.limits.seeds, "seeds", 200, "maximum number of seeds for each mutant, over "+
 		"all runs")
-	flag.DurationVar(&c.limits.within, "cap", 10*time.Minute, "timeout for each mutant, over all runs")
+	flag.DurationVar(&c.limits.within, "cap", 30*time.Minute, "timeout for each mutant, over all runs")
 	flag.IntVar(&c.limits.workers, "workers", 1, "parallel simulations for each mutant")
 	flag.IntVar(&c.jobs, "jobs", runtime.NumCPU(), "number of mutants to run in parallel")
-	flag.BoolVar(&c.layers, "layers", true, "also run the other tests")
+	flag.BoolVar(&c.layers, "layers", false, "run the other tests for each mutant, not only survivors")
 	flag.BoolVar(&c.write, "write", false, "write the table in the mutants' README.md")
 	flag.StringVar(&c.output, "o", "", "only build the binary of the mutant that -only names, at "+
 		"this path")
@@ -60,7 +60,7 @@ func (c *command) run() error {
 	if err != nil {
 		return err
 	}
-	chosen, err := c.choose(code, all)
+	chosen, err := c.choose(all)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,11 @@ func (c *command) run() error {
 		if len(c.only) != 1 {
 			return fmt.Errorf("-o needs exactly one mutant, named by -only")
 		}
-		return buildBinary(code, temp, c.output, chosen[0])
+		overlay, _, err := code.overlay(temp, chosen[0])
+		if err != nil {
+			return err
+		}
+		return buildBinary(code, overlay, c.output)
 	}
 	if c.write && c.limits.runs == 0 {
 		return fmt.Errorf("-write needs at least one simulator run")
@@ -84,6 +88,9 @@ func (c *command) run() error {
 	h := hunt{tree: code, temp: temp, limits: c.limits, layers: c.layers, jobs: max(c.jobs, 1),
 		told: newProgress(os.Stderr, len(chosen))}
 	began := time.Now()
+	if err := h.build(all); err != nil {
+		return err
+	}
 	rows := map[string]string{}
 	outcomes, err := h.all(chosen, func(m *mutant, o *outcome) error {
 		rows[m.id] = row(m, o, c.limits)
@@ -107,14 +114,10 @@ func (c *command) run() error {
 	return s.verdict()
 }
 
-// choose returns the mutants that -only names, or all. A mutant that does not fit the code is an
-// error, here rather than after hours of work.
-func (c *command) choose(code *tree, all []mutant) (chosen []*mutant, err error) {
+// choose returns the mutants that -only names, or all.
+func (c *command) choose(all []mutant) (chosen []*mutant, err error) {
 	for i := range all {
 		if m := &all[i]; c.only == nil || slices.Contains(c.only, m.id) {
-			if _, err := code.with(m); err != nil {
-				return nil, err
-			}
 			chosen = append(chosen, m)
 		}
 	}

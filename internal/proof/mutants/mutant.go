@@ -83,7 +83,7 @@ func number(id string) (n int) {
 //	+++
 //	what takes its place, or nothing
 //
-// The function is found wherever it is; a type, a constant or a variable will do as well. Its type
+// The function is found wherever it is. A hunk may also add fields to a struct. A function's type
 // or package is needed, as in Raft.Step or raft.Raft.Step, only if another function with that name
 // has the same code. The code must be there once, with any comments and line breaks. What takes its
 // place can use only what the file imports.

@@ -40,6 +40,15 @@ func TestMutantsFit(t *testing.T) {
 			}
 		}
 	}
+	files, err := code.withAll(all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range packages(files) {
+		if err := c.check(dir, files); err != nil {
+			t.Errorf("all mutants together: %v", err)
+		}
+	}
 }
 
 func refuses(t *testing.T, c *typeChecker) {
@@ -140,6 +149,9 @@ func (c *typeChecker) check(dir string, replaced map[string]string) error {
 	p, err := build.Default.ImportDir(filepath.Join(c.root, dir), 0)
 	if err != nil {
 		return err
+	}
+	if _, combined := replaced[dir+"/mutants.go"]; combined {
+		p.GoFiles = append(p.GoFiles, "mutants.go")
 	}
 	var files []*ast.File
 	for _, name := range p.GoFiles {

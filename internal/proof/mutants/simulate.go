@@ -59,13 +59,13 @@ const hangGrace = 2 * time.Minute
 
 // simulate runs the simulator of a binary several times, from different seeds, each time until a
 // seed fails. What one run leaves of its seeds and time is shared by those after it.
-func simulate(binary, flags string, l limits) (outcome, error) {
+func simulate(binary string, m *mutant, l limits) (outcome, error) {
 	began := time.Now()
 	var o outcome
 	for run := range l.runs {
 		slot := max(time.Second, (l.within-time.Since(began))/time.Duration(l.runs-run))
 		seeds := (l.seeds - o.tried) / (l.runs - run)
-		v, err := simulateFrom(binary, flags, firstSeed(run), seeds, slot, l.workers)
+		v, err := simulateFrom(binary, m, firstSeed(run), seeds, slot, l.workers)
 		if err != nil {
 			return o, err
 		}
@@ -87,7 +87,7 @@ type verdict struct {
 	property string
 }
 
-func simulateFrom(binary, flags string, first, seeds int, within time.Duration, workers int) (
+func simulateFrom(binary string, m *mutant, first, seeds int, within time.Duration, workers int) (
 	verdict, error,
 ) {
 	ctx, cancel := context.WithTimeout(context.Background(), within+hangGrace)
@@ -95,10 +95,10 @@ func simulateFrom(binary, flags string, first, seeds int, within time.Duration, 
 	c := exec.CommandContext(ctx, binary, "sim", "--seed", strconv.Itoa(first),
 		"--seeds", strconv.Itoa(max(seeds, 2)), "--for", within.String(),
 		"--workers", strconv.Itoa(workers), "--no-shrink")
-	c.Args = append(c.Args, strings.Fields(flags)...)
+	c.Args = append(c.Args, strings.Fields(m.flags)...)
 	var out bytes.Buffer
 	c.Stdout, c.Stderr = &out, &out
-	err := c.Run()
+	err := selecting(m.id, c).Run()
 	if ctx.Err() != nil {
 		// One seed does not end. Anybody would notice that, so it counts as a kill.
 		return hung(out.String(), first), nil

@@ -26,6 +26,10 @@ type declaration struct {
 	name     string // internal/core/replica.Replica.Step
 	file     string
 	from, to int // bytes of the file's text
+
+	body     int    // the offset of a function's opening brace, or else 0
+	results  string // of a function
+	isStruct bool
 }
 
 // is reports whether name is a name of d: Step, Replica.Step, replica.Replica.Step and so on.
@@ -68,8 +72,16 @@ func (t *tree) add(file, text string) error {
 	t.texts[file] = text
 	offset := files.File(f.FileStart).Offset
 	declare := func(n ast.Node, name string) {
-		t.declarations = append(t.declarations,
-			declaration{path.Dir(file) + "." + name, file, offset(n.Pos()), offset(n.End())})
+		d := declaration{
+			name: path.Dir(file) + "." + name, file: file, from: offset(n.Pos()), to: offset(n.End()),
+		}
+		if f, ok := n.(*ast.FuncDecl); ok && f.Body != nil {
+			d.body = offset(f.Body.Lbrace)
+			d.results = strings.TrimSpace(text[offset(f.Type.Params.End()):d.body])
+		} else if spec, ok := n.(*ast.TypeSpec); ok {
+			_, d.isStruct = spec.Type.(*ast.StructType)
+		}
+		t.declarations = append(t.declarations, d)
 	}
 	for _, d := range f.Decls {
 		switch d := d.(type) {
@@ -126,9 +138,9 @@ func sameCode(a, b []lexeme) bool {
 	return slices.EqualFunc(a, b, func(a, b lexeme) bool { return a.text == b.text })
 }
 
-// change replaces a part of a file.
+// change replaces a part of a declaration.
 type change struct {
-	file     string
+	in       *declaration
 	from, to int
 	new      string
 }
@@ -139,7 +151,7 @@ func (t *tree) find(d *declaration, h *hunk) (all []change) {
 	old, has := lexemes(h.old), lexemes(t.texts[d.file][d.from:d.to])
 	for i := range len(has) - len(old) + 1 {
 		if part := has[i : i+len(old)]; sameCode(part, old) {
-			all = append(all, change{d.file, d.from + part[0].from, d.from + part[len(old)-1].to, h.new})
+			all = append(all, change{d, d.from + part[0].from, d.from + part[len(old)-1].to, h.new})
 		}
 	}
 	return all
@@ -167,9 +179,7 @@ func (t *tree) change(h *hunk) (change, error) {
 		len(all), elsewhere, h.old)
 }
 
-// with returns the files that a mutant changes, with their new texts, by path from the root.
-func (t *tree) with(m *mutant) (map[string]string, error) {
-	var changes []change
+func (t *tree) changesOf(m *mutant) (changes []change, _ error) {
 	for i := range m.hunks {
 		c, err := t.change(&m.hunks[i])
 		if err != nil {
@@ -177,20 +187,33 @@ func (t *tree) with(m *mutant) (map[string]string, error) {
 		}
 		changes = append(changes, c)
 	}
+	return changes, nil
+}
+
+// with returns the files that a mutant changes, with their new texts, by path from the root.
+func (t *tree) with(m *mutant) (map[string]string, error) {
+	changes, err := t.changesOf(m)
+	if err != nil {
+		return nil, err
+	}
+	return t.apply(changes)
+}
+
+func (t *tree) apply(changes []change) (map[string]string, error) {
 	// The last change of a file comes first, so that the offsets of the others stay right.
-	slices.SortFunc(changes, func(a, b change) int { return b.from - a.from })
+	slices.SortStableFunc(changes, func(a, b change) int { return b.from - a.from })
 	texts := map[string]string{}
 	for i, c := range changes {
 		for _, later := range changes[:i] {
-			if c.file == later.file && c.to > later.from {
-				return nil, fmt.Errorf("%s: two of its changes overlap in %s", m.id, c.file)
+			if c.in == later.in && c.to > later.from {
+				return nil, fmt.Errorf("two changes of %s overlap", c.in.name)
 			}
 		}
-		text, changed := texts[c.file]
+		text, changed := texts[c.in.file]
 		if !changed {
-			text = t.texts[c.file]
+			text = t.texts[c.in.file]
 		}
-		texts[c.file] = text[:c.from] + c.new + text[c.to:]
+		texts[c.in.file] = text[:c.from] + c.new + text[c.to:]
 	}
 	return texts, nil
 }

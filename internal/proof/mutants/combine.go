@@ -1,0 +1,81 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+)
+
+// A change of package raft recompiles most of the program, which takes longer than to find most
+// mutants. So a hunt builds each program once, with all mutants, and this variable selects one.
+const selector = "MUTANT"
+
+// selecting returns a command that runs a combined program with a mutant, or for "" with none.
+func selecting(id string, c *exec.Cmd) *exec.Cmd {
+	c.Env = append(os.Environ(), selector+"="+id)
+	return c
+}
+
+// withAll is like with, for a combined program. A mutated function begins with a branch to each of
+// its mutated bodies. The fields that a mutant adds to a struct are always there.
+func (t *tree) withAll(mutants []mutant) (map[string]string, error) {
+	var all []change
+	switches := map[string]string{} // their declarations, by directory
+	for i := range mutants {
+		m := &mutants[i]
+		changes, err := t.changesOf(m)
+		if err != nil {
+			return nil, err
+		}
+		byFunction, dirs := map[*declaration][]change{}, map[string]bool{}
+		for _, c := range changes {
+			switch dirs[path.Dir(c.in.file)] = true; {
+			case c.in.body > 0 && c.from > c.in.body:
+				byFunction[c.in] = append(byFunction[c.in], c)
+			case c.in.isStruct && onlyAdds(t.texts[c.in.file][c.from:c.to], c.new):
+				all = append(all, c)
+			default:
+				return nil, fmt.Errorf("%s: %s: a mutant can only change the body of a function, or "+
+					"add fields to a struct", m.id, c.in.name)
+			}
+		}
+		for d, changes := range byFunction {
+			branch, err := t.branch(m, d, changes)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, change{d, d.body + 1, d.body + 1, branch})
+		}
+		for dir := range dirs {
+			switches[dir] += fmt.Sprintf("var mutant%s = os.Getenv(%q) == %[1]q\n", m.id, selector)
+		}
+	}
+	files, err := t.apply(all)
+	if err != nil {
+		return nil, err
+	}
+	for dir, declarations := range switches {
+		files[dir+"/mutants.go"] = "package " + path.Base(dir) + "\nimport \"os\"\n" + declarations
+	}
+	return files, nil
+}
+
+func onlyAdds(old, new string) bool {
+	was, is := lexemes(old), lexemes(new)
+	return len(is) > len(was) && sameCode(was, is[:len(was)])
+}
+
+// branch returns a statement that runs a function's changed body if the mutant is selected.
+func (t *tree) branch(m *mutant, d *declaration, changes []change) (string, error) {
+	files, err := t.apply(changes)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", m.id, err)
+	}
+	text := files[d.file]
+	body := text[d.body : d.to+len(text)-len(t.texts[d.file])]
+	if d.results == "" {
+		return fmt.Sprintf("if mutant%s { func() %s(); return };", m.id, body), nil
+	}
+	return fmt.Sprintf("if mutant%s { return func() %s %s() };", m.id, d.results, body), nil
+}
