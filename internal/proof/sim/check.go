@@ -42,6 +42,9 @@ type checker struct {
 	stood     map[candidacy]bool // true: a leader told it to
 	cluster   string
 
+	acknowledged map[candidacy]raft.Index // the most, by a node in a term
+	readRounds   map[readRound]bool
+
 	first       *configuration                   // that the log begins with
 	decided     []decided                        // the configurations that are committed
 	configs     map[raft.Position]*configuration // those of all logs
@@ -96,6 +99,7 @@ type view struct {
 	since   int64      // ticks when it started, and one
 	stirred bool       // since then it heard more than pre-votes, or stood
 	inForce *configuration
+	backed  int64 // the last tick at which it had a majority, or needed none
 }
 
 func newChecker(w *world) checker {
@@ -103,7 +107,8 @@ func newChecker(w *world) checker {
 		world: w, chain: chain{}, leaders: map[raft.Term]office{}, votes: map[ballot]raft.NodeID{},
 		stood: map[candidacy]bool{}, configs: map[raft.Position]*configuration{},
 		directories: map[string]*record{}, known: map[string]bool{}, boots: map[stream]bool{},
-		admitted: map[string]int64{}, replaces: map[uint64]int64{},
+		admitted: map[string]int64{}, replaces: map[uint64]int64{}, readRounds: map[readRound]bool{},
+		acknowledged: map[candidacy]raft.Index{},
 	}
 }
 
@@ -153,6 +158,7 @@ func (c *checker) observe(h *server) {
 		c.matches(h, was.Progress)
 	}
 	c.leads(h)
+	c.hasQuorum(h, leadsOn)
 	c.stands(h)
 	c.configured(h)
 	if was.Role != s.Role || !sameTerm {
@@ -228,9 +234,14 @@ func (c *checker) counted(h *server, from raft.Index) {
 	}
 }
 
-// matches checks that a leader never forgets what a peer has acknowledged to it.
+// matches checks that a leader counts only what a peer has acknowledged, and never forgets that.
 func (c *checker) matches(h *server, was []raft.Progress) {
 	for _, now := range h.seen.status.Progress {
+		most := c.acknowledged[candidacy{h.seen.status.Hard.CurrentTerm, now.ID}]
+		if now.ID != h.id && now.Match > most {
+			h.fail(honestAcks, "has matchIndex %d for n%d, which has acknowledged only entry %d",
+				now.Match, now.ID, most)
+		}
 		for _, p := range was {
 			if p.ID == now.ID && p.Match > now.Match {
 				h.fail(monotony, "leads term %d and lowers matchIndex of n%d from %d to %d",

@@ -13,6 +13,7 @@ import (
 const (
 	electedByQuorum = "Elected By Quorum"  // of the configuration in the winner's log
 	enoughLeft      = "Enough Left"        // a majority of those who stay is there
+	checkQuorum     = "Check Quorum"       // a leader without a majority steps down
 	oneChange       = "One Change"         // at most one configuration is not committed
 	logDecides      = "Log Decides"        // the configuration is that of snapshot and log
 	caughtUpFirst   = "Caught Up First"    // whoever counts has the log
@@ -92,7 +93,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 		c.caughtUp(h, f, e.Index)
 		c.enoughLeft(h, f, e.Index)
 		c.sparesConnected(h, f)
-		c.world.turn(h)
+		c.world.turn(h, f)
 	}
 }
 
@@ -125,6 +126,16 @@ const latelySlack = 3
 func (c *checker) lately(h *server, r *record) bool {
 	tick, ever := h.ears[r]
 	return r == h.record || ever && h.ticks-tick <= int64(c.world.plan.raft.ElectionTicks)+latelySlack
+}
+
+// hasQuorum checks that a leader steps down soon after it has lost its majority (thesis §6.2).
+func (c *checker) hasQuorum(h *server, leadsOn bool) {
+	v, f := &h.seen, c.inForce(&h.record.handed)
+	if !leadsOn || f != v.inForce || c.agree(f, func(r *record) bool { return c.lately(h, r) }) {
+		v.backed = h.ticks
+	} else if alone := h.ticks - v.backed; alone > 3*int64(c.world.plan.raft.ElectionTicks) {
+		h.fail(checkQuorum, "still leads %d ticks after it has lost contact with a majority", alone)
+	}
 }
 
 // enoughLeft checks that a leader lets voters go only where it hears a majority of the rest: a

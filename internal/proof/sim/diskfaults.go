@@ -87,7 +87,13 @@ func (h *server) fill() {
 	if w.random.below(3) == 0 { // it starts again with what is left, which may be no reserve
 		w.disturb(w.random.spread(second), func() { w.strike(faultKill, h) })
 	}
-	w.disturb(w.random.spread(pick(&w.random, 3*second, 60*second)), func() {
+	length := w.random.spread(pick(&w.random, 3*second, 60*second))
+	for range pick(&w.random, 0, 20) { // other programs free a little, which the log fills again
+		w.disturb(w.random.between(0, length-1), func() {
+			h.mem.SetQuota(h.mem.Used() + w.random.between(1, h.flags.segmentBytes))
+		})
+	}
+	w.disturb(length, func() {
 		h.mem.SetQuota(0)
 		w.trace.line(h, "the disk has free space again")
 		if w.random.below(3) == 0 { // whoever made room starts the node again

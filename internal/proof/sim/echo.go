@@ -26,6 +26,10 @@ func (h *server) remember(p packet, m api.PeerMessage) {
 	if m == nil || w.healing || !w.plan.echo {
 		return
 	}
+	if _, isAdmin := m.(api.AdminAsk); isAdmin {
+		late := p.copy() // by then the members may have changed
+		w.disturb(w.random.spread(echoWithin), func() { w.repeat(late, w.plan.delayMin) })
+	}
 	switch m.(type) {
 	case api.ClockAsk, api.ClockAnswer: // they would displace the messages about requests
 		return

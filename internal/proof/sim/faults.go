@@ -50,8 +50,15 @@ func (w *world) hurts(h *server, any ...fault) {
 
 // turn may let a leader fail when it has a new configuration in its log: nobody else has it, or not
 // everybody, and who decides depends on who has.
-func (w *world) turn(h *server) {
-	if w.healing || w.plan.moment == 0 || w.random.below(2) > 0 {
+func (w *world) turn(h *server, next *configuration) {
+	if w.healing || w.plan.moment == 0 {
+		return
+	}
+	if !next.IsVoter(h.id) && w.random.below(2) == 0 { // only its own disk learns of its removal
+		w.strike(faultIsolate, h)
+		w.disturb(4*w.plan.writeMean, func() { w.strike(faultKill, h) })
+		return
+	} else if w.random.below(2) > 0 {
 		return
 	}
 	f := pick(&w.random, faultKill, faultPower, faultPause, faultIsolate)

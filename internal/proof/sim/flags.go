@@ -4,6 +4,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // flags are what a node is started with. They need not be those of the others, nor of its last
@@ -85,6 +86,15 @@ func (h *server) outdated(code wire.HelloCode) {
 		h.world.trace.line(h, "is upgraded")
 		h.upgraded, h.knows = true, api.ClusterVersion
 		h.crash(lifeKilled)
+	}
+}
+
+// raised checks that all members support the version of an entry, also those that are down.
+func (c *checker) raised(at raft.Index, version uint64) {
+	for _, h := range c.world.machinesOf(c.configAt(at)) {
+		if h.knows < version {
+			h.fail(newerNeeded, "supports version %d, but entry %d raises it to %d", h.knows, at, version)
+		}
 	}
 }
 

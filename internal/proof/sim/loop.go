@@ -105,6 +105,21 @@ func (e watched) Step(m raft.Message) {
 	check.stepped(e.node, &m, before)
 }
 
+// Read checks that each round has a new ID. Otherwise a late reply to one could confirm another.
+func (e watched) Read(id uint64) error {
+	c, round := &e.node.world.check, readRound{e.node.record, id}
+	if c.readRounds[round] {
+		e.node.fail(linearizability, "uses the ID %d for a second round of reads", id)
+	}
+	c.readRounds[round] = true
+	return e.Engine.Read(id)
+}
+
+type readRound struct {
+	directory *record
+	id        uint64
+}
+
 func (e watched) Propose(entry []byte) error {
 	s := e.Status()
 	err := e.Engine.Propose(entry)

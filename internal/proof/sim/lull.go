@@ -22,8 +22,18 @@ func (w *world) onLull() {
 	}
 	w.trace.line(l, "is cut off in the lull")
 	w.isolate(l, 0)
-	w.disturb(w.random.between(0, 150*ms), func() { w.lonely(l) })
-	w.disturb(w.random.between(600*ms, 1500*ms), w.mend)
+	for range pick(&w.random, 1, 4) {
+		w.disturb(w.random.between(0, 150*ms), func() { w.lonely(l) })
+	}
+	length := w.random.between(600*ms, 1500*ms)
+	w.disturb(length, w.mend)
+	switch w.random.below(4) {
+	case 0: // its write is still in flight when the new leader's entries replace it
+		w.isolate(l, 2)
+		l.writer.hangsUntil = w.now + length + w.random.between(0, second)
+	case 1: // it still takes itself for the leader when it hears the new one
+		w.disturb(min(length, 200*ms), func() { w.strike(faultPause, l) })
+	}
 }
 
 // lonely asks something of a node that is cut off.

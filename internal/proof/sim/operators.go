@@ -97,6 +97,9 @@ func (o *operators) act() {
 			o.add(w.nextNumber())
 		}
 		return
+	case w.leader() != nil && r.chance(w.plan.removesLeader):
+		w.leader().asked(api.AdminRequest{Op: api.AdminRemove, Node: uint64(w.leader().id)}, 3000)
+		return
 	case n < 30:
 		o.replace()
 		return

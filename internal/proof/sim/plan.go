@@ -59,6 +59,7 @@ var faultNames = [faultCount]string{"kill", "power", "blackout", "diskop", "sync
 // class that is off in many seeds is what lets the others show what they can do (swarm testing).
 type plan struct {
 	nodes int
+	focus string // see focuses; "": none
 
 	// The network. Times in µs, chances in millionths.
 	delayMin, delayMean     int64
@@ -81,6 +82,7 @@ type plan struct {
 	selfRepair bool              // the nodes run with --self-repair
 	mixed      bool              // each start of a node has flags of its own
 
+	removesLeader int  // chance that an operator asks the leader to remove itself
 	allWallClocks bool // the wall clocks of all machines jump, and not only one
 
 	raft raft.Config // but ID, Seed and Trace
@@ -97,6 +99,7 @@ type plan struct {
 	thinkMean  int64
 	stacks     int
 	stacksOnly bool // nothing is done to keys and the like
+	groupsOnly bool // see workload.Config
 	valueMax   int
 	keyed      int // chances in millionths: a write carries a key,
 	reads      int // an operation is a read,

@@ -129,13 +129,14 @@ func (h *server) mayChange(op disk.Op) {
 	}
 }
 
-// repeatRepair delivers a repair request again, long after it was sent.
+// repeatRepair delivers a repair request again and again, long after it was sent.
 func (h *server) repeatRepair(hello wire.Hello) {
 	w := h.world
-	if hello.Features&wire.FeatureRepair == 0 || w.random.below(2) == 0 {
+	if hello.Features&wire.FeatureRepair == 0 || w.random.below(8) == 0 {
 		return
 	}
-	w.disturb(w.random.spread(5*second), func() {
+	w.disturb(w.random.spread(3*second), func() {
+		h.repeatRepair(hello)
 		if peer := pick(&w.random, w.hosts...); peer.up && !peer.paused {
 			w.reach(markRepairRepeated)
 			peer.letIn(hello, func(wire.HelloReply) {})

@@ -148,6 +148,12 @@ func (h *server) onShipment(c *conn, s *shipment, length int) {
 		length, lost = w.net.random.below(length), errLost
 		w.reach(markShipBroke)
 	}
+	if !w.healing && w.plan.every[faultVanish] > 0 && w.net.random.below(8) == 0 &&
+		w.strikes(faultNames[faultVanish]) {
+		w.trace.line(h, "received snapshot %v, whose file vanishes", s.meta)
+		c.from.ends(s, w.plan.delayMin, nil)
+		return
+	}
 	err, use := h.take(s, length), host.Use(0)
 	if err != nil || h.store.Holds(s.meta) {
 		use = host.ForShipment

@@ -35,7 +35,8 @@ func newTruth(w *world) truth {
 	c := &w.clients
 	s := w.Options.Store(workload.Config{
 		Names: c.names, Stacks: w.plan.stacks, StacksOnly: w.plan.stacksOnly, Quota: w.hasQuota(),
-		Below: c.random.below, Value: c.value, Reach: func(m workload.Mark) { w.reach(storeMarks[m]) },
+		GroupsOnly: w.plan.groupsOnly,
+		Below:      c.random.below, Value: c.value, Reach: func(m workload.Mark) { w.reach(storeMarks[m]) },
 	})
 	return truth{Log: s.Log(), store: s, world: w}
 }
@@ -63,6 +64,9 @@ func (t *truth) apply(e *raft.Entry) {
 	entry, batches, err := decode(e)
 	if err != nil {
 		w.fail("Wire", "entry %d@%d: %v", e.Index, e.Term, err)
+	}
+	if entry.Raise > t.Version {
+		w.check.raised(e.Index, entry.Raise)
 	}
 	t.Calendar = cmp.Or(entry.Calendar, t.Calendar)
 	done := t.Apply(entry.Stamp, entry.Raise, batches)

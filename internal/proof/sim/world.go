@@ -58,6 +58,7 @@ func newWorld(o Options) *world {
 	shape := chance.fork()
 	p := draw(&shape, o.Nodes)
 	p.selfRepair = o.Seed%4 != 0
+	p.applyFocus(&shape, o)
 	return newPlannedWorld(o, p, chance)
 }
 

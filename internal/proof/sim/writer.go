@@ -12,6 +12,8 @@ type writer struct {
 	busy  bool  // a write is planned or under way,
 	since int64 // from then on,
 	again bool  // and there is more to do after it
+
+	hangsUntil int64 // the next write reaches the disk, but does not return before then
 }
 
 // startWrite begins a write unless one is under way. Its time is spent before the bytes reach
@@ -62,6 +64,9 @@ func (h *server) onWrite() {
 	}
 	switch {
 	case release > 0 && h.failed("release the log", h.store.Release(release)), full:
+	case w.now < h.writer.hangsUntil && !w.healing:
+		h.stalled = max(h.stalled, h.writer.hangsUntil)
+		h.onDisk(0, h.onWrote)
 	case h.slow > 0 || w.random.below(2) == 0:
 		h.onWrote()
 	default:

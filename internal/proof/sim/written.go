@@ -105,6 +105,9 @@ func (c *checker) leaves(h *server, m *raft.Message) {
 	case raft.SnapshotReply:
 		has = body.MatchIndex
 	}
+	if sender := (candidacy{m.Term, h.id}); has > c.acknowledged[sender] {
+		c.acknowledged[sender] = has
+	}
 	if m.Term > d.hard.CurrentTerm || m.Term == d.hard.CurrentTerm && has > d.last() {
 		h.fail(durableFirst, "sends a message in term %d about entry %d, but its disk has term %d and "+
 			"ends at entry %d",

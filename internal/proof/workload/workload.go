@@ -55,6 +55,7 @@ type Config struct {
 	Stacks     int
 	StacksOnly bool // use only the operations of the first cluster version
 	Quota      bool // the cluster has a small max_data_bytes
+	GroupsOnly bool // Redis clients use only consumer groups, if the cluster version has them
 
 	Below func(n int) int // draws from [0, n)
 	Value func() []byte   // draws a value that is unique in the run

@@ -43,7 +43,7 @@ func (s *Store) Draw(name int, read, preferRedis bool) workload.Request {
 	switch {
 	case !preferRedis || s.StacksOnly || s.log.Version < api.RedisSince:
 		return s.drawNative(name, read)
-	case s.log.Version >= api.GroupsSince && s.Below(3) == 0:
+	case s.log.Version >= api.GroupsSince && (s.GroupsOnly || s.Below(3) == 0):
 		r.Encoded, r.Waits = s.drawForGroup(read, name == s.Stacks)
 	case name == s.Stacks:
 		r.Encoded, r.Waits = s.drawForQueue(s.Names[name])

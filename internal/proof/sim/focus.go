@@ -1,0 +1,117 @@
+package sim
+
+// Some states need five or six settings of a plan to agree, which independent draws rarely make
+// them do. So about every second seed has a focus: it keeps only the faults that concern one part
+// of the system, makes them frequent, and sets the limits and clients that let them matter.
+var focuses = []struct {
+	name  string
+	apply func(*plan, *random)
+}{
+	{"waiting", (*plan).focusOnWaiting},
+	{"members", (*plan).focusOnMembers},
+	{"divergent logs", (*plan).focusOnDivergence},
+	{"full disks", (*plan).focusOnFullDisks},
+	{"retries", (*plan).focusOnRetries},
+	{"reads", (*plan).focusOnReads},
+	{"repairs", (*plan).focusOnRepairs},
+	{"joiners", (*plan).focusOnJoiners},
+}
+
+// focusCycle is a prime, so that each focus meets everything else that follows from a seed's
+// remainders: upgrades, Redis clients, self-repair and the quota.
+const focusCycle = 17
+
+// applyFocus gives the plan the focus of a seed, if that has one.
+func (p *plan) applyFocus(r *random, o Options) {
+	turn := o.Seed % focusCycle
+	if turn == 0 || turn%2 == 1 {
+		return
+	}
+	if o.Nodes == 0 {
+		p.nodes = pick(r, 3, 3, 3, 5)
+	}
+	p.churn, p.moment, p.loss, p.serverMean = 0, 0, min(p.loss, 10_000), min(p.serverMean, second)
+	p.mixed, p.slowLinks, p.weighed, p.trials = false, false, false, false
+	p.saveMean, p.reads = min(p.saveMean, 20*ms), min(p.reads, 200_000)
+	p.maxInflight = 64 << 20 // the small budget admits one blocked request, and no large value
+	f := focuses[turn/2-1]
+	p.focus = f.name
+	f.apply(p, r)
+}
+
+// faultRates is the type of plan.every.
+type faultRates = [faultCount]int64
+
+func (p *plan) setClients(count int, perSecond int64) {
+	p.clients, p.groups, p.thinkMean = count, min(p.groups, count), int64(count)*second/perSecond
+}
+
+// focusOnWaiting lets nodes restore snapshots while requests are blocked or in flight there.
+func (p *plan) focusOnWaiting(r *random) {
+	p.every = faultRates{faultIsolate: 3 * second, faultClog: 4 * second, faultStall: 6 * second}
+	p.raft.MaxInflight, p.groupsOnly = pick(r, 1, 2), true
+	p.snapEntries, p.raft.TrailingBytes, p.timeoutMs = 3, 0, []uint64{10_000}
+	p.waits, p.asks, p.inSession = 900_000, pick(r, 30_000, 200_000), 0
+	p.setClients(pick(r, 16, 24), 60)
+}
+
+// focusOnMembers lets leaders fail and restart from snapshots in the middle of changes.
+func (p *plan) focusOnMembers(r *random) {
+	p.every = faultRates{faultKill: 3 * second, faultIsolate: 3 * second}
+	p.churn, p.moment, p.snapEntries = 1500*ms, 3_000, pick(r, uint64(1), 1, 20)
+	p.removesLeader = 500_000
+	p.setClients(3, 20)
+}
+
+// focusOnDivergence gives deposed leaders several entries that the others replace.
+func (p *plan) focusOnDivergence(r *random) {
+	p.every = faultRates{faultLull: 500 * ms}
+	p.snapEntries, p.raft.TrailingBytes = 1, pick(r, 0, 1<<20)
+	p.delayMin, p.maxEntry, p.retryMs = 16*ms, 500, max(p.retryMs, 100)
+	p.setClients(16, 100)
+}
+
+// focusOnFullDisks fills the disks of followers, which then read through a leader that may lag.
+func (p *plan) focusOnFullDisks(r *random) {
+	p.every = faultRates{faultFull: 5 * second, faultSlowApply: 4 * second, faultKill: 6 * second}
+	p.segmentBytes, p.spares, p.snapBytes = 16<<10, 0, 1<<30
+	p.snapEntries = pick(r, uint64(20), 100_000)
+	p.settings.MaxValueBytes, p.valueMax, p.reads = 4096, 4000, 400_000
+	p.timeoutMs, p.waits = []uint64{1000}, 0
+	p.setClients(16, 60)
+}
+
+// focusOnRetries makes outcomes unknown, so that originals, retries and fences race to the log.
+func (p *plan) focusOnRetries(r *random) {
+	p.every = faultRates{faultClog: 500 * ms, faultReset: 4 * second, faultTransfer: 4 * second}
+	p.keyed, p.inSession, p.asks, p.reuse = 100_000, 0, 300_000, 200_000
+	p.settings.RequestRetentionMs = retentionMin
+	p.settings.MaxRequestsBytes = pick(r, uint64(8<<10), 32<<10, 256<<20)
+	p.timeoutMs, p.waits = []uint64{300, 2000}, 50_000
+	p.setClients(16, 60)
+}
+
+// focusOnReads delays the confirmations of reads while others write.
+func (p *plan) focusOnReads(r *random) {
+	p.every = faultRates{faultClog: second, faultPause: 3 * second, faultIsolate: 3 * second}
+	p.reads, p.stale, p.waits, p.timeoutMs = 600_000, 600_000, 0, []uint64{300, 1000}
+	p.delayMin, p.delayMean, p.retryMs = pick(r, 6*ms, 16*ms), 10*ms, pick(r, uint64(100), 300)
+	p.setClients(16, 80)
+}
+
+// focusOnRepairs damages directories, and disconnects their successors.
+func (p *plan) focusOnRepairs(*random) {
+	p.every = faultRates{faultRot: 3 * second, faultVanish: 6 * second, faultKill: 2 * second}
+	p.selfRepair, p.serverMean, p.snapEntries = true, second, 20
+	p.raft.TrailingBytes = 0
+	p.setClients(3, 20)
+}
+
+// focusOnJoiners has new members copy a long log entry by entry.
+func (p *plan) focusOnJoiners(*random) {
+	p.every = faultRates{faultTransfer: 12 * second}
+	p.churn, p.echo, p.snapEntries, p.snapBytes = 2*second, true, 100_000, 1<<30
+	p.raft.MaxAppendBytes, p.raft.MaxInflight, p.raft.TrailingBytes = 1, 1, 1<<20
+	p.delayMin, p.delayMean, p.writeMean, p.waits = ms, 300, ms, 0
+	p.setClients(8, 30)
+}
