@@ -7,11 +7,11 @@
 // a checker compares what the nodes do with Figure 3's five properties and with what their disks
 // hold, and an oracle compares every answer and every read with what the log says happened.
 //
-// The reading order is plan and focus (a seed's draws), world (time and events), host, membership, open,
-// contacts, joining and administer (a node among others), loop, writer and applier (a node without
-// goroutines), clock and flags, network, faults, diskfaults, rot, repair, disks, operators,
-// clients, sessions, keys, waiting, blocking, settle and oracle, truth and what is settled in it,
-// check and configurations, live, trials, slowapply and slowlink.
+// The reading order is plan and focus (what a seed draws), world (time and events), host,
+// membership, open, contacts, joining and administer (a node among others), loop, writer and
+// applier (a node without goroutines), clock and flags, network, faults, diskfaults, rot, repair,
+// disks, operators, clients, sessions, keys, waiting, blocking, settle and oracle, truth and what
+// is settled in it, check and configurations, live, trials, slowapply and slowlink.
 package sim
 
 import (

@@ -35,8 +35,8 @@ func newTruth(w *world) truth {
 	c := &w.clients
 	s := w.Options.Store(workload.Config{
 		Names: c.names, Stacks: w.plan.stacks, StacksOnly: w.plan.stacksOnly, Quota: w.hasQuota(),
-		GroupsOnly: w.plan.groupsOnly,
-		Below:      c.random.below, Value: c.value, Reach: func(m workload.Mark) { w.reach(storeMarks[m]) },
+		GroupsOnly: w.plan.groupsOnly, Below: c.random.below, Value: c.value,
+		Reach: func(m workload.Mark) { w.reach(storeMarks[m]) },
 	})
 	return truth{Log: s.Log(), store: s, world: w}
 }
