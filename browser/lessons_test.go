@@ -21,19 +21,40 @@ func TestLiveLessons(t *testing.T) {
 	for _, nodes := range sizes {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			url := cluster(t, nodes)
-			p := open(t, url, 1366, 768)
+			p := open(t, url+"#lesson=split-vote", 1366, 768)
+			p.says("Kill the leader, and split the vote")
 			p.says(fmt.Sprintf("All %d nodes respond", nodes))
 			p.takeLessons(t, fmt.Sprint("live", nodes), p.status(url).Members)
 		})
 	}
 }
 
-// The same holds on the model. A single node is too few, so a lesson's link opens the model.
-func TestModelLessons(t *testing.T) {
+// The list of faults is older than the events that arrive while it is fetched, and lacks the faults
+// of a node that is slow to respond.
+func TestStaleListOfFaults(t *testing.T) {
 	t.Parallel()
-	p := open(t, cluster(t, 1)+"#lesson=split-vote", 1366, 768)
-	p.says("Kill the leader, and split the vote")
-	p.takeLessons(t, "model", nil)
+	p := open(t, cluster(t, 1), 1366, 768)
+	got := value[string](p, `(async () => {
+		const load = (name) => import(new URL("page/" + name + ".js", document.baseURI));
+		const [{ Live }, { Recording }, { faultsAt }] =
+			await Promise.all(["live", "recording", "scene"].map(load));
+		const recording = new Recording("live");
+		let at = 1;
+		const add = (id, from, healed) =>
+			recording.add({ at: ++at, kind: "fault", id, healed, fault: { link: [from, 9] } });
+		add("ended", 1), add("gone", 1), add("silent", 2);
+		const call = async () => {
+			add("new", 1), add("ended", 1, true);
+			const faults = ["ended", "missed"].map((id) => ({ id, link: [1, 9] }));
+			return { status: 200, body: { faults, silent: [2] } };
+		};
+		await Live.prototype.recall.call(
+			{ faults: true, clocks: { size: 1 }, recording, call, edge: () => at });
+		return String(faultsAt(recording, at).map((e) => e.id).sort());
+	})()`)
+	if want := "missed,new,silent"; got != want {
+		t.Errorf("the faults in force are %s, want %s", got, want)
+	}
 }
 
 type lesson struct {
@@ -87,7 +108,7 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 		}
 		p.show(`document.querySelector(".lesson.happened .strong").click();`)
 	}
-	p.wait("list of lessons", `document.querySelector(".tour") && !location.hash.includes("lesson")`)
+	p.wait("end of the lesson", `!drystone.memory.lesson && !location.hash.includes("lesson")`)
 }
 
 // takeStep runs a step up to its pause, and reports whether the page has repeated the earlier steps.
@@ -95,12 +116,17 @@ func (p *tab) takeStep(name, button string) (repeated bool) {
 	began := time.Now()
 	p.press(".lesson.ready", button)
 	p.run(fmt.Sprint("drystone.memory.lesson.skipping = ", !*slowMotion))
-	p.wait("end of "+name, `!drystone.memory.lesson.running`)
-	failures := value[[]string](p, "drystone.memory.lesson.failures")
-	p.Logf("%s took %.1f s", name, time.Since(began).Seconds())
-	for _, why := range failures {
-		p.Logf("%s had a failed attempt: %s", name, why)
+	var failures []string
+	for running := true; running; { // each attempt has its own timeout
+		p.wait("end of "+name, fmt.Sprintf(`((run) => !run.running || run.failures.length > %d)(
+			drystone.memory.lesson)`, len(failures)))
+		running = value[bool](p, "drystone.memory.lesson.running")
+		for _, why := range value[[]string](p, "drystone.memory.lesson.failures")[len(failures):] {
+			p.Logf("%s had a failed attempt: %s", name, why)
+			failures = append(failures, why)
+		}
 	}
+	p.Logf("%s took %.1f s", name, time.Since(began).Seconds())
 	if trouble := value[string](p, "drystone.memory.lesson.trouble"); trouble != "" {
 		p.picture(name+"-failed.png", "")
 		p.Fatalf("%s: %s", name, trouble)

@@ -84,22 +84,10 @@ func (p *tab) showsKind(kind string) {
 func TestSiteLessons(t *testing.T) {
 	t.Parallel()
 	p, _, _ := openSite(t)
-	for _, link := range p.links("lesson", 6) {
-		p.load(link)
-		p.showsKind("Model")
-		if !*thorough {
-			p.run("setInterval(() => drystone.player.speed = 3, 10)")
-		}
-		for step := range value[int](p, "drystone.memory.lesson.lesson.steps.length") {
-			p.do(chromedp.Click(chromedp.CSS(".lesson.ready .strong")))
-			p.wait("end of a step of "+link, `drystone.memory.lesson.phase !== "runs"`)
-			if trouble := value[string](p, "drystone.memory.lesson.trouble"); trouble != "" {
-				t.Fatalf("%s, step %d: %s", link, step+1, trouble)
-			}
-			p.do(chromedp.Click(chromedp.CSS(".lesson.happened .strong")))
-		}
-		p.says("Learn Raft")
-	}
+	p.load(p.links("lesson", 6)[0])
+	p.showsKind("Model")
+	p.takeLessons(t, "model", nil)
+	p.says("Learn Raft")
 	p.do(chromedp.Click(chromedp.CSS(`a[href="#model5"]`)))
 	p.showsKind("Model")
 	for _, tab := range []string{"Try it", "Data", "Lessons", "Rules", "Faults", "Numbers"} {

@@ -70,7 +70,7 @@ export function says(e) {
   return `${name(f.link?.[0])} → ${name(f.link?.[1])}${f.type ? `, ${f.type}` : ""}: ${what}`;
 }
 
-/** Heals all faults, and lets every node go on. @param {App} app */
+/** Heals all faults, and lets every node go on. @param {Pick<App, "now">} app */
 export function resumeAll(app) {
   const calls = [healAll];
   for (const n of app.now.nodes) {

@@ -5,7 +5,7 @@ import { entryAt } from "./cut.js";
 import { resumeAll } from "./disturb.js";
 import { sceneAt } from "./scene.js";
 
-const timeoutMs = 8000; // of the cluster's time, for what a step waits for
+const timeoutMs = 12_000; // of the cluster's time, for what a step waits for
 
 /** @param {number} ms */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -176,7 +176,7 @@ export class Actor {
   /** Starts and resumes all nodes, and heals all faults. */
   async restore() {
     this.faults.clear();
-    await Promise.all(resumeAll(this.app).map((c) => this.source.call(c.method, c.path, c.body)));
+    await Promise.all(resumeAll({ now: this.scene }).map((c) => this.source.call(c.method, c.path, c.body)));
   }
 
   /** Restores the cluster, until all nodes have reported that it is settled. */

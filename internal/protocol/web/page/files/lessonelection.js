@@ -52,7 +52,7 @@ export const splitVote = {
   steps: [
     {
       say: (l) => `The leader crashes, and two followers time out together. Each becomes a candidate and votes for itself. The other nodes vote for the first candidate that asks, so neither gets a majority.\nThat is rare, so this lesson forces it by breaking links (~). Each candidate's RequestVote reaches only its own half of the nodes, and no other node can campaign.${l.real ? " Replies to pre-votes are delayed, so that neither candidate is ahead." : ""}`,
-      watch: "Beside each candidate is its tally: + a vote, · no reply.", button: "Kill the leader, and split the vote",
+      watch: "Beside each candidate is its tally, with a + for each vote.", button: "Kill the leader, and split the vote",
       run: async (l) => {
         const { leader, followers } = await l.begin();
         const middle = followers.length >> 1;
@@ -69,9 +69,9 @@ export const splitVote = {
       },
       claims: ({ memory: { leader, halves: [left, right] } }, { nodes, voters }) => {
         const term = nodes.find((n) => n.id === left[0])?.state.term;
-        const tally = (/** @type {number[]} */ half) => `${name(half[0])} has ${half.length > 1 ? `the votes of ${names(half)}` : "only its own vote"}`;
+        const tally = (/** @type {number[]} */ half) => `${name(half[0])} has its own vote${half.length > 1 ? ` and that of ${names(half.slice(1))}` : ""}`;
         return {
-          text: `In term ${term}, ${tally(left)}, and ${tally(right)}. A leader needs ${(voters.length >> 1) + 1}.`, leader: 0, down: [leader],
+          text: `In term ${term}, ${tally(left)}. ${tally(right)}. A leader needs ${(voters.length >> 1) + 1} votes.`, leader: 0, down: [leader],
           nodes: [left, right].map((half) => ({ ids: [half[0]], role: "candidate", term, votes: half })),
         };
       },

@@ -6,7 +6,7 @@ import { name, names } from "./verdict.js";
 
 /** @typedef {import("./lessonrun.js").Run} Run */
 
-/** Kills the leader, and has another node elected. No third one can campaign meanwhile. @type {(l:Run, from:number, to:number)=>Promise<void>} */
+/** Kills the leader, and has another node elected. No third one can campaign until that fault is healed. @type {(l:Run, from:number, to:number)=>Promise<void>} */
 async function replaceLeader(l, from, to) {
   const others = [l.memory.second, ...l.memory.rest];
   await l.fault(...lose(l.campaign, others, [to, ...others]));
@@ -14,8 +14,10 @@ async function replaceLeader(l, from, to) {
   await l.fault({ node: from, do: "kill" });
   if (l.node(to)?.life !== "up") await l.start(to);
   await l.elect(to);
-  await l.heal((f) => f.type === l.campaign);
 }
+
+/** Whether a node has followed a leader long enough to reply to it. @type {(s:import("./events.js").Event|undefined, leader:number)=>boolean} */
+const hasReplied = (s, leader) => s?.leader === leader && s.at - (s.since || 0) > 150;
 
 /** A page that cannot call the leader pushes through its own node, which survives and retries. @param {Run} l */
 const retries = (l) => (l.real && !endpoints.members.has(l.memory.leader)
@@ -49,6 +51,7 @@ export const figure8 = {
         const { leader, rival, followers } = l.memory;
         await l.fault(...lose("AppendEntries", [rival], followers));
         await replaceLeader(l, leader, rival);
+        await l.heal((f) => f.type === l.campaign);
         l.memory.rivalTerm = l.entry(rival, l.memory.index)?.term;
       },
       claims: ({ memory: { leader, second, rival, rest, index, term, rivalTerm } }) => rivalTerm > term && {
@@ -65,12 +68,15 @@ export const figure8 = {
       button: "Bring back the first leader",
       run: async (l) => {
         const { leader, rival, rest, index, term } = l.memory;
-        // Late acknowledgements leave time to break the links between the push and the next entry.
-        await l.fault(...links(rest, [leader], { type: "AppendReply", delay_ms: l.real ? 1200 : 100 }));
+        // The links must break between the push and the next entry, however slow the page is. So real followers
+        // hold their replies, and release those so far whenever one of their faults is healed.
+        await l.fault(...links(rest, [leader], { type: "AppendReply", delay_ms: l.real ? 60_000 : 100 }));
         await replaceLeader(l, rival, leader);
+        await l.until(() => !l.real || rest.every((/** @type {number} */ id) => hasReplied(l.node(id)?.state, leader)));
+        await l.heal((f) => f.type === l.campaign && f.link[1] === leader); // the leader learns that they lack the push
         await l.until(() => rest.every((/** @type {number} */ id) => l.entry(id, index)?.term === term));
         await l.fault(...lose("AppendEntries", [leader], rest));
-        await l.heal((f) => f.delay_ms);
+        await l.heal((f) => f.type !== "AppendEntries");
       },
       claims: ({ memory: { leader, second, rival, rest, index, term } }) => ({
         text: `All nodes but ${name(rival)} have entry ${index} from term ${term}, yet it is not committed.`, leader, down: [rival],
@@ -80,7 +86,7 @@ export const figure8 = {
     {
       say: ({ memory: { leader, rival, rest } }) => `${name(leader)} crashes again, and ${name(rival)} restarts. Its last entry has a later term than the push, so ${names(rest)} vote for it. As leader, it overwrites the push. Had ${name(leader)} acknowledged the push, an acknowledged write would now be lost.`,
       watch: (l) => `That is why a leader commits by counting replicas only for entries of its own term (§5.4.2). Once a majority has such an entry, no node without it can be elected, so all earlier entries are safe too.${retries(l)}`,
-      button: "Bring back the second leader", run: (l) => replaceLeader(l, l.memory.leader, l.memory.rival),
+      button: "Bring back the second leader", run: (l) => replaceLeader(l, l.memory.leader, l.memory.rival).then(() => l.heal()),
       claims: ({ memory: { leader, followers, rival, index, term, rivalTerm } }) => ({
         text: `Entry ${index} from term ${term} was on a majority, and is now gone from every running node.`, leader: rival, down: [leader],
         nodes: [{ ids: followers, follows: rival, entry: { index, term: rivalTerm, committed: true } }],

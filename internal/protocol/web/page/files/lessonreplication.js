@@ -96,10 +96,9 @@ export const partition = {
       claims: ({ real, memory: m }, { leader, voters }) => {
         const term = (leader && entryAt(leader.state, m.index)?.term) || 0;
         const retry = leader?.state.log?.find((e) => labelPush(m, e) === "its retry"); // the model makes none
-        const end = retry ? `${name(m.leader)} has then sent the request to the new leader: “its retry” is a new entry, ${retry.index}. That is why a timeout means “unknown”, and not “failed”.`
-          : "The push is lost, but it was never acknowledged.";
+        const end = retry ? ` Entry ${retry.index} is only “its retry”, which ${name(m.leader)} sent to the new leader. It came after the request's timeout, so it has no effect.` : "";
         return leader && term > m.term && real === !!retry && {
-          text: `${name(m.leader)} has deleted the push: entry ${m.index} is now from term ${term} on every node. ${end}`, leader: leader.id,
+          text: `Entry ${m.index} is now from term ${term} on every node. The push is deleted, and was never acknowledged.${end}`, leader: leader.id,
           nodes: [{ ids: voters, follows: leader.id, entry: { index: m.index, term, committed: true } }, { ids: voters, entry: retry && { index: retry.index, committed: true } }],
         };
       },

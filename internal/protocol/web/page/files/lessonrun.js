@@ -62,6 +62,11 @@ export class Run extends Actor {
     return [this.pauses[this.step], this.pauses[this.step - 1]].find((p) => p?.scene.at === this.app.player.at);
   }
 
+  /** Whether there is no motion to watch. */
+  get still() {
+    return this.running ? this.skipping : this.app.player.paused && !!this.shown;
+  }
+
   /** @param {Entry} e */
   label(e) {
     return this.lesson.label?.((this.shown || this).memory, e);
@@ -98,7 +103,7 @@ export class Run extends Actor {
         if (at === searched || !["node", "fault", "request"].includes(kind)) continue;
         const scene = sceneAt(r, at, 0);
         const complete = !this.real || isComplete(r, scene);
-        if (!complete && this.now - at < silentMs) break;
+        if (!complete && r.last - at < silentMs) break;
         searched = at;
         const claims = complete && isAsReported(r, scene) && step.claims(this, scene);
         if (claims && !(wrong = falseClaim(claims, scene, [...this.faults.keys()]))) return found.push({ scene, claims });
@@ -106,7 +111,9 @@ export class Run extends Actor {
       return false;
     });
     if (!found.length) throw new Error(`The cluster did not do what this step is about${wrong && `: see ${wrong}`}.`);
-    return found[0];
+    const [{ scene, claims }] = found;
+    scene.flights = scene.flights.filter((f) => f.flight.event.type !== "PreVoteReply"); // in a still picture, they look like votes
+    return { scene, claims };
   }
 
   /** Runs a step. The model's time passes in small steps meanwhile, whatever the frame rate. @param {number} i @returns {Promise<Pause>} */
@@ -195,16 +202,17 @@ export class Run extends Actor {
 
   leave() {
     const { app } = this;
-    this.stopped = true;
+    this.close();
     app.memory.lesson = null;
     app.line = "";
     if (this.borrowed) return app.live();
     this.showPresent();
-    if (this.pauses.length || this.broken || this.running) this.restoreWhenIdle();
   }
 
-  /** Waits for the running step to stop, whose last faults may still be on their way. */
-  async restoreWhenIdle() {
+  /** Undoes the lesson's faults. It first waits for a running step to stop, whose last faults may be on their way. */
+  async close() {
+    this.stopped = true;
+    if (!this.pauses.length && !this.broken) return;
     while (this.running) await sleep(20);
     await this.restore();
   }

@@ -76,7 +76,7 @@ export class App {
     if (location.hash.startsWith("#rule=") && this.source instanceof RuleRecording && !(source instanceof RuleRecording)) history.pushState(null, "", "#raft");
     this.source.close();
     this.source = source;
-    if (this.memory.lesson) this.memory.lesson.stopped = true;
+    this.memory.lesson?.close();
     Object.assign(this.memory, { loaded: {}, lesson: null });
     this.picked = { node: 0, message: null };
     this.player = new Player();
@@ -219,7 +219,7 @@ export class App {
 
   /** Whether few frames will do: nothing moves, or the nodes are busy and may need this processor. */
   get hurried() {
-    return this.view !== "raft" || (navigator.hardwareConcurrency <= 4 && this.now.sampled);
+    return this.view !== "raft" || this.memory.lesson?.still || (navigator.hardwareConcurrency <= 4 && this.now.sampled);
   }
 
   /** @param {number} now */

@@ -12,7 +12,7 @@
  * @property {number} end
  * @property {string} lost why it was dropped; "": it was not
  * @property {number} usual how long it may be expected to take, while its end is not known
- * @property {boolean} beat it is a heartbeat with no news, or the reply to a heartbeat
+ * @property {boolean} beat it has no news: a plain heartbeat, its reply, or a copy of a message that was still on its way
  * @property {boolean} repeat it equals the previous message of its type on its link, which did not arrive
  * @property {Event} event
  */
@@ -248,7 +248,9 @@ export class Recording {
       if (!queue.length) this.open.delete(key);
       const took = e.at - flight.start;
       const other = queue.length && queue[0].start <= e.at; // equal, and later
-      if (took <= (other ? most : forgetMs)) return this.#end(flight, e);
+      if (took > (other ? most : forgetMs)) continue;
+      if (e.kind === "got") for (const copy of queue) copy.beat ||= copy.start <= e.at;
+      return this.#end(flight, e);
     }
     const early = this.early.get(key);
     if (early) early.push(e);
