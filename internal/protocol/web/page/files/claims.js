@@ -27,6 +27,8 @@ import { name, verdict } from "./verdict.js";
  * @property {{index:number, term?:number, committed?:boolean}} [entry] an entry of its log
  */
 
+const visibleEntries = 5; // at the end of the logs
+
 /**
  * Returns the first claim that is false of a scene, or "".
  * @param {Claims} claims
@@ -56,6 +58,7 @@ export function falseClaim(claims, scene, faults) {
         [`the votes ${of}`, c.votes, scene.voters.filter((voter) => s.votes?.[voter])],
         [`the matchIndex ${of}`, c.match, scene.leader?.state.peers?.find((p) => p.id === id)?.match],
         [`the last index ${of}`, c.last, s.last], [`the log ${of}`, c.entry?.index, e?.index], [`the log ${of}`, c.entry?.term, e?.term],
+        ["the length of the logs", true, !e || scene.nodes.every((n) => (n.state.last || 0) < e.index + visibleEntries)],
         [`the commit index ${of}`, c.entry?.committed, e && e.index <= (s.commit || 0)],
       );
     }

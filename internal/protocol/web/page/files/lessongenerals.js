@@ -49,7 +49,7 @@ export const generals = {
       claims: (l) => decided(l, `Dawn came first, as entry ${l.memory.proposals[0].index}. So all three proposals got the same response: dawn.`),
     },
     {
-      say: "Midnight is proposed too late. It becomes a log entry too, but only the first proposal counts: a decision never changes.",
+      say: "Midnight is proposed too late, over the same lossy links (~). It becomes a log entry too, but only the first proposal counts: a decision never changes.",
       button: "Propose midnight", run: (l) => (l.watch(), propose(l, ["midnight"])),
       claims: (l) => decided(l, `Midnight is entry ${l.memory.proposals.at(-1).index}, and its response is still dawn.`),
     },

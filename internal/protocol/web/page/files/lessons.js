@@ -6,6 +6,7 @@ import { lessons } from "./lessonlist.js";
 import { Run } from "./lessonrun.js";
 import { Live } from "./live.js";
 import { isSite } from "./site.js";
+import { chooseView } from "./views.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./lessonrun.js").Lesson} Lesson */
@@ -39,6 +40,7 @@ export function followLessonLink(app) {
     history.replaceState(null, "", source instanceof Live ? "#raft" : location.pathname + location.search);
     memory.linkedLesson = undefined;
   } else if (memory.lesson) {
+    if (chooseView(app) !== "raft") return; // a look at another view
     memory.lesson.leave();
     memory.linkedLesson = undefined;
   } else if (!(source instanceof Live) || source.status) {

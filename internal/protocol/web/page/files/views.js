@@ -29,9 +29,9 @@ export function chooseView(app) {
 
 /** @param {{app:App}} p */
 export function Navigation({ app }) {
-  const views = viewsOf(app);
+  const [views, run] = [viewsOf(app), app.memory.lesson];
   return views.length > 0 && html`<nav aria-label="Views">${views.map(([id, title]) =>
-    html`<a key=${id} href=${`#${id}`} aria-current=${id === app.view ? "page" : null}>${title}</a>`)}</nav>`;
+    html`<a key=${id} href=${id === "raft" && run ? `#lesson=${run.lesson.id}` : `#${id}`} aria-current=${id === app.view ? "page" : null}>${title}</a>`)}</nav>`;
 }
 
 /** @param {{app:App}} p */
