@@ -27,6 +27,11 @@ const (
 // NoEffect is the Explanation.Effect of most errors.
 const NoEffect = "The request had no effect, and never will."
 
+// FinalResult is the Explanation.Effect of the errors that a state machine returns when it executes
+// a request, such as a missing key.
+const FinalResult = "Nothing was changed. For a write this result is final: a retry with the " +
+	"same Idempotency-Key gets the same error."
+
 var notApplied = []Outcome{NotApplied}
 
 // requestErrors are the errors that the caller can fix in the request.

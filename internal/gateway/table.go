@@ -91,13 +91,30 @@ func (a *Application) Explain(code string) (Explanation, bool) {
 	return Explanation{}, false
 }
 
-// Markdown returns the row as a section of docs/reference/errors.md.
+// Markdown returns the row as a section that stands alone, for `drystone explain`.
 func (e Explanation) Markdown() string {
 	return "## " + string(e.Code) + "\n\n" + e.Title + ". Status " + e.FormatStatuses(" or ") +
 		", outcome " + e.FormatOutcomes(" or ") + ".\n\n" +
 		"* **Cause.** " + e.Cause + "\n" +
 		"* **Effect.** " + e.Effect + "\n" +
 		"* **What to do.** " + e.Next + "\n"
+}
+
+// Brief returns the row as a section of docs/reference/errors.md, whose introduction has the usual
+// outcome and effects.
+func (e Explanation) Brief() string {
+	head := "Status " + e.FormatStatuses(" or ")
+	if len(e.Statuses) == 0 {
+		head = "No status"
+	}
+	if !slices.Equal(e.Outcomes, notApplied) {
+		head += ", outcome " + e.FormatOutcomes(" or ")
+	}
+	text := e.Cause
+	if e.Effect != NoEffect && e.Effect != FinalResult {
+		text += " " + e.Effect
+	}
+	return "## " + string(e.Code) + "\n\n**" + head + ".** " + text + "\n\n" + e.Next + "\n"
 }
 
 // FormatStatuses joins the row's statuses with a separator.

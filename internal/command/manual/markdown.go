@@ -11,7 +11,7 @@ import (
 )
 
 // minShared is the number of commands from which a flag that they all have is described only once.
-const minShared = 4
+const minShared = 3
 
 // Markdown returns a reference of all visible commands below root and of their flags, as sections
 // of one page. It leaves the long descriptions and the examples to the help and the man pages.

@@ -20,11 +20,6 @@ const (
 	codeResultsWithheld  api.Code = "results_withheld"
 )
 
-// finalResult is the Effect text of the errors that the store returns when it executes a request,
-// such as a missing key.
-const finalResult = "Nothing was changed. For a write this result is final: a retry with the " +
-	"same Idempotency-Key gets the same error."
-
 var notApplied = []gateway.Outcome{gateway.NotApplied}
 
 // errorTable has the store's rows of the error table.
@@ -33,14 +28,14 @@ var errorTable = gateway.Table{{
 	Outcomes: []gateway.Outcome{gateway.Applied, gateway.NotApplied},
 	Title:    "No such key",
 	Cause:    "The key was never set, was deleted, or has expired.",
-	Effect:   finalResult,
+	Effect:   gateway.FinalResult,
 	Next:     "Set it with `PUT /v1/kv/{name}`.",
 }, {
 	Code: codeUndecided, Statuses: []int{404},
 	Outcomes: []gateway.Outcome{gateway.NotApplied, gateway.Applied},
 	Title:    "Not decided yet",
 	Cause:    "No value has been proposed under this name.",
-	Effect:   finalResult,
+	Effect:   gateway.FinalResult,
 	Next:     "Propose a value with `POST /v1/decide/{name}`, or retry later.",
 }, {
 	Code: codeRevisionMismatch, Statuses: []int{412},
@@ -48,7 +43,7 @@ var errorTable = gateway.Table{{
 	Title:    "Revision mismatch",
 	Cause: "The request has If-Match, and the key is missing or has another revision. Or it " +
 		"has `If-None-Match: *`, and the key exists.",
-	Effect: finalResult,
+	Effect: gateway.FinalResult,
 	Next: "Read the key again (its ETag is its revision), and base the write on its current " +
 		"value.",
 }, {
@@ -56,13 +51,13 @@ var errorTable = gateway.Table{{
 	Title: "Value is not an integer",
 	Cause: "An increment needs a value that is a 64-bit integer in decimal, without spaces or " +
 		"a newline.",
-	Effect: finalResult,
+	Effect: gateway.FinalResult,
 	Next:   "Use another key, or set this one to an integer.",
 }, {
 	Code: codeOverflow, Statuses: []int{409}, Outcomes: []gateway.Outcome{gateway.Applied},
 	Title:  "Integer overflow",
 	Cause:  "The sum would be above 9223372036854775807 or below -9223372036854775808.",
-	Effect: finalResult,
+	Effect: gateway.FinalResult,
 	Next:   "Set the key to another number.",
 }, {
 	Code: codeCompacted, Statuses: []int{410}, Outcomes: notApplied,
@@ -78,7 +73,7 @@ var errorTable = gateway.Table{{
 	Outcomes: []gateway.Outcome{gateway.Applied, gateway.NotApplied},
 	Title:    "No such stack",
 	Cause:    "The stack was never created, or was deleted. An empty stack still exists.",
-	Effect:   finalResult,
+	Effect:   gateway.FinalResult,
 	Next:     "Create it with `PUT /v1/stacks/{name}`, or push to it.",
 }, {
 	Code: codeWrongType, Statuses: []int{409},
@@ -86,7 +81,7 @@ var errorTable = gateway.Table{{
 	Title:    "Wrong type",
 	Cause: "Stacks, keys and decisions share one namespace, and the name is already used by an " +
 		"object of another type.",
-	Effect: finalResult,
+	Effect: gateway.FinalResult,
 	Next: "Use another name, or delete the object that has this one: /v1/objects/NAME shows and " +
 		"deletes any type. A decision cannot be deleted.",
 }, {

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -55,21 +54,17 @@ Besides type, title, status and detail, it has these fields:
 
 429, 503 and 504 have a Retry-After header. Codes without a status come from the command line and
 the Go client, when no node has responded.
+
+Unless its section says otherwise, an error has changed nothing, and its outcome is not_applied.
+With the outcome applied, a retry with the same Idempotency-Key gets the same error.
 `
 
-// ErrorsPage returns docs/reference/errors.md: an introduction, a summary table and a section for
-// each code.
+// ErrorsPage returns docs/reference/errors.md: an introduction and a section for each code.
 func ErrorsPage(app *gateway.Application) string {
-	table := app.ErrorTable()
 	var b strings.Builder
 	b.WriteString(errorsIntro + app.ErrorsNote)
-	b.WriteString("\n| status | code | outcome | |\n|---|---|---|---|\n")
-	for _, e := range table {
-		fmt.Fprintf(&b, "| %s | [%s](#%[2]s) | %s | %s |\n", e.FormatStatuses(" / "), e.Code,
-			e.FormatOutcomes(" / "), e.Title)
-	}
-	for _, e := range table {
-		b.WriteString("\n" + e.Markdown())
+	for _, e := range app.ErrorTable() {
+		b.WriteString("\n" + e.Brief())
 	}
 	return b.String()
 }
