@@ -209,7 +209,7 @@ func TestDocs(t *testing.T) {
 		}}
 	must(separate.save(saved))
 	must(writeDocs(root, []string{saved}, io.Discard))
-	for _, want := range []string{"| `push/64` |", "| 7.00 (", "| 51 ms |  | ≤ 50, missed |"} {
+	for _, want := range []string{"| `push/64` |", "| 7.00 |", "| 51 ms |  | ≤ 50, missed |"} {
 		if !strings.Contains(read(benchPage), want) {
 			t.Errorf("after a separate run, %s lacks %q", benchPage, want)
 		}

@@ -67,8 +67,11 @@ func (c comparison) cells() []string {
 	var theirs, ratio, target string
 	if c.baseline != "" {
 		theirs = formatNumber(c.theirs) + c.metric.unit
-		ratio = fmt.Sprintf("%s (%s to %s)", formatRatio(median(c.ratios)),
-			formatRatio(slices.Min(c.ratios)), formatRatio(slices.Max(c.ratios)))
+		ratio = formatRatio(median(c.ratios))
+		if len(c.ratios) > 1 {
+			ratio += fmt.Sprintf(" (%s to %s)",
+				formatRatio(slices.Min(c.ratios)), formatRatio(slices.Max(c.ratios)))
+		}
 	}
 	if c.target != noTarget {
 		target = fmt.Sprint("≥ ", c.target)
