@@ -15,6 +15,9 @@ const drawnPicture = `[...document.querySelectorAll("#ring .node")].map((node, i
 	const row = document.querySelectorAll(".grid tbody tr")[i];
 	const log = (keys) => [...row.querySelectorAll(keys)]
 		.map((e) => e.innerText.match(/[A-Z]/) || "-").join("");
+	const stack = [...document.querySelectorAll('.machine[data-node="' + (i + 1) + '"] .item')]
+		.map((e) => e.textContent).reverse().join("");
+	if (stack !== log(".key.done").replaceAll("-", "")) return "the wrong stack " + stack;
 	return role + " " + node.querySelector(".term").textContent.match(/\d+/) + " " +
 		log(".key.done") + "|" + log(".key:not(.done)");
 }).join(", ")`

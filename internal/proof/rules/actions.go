@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/node/events"
@@ -24,10 +23,13 @@ func (c *cluster) beginWithLeader() {
 func (c *cluster) push(id raft.NodeID, value string) {
 	n := c.node(id)
 	c.nowMs += hopMs
-	n.waiting[value] = c.nowMs
+	r := request{value: value, arrivedMs: c.nowMs}
 	if n.raft.Propose(commandOf(value)) != nil {
-		c.reply(n, value, events.Request{Outcome: "not_applied", Code: "no_leader"})
+		c.reply(n, r, "not_applied")
+		return
 	}
+	r.index = n.raft.Status().LastIndex
+	n.waiting = append(n.waiting, r)
 	c.drain(n)
 }
 
@@ -87,8 +89,8 @@ func (c *cluster) crash(ids ...raft.NodeID) {
 		n := c.node(id)
 		c.emit(0, events.Fault{ID: fmt.Sprint("crash ", id), Text: fmt.Sprintf("n%d crashed", id),
 			Fault: map[string]any{"node": id, "do": "kill"}})
-		for _, value := range slices.Sorted(maps.Keys(n.waiting)) {
-			c.reply(n, value, events.Request{Outcome: "unknown", Code: "outcome_unknown"})
+		for _, r := range n.waiting {
+			c.reply(n, r, "unknown")
 		}
 		n.down = true
 		n.load()

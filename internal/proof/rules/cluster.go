@@ -13,7 +13,7 @@ const (
 	hopMs     = 14 // the latency of a message
 	timeoutMs = 20 // the part of an election timeout that is recorded
 	pauseMs   = 4  // from an event to its caption
-	stackName = "lesson"
+	stackName = "stack"
 )
 
 var voters = []raft.NodeID{1, 2, 3}
@@ -38,10 +38,18 @@ type node struct {
 	raft     *raft.Raft
 	down     bool
 	disk     raft.Restored
-	slowDisk bool             // no write completes before the next crash
-	stack    []string         // the state machine
-	waiting  map[string]int64 // the client's unanswered pushes, with their times of arrival
+	slowDisk bool       // no write completes before the next crash
+	stack    []string   // the state machine
+	pushed   raft.Index // the entry that changed it last
+	waiting  []request  // without a reply, oldest first
 	timer    events.Timer
+}
+
+// request is a client's push.
+type request struct {
+	value     string
+	index     raft.Index // of its entry; 0: it has none
+	arrivedMs int64
 }
 
 func newCluster(mutated bool) *cluster {
@@ -59,7 +67,7 @@ func newCluster(mutated bool) *cluster {
 func (n *node) load() {
 	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 1}, n.disk) // one entry in a message
 	n.raft.DeferCommit(true)
-	n.stack, n.waiting, n.slowDisk = nil, map[string]int64{}, false
+	n.stack, n.pushed, n.waiting, n.slowDisk = nil, 0, nil, false
 }
 
 func (c *cluster) node(id raft.NodeID) *node { return c.nodes[id-1] }
@@ -99,21 +107,19 @@ func (c *cluster) drain(n *node) {
 }
 
 func (c *cluster) apply(n *node, e raft.Entry) {
-	if e.Kind != raft.EntryCommand {
+	if e.Kind == raft.EntryCommand {
+		n.stack, n.pushed = append(n.stack, valueOf(e)), e.Index
+	}
+	if len(n.waiting) == 0 || n.waiting[0].index != e.Index {
 		return
 	}
-	value := valueOf(e)
-	n.stack = append(n.stack, value)
-	if _, ok := n.waiting[value]; ok {
-		c.acknowledged = append(c.acknowledged, value)
-		c.reply(n, value, events.Request{Outcome: "applied", Index: uint64(e.Index)})
+	if r := n.waiting[0]; r.value == valueOf(e) {
+		c.acknowledged = append(c.acknowledged, r.value)
+		c.reply(n, r, "applied")
+	} else {
+		c.reply(n, r, "not_applied")
 	}
-}
-
-func (c *cluster) reply(n *node, value string, r events.Request) {
-	r.ID, r.Operation, r.Name, r.Ms = value, "push", stackName, float64(c.nowMs-n.waiting[value])
-	delete(n.waiting, value)
-	c.emit(n.id, r)
+	n.waiting = n.waiting[1:]
 }
 
 // deliver runs some rounds. In each, all messages that are ready travel to their receivers.

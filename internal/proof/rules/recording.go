@@ -67,10 +67,23 @@ func (c *cluster) emit(id raft.NodeID, b events.Body) {
 	c.lines = append(events.Event{At: c.nowMs * 1000, Node: uint64(id), Of: b}.Append(c.lines), '\n')
 }
 
+// reply records a request's end. Unlike an events.Request, it has the text that the client sent.
+func (c *cluster) reply(n *node, r request, outcome string) {
+	line, err := json.Marshal(map[string]any{
+		"at": c.nowMs, "node": n.id, "kind": "request", "id": r.value, "operation": "push",
+		"name": stackName, "text": "push " + r.value, "outcome": outcome, "index": r.index,
+		"ms": c.nowMs - r.arrivedMs,
+	})
+	c.lines, c.err = append(append(c.lines, line...), '\n'), errors.Join(c.err, err)
+}
+
 // report records a node's state.
 func (c *cluster) report(n *node) {
 	s := events.DescribeNode(n.raft)
 	s.Up, s.Timer = !n.down, n.timer
+	s.Stack = &events.Stack{Name: stackName, Size: uint64(len(n.stack)), Index: uint64(n.pushed),
+		Top: append([]string{}, n.stack...)}
+	slices.Reverse(s.Stack.Top)
 	if n.slowDisk {
 		s.Health = "slow_disk"
 	}

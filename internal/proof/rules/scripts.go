@@ -169,8 +169,8 @@ func previousEntry(c *cluster) {
 	c.deliverAll()
 	c.heartbeat()
 	c.sayBroken("leader 4 -XY--|, down 3 -|-A-, follower 4 -XY--|; ok AXY",
-		`n2 failed for good. n3 restarted, elected n1, and copied its log. Both stacks have X and Y,
-		but not A. It was acknowledged, and it is lost.`)
+		`n2 failed for good. n3 restarted, elected n1, and copied its log. That committed X and Y at
+		last. But neither stack has A: it was acknowledged, and it is lost.`)
 	c.saySound("leader 4 --A--|, down 3 -|-A-, follower 4 --A--|; ok A",
 		`n2 failed for good. n3 restarted, elected n1, and copied its log. Both stacks have A. X and Y
 		are gone, but they were never acknowledged.`)
