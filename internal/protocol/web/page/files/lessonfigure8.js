@@ -33,7 +33,7 @@ export const figure8 = {
       watch: "Two logs have one more entry than the others: “the push”.", button: "Push a value",
       run: async (l) => {
         const { leader, followers: [second, rival, ...rest] } = await l.begin();
-        Object.assign(l.memory, { second, rival, rest });
+        Object.assign(l.memory, { second, rival, rest: rest.sort() });
         await l.fault(...lose("AppendEntries", [leader], [rival, ...rest]));
         l.watch();
         l.push("x".repeat(1 << 20), "2s", leader); // so large that it travels alone

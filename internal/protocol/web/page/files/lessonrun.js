@@ -30,7 +30,9 @@ import { advance, sceneAt } from "./scene.js";
  */
 
 const lessonSpeed = 1 / 5;
-const maxPlayMs = 9000; // of real time, from when a step has found its scene until it shows it
+const stepMs = 13_000; // of real time: slow motion hurries to end a step by then,
+const minPlayMs = 4000; // but may take this long after a slow action
+const searchMs = 5000; // of the recording after a step's action, within which its scene must come
 const maxAttempts = 5; // a busy machine holds elections that no step has asked for
 
 export class Run extends Actor {
@@ -97,6 +99,7 @@ export class Run extends Actor {
     /** @type {{scene:Scene, claims:Claims}[]} */
     const found = [];
     let [searched, wrong] = [this.began, ""];
+    const limit = this.now + searchMs;
     await this.within(() => {
       const { recording: r } = this.source;
       for (const { at, kind } of r.events.slice(after(r.events, searched, timeOf), after(r.events, this.now, timeOf))) {
@@ -108,7 +111,7 @@ export class Run extends Actor {
         const claims = complete && isAsReported(r, scene) && step.claims(this, scene);
         if (claims && !(wrong = falseClaim(claims, scene, [...this.faults.keys()]))) return found.push({ scene, claims });
       }
-      return false;
+      return searched > limit;
     });
     if (!found.length) throw new Error(`The cluster did not do what this step is about${wrong && `: see ${wrong}`}.`);
     const [{ scene, claims }] = found;
@@ -145,8 +148,8 @@ export class Run extends Actor {
     return pause;
   }
 
-  /** Plays on to a moment, and hurries evenly if that would take too long. A user's own speed is left alone. @param {number} end */
-  async playTo(end) {
+  /** Plays on to a moment, and hurries evenly if that would take over `ms`. A user's own speed is left alone. @param {number} end @param {number} ms */
+  async playTo(end, ms) {
     this.checkStopped();
     const { player, recording, all } = this.app;
     if (player.at < this.began) this.play(this.began, end);
@@ -158,7 +161,7 @@ export class Run extends Actor {
       await sleep(10);
       if (player.paused || player.back || player.speed !== lessonSpeed) continue;
       played += performance.now() - before;
-      player.at = Math.max(player.at, frames[Math.floor((frames.length * played) / maxPlayMs)] ?? end);
+      player.at = Math.max(player.at, frames[Math.floor((frames.length * played) / ms)] ?? end);
     }
   }
 
@@ -167,11 +170,12 @@ export class Run extends Actor {
     Object.assign(this, { running: true, trouble: "", failures: [], stopped: false, skipping: false });
     this.app.line = "";
     this.app.draw();
+    const due = performance.now() + stepMs;
     while (!this.pauses[this.step] && !this.trouble) {
       try {
         const pause = await this.attempt();
         this.broken = this.stopped;
-        await this.playTo(pause.scene.at);
+        await this.playTo(pause.scene.at, Math.max(minPlayMs, due - performance.now()));
         this.pauses[this.step] = pause;
       } catch (err) {
         const why = err instanceof Error ? err.message : String(err);
