@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -30,22 +31,30 @@ func (p *tab) playRule(broken bool) {
 	p.showsKind("Recording")
 	p.wait("ring", `document.querySelector("#ring .node")`)
 	name := value[string](p, `location.hash.slice(1).replace(/\W/g, "-")`)
-	if !*thorough {
+	if !*slowMotion {
 		p.run("drystone.player.speed = 2")
 	}
 	for i, c := range value[[]struct {
 		Text    string `json:"text"`
 		Picture string `json:"picture"`
 	}](p, "drystone.source.captions") {
+		began := time.Now()
 		if i > 0 {
 			p.press(".rule", "Next")
 		}
 		p.says(c.Text)
+		if *slowMotion {
+			p.Logf("%s-%d took %.1f s", name, i+1, time.Since(began).Seconds())
+		}
 		want, _, _ := strings.Cut(c.Picture, ";")
 		if got := value[string](p, drawnPicture); got != want {
 			p.Errorf("%s, caption %d: the page draws %q, want %q", name, i+1, got, want)
 		}
 		p.picture(fmt.Sprintf("%s-%d.png", name, i+1), "")
+	}
+	if broken {
+		p.wait("client with the acknowledgement of the lost value", `document.querySelector(".client")
+			.textContent.includes("push " + drystone.source.captions.at(-1).lost + "✓")`)
 	}
 	if lost := value[bool](p, `!!document.querySelector(".verdict.bad")`); lost != broken {
 		p.Errorf("%s: the header reports a loss: %v", name, lost)

@@ -28,9 +28,17 @@ func (c *cluster) push(id raft.NodeID, value string) {
 		c.reply(n, r, "not_applied")
 		return
 	}
-	r.index = n.raft.Status().LastIndex
 	n.waiting = append(n.waiting, r)
 	c.drain(n)
+}
+
+// giveUp ends the client's wait for a node's replies.
+func (c *cluster) giveUp(id raft.NodeID) {
+	n := c.node(id)
+	for _, r := range n.waiting {
+		c.reply(n, r, "unknown")
+	}
+	n.waiting = nil
 }
 
 // expire runs the clocks of some nodes until their election timers expire. It skips a node that
@@ -89,9 +97,7 @@ func (c *cluster) crash(ids ...raft.NodeID) {
 		n := c.node(id)
 		c.emit(0, events.Fault{ID: fmt.Sprint("crash ", id), Text: fmt.Sprintf("n%d crashed", id),
 			Fault: map[string]any{"node": id, "do": "kill"}})
-		for _, r := range n.waiting {
-			c.reply(n, r, "unknown")
-		}
+		c.giveUp(id)
 		n.down = true
 		n.load()
 		c.dropUnsent(id)

@@ -48,7 +48,6 @@ type node struct {
 // request is a client's push.
 type request struct {
 	value     string
-	index     raft.Index // of its entry; 0: it has none
 	arrivedMs int64
 }
 
@@ -110,16 +109,11 @@ func (c *cluster) apply(n *node, e raft.Entry) {
 	if e.Kind == raft.EntryCommand {
 		n.stack, n.pushed = append(n.stack, valueOf(e)), e.Index
 	}
-	if len(n.waiting) == 0 || n.waiting[0].index != e.Index {
-		return
+	if len(n.waiting) > 0 && n.waiting[0].value == valueOf(e) {
+		c.acknowledged = append(c.acknowledged, valueOf(e))
+		c.reply(n, n.waiting[0], "applied")
+		n.waiting = n.waiting[1:]
 	}
-	if r := n.waiting[0]; r.value == valueOf(e) {
-		c.acknowledged = append(c.acknowledged, r.value)
-		c.reply(n, r, "applied")
-	} else {
-		c.reply(n, r, "not_applied")
-	}
-	n.waiting = n.waiting[1:]
 }
 
 // deliver runs some rounds. In each, all messages that are ready travel to their receivers.

@@ -71,8 +71,7 @@ func (c *cluster) emit(id raft.NodeID, b events.Body) {
 func (c *cluster) reply(n *node, r request, outcome string) {
 	line, err := json.Marshal(map[string]any{
 		"at": c.nowMs, "node": n.id, "kind": "request", "id": r.value, "operation": "push",
-		"name": stackName, "text": "push " + r.value, "outcome": outcome, "index": r.index,
-		"ms": c.nowMs - r.arrivedMs,
+		"name": stackName, "text": "push " + r.value, "outcome": outcome, "ms": c.nowMs - r.arrivedMs,
 	})
 	c.lines, c.err = append(append(c.lines, line...), '\n'), errors.Join(c.err, err)
 }
@@ -96,7 +95,9 @@ func (c *cluster) say(picture, text string) {
 	if got := c.picture(); got != picture {
 		c.failf("the caption %.40q is written for\n\t%s, but the cluster is\n\t%s", text, picture, got)
 	}
-	c.nowMs += pauseMs
+	if len(c.captions) > 0 { // a recording begins at its first caption
+		c.nowMs += pauseMs
+	}
 	for _, n := range c.nodes {
 		c.report(n)
 	}

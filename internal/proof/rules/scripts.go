@@ -134,9 +134,10 @@ func previousEntry(c *cluster) {
 	c.deliverAll()
 	c.push(1, "Y")
 	c.deliverAll()
+	c.giveUp(1)
 	c.say("leader 1 -|XY, follower 1 -|, follower 1 -|",
 		`The client pushed X and Y at n1. They reached no other node, so they are not committed, and
-		n1 does not acknowledge them.`)
+		n1 did not acknowledge them. The client stopped waiting.`)
 
 	c.expire(2)
 	c.deliver(electionRounds)
@@ -168,9 +169,9 @@ func previousEntry(c *cluster) {
 	c.expire(1)
 	c.deliverAll()
 	c.heartbeat()
-	c.sayBroken("leader 4 -XY--|, down 3 -|-A-, follower 4 -XY--|; ok AXY",
-		`n2 failed for good. n3 restarted, elected n1, and copied its log. That committed X and Y at
-		last. But neither stack has A: it was acknowledged, and it is lost.`)
+	c.sayBroken("leader 4 -XY--|, down 3 -|-A-, follower 4 -XY--|; ok A",
+		`n2 failed for good. n3 restarted, elected n1, and copied its log. Both stacks have X and Y,
+		but not A. It was acknowledged, and it is lost.`)
 	c.saySound("leader 4 --A--|, down 3 -|-A-, follower 4 --A--|; ok A",
 		`n2 failed for good. n3 restarted, elected n1, and copied its log. Both stacks have A. X and Y
 		are gone, but they were never acknowledged.`)

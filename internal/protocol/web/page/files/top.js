@@ -22,7 +22,7 @@ const kinds = {
 /** @param {{app:App}} p */
 export function Top({ app }) {
   const { source } = app;
-  const brand = html`<a class="brand" href=${location.pathname} aria-label="drystone"><img src="page/icon.svg" alt="" width="26" height="26" /><span>drystone</span></a>`;
+  const brand = html`<a class="brand" href="." aria-label="drystone"><img src="page/icon.svg" alt="" width="26" height="26" /><span>drystone</span></a>`;
   const dark = html`<button type="button" class="plain" onClick=${theme} aria-label="Toggle dark mode" title="Toggle dark mode">◐</button>`;
   if (app.view === "welcome") return html`${brand}<div class="source">${dark}</div>`;
   const blind = { tone: /** @type {const} */ ("bad"), head: "Disconnected from the cluster", rest: source.trouble };
