@@ -12,6 +12,7 @@ async function replaceLeader(l, from, to) {
   await l.fault(...lose(l.campaign, others, [to, ...others]));
   l.watch();
   await l.fault({ node: from, do: "kill" });
+  await l.within(() => false, 30); // its last messages must not reach the node that starts
   if (l.node(to)?.life !== "up") await l.start(to);
   await l.elect(to);
 }
