@@ -23,6 +23,7 @@ import { name, verdict } from "./verdict.js";
  * @property {number} [follows] the leader that it knows, which may be itself; 0: none
  * @property {number[]} [votes] the nodes that have voted for this candidate
  * @property {number} [last] the last index of its log
+ * @property {string[]} [top] the top of its stack, the topmost item first
  * @property {number} [match] its matchIndex at the leader
  * @property {{index:number, term?:number, committed?:boolean}} [entry] an entry of its log
  */
@@ -59,6 +60,7 @@ export function falseClaim(claims, scene, faults) {
         [`the matchIndex ${of}`, c.match, scene.leader?.state.peers?.find((p) => p.id === id)?.match],
         [`the last index ${of}`, c.last, s.last], [`the log ${of}`, c.entry?.index, e?.index], [`the log ${of}`, c.entry?.term, e?.term],
         ["the length of the logs", true, !e || scene.nodes.every((n) => (n.state.last || 0) < e.index + visibleEntries)],
+        [`the stack ${of}`, c.top?.join(), s.stack?.top.slice(0, c.top?.length).join()],
         [`the commit index ${of}`, c.entry?.committed, e && e.index <= (s.commit || 0)],
       );
     }

@@ -1,4 +1,5 @@
 // Short labels for texts that stand side by side. They leave out what the texts have in common.
+import { plural } from "./text.js";
 
 /** @type {(a:string, b:string)=>number} */
 function commonLength(a, b) {
@@ -43,4 +44,10 @@ export function entryLabels(texts) {
     if (!kept) return [text, [text, ""]];
     return [text, [words[0] || "", kept.map((w) => distinguish(w.word, w.others, kept.length > 1 ? 5 : 10)).join(" ")]];
   }));
+}
+
+/** Names a configuration, whose text is like "members {1 2 3 + 4}". @param {string} text */
+export function configLabel(text) {
+  const [voters, learners] = text.split("+").map((part) => part.match(/\d+/g)?.length);
+  return text.includes("→") ? "joint" : learners ? plural(learners, "learner") : voters ? plural(voters, "voter") : "";
 }

@@ -1,7 +1,9 @@
 // The lessons, in the order of the page. An ID is part of a link, so it never changes.
 import { election, splitVote } from "./lessonelection.js";
 import { figure8 } from "./lessonfigure8.js";
+import { first } from "./lessonfirst.js";
 import { generals } from "./lessongenerals.js";
+import { membership } from "./lessonmembership.js";
 import { partition, replication } from "./lessonreplication.js";
 
-export const lessons = [election, replication, splitVote, partition, figure8, generals];
+export const lessons = [first, election, replication, splitVote, partition, figure8, membership, generals];

@@ -1,7 +1,7 @@
 // The logs, side by side: equal columns are equal indexes. A node's cells are filled up to its commitIndex.
 import { entryAt } from "./cut.js";
 import { html } from "./html.js";
-import { entryLabels } from "./labels.js";
+import { configLabel, entryLabels } from "./labels.js";
 import { doing, hue } from "./ring.js";
 import { printable } from "./text.js";
 import { name } from "./verdict.js";
@@ -20,7 +20,7 @@ export function Logs({ scene, columns, pick, say, label }) {
   const gap = scene.nodes.some((n) => indexes.some((i) => i <= (n.state.last || 0) && (i > n.reported || !entryAt(n.state, i))));
   const short = entryLabels(scene.nodes.flatMap((n) => indexes.flatMap((i) => entryAt(n.state, i) || [])).map(textOf));
   const parts = (/** @type {Entry} */ e) => {
-    const own = label(e) || (e.kind === "noop" && "no-op");
+    const own = label(e) || (e.kind === "noop" && "no-op") || (e.kind === "config" && configLabel(textOf(e)));
     return own ? [own] : short.get(textOf(e)) || [];
   };
   const explain = (/** @type {any} */ e) => e.target.closest(".key")?.title && say(e.target.closest(".key").title);

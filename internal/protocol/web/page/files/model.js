@@ -1,14 +1,17 @@
 // The model is a small cluster inside the page, for people who want to try what they would not do
 // to a real one. It follows Figure 2 of the Raft paper and tells the events of real nodes. It has
-// no disks, snapshots, pre-votes or changes of members: the real thing is package raft.
+// no disks, snapshots or pre-votes: the real thing is package raft.
 //
 // Its state is plain data and its chance has a seed. So it can go back to any moment, and on from
 // there in another way.
 import { serve } from "./modelclients.js";
+import { completeChange, everyone, mayCampaign, membersOf, quorum, votersOf } from "./modelmembers.js";
+import { handlers, last, position } from "./modelmessages.js";
 import { stackOf } from "./modelstore.js";
 
 /** @typedef {import("./events.js").Event} Event */
-/** @typedef {import("./events.js").Entry} Entry */
+/** @typedef {import("./modelmembers.js").Members} Members */
+/** @typedef {import("./events.js").Entry & {command?:any, members?:Members}} Entry */
 
 /**
  * @typedef {Object} Wire a message on its way
@@ -49,12 +52,6 @@ const electionMs = 300; // drawn from 300 to 600, as nodes do
 const batch = 4; // entries in a message, and
 const batchBytes = 1 << 20; // so much text, but at least one entry
 
-/** @param {{index:number, term:number}} p */
-const position = (p) => `${p.index}@${p.term}`;
-
-/** @param {Server} s */
-const last = (s) => s.log[s.log.length - 1] || s.base;
-
 export class Model {
   /**
    * @param {(e:Event)=>void} tell
@@ -66,6 +63,8 @@ export class Model {
     this.state = {
       now: 0, seed, faults: 0, messages: 0,
       servers: ids.map((id) => newServer(id)),
+      /** The configuration before the first entry. @type {Members} */
+      members: { voters: ids, next: [], learners: [] },
       /** @type {Wire[]} */
       wires: [],
       /** @type {{id:string, fault:any}[]} */
@@ -104,6 +103,14 @@ export class Model {
     const s = this.state.servers.find((x) => x.id === id);
     if (!s) throw new Error(`There is no node ${id}.`);
     return s;
+  }
+
+  /** Starts a server with an empty log. @param {number} id @param {Server["base"]} base */
+  addServer(id, base) {
+    const s = { ...newServer(id), term: 0, base };
+    this.state.servers.push(s);
+    this.reset(s);
+    this.show(s);
   }
 
   /**
@@ -151,7 +158,7 @@ export class Model {
 
   /** @param {Server} s */
   others(s) {
-    return this.state.servers.filter((x) => x !== s).map((x) => x.id);
+    return everyone(membersOf(this, s)).filter((id) => id !== s.id);
   }
 
   /** @param {Server} s */
@@ -165,6 +172,7 @@ export class Model {
    * @param {Server} s
    */
   stand(s) {
+    if (!mayCampaign(this, s)) return this.reset(s);
     Object.assign(s, { role: "candidate", term: s.term + 1, vote: s.id, leader: 0, votes: { [s.id]: true } });
     this.reset(s);
     this.decide(s, "C.1", `becomes candidate, votes for itself, last ${position(last(s))}`);
@@ -178,7 +186,7 @@ export class Model {
    * @param {Server} s
    */
   ask(s) {
-    for (const p of this.others(s).filter((id) => s.votes[id] === undefined)) {
+    for (const p of votersOf(membersOf(this, s)).filter((id) => s.votes[id] === undefined)) {
       this.send(s, p, "RequestVote", `last=${position(last(s))}`, false, {
         candidateId: s.id, lastLogIndex: last(s).index, lastLogTerm: last(s).term,
       });
@@ -188,30 +196,27 @@ export class Model {
 
   /** @param {Server} s */
   lead(s) {
-    const votes = Object.values(s.votes).filter(Boolean).length;
-    if (s.role !== "candidate" || votes * 2 <= this.state.servers.length) return;
+    if (s.role !== "candidate" || !quorum(membersOf(this, s), (id) => (s.votes[id] ? 1 : 0))) return;
     s.role = "leader";
     s.leader = s.id;
     s.peers = {};
-    const next = last(s).index + 1;
-    for (const p of this.others(s)) s.peers[p] = { match: 0, next, tried: next, heard: this.now };
     this.decide(s, "C.2", `won a majority: becomes leader, last ${position(last(s))}`);
-    this.append(s, "noop", "");
+    this.append(s, { kind: "noop", text: "" });
   }
 
   /**
    * @param {Server} s
-   * @param {string} kind
-   * @param {string} text
-   * @param {any} [command]
+   * @param {Omit<Entry, "index"|"term">} content
    */
-  append(s, kind, text, command) {
-    s.log.push(/** @type {Entry} */ ({ index: last(s).index + 1, term: s.term, kind, text, command }));
+  append(s, content) {
+    const e = { index: last(s).index + 1, term: s.term, ...content };
+    s.log.push(e);
+    s.peers = Object.fromEntries(this.others(s).map((p) => [p, s.peers[p] || { match: 0, next: e.index, tried: e.index, heard: this.now }]));
     for (const p of this.others(s)) this.replicate(s, p);
     s.beat = this.now + heartbeatMs;
     this.commit(s);
     this.show(s);
-    return last(s);
+    return e;
   }
 
   /**
@@ -249,8 +254,7 @@ export class Model {
    * @param {Server} s
    */
   commit(s) {
-    const matches = [last(s).index, ...Object.values(s.peers).map((p) => p.match)].sort((a, b) => b - a);
-    const most = matches[this.state.servers.length >> 1];
+    const most = quorum(membersOf(this, s), (id) => (id === s.id ? last(s).index : s.peers[id].match));
     const entry = s.log.find((e) => e.index === most);
     if (most <= s.commit || !entry) return;
     if (entry.term !== s.term) {
@@ -258,6 +262,7 @@ export class Model {
       return this.decide(s, "L.4", text, true);
     }
     s.commit = most;
+    completeChange(this, s);
     this.show(s);
   }
 
@@ -336,9 +341,7 @@ export class Model {
       if (s.role === "leader") this.reset(s);
       Object.assign(s, { term: w.term, vote: 0, role: "follower", leader: 0, votes: {}, peers: {} });
     }
-    const handle = { RequestVote: onRequestVote, VoteReply: onVoteReply, AppendEntries: onAppend,
-      Heartbeat: onHeartbeat, AppendReply: onAppendReply, HeartbeatReply: onHeartbeatReply }[w.type];
-    handle?.(this, s, w);
+    handlers[w.type](this, s, w);
     this.show(s);
   }
 
@@ -355,17 +358,18 @@ export class Model {
   /** @param {Server} s */
   show(s) {
     s.told = this.now;
-    const servers = this.state.servers;
+    const members = membersOf(this, s);
+    const role = s.role === "follower" && !votersOf(members).includes(s.id) ? "learner" : s.role;
     this.tell({
-      at: this.now, node: s.id, kind: "node", up: s.up, paused: s.paused, role: s.role, term: s.term,
+      at: this.now, node: s.id, kind: "node", up: s.up, paused: s.paused, role, term: s.term,
       vote: s.vote, leader: s.leader, commit: s.commit, applied: s.commit, durable: last(s).index,
-      first: s.base.index + 1, last: last(s).index, snapshot: 0, members: { voters: servers.map((x) => x.id) },
+      first: s.base.index + 1, last: last(s).index, snapshot: 0, members,
       log: s.log.slice(-24), stack: stackOf(s),
       peers: s.role === "leader" ? Object.entries(s.peers).map(([id, p]) => ({
         id: Number(id), match: p.match, next: p.next, quiet_ms: Math.round(this.now - p.heard),
       })) : undefined,
       votes: s.role === "candidate" ? { ...s.votes } : undefined,
-      timer: s.role === "leader" ? undefined : { waited_ms: this.now - s.heard, timeout_ms: s.timeout },
+      timer: role === "leader" || role === "learner" ? undefined : { waited_ms: this.now - s.heard, timeout_ms: s.timeout },
       health: "ok",
     });
   }
@@ -398,90 +402,4 @@ function newServer(id) {
     base: { index: 0, term: 0 }, log: [], heard: 0, timeout: 0, beat: 0, votes: {}, peers: {},
     told: -Infinity, stalled: 0,
   };
-}
-
-/** Fig2/RV: one vote a term, for a log that is not behind. @type {(m:Model, s:Server, w:Wire)=>void} */
-function onRequestVote(m, s, w) {
-  const f = w.fields;
-  const mine = last(s);
-  const current = f.lastLogTerm > mine.term || (f.lastLogTerm === mine.term && f.lastLogIndex >= mine.index);
-  const free = s.vote === 0 || s.vote === w.from;
-  const granted = w.term === s.term && free && current;
-  if (granted) {
-    s.vote = w.from;
-    m.reset(s);
-    m.decide(s, "RV.2", `votes for n${w.from}: its last ${f.lastLogIndex}@${f.lastLogTerm} is not behind ${position(mine)}`);
-  } else {
-    const why = w.term < s.term ? `is in stale term ${w.term}, behind ${s.term}`
-      : !free ? `already voted for n${s.vote}` : `its last ${f.lastLogIndex}@${f.lastLogTerm} is behind ${position(mine)}`;
-    m.decide(s, "RV.2", `n${w.from}: ${why}`, true);
-  }
-  m.send(s, w.from, "VoteReply", granted ? "granted" : "refused", !granted, { voteGranted: granted });
-}
-
-/** @type {(m:Model, s:Server, w:Wire)=>void} */
-function onVoteReply(m, s, w) {
-  if (s.role !== "candidate" || w.term !== s.term) return;
-  s.votes[w.from] = w.fields.voteGranted;
-  m.lead(s);
-}
-
-/** Whether a message comes from the leader of this term. @type {(m:Model, s:Server, w:Wire)=>boolean} */
-function follows(m, s, w) {
-  if (w.term < s.term) return false;
-  Object.assign(s, { role: "follower", leader: w.from, votes: {} });
-  m.reset(s);
-  return true;
-}
-
-/** Fig2/AE: takes entries after one that both logs have. @type {(m:Model, s:Server, w:Wire)=>void} */
-function onAppend(m, s, w) {
-  const f = w.fields;
-  const at = f.prevLogIndex - s.base.index;
-  const previous = at === 0 ? s.base : s.log[at - 1];
-  if (!follows(m, s, w) || !previous || previous.term !== f.prevLogTerm) {
-    const hint = Math.min(f.prevLogIndex - 1, last(s).index);
-    if (w.term === s.term) m.decide(s, "AE.2", `n${w.from}: no entry ${f.prevLogIndex}@${f.prevLogTerm} here`, true);
-    m.send(s, w.from, "AppendReply", `refused prev=${f.prevLogIndex} hint=${hint}`, true, { success: false, hint });
-    return;
-  }
-  for (const e of f.entries) {
-    const i = e.index - s.base.index - 1;
-    if (s.log[i] && s.log[i].term !== e.term) {
-      m.decide(s, "AE.3", `delete ${position(s.log[i])} and what follows: it conflicts with ${position(e)} of n${w.from}`);
-      s.log.length = i;
-    }
-    if (!s.log[i]) s.log.push(e);
-  }
-  const match = f.entries[f.entries.length - 1].index;
-  s.commit = Math.max(s.commit, Math.min(f.leaderCommit, match));
-  m.send(s, w.from, "AppendReply", `match=${match}`, false, { success: true, matchIndex: match });
-}
-
-/** @type {(m:Model, s:Server, w:Wire)=>void} */
-function onHeartbeat(m, s, w) {
-  if (follows(m, s, w)) s.commit = Math.max(s.commit, Math.min(w.fields.leaderCommit, last(s).index));
-  m.send(s, w.from, "HeartbeatReply", "", false, {});
-}
-
-/** @type {(m:Model, s:Server, w:Wire)=>void} */
-function onAppendReply(m, s, w) {
-  const peer = s.peers[w.from];
-  if (s.role !== "leader" || w.term !== s.term || !peer) return;
-  peer.heard = m.now;
-  if (!w.fields.success) {
-    peer.next = Math.max(peer.match, s.base.index, Math.min(w.fields.hint, peer.next - 2)) + 1;
-    return m.replicate(s, w.from);
-  }
-  peer.match = Math.max(peer.match, w.fields.matchIndex);
-  peer.next = Math.max(peer.next, peer.match + 1);
-  const before = s.commit;
-  m.commit(s);
-  if (s.commit > before) for (const p of m.others(s)) m.beat(s, p);
-  m.replicate(s, w.from);
-}
-
-/** @type {(m:Model, s:Server, w:Wire)=>void} */
-function onHeartbeatReply(m, s, w) {
-  if (s.peers[w.from]) s.peers[w.from].heard = m.now;
 }

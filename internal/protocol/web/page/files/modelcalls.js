@@ -2,6 +2,7 @@
 // be tried on a real cluster as it is.
 import { Model } from "./model.js";
 import { submit } from "./modelclients.js";
+import { reconfigure } from "./modelmembers.js";
 import { execute } from "./modelstore.js";
 import { decodeName } from "./names.js";
 import { Recording } from "./recording.js";
@@ -111,14 +112,27 @@ export class Modelled {
     const query = new URLSearchParams(path.split("?")[1]);
     if (kind === "faults") return this.fault(method, name, body);
     if (method === "GET") return browse(this.data_(), query);
+    if (kind === "members") return this.change(method === "DELETE" ? "remove" : verb ? "promote" : "add", Number(name ?? body?.id));
     return this.write(method, kind, query.get("name") || name, verb, body, headers);
+  }
+
+  get leader() {
+    return this.model.state.servers.filter((s) => s.up && !s.paused && s.role === "leader").sort((a, b) => b.term - a.term)[0];
+  }
+
+  /** Unlike a node, it replies as soon as the change has begun. @type {(does:"add"|"promote"|"remove", id:number)=>Reply} */
+  change(does, id) {
+    if (!this.leader) return problem(...failures.no_leader);
+    const index = reconfigure(this.model, this.leader, does, id);
+    if (typeof index === "string") return problem(409, index);
+    this.saved.push(this.model.save());
+    return { ...reply(200, {}), headers: new Headers({ "Drystone-Index": String(index) }) };
   }
 
   /** @type {(method:string, kind:string, name:string, verb:string, body:any, headers:any)=>Promise<Reply>} */
   async write(method, kind, name, verb, body, headers) {
     const does = kind === "kv" ? (method === "DELETE" ? "delete" : "put") : kind === "decide" ? "decide" : verb;
-    const leader = this.model.state.servers
-      .filter((s) => s.up && !s.paused && s.role === "leader").sort((a, b) => b.term - a.term)[0];
+    const { leader } = this;
     if (!leader) return problem(...failures.no_leader);
     const value = typeof body === "string" ? body : body?.value ?? "";
     const shown = value.length > 40 ? `${value.length.toLocaleString("en")} bytes` : JSON.stringify(value);
@@ -176,7 +190,7 @@ export function modelOf(scene, seed) {
   for (const n of scene.nodes) {
     const s = source.model.state.servers.find((x) => x.id === n.id);
     if (!s) continue;
-    const log = structuredClone(n.state.log || []);
+    const log = (n.state.log || []).map((e) => ({ ...e, members: undefined })); // the copy has only the voters
     const before = (log[0]?.index || (n.state.last || 0) + 1) - 1;
     Object.assign(s, {
       log, base: { index: before, term: before && log[0] ? log[0].term : 0 },

@@ -29,7 +29,7 @@ export function serve(m, q) {
 function resultOf(m, q) {
   const s = m.server(q.node);
   if (!q.entry && (s.role !== "leader" || s.paused)) return { outcome: "not_applied", code: "no_leader" };
-  const { index, term } = (q.entry ||= m.append(s, "command", q.text, q.command));
+  const { index, term } = (q.entry ||= m.append(s, { kind: "command", text: q.text, command: q.command }));
   if (s.commit < index) return s.up && m.now < q.due ? null : { outcome: "unknown", code: "outcome_unknown" };
   if (s.log[index - s.base.index - 1].term !== term) return { outcome: "not_applied", code: "overwritten" };
   return { outcome: "applied", index, replayed: !!execute(s.log).replies.get(index).replayed };

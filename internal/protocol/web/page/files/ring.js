@@ -67,7 +67,7 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
     ${links(scene, at)}
     ${size.width > 480 && html`<g class="summary">
       <text class="large" y="30">${leader ? `term ${leader.state.term}` : ""}</text>
-      ${rate.map((text, i) => html`<text y=${49 + 16 * i}>${text}</text>`)}
+      ${[...majorities(scene), ...rate].map((text, i) => html`<text y=${49 + 16 * i}>${text}</text>`)}
     </g>`}
     ${scene.nodes.map((n) => html`<${Circle} key=${n.id} n=${n} scene=${scene} r=${radius}
       place=${at.get(n.id)} above=${(at.get(n.id)?.y || 0) < center.y - 1} picked=${picked === n.id} pick=${pick} />`)}
@@ -75,6 +75,13 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
     <${Client} scene=${scene} at=${at} place=${client} rim=${rim} narrow=${size.width <= 480} />
     ${line && html`<line class="knife" x1=${line[0].x} y1=${line[0].y} x2=${line[1].x} y2=${line[1].y} />`}
   </svg>`;
+}
+
+/** What a commit or an election needs. @param {Scene} scene */
+function majorities({ members }) {
+  const part = (/** @type {number[]} */ ids) => `${(ids.length >> 1) + 1} of ${ids.length}`;
+  if (!members?.voters?.length) return [];
+  return members.next?.length ? [`majority: ${part(members.voters)} old voters`, `and ${part(members.next)} new voters`] : [`majority: ${part(members.voters)}`];
 }
 
 /** Lines between nodes; a fault on one is told by a mark. @type {(s:Scene, at:Map<number, Place>)=>any} */

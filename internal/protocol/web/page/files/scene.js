@@ -14,6 +14,7 @@ import { departures, exchangesAt, hopMs } from "./requests.js";
  * @property {number} at
  * @property {Node[]} nodes
  * @property {Node|null} leader the one of the highest term
+ * @property {Event["members"]} members the leader's configuration, or else the one with the highest commit index
  * @property {number[]} voters
  * @property {{flight:Flight, way:number}[]} flights way: how much of its way is behind it
  * @property {import("./requests.js").Exchange[]} exchanges of clients with nodes
@@ -47,12 +48,12 @@ export function sceneAt(r, at, least, all = false) {
     if (n.life === "up" && n.state.role === "leader" &&
       (!leader || (n.state.term || 0) > (leader.state.term || 0))) leader = n;
   }
-  const voters = votersOf(leader, nodes);
-  const members = new Set([...voters, ...nodes.flatMap((n) => n.state.members?.learners || [])]);
+  const members = (leader || nodes.toSorted((a, b) => (b.state.commit || 0) - (a.state.commit || 0))[0])?.state.members;
+  const voters = members?.voters?.length ? [...new Set([...members.voters, ...(members.next || [])])].sort((a, b) => a - b) : nodes.map((n) => n.id);
   return {
-    at, leader, voters, flights: flightsAt(r, at, least, all), faults: faultsAt(r, at), beats: beatsAt(r, at),
+    at, leader, members, voters, flights: flightsAt(r, at, least, all), faults: faultsAt(r, at), beats: beatsAt(r, at),
     unheard: at - heardAt, sampled: r.sampledAt(at), exchanges: exchangesAt(r, at, least),
-    nodes: nodes.filter((n) => members.size === 0 || members.has(n.id) || n.life === "up"),
+    nodes: nodes.filter((n) => voters.includes(n.id) || members?.learners?.includes(n.id) || n.life === "up"),
   };
 }
 
@@ -68,17 +69,6 @@ function timerOf(r, { id, state, life }, at) {
   const heard = r.heard.get(id) || [];
   const since = Math.max(state.at - state.timer.waited_ms, heard[after(heard, at, Number) - 1] || 0);
   return Math.min(1, Math.max(0, (at - since) / state.timer.timeout_ms));
-}
-
-/**
- * @param {Node|null} leader
- * @param {Node[]} nodes
- */
-function votersOf(leader, nodes) {
-  const newest = [...nodes].sort((a, b) => (b.state.commit || 0) - (a.state.commit || 0))[0];
-  const members = (leader || newest)?.state.members;
-  if (!members?.voters?.length) return nodes.map((n) => n.id);
-  return [...new Set([...members.voters, ...(members.next || [])])].sort((a, b) => a - b);
 }
 
 const mostFlights = 120; // that are drawn at once
