@@ -34,7 +34,7 @@ type drawing struct {
 type drawnNode struct {
 	Life, Role, Words string
 	Term, Match       uint64
-	Tally             []string
+	Tally, Stack      []string
 	Log               []drawnEntry
 }
 
@@ -53,6 +53,7 @@ type claims struct {
 
 type nodeClaims struct {
 	IDs, Votes                 []uint64
+	Top                        []string
 	Role                       *string
 	Term, Follows, Last, Match *uint64
 	Entry                      *struct {
@@ -181,6 +182,7 @@ func (p *pause) checkNodeClaims(id uint64, c nodeClaims) {
 	}
 	equalIfClaimed(p, "the matchIndex"+of, n.Match, c.Match)
 	equalIfClaimed(p, "the last index"+of, p.First+uint64(len(n.Log))-1, c.Last)
+	p.equal("the stack"+of, n.Stack[:min(len(c.Top), len(n.Stack))], c.Top)
 	if c.Votes != nil {
 		var votes []uint64
 		for i, mark := range n.Tally {

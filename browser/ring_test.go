@@ -56,7 +56,7 @@ func TestRingShowsStacksAndClient(t *testing.T) {
 
 		p.run(`late = drystone.now.leader?.id === 2 ? 3 : 2;
 			drystone.source.call("POST", "v1/faults", { cut: [late] }).then(() => push("new"))`)
-		p.waitForStacks(2, `new <b>\u202e shipment-… + 29 s`)
+		p.waitForStacks(2, `new <b>\u202e …ent-no-29 + 29 s`)
 		p.waitForStacks(1, before)
 		p.wait("reply", `(e = drystone.recording.writes.at(-1)).index > memory.index && drystone.edge > e.at + 1`)
 		got := value[[]string](p, `[memory.at + 0.3, e.at - e.ms - 0.1, e.at - e.ms + 0.01, e.at + 0.1, e.at + 1]

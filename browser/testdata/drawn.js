@@ -11,6 +11,7 @@
     return [numbers(text(".id", g))[0], {
       life: among("up", "down", "paused", "silent"), role: among("leader", "follower", "candidate", "pre_candidate", "learner"),
       term: numbers(text(".term", g))[0], words: text(".role", g), tally: all(".vote", g).map((e) => e.textContent.trim()),
+      stack: all(`.machine[data-node="${numbers(text(".id", g))}"] .item`).map((e) => e.textContent),
       match: columns[cells.findIndex((td) => text(".match", td) === "●")],
       log: cells.flatMap((td, i) => all(".key", td).map((e) =>
         ({ index: columns[i], term: Number(text("b", e)), committed: e.classList.contains("done") }))),

@@ -26,22 +26,24 @@ export function distinguish(word, others, max) {
 const wordsOf = (text) => text.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) || [];
 
 /**
- * Returns for each entry's text its verb, which may be cut, and the words that tell it from the others.
+ * Returns for each entry's text its verb, which may be cut, and its value, or else the words that tell it from the others.
  * @param {string[]} texts
  * @returns {Map<string, [string, string]>}
  */
 export function entryLabels(texts) {
   const all = new Map([...new Set(texts)].map((text) => [text, wordsOf(text)]));
   return new Map([...all].map(([text, words]) => {
+    const value = words.at(-1) || "";
+    const values = [...all.values()].filter((o) => o !== words && o[0] === words[0]).map((o) => o.at(-1) || "");
+    if (words.length > 1 && value[0] === '"' && !values.includes(value)) return [text, [words[0], distinguish(value, values, value.length > 10 ? 8 : 10)]];
     let similar = [...all.values()]; // those with the same words so far
     const rest = words.map((word, i) => {
       const others = similar.map((o) => o[i] || "").filter((o) => o !== word);
       similar = similar.filter((o) => o[i] === word);
       return { word, others };
     }).slice(1);
-    const differing = rest.filter((w) => w.others.length);
-    const kept = text.length <= 12 ? rest : differing.length ? differing.slice(-2) : /["…]$/.test(text) ? rest.slice(-1) : null;
-    if (!kept) return [text, [text, ""]];
+    const kept = rest.filter((w) => w.others.length).slice(-2);
+    if (!kept.length) return [text, [text, ""]];
     return [text, [words[0] || "", kept.map((w) => distinguish(w.word, w.others, kept.length > 1 ? 5 : 10)).join(" ")]];
   }));
 }

@@ -58,8 +58,9 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
   const { radius, at, center } = layout(scene, size);
   const leader = scene.leader;
   const [rim, width] = [radius + rimAt, stackWidth(scene, size)];
-  const beside = (/** @type {Place} */ { x, y }) => { // on the outer side; at the top and the bottom, away from the neighbours
-    const shift = Math.abs(x - center.x) > 1 ? 0 : y < center.y ? -16 : 16;
+  const maxShift = width > 60 ? 22 : radius * 0.9;
+  const beside = (/** @type {Place} */ { x, y }) => { // on the outer side; and away from the neighbours
+    const shift = Math.abs(x - center.x) < 1 || at.size > 6 ? Math.max(-maxShift, Math.min(maxShift, (y - center.y) / 3)) : 0;
     return { x: x < center.x - 1 ? x - rim - 8 - width : x + rim + 8, y: y + width / 3 + shift };
   };
   const client = at.size > 2 ? center : { x: Math.max(40, center.x - 200), y: size.height / 2 };
@@ -71,7 +72,7 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
     </g>`}
     ${scene.nodes.map((n) => html`<${Circle} key=${n.id} n=${n} scene=${scene} r=${radius}
       place=${at.get(n.id)} above=${(at.get(n.id)?.y || 0) < center.y - 1} picked=${picked === n.id} pick=${pick} />`)}
-    ${width > 0 && scene.nodes.map((n) => html`<${Stack} key=${n.id} n=${n} place=${beside(at.get(n.id) || center)} width=${width} />`)}
+    ${width > 0 && scene.nodes.map((n) => html`<${Stack} key=${n.id} n=${n} scene=${scene} place=${beside(at.get(n.id) || center)} width=${width} />`)}
     <${Client} scene=${scene} at=${at} place=${client} rim=${rim} narrow=${size.width <= 480} />
     ${line && html`<line class="knife" x1=${line[0].x} y1=${line[0].y} x2=${line[1].x} y2=${line[1].y} />`}
   </svg>`;
