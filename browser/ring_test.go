@@ -43,7 +43,6 @@ func TestRingShowsStacksAndClient(t *testing.T) {
 		p.show(source)
 		p.run(`(async () => {
 			for (let i = 0; i < 30; i++) await push("shipment-no-" + i);
-			await new Promise((done) => setTimeout(done, 300)); // the sampling ends
 		})()`)
 		p.wait("end of the sampling", "!drystone.scene.sampled")
 		p.run(`push("<b>\u202e", "twice").then(() => push("<b>\u202e", "twice"))`)
@@ -85,7 +84,7 @@ func TestRingOfSimulator(t *testing.T) {
 	p.run(fmt.Sprintf("drystone.open(new Blob([%q]))", trace))
 	problem := value[string](p, `(() => {
 		const seen = new Map();
-		for (const e of drystone.recording.writes.slice(0, 100)) {
+		for (const e of drystone.recording.writes.filter((_, i, all) => i % (all.length >> 4) === 0)) {
 			showAt(e.at + 0.1);
 			if (!texts(".client").length) return "no client at " + e.at;
 			for (const { state: { stack, commit } } of drystone.scene.nodes.filter((n) => n.state.stack)) {
@@ -129,5 +128,19 @@ func TestRingIsLegible(t *testing.T) {
 				t.Errorf("%d nodes, %d px: the stacks of %v collide", nodes, p.width, covered)
 			}
 		}
+	}
+}
+
+func TestRingLabelsDiffer(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1), 1366, 768)
+	got := value[[]string](p, `import(new URL("page/labels.js", document.baseURI)).then((m) => [
+		['push lesson "two"', 'push lesson "three"'], ['decide attack-17 "dawn"', 'decide attack-17 "noon"'],
+		['push a "x"', 'push b "x"'], ["pop orders-of-eu", "pop orders-of-us"], ["open session"],
+	].map((texts) => [...m.entryLabels(texts).values()].map((parts) => parts.join("|")).join(" ")))`)
+	want := []string{`push|"two" push|"three"`, `decide|"dawn" decide|"noon"`, "push|a push|b",
+		"pop|…ers-of-eu pop|…ers-of-us", "open session|"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -275,7 +275,7 @@ export class App {
     const { source, scene } = this;
     const { rate, p50 } = ratesAt(this.recording, scene.at, 2000);
     this.rate = rate < 0.5 || source instanceof RuleRecording ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
-    this.rate.push(...(scene.sampled ? ["only a sample of the messages is shown"] : []), ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
+    this.rate.push(...(scene.sampled ? ["messages are sampled"] : []), ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
     const width = element("logs").clientWidth;
     const columns = width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
     element("raft").classList.toggle("crowded", scene.nodes.length > 6);
