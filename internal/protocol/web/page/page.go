@@ -1,6 +1,6 @@
 // Package page has what a browser gets from a node: a page that shows the cluster, a recording or a
-// model of it. docs/start/page.md is its manual. The files are served as they are; nothing builds
-// them.
+// model of it. docs/start/page.md is its manual. Nothing builds the files: they are served as they
+// are, less the scripts' JSDoc comments.
 package page
 
 import (
@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -61,7 +62,19 @@ var Files = sync.OnceValue(func() map[string]*File {
 	return files
 })
 
+// withoutJSDoc blanks the JSDoc comments that begin a line. Line numbers stay the same.
+func withoutJSDoc(script []byte) []byte {
+	return jsDoc.ReplaceAllFunc(script, func(comment []byte) []byte {
+		return bytes.Repeat([]byte("\n"), bytes.Count(comment, []byte("\n")))
+	})
+}
+
+var jsDoc = regexp.MustCompile(`(?s)\n */\*\*.*?\*/`)
+
 func newFile(name string, body []byte) *File {
+	if path.Ext(name) == ".js" && path.Dir(name) != "vendor" {
+		body = withoutJSDoc(body)
+	}
 	sum := sha256.Sum256(body)
 	f := &File{kind: types[path.Ext(name)], tag: hex.EncodeToString(sum[:8]), plain: body}
 	var packed bytes.Buffer

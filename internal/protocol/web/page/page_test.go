@@ -40,6 +40,13 @@ func TestUnchangedFilesTravelOnce(t *testing.T) {
 	}
 }
 
+func TestWithoutJSDoc(t *testing.T) {
+	got := withoutJSDoc([]byte("a;\n/**\n * b\n */\nc('/** d */');\n  /** e */ (f).g;"))
+	if want := "a;\n\n\n\nc('/** d */');\n (f).g;"; string(got) != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestThePageIsSmall(t *testing.T) {
 	const most = 160 << 10
 	total := 0
