@@ -1,5 +1,4 @@
 // Short labels for texts that stand side by side. They leave out what the texts have in common.
-import { plural } from "./text.js";
 
 /** @type {(a:string, b:string)=>number} */
 function commonLength(a, b) {
@@ -51,5 +50,5 @@ export function entryLabels(texts) {
 /** Names a configuration, whose text is like "members {1 2 3 + 4}". @param {string} text */
 export function configLabel(text) {
   const [voters, learners] = text.split("+").map((part) => part.match(/\d+/g)?.length);
-  return text.includes("→") ? "joint" : learners ? plural(learners, "learner") : voters ? plural(voters, "voter") : "";
+  return text.includes("→") ? "joint" : learners ? `learners: ${learners}` : voters ? `voters: ${voters}` : "";
 }

@@ -14,7 +14,7 @@ async function push(l, value) {
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const first = {
-  id: "first", title: "What Raft is for", nodes: 3, data: true,
+  id: "first", title: "What Raft is for", nodes: 3, data: true, basic: true,
   about: "Start here: several computers keep the same data, although one of them fails.",
   steps: [
     {
@@ -26,11 +26,11 @@ export const first = {
       }),
     },
     {
-      say: "Our data is a stack: a pile of values. To push a value is to put it on top. A program that uses the cluster, a client, now asks it to push “apple”.\nThe leader does not do that at once. It first writes the request at the end of its log, a numbered list of changes. Each change in the log is an entry.",
+      say: "Our data is a stack, a pile of values, with the name “lesson”. To push a value is to put it on top. A program that uses the cluster, a client, now asks it to push “apple”.\nThe leader does not do that at once. It first writes the request at the end of its log, a numbered list of changes. Each change in the log is an entry.",
       watch: "The rows below the circles are the logs of the nodes. They already have some entries. The new one is only an outline.", button: "Push “apple”",
       run: (l) => push(l, "apple"),
       claims: ({ memory: { index } }, { leader }) => leader && {
-        text: `The request is entry ${index} in the log of ${name(leader.id)}. No stack has changed yet, and the client waits.`,
+        text: `The request is entry ${index} in the log of ${name(leader.id)}. No node has pushed the value yet, and the client waits.`,
         leader: leader.id, nodes: [{ ids: [leader.id], entry: { index, committed: false } }],
       },
     },

@@ -1,19 +1,21 @@
 // The lesson on membership changes (§6). It needs the model: a real cluster records each removal forever.
+import { lingerMs } from "./requests.js";
 import { name, names } from "./verdict.js";
 
 /** @typedef {import("./lessonrun.js").Run} Run */
 
 /** Begins a change, and stores the index of its first entry. @type {(l:Run, method:string, path:string, body?:any)=>Promise<void>} */
 async function change(l, method, path, body) {
+  l.source.edge(lingerMs); // the last client leaves the picture
   l.watch();
-  l.memory.index = await l.indexOf(l.call(method, path, body));
+  l.memory.index = await l.indexOf(l.source.call(method, path, body)); // no curl line, which would change a real cluster
 }
 
 /** Removes the members that an earlier attempt has added. @param {Run} l */
 async function shrink(l) {
   await l.calm();
   for (const id of [...(l.scene.members?.learners || []), ...l.order.slice(3)]) {
-    await l.indexOf(l.call("DELETE", `v1/members/${id}`));
+    await l.indexOf(l.source.call("DELETE", `v1/members/${id}`));
     await l.calm();
   }
 }
@@ -64,7 +66,7 @@ export const membership = {
       },
     },
     {
-      say: "Once the joint configuration is committed, no node can be elected by the old voters alone. The leader then appends the new configuration by itself.",
+      say: "Once the joint configuration is committed, no node can be elected by the old voters alone. The leader then appends the new configuration, without the old list.",
       button: "Complete the change",
       claims: ({ memory: { old, added, index } }, { leader }) => leader && {
         text: `Entry ${index + 1} has four voters, and the majority is three. So four nodes tolerate only one failure, as three do.`,
@@ -73,7 +75,7 @@ export const membership = {
     },
     {
       say: "One of the old nodes fails for good. It remains a voter, because the others cannot tell a dead node from a slow one.",
-      watch: "Read the line at the top of the page.", button: "Kill a follower, and push",
+      button: "Kill a follower, and push",
       run: async (l) => {
         const dead = (l.memory.dead = l.order[1]);
         l.memory.rest = l.scene.voters.filter((id) => id !== dead);

@@ -21,8 +21,9 @@ import { advance, sceneAt } from "./scene.js";
  *   It must read `s` and `l.memory`, and not the cluster's present state.
  */
 /**
- * @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, model?:boolean, steps:Step[],
- *   label?:(memory:any, e:Entry)=>string}} Lesson model: it never uses a real cluster. label: its name for an entry; "": as usual
+ * @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, model?:boolean, basic?:boolean, steps:Step[],
+ *   label?:(memory:any, e:Entry)=>string}} Lesson model: it never uses a real cluster. label: its name for an entry; "": as usual.
+ *   basic: the page hides the symbols and terms that it does not explain
  */
 /**
  * A finished step. It keeps its scene, because the recording forgets.

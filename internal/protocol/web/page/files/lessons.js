@@ -80,7 +80,7 @@ function Walk({ app, run }) {
     e.dataset.shown = "true";
     e.scrollIntoView({ block: "nearest" });
   };
-  return html`<article class=${`lesson ${phase}`}>
+  return html`<article class=${`lesson ${phase} ${lesson.basic ? "basic" : ""}`}>
     <header key=${step} ref=${reveal}><button type="button" class="plain" onClick=${() => run.leave()}>← All lessons</button>
       <small><a href=${linkOf(lesson)} title="The link to this lesson">Link</a> · ${step + 1} of ${lesson.steps.length}</small></header>
     <h2>${lesson.title}</h2>

@@ -165,7 +165,7 @@ export class Recording {
     if (!list) this.states.set(e.node, (list = []));
     this.#share(e, list[list.length - 1]);
     const before = list[after(list, e.at, timeOf) - 1];
-    if (e.role === undefined) e = { ...before, votes: {}, ...e }; // another node reports that it is silent
+    if (e.role === undefined) e = { ...before, votes: {}, stack: e.paused ? before?.stack : undefined, ...e }; // another node reports that it is silent
     const same = before && before.role === e.role && before.term === e.term && before.vote === e.vote && before.leader === e.leader;
     e = { ...e, since: same ? before.since : e.at };
     insert(list, e, timeOf);

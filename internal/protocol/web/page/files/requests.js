@@ -16,7 +16,7 @@ import { after, timeOf } from "./recording.js";
 /** How long the way between a client and its node is drawn to take. No node can measure it. */
 export const hopMs = 0.25;
 
-const lingerMs = 4000; // the client stays after its last reply
+export const lingerMs = 4000; // the client stays after its last reply
 const maxSearched = 64; // requests before and after a moment
 const maxShown = 4;
 

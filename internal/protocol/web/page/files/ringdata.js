@@ -61,12 +61,13 @@ export function Stack({ n, scene, place, width }) {
   const items = stack.top.slice(0, narrow ? 2 : 3).map(printable);
   const all = scene.nodes.flatMap((m) => m.state.stack?.top || []).map(printable);
   const more = stack.size - items.length;
+  const named = !narrow || scene.nodes.some((m) => (m.state.stack || stack).name !== stack.name);
   const foot = more || !items.length ? 13 : 0;
   return html`<g class=${`machine ${n.life} ${narrow ? "narrow" : ""}`} data-node=${n.id} transform=${`translate(${place.x.toFixed(1)} ${place.y.toFixed(1)})`}>
     <title>${`The stack ${printable(stack.name)} of ${name(n.id)} after entry ${stack.index}, from the top: ${items.join(", ") || "empty"}`}</title>
     ${items.map((item, i) => html`<svg class="item" y=${(i - items.length) * row - foot - 1} width=${width} height=${row}>
       <rect x=".5" y=".5" width=${width - 1} height=${row - 2} rx="4" /><text x="50%" y=${row * 0.7}>${distinguish(item, all, chars)}</text></svg>`)}
     ${foot > 0 && html`<text class="more" x=${width / 2} y="-4">${more ? `+ ${number(more)}` : "empty"}</text>`}
-    <line x2=${width} /><text class="name" x=${width / 2} y="12">${clip(printable(stack.name), chars)}</text>
+    <line x2=${width} />${named && html`<text class="name" x=${width / 2} y="12">${clip(printable(stack.name), chars)}</text>`}
   </g>`;
 }
