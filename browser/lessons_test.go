@@ -9,7 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-var slowMotion = flag.Bool("slow-motion", false, "watch each step of a lesson, and do not skip ahead")
+var slowMotion = flag.Bool("slow-motion", false, "do not skip ahead in the steps of lessons")
 
 // At each pause of each lesson, the picture agrees with the text and with the real nodes.
 func TestLiveLessons(t *testing.T) {
@@ -111,7 +111,7 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 	p.wait("end of the lesson", `!drystone.memory.lesson && !location.hash.includes("lesson")`)
 }
 
-// takeStep runs a step up to its pause, and reports whether the page has repeated the earlier steps.
+// takeStep runs a step up to its pause, and reports whether the earlier steps were repeated.
 func (p *tab) takeStep(name, button string) (repeated bool) {
 	began := time.Now()
 	p.press(".lesson.ready", button)

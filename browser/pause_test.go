@@ -273,7 +273,7 @@ func (p *pause) checkNode(id uint64, url string, moment float64) {
 // stateAt returns a node's state at a moment from its own events, and whether it has changed by the
 // first report after until. Both are in Unix milliseconds.
 func (p *pause) stateAt(url string, moment, until float64) (then events.State, changed bool) {
-	past := time.Since(time.UnixMilli(int64(moment))) + 3*time.Second // a node with an older state has "no news"
+	past := time.Since(time.UnixMilli(int64(moment))) + 3*time.Second // older is "no news"
 	client := http.Client{Timeout: patience}
 	r := must(client.Get(fmt.Sprint(url, "/v1/events?local=true&past_ms=", past.Milliseconds())))(p)
 	defer r.Body.Close()
