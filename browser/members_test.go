@@ -11,7 +11,8 @@ func TestModelMembership(t *testing.T) {
 	p := open(t, cluster(t, 1), 1366, 768)
 	got := value[[]string](p, `import(new URL("page/modelcalls.js", document.baseURI)).then(async (module) => {
 		const m = new module.Modelled([1, 2, 3], 1), seen = [];
-		const run = (what) => (m.edge(3000), seen.push(what + ": " + (m.leader.log.length - m.leader.commit)));
+		const run = (what) =>
+			(m.edge(3000), seen.push(what + ": " + (m.leader.log.length - m.leader.commit)));
 		const all = (does, ...ids) => ids.forEach((id) => m.process(id, does));
 		m.edge(3000);
 		const [a, b] = m.model.others(m.leader);

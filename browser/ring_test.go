@@ -13,11 +13,12 @@ import (
 
 // ringHelpers read the ring, and make calls as the page does.
 const ringHelpers = `
-	texts = (selector, below = document) => [...below.querySelectorAll(selector)].map((e) => e.textContent);
+	texts = (css, below = document) => [...below.querySelectorAll(css)].map((e) => e.textContent);
 	stacks = () => [...document.querySelectorAll(".machine")].map((m) => texts("text", m).join(" "));
 	post = async (path, body, key = crypto.randomUUID()) => {
-		while ((await drystone.source.call("POST", path, body, { "Idempotency-Key": key })).status !== 200) {
-			await new Promise((done) => setTimeout(done, 100));
+		for (let status; status !== 200;) {
+			({ status } = await drystone.source.call("POST", path, body, { "Idempotency-Key": key }));
+			await new Promise((done) => setTimeout(done, 40)); // so that no node samples its events
 		}
 	};
 	push = (value, key) => post("v1/stacks/s/push", value, key);
@@ -44,20 +45,21 @@ func TestRingShowsStacksAndClient(t *testing.T) {
 		p.run(`(async () => {
 			for (let i = 0; i < 30; i++) await push("shipment-no-" + i);
 		})()`)
-		p.wait("end of the sampling", "!drystone.scene.sampled")
 		p.run(`push("<b>\u202e", "twice").then(() => push("<b>\u202e", "twice"))`)
 		const before = `<b>\u202e …ent-no-29 …ent-no-28 + 28 s`
 		p.waitForStacks(3, before)
 		p.wait("duplicate", "memory = drystone.recording.writes.findLast((e) => e.replayed)")
 		p.wait("labels that show their difference", `((cells) => cells.length >= 3 && cells.every((e) =>
-			e.textContent.endsWith(e.closest(".key").title.match(/\d+"/)[0]) && e.scrollWidth <= e.clientWidth
+			e.textContent.endsWith(e.closest(".key").title.match(/\d+"/)[0]) &&
+			e.scrollWidth <= e.clientWidth
 		))([...document.querySelectorAll('.key[title*="shipment"] span:last-child')])`)
 
 		p.run(`late = drystone.now.leader?.id === 2 ? 3 : 2;
 			drystone.source.call("POST", "v1/faults", { cut: [late] }).then(() => push("new"))`)
 		p.waitForStacks(2, `new <b>\u202e …ent-no-29 + 29 s`)
 		p.waitForStacks(1, before)
-		p.wait("reply", `(e = drystone.recording.writes.at(-1)).index > memory.index && drystone.edge > e.at + 1`)
+		p.wait("reply", `(e = drystone.recording.writes.at(-1)).index > memory.index &&
+			drystone.edge > e.at + 1`)
 		got := value[[]string](p, `[memory.at + 0.3, e.at - e.ms - 0.1, e.at - e.ms + 0.01, e.at + 0.1, e.at + 1]
 			.map((at) => (showAt(at), texts(".packet").length + " " + texts(".asks") + ": " +
 				texts(".progress")[0].replace(/\d+/, "N")))`)
@@ -119,7 +121,8 @@ func TestRingIsLegible(t *testing.T) {
 			}
 			covered := value[[]string](p, `[...document.querySelectorAll(".machine")].filter((m) => {
 				const [a, all] = [m, stage].map((e) => e.getBoundingClientRect());
-				return a.left < all.left - 1 || a.right > all.right + 1 || a.top < all.top || a.bottom > all.bottom ||
+				return a.left < all.left - 1 || a.right > all.right + 1 ||
+					a.top < all.top || a.bottom > all.bottom ||
 					[...stage.querySelectorAll(".machine, .body, .role, .client > text, .summary text")]
 						.filter((e) => e !== m).map((e) => e.getBoundingClientRect())
 						.some((b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom);
@@ -135,7 +138,8 @@ func TestRingLabelsDiffer(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 1), 1366, 768)
 	got := value[[]string](p, `import(new URL("page/labels.js", document.baseURI)).then((m) => [
-		['push lesson "two"', 'push lesson "three"'], ['decide attack-17 "dawn"', 'decide attack-17 "noon"'],
+		['push lesson "two"', 'push lesson "three"'],
+		['decide attack-17 "dawn"', 'decide attack-17 "noon"'],
 		['push a "x"', 'push b "x"'], ["pop orders-of-eu", "pop orders-of-us"], ["open session"],
 	].map((texts) => [...m.entryLabels(texts).values()].map((parts) => parts.join("|")).join(" ")))`)
 	want := []string{`push|"two" push|"three"`, `decide|"dawn" decide|"noon"`, "push|a push|b",

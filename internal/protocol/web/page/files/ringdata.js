@@ -20,8 +20,8 @@ function replyOf(e) {
 function progress({ event: e, phase }, scene) {
   if (phase === "request") return `to ${name(e.node)}`;
   if (phase === "done") return `${replyOf(e)[0]} ${replyOf(e)[2]}`;
-  const index = (e.outcome === "applied" && !e.replayed && e.index) || Infinity;
-  return scene.nodes.some((n) => (n.state.commit || 0) >= index) ? `entry ${index} committed` : `waits for ${name(e.node)}`;
+  const index = (e.outcome === "applied" && !e.replayed && e.index) || 0;
+  return index && (phase === "reply" || scene.nodes.some((n) => (n.state.commit || 0) >= index)) ? `entry ${index} committed` : `waits for ${name(e.node)}`;
 }
 
 /** @param {{scene:Scene, at:Map<number, Place>, place:Place, rim:number, narrow:boolean}} p */
@@ -29,6 +29,7 @@ export function Client({ scene, at, place, rim, narrow }) {
   const exchanges = scene.exchanges.filter((x) => at.has(x.event.node));
   const newest = exchanges.at(-1);
   if (!newest) return null;
+  const busy = scene.sampled && exchanges.length > 2; // single requests would only flicker
   const toward = (/** @type {Exchange} */ x, /** @type {number} */ way) => {
     const to = /** @type {Place} */ (at.get(x.event.node));
     const part = way * (1 - (rim + 8) / Math.hypot(to.x - place.x, to.y - place.y));
@@ -44,11 +45,11 @@ export function Client({ scene, at, place, rim, narrow }) {
   const words = narrow ? { x: 0, y: 12 } : { x: place.x, y: place.y + 28 };
   return html`<g class=${`client ${narrow ? "narrow" : ""}`}>
     ${exchanges.map((x) => html`<line class=${x.phase} x1=${place.x} y1=${place.y} x2=${toward(x, 1).x} y2=${toward(x, 1).y} />`)}
-    ${!scene.sampled && html`<text class="asks" x=${words.x} y=${words.y}>${clip(printable(newest.text), narrow ? 21 : 28)}</text>
+    ${!busy && html`<text class="asks" x=${words.x} y=${words.y}>${clip(printable(newest.text), narrow ? 21 : 28)}</text>
       <text class=${`progress ${newest.phase === "done" ? replyOf(newest.event)[1] : ""}`} x=${words.x} y=${words.y + 15}>${progress(newest, scene)}</text>
       ${exchanges.map(packet)}`}
     <rect x=${place.x - 27} y=${place.y - 12} width="54" height="24" rx="7" />
-    <text class="who" x=${place.x} y=${place.y + 4.5}>${scene.sampled || exchanges.length > 1 ? "clients" : "client"}</text>
+    <text class="who" x=${place.x} y=${place.y + 4.5}>${exchanges.length > 1 ? "clients" : "client"}</text>
   </g>`;
 }
 
