@@ -84,7 +84,7 @@ func (p *tab) showsKind(kind string) {
 func TestSiteLessons(t *testing.T) {
 	t.Parallel()
 	p, _, _ := openSite(t)
-	p.load(p.links("lesson", 6)[0])
+	p.load(p.links("lesson", 8)[0])
 	p.showsKind("Model")
 	p.takeLessons(t, "model", nil)
 	p.says("Learn Raft")

@@ -51,7 +51,7 @@ func TestToken(t *testing.T) {
 	p.picture("token.png", "")
 
 	login("prom")
-	shows("Lessons")
+	shows("Lessons,Rules")
 	p.view("cluster")
 	p.says("commit index")
 	p.view("raft")
@@ -59,7 +59,7 @@ func TestToken(t *testing.T) {
 	p.press(".source", "Forget token")
 
 	login("shop")
-	shows("Try it,Data,Lessons")
+	shows("Try it,Data,Lessons,Rules")
 	p.press("#panel", "Push")
 	p.says("stack size 1")
 	p.says("Bearer $DRYSTONE_TOKEN")
@@ -75,13 +75,13 @@ func TestToken(t *testing.T) {
 	p.press(".source", "Forget token")
 
 	login("look")
-	shows("Data,Lessons")
+	shows("Data,Lessons,Rules")
 	p.says("shop/jobs")
 	p.changesNothing()
 	p.press(".source", "Forget token")
 
 	login("root")
-	shows("Try it,Data,Lessons,Faults,Numbers")
+	shows("Try it,Data,Lessons,Rules,Faults,Numbers")
 	p.do(chromedp.Reload())
 	p.wait("messages", "window.drystone?.recording.flights.length > 0")
 	if value[bool](p, `/secret-/.test([document.body.innerHTML, location, document.cookie,
