@@ -63,11 +63,11 @@ func (p *tab) playRule(broken bool) {
 
 func TestRuleOnANode(t *testing.T) {
 	t.Parallel()
-	p := open(t, cluster(t, 1)+"#rule=sync", 1366, 768)
+	p := open(t, cluster(t, 1)+"#rule=one-vote", 1366, 768)
 	p.playRule(true)
 	p.press("#top", "Back to the cluster")
 	p.showsKind("Real cluster")
 	p.picture("rules.png", "")
-	p.do(chromedp.Click(chromedp.CSS(`.links a[href="#rule=sync"]`)))
+	p.do(chromedp.Click(chromedp.CSS(`.links a[href="#rule=one-vote"]`)))
 	p.says("The rule is broken")
 }
