@@ -28,6 +28,7 @@ type drawing struct {
 	Links       map[string]string // the marks on links, such as "1>2": "✕"
 	Head, Rest  string            // the header
 	Green       bool
+	Waiting     bool   // the client
 	Text, Proof string // the lesson's paragraphs, and the last of them
 }
 
@@ -47,6 +48,7 @@ type drawnEntry struct {
 type claims struct {
 	Text                      string
 	Leader                    uint64
+	Replied                   *bool
 	Down, Paused, Cut, Voters []uint64
 	Nodes                     []nodeClaims
 }
@@ -144,6 +146,7 @@ func (p *pause) checkClaims() {
 		_, drawn := p.Nodes[must(strconv.ParseUint(name[1], 10, 64))(p)]
 		p.equal("the node "+name[0], drawn || c.Voters != nil, true) // or it has been removed
 	}
+	equalIfClaimed(p, "the client's reply", !p.Waiting, c.Replied)
 	p.checkHeader(c)
 	for _, of := range c.Nodes {
 		for _, id := range of.IDs {

@@ -20,6 +20,7 @@
   return {
     nodes: Object.fromEntries(nodes), first: columns[0],
     links: Object.fromEntries(all("#ring .cut, #ring .slow").map((g) => [numbers(text("title", g)).join(">"), text("text", g)])),
+    waiting: all("#ring .client line:not(.done)").length > 0,
     head: text(".verdict h1"), rest: text(".verdict p"), green: all(".verdict.good").length > 0,
     text: all(".lesson > p").map((p) => p.textContent).join("\n"), proof: text(".lesson .proof"),
   };

@@ -12,6 +12,7 @@ import { name, verdict } from "./verdict.js";
  * @property {number[]} [down] all nodes that are neither here nor in `paused` are running
  * @property {number[]} [paused]
  * @property {number[]} [cut] the nodes that are partitioned from the rest
+ * @property {boolean} [replied] the client has the replies to all its requests
  * @property {number[]} [voters]
  * @property {NodeClaims[]} [nodes]
  */
@@ -25,7 +26,7 @@ import { name, verdict } from "./verdict.js";
  * @property {number} [last] the last index of its log
  * @property {string[]} [top] the top of its stack, the topmost item first
  * @property {number} [match] its matchIndex at the leader
- * @property {{index:number, term?:number, committed?:boolean}} [entry] an entry of its log
+ * @property {{index:number, term?:number, committed?:boolean}} [entry] an entry of its log; a committed one is also applied
  */
 
 const visibleEntries = 5; // at the end of the logs
@@ -46,6 +47,7 @@ export function falseClaim(claims, scene, faults) {
     ["the leader", leader, scene.leader?.id || 0], ["the voters", claims.voters, scene.voters],
     ["the nodes that are down", down, living("down")], ["the paused nodes", paused, living("paused")], ["the nodes without news", [], living("silent")],
     ["the faults", faults, scene.faults.map((e) => e.id)], ["the partition", cut, scene.faults.flatMap((e) => e.fault?.cut || [])],
+    ["the client", claims.replied, scene.exchanges.every((x) => x.phase === "done")],
     ["the nodes that respond", true, !leader || verdict(scene).rest.includes(responding)],
   ];
   for (const c of claims.nodes || []) {
@@ -61,6 +63,7 @@ export function falseClaim(claims, scene, faults) {
         [`the last index ${of}`, c.last, s.last], [`the log ${of}`, c.entry?.index, e?.index], [`the log ${of}`, c.entry?.term, e?.term],
         ["the length of the logs", true, !e || scene.nodes.every((n) => (n.state.last || 0) < e.index + visibleEntries)],
         [`the stack ${of}`, c.top?.join(), s.stack?.top.slice(0, c.top?.length).join()],
+        [`the applied index ${of}`, c.entry?.committed, e && e.index <= (s.applied || 0)],
         [`the commit index ${of}`, c.entry?.committed, e && e.index <= (s.commit || 0)],
       );
     }

@@ -26,7 +26,7 @@ async function propose(l, hours) {
 /** All nodes have committed the proposals, and their logs end there. @type {(l:Run, text:string)=>import("./claims.js").Claims} */
 function decided({ memory: { leader, followers, term, proposals } }, text) {
   const { index } = proposals.at(-1);
-  return { text, leader, nodes: [{ ids: [leader, ...followers], last: index, entry: { index, term, committed: true } }] };
+  return { text, leader, replied: true, nodes: [{ ids: [leader, ...followers], last: index, entry: { index, term, committed: true } }] };
 }
 
 /** @type {import("./lessonrun.js").Lesson} */

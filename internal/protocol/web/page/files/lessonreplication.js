@@ -20,7 +20,7 @@ export const replication = {
       },
       claims: ({ memory: { index } }, { leader, voters }) => leader && {
         text: `Entry ${index} is committed, and the client has its response. The leader's next message has told the followers.`,
-        leader: leader.id, nodes: [{ ids: voters, entry: { index, committed: true } }],
+        leader: leader.id, replied: true, nodes: [{ ids: voters, entry: { index, committed: true } }],
       },
     },
     {
@@ -35,8 +35,9 @@ export const replication = {
         for (const value of ["one", "two", "three"]) l.memory.index = await l.indexOf(l.push(value));
       },
       claims: ({ memory: { index, late, last } }, { leader, voters }) => leader && {
-        text: `Three values are committed without ${name(late)}.`, leader: leader.id, paused: [late],
-        nodes: [{ ids: [late], last }, { ids: voters.filter((id) => id !== late), entry: { index, committed: true } }],
+        text: `Three values are committed without ${name(late)}.`, leader: leader.id, paused: [late], replied: true,
+        nodes: [{ ids: [late], last }, { ids: voters.filter((id) => id !== late), entry: { index, committed: true } },
+          { ids: voters.filter((id) => id !== late && id !== leader.id), match: leader.state.last }],
       },
     },
     {
@@ -73,7 +74,7 @@ export const partition = {
         // goes first, and its entry is kept from the majority.
         await l.fault(...lose("AppendEntries", [leader], majority));
         l.watch();
-        const reply = l.push("cut off", "1s");
+        const reply = l.push((l.memory.value = `in term ${l.memory.term}`), "1s");
         await l.appended(minority);
         await l.fault({ cut: minority });
         await l.heal((f) => f.link);
@@ -82,7 +83,7 @@ export const partition = {
       },
       claims: ({ real, memory: { minority, majority, index, term, answered } }, { at, leader }) => at > answered && leader && {
         text: `${name(leader.id)} leads the majority in term ${leader.state.term}. The push, entry ${index} from term ${term}, is only on ${names(minority)}, and is not committed.`,
-        leader: leader.id, cut: minority,
+        leader: leader.id, cut: minority, replied: true,
         nodes: [
           { ids: minority, follows: real ? 0 : minority[0], entry: { index, term, committed: false } },
           { ids: majority, follows: leader.id, entry: { index, term: leader.state.term, committed: true } },
@@ -97,7 +98,7 @@ export const partition = {
         const term = (leader && entryAt(leader.state, m.index)?.term) || 0;
         const retry = leader?.state.log?.find((e) => labelPush(m, e) === "its retry"); // the model makes none
         const end = retry ? ` Entry ${retry.index} is only “its retry”, which ${name(m.leader)} sent to the new leader. It came after the request's timeout, so it has no effect.` : "";
-        return leader && term > m.term && real === !!retry && {
+        return leader && term > m.term && leader.state.stack?.top[0] !== m.value && real === !!retry && {
           text: `Entry ${m.index} is now from term ${term} on every node. The push is deleted, and was never acknowledged.${end}`, leader: leader.id,
           nodes: [{ ids: voters, follows: leader.id, entry: { index: m.index, term, committed: true } }, { ids: voters, entry: retry && { index: retry.index, committed: true } }],
         };
