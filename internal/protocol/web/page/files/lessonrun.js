@@ -116,7 +116,7 @@ export class Run extends Actor {
     });
     if (!found.length) throw new Error(`The cluster did not do what this step is about${wrong && `: see ${wrong}`}.`);
     const [{ scene, claims }] = found;
-    scene.flights = scene.flights.filter((f) => f.flight.event.type !== "PreVoteReply"); // in a still picture, they look like votes
+    scene.flights = scene.flights.filter(({ flight: f }) => !f.lost && f.event.type !== "PreVoteReply"); // frozen, they would seem to arrive, or to be votes
     return { scene, claims };
   }
 
