@@ -313,6 +313,7 @@ func (c *checker) stepped(h *server, m *raft.Message, loyal bool) {
 			h.heard = heard{m.From, m.Term, h.ticks}
 		}
 	case raft.RequestVote:
+		c.wasAsked(h, m, ask)
 		if loyal && h.core.Status().Hard.CurrentTerm > h.heard.term {
 			h.fail(noDisruption, "abandons its live leader n%d for n%d, a candidate in term %d",
 				h.heard.leader, m.From, m.Term)

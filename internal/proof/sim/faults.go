@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -60,6 +62,11 @@ func (w *world) turn(h *server, next *configuration) {
 		return
 	} else if w.random.below(2) > 0 {
 		return
+	}
+	for _, peer := range w.machinesOf(next) {
+		if !slices.Contains(next.Voters, peer.id) && next.IsVoter(peer.id) && w.random.below(2) == 0 {
+			w.net.clogged[h.index][peer.index] = w.now + second // it misses its promotion
+		}
 	}
 	f := pick(&w.random, faultKill, faultPower, faultPause, faultIsolate)
 	delay := w.random.spread(w.plan.writeMean + w.plan.delayMin)

@@ -56,6 +56,8 @@ func (o *operators) onElected(h *server) {
 	w := o.world
 	if !w.healing && w.plan.churn > 0 && w.founded() && o.random.below(3) == 0 && w.strikes(churn) {
 		o.hurry(h)
+		// Most other changes are refused anyway, because this leader has heard nobody yet.
+		h.hurry(api.AdminRequest{Op: api.AdminAdd, Node: uint64(w.nextNumber())})
 	}
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/drystone-store/drystone/raft"
@@ -55,6 +56,17 @@ func (c *checker) voted(h *server, term raft.Term, candidate raft.NodeID) {
 	}
 	c.votes[b] = candidate
 	c.world.moment(h)
+}
+
+// wasAsked checks that a node withholds its vote only for the reasons of Figure 2. Its own
+// configuration is none: the candidate's may be newer, and need that vote.
+func (c *checker) wasAsked(h *server, m *raft.Message, ask raft.RequestVote) {
+	s := h.core.Status()
+	behind := cmp.Or(cmp.Compare(ask.LastLogTerm, s.LastTerm),
+		cmp.Compare(ask.LastLogIndex, s.LastIndex)) < 0
+	if !ask.PreVote && s.Hard == (raft.HardState{CurrentTerm: m.Term}) && s.Leader == 0 && !behind {
+		h.fail(liveness, "refuses n%d its vote in term %d without a reason", m.From, m.Term)
+	}
 }
 
 // electedBy checks that those who decide by the winner's log voted for it, each with the directory
