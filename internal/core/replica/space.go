@@ -113,10 +113,14 @@ func givenUp(q *api.Request) bool {
 func (r *Replica) onNoSpace(number uint64) {
 	o := &r.origin
 	first := int(number - o.ring[0].number)
+	if o.ring[first].givenUp != "" {
+		return // an earlier copy was refused
+	}
 	b := decoded(o.ring[first].encoded)
-	// A large request may be all that has no room: the small ones go on.
+	// A large request may be all that has no room: the small ones go on. But the batch must not fit,
+	// or it would be resent and refused without a pause.
 	s := r.space.cluster
-	for s < api.SpaceLow && r.allFit(&b, s) {
+	for s < api.SpaceNone && r.allFit(&b, s) {
 		s++
 	}
 	r.learnSpace(s)

@@ -134,3 +134,26 @@ func TestWhatFrees(t *testing.T) {
 	}
 	w.settle()
 }
+
+// A follower that has not heard yet that no room is left must not resend a refused pop for ever.
+func TestRefusedBatchIsNotResent(t *testing.T) {
+	o := defaults(5, 64)
+	o.config.Frees = func(q *api.Request, _ uint64) bool { return q.Kind == api.MachineCommand }
+	w, l := quiet(t, o)
+	rest := w.others(l)
+	refusals := 0
+	w.drop(func(_, _ raft.NodeID, m any) bool {
+		if _, is := m.(api.Refusal); is {
+			refusals++
+		}
+		_, tellsSpace := m.(api.ReadAnswer)
+		return tellsSpace
+	})
+	w.fill(api.SpaceNone, rest[1:]...)
+	pop := w.submit(rest[0], 1000)
+	w.run(200)
+	if refusals != 1 {
+		t.Fatalf("the leader has sent %d refusals", refusals)
+	}
+	w.expect(pop, api.NotApplied, api.CodeNoSpace)
+}
