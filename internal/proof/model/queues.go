@@ -80,8 +80,10 @@ func (s *Store) queueRow(ctx *statemachine.Context, database int, name string) e
 	row := execution.Row{
 		Name: name, Database: uint64(database), Size: k.Size(), Paused: k.Paused,
 		Reserved: uint64(len(k.Leases)), Delayed: uint64(len(k.Delayed)),
-		Since: keyspace.RoundSince(min(k.at(keyspace.Top).Since, k.at(keyspace.Bottom).Since),
-			ctx.LogTime),
+	}
+	if ctx.Version >= api.QueuesSince { // a stale read can see the time before the upgrade
+		since := min(k.at(keyspace.Top).Since, k.at(keyspace.Bottom).Since)
+		row.Since = keyspace.RoundSince(since, ctx.LogTime)
 	}
 	if dead := s.Stack(ctx.Index, name+".dead"); dead != nil && database == 0 {
 		row.Dead = dead.Size()

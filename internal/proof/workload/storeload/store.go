@@ -145,6 +145,8 @@ func (*Store) Format(reply []byte) string {
 	r, err := execution.DecodeReply(reply)
 	if err != nil {
 		return err.Error()
+	} else if r.Page != nil {
+		return fmt.Sprintf("%+v, next %q", *r.Page, r.Next)
 	}
 	return fmt.Sprintf("%+v", r)
 }
