@@ -35,7 +35,7 @@ var serviceErrors = Table{{
 		"members execute the same log, so the log may only hold commands that every member " +
 		"supports. A member that runs with --hold-upgrades counts as the previous release.",
 	Effect: NoEffect,
-	Next:   "Run the same release on all nodes, without --hold-upgrades, then retry.",
+	Next:   "Run the same release on all nodes, end any hold on upgrades, then retry.",
 }, {
 	Code: CodeNotReady, Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Timeout while waiting",
