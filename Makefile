@@ -72,7 +72,8 @@ browser: ## the page in a real browser; needs Chromium
 	@$(SUITE) browser
 
 pictures: ## retake the screenshots in docs/pictures; needs Chromium
-	cd browser && $(GO) test -count=1 -run 'TestLiveCluster|TestPartition|ClusterView|Edit|DeadLetters' . -pictures ../docs/pictures
+	cd browser && $(GO) test -count=1 -run '^Test(LiveCluster|Partition|ClusterView|ConcurrentEdit|DeadLetters)$$' . -pictures ../docs/pictures
+	rm -f docs/pictures/*.png
 
 recordings: ## record the page's "Break a rule" again, from package raft with and without five mutants
 	$(GO) run ./internal/proof/mutants -record internal/protocol/web/page/files

@@ -148,3 +148,29 @@ func TestRingLabelsDiffer(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestRingOfModelLesson(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1)+"#lesson=first", 1366, 768)
+	p.says("Find the leader")
+	arcs := value[int](p, `import(new URL("page/flights.js", document.baseURI)).then(({ draw }) => {
+		const canvas = document.createElement("canvas"), { scene } = drystone.memory.lesson;
+		let full = 0;
+		canvas.getContext("2d").arc = (x, y, r, from, to) => (full += to - from > 6.28);
+		for (const n of scene.nodes) n.timer = 0;
+		draw(canvas, { ...scene, flights: [], beats: new Map() }, drystone.size, 0, 1);
+		return full - scene.nodes.filter((n) => n.state.role !== "leader").length;
+	})`)
+	if arcs != 0 {
+		t.Errorf("timers that were just reset: %+d full arcs, compared with the followers", arcs)
+	}
+	played := value[float64](p, `((run) => {
+		run.running = true;
+		run.watch();
+		for (const ms of [0, 400]) drystone.source.edge(ms), drystone.tick(drystone.frame + 16);
+		return drystone.player.at - run.began;
+	})(drystone.memory.lesson)`)
+	if played > 32 {
+		t.Errorf("two frames of slow motion have played %.0f ms of a step", played)
+	}
+}

@@ -50,6 +50,11 @@ func (p *tab) playRule(broken bool) {
 		if got := value[string](p, drawnPicture); got != want {
 			p.Errorf("%s, caption %d: the page draws %q, want %q", name, i+1, got, want)
 		}
+		marked := value[int](p, `document.querySelectorAll(".unsynced").length`)
+		inMemory := strings.HasPrefix(name, "rule-sync") && i == 1
+		if marked > 1 || (marked == 1) != inMemory {
+			p.Errorf("%s, caption %d: %d entries are marked as not on disk", name, i+1, marked)
+		}
 		p.picture(fmt.Sprintf("%s-%d.png", name, i+1), "")
 	}
 	if broken {

@@ -60,8 +60,9 @@ func oneVote(c *cluster) {
 	c.push(3, "B")
 	c.deliverAll()
 	c.sayBroken("leader 1 -A|, follower 1 -|A, leader 1 -B|; ok AB",
-		`The client pushed B at n3, which also made it entry 2 of term 1. n2 took that for the entry
-		that it already had, and confirmed it. So n3 acknowledged B, but has the only copy.`)
+		`The client pushed B at n3, which also made it entry 2 of term 1. Nodes compare only an
+		entry's index and term, never its value. So n2 took B for its A, and confirmed it. n3
+		acknowledged B, but has the only copy.`)
 	c.saySound("leader 1 -A|, follower 1 -|A, candidate 1 |; ok A",
 		`The client tried to push B at n3. n3 has no leader, and refused. The client knows that B is
 		not stored, and can retry at another node.`)

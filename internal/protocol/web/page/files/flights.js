@@ -98,9 +98,9 @@ function timers(c, scene, size, color) {
   const { radius, at } = layout(scene, size);
   c.strokeStyle = color;
   c.lineWidth = 5;
-  for (const { id, timer } of scene.nodes) {
+  for (const { id, timer, life, state } of scene.nodes) {
     const place = at.get(id);
-    if (!place || timer <= 0) continue;
+    if (!place || life !== "up" || !state.timer || state.role === "leader" || state.role === "learner") continue;
     c.beginPath();
     c.arc(place.x, place.y, radius + rimAt, -Math.PI / 2, (1.5 - 2 * timer) * Math.PI);
     c.stroke();

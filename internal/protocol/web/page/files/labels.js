@@ -50,5 +50,6 @@ export function entryLabels(texts) {
 /** Names a configuration, whose text is like "members {1 2 3 + 4}". @param {string} text */
 export function configLabel(text) {
   const [voters, learners] = text.split("+").map((part) => part.match(/\d+/g)?.length);
-  return text.includes("→") ? "joint" : learners ? `learners: ${learners}` : voters ? `voters: ${voters}` : "";
+  const now = (/** @type {number} */ n, /** @type {string} */ noun) => `now ${n} ${noun}${n > 1 ? "s" : ""}`; // it stands after the term's number
+  return text.includes("→") ? "joint" : learners ? now(learners, "learner") : voters ? now(voters, "voter") : "";
 }

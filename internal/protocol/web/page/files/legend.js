@@ -1,9 +1,10 @@
-// What the messages in the ring are.
+// What the symbols in the ring and the logs are.
 import { html } from "./html.js";
 
 export function Legend() {
-  return html`<ul class="legend" aria-label="Messages">
-    <li><i class="m square">2</i> AppendEntries, with its number of entries</li><li><i class="m pulse"></i> heartbeats</li><li><i class="m dot"></i> a heartbeat with a new commit index</li><li><i class="m diamond"><b>?</b></i> RequestVote or PreVote</li>
+  return html`<ul class="legend" aria-label="Symbols">
+    <li><i class="m square">2</i> AppendEntries, with its number of entries</li><li><i class="m pulse"></i> heartbeats</li><li><i class="m dot"></i> a heartbeat with a new commit index</li><li><i class="m diamond"><b>?</b></i> RequestVote, or PreVote: a trial before an election</li>
     <li><i class="m round">+</i> accepted</li><li><i class="m round">−</i> rejected</li><li>✕ lost</li>
-    <li><i class="m square letter">✉</i> a client's request</li><li><b class="slow">~</b> faulty link</li><li><b class="fault">▾</b> injected fault</li></ul>`;
+    <li><i class="m square letter">✉</i> a client's request</li><li><b class="slow">~</b> faulty link</li><li><b class="fault">▾</b> injected fault</li>
+    <li><b class="match">●</b> matchIndex: the last entry confirmed to the leader</li><li><b class="next">▲</b> nextIndex: the next entry that the leader sends</li></ul>`;
 }

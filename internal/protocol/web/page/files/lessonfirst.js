@@ -26,7 +26,7 @@ export const first = {
       }),
     },
     {
-      say: "Our data is a stack, a pile of values, with the name “lesson”. To push a value is to put it on top. A program that uses the cluster, a client, now asks it to push “apple”.\nThe leader does not do that at once. It first writes the request at the end of its log, a numbered list of changes. Each change in the log is an entry.",
+      say: "Our data will be a stack, a pile of values, named “lesson”. To push a value is to put it on top. The stack appears beside a node once that node has pushed a value. A program that uses the cluster, a client, now asks it to push “apple”.\nThe leader does not do that at once. It first writes the request at the end of its log, a numbered list of changes. Each change in the log is an entry.",
       watch: "The rows below the circles are the logs of the nodes. They already have some entries. The new one is only an outline.", button: "Push “apple”",
       run: (l) => push(l, "apple"),
       claims: ({ memory: { index } }, { leader }) => leader && {

@@ -58,7 +58,7 @@ export const membership = {
       },
     },
     {
-      say: "Now the learner gets a vote. Nodes cannot all switch at the same instant, and in general a majority of the old voters and a majority of the new ones could each elect a leader.\nSo the leader first appends a joint configuration, with both lists. Under it, each commit and each election needs both majorities. This is joint consensus.",
+      say: "Now the learner gets a vote. Nodes cannot all switch at the same instant. Going from three voters to five, two old ones (2 of 3) could elect one leader, and the other three (3 of 5) another.\nWith one new voter, as here, the majorities always overlap. But one method makes any change safe: the leader first appends a joint configuration, with both lists. Under it, each commit and each election needs both majorities. This is joint consensus.",
       button: "Promote the learner", run: (l) => change(l, "POST", `v1/members/${l.memory.added}/promote`),
       claims: ({ memory: { old, added, index } }, { leader }) => leader && {
         text: `Entry ${index} is the joint configuration. Its commit needs two of the three old voters, and three of the four new ones.`,

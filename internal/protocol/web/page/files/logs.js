@@ -45,23 +45,24 @@ export function Logs({ scene, columns, pick, say, label }) {
 const textOf = (e) => printable(e.text || e.kind);
 
 /** @type {(n:Node, index:number, parts:(e:Entry)=>string[])=>any} */
-function cell({ state, reported }, index, parts) {
+function cell({ state, reported, life }, index, parts) {
   if (index > (state.last || 0)) return html`<i class="none"></i>`;
   const e = entryAt(state, index);
   const done = index <= (state.commit || 0);
   if (!e) return html`<i class="key gap" title=${`Entry ${index}: the node has it, but has not reported it.`}></i>`;
   const [verb, rest] = parts(e);
   const note = index > reported ? " The node has not reported it; another node's report proves that it has it." : "";
+  const unsynced = life === "up" && state.health === "slow_disk" && !note && index > (state.durable || 0); // on a fast disk it would only flicker
   return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""} ${note && "gap"}`}
     title=${`Entry ${index}, term ${e.term}, ${done ? "committed" : "not committed here"}: ${textOf(e)}.${note}`}>
-    <b>${e.term}</b><bdi><span>${verb}</span>${rest && html`<span>${` ${rest}`}</span>`}</bdi></i>`;
+    <b>${e.term}</b><bdi><span>${verb}</span>${rest && html`<span>${` ${rest}`}</span>`}</bdi></i>${unsynced && html`<small class="unsynced">not on disk</small>`}`;
 }
 
 /** A mark before the first column is shown there, with its index. @type {(p:Peer|undefined, index:number, first:number)=>any} */
 function marks(p, index, first) {
   if (!p) return null;
   const mark = (/** @type {number} */ at, /** @type {string} */ kind, /** @type {string} */ sign) =>
-    Math.max(at, first) === index && html`<b class=${kind}>${at < first ? `← ${sign} ${at}` : sign}</b>`;
+    Math.max(at, first) === index && html`<b class=${kind}>${at >= first ? sign : at ? `${sign} at ${at}` : `${sign} none yet`}</b>`;
   return html`<span class="marks">${mark(p.match, "match", "●")}${mark(p.next, "next", "▲")}</span>`;
 }
 

@@ -238,6 +238,7 @@ export class App {
     // Slow motion waits for each message. At full speed, and under load, a message lingers after its effect.
     const waits = player.speed < 1 && !player.back && !this.recording.sampledAt(player.at);
     const next = (/** @type {number} */ at) => (waits ? advance(this.recording, at, ms, player.speed, all) : at + ms * player.speed);
+    if (source.kind === "model" && this.memory.lesson?.running) player.follows = false; // the step runs the model at full speed
     const goes = source.kind === "model" && player.follows && !player.paused && !player.back;
     this.edge = source.edge(goes ? next(this.edge) - this.edge : 0);
     player.tick(ms, this.recording.first, this.edge, source.kind === "model", next);

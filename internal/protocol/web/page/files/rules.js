@@ -99,7 +99,7 @@ export function RulePanel({ app, source }) {
       <button type="button" disabled=${step === 0 && !between} onClick=${back}>Back</button>
       ${!(last && broken) && html`<a href=${linkTo(rule, !broken)}>${broken ? "With the rule" : "Without the rule"}</a>`}</div>
     <small>In the Raft paper: ${rule.section}. In the code: <code>${rule.function}</code> in <code>${rule.file}</code>.</small>
-    ${broken && html`<details><summary>The planted bug (mutant ${bug.mutant})</summary>
+    ${broken && html`<details><summary>The bug that we planted in the code</summary>
       <del><code>${bug.old}</code></del><ins><code>${bug.new}</code></ins></details>`}
     <${Legend} />
   </article>`;
