@@ -13,7 +13,7 @@ import (
 func TestRedisTypes(t *testing.T) {
 	t.Parallel()
 	n := proc.Start(t, proc.Options{Nodes: 1, RESP: true}).WaitLeader()
-	port := must(respclient.Dial(n.RESP, 5*patience))(t)
+	port := must(respclient.Dial(n.RESP, 5*maxWait))(t)
 	defer port.Close()
 	do := func(command string) string {
 		reply := must(port.Do(strings.Fields(command)...))(t)

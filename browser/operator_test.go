@@ -123,9 +123,9 @@ func TestConcurrentEdit(t *testing.T) {
 func TestManyKeys(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{RESP: true})
-	port := must(respclient.Dial(c.WaitLeader().RESP, patience))(t)
+	port := must(respclient.Dial(c.WaitLeader().RESP, maxWait))(t)
 	defer port.Close()
-	must(0, port.SetDeadline(time.Now().Add(5*patience)))(t)
+	must(0, port.SetDeadline(time.Now().Add(5*maxWait)))(t)
 	for i := 0; i < *manyKeys; i += 500 {
 		command := []string{"MSET"}
 		for k := range 500 {

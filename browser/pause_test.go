@@ -210,7 +210,7 @@ func (p *pause) checkCluster(members []api.MemberStatus) {
 	p.equal("the number of nodes", len(p.Nodes), len(members))
 	links := map[string]string{}
 	for _, m := range members {
-		url, timeout := "http://"+strings.TrimPrefix(m.HTTP, "http://"), patience
+		url, timeout := "http://"+strings.TrimPrefix(m.HTTP, "http://"), maxWait
 		if p.Nodes[m.ID].Life == "paused" {
 			timeout = time.Second
 		}
@@ -262,7 +262,7 @@ func (p *pause) checkNode(id uint64, url string, moment float64) {
 	for began := time.Now(); ; { // the status and the events may each be a little late
 		s := p.status(url)
 		status := fmt.Sprintln(s.Role, s.Term, s.LeaderID, s.Commit)
-		if status == drawn || time.Since(began) > patience/4 {
+		if status == drawn || time.Since(began) > maxWait/4 {
 			p.equal("the status"+of, drawn, status)
 			return
 		}
@@ -277,7 +277,7 @@ func (p *pause) checkNode(id uint64, url string, moment float64) {
 // first report after until. Both are in Unix milliseconds.
 func (p *pause) stateAt(url string, moment, until float64) (then events.State, changed bool) {
 	past := time.Since(time.UnixMilli(int64(moment))) + 3*time.Second // older is "no news"
-	client := http.Client{Timeout: patience}
+	client := http.Client{Timeout: maxWait}
 	r := must(client.Get(fmt.Sprint(url, "/v1/events?local=true&past_ms=", past.Milliseconds())))(p)
 	defer r.Body.Close()
 	for stream := events.NewStream(r.Body); ; {
@@ -304,7 +304,7 @@ func (p *pause) stateAt(url string, moment, until float64) (then events.State, c
 
 func (p *tab) status(url string) (s api.Status) {
 	p.Helper()
-	if err := p.fetch(strings.TrimSuffix(url, "/")+"/v1/status", patience, &s); err != nil {
+	if err := p.fetch(strings.TrimSuffix(url, "/")+"/v1/status", maxWait, &s); err != nil {
 		p.Fatal(err)
 	}
 	return s

@@ -74,10 +74,10 @@ func TestDeadLetters(t *testing.T) {
 	t.Parallel()
 	node := proc.Start(t, proc.Options{RESP: true}).WaitLeader()
 	store, ctx := connect(t, node.URL()), t.Context()
-	port := must(respclient.Dial(node.RESP, patience))(t)
+	port := must(respclient.Dial(node.RESP, maxWait))(t)
 	defer port.Close()
 	redis := func(commands ...string) {
-		must(0, port.SetDeadline(time.Now().Add(patience)))(t)
+		must(0, port.SetDeadline(time.Now().Add(maxWait)))(t)
 		for _, command := range commands {
 			if reply := must(port.Do(strings.Fields(command)...))(t); reply.ErrorCode() != "" {
 				t.Fatal(reply)

@@ -29,8 +29,8 @@ func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 var thorough = flag.Bool("thorough", false, "also take the lessons on three nodes, and run axe at "+
 	"a phone's width; with -pictures, save each screen that axe checks")
 
-// patience is for machines that do a lot besides.
-const patience = 2 * time.Minute
+// maxWait is for machines that do a lot besides.
+const maxWait = 2 * time.Minute
 
 // tab is a page that is open in a browser of its own.
 type tab struct {
@@ -56,7 +56,7 @@ func open(t testing.TB, url string, width, height int) *tab {
 		chromedp.Flag("explicitly-allowed-ports", strings.Join(ports, ",")),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("disable-gpu", true),
-		chromedp.WindowSize(width, height), chromedp.WSURLReadTimeout(patience))
+		chromedp.WindowSize(width, height), chromedp.WSURLReadTimeout(maxWait))
 	if os.Geteuid() == 0 { // Chromium does not start as root with its sandbox
 		flags = append(flags, chromedp.NoSandbox)
 	}
@@ -115,7 +115,7 @@ func openIn(t testing.TB, ctx context.Context, url string, width, height int) *t
 
 func (p *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	p.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, maxWait)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
 		p.Fatal(err)
@@ -141,7 +141,7 @@ func (p *tab) run(script string) {
 func (p *tab) wait(what, expression string) {
 	p.Helper()
 	err := chromedp.Do(p.ctx, chromedp.Poll[chromedp.Void](expression,
-		chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(patience)))
+		chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(maxWait)))
 	if err != nil {
 		p.Fatalf("no %s: %v; the page says:\n%s", what, err,
 			value[string](p, "document.body.innerText"))

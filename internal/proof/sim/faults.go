@@ -122,10 +122,10 @@ func (w *world) strike(f fault, h *server) {
 		w.pause(h)
 	case faultPartition:
 		w.partition()
-		w.disturb(w.random.spread(4*second), w.mend)
+		w.disturb(w.random.spread(4*second), w.heal)
 	case faultIsolate:
 		w.isolate(h, w.random.below(4))
-		w.disturb(w.random.spread(2*second), w.mend)
+		w.disturb(w.random.spread(2*second), w.heal)
 	case faultClog:
 		w.clog(h)
 	case faultReset:
@@ -160,9 +160,9 @@ func (w *world) strike(f fault, h *server) {
 	}
 }
 
-// mend ends a partition.
-func (w *world) mend() {
-	w.net.mend()
+// heal ends a partition.
+func (w *world) heal() {
+	w.net.heal()
 	w.trace.line(nil, "network healed")
 }
 

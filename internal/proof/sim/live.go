@@ -48,7 +48,7 @@ const (
 func (w *world) onHeal() {
 	w.healing, w.healed = true, w.now
 	w.trace.line(nil, "no more faults")
-	w.net.mend()
+	w.net.heal()
 	w.net.unclog()
 	w.clients.silent = 0
 	for _, h := range w.hosts {
@@ -179,7 +179,7 @@ func (w *world) inForceAt(hosts []*server) []*configuration {
 // cureAll makes all nodes and links well.
 func (w *world) cureAll() {
 	w.trace.line(nil, "all nodes are healthy")
-	w.net.mend()
+	w.net.heal()
 	for _, h := range w.hosts {
 		h.ill = false
 		w.cure(h)
@@ -255,7 +255,7 @@ func (w *world) onCheck() {
 	case phaseLink:
 		if w.linkOver() {
 			w.link = linkTrial{}
-			w.net.mend()
+			w.net.heal()
 			w.enter(phaseQuiet)
 		}
 	case phaseQuiet:

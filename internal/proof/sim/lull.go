@@ -26,7 +26,7 @@ func (w *world) onLull() {
 		w.disturb(w.random.between(0, 150*ms), func() { w.lonely(l) })
 	}
 	length := w.random.between(600*ms, 1500*ms)
-	w.disturb(length, w.mend)
+	w.disturb(length, w.heal)
 	switch w.random.below(4) {
 	case 0: // its write is still in flight when the new leader's entries replace it
 		w.isolate(l, 2)

@@ -111,7 +111,7 @@ func (w *world) divide(sides [hostsMax]int, open int) {
 	w.trace.partition()
 }
 
-func (n *network) mend() { n.cut = [hostsMax][hostsMax]bool{} }
+func (n *network) heal() { n.cut = [hostsMax][hostsMax]bool{} }
 
 // holdTo holds back what is sent to a machine.
 func (n *network) holdTo(to int, until int64) {

@@ -101,7 +101,7 @@ func TestPartitions(t *testing.T) {
 	if oneWay == 0 || bridged == 0 {
 		t.Errorf("%d links were cut one way, %d partitions had a bridge", oneWay, bridged)
 	}
-	w.net.mend()
+	w.net.heal()
 	w.isolate(w.hosts[2], 0)
 	for i := range 5 {
 		for k := range 5 {
@@ -110,7 +110,7 @@ func TestPartitions(t *testing.T) {
 			}
 		}
 	}
-	w.net.mend()
+	w.net.heal()
 	if w.net.cut != [hostsMax][hostsMax]bool{} {
 		t.Error("a mended network is cut")
 	}

@@ -45,7 +45,7 @@ var steps = []rule{
 	{"mend NODES <-> NODES", links(false, true)},
 	{"isolate NODES", links(true, true, "all")},
 	{"split NODES [| NODES]...", links(true, true)},
-	{"heal", func(s *story, _ *line) { s.world.net.mend() }},
+	{"heal", func(s *story, _ *line) { s.world.net.heal() }},
 	{"lose 0..99 of 100", func(s *story, l *line) { s.world.plan.loss = l.Count * 10_000 }},
 
 	{"stall NODES for TIME", each("", func(s *story, h *server, l *line) {

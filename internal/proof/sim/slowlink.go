@@ -79,7 +79,7 @@ func (w *world) linkOver() bool {
 	case !t.slow && leader.FirstIndex > follower.LastIndex+1:
 		t.slow, t.snapshot = true, leader.SnapshotIndex
 		w.trace.line(t.follower, "recovery test: its links are slow")
-		w.mend()
+		w.heal()
 		w.enter(phaseLink)
 	case !t.slow:
 		return w.now-w.phaseSince > outdateWithin
