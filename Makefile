@@ -93,7 +93,7 @@ tears: ## recovery from a torn write at each of the log's last 4096 bytes
 explore: ## all histories of small clusters, EXPLORETIME=10m for each of the bounds
 	$(GO) test -count=1 -timeout 0 -v ./internal/proof/explore -run NothingIsBroken -explore.time $(EXPLORETIME)
 
-mutants: ## plant each bug of mutants/testdata and report which test finds it; MUTANTS='-only A1,B1'; 20 minutes
+mutants: ## plant each bug of mutants/testdata and report which test finds it; MUTANTS='-only A1,B1'; 30 minutes
 	$(GO) run ./internal/proof/mutants -write $(MUTANTS)
 
 # A run may end with "context deadline exceeded" and no input (go.dev/issue/75804, fixed in Go 1.27):
