@@ -143,7 +143,8 @@ func (h *server) onShipment(c *conn, s *shipment, length int) {
 	}
 	lost := error(nil)
 	breaks := !w.healing && w.net.random.chance(4*w.plan.loss) ||
-		length < len(s.file) && w.net.random.chance(slowBreakChance)
+		length < len(s.file) && w.net.random.chance(slowBreakChance) ||
+		w.slowLink(c.from, h) && s.pieces >= trialPieces
 	if breaks || c.from.core.Status().Hard.CurrentTerm > s.term { // who leads no more stops sending
 		length, lost = w.net.random.below(length), errLost
 		w.reach(markShipBroke)

@@ -8,6 +8,7 @@ const (
 	slowPieces      = 16       // of a snapshot file
 	slowPieceTime   = 250 * ms // for each piece
 	slowBreakChance = 150_000  // that the connection breaks in a piece, in millionths
+	trialPieces     = 12       // no connection carries more in the trial, so the transfer must resume
 	slowRate        = 64 << 10 // bytes of messages a second, during the trial
 )
 
