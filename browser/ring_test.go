@@ -24,7 +24,8 @@ const ringHelpers = `
 	push = (value, key) => post("v1/stacks/s/push", value, key);
 	showAt = (at) => {
 		drystone.seek(at);
-		Object.assign(drystone.player, { paused: true, speed: 1 / 10 });
+		// So slowly that a request does not linger, even where a node has sampled its events.
+		Object.assign(drystone.player, { paused: true, speed: 1 / 2000 });
 		drystone.tick(performance.now());
 	}`
 
