@@ -196,6 +196,8 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 	r, err := c.do(ctx, k)
 	if k.early = nil; err != nil && k.mustFence(err) {
 		r, err = c.fenceCancelled(ctx, k, err)
+	} else if err != nil && k.slot != nil {
+		detachFromSlot(err)
 	}
 	if k.slot != nil && (err == nil || err.Outcome == OutcomeApplied) {
 		k.slot.stored(c, len(r.body))

@@ -112,7 +112,8 @@ type Error struct {
 	Outcome string `json:"outcome"` // OutcomeApplied, OutcomeNotApplied or OutcomeUnknown
 	// RequestID identifies a write, for Client.Settle. If the write has an idempotency key, RequestID
 	// is that key, quoted if it looks like another kind of ID, and can be used as WriteOptions.Key.
-	// Otherwise the node or the session assigned it.
+	// Otherwise the node or the session assigned it. A generated key may have the suffix ":retry" if
+	// the write was not applied.
 	RequestID string `json:"request_id"`
 	RetrySafe bool   `json:"retry_safe"` // an unchanged retry cannot take effect twice
 	Next      string `json:"next"`       // advice: what to do next

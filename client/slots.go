@@ -90,6 +90,15 @@ func (s *slots) put(free slot) {
 	}
 }
 
+// detachFromSlot turns the request ID of a write that left no record in the cluster into an
+// ordinary key. The caller may retry with it after the slot's next write, and the cluster would
+// then refuse the slot's older number as forgotten.
+func detachFromSlot(e *Error) {
+	if e.Outcome == OutcomeNotApplied && !e.Refused && e.Code != codeFenced {
+		e.RequestID += ":retry"
+	}
+}
+
 // writeInSlot sends a write with a key that the client makes. If the outcome is unknown, the slot
 // is never used again, so that the write can be repeated and settled like one with any other key.
 func (c *Client) writeInSlot(ctx context.Context, k call, out any) (Meta, error) {

@@ -66,6 +66,26 @@ func testSlotsAreUsedAgain(t *testing.T) {
 	}
 }
 
+// The slot of a write that was not applied goes to other writes. The caller may retry much later
+// with the error's request ID, which the cluster would refuse if it were a number in that slot.
+func TestRetryKeyOutlivesItsSlot(t *testing.T) {
+	n := newNode(t, fails(507, "no_space", "not_applied"), pushed)
+	c := newClient(t, time.Minute, n.URL)
+	_, err := push(c, "")
+	var e *Error
+	if !errors.Is(err, ErrNotApplied) || !errors.As(err, &e) {
+		t.Fatal(err)
+	}
+	if _, err := push(c, e.RequestID); err != nil {
+		t.Fatal(err)
+	}
+	first, _ := ParseKey(n.requests()[0].header.Get("Idempotency-Key"))
+	retry, _ := ParseKey(n.requests()[1].header.Get("Idempotency-Key"))
+	if placeOf(t, first); retry != first+":retry" {
+		t.Errorf("the retry of %s has the key %s", first, retry)
+	}
+}
+
 // TestLargeRepliesAreFreedFirst: the next write of the process replaces the largest reply.
 func TestLargeRepliesAreFreedFirst(t *testing.T) {
 	var s slots
