@@ -21,5 +21,8 @@ func (h *Host) TimeOut() (refusal string) {
 	for range s.TimeoutTicks - s.WaitedTicks {
 		engine.Tick()
 	}
+	if s.Role == raft.Candidate && engine.Status().Role == raft.Follower {
+		return h.TimeOut() // it gave up because of that write, and would wait for a whole timeout
+	}
 	return ""
 }

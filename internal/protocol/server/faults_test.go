@@ -173,16 +173,20 @@ func TestFiredElection(t *testing.T) {
 	b := breakable(t, 2*time.Minute, patience)
 	old, others := b.leader()
 	b.ask(old, "POST", "", fmt.Sprintf(`{"cut":[%d]}`, old))
-	again := time.NewTicker(100 * time.Millisecond)
-	defer again.Stop()
-	b.until(others[0], "another leads", func(s api.Status) bool {
-		if s.LeaderID > 0 && s.LeaderID != old {
-			return true
+	fire := func(id uint64) { // a node that has just won refuses
+		b.try(others[0], "POST", "", fmt.Sprintf(`{"clock":%d,"fire":"election"}`, id))
+	}
+	b.until(others[0], "another leads", func(first api.Status) bool {
+		second, _ := b.servers[others[1]-1].Node().Status(t.Context(), 0)
+		for _, s := range []api.Status{first, second} {
+			if s.LeaderID == old { // a heartbeat that was in flight may have reset its timer
+				fire(s.NodeID)
+			}
 		}
-		for _, id := range others { // one that leads already refuses
-			b.try(others[0], "POST", "", fmt.Sprintf(`{"clock":%d,"fire":"election"}`, id))
+		// Firing a candidate's timer cancels its election, so only a split vote calls for it.
+		if first.Role == "candidate" && second.Role == "candidate" && first.Term == second.Term {
+			fire(first.NodeID)
 		}
-		<-again.C // a heartbeat that was on its way may have come between
-		return false
+		return first.LeaderID > 0 && first.LeaderID != old
 	})
 }
