@@ -162,7 +162,19 @@ func (e *Engine) tickLeader() {
 		e.stepDown()
 		return
 	}
+	if !e.members().Quorum(e.inContact) {
+		// etcd checks this too, but each transfer restarts its timer, and so postpones the check.
+		e.stepDown()
+		return
+	}
 	e.node.Tick()
+}
+
+// inContact reports whether a member has responded to this leader within two election timeouts,
+// which is the longest silence that etcd's own check of the quorum allows.
+func (e *Engine) inContact(id raft.NodeID) bool {
+	p := e.peer(id)
+	return id == e.id || p != nil && p.quiet <= 2*e.config.ElectionTicks
 }
 
 // stepDown gives up leadership. etcd does that if it has heard no majority between two checks. So

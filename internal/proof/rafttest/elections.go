@@ -11,6 +11,7 @@ var elections = []claim{
 	{"longer log and higher term", 4, voters(4), longerLogHigherTerm},
 	{"returning node disturbs nobody", 3, voters(3), returningNodeDisturbsNobody},
 	{"silent majority", 3, voters(3), silentMajority},
+	{"transfers without a majority", 3, voters(3), transfersWithoutMajority},
 	{"connection lost", 3, voters(3), connectionLost},
 	{"leader killed, of 3", 3, voters(3), leaderKilled},
 	{"leader killed, of 5", 5, voters(5), leaderKilled},
@@ -115,6 +116,19 @@ func silentMajority(c *Cluster) {
 	}
 	if st := lead.Engine.Status(); st.Leader != 0 || st.Hard.CurrentTerm != 1 {
 		c.fail("n1: %v", st)
+	}
+}
+
+// thesis §6.2: transfers that cannot succeed do not keep a leader without a majority in office.
+func transfersWithoutMajority(c *Cluster) {
+	lead := c.elected(1)
+	c.part(1)
+	for i := 0; c.role(1) == raft.Leader; i++ {
+		if i == 3*c.config.ElectionTicks {
+			c.fail("n1 still leads without a majority")
+		}
+		c.do(lead, func() { _ = lead.Engine.Transfer(raft.NodeID(2 + i%2)) })
+		c.run(1)
 	}
 }
 
