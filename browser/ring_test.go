@@ -148,6 +148,11 @@ func TestRingLabelsDiffer(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+	request := value[string](p, `import(new URL("page/labels.js", document.baseURI))
+		.then((m) => m.requestLabel('decide attack-my7mktz0 "midnight"', 28))`)
+	if want := `decide attack-my… "midnight"`; request != want {
+		t.Errorf("the client's request is %q, want %q", request, want)
+	}
 }
 
 func TestRingOfModelLesson(t *testing.T) {

@@ -24,6 +24,13 @@ export function distinguish(word, others, max) {
 /** @type {(text:string)=>string[]} */
 const wordsOf = (text) => text.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) || [];
 
+/** Shortens a request. It cuts the name before the value, in which requests usually differ. @type {(text:string, max:number)=>string} */
+export function requestLabel(text, max) {
+  const [verb, name, value, ...more] = wordsOf(text);
+  if (!value || more.length) return clip(text, max);
+  return clip(`${verb} ${clip(name, Math.max(4, max - verb.length - value.length - 2))} ${value}`, max);
+}
+
 /**
  * Returns for each entry's text its verb, which may be cut, and its value, or else the words that tell it from the others.
  * @param {string[]} texts

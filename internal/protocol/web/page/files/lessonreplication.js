@@ -74,7 +74,7 @@ export const partition = {
         // goes first, and its entry is kept from the majority.
         await l.fault(...lose("AppendEntries", [leader], majority));
         l.watch();
-        const reply = l.push((l.memory.value = `in term ${l.memory.term}`), "1s");
+        const reply = l.push((l.memory.value = `late${l.memory.term}`), "1s");
         await l.appended(minority);
         await l.fault({ cut: minority });
         await l.heal((f) => f.link);

@@ -1,6 +1,6 @@
 // What Raft is for, in the ring: a client with its request, and beside each node the stack that the node has reported.
 import { html } from "./html.js";
-import { clip, distinguish } from "./labels.js";
+import { clip, distinguish, requestLabel } from "./labels.js";
 import { number, printable } from "./text.js";
 import { name } from "./verdict.js";
 
@@ -45,7 +45,7 @@ export function Client({ scene, at, place, rim, narrow }) {
   const words = narrow ? { x: 0, y: 12 } : { x: place.x, y: place.y + 28 };
   return html`<g class=${`client ${narrow ? "narrow" : ""}`}>
     ${exchanges.map((x) => html`<line class=${x.phase} x1=${place.x} y1=${place.y} x2=${toward(x, 1).x} y2=${toward(x, 1).y} />`)}
-    ${!busy && html`<text class="asks" x=${words.x} y=${words.y}>${clip(printable(newest.text), narrow ? 21 : 28)}</text>
+    ${!busy && html`<text class="asks" x=${words.x} y=${words.y}>${requestLabel(printable(newest.text), narrow ? 21 : 28)}</text>
       <text class=${`progress ${newest.phase === "done" ? replyOf(newest.event)[1] : ""}`} x=${words.x} y=${words.y + 15}>${progress(newest, scene)}</text>
       ${exchanges.map(packet)}`}
     <rect x=${place.x - 27} y=${place.y - 12} width="54" height="24" rx="7" />
