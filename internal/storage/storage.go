@@ -45,6 +45,7 @@ type Store struct {
 	mu        sync.Mutex
 	snapshots []snapshot.Info // durable, newest first
 	base      snapshot.Info   // the newest that fits the log: a start restores it; zero: none
+	installed snapshot.Info   // the last that an Append has named, until OpenInstalled opens it
 	parts     []snapshot.Info // received in part, for a sender to continue
 }
 
@@ -132,6 +133,7 @@ func (s *Store) Write(appends []raft.Append) error {
 		if m := appends[i].Snapshot; m != nil {
 			s.mu.Lock()
 			s.base = s.snapshots[s.findLocked(*m)]
+			s.installed = s.base
 			s.mu.Unlock()
 		}
 	}
@@ -253,6 +255,8 @@ func (s *Store) removeOld(base snapshot.Info, spare bool) error {
 			keep = append(keep, info) // the base, and what waits for the engine's decision
 		case more && info.Index >= s.log.Base():
 			keep, more = append(keep, info), false
+		case info.Name == s.installed.Name:
+			keep = append(keep, info)
 		default:
 			old = append(old, info)
 		}
@@ -315,18 +319,26 @@ func (s *Store) overtaken(info snapshot.Info, err error) bool {
 
 // OpenInstalled opens the snapshot that an Append has named, to restore the state machine from it.
 // If it was removed because a later Append has named a newer one, it opens that. It never opens a
-// received snapshot that no Append has named, because the consensus engine has not decided about it
-// yet.
+// received snapshot that no Append has named, even if it fits the log: the state machine would get
+// ahead of the entries that the consensus engine has handed out.
 func (s *Store) OpenInstalled(meta raft.SnapshotMeta) (raft.SnapshotMeta, io.ReadCloser, error) {
 	for {
 		s.mu.Lock()
-		installed := s.base
+		info := s.installed
 		if at := s.findLocked(meta); at >= 0 {
-			installed = s.snapshots[at]
+			info = s.snapshots[at]
 		}
 		s.mu.Unlock()
-		found, content, err := snapshot.Open(s.dir, installed)
-		if !s.overtaken(installed, err) {
+		found, content, err := snapshot.Open(s.dir, info)
+
+		s.mu.Lock()
+		replaced := errors.Is(err, fs.ErrNotExist) && s.installed.Index > info.Index &&
+			s.findLocked(meta) < 0
+		if err == nil && info.Name == s.installed.Name {
+			s.installed = snapshot.Info{}
+		}
+		s.mu.Unlock()
+		if !replaced {
 			return found, content, err
 		}
 	}
