@@ -111,7 +111,8 @@ func (c *clients) checkSleepers(h *server, applied uint64) {
 		}
 	})
 	for _, op := range sleepers {
-		if !covered[string(op.command)] && !h.machine.Traits().MustWait(op.command) {
+		outdated := h.node.NotReadyAt(op.command) > applied // the leader has checked a later state
+		if !covered[string(op.command)] && !outdated && !h.machine.Traits().MustWait(op.command) {
 			h.fail(noOfferLost, "lets the %v sleep, although it is ready at entry %d", op, applied)
 		}
 		covered[string(op.command)] = true
