@@ -196,7 +196,7 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 	r, err := c.do(ctx, k)
 	if k.early = nil; err != nil && k.mustFence(err) {
 		r, err = c.fenceCancelled(ctx, k, err)
-	} else if err != nil && k.slot != nil {
+	} else if err != nil && k.slot != nil && err.RequestID == k.key {
 		detachFromSlot(err)
 	}
 	if k.slot != nil && (err == nil || err.Outcome == OutcomeApplied) {
