@@ -35,8 +35,12 @@ the key NAME, with a TTL that is renewed while the command runs.
 
 The command's environment has DRYSTONE_FENCING_TOKEN, a number that rises from
 holder to holder, and DRYSTONE_LOCK_VALUE, the key's value, for the condition of
-a transaction. A drystone in the command reaches the same cluster. Signals are
-forwarded to its process group. If it dies of Ctrl-C, so does this process.
+a transaction. Signals are forwarded to its process group. If it dies of Ctrl-C,
+so does this process.
+
+A drystone in the command reaches the same cluster, unless DRYSTONE_ENDPOINTS
+names other nodes than --endpoints: then it inherits that variable, and those of
+the token and TLS, unchanged.
 
 If the lock cannot be renewed, the command's processes get SIGTERM and then
 SIGKILL before the lock can expire. A pause of this process or its machine defeats
@@ -81,6 +85,7 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 					}
 				}()
 				notify(syscall.SIGPIPE) // a warning without a reader must not prevent the release
+				env := commandEnvironment(c, g)
 				l, err := cl.Lock(ctx, args[0], o)
 				if err != nil {
 					return acquireFailure(args[0], err)
@@ -90,7 +95,7 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 				defer signal.Stop(signals)
 				if err = context.Canceled; detach() {
 					ran, err = true, runLocked(l, child.Command{
-						Args: args[1:], Env: g.Environment(), Signals: signals, TTL: o.TTL, Grace: grace,
+						Args: args[1:], Env: env, Signals: signals, TTL: o.TTL, Grace: grace,
 						OnLeftovers: func() { logLine{Message: formatLeftovers("the command", grace)}.print(c, g) },
 					})
 				}

@@ -31,7 +31,8 @@ The job's value is on the command's standard input. Its environment has
 DRYSTONE_JOB_ID, DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and
 DRYSTONE_JOB_DELIVERIES. Exit status 0 acknowledges the job; any other returns it
 with backoff, and is recorded as its error. A drystone in the command reaches the
-same cluster.
+same cluster, unless DRYSTONE_ENDPOINTS names other nodes than --endpoints: then
+it inherits that variable, and those of the token and TLS, unchanged.
 
 If the command cannot be started, or the reader of the output is gone, the worker
 exits with status 1, and the delivery is not counted. It retries after a
@@ -75,7 +76,9 @@ returns their jobs uncounted.`,
 					ctx, stop := untilSecondSignal(c, g)
 					defer stop()
 					o.Drain = interrupted.Done()
-					r.options, r.program, r.env = o, program, g.Environment()
+					r.options = o
+					r.program = program
+					r.env = commandEnvironment(c, g)
 					r.log = func(l logLine) { l.print(c, g) }
 					return cl.Work(ctx, stacks, r.run, o)
 				})
@@ -107,6 +110,16 @@ returns their jobs uncounted.`,
 	f.BoolVar(&o.UntilEmpty, "until-empty", false,
 		"exit when the stacks have no waiting, reserved or delayed job, and none is paused")
 	return c
+}
+
+// commandEnvironment returns the variables that direct a supervised command to a cluster. It prints
+// a warning if that is not the supervisor's cluster.
+func commandEnvironment(c *cobra.Command, g *command.Globals) []string {
+	env, warning := g.Environment()
+	if warning != "" {
+		logLine{Message: warning}.print(c, g)
+	}
+	return env
 }
 
 func checkWorkFlags(c *cobra.Command, o *client.WorkOptions, deadStatuses []int) error {

@@ -2,8 +2,10 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -81,7 +83,17 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 
 // Environment returns the variables with which a child process reaches the same cluster with the
 // same credentials, from any directory.
-func (g *Globals) Environment() (env []string) {
+//
+// If the caller's environment names other nodes than --endpoints, the caller means the child to use
+// those. Environment then returns no variables, and a warning for the user.
+func (g *Globals) Environment() (env []string, warning string) {
+	variable := g.app.env("endpoints")
+	if inherited := splitAddresses(os.Getenv(variable)); len(inherited) > 0 &&
+		!sharesNode(inherited, g.Servers()) {
+		return nil, fmt.Sprintf("warning: %s names other nodes than --endpoints, and the command "+
+			"inherits it with your token and TLS variables, so its own `%s ack` or other request goes "+
+			"to those nodes too; unset the variable to use only --endpoints", variable, g.app.Name)
+	}
 	set := func(flag, value string) {
 		if name := g.app.env(flag); value != os.Getenv(name) {
 			env = append(env, name+"="+value)
@@ -95,7 +107,27 @@ func (g *Globals) Environment() (env []string) {
 		}
 		set(flag, path)
 	}
-	return env
+	return env, ""
+}
+
+// sharesNode reports whether two lists of endpoints have a node in common, and so one cluster.
+func sharesNode(a, b []string) bool {
+	return slices.ContainsFunc(a, func(x string) bool {
+		return slices.ContainsFunc(b, func(y string) bool { return nodeName(x) == nodeName(y) })
+	})
+}
+
+// nodeName returns one spelling of an endpoint: its host, port and path, without the scheme.
+func nodeName(endpoint string) string {
+	if url, err := nodeURL(endpoint); err == nil {
+		_, endpoint, _ = strings.Cut(url, "://")
+	}
+	host, path, _ := strings.Cut(endpoint, "/")
+	host = strings.ToLower(host)
+	if port, isLocal := strings.CutPrefix(host, "localhost:"); isLocal {
+		host = "127.0.0.1:" + port
+	}
+	return host + "/" + path
 }
 
 // CheckTLS returns an error with advice if the TLS settings keep the client from the first node. It
