@@ -13,7 +13,8 @@ import (
 )
 
 // A command under lock reads the terminal, also in a pipeline, and the script gets it back. Ctrl-C
-// ends such a command or the wait for the lock, and the calling script, but not a worker's job.
+// ends such a command or the wait for the lock, and the calling script, but not a worker's job. A
+// job can write to the terminal, and fails if it reads it.
 func TestLockAndWorkOnTerminal(t *testing.T) {
 	t.Parallel()
 	proc.AllowInterrupts()
@@ -31,6 +32,11 @@ func TestLockAndWorkOnTerminal(t *testing.T) {
 		bash -c 'echo waiting >file; drystone lock l -- tail -f file </dev/null; true'
 		echo "status $?"
 		bash -c 'drystone lock l --endpoints $CLOSED -- true; true'; echo "status $?"
+		stty tostop
+		drystone push jobs progress
+		drystone work jobs --until-empty -- sh -c 'echo "shows $(cat)" >/dev/tty'
+		drystone push jobs v
+		drystone work jobs --until-empty --max-deliveries 1 -- sh -c 'read a </dev/tty'
 		drystone push jobs v
 		drystone work jobs -- sh -c 'echo working; sleep 0.3; echo finished'; echo "status $?"`)
 	script.Env = append(os.Environ(), "DRYSTONE_ENDPOINTS="+proc.Loopback(ports[0]),
@@ -49,7 +55,8 @@ func TestLockAndWorkOnTerminal(t *testing.T) {
 	for _, step := range [][2]string{
 		{"first", "\x1aa\n"}, {"got a", "b\n"}, {"got b", "c\n"}, {"got c"}, {"waiting", "\x03"},
 		{"status 130"}, {"waiting", "\x03"}, {"status 130"}, {"still trying", "\x03"},
-		{"status 130"}, {"working", "\x03"}, {"finished"}, {"status 0"},
+		{"status 130"}, {"shows progress"}, {"tried to read the terminal"}, {"working", "\x03"},
+		{"finished"}, {"status 0"},
 	} {
 		for !strings.Contains(lines.Text(), step[0]) {
 			if !lines.Scan() {

@@ -28,7 +28,7 @@ type Command struct {
 	Env   []string // NAME=VALUE, in addition to the environment of this process
 	Input []byte   // its standard input, unless it is Interactive
 	// Interactive gives it the standard input and the terminal of this process, which must run no
-	// other command. Otherwise it gets a session of its own, which identifies its descendants.
+	// other command. Otherwise it can write to the terminal, and fails if it tries to read it.
 	Interactive bool
 	Signals     <-chan os.Signal // forwarded to its process group
 	// Stderr, if not nil, gets a copy of its standard error until Run returns.
@@ -101,6 +101,9 @@ func (e *ExitError) Error() string {
 	return fmt.Sprint("exit status ", e.Status())
 }
 
+// errReadsTerminal ends a command that would otherwise stay suspended, and keep its lease for ever.
+var errReadsTerminal = errors.New("the command tried to read the terminal, which a job cannot do")
+
 // Find returns the path of a program, or a *StartError.
 func Find(program string) (string, error) {
 	path, err := exec.LookPath(program)
@@ -121,12 +124,14 @@ func (c *Command) Run(ctx context.Context) error {
 	cmd := &exec.Cmd{
 		Path: path, Args: c.Args, Env: append(os.Environ(), c.Env...),
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		SysProcAttr: &syscall.SysProcAttr{Setpgid: c.Interactive, Setsid: !c.Interactive},
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
 	}
 	var tty *terminal
 	if c.Interactive {
 		tty = openTerminal(cmd.SysProcAttr)
 		defer tty.close()
+	} else {
+		allowBackgroundOutput()
 	}
 	g, err := c.start(ctx, cmd)
 	if err != nil {
@@ -184,6 +189,10 @@ func (c *Command) start(ctx context.Context, cmd *exec.Cmd) (*group, error) {
 		defer w.Close()
 		stderr, g.flush = w, teeStderr(r, c.Stderr)
 	}
+	if err := g.track(cmd.SysProcAttr, c.Interactive); err != nil {
+		g.close()
+		return nil, &StartError{c.Args[0], err}
+	}
 	if err := g.startTied(cmd, input, stderr); err != nil {
 		g.close()
 		return nil, &StartError{c.Args[0], err}
@@ -230,7 +239,10 @@ func (c *Command) wait(ctx context.Context, g *group, tty *terminal) (exited boo
 			switch {
 			case s == syscall.SIGTSTP: // Ctrl-Z would hold the lock and the terminal for nothing
 				g.signal(syscall.SIGCONT)
-			case s != syscall.SIGSTOP && tty != nil:
+			case s == syscall.SIGSTOP:
+			case !c.Interactive:
+				return false, errReadsTerminal
+			case tty != nil:
 				lend = time.After(0)
 			}
 		case <-lend:

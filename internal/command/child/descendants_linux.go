@@ -8,38 +8,47 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 // A command's descendants can form process groups of their own, as timeout(1) and `set -m` do, but
-// these stay in its session. A job has a session to itself. An interactive command shares the
-// session of this process, which adopts its orphans, and so remains the ancestor of them all.
+// these stay in the session, which the command shares with this process. This process adopts the
+// orphans, and so remains the ancestor of them all. That identifies the descendants of an
+// interactive command, which runs alone. Jobs run side by side, so each has a tag (tag_linux.go).
 
 // processes is the latest list of all processes, guarded by reapMu.
 var processes struct {
-	dir       *os.File // stays open, so that a command can be ended without a free descriptor
-	began     time.Time
-	bySession map[int][]int
+	dir     *os.File // stays open, so that a command can be ended without a free descriptor
+	began   time.Time
+	byOwner map[uint64][]int // see ownerOf
 }
 
-// newFinder returns group.find for a command that is about to start.
-func newFinder(ownSession bool) (func(leader int) []int, error) {
+// track sets g.find for a command that is about to start with attr.
+func (g *group) track(attr *syscall.SysProcAttr, interactive bool) error {
 	if err := openProc(); err != nil {
-		return nil, err
+		return err
 	}
-	if ownSession {
-		return func(leader int) []int { return groupsIn(leader, func(int) bool { return true }) }, nil
+	switch {
+	case interactive:
+		// This process may have inherited children from a shell, as with `lock … > >(tee log)`.
+		inherited := append(descendantGroups(), unix.Getpgrp())
+		g.find = func() []int {
+			return slices.DeleteFunc(descendantGroups(), func(id int) bool {
+				return slices.Contains(inherited, id)
+			})
+		}
+	case supportsTags():
+		g.tag = newTag()
+		g.find = func() []int { return jobGroups(g.tag) }
+	default: // a session identifies the job too, but costs it the terminal and setpgid(2)
+		attr.Setpgid = false
+		attr.Setsid = true
+		g.find = func() []int { return jobGroups(uint64(g.id)) }
 	}
-	// This process may have inherited children from a shell, as with `lock … > >(tee log)`.
-	session, _ := unix.Getsid(0)
-	foreign := append(groupsIn(session, isDescendant), unix.Getpgrp())
-	return func(int) []int {
-		return slices.DeleteFunc(groupsIn(session, isDescendant), func(id int) bool {
-			return slices.Contains(foreign, id)
-		})
-	}, nil
+	return nil
 }
 
 func openProc() (err error) {
@@ -54,44 +63,103 @@ func openProc() (err error) {
 	return err
 }
 
-// groupsIn returns the groups of a session's matching processes. Concurrent calls share a list.
-func groupsIn(session int, matches func(pid int) bool) (ids []int) {
-	const peek = unix.WEXITED | unix.WNOHANG | unix.WNOWAIT
-	if unix.Waitid(unix.P_ALL, 0, new(unix.Siginfo), peek, nil) == unix.ECHILD {
-		return nil // no child, so no descendant
+// ownSession is the session of this process.
+var ownSession, _ = unix.Getsid(0)
+
+// ownerOf returns the tag of a process in the session of this process, if it has one. For any other
+// process it returns the session ID, which is lower than every tag. It returns false if the process
+// is gone.
+func ownerOf(pid int) (owner uint64, exists bool) {
+	session, err := unix.Getsid(pid)
+	if err != nil {
+		return 0, false
+	}
+	if session == ownSession {
+		if tag := tagOf(pid); tag != 0 {
+			return tag, true
+		}
+	}
+	return uint64(session), true
+}
+
+// jobGroups returns the groups of the processes that have an owner, in the form of group.find.
+func jobGroups(owner uint64) (ids []int) {
+	if !hasChildren() {
+		return nil
 	}
 	called := time.Now()
 	reapMu.Lock()
 	defer reapMu.Unlock()
-	// A member that was reaped after the list was made may have left a child that is not in it.
-	if !processes.began.After(called) || slices.ContainsFunc(processes.bySession[session], isGone) {
+	// Jobs that end together share a list. But a member that was reaped after the list was made may
+	// have left a child that is not in it.
+	if !processes.began.After(called) || slices.ContainsFunc(processes.byOwner[owner], isGone) {
 		listProcesses()
 	}
-	for _, pid := range processes.bySession[session] {
-		id, _ := unix.Getpgid(pid)
-		now, _ := unix.Getsid(pid)
-		if id > 1 && now == session && !slices.Contains(ids, id) && matches(pid) {
+	for _, pid := range processes.byOwner[owner] {
+		id, err := unix.Getpgid(pid)
+		if current, _ := ownerOf(pid); err != nil || current != owner {
+			continue
+		}
+		leaderOwner, hasLeader := ownerOf(id)
+		if id <= 1 || id == unix.Getpgrp() || hasLeader && leaderOwner != owner {
+			id = -pid // a signal to its group would reach the worker or another job
+		}
+		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
+// descendantGroups returns the groups of this process's descendants in its session.
+func descendantGroups() (ids []int) {
+	if !hasChildren() {
+		return nil
+	}
+	reapMu.Lock()
+	defer reapMu.Unlock()
+	for _, pid := range processIDs() {
+		id, _ := unix.Getpgid(pid)
+		session, _ := unix.Getsid(pid)
+		if id > 1 && session == ownSession && !slices.Contains(ids, id) && isDescendant(pid) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// hasChildren reports whether this process has a child. Without one, it has no descendant.
+func hasChildren() bool {
+	const peek = unix.WEXITED | unix.WNOHANG | unix.WNOWAIT
+	return unix.Waitid(unix.P_ALL, 0, new(unix.Siginfo), peek, nil) != unix.ECHILD
+}
+
 func isGone(pid int) bool { return unix.Kill(pid, 0) == unix.ESRCH }
 
+// listProcesses refreshes processes. The caller holds reapMu.
 func listProcesses() {
-	processes.began, processes.bySession = time.Now(), map[int][]int{}
+	processes.began = time.Now()
+	processes.byOwner = map[uint64][]int{}
+	for _, pid := range processIDs() {
+		if owner, exists := ownerOf(pid); exists {
+			processes.byOwner[owner] = append(processes.byOwner[owner], pid)
+		}
+	}
+}
+
+// processIDs returns the IDs of all processes. The caller holds reapMu.
+func processIDs() (pids []int) {
 	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
-		return // this /proc has the numbers of another PID namespace
+		return nil // this /proc has the numbers of another PID namespace
 	}
 	_, _ = processes.dir.Seek(0, io.SeekStart)
 	names, _ := processes.dir.Readdirnames(0)
 	for _, name := range names {
 		if pid, err := strconv.Atoi(name); err == nil {
-			session, _ := unix.Getsid(pid)
-			processes.bySession[session] = append(processes.bySession[session], pid)
+			pids = append(pids, pid)
 		}
 	}
+	return pids
 }
 
 // isDescendant reports whether this process is an ancestor of another.

@@ -2,6 +2,7 @@ package child
 
 import (
 	"os/signal"
+	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -31,6 +32,15 @@ func openTerminal(attr *syscall.SysProcAttr) *terminal {
 	signal.Notify(discarded, syscall.SIGTTIN)
 	return t
 }
+
+// allowBackgroundOutput lets all later commands write to the terminal from the background, even
+// after `stty tostop`. They inherit the ignored signal.
+var allowBackgroundOutput = sync.OnceFunc(func() {
+	if fd, err := unix.Open("/dev/tty", unix.O_WRONLY|unix.O_CLOEXEC, 0); err == nil {
+		unix.Close(fd)
+		signal.Ignore(syscall.SIGTTOU)
+	}
+})
 
 func (t *terminal) inForeground() bool {
 	id, err := unix.IoctlGetInt(t.fd, unix.TIOCGPGRP)

@@ -20,7 +20,8 @@ import (
 // The pipe must be armed when the group exists, but before the command can fork. So the child
 // begins as this program, under the name launcher, arms the pipe, and then executes the command.
 
-// launcher is followed by five file descriptors in one argument, a path, and the command's Args.
+// launcher is followed by one argument with five file descriptors and the command's tag, by a path,
+// and by the command's Args.
 const launcher = "drystone-launcher"
 
 // The launcher runs in init, so that a job does not pay for the initialization of most packages.
@@ -29,12 +30,16 @@ func init() {
 		return
 	}
 	var a, b, report, input, stderr int
-	if _, err := fmt.Sscan(os.Args[1], &a, &b, &report, &input, &stderr); err != nil {
+	var tag uint64
+	if _, err := fmt.Sscan(os.Args[1], &a, &b, &report, &input, &stderr, &tag); err != nil {
 		return
 	}
 	syscall.CloseOnExec(report)
 	_, _ = syscall.Write(report, []byte{0}) // the runtime has started
 	err := cmp.Or(arm(a), arm(b))
+	if tag != 0 {
+		err = cmp.Or(err, setTag(tag))
+	}
 	if input != 0 {
 		err = cmp.Or(err, syscall.Dup3(input, 0, 0), syscall.Close(input))
 	}
@@ -65,10 +70,7 @@ var errNoProc = errors.New("/proc is not mounted")
 
 // startTied starts a command whose group is killed when this process ends or calls close. If input
 // or stderr is not nil, it replaces the standard input or error.
-func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) (err error) {
-	if g.find, err = newFinder(cmd.SysProcAttr.Setsid); err != nil {
-		return err
-	}
+func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
 	var fds [5]int
 	if err := syscall.Pipe2(fds[:2], syscall.O_CLOEXEC); err != nil {
 		return err
@@ -117,7 +119,7 @@ func (g *group) startLauncher(cmd *exec.Cmd, fds [5]int) error {
 		}
 		defer syscall.CloseOnExec(fd)
 	}
-	numbers := fmt.Sprint(fds[0], fds[1], fds[2], fds[3], fds[4])
+	numbers := fmt.Sprint(fds[0], fds[1], fds[2], fds[3], fds[4], g.tag)
 	cmd.Args = append([]string{launcher, numbers, cmd.Path}, cmd.Args...)
 	cmd.Path = "/proc/self/exe" // valid even after an upgrade has replaced the file
 	err := g.start(cmd)

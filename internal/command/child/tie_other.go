@@ -5,9 +5,16 @@ package child
 import (
 	"os"
 	"os/exec"
+	"syscall"
 )
 
 func adoptOrphans() {}
+
+// track sets g.find. Only Linux can list the descendants of a command.
+func (g *group) track(*syscall.SysProcAttr, bool) error {
+	g.find = func() []int { return nil }
+	return nil
+}
 
 // startTied starts a command. Only Linux can end its group when this process is killed.
 func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
@@ -17,7 +24,6 @@ func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
 	if input != nil {
 		cmd.Stdin = input
 	}
-	g.find = func(int) []int { return nil }
 	groupsMu.Lock()
 	defer groupsMu.Unlock()
 	return g.start(cmd)

@@ -196,3 +196,78 @@ esac' "$0"`, proc.Binary(t),
 		}
 	}
 }
+
+// neighbourJob starts steps that leave its process group, and waits until the file NAME.end exists.
+// One step is an orphan without an environment, one loses its group's leader, and one joins the
+// worker's group, or stays in the job's if that is in another session. The file NAME.signals gets a
+// line for each SIGTERM.
+const neighbourJob = `read name
+export name WORKER=$PPID
+trap 'echo job >>$name.signals' TERM
+(env -i timeout 1h sh step $name &)
+bash -c 'set -m; (sh step $name &) & wait'
+perl -e 'setpgrp(0, getpgrp($ENV{WORKER})); exec @ARGV' sh step $name &
+until [ -e $name.end ]; do sleep 0.02; done`
+
+const neighbourStep = `trap 'echo step >>$1.signals; exit' TERM
+echo $$ >>$1.pids
+while :; do sleep 0.1; done`
+
+// The end of one job ends all its steps, and signals no other job. That also holds where a hard
+// limit makes the worker give each job a session.
+func TestSupervisedNeighbours(t *testing.T) {
+	slow.Needs(t, "bash", "timeout", "perl")
+	t.Parallel()
+	cluster := newWorkshop(t)
+	for stack, limit := range map[string]string{"tags": "unlimited", "sessions": "1000"} {
+		t.Run(stack, func(t *testing.T) {
+			t.Parallel()
+			w := *cluster
+			w.t = t
+			w.dir = t.TempDir()
+			w.check(os.WriteFile(filepath.Join(w.dir, "step"), []byte(neighbourStep), 0o600))
+			w.check(w.command(t.Context(), "push", stack, "a", "b", "c", "d").Run())
+			worker := w.command(t.Context(), "work", stack, "--concurrency", "4", "--until-empty",
+				"--grace", "200ms", "--", "sh", "-c", neighbourJob)
+			worker.Args = append([]string{"bash", "-c", `ulimit -x $0; exec "$@"`, limit}, worker.Args...)
+			worker.Path, _ = exec.LookPath("bash")
+			worker.SysProcAttr.Setpgid = true
+			w.check(worker.Start())
+			running := []string{"a", "b", "c", "d"}
+			for _, job := range running {
+				w.await("the steps start", func() bool { return len(w.lines(job+".pids")) == 3 })
+			}
+			for i, job := range running {
+				w.check(os.WriteFile(filepath.Join(w.dir, job+".end"), nil, 0o600))
+				w.awaitEnded(job + ".pids")
+				for _, other := range running[i+1:] {
+					if signals := w.lines(other + ".signals"); len(signals) > 0 {
+						t.Errorf("the end of job %s has signalled job %s: %v", job, other, signals)
+					}
+					for _, pid := range w.lines(other + ".pids") {
+						if dir, _ := os.Readlink("/proc/" + pid + "/cwd"); dir != w.dir {
+							t.Errorf("the end of job %s has ended a step of job %s", job, other)
+						}
+					}
+				}
+			}
+			w.check(worker.Wait())
+		})
+	}
+}
+
+// A command can make itself the leader of a process group, in order to signal its children.
+func TestSupervisedSetpgid(t *testing.T) {
+	slow.Needs(t, "perl")
+	t.Parallel()
+	w := newWorkshop(t)
+	w.push("job", 1)
+	for _, args := range [][]string{
+		{"lock", "l"}, {"work", "jobs", "--until-empty", "--max-deliveries", "1"},
+	} {
+		args = append(args, "--", "perl", "-e", `setpgrp(0, 0) or die $!; print "done"`)
+		if out, err := w.command(t.Context(), args...).CombinedOutput(); string(out) != "done" {
+			t.Errorf("%s: %v: %s", args[0], err, out)
+		}
+	}
+}
