@@ -132,6 +132,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # In an outage, Redis commands wait this long. It has no effect without --resp.
+            # An older image ignores a variable that it lacks, but would not start with the flag.
+            - name: DRYSTONE_RESP_WAIT
+              value: 20s
           ports:
             - name: peer
               containerPort: 12379

@@ -3,6 +3,8 @@ package command
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +19,21 @@ func (a *App) devProgram() dev.Program {
 		Name: a.Name, BasePort: a.port() - 1, StopTimeout: stopTimeout, Examples: a.Try,
 		RESP: a.RESP != nil,
 	}
+}
+
+// devNodeFlags returns the user's flags for the nodes of a dev cluster, with --resp-wait 20s added
+// so that a stall ends no worker of a job library. A flag would override the environment and a
+// configuration file, so it is added only if neither can have the setting.
+func (a *App) devNodeFlags(given []string) []string {
+	isSet := func(name string) bool {
+		return os.Getenv(a.env(name)) != "" || slices.ContainsFunc(given, func(arg string) bool {
+			return arg == "--"+name || strings.HasPrefix(arg, "--"+name+"=")
+		})
+	}
+	if a.RESP == nil || isSet("resp-wait") || isSet("config") {
+		return given
+	}
+	return append([]string{"--resp-wait", "20s"}, given...)
 }
 
 // devCommands has the flags that `dev` shares with its subcommands.
@@ -61,7 +78,7 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 			if _, err := engines.Named(o.Engine); err != nil && o.Engine != "" {
 				return err
 			}
-			o.NodeFlags = args
+			o.NodeFlags = g.app.devNodeFlags(args)
 			switch {
 			case readyFD > 0:
 				return d.program.RunDetached(*o, readyFD, c.ErrOrStderr())

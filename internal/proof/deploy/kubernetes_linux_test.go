@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -14,6 +15,7 @@ import (
 	"regexp"
 	"runtime"
 	"strconv"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -109,7 +111,7 @@ type podSpec struct {
 	SecurityContext struct{ RunAsUser, RunAsGroup, FSGroup uint32 }
 	Containers      []struct {
 		Args  []string
-		Env   []struct{ Name string }
+		Env   []struct{ Name, Value string }
 		Ports []struct {
 			Name          string
 			ContainerPort int
@@ -186,14 +188,18 @@ func (p pod) command(spec podSpec) *exec.Cmd {
 			volumes = append(volumes, mount.MountPath)
 		}
 	}
-	var args []string
-	for _, arg := range container.Args {
-		for _, variable := range container.Env { // the only one is the namespace
-			arg = strings.ReplaceAll(arg, "$("+variable.Name+")", namespace)
+	args := slices.Clone(container.Args)
+	var env []string
+	for _, variable := range container.Env {
+		value := cmp.Or(variable.Value, namespace) // the only one with valueFrom is the namespace
+		env = append(env, variable.Name+"="+value)
+		for i, arg := range args {
+			args[i] = strings.ReplaceAll(arg, "$("+variable.Name+")", value)
 		}
-		args = append(args, arg)
 	}
-	return p.image.command(p.machine, security.RunAsUser, security.RunAsGroup, volumes, args)
+	c := p.image.command(p.machine, security.RunAsUser, security.RunAsGroup, volumes, args)
+	c.Env = append(c.Env, env...)
+	return c
 }
 
 // exec runs drystone in the pod's container, like `kubectl exec`, and returns its standard output.
