@@ -98,6 +98,7 @@ func (c *Call) nodeCall() *api.Call {
 	}
 	c.submitted = true
 	s.Request, s.LateResult = c.request(), c.LateResult
+	s.PutsBack = c.PutsBack
 	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
 		s.Request.MaxReply = api.SmallReply
 	} else if op.Dialect && c.gateway.clusterVersion.Load() >= api.RefusalsSince {

@@ -1,11 +1,15 @@
 package store_test
 
 import (
+	"bytes"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
@@ -53,6 +57,55 @@ func TestReturnAfterOtherCommands(t *testing.T) {
 		dropped := s.do(redis.Return{Pops: pops}).Size
 		if got := run(c.after); got != c.want || dropped != c.dropped {
 			t.Errorf("%+v: got %s, and %d dropped", c, got, dropped)
+		}
+	}
+}
+
+// A return is not refused at a limit on its work, but drops its items. So its parts must stay within
+// the lowest limits, which are those of a full entry.
+func TestReturnInPartsDropsNothing(t *testing.T) {
+	const items = 40_000
+	members, scores := make([][]byte, items), redis.Scores(nil)
+	for i := range members {
+		members[i] = fmt.Append(nil, i)
+		scores = scores.With(float64(i))
+	}
+	set := redis.Typed{Name: "q", Type: keyspace.Set}
+	for _, c := range []struct{ add, pop any }{
+		{native.Push{Stack: "q", Values: members}, native.Pop{Stack: "q", Count: items}},
+		{redis.SetMembers{Typed: set, Elements: members}, redis.PopMembers{Name: "q", Count: items}},
+		{redis.AddScored{Name: "q", Members: members, Scores: scores},
+			redis.PopScored{Sets: [][]byte{{'q'}}, Count: items}},
+	} {
+		for version := uint64(api.ReturnsSince - 1); version <= api.ClusterVersion; version++ {
+			for _, steps := range []uint64{api.MinScriptSteps, api.DefaultScriptSteps} {
+				s := newStoreOfVersion(t, api.ClusterVersion)
+				s.do(c.add)
+				reply := execution.EncodeReply(nil, s.do(c.pop))
+				popped := redis.PoppedBy(overRedis(c.pop), reply, s.ctx.Op)[0]
+				s.ctx.Version, s.ctx.EntryFull, s.ctx.Settings.MaxScriptSteps = version, true, steps
+				parts := popped.Split(version, s.ctx.Settings)
+				for slices.Reverse(parts); len(parts) > 0; {
+					count := redis.PopsPerReturn(parts, version, s.ctx.Settings)
+					if version < api.ReturnsSince {
+						s.do(parts[0].Inverse())
+					} else {
+						s.do(redis.Return{Pops: parts[:count]})
+					}
+					parts = parts[count:]
+				}
+				s.ctx.Version, s.ctx.EntryFull = api.ClusterVersion, false
+				s.ctx.Settings.MaxScriptSteps = api.DefaultScriptSteps
+				again := s.do(c.pop).Values
+				if popped.Type == keyspace.Set {
+					slices.SortFunc(again, bytes.Compare)
+					slices.SortFunc(popped.Elements, bytes.Compare)
+				}
+				if popped.Items() != items || !slices.EqualFunc(again, popped.Elements, bytes.Equal) {
+					t.Errorf("%T at version %d with %d steps: %d of %d elements are back, or out of order",
+						c.pop, version, steps, len(again), len(popped.Elements))
+				}
+			}
 		}
 	}
 }

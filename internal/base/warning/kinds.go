@@ -23,6 +23,9 @@ var (
 		"That table is full, and writes with a new idempotency key are refused")
 	LimitRefusals = declare("limit_refusals", advisory,
 		"Redis commands are [repeatedly refused](#slow-and-refused-commands) at one limit")
+	ReturnsRefused = declare("returns_refused", urgent,
+		"The node cannot put back [undelivered items](../reference/redis.md#undelivered-items), "+
+			"and would lose them if it stopped. The message has the cause")
 	TooManyQueues = declare("too_many_queues", advisory,
 		"More than 1,000 queues match [`--queue-metrics`](#queues), and the others have no metrics")
 )

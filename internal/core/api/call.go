@@ -14,6 +14,9 @@ type Call struct {
 	// LateResult, if not nil, receives the result of a write that has ended with an unknown outcome,
 	// once the node has it. It runs in the node's event loop, and must not block.
 	LateResult func(Result)
+	// PutsBack is set if the node writes back what it has taken from the state. One value may have
+	// MaxRequestBytes, so this write may have PutBackSlack more.
+	PutsBack bool
 
 	// Set by the node.
 	Result     Result     // the result of a write

@@ -24,6 +24,8 @@ type Sample struct {
 	Undelivered                           map[string]uint64            // popped items, by outcome
 	LimitRefusals                         map[string]uint64            // Redis commands, by limit
 
+	WaitingReturns uint64 // undelivered items that are not back yet
+
 	BacksUp    bool      // the node backs up continuously
 	LastBackup time.Time // zero before the first success
 
@@ -57,6 +59,10 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 	for outcome, count := range s.Undelivered {
 		out.counter("undelivered_items_total", "Items that a Redis pop took, and no client received.",
 			count, "outcome", outcome)
+	}
+	if s.Undelivered != nil {
+		out.gauge("undelivered_items_waiting", "Undelivered items that this node has yet to put back.",
+			float64(s.WaitingReturns))
 	}
 	for limit, count := range s.LimitRefusals {
 		out.counter("limit_refusals_total", "Redis commands refused at a limit that Redis does not have.",

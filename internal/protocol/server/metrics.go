@@ -28,6 +28,7 @@ func (s *Server) sample() metrics.Sample {
 	}
 	if s.resp != nil {
 		sample.Undelivered, sample.LimitRefusals = s.resp.Undelivered(), s.resp.LimitRefusals()
+		sample.WaitingReturns = s.resp.WaitingReturns()
 	}
 	return sample
 }

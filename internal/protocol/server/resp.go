@@ -25,6 +25,8 @@ type Protocol interface {
 	AuthFailures() *gateway.AuthFailures
 	// Undelivered returns the value of metrics.Sample.Undelivered.
 	Undelivered() map[string]uint64
+	// WaitingReturns returns the value of metrics.Sample.WaitingReturns.
+	WaitingReturns() uint64
 	// LimitRefusals returns the value of metrics.Sample.LimitRefusals.
 	LimitRefusals() map[string]uint64
 }

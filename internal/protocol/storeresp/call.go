@@ -60,7 +60,7 @@ func (c *conn) attempt(ctx context.Context, call *gateway.Call, p policy) *gatew
 	owed := &c.server.returns
 	for deadline := time.Now().Add(p.timeout - 2*retryBackoff); ; {
 		e := errManyReturns
-		if !p.follows || owed.bytes.Load() < maxOwedBytes {
+		if !p.follows || !owed.isFull() {
 			e = call.Do(ctx)
 		}
 		if e != nil && e.Outcome == gateway.Unknown && p.follows {

@@ -55,13 +55,18 @@ func (c client) halfClose() { c.cluster.must(c.Conn.Conn.(*net.TCPConn).CloseWri
 // awaitUndelivered waits until the first node has counted so many items.
 func (c *cluster) awaitUndelivered(outcome string, count int) {
 	c.t.Helper()
-	line := fmt.Sprintf("undelivered_items_total{outcome=%q} %d\n", outcome, count)
+	c.awaitMetric(fmt.Sprintf("undelivered_items_total{outcome=%q} %d", outcome, count))
+}
+
+// awaitMetric waits until a line of the first node's metrics ends with line.
+func (c *cluster) awaitMetric(line string) {
+	c.t.Helper()
 	c.await(line, func() bool {
 		reply, err := http.Get("http://" + c.nodes[0].Address() + "/metrics")
 		c.must(err)
 		defer reply.Body.Close()
 		text, _ := io.ReadAll(reply.Body)
-		return strings.Contains(string(text), line)
+		return strings.Contains(string(text), line+"\n")
 	})
 }
 

@@ -65,8 +65,8 @@ func (o *outbox) takeUnwritten() (all []redis.Popped) {
 		for _, p := range redis.PoppedBy(r.command, r.reply, r.op) {
 			skipped := min(written, len(p.Elements))
 			written -= skipped
-			if p.Elements = p.Elements[skipped+skipped%p.Width():]; len(p.Elements) > 0 {
-				all = append(all, p)
+			if begun := (skipped + p.Width() - 1) / p.Width(); begun < p.Items() {
+				all = append(all, p.Slice(begun, p.Items()))
 			}
 		}
 	}

@@ -1,0 +1,178 @@
+package storeresp
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+const (
+	// gatherReturns lets the pops that end together be put back together, in their old order.
+	gatherReturns = 20 * time.Millisecond
+	// maxReturnBackoff is the longest time between two attempts at a refused return.
+	maxReturnBackoff = 2 * time.Second
+	// refusedReturnNotice is how long returns are refused before that is a warning.
+	refusedReturnNotice = 2 * time.Second
+)
+
+// returnSender sends the queued returns to the log, one request at a time. A return that is refused
+// is set aside with the earlier pops of its key, which must not overtake it, and the others go on.
+// No refusal is final: it ends with more space, another setting, or a leader.
+type returnSender struct {
+	*Server
+	refused      []redis.Popped // the latest first
+	refusal      *gateway.Error // the last one
+	refusedSince time.Time
+}
+
+// returnItems runs until ctx ends.
+func (s *Server) returnItems(ctx context.Context) {
+	sender := returnSender{Server: s}
+	var retry <-chan time.Time // nil unless a return is refused
+	for backoff := retryBackoff; ; {
+		var again []redis.Popped
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.returns.ready:
+			sleep(ctx, gatherReturns)
+		case <-retry:
+			again, sender.refused = sender.refused, nil
+			retry = nil
+			backoff = min(2*backoff, maxReturnBackoff)
+		}
+		status, _ := s.Gateway.LocalStatus()
+		sender.sendAll(ctx, s.returns.take(again, &status))
+		sender.reportRefused()
+		if len(sender.refused) == 0 {
+			backoff = retryBackoff
+		} else if retry == nil {
+			retry = time.After(backoff)
+		}
+	}
+}
+
+// sendAll makes one attempt for each key of the pops, which are sorted with the latest first.
+func (s *returnSender) sendAll(ctx context.Context, pops []redis.Popped) {
+	type key struct {
+		database uint64
+		name     string
+	}
+	var refused []redis.Popped
+	refusedKeys := map[key]bool{}
+	isRefused := func(p redis.Popped) bool { return refusedKeys[key{p.Database, p.Name}] }
+	// So many pops were refused together, and are sent one by one to find the cause among them.
+	alone := 0
+	for len(pops) > 0 && ctx.Err() == nil {
+		if isRefused(pops[0]) {
+			refused = append(refused, pops[0])
+			pops = pops[1:]
+			alone--
+			continue
+		}
+		status, _ := s.Gateway.LocalStatus()
+		batch := pops[:1]
+		if alone <= 0 {
+			batch = pops[:redis.PopsPerReturn(pops, status.ClusterVersion, status.Settings)]
+		}
+		if i := slices.IndexFunc(batch, isRefused); i >= 0 {
+			batch = batch[:i]
+		}
+		switch e := s.send(ctx, &status, batch); {
+		case e == nil:
+			s.returns.remove(batch)
+			clear(batch)
+			pops = pops[len(batch):]
+			alone--
+		case len(batch) > 1:
+			alone = len(batch)
+		default:
+			s.refusal = e
+			refusedKeys[key{pops[0].Database, pops[0].Name}] = true
+		}
+	}
+	s.refused = append(refused, s.refused...)
+}
+
+var errLargeItem = gateway.NewError(api.CodeValueTooLarge, "An item exceeds max-value-bytes, which "+
+	"was lowered after it was stored. Raise that setting, or finish the cluster's upgrade.")
+
+// send sends one request, and counts its items. After an error, none of them was put back.
+func (s *returnSender) send(
+	ctx context.Context, status *api.Status, pops []redis.Popped,
+) *gateway.Error {
+	hasReturn := status.ClusterVersion >= api.ReturnsSince
+	database, argument := 0, any(redis.Return{Pops: pops})
+	if !hasReturn {
+		isLarge := func(e []byte) bool { return uint64(len(e)) > status.Settings.MaxValueBytes }
+		if slices.ContainsFunc(pops[0].Elements, isLarge) {
+			return errLargeItem
+		}
+		database, argument = int(pops[0].Database), pops[0].Inverse()
+	}
+	encoded, e := s.writeOnce(ctx, redis.EncodeIn(nil, database, argument))
+	if e != nil {
+		return e
+	}
+	items, dropped := uint64(itemsOf(pops)), uint64(0)
+	switch reply := storeapi.MustDecode(encoded); {
+	case reply.Code == execution.TooLarge:
+		return errLargeItem
+	case reply.Code != execution.OK:
+		dropped = items
+	case hasReturn:
+		dropped = reply.Size
+	}
+	s.returns.dropped.Add(dropped)
+	s.returns.returned.Add(items - dropped)
+	s.warn("popped items reached no client, and were put back unless their key was deleted",
+		"returned", s.returns.returned.Load(), "dropped", s.returns.dropped.Load())
+	return nil
+}
+
+// writeOnce waits for the outcome of a write however long that takes, so a retry cannot double it.
+func (s *Server) writeOnce(ctx context.Context, command []byte) (reply []byte, _ *gateway.Error) {
+	late := make(chan api.Result, 1)
+	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted})
+	defer call.Finish()
+	call.Operation, call.Encoded = &redis.WriteOf(command).Description, command
+	call.LateResult = func(r api.Result) { late <- r }
+	call.PutsBack = true
+	e := call.Do(ctx)
+	if e == nil || e.Outcome != gateway.Unknown {
+		return call.Result.Reply, e
+	}
+	select {
+	case r := <-late:
+		if r.Outcome != api.Applied {
+			return nil, call.Refusal(r.Code)
+		}
+		return r.Reply, nil
+	case <-ctx.Done():
+		return nil, e
+	}
+}
+
+// reportRefused updates the warning, and the share of the refused returns in the node's bound.
+func (s *returnSender) reportRefused() {
+	s.returns.refusedBytes.Store(bytesOf(s.refused...))
+	switch {
+	case len(s.refused) == 0:
+		s.refusedSince = time.Time{}
+		s.Warnings.Clear(warning.ReturnsRefused, "")
+	case s.refusedSince.IsZero():
+		s.refusedSince = time.Now()
+	case time.Since(s.refusedSince) >= refusedReturnNotice:
+		s.Warnings.Set(warning.ReturnsRefused, "", fmt.Sprintf("this node cannot put back popped items "+
+			"that reached no client (%d in all). It keeps trying, and loses them if it stops. The "+
+			"cause is %s: %s", itemsOf(s.refused), s.refusal.Code, s.refusal.Detail))
+	}
+}

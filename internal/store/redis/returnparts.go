@@ -1,0 +1,96 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// A pop may take more than a request can carry, so the node puts it back in parts.
+
+const (
+	// maxReturnBytes bounds one request, unless it has only one item. At elementBytes for each
+	// element, it stays within MaxMembers.
+	maxReturnBytes = 512 << 10
+	elementBytes   = 32
+
+	// A Return drops the items at which it reaches a limit on its work, and in a full entry those
+	// limits are low (trial.go). So a request has at most maxTrialUnits (see units), which take under
+	// 200,000 steps. With a max-script-steps below ampleSteps, it has only minTrialUnits, which need
+	// no steps.
+	maxTrialUnits = 1024
+	minTrialUnits = maxFullEntryCost / execution.CostPerMember / sortedTrees
+	ampleSteps    = 1 << 20
+)
+
+// maxUnits returns the most units that one request may have.
+func maxUnits(version uint64, settings api.Settings) int {
+	switch {
+	case version < api.ReturnsSince:
+		return MaxMembers
+	case settings.WithScriptLimits().MaxScriptSteps < ampleSteps:
+		return minTrialUnits
+	}
+	return maxTrialUnits
+}
+
+// units measures the work of a return. That of a list does not depend on the number of its items.
+func (p *Popped) units() int {
+	if p.Type == keyspace.Stack {
+		return 2
+	}
+	return p.Items()
+}
+
+// Bytes returns about the memory of the pop.
+func (p *Popped) Bytes() int {
+	sum := len(p.Name) + elementBytes*(1+len(p.Elements))
+	for _, element := range p.Elements {
+		sum += len(element)
+	}
+	return sum
+}
+
+// Slice returns the pop with only its items from one index up to another.
+func (p *Popped) Slice(from, to int) Popped {
+	part := *p
+	part.Elements = p.Elements[from*p.Width() : to*p.Width()]
+	return part
+}
+
+// Split divides the pop into consecutive pops, each of which fits one request to a cluster with
+// this version and these settings.
+func (p *Popped) Split(version uint64, settings api.Settings) (parts []Popped) {
+	maxItems := maxUnits(version, settings)
+	if p.Type == keyspace.Stack {
+		maxItems = p.Items()
+	}
+	from, size := 0, 0
+	for i := range p.Items() {
+		item := p.Slice(i, i+1)
+		bytes := item.Bytes() - len(p.Name) - elementBytes
+		if i > from && (size+bytes > maxReturnBytes || i-from == maxItems) {
+			parts = append(parts, p.Slice(from, i))
+			from, size = i, 0
+		}
+		size += bytes
+	}
+	return append(parts, p.Slice(from, p.Items()))
+}
+
+// PopsPerReturn returns how many of the first pops fit one request. That is at least one. The pops
+// come from Split.
+func PopsPerReturn(pops []Popped, version uint64, settings api.Settings) int {
+	if version < api.ReturnsSince {
+		return 1
+	}
+	size, units := 0, 0
+	for i := range pops {
+		size += pops[i].Bytes()
+		units += pops[i].units()
+		if i > 0 && (size > maxReturnBytes || units > maxUnits(version, settings)) {
+			return i
+		}
+	}
+	return len(pops)
+}
