@@ -98,6 +98,10 @@ func (r *recorder) addLine(line string) {
 		input.DisallowUnknownFields()
 		must(0, input.Decode(a))
 		r.addWrite(e, "http", o.Encode(nil, a))
+	case first == "return":
+		var undelivered redis.Return
+		must(0, json.Unmarshal([]byte(rest), &undelivered.Pops))
+		r.addWrite(e, "return", encode(undelivered))
 	default:
 		for _, command := range expand(line, r.variables) {
 			r.addCommand(command)
