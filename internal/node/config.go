@@ -83,6 +83,9 @@ type Config struct {
 
 	// HoldUpgrades keeps the cluster version from rising; see wire.FeatureHold.
 	HoldUpgrades bool
+	// MaxClusterVersion, if not 0, is announced in place of api.ClusterVersion. Tests use it to run
+	// a cluster at the version of an older release.
+	MaxClusterVersion uint64
 
 	// ScrubInterval is how often a running node reads its files to find damage.
 	ScrubInterval time.Duration

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,7 +108,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	hello := wire.Hello{
 		Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
 		Sentinel: c.AdvertiseSentinel, StartedMs: uint64(time.Now().UnixMilli()),
-		Knows: api.ClusterVersion, Service: c.Service,
+		Knows: cmp.Or(c.MaxClusterVersion, api.ClusterVersion), Service: c.Service,
 	}
 	if c.HoldUpgrades {
 		hello.Features = wire.FeatureHold

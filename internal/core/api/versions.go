@@ -7,7 +7,7 @@ package api
 //
 // This file lists what each version added. A released version never changes: a new rule gets a
 // constant under the version of the next release, and a row in docs/internals/formats.md.
-const ClusterVersion = 6
+const ClusterVersion = 7
 
 // With --hold-upgrades, a cluster keeps the version that it has, with two exceptions.
 const (
@@ -17,7 +17,7 @@ const (
 
 // ReleaseOf returns the release that introduced a cluster version up to PreviousVersion.
 func ReleaseOf(version uint64) string {
-	return [ClusterVersion]string{1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4"}[version]
+	return [ClusterVersion]string{1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5"}[version]
 }
 
 // Version 2, of release 0.2.
@@ -65,7 +65,7 @@ const (
 	TypesSince       = 5 // hashes, sets, sorted sets, streams and bit fields
 )
 
-// Version 6, of the next release.
+// Version 6, of release 0.5.
 const (
 	ImportDiffsSince = 6 // a merge reports the differing values that it keeps
 	ImportTimesSince = 6 // an imported item can be due by the wall clock
@@ -82,3 +82,6 @@ const (
 	ScriptUsesSince   = 6 // the least recently used script goes; loaded ones have their own bound
 	SmallReserveSince = 6 // workers can register and take locks at the quota
 )
+
+// Version 7, of the next release.
+const ()

@@ -1,6 +1,7 @@
 package storeresp_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -60,6 +61,7 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 		if config.Node.HoldUpgrades {
 			version = api.PreviousVersion
 		}
+		version = cmp.Or(config.Node.MaxClusterVersion, version)
 		s, err := server.Start(config)
 		c.must(err)
 		t.Cleanup(func() { s.Close(context.Background()) })

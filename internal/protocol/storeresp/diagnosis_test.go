@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store/redis"
@@ -32,10 +33,13 @@ func TestSlowlogNamesScriptKeyAndClient(t *testing.T) {
 
 func TestLimitRefusalsAreReported(t *testing.T) {
 	t.Parallel()
-	for held, slowlogError := range map[bool]string{true: "Unknown Redis", false: "not allowed"} {
+	slowlogErrors := map[uint64]string{5: "Unknown Redis", api.ClusterVersion: "not allowed"}
+	for version, slowlogError := range slowlogErrors {
 		var log warningtest.Log
 		c := startCluster(t, 1, func(c *server.Config) {
-			c.Node.Logger, c.Node.HoldUpgrades, c.RESPWait = log.Logger(), held, timeout
+			c.Node.Logger = log.Logger()
+			c.Node.MaxClusterVersion = version
+			c.RESPWait = timeout
 		})
 		r, node := c.connect(0), warningtest.InProcess(c.nodes[0].Handler(), "", &log)
 		const script = "return string.rep('x', 2e9)"
@@ -61,7 +65,7 @@ func TestLimitRefusalsAreReported(t *testing.T) {
 			`{code="",operation="incrKey",outcome="applied"} 2`,
 		} {
 			if !strings.Contains(all, want) {
-				t.Errorf("with held upgrades %t, neither metrics nor log have %s\n%s", held, want, &log)
+				t.Errorf("at version %d, neither metrics nor log have %s\n%s", version, want, &log)
 			}
 		}
 	}

@@ -71,9 +71,9 @@ func (c *cluster) awaitMetric(line string) {
 }
 
 func TestPopsOfAClientThatLeftAreReturned(t *testing.T) {
-	for _, held := range []bool{false, true} {
-		t.Run(fmt.Sprint("held=", held), func(t *testing.T) {
-			c, s := startStalling(t, func(c *server.Config) { c.Node.HoldUpgrades = held })
+	for _, version := range []uint64{5, 6, api.ClusterVersion} {
+		t.Run(fmt.Sprint("version=", version), func(t *testing.T) {
+			c, s := startStalling(t, func(c *server.Config) { c.Node.MaxClusterVersion = version })
 			r, left := c.connect(0), c.connect(0)
 			r.run("SELECT 2; RPUSH l a b c d e; SADD s x; ZADD z 1 m 2.5 n 3 o 4 p", "+OK; :5; :1; :4")
 			left.run("SELECT 2", "+OK")
