@@ -143,10 +143,19 @@ func (p *importParser) text(name string, v rawJSON) []byte {
 
 // value is like text, within the cluster's limit.
 func (p *importParser) value(name string, v rawJSON) []byte {
+	return p.textWithin(p.limits.maxValueBytes, name, v)
+}
+
+// hashValue is like value, with the margin that a value in a hash has.
+func (p *importParser) hashValue(name string, v rawJSON) []byte {
+	return p.textWithin(p.limits.maxValueBytes+p.limits.hashMargin, name, v)
+}
+
+func (p *importParser) textWithin(limit uint64, name string, v rawJSON) []byte {
 	text := p.text(name, v)
-	if uint64(len(text)) > p.limits.maxValueBytes {
+	if uint64(len(text)) > limit {
 		p.failf("%s is too large: it has %d bytes, and the setting max_value_bytes allows %d", name,
-			len(text), p.limits.maxValueBytes)
+			len(text), limit)
 	}
 	return text
 }

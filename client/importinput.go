@@ -20,6 +20,7 @@ func lineError(line uint64, format string, args ...any) *ImportError {
 // importLimits are what a cluster accepts from a token, and which times count.
 type importLimits struct {
 	maxValueBytes uint64
+	hashMargin    uint64 // by which a value in a hash may exceed maxValueBytes
 	prefix        []byte
 	relativeTimes bool
 	noDetails     bool // the cluster version is below importDetailsSince

@@ -196,7 +196,7 @@ func (p *importParser) parseValue(f jsonFields) { p.add(nil, p.value("value", f.
 
 func (p *importParser) parseHash(f jsonFields) {
 	p.pairs("fields", f.get("fields"), func(name, value rawJSON) {
-		p.add(p.value("a field", name), p.value("a field's value", value))
+		p.add(p.value("a field", name), p.hashValue("a field's value", value))
 	})
 }
 

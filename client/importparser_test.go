@@ -164,6 +164,40 @@ func (l *endlessLine) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
+func TestImportOfAHashValueWithinItsMargin(t *testing.T) {
+	for _, c := range []struct {
+		version      uint64
+		field, value int // lengths
+		accepted     bool
+	}{{6, 32, 32, true}, {6, 1, 33, false}, {7, 32, 34, true}, {7, 1, 35, false}, {7, 33, 1, false}} {
+		reply := importReply{MaxValueBytes: 32}
+		reply.ClusterVersion = c.version
+		line := fmt.Sprintf(`{"type":"hash","name":"h","fields":[[%q,%q]]}`,
+			strings.Repeat("f", c.field), strings.Repeat("v", c.value))
+		limits := importLimits{maxValueBytes: reply.MaxValueBytes, hashMargin: reply.hashMargin()}
+		in, err := readImport(strings.NewReader(line), limits)
+		if err == nil {
+			in.close()
+		}
+		if (err == nil) != c.accepted {
+			t.Errorf("%+v: the client returns %v", c, err)
+		}
+
+		in, err = readImport(strings.NewReader(line), importLimits{maxValueBytes: 100})
+		if err != nil {
+			t.Fatal(err)
+		}
+		in.each(func(p *importPart) error {
+			b := importer.Batch{ID: in.id[:importer.IDBytes], From: 1, Parts: p.append(nil)}
+			if _, code := b.Validate(32, c.version); (code == execution.OK) != c.accepted {
+				t.Errorf("%+v: the store returns the code %d", c, code)
+			}
+			return nil
+		})
+		in.close()
+	}
+}
+
 func TestImportEndlessLine(t *testing.T) {
 	var read endlessLine
 	_, err := identify(t, io.MultiReader(strings.NewReader(keyLine), &read))

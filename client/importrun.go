@@ -43,6 +43,15 @@ type importReply struct {
 	TokenPrefix            []byte `json:"token_prefix"`
 }
 
+// hashMargin returns by how many bytes a value in a hash may exceed MaxValueBytes.
+func (r *importReply) hashMargin() uint64 {
+	const hashMarginSince = 7 // the cluster version
+	if r.ClusterVersion < hashMarginSince {
+		return 0
+	}
+	return r.MaxValueBytes / 16
+}
+
 // importBatch is the parts of the input after the first from.
 type importBatch struct {
 	from, elements uint64

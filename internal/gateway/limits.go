@@ -61,6 +61,13 @@ func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
 	return limit, size <= limit
 }
 
+// HashValueFits returns the setting max_value_bytes, and whether a hash may hold a value of this
+// size, which may be a little larger.
+func (g *Gateway) HashValueFits(size uint64) (setting uint64, ok bool) {
+	setting, ok = g.BodyLimit(Raw, size) // a size above the setting refreshes the cluster version too
+	return setting, ok || size <= api.MaxHashValueBytes(setting, g.clusterVersion.Load())
+}
+
 // CheckBodySize returns an error if a body of at least size bytes exceeds BodyLimit.
 func (g *Gateway) CheckBodySize(e Encoding, size uint64) *Error {
 	switch limit, ok := g.BodyLimit(e, size); {
@@ -137,5 +144,6 @@ func (g *Gateway) RequestRoom() int {
 		return api.MaxRequestBytes
 	}
 	room := shares.RequestRoom(g.config.MemoryBytes, int64(s.DataBytes))
-	return int(min(max(room, int64(s.Settings.MaxValueBytes)), api.MaxRequestBytes))
+	oneValue := api.MaxHashValueBytes(s.Settings.MaxValueBytes, s.ClusterVersion)
+	return int(min(max(room, int64(oneValue)), api.MaxRequestBytes))
 }

@@ -53,6 +53,15 @@ func (s Settings) WithScriptLimits() Settings {
 // script, from cluster version RefusalsSince on. The limit is never below that of earlier versions.
 func (s *Settings) MaxReplyBytes() int { return int(s.MaxScriptBytes / 4) }
 
+// MaxHashValueBytes returns the limit on a value in a hash, for a setting MaxValueBytes and a
+// cluster version. It has a margin, because a worker's record of a job is longer than the job.
+func MaxHashValueBytes(maxValueBytes, version uint64) uint64 {
+	if version < HashMarginSince {
+		return maxValueBytes
+	}
+	return max(maxValueBytes, maxValueBytes+maxValueBytes/16) // the sum may overflow
+}
+
 // WithoutScriptLimits returns the settings as a cluster before ScriptsSince can hold them.
 func (s Settings) WithoutScriptLimits() Settings {
 	s.MaxScriptSteps, s.MaxScriptBytes = 0, 0

@@ -182,6 +182,7 @@ func (c *connection) AddStep(_ *execution.Operation, argument any) error {
 
 func (*connection) Access() redis.Access       { return admin }
 func (*connection) CheckValue(int) error       { return nil }
+func (*connection) CheckHashValue(int) error   { return nil }
 func (*connection) UnixMs() int64              { return unixMs }
 func (*connection) Seed() uint64               { return 7 }
 func (*connection) NameOfCursor(uint64) string { return "" }

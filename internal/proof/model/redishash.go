@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -92,11 +93,30 @@ func (r redisRules) scanMembers(q redis.ScanMembers) execution.Reply {
 	})
 }
 
+func (r redisRules) tooLargeForHash(value []byte) bool {
+	if r.ctx.Version < api.HashMarginSince {
+		return r.tooLarge(value)
+	}
+	return r.tooLarge(value) && 16*uint64(len(value)) > 17*r.ctx.Settings.MaxValueBytes
+}
+
+func (r redisRules) hasTooLargeElement(c redis.SetMembers) bool {
+	if c.Type != keyspace.Hash {
+		return r.tooLarge(c.Elements...)
+	}
+	for pair := range slices.Chunk(c.Elements, 2) {
+		if r.tooLarge(pair[0]) || r.tooLargeForHash(pair[1]) {
+			return true
+		}
+	}
+	return false
+}
+
 func (r redisRules) setMembers(c redis.SetMembers) (reply execution.Reply) {
 	d, ok := r.dictToChange(c.Type, c.Name)
 	if !ok {
 		return refuse(execution.WrongType)
-	} else if r.tooLarge(c.Elements...) {
+	} else if r.hasTooLargeElement(c) {
 		return refuse(execution.TooLarge)
 	}
 	before := len(d.Members)
@@ -134,7 +154,7 @@ func (r redisRules) incrField(c redis.IncrField) (reply execution.Reply) {
 	}
 	if reply.Code != execution.OK {
 		return reply
-	} else if r.tooLarge(reply.Values[0], []byte(c.Field)) {
+	} else if r.tooLarge([]byte(c.Field)) || r.tooLargeForHash(reply.Values[0]) {
 		return refuse(execution.TooLarge)
 	}
 	d.set(c.Field, string(reply.Values[0]))

@@ -48,7 +48,7 @@ func TestLimitRefusalsAreReported(t *testing.T) {
 			"EVAL"+call, "-…max-script-bytes…", "EVAL_RO"+call, "-…max-script-bytes…",
 			`INCR a; INCR ""; INCR a`, ":1; -ERR a key…; :2",
 			`EVAL_RO "redis.call('slowlog', 'len')" 0`, "-ERR …"+slowlogError+"…")
-		large := strings.Repeat("x", int(statusOf(c.nodes[0]).Settings.MaxValueBytes)+1)
+		large := strings.Repeat("x", int(statusOf(c.nodes[0]).Settings.MaxValueBytes)*17/16+1)
 		r.do("EVALSHA", returnDigest, "1", "a-key-of-some-length", large)
 
 		public := warningtest.Expect(t, warning.LimitRefusals, node) + r.do("INFO", "all").Text

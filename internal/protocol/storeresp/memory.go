@@ -67,7 +67,8 @@ func (c *conn) admit(size resp.Size) error {
 		return errNoAuth
 	}
 	if size.Argument > resp.FreeBytes {
-		if err := c.checkValue(size.Argument); err != nil {
+		// No limit is higher. The command's plan checks the limit of each value that it stores.
+		if err := c.checkHashValue(size.Argument); err != nil {
 			return err
 		}
 	}

@@ -91,6 +91,16 @@ func (c *conn) checkValue(bytes int) error {
 	return nil
 }
 
+// CheckHashValue is like CheckValue, with the margin that a value in a hash has.
+func (p *plan) CheckHashValue(bytes int) error { return p.conn.checkHashValue(bytes) }
+
+func (c *conn) checkHashValue(bytes int) error {
+	if limit, ok := c.server.Gateway.HashValueFits(uint64(bytes)); !ok {
+		return c.valueTooLarge(limit)
+	}
+	return nil
+}
+
 // UnixMs returns this node's time.
 func (*plan) UnixMs() int64 { return time.Now().UnixMilli() }
 

@@ -18,6 +18,8 @@ type Budget struct {
 	allowance int // of Cost; see statemachine.Context.Allowance
 	room      int // for more values in the reply; below 0 when the first ones took more
 
+	replyLimit, largest int // see stretch.go
+
 	maxCost  int
 	copies   int // see costPerCopy
 	members  int // see MayTouch
@@ -67,6 +69,7 @@ const SearchCost = 128
 func (b *Budget) SetLimits(maxCost, room int) {
 	b.maxCost, b.copies, b.returned, b.room = maxCost, maxCost/costPerCopy, 0, room
 	b.members = maxCost / CostPerMember
+	b.replyLimit = 0
 	b.maxExtraSteps, b.maxSteps, b.memory = maxCost/WalkCostPerStep, 0, min(maxCost, minMemory)
 }
 
@@ -197,7 +200,9 @@ func (x *Execution) MayReturn(bytes int) bool {
 	if x.Stream != nil {
 		return true
 	}
-	if bytes += keyspace.TouchCost; bytes > x.room {
+	bytes += keyspace.TouchCost
+	x.Stretch(bytes)
+	if bytes > x.room {
 		return false
 	}
 	if x.room -= bytes; !x.InScript { // a script pays for its replies itself

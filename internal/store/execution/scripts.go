@@ -16,6 +16,7 @@ type Scripts struct {
 	Nonce uint64 // differs for each query, so that it draws other numbers; 0 for a write
 
 	maxCopies int // of the current operation
+	maxBytes  int // the limit on the memory of the current script
 }
 
 // BeginInScript gives an operation of a script limits of its own, and a Cost of 0. bytes is as for
@@ -30,6 +31,9 @@ func (x *Execution) BeginInScript(steps, maxCost, bytes, room int) {
 	}
 	x.RaiseLimits(0, bytes)
 	x.Scripts.maxCopies = x.copies
+	x.Scripts.maxBytes = bytes
+	x.replyLimit = 0
+	x.largest = 0
 }
 
 // UsedInScript returns the steps of MayTouch and MayWork, and the bytes of MayCopy, since

@@ -122,9 +122,13 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 		}
 		e := codec.NewDecoder(p.encoded)
 		for range p.count {
-			if longest, valid := p.measure(e.Bytes(), e.Bytes(), version); !valid {
+			member, value := e.Bytes(), e.Bytes()
+			longest, valid := p.measure(member, value, version)
+			if !valid {
 				return 0, execution.BadRequest
-			} else if uint64(longest) > maxValueBytes {
+			}
+			if uint64(longest) > maxValueBytes ||
+				p.of == keyspace.Hash && uint64(len(value)) > api.MaxHashValueBytes(maxValueBytes, version) {
 				return 0, execution.TooLarge
 			}
 		}
@@ -136,6 +140,7 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 }
 
 // measure returns the length of the longest string in an element, and whether its type can hold it.
+// It leaves out the value of a hash, which has a limit of its own.
 func (p *part) measure(member, value []byte, version uint64) (longest int, valid bool) {
 	switch p.of {
 	case keyspace.Stack:
@@ -143,7 +148,7 @@ func (p *part) measure(member, value []byte, version uint64) (longest int, valid
 		return len(value), valid && (i.delayMs == 0 || p.database == 0) &&
 			(i.at == 0 || version >= api.ImportTimesSince) && (!i.failed || version >= api.QueuesSince)
 	case keyspace.Hash:
-		return max(len(member), len(value)), true
+		return len(member), true
 	case keyspace.Set:
 		return len(member), len(value) == 0
 	case keyspace.SortedSet:

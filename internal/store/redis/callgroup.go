@@ -58,17 +58,26 @@ func (c *call) idleSince(logTime int64) int64 { return max(c.logTime()-logTime, 
 func (c *call) unixMsAt(logTime int64) int64 { return logTime + int64(c.ctx.Now-c.ctx.LogTime) }
 
 // mayDeliver pays for the delivery of an entry that follows some others. At a limit it returns
-// false if the command may deliver fewer entries, and otherwise ends the handler.
-func (c *call) mayDeliver(consumer, entry string, others int) bool {
+// false if the command may deliver fewer entries, and otherwise ends the handler. A command with a
+// COUNT may deliver fewer in a MULTI or a script too.
+func (c *call) mayDeliver(consumer, entry string, others int, hasCount bool) bool {
 	const headerBytes = 4 * keyspace.MaxNameBytes
 	c.endPoll()
 	x := c.unchecked
+	if others > 0 && hasCount && !c.hasSpareRoom(roomOfEntry(x, entry)) {
+		return false
+	}
 	paid := x.MayWork(pendingSteps+len(consumer)/costPerStep) && x.MayAllocate(keyspace.PendingBytes)
 	if others > 0 && !x.Whole && !x.InScript {
 		return paid && x.Room() > len(entry)+headerBytes
 	}
 	c.require(paid, execution.TooCostly)
 	return true
+}
+
+// hasSpareRoom reports whether a command with a COUNT should add so many bytes to its reply.
+func (c *call) hasSpareRoom(bytes int) bool {
+	return !c.unchecked.Stretches() || bytes <= c.unchecked.SpareRoom()
 }
 
 // maxNewEntries returns how many entries a read of a stream may make pending.

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -118,6 +119,10 @@ func xclaim(c *call, a [][]byte) {
 	k.end()
 }
 
+// maxDroppedIDs bounds the IDs of deleted entries in a reply to XAUTOCLAIM, so that they fit into
+// execution.Headroom whatever entries precede them.
+const maxDroppedIDs = 10_000
+
 // xautoclaim runs XAUTOCLAIM key group consumer min-idle start [COUNT count] [JUSTID].
 func xautoclaim(c *call, a [][]byte) {
 	const errCount, visitsPerCount, maxVisits = "ERR COUNT must be > 0", 10, 100_000
@@ -132,14 +137,19 @@ func xautoclaim(c *call, a [][]byte) {
 			k.justID = true
 		}
 	}
+	k.hasCount = true
 	k.begin(existingGroup(c, a))
 	c.replyArray(3)
 	c.replyID("") // the cursor, which is set below
 	setEntries := c.replyHeader(c.replyArray)
 	var dropped []string
+	maxDropped := maxVisits
+	if c.ctx.Version >= api.DeliverySince {
+		maxDropped = maxDroppedIDs
+	}
 	id, _ := firstPending(k.g.PendingFrom(start.Member()))
 	for left := min(count*visitsPerCount, maxVisits); left > 0 && id != ""; left-- {
-		if int64(k.entries+len(dropped)) == count {
+		if int64(k.entries+len(dropped)) == count || len(dropped) == maxDropped {
 			break
 		} else if k.try(id) {
 			dropped = append(dropped, id)

@@ -78,6 +78,7 @@ func xreadgroup(c *call, a [][]byte) {
 		readAfter(&c.parser, r.ids[i])
 	}
 	c.check(execution.OK)
+	d.hasCount = r.count > 0
 	count, streams := cmp.Or(r.count, math.MaxUint64), 0
 	setStreams := c.replyHeader(c.replyNestedMap)
 	for i := 0; i < len(r.keys) && !d.full; i++ {
@@ -107,6 +108,7 @@ const refreshMs = 5000
 type delivery struct {
 	c        *call
 	consumer string
+	hasCount bool // the command has a COUNT, so it may take fewer entries
 	entries  int  // so far
 	full     bool // a limit allows no more
 
@@ -122,7 +124,7 @@ func (d *delivery) begin(g group) {
 
 // admit pays for one more entry, and reports whether the command may go on.
 func (d *delivery) admit(entry string) bool {
-	if d.full = !d.c.mayDeliver(d.consumer, entry, d.entries); !d.full {
+	if d.full = !d.c.mayDeliver(d.consumer, entry, d.entries, d.hasCount); !d.full {
 		d.entries, d.changed = d.entries+1, true
 	}
 	return !d.full

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -24,6 +25,23 @@ func (c *SetMembers) Record(r *codec.Record) {
 	r.Bool(&c.IfAbsent)
 }
 
+// isHashValue reports whether the element with an index is the value of a field.
+func (c *SetMembers) isHashValue(index int) bool { return c.Type == keyspace.Hash && index%2 == 1 }
+
+// tooLong reports whether an element exceeds its limit.
+func (c *SetMembers) tooLong(ctx *statemachine.Context) bool {
+	for i, element := range c.Elements {
+		if execution.TooLong(ctx, element) && (!c.isHashValue(i) || tooLongForHash(ctx, element)) {
+			return true
+		}
+	}
+	return false
+}
+
+func tooLongForHash(ctx *statemachine.Context, value []byte) bool {
+	return uint64(len(value)) > api.MaxHashValueBytes(ctx.Settings.MaxValueBytes, ctx.Version)
+}
+
 func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply) {
 	width := 1
 	if c.Type == keyspace.Hash && len(c.Elements)%2 == 0 {
@@ -35,7 +53,7 @@ func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply)
 	switch {
 	case code != execution.OK:
 		return Reply{Code: code}
-	case execution.TooLong(ctx, c.Elements...):
+	case c.tooLong(ctx):
 		return Reply{Code: execution.TooLarge}
 	case !x.MayTouch(len(c.Elements) / width):
 		return Reply{Code: execution.TooManyMembers}
@@ -130,7 +148,7 @@ func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
 	switch affordable := x.Spend(cost); {
 	case code != execution.OK:
 		return Reply{Code: code}
-	case execution.TooLong(ctx, sum, []byte(c.Field)):
+	case execution.TooLong(ctx, []byte(c.Field)), tooLongForHash(ctx, sum):
 		return Reply{Code: execution.TooLarge}
 	case !affordable:
 		return Reply{Code: execution.TooCostly}

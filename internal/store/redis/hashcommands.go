@@ -56,10 +56,15 @@ func planSetMembers(of keyspace.Type, ifAbsent bool, f Format) PlanFunc {
 		if of == keyspace.Hash && len(a)%2 != 0 {
 			p.Fail(ReplyError(WrongArity(p.Name).Error()))
 		}
-		for _, element := range a[2:] {
-			p.value(element)
+		c := SetMembers{Typed{p.str(a[1]), of}, a[2:], ifAbsent}
+		for i, element := range c.Elements {
+			if c.isHashValue(i) {
+				p.Fail(p.Caller.CheckHashValue(len(element)))
+			} else {
+				p.value(element)
+			}
 		}
-		addStep(p, SetMembers{Typed{p.str(a[1]), of}, a[2:], ifAbsent}, f)
+		addStep(p, c, f)
 	}
 }
 

@@ -31,6 +31,14 @@ func SetLimits(x *Execution, ctx *statemachine.Context, o *execution.Operation) 
 	} else if x.SetLimits(MaxWriteCost, roomOfWrite(ctx)); ctx.Version >= api.RefusalsSince {
 		settings := ctx.Settings.WithScriptLimits()
 		x.RaiseLimits(int(settings.MaxScriptSteps), int(settings.MaxScriptBytes))
+		allowStretch(x, ctx)
+	}
+}
+
+// allowStretch lets a reply that is still empty hold one element of any size.
+func allowStretch(x *Execution, ctx *statemachine.Context) {
+	if ctx.Version >= api.DeliverySince {
+		x.AllowStretch(x.Room())
 	}
 }
 

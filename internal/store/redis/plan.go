@@ -20,6 +20,8 @@ type Caller interface {
 	Access() Access
 	// CheckValue returns an error if a value of this size cannot be stored.
 	CheckValue(bytes int) error
+	// CheckHashValue is like CheckValue, for the value of a field in a hash.
+	CheckHashValue(bytes int) error
 	// UnixMs returns the wall-clock time.
 	UnixMs() int64
 	// Seed returns a number by which the random choices of two reads of the same state differ.

@@ -5,6 +5,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
@@ -30,6 +31,7 @@ type scriptRun struct {
 	maxRoom  int  // for the reply to a command
 	limits   lua.Cost
 	maxReply int                  // bytes
+	request  execution.Budget     // of the request, while the commands of the script have their own
 	undo     *keyspace.Checkpoint // nil before the first write, and in a trial
 }
 
@@ -67,11 +69,12 @@ func (in *interpreter) run(
 	defer in.release()
 
 	// The commands of a script count as steps, and not towards the limits of the request.
-	budget, cost, database := x.Budget, x.Cost, x.Database()
+	cost, database := x.Cost, x.Database()
+	in.request = x.Budget
 	x.MoveCost, x.Whole = moveSteps*costPerStep, x.Whole || in.refuses
 	limit := in.interpret(p, c)
-	budget.Scripts = x.Scripts
-	x.Budget, x.Cost = budget, cost
+	in.request.Scripts = x.Scripts
+	x.Budget, x.Cost = in.request, cost
 	used := in.state.Used().Steps
 	x.Scripts.Steps += used
 	x.Scripts.SharedSteps += max(used-ownSteps, 0)
@@ -127,6 +130,16 @@ func (in *interpreter) beforeWrite() {
 		m.Steps += checkpointSteps
 	}
 	in.x.Effect.Scripted = true
+}
+
+// stretch makes room for an element that a command has returned: in the replies to later commands,
+// in the script's memory, and in its result. The memory has space for three copies, because a
+// script may decode the element and return it.
+func (in *interpreter) stretch(bytes int) {
+	in.maxRoom = max(in.maxRoom, bytes+execution.Headroom)
+	in.state.RaiseBytes(3 * int64(bytes))
+	in.request.Stretch(bytes)
+	in.maxReply = in.request.Room()
 }
 
 // countWritten counts bytes that outlive the run.

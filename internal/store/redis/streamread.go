@@ -55,8 +55,36 @@ func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool
 // mayDecode takes room in the reply for each field and value of an entry, because a script gets
 // them all at once. A connection decodes an entry while it sends it.
 func mayDecode(x *Execution, entry string) bool {
+	x.Stretch(roomOfEntry(x, entry))
+	return x.MayReturn(roomOfFields(entry))
+}
+
+func roomOfFields(entry string) int {
 	count, _ := binary.Uvarint([]byte(entry[:min(len(entry), binary.MaxVarintLen32)]))
-	return x.MayReturn(int(count) * keyspace.TouchCost)
+	return int(count) * keyspace.TouchCost
+}
+
+// roomOfEntry returns the room that an entry takes in a reply.
+func roomOfEntry(x *Execution, entry string) int {
+	room := streamIDBytes + len(entry) + keyspace.TouchCost
+	if x.InScript {
+		room += roomOfFields(entry) + keyspace.TouchCost
+	}
+	return room
+}
+
+// fitting returns the first entries of a range, as many as the reply has spare room for. If
+// atLeastOne, that includes the first entry whatever its size.
+func fitting(x *Execution, d *keyspace.Dict, s ranks, atLeastOne bool) ranks {
+	room, count := x.SpareRoom(), 0
+	walk(d, s, false, func(_, entry string) bool {
+		room -= roomOfEntry(x, entry)
+		if room >= 0 || atLeastOne && count == 0 {
+			count++
+		}
+		return room >= 0
+	})
+	return ranks{s.from, s.from + count}
 }
 
 func readEntries(x *Execution, _ *statemachine.Context, q ReadEntries) (r Reply) {
@@ -137,6 +165,9 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 	for _, p := range q.From {
 		d, code := dict(x, keyspace.Stream, p.Name)
 		s := p.rest(&d).page(0, cmp.Or(q.Count, math.MaxUint64), false)
+		if q.Count > 0 && x.Stretches() && x.Stream == nil { // a View streams all entries
+			s = fitting(x, &d, s, r.Size == 0)
+		}
 		switch {
 		case code != execution.OK && !q.Waiting:
 			return Reply{Code: code}

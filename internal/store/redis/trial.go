@@ -38,6 +38,7 @@ func LimitTrial(x *Execution, ctx *statemachine.Context, length int) {
 	steps := min(maxCost/trialCostPerStep+trialStepsPerByte*length, int(settings.MaxScriptSteps))
 	x.SetLimits(maxCost, x.Room())
 	x.RaiseLimits(steps, int(settings.MaxScriptBytes))
+	allowStretch(x, ctx)
 	x.Whole = true
 }
 

@@ -42,6 +42,7 @@ func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) 
 	v.x.Cost, v.x.OutOfMemory = 0, false
 	v.x.SetLimits(0, roomOfWrite(&v.ctx))
 	v.x.RaiseLimits(int(settings.MaxScriptSteps), int(settings.MaxScriptBytes))
+	allowStretch(&v.x, &v.ctx)
 	wasStopped := false
 	v.x.Stream = &execution.Stream{Each: each, Stopped: func() bool {
 		wasStopped = wasStopped || stopped()

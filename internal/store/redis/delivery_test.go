@@ -1,0 +1,148 @@
+package redis
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// oversized is more than the default limit on a reply.
+const oversized = execution.MaxReplyBytes + 1<<20
+
+// storeThenLower executes requests at the previous cluster version with the highest limit on
+// values, and then returns to the default limit.
+func (s *testStore) storeThenLower(requests ...any) {
+	s.ctx.Version = api.DeliverySince - 1
+	s.ctx.Settings.MaxValueBytes = api.MaxRequestBytes
+	for _, request := range requests {
+		s.mustDo(request)
+	}
+	s.ctx.Settings = api.DefaultSettings()
+}
+
+func entryOf(values ...[]byte) AddEntry {
+	return AddEntry{TrimStream: TrimStream{Name: "s"}, Generate: GenerateSeq, Values: values}
+}
+
+// tryAndUndo returns the code and the size of a request's reply, and leaves the data as it was.
+func (s *testStore) tryAndUndo(request any) (execution.Code, int) {
+	s.x.Begin(&s.ctx)
+	before := s.x.Checkpoint()
+	r := s.execute(request)
+	s.x.RollBack(before)
+	return r.Code, r.ResultBytes()
+}
+
+func TestDeliveryOfAnOversizedElement(t *testing.T) {
+	s, large := newTestStore(t), make([]byte, oversized)
+	pending := groupWords("xclaim s g a 0 0-1 force justid")
+	s.storeThenLower(entryOf(nil, large), groupWords("xgroup|create s g 0"), pending,
+		native.Push{Stack: "list", End: keyspace.Top, Values: [][]byte{large}},
+		SetMembers{Typed: Typed{"set", keyspace.Set}, Elements: [][]byte{large}},
+		SetMembers{Typed: Typed{"hash", keyspace.Hash}, Elements: [][]byte{[]byte("f"), large}})
+	read := ReadStreams{From: []Position{{Name: "s"}}}
+	readOnly := ReadEval{scriptOf("return call('xrange', 's', '-', '+')")}
+	for name, request := range map[string]any{
+		"XREADGROUP":           groupWords("xreadgroup group g b streams s >"),
+		"history":              groupWords("xreadgroup group g a streams s 0"),
+		"XCLAIM":               groupWords("xclaim s g b 0 0-1"),
+		"XAUTOCLAIM":           groupWords("xautoclaim s g b 0 0"),
+		"LPOP":                 native.Pop{Stack: "list", End: keyspace.Top, Count: 1},
+		"LMOVE":                Move{From: "list", To: "to", FromEnd: keyspace.Top, ToEnd: keyspace.Top},
+		"SPOP":                 PopMembers{Name: "set", Count: 1},
+		"XREADGROUP in MULTI":  multiOf(1, groupWords("xreadgroup group g b streams s >"), pending),
+		"XREAD in MULTI":       multiOf(1, pending, read),
+		"XREADGROUP in script": scriptOf("return call('xreadgroup', 'group','g','b', 'streams','s','>')"),
+		"XREAD in script":      scriptOf("return call('xread', 'streams', 's', 0)"),
+		"HGET in script":       scriptOf("return call('hget', 'hash', 'f')"),
+		"script in MULTI":      multiOf(1, scriptOf("return call('lpop', 'list')"), pending),
+	} {
+		s.ctx.Version = api.DeliverySince - 1
+		if code, _ := s.tryAndUndo(request); code != execution.Refused {
+			t.Errorf("%s has the code %d at the previous version", name, code)
+		}
+		s.ctx.Version = api.DeliverySince
+		if code, size := s.tryAndUndo(request); code != execution.OK || size < oversized {
+			t.Errorf("%s has the code %d and %d bytes", name, code, size)
+		}
+	}
+	s.ctx.Settings.MaxScriptBytes = api.MinScriptBytes
+	if _, r := s.fromView(readOnly); r.ResultBytes() < oversized {
+		t.Errorf("a read-only script with little memory gets %.200q", r.Values)
+	}
+	for name, request := range map[string]any{
+		"reads":    multiOf(2, pending, read),
+		"scripts":  multiOf(2, scriptOf("return call('hget', 'hash', 'f')")),
+		"fields":   scriptOf("return #call('hmget', 'hash', 'f', 'f')"),
+		"elements": scriptOf("local v = call('hget', 'hash', 'f') return {v, v}"),
+	} {
+		if code, _ := s.tryAndUndo(request); code != execution.Refused {
+			t.Errorf("two oversized %s have the code %d", name, code)
+		}
+	}
+}
+
+func TestDeliveryOfAnEntryWithManyFields(t *testing.T) {
+	s := newTestStore(t)
+	s.storeThenLower(entryOf(make([][]byte, 600_000)...))
+	s.ctx.Version = api.DeliverySince
+	s.ctx.Settings.MaxScriptSteps = api.NewClusterSteps
+	r := s.mustDo(scriptOf("return call('xrange', 's', '-', '+')"))
+	if !bytes.Contains(r.Values[0], []byte("*600000\r\n")) {
+		t.Errorf("the script returns %.100q", r.Values[0])
+	}
+}
+
+func TestDeliveryWithCountTakesFewer(t *testing.T) {
+	const entries, size = 20, 1 << 20
+	s := newGroupStore(t, entries, size)
+	s.mustDo(groupWords("xgroup|create s claimed 0"))
+	for range 2 {
+		s.mustDo(groupWords("xreadgroup group claimed a streams s >"))
+	}
+	for i, request := range []any{
+		multiOf(1, groupWords("xreadgroup group g a count 99 streams s >")),
+		multiOf(1, groupWords("xautoclaim s claimed b 0 0")),
+		multiOf(1, ReadStreams{From: []Position{{Name: "s"}, {Name: "s"}}, Count: 99}),
+		scriptOf("return call('xreadgroup', 'group', 'g', 'a', 'count', 99, 'streams', 's', '>')"),
+		scriptOf("return call('xautoclaim', 's', 'claimed', 'b', 0, 0)"),
+		scriptOf("return call('xread', 'count', 99, 'streams', 's', 0)"),
+	} {
+		s.ctx.Version = api.DeliverySince - 1
+		if code, _ := s.tryAndUndo(request); code != execution.Refused {
+			t.Errorf("request %d has the code %d at the previous version", i, code)
+		}
+		s.ctx.Version = api.DeliverySince
+		if code, bytes := s.tryAndUndo(request); code != execution.OK || bytes/size != 14 {
+			t.Errorf("request %d has the code %d and %d bytes, want 14 entries", i, code, bytes)
+		}
+	}
+}
+
+func TestDeliveryBesideManyDeletedEntries(t *testing.T) {
+	const deleted = 30_000
+	s := newGroupStore(t, deleted, 1)
+	s.storeThenLower(AddEntry{
+		TrimStream: TrimStream{Name: "s"}, Generate: GenerateID,
+		Values: [][]byte{nil, make([]byte, oversized)},
+	})
+	s.ctx.Version = api.DeliverySince
+	for s.group().Waiting() > 0 {
+		s.mustDo(groupWords("xreadgroup group g a streams s >"))
+	}
+	s.mustDo(TrimStream{Name: "s", Retention: Retention{Keep: KeepNewest, MaxLen: 1}})
+	delivered := 0
+	for cursor := "0"; cursor != "0-0"; {
+		r := s.mustDo(groupWords(fmt.Sprint("xautoclaim s g b 0 ", cursor, " count 99999")))
+		cursor = string(r.Values[1][1:])
+		delivered += r.ResultBytes() / oversized
+	}
+	if pending := s.group().PendingCount(); delivered != 1 || pending != 1 {
+		t.Errorf("%d entries were delivered, and %d are pending", delivered, pending)
+	}
+}
