@@ -175,7 +175,13 @@ func TestDeadLetters(t *testing.T) {
 // A cluster of version 5 shows its counts and dead letters, and offers no action of version 6.
 func TestQueuesBeforeUpgrade(t *testing.T) {
 	t.Parallel()
-	url := proc.Start(t, proc.Options{Nodes: 1, Flags: []string{"--hold-upgrades"}}).Node(1).URL()
+	old := proc.ReleasedAt(t, proc.Release04).Binary
+	n := proc.Start(t, proc.Options{Nodes: 1, Binary: old}).Node(1)
+	n.Stop()
+	n.Upgrade(proc.Binary(t))
+	n.Start("--hold-upgrades")
+	n.WaitReady()
+	url := n.URL()
 	store := connect(t, url)
 	pushInvoices(t, store, "mail", 3)
 	pushInvoices(t, store, "other", 1)

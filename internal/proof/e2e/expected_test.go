@@ -49,11 +49,8 @@ type expected struct {
 	Decisions  map[string]map[string]any
 	Settings   map[string]any
 	Leases     []deliveredItem
-	Txns       []struct {
-		Key, Reply string
-		Request    json.RawMessage
-	}
-	Due []dueNames
+	Txns       []recordedTxn
+	Due        []dueNames
 
 	// From release 0.3 on.
 	Redis    expectedRedis
@@ -68,6 +65,22 @@ type expected struct {
 
 	// From release 0.4 on.
 	V5 *expectedV5
+
+	// From release 0.5 on.
+	V6 *expectedV6
+}
+
+// recordedTxn is a transaction under an idempotency key, and its reply.
+type recordedTxn struct {
+	Key, Reply string
+	Request    json.RawMessage
+}
+
+func (x recordedTxn) checkRetry(t *testing.T, n *proc.Node) {
+	reply, header := mustCall(t, http.MethodPost, n.URL()+"/v1/txn", x.Key, string(x.Request))
+	if reply != x.Reply || header.Get("Idempotency-Replayed") != "true" {
+		t.Errorf("the retry of %s gets %s, and not again %s", x.Key, reply, x.Reply)
+	}
 }
 
 // stackItems is a reply of /items.
@@ -118,6 +131,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	want.Redis.checkWrites(t, last)
 	if want.V5 != nil {
 		want.V5.check(t, last)
+	}
+	if want.V6 != nil {
+		want.V6.check(t, last, want.restored)
 	}
 	waitEqual(t, c.URLs())
 }
@@ -177,7 +193,8 @@ func (want *expected) httpNames(t *testing.T, n *proc.Node, kind string) (names 
 	for _, row := range slices.Concat(list.Stacks, list.Keys) {
 		name := row.Name + row.Key
 		isDue := slices.ContainsFunc(want.Due, func(d dueNames) bool { return d.Key == name })
-		isLater := strings.Contains(name, "/redis/") || strings.Contains(name, "/v5/")
+		isLater := strings.Contains(name, "/redis/") || strings.Contains(name, "/v5/") ||
+			strings.Contains(name, "/v6/")
 		if row.Encoding == "" && !isLater && !isDue {
 			names = append(names, name)
 		}
@@ -254,11 +271,8 @@ func (want *expected) checkRetries(t *testing.T, c *proc.Cluster) {
 			t.Errorf("node %d answers the key popped with %s, and not again with %s", n.ID, reply,
 				want.Popped)
 		}
-		for _, x := range want.Txns {
-			reply, header := mustCall(t, http.MethodPost, n.URL()+"/v1/txn", x.Key, string(x.Request))
-			if reply != x.Reply || header.Get("Idempotency-Replayed") != "true" {
-				t.Errorf("the retry of %s gets %s, and not again %s", x.Key, reply, x.Reply)
-			}
+		for _, txn := range want.Txns {
+			txn.checkRetry(t, n)
 		}
 		var fate struct{ Outcome string }
 		if read(t, n.URL()+"/v1/requests/never-came", &fate); fate.Outcome != "fenced" {

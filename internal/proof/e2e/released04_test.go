@@ -26,18 +26,22 @@ func TestReleasedExports04(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	proc.ReleasedBackups(t, proc.Release04, dir)
-	exports := map[string]string{"file": "export"}
+	wantExport(t, dir, "file", "export")
 	for _, format := range []string{"state-8-store-5", "state-8-store-6", "state-8-store-7"} {
-		exports["formats/"+format] = "formats/" + format
+		wantExport(t, dir, "formats/"+format, "formats/"+format)
 	}
-	for backup, export := range exports {
-		want, err := os.ReadFile(filepath.Join(dir, export+".jsonl"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if wantExit(t, 0, "export", filepath.Join(dir, backup+".backup")) != string(want) {
-			t.Errorf("the export of %s.backup differs from %s.jsonl", backup, export)
-		}
+}
+
+// wantExport checks that the export of the file BACKUP.backup in dir equals EXPORT.jsonl.
+func wantExport(t *testing.T, dir, backup, export string, flags ...string) {
+	t.Helper()
+	want, err := os.ReadFile(filepath.Join(dir, export+".jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := append([]string{"export", filepath.Join(dir, backup+".backup")}, flags...)
+	if wantExit(t, 0, args...) != string(want) {
+		t.Errorf("the export of %s.backup differs from %s.jsonl", backup, export)
 	}
 }
 
@@ -62,23 +66,22 @@ func TestExportAtVersion5(t *testing.T) {
 	}
 }
 
-// expectedV5 is the data that needs cluster version 5. Its strings are as in expectedRedis. The
-// state hash and TestReleasedExports04 cover the content of the objects.
+// expectedV5 is the data that needs cluster version 5. Its strings are as in expectedRedis.
 type expectedV5 struct {
-	Objects map[string]struct { // by database and name
-		Type string
-		Size float64
-	}
+	Objects recordedObjects
 	Delayed map[string][]delayedItem
 	Flushed []string `json:"flushed_scripts"`
 	Scripts []struct {
 		Command []any
 		Reply   any
 	}
-	Once []struct {
-		Commands [][]any
-		Reply    any
-	}
+	Once []recordedOnce
+}
+
+// recordedOnce is a write whose last command has ONCE, and its reply.
+type recordedOnce struct {
+	Commands [][]any
+	Reply    any
 }
 
 type delayedItem struct {
@@ -96,14 +99,7 @@ func (want *expectedV5) check(t *testing.T, n *proc.Node) {
 	for _, once := range want.Once {
 		wantRedis(t, n, once.Reply, once.Commands...)
 	}
-	sizeCommands := map[string]string{
-		"string": "STRLEN", "list": "LLEN", "hash": "HLEN", "set": "SCARD", "zset": "ZCARD",
-		"stream": "XLEN",
-	}
-	for place, object := range want.Objects {
-		database, name, _ := strings.Cut(place, " ")
-		wantRedis(t, n, object.Size, []any{"SELECT", database}, []any{sizeCommands[object.Type], name})
-	}
+	want.Objects.check(t, n, "/v5/")
 	for stack, items := range want.Delayed {
 		var got struct{ Delayed []delayedItem }
 		if read(t, route(n, "stacks", stack)+"/delayed", &got); !slices.Equal(got.Delayed, items) {

@@ -53,6 +53,10 @@ func TestReleasedData03(t *testing.T) { opensReleased(t, proc.Release03) }
 // TestReleasedData04 is the same for release 0.4, which adds more types, scripts and databases.
 func TestReleasedData04(t *testing.T) { opensReleased(t, proc.Release04) }
 
+// TestReleasedData05 is the same for release 0.5, which adds consumer groups, and the IDs, errors
+// and ages of jobs.
+func TestReleasedData05(t *testing.T) { opensReleased(t, proc.Release05) }
+
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
@@ -69,6 +73,8 @@ func opensReleased(t *testing.T, release string) {
 func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
+
+func TestReleasedBackups05(t *testing.T) { restoresReleased(t, proc.Release05) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {
@@ -114,7 +120,7 @@ func restoresReleased(t *testing.T, release string) {
 // startAndCheck starts a cluster, and compares it with all of the expected state. It calls
 // t.Parallel. archive is the directory with the tokens file.
 func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string) *proc.Cluster {
-	awaitsExpiry := want.V5 == nil // the deadlines in the data of release 0.4 are too far off
+	awaitsExpiry := want.V5 == nil // from release 0.4 on, the deadlines are too far off
 	if !awaitsExpiry {
 		t.Parallel()
 	}

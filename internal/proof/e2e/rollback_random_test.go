@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,7 +48,23 @@ POST txn {"if":[{"key":"a","exists":true}],"then":[<step>,<step>],"else":[<step>
 POST txn {"then":[<step>,<step>]}; PUT settings {"max_script_steps":5000}
 PUT settings {"max_data_bytes":<quota>}; POST requests/<id>/fence; DELETE requests/<id>`, -1)
 
+	// These patterns are drawn only from version 6 on. An older cluster would refuse them all.
+	heldCommands6 = regexp.MustCompile(`; |\n`).Split(`XADD x * f <v>; XADD x MAXLEN 3 * f <v> g <v>
+XGROUP CREATE x g 0 MKSTREAM; XREADGROUP GROUP g c COUNT <n> STREAMS x >; XAUTOCLAIM x g d 0 0
+XREADGROUP GROUP g c BLOCK 1 STREAMS x >; XGROUP DELCONSUMER x g d; XGROUP SETID x g 0; COPY <s> <s>
+SETBIT <k> <offset> 1; SETRANGE <k> <offset> <v>; BITFIELD <k> INCRBY u8 <offset> 1; BITOP NOT b a
+EVAL <loop> 0 <runs> SETBIT <k> <offset> 1; EVAL <loop> 0 <runs> GETBIT <k> <offset>
+EVAL <loop> 0 <runs> BITFIELD <k> SET u1 <offset> 1; EVAL <loop> 0 <runs> XADD x * f <v>
+ZMPOP 1 <k> MIN; SPOP <k>; ZUNIONSTORE <k> 2 <k> <k>`, -1)
+
+	heldRequests6 = regexp.MustCompile(`; |\n`).Split(`POST stacks/l/pause {}; POST stacks/l/resume {}
+POST stacks/l/nack {"lease":<lease>,"error":"<v>"}; POST stacks/l/requeue {"job":<lease>}
+POST stacks/l/nack {"lease":<lease>,"error":"<v>","dead":true}; POST stacks/l/resume {}
+POST stacks/l/cancel {"job":<lease>}`, -1)
+
 	heldWords = map[string]string{
+		"loop":   "for i = 1, ARGV[1] do redis.call(unpack(ARGV, 2)) end",
+		"offset": "0|9|20000|600000", "runs": "1|3|10|30|100",
 		"k": "a|a|b|b|\xff\x00|l|d", "s": "l|l|l|m|l.dead|\xfe|a|" + strings.Repeat("n", 512),
 		"v": "|1|1|x|1.5|" + strings.Repeat("long", 300), "n": "0|1|2|-1|100", "ms": "1|30|60000",
 		"float": "0.1|-2.5|1e300|1e-300", "type": "list|string|hash|none", "end": "top|bottom",
@@ -82,24 +99,38 @@ func TestRollbackRandom03(t *testing.T) {
 
 func TestRollbackRandom04(t *testing.T) {
 	slow.Only(t)
-	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release04).Binary, 5)
+	old := proc.ReleasedAt(t, proc.Release04).Binary
+	swapReleases(t, old, old, 5)
+}
+
+func TestRollbackRandom05(t *testing.T) {
+	slow.Only(t)
+	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release05).Binary, 6)
 }
 
 // swapReleases sends random requests to a held node of a cluster that the binary founder began. The
 // other node runs the binary old, and their states must stay equal. They swap binaries, so each
 // reads the other's files.
 func swapReleases(t *testing.T, founder, old string, version uint64) (held, other *proc.Node) {
-	c := proc.Start(t, proc.Options{Binary: founder, Nodes: 2, RESP: true,
-		Env:   []string{"DRYSTONE_HOLD_UPGRADES=true", "DRYSTONE_MAX_SCRIPT_STEPS=7000"},
+	env := []string{"DRYSTONE_MAX_SCRIPT_STEPS=7000"}
+	if founder != old { // the hold would begin a cluster of an older release one version too low
+		env = append(env, "DRYSTONE_HOLD_UPGRADES=true")
+	}
+	c := proc.Start(t, proc.Options{Binary: founder, Nodes: 2, RESP: true, Env: env,
 		Flags: append([]string{noRepair, "--unsafe-no-fsync"}, small...)})
 	awaitClusterVersion(c, version)
 	r := &randomRequests{t: t, Rand: rand.New(rand.NewPCG(1, 2)),
+		commands: heldCommands, requests: heldRequests,
 		recent: map[string]string{"lease": "1", "id": "none"}}
+	if version >= 6 {
+		r.commands = slices.Concat(heldCommands, heldCommands6)
+		r.requests = slices.Concat(heldRequests, heldRequests6)
+	}
 	held, other = c.Node(1), c.Node(2)
 	for round := 0; round < *heldRounds && !t.Failed(); round++ {
 		if round%4 == 0 {
 			held, other = other, held
-			restartAs(held, proc.Binary(t))
+			restartAs(held, proc.Binary(t), holdFlag)
 			restartAs(other, old)
 		}
 		for range 100 {
@@ -118,8 +149,9 @@ func swapReleases(t *testing.T, founder, old string, version uint64) (held, othe
 // part of the state's hash.
 type randomRequests struct {
 	*rand.Rand
-	t      *testing.T
-	recent map[string]string // the words that come from replies
+	t                  *testing.T
+	commands, requests []string          // the patterns
+	recent             map[string]string // the words that come from replies
 }
 
 var (
@@ -137,7 +169,7 @@ func (r *randomRequests) expand(pattern string, escape func(string) string) stri
 }
 
 func (r *randomRequests) sendHTTP(n *proc.Node) {
-	parts, key := append(strings.Fields(r.oneOf(heldRequests...)), ""), fmt.Sprint(r.Uint64())
+	parts, key := append(strings.Fields(r.oneOf(r.requests...)), ""), fmt.Sprint(r.Uint64())
 	request := keyedPost(n.URL()+"/v1/"+r.expand(parts[1], url.PathEscape),
 		r.oneOf(key, key, key, "", r.recent["id"]), r.expand(parts[2], strings.Clone))
 	request.Method = parts[0]
@@ -152,7 +184,7 @@ func (r *randomRequests) sendHTTP(n *proc.Node) {
 }
 
 func (r *randomRequests) sendRedis(n *proc.Node) {
-	one := func() string { return r.oneOf(heldCommands...) }
+	one := func() string { return r.oneOf(r.commands...) }
 	once := fmt.Sprint("ONCE ", r.Uint64(), " ")
 	var commands [][]string
 	for _, pattern := range [][]string{

@@ -47,6 +47,11 @@ func TestRollback04(t *testing.T) {
 	rollBack(t, proc.Release04, 5)
 }
 
+func TestRollback05(t *testing.T) {
+	slow.Only(t)
+	rollBack(t, proc.Release05, 6)
+}
+
 // rollBack runs a cluster of an older release with this release and the hold on all nodes, takes
 // it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
 func rollBack(t *testing.T, release string, version uint64) {
@@ -54,7 +59,7 @@ func rollBack(t *testing.T, release string, version uint64) {
 	c := proc.Start(t, proc.Options{Binary: old, RESP: true, Flags: append([]string{
 		noRepair, "--backup-to", folder, "--backup-every", "2s",
 	}, small...)})
-	redis := &redisLoad{t: t}
+	redis := &redisLoad{t: t, withGroups: version >= api.GroupsSince}
 	for _, n := range c.Nodes {
 		redis.addresses = append(redis.addresses, n.RESP)
 	}
@@ -75,10 +80,13 @@ func rollBack(t *testing.T, release string, version uint64) {
 	load.run(c, func() { awaitCompaction(t, c) })
 	awaitClusterVersion(c, version)
 
-	if status, body := sendWithin("60s", c.Node(1), rawRequest{
-		"PUT", "/v1/settings", `{"max_script_steps":200000001}`, "",
-	}); !strings.Contains(body, "needs_upgrade") {
-		t.Errorf("a setting that the older release cannot decode gets %d %s", status, body)
+	if version < api.RefusalsSince {
+		status, body := sendWithin("60s", c.Node(1), rawRequest{
+			"PUT", "/v1/settings", `{"max_script_steps":200000001}`, "",
+		})
+		if !strings.Contains(body, "needs_upgrade") {
+			t.Errorf("a setting that the older release cannot decode gets %d %s", status, body)
+		}
 	}
 
 	// The older release reads this release's backups, and the directory that it restores.
@@ -206,7 +214,7 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 	waitFor(t, "the held version", func() bool {
 		var s api.Status
 		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
-		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.4")
+		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.5")
 	})
 }
 
@@ -217,7 +225,7 @@ func TestHoldAfterRestore(t *testing.T) {
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	wantExit(t, 0, "token", "add", "nightly", "--role", "backup", "--tokens", tokens)
 	for release, version := range map[string]uint64{
-		proc.Release02: 4, proc.Release03: 4, proc.Release04: 5,
+		proc.Release02: 4, proc.Release03: 4, proc.Release04: 5, proc.Release05: 6,
 	} {
 		dir := t.TempDir()
 		proc.ReleasedData(t, release, "etcd", dir)

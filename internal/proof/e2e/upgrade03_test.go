@@ -74,10 +74,11 @@ func wantHashesRefused(t *testing.T, n *proc.Node) {
 
 // redisLoad has a client for each node, which moves on to the next node when a command fails.
 type redisLoad struct {
-	t         *testing.T
-	addresses []string
-	rounds    [3]int         // completed, by client
-	samples   [3][]onceWrite // the first and last round of each run
+	t          *testing.T
+	addresses  []string
+	withGroups bool           // also use consumer groups and bits, which need cluster version 6
+	rounds     [3]int         // completed, by client
+	samples    [3][]onceWrite // the first and last round of each run
 }
 
 // onceWrite is a write whose last command has ONCE, and its reply.
@@ -122,6 +123,17 @@ func (l *redisLoad) round(client int) (writes []onceWrite) {
 	once(":"+item, []string{"APPEND", name("text"), "x"})
 	once(strconv.Quote(fmt.Sprint(float64(round)/2)), []string{"INCRBYFLOAT", name("half"), "0.5"})
 	once("+OK", []string{"SET", name("ttl"), item, "PX", "100"})
+	if l.withGroups {
+		stream, id := name("stream"), item+"-0"
+		if round == 1 {
+			once("+OK", []string{"XGROUP", "CREATE", stream, "workers", "0", "MKSTREAM"})
+		}
+		once(strconv.Quote(id), []string{"XADD", stream, id, "f", "v"})
+		once(fmt.Sprintf(`[[%q [[%q ["f" "v"]]]]]`, stream, id),
+			[]string{"XREADGROUP", "GROUP", "workers", "ann", "STREAMS", stream, ">"})
+		once(":1", []string{"XACK", stream, "workers", id})
+		once(":0", []string{"SETBIT", name("bits"), strconv.Itoa(round * 1001), "1"})
+	}
 	l.rounds[client] = round
 	return writes
 }
@@ -145,13 +157,21 @@ func (l *redisLoad) checkData(address string) {
 			done = append(done, strconv.Itoa(i+1))
 		}
 		name := func(s string) string { return fmt.Sprint(s, client) }
-		for _, read := range []struct{ command, want []string }{
+		type expectedRead struct{ command, want []string }
+		reads := []expectedRead{
 			{[]string{"LRANGE", name("done"), "0", "-1"}, done},
 			{[]string{"EXISTS", name("todo"), name("doing")}, []string{"0"}},
 			{[]string{"STRLEN", name("text")}, done[rounds-1:]},
 			{[]string{"MGET", name("count"), name("half")},
 				[]string{done[rounds-1], fmt.Sprint(float64(rounds) / 2)}},
-		} {
+		}
+		if l.withGroups {
+			reads = append(reads,
+				expectedRead{[]string{"XLEN", name("stream")}, done[rounds-1:]},
+				expectedRead{[]string{"XPENDING", name("stream"), "workers", "-", "+", "1"}, nil},
+				expectedRead{[]string{"BITCOUNT", name("bits")}, done[rounds-1:]})
+		}
+		for _, read := range reads {
 			got := retryRedis(l.t, []string{address}, read.command)
 			if !slices.Equal(got.Texts(), read.want) {
 				l.t.Errorf("%s: after %d rounds, %q gets %.200s", address, rounds, read.command, got)

@@ -32,6 +32,7 @@ const (
 	Release02 = "89072c3"
 	Release03 = "2c4c30a6"
 	Release04 = "48d795b1"
+	Release05 = "335ec2f4"
 )
 
 var building sync.Mutex
@@ -64,7 +65,7 @@ func buildReleased(commit string) (r Release, err error) {
 		return r, err
 	}
 	flags := "-gcflags=./...=-dwarf=false"
-	if commit == Release04 {
+	if commit == Release04 || commit == Release05 {
 		flags += " -N -l" // optimizing its generic code takes minutes
 	}
 	build := exec.Command("go", "build", "-buildvcs=false", flags, "-o", "drystone", "./cmd/drystone")

@@ -21,6 +21,8 @@ long="$sampled ./drystonetest ./internal/core/etcdraft"
 long="$long $(printf './internal/proof/%s ' docs torture mutants seeds deploy)"
 # These slow tests take minutes of CPU time each, so only the heavy suite runs them.
 heavy='TestInstall|TestLargestOfTheSettings|TestReproducible'
+# The slow suite runs these for other releases, and one other test of a rollback for theirs.
+heavy="$heavy|TestRollback03|TestRollbackRandom04"
 examples=$(ls -d examples/*/)
 
 # except prints its input without the lines that equal an argument.
