@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"syscall"
@@ -9,13 +10,19 @@ import (
 // free is the room that the file system of path has for this user.
 func free(path string) (int64, error) {
 	s, err := statfs(path)
-	return int64(s.Bavail) * s.Bsize, err
+	return bytesOf(s.Bavail, &s), err
 }
 
 // Capacity returns the size of the file system of path in bytes, or 0 if that is not known.
 func Capacity(path string) int64 {
 	s, _ := statfs(path)
-	return int64(s.Blocks) * s.Bsize
+	return bytesOf(s.Blocks, &s)
+}
+
+// bytesOf converts one of the block counts in s to bytes. Their unit is f_frsize. f_bsize is only
+// the best size for a transfer, and 256 times larger on virtiofs; as in df, it is the fallback.
+func bytesOf(blocks uint64, s *syscall.Statfs_t) int64 {
+	return int64(blocks) * int64(cmp.Or(s.Frsize, s.Bsize))
 }
 
 func statfs(path string) (s syscall.Statfs_t, err error) {
