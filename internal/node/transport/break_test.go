@@ -181,3 +181,21 @@ func TestConnectedPeersAreNotKicked(t *testing.T) {
 		t.Error("a peer with a connection is dialled again")
 	}
 }
+
+// TestDisconnectBeforeMet: a node hangs up while a handshake is about to be reported. The Handler
+// must not be left with a connection that no longer exists.
+func TestDisconnectBeforeMet(t *testing.T) {
+	a, b := newHost(t, 1), newHost(t, 2).start()
+	started := make(chan struct{})
+	a.beforeMet = func(hello wire.Hello) {
+		<-started
+		a.tr.Disconnect(raft.NodeID(hello.Node))
+	}
+	a.start()
+	close(started)
+	b.tr.SetPeers(map[raft.NodeID]string{a.id(): a.address()})
+	a.await("the loss of the connection", func() bool { return len(a.lost) > 0 })
+	if order := a.told().order; order[0] != "met" || order[1] != "lost" {
+		t.Errorf("the Handler's calls are %v", order)
+	}
+}

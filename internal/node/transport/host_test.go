@@ -27,7 +27,8 @@ type host struct {
 	tr    *Transport
 	check func(wire.Hello) wire.HelloReply // nil accepts
 
-	receive func(from raft.NodeID, ms []wire.Message) // nil notes them
+	receive   func(from raft.NodeID, ms []wire.Message) // nil notes them
+	beforeMet func(wire.Hello)                          // may be nil
 
 	mu      sync.Mutex
 	changed chan struct{} // closed at every note
@@ -111,6 +112,9 @@ func (h *host) Check(hello wire.Hello) wire.HelloReply {
 }
 
 func (h *host) Met(hello wire.Hello) {
+	if h.beforeMet != nil {
+		h.beforeMet(hello)
+	}
 	h.note(func() {
 		h.met = append(h.met, hello)
 		h.order = append(h.order, "met")

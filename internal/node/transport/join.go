@@ -68,9 +68,9 @@ func (t *Transport) letJoin(conn net.Conn, h wire.Hello) error {
 	return errRefused // nothing more is said here
 }
 
-// Disconnect closes the connections to and from a peer, and does not call Lost. The peer can
-// connect again if Check accepts it. This node dials it again, too: a handshake that is under way
-// may be that of an identity which it has no more.
+// Disconnect closes the connections to and from a peer, and does not call Lost (see Handler).
+// The peer can connect again if Check accepts it. This node dials it again, too: a handshake that
+// is under way may be that of an identity which it has no more.
 func (t *Transport) Disconnect(id raft.NodeID) {
 	t.mu.Lock()
 	p := t.peers[id]

@@ -224,7 +224,21 @@ func (p *peer) establish(ctx context.Context, l *link, inbound bool) bool {
 		p.t.handler.Lost(p.id)
 	}
 	p.t.handler.Met(l.hello)
+	p.reportIfDisconnected()
 	return true
+}
+
+// reportIfDisconnected calls Handler.Lost if Disconnect has closed the connection that Handler.Met
+// has just reported. Disconnect may have come first, and then the Handler would count the peer as
+// connected for good. It is called with p.events held.
+func (p *peer) reportIfDisconnected() {
+	p.mu.Lock()
+	p.lost = p.in == nil && p.out == nil
+	report := p.lost && p.t.ctx.Err() == nil
+	p.mu.Unlock()
+	if report {
+		p.t.handler.Lost(p.id)
+	}
 }
 
 // breaks ends l, and calls the Handler if l was in use.

@@ -89,7 +89,8 @@ type Handler interface {
 	// Handler may keep the messages and the slice.
 	Receive(from wire.Hello, messages []wire.Message)
 	// Lost is called at once when a connection with a peer breaks, in either direction, and then not
-	// again until the next Met. It is not called when this side closes the connection.
+	// again until the next Met. It is not called when this side closes the connection, unless Met has
+	// not returned by then.
 	Lost(raft.NodeID)
 	// Refused is called when a peer refuses this node.
 	Refused(by raft.NodeID, reply wire.HelloReply)
