@@ -55,8 +55,9 @@ func (m *Membership) Met(now uint64, h wire.Hello) {
 	trusted := m.Check(h).Code == wire.HelloOK
 	c := m.contact(h.Node)
 	news := !c.connected || c.hello.Peer != h.Peer
+	// No call of Lost follows a hang-up, so a peer that is not trusted must not count as connected.
 	*c = contact{
-		node: h.Node, given: c.given, hello: h, heardMs: now, connected: true, trusted: trusted,
+		node: h.Node, given: c.given, hello: h, heardMs: now, connected: trusted, trusted: trusted,
 	}
 	if !trusted { // when it comes again it is told why
 		m.out.HangUp = append(m.out.HangUp, raft.NodeID(h.Node))

@@ -198,3 +198,18 @@ func TestWhere(t *testing.T) {
 		}
 	}
 }
+
+// TestLateHandshakeIsNoConnection: the transport reports no loss of a connection that this node has
+// closed itself. If the peer counted as connected, a leader would refuse its repair for ever.
+func TestLateHandshakeIsNoConnection(t *testing.T) {
+	m, _ := formed(t)
+	late := hello(3, "d") // another directory of a member, judged before this node had a cluster
+	m.Met(2, late)
+	if fx := m.Effects(); len(fx.HangUp) != 1 || fx.HangUp[0] != 3 {
+		t.Fatalf("the connection stays open: %+v", fx)
+	}
+	h := Host{config: Config{Membership: func(f func(*Membership)) { f(m) }}}
+	if h.connected(3) || !h.connected(2) {
+		t.Errorf("node 2 is connected: %v, and node 3: %v", h.connected(2), h.connected(3))
+	}
+}
