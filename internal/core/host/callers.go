@@ -289,12 +289,3 @@ func (h *Host) Queued(visit func(t replica.Ticket, id api.RequestID, sleeps bool
 		}
 	}
 }
-
-// NotReadyAt returns the newest log index at which a queued command was found not ready, or 0. If
-// the leader has checked it for a node that lags, that index is beyond the node's own state.
-func (h *Host) NotReadyAt(command []byte) uint64 {
-	if q := h.callers.queues.byKey[queueKey{name: string(command), isCommand: true}]; q != nil {
-		return q.blocked
-	}
-	return 0
-}

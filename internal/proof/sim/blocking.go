@@ -26,6 +26,7 @@ func (c *clients) blocks(op *operation) bool {
 // waitStrictly draws how an attempt of an application waits, and when its client leaves.
 func (c *clients) waitStrictly(ticket replica.Ticket, a *attempt) *api.Wait {
 	w, r := c.world, &c.random
+	w.truth.watch(c.ops[a.op].command)
 	a.waits, a.timeoutMs = true, min(a.timeoutMs, pick(r, uint64(100), 600, 2000))
 	if w.healing {
 		a.timeoutMs = 200
@@ -76,31 +77,37 @@ func (c *clients) checkStrictStart(h *server, a *attempt) {
 	}
 }
 
-// checkReadiness checks the result of a readiness check or of a blocking read against the log. The
-// log's copy of the application has no history, so results as of older entries go unchecked.
+// checkReadiness checks the result of a readiness check or of a blocking read against the log.
 func (c *clients) checkReadiness(h *server, q *replica.Query, r *api.ReadResult) {
 	t := &c.world.truth
-	if r.Index != t.Index || q.Kind == api.MachineQuery {
+	if q.Kind == api.MachineQuery {
 		return
 	}
-	want := !t.application.Traits().MustWait(q.Query)
+	want, known := t.readyAt(q.Query, r.Index)
 	ready := q.Kind == api.WaitQuery && api.Ready(r.Reply) || q.Kind == api.TryQuery && r.Code == ""
 	switch {
-	case ready != want:
+	case known && ready != want:
 		h.fail(rightAnswer, "finds %q ready at entry %d: %v; in the log: %v", q.Query, r.Index, ready,
 			want)
-	case ready && q.Kind == api.TryQuery && !bytes.Equal(r.Reply, t.answer(q.Query, r.Index)):
+	case !ready || q.Kind != api.TryQuery || r.Index != t.Index: // the model keeps no older replies
+	case !bytes.Equal(r.Reply, t.answer(q.Query, r.Index)):
 		h.fail(rightAnswer, "answers the blocking read %q at entry %d with %q, unlike the log", q.Query,
 			r.Index, r.Reply)
 	}
 }
 
-// checkSleepers checks that no wake-up is lost: once the host has been told of every applied entry,
-// a command that is ready has a request that is awake, or none that sleeps.
-func (c *clients) checkSleepers(h *server, applied uint64) {
-	if h.state.Point().Index != applied {
-		return
+// checkForwarded checks a readiness check that is not for a client of this node. If a leader runs
+// it, it may be for a client of a node that lags.
+func (c *clients) checkForwarded(h *server, q *replica.Query, r *api.ReadResult) {
+	c.checkReadiness(h, q, r)
+	if history := c.world.truth.historyOf(q.Query); history != nil && !api.Ready(r.Reply) {
+		history.forwardedAt = max(history.forwardedAt, r.Index)
 	}
+}
+
+// checkSleepers checks that no wake-up is lost: a command that is ready by the model, at the entry
+// that the node has applied, has a request that is awake, or none that sleeps.
+func (c *clients) checkSleepers(h *server, applied uint64) {
 	var sleepers []*operation
 	covered := map[string]bool{} // commands with a request that is awake, or that were checked
 	h.node.Queued(func(t replica.Ticket, _ api.RequestID, sleeps bool) {
@@ -111,8 +118,7 @@ func (c *clients) checkSleepers(h *server, applied uint64) {
 		}
 	})
 	for _, op := range sleepers {
-		outdated := h.node.NotReadyAt(op.command) > applied // the leader has checked a later state
-		if !covered[string(op.command)] && !outdated && !h.machine.Traits().MustWait(op.command) {
+		if !covered[string(op.command)] && c.world.truth.mustWake(op.command, applied) {
 			h.fail(noOfferLost, "lets the %v sleep, although it is ready at entry %d", op, applied)
 		}
 		covered[string(op.command)] = true

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // TestBlockingService runs a service's blocking writes and reads under faults. Beside the
@@ -45,5 +47,31 @@ func TestBlockingService(t *testing.T) {
 		if seen[state] == 0 {
 			t.Errorf("no seed reaches the state %q", state)
 		}
+	}
+}
+
+// TestBlockingWakeByModel: a node must wake a read that is ready at the entry that it has applied.
+// Its only excuse is that the leader has checked the read for it, and rightly found it not ready at
+// a later entry.
+func TestBlockingWakeByModel(t *testing.T) {
+	w := newWorld(Options{Seed: 1, Service: true}.onStore())
+	model, peek := &w.truth, []byte{'p', 0}
+	model.watch(peek)
+	for _, command := range [][]byte{{'a', 0}, {'t', 0}} { // entry 1 adds one job, entry 2 takes it
+		model.application.Apply(&statemachine.Context{}, command)
+		model.Index++
+		model.extend(model.historyOf(peek))
+	}
+	if model.mustWake(peek, 0) || !model.mustWake(peek, 1) || model.mustWake(peek, 2) {
+		t.Error("the read must be woken at entry 1, and only there")
+	}
+	leaderFindsNoJob := func(index uint64) {
+		w.clients.checkLook(w.hosts[0], 0, &replica.Query{Kind: api.WaitQuery, Query: peek},
+			&api.ReadResult{Reply: []byte{1}, Index: index})
+	}
+	breaks(t, rightAnswer, func() { leaderFindsNoJob(1) })
+	leaderFindsNoJob(2)
+	if model.mustWake(peek, 1) {
+		t.Error("a node at entry 1 must wake a read that the leader found not ready at entry 2")
 	}
 }

@@ -40,6 +40,7 @@ type checker struct {
 	leaders   map[raft.Term]office
 	votes     map[ballot]raft.NodeID
 	stood     map[candidacy]bool // true: a leader told it to
+	invited   map[candidacy]bool // a leader has sent it TimeoutNow, in the term before
 	cluster   string
 
 	acknowledged map[candidacy]raft.Index // the most, by a node in a term
@@ -92,14 +93,16 @@ type record struct {
 
 // view is what the checker last saw of a node in this boot.
 type view struct {
-	status  raft.Status
-	seq     uint64
-	applied raft.Index // handed to the machine
-	read    uint64     // the newest round of reads that it asked the others about
-	since   int64      // ticks when it started, and one
-	stirred bool       // since then it heard more than pre-votes, or stood
-	inForce *configuration
-	backed  int64 // the last tick at which it had a majority, or needed none
+	status   raft.Status
+	seq      uint64
+	applied  raft.Index // handed to the machine
+	reported uint64     // the newest entry that the applier has reported to the host
+	read     uint64     // the newest round of reads that it asked the others about
+	since    int64      // ticks when it started, and one
+	stirred  bool       // since then it heard more than pre-votes, or stood
+	inForce  *configuration
+	backed   int64                     // the last tick at which it had a majority, or needed none
+	replies  map[raft.NodeID]peerReply // the last reply of each follower
 }
 
 func newChecker(w *world) checker {
@@ -108,7 +111,7 @@ func newChecker(w *world) checker {
 		stood: map[candidacy]bool{}, configs: map[raft.Position]*configuration{},
 		directories: map[string]*record{}, known: map[string]bool{}, boots: map[stream]bool{},
 		admitted: map[string]int64{}, replaces: map[uint64]int64{}, readRounds: map[readRound]bool{},
-		acknowledged: map[candidacy]raft.Index{},
+		acknowledged: map[candidacy]raft.Index{}, invited: map[candidacy]bool{},
 	}
 }
 

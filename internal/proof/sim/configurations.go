@@ -312,6 +312,13 @@ func (c *checker) stepped(h *server, m *raft.Message, loyal bool) {
 		if h.core.Status().Hard.CurrentTerm == m.Term {
 			h.heard = heard{m.From, m.Term, h.ticks}
 		}
+	case raft.AppendReply, raft.HeartbeatReply:
+		if h.seen.replies == nil {
+			h.seen.replies = map[raft.NodeID]peerReply{}
+		}
+		h.seen.replies[m.From] = peerReply{m.Term, h.ticks}
+	case raft.TimeoutNow:
+		c.invited[candidacy{m.Term + 1, h.id}] = true
 	case raft.RequestVote:
 		c.wasAsked(h, m, ask)
 		if loyal && h.core.Status().Hard.CurrentTerm > h.heard.term {

@@ -283,8 +283,9 @@ const shortLog = "Short Log"
 
 func (h *server) entriesAfterSnapshot() (count uint64, tooMany bool) {
 	const late = 300 // entries that may come while a snapshot is saved
-	s := h.core.Status()
-	count = uint64(s.LastIndex - s.SnapshotIndex)
+	r := h.record
+	onDisk := max(r.saved, r.received, raft.Index(h.restoredAt))
+	count = uint64(r.handed.last() - min(onDisk, h.core.Status().SnapshotIndex))
 	return count, count > h.flags.snapEntries+late && !h.world.plan.weighed
 }
 
@@ -344,7 +345,7 @@ func (w *world) converged() bool {
 	for _, h := range w.machinesOf(f) {
 		held, _ := f.Roster.Holder(uint64(h.id))
 		if !f.IsVoter(h.id) || !h.up || h.core == nil || h.events.Space != api.SpaceEnough ||
-			members.Moved(l.identity, held, h.address) { // the log does not tell yet where it is
+			l.recordedAddress(held) != h.address { // the log does not tell yet where it is
 			return false
 		}
 		s := h.core.Status()
@@ -354,6 +355,17 @@ func (w *world) converged() bool {
 		}
 	}
 	return true
+}
+
+// recordedAddress returns a member's address in the roster or, for a founder without one there, in
+// this node's identity.
+func (h *server) recordedAddress(member members.Entry) string {
+	for _, founder := range h.identity.Peers {
+		if member.Peer == "" && founder.Incarnation == member.Incarnation {
+			return founder.Peer
+		}
+	}
+	return member.Peer
 }
 
 // probe sends a write and a read through every node.

@@ -45,6 +45,7 @@ func (h *server) loop() {
 	ticked := e.Ticked
 	e.Calendar = h.calendar()
 	h.node.Handle(now, e)
+	h.seen.reported = h.state.Point().Index // the events held all that the applier has done
 	if slices.Contains(e.Lost, h.heard.leader) {
 		h.heard = heard{}
 	}

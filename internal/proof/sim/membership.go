@@ -66,6 +66,7 @@ func (h *server) withMembership(f func(*host.Membership)) {
 		p := h.contact(id)
 		p.in, p.out = nil, nil
 		h.redial(p, 0)
+		h.checkConnected(p)
 	}
 	if fx.Dial != nil {
 		h.dial(fx.Dial)

@@ -146,7 +146,7 @@ func (w *world) applyTrialOver() bool {
 			w.fail(applyTimeout, "the leader of term %d loses its leadership, although all appliers "+
 				"hang; %s", t.term, w.diagnosis())
 		}
-		if l.node.LagMs() < applyTimeoutMs*3/2 && took < bound {
+		if (l.ticks-l.applier.since)*10 < applyTimeoutMs*3/2 && took < bound {
 			break
 		}
 		w.reach(markEquallySlow)
@@ -165,7 +165,18 @@ func (w *world) fitForApplyTrial() bool {
 		return false
 	}
 	return !slices.ContainsFunc(w.machinesOf(f), func(h *server) bool {
-		return h.core == nil || h.seen.status.Leader != l.id || h.replica.Behind() ||
+		return h.core == nil || h.seen.status.Leader != l.id || h.lags() ||
 			h.events.Space != 0 || !f.IsVoter(h.id)
 	})
+}
+
+// lags reports whether a node may be behind in applying the log, by what the simulator has seen. A
+// node is behind from a fifth of the apply timeout on, and its clock may run twice as fast.
+func (h *server) lags() bool {
+	const limitMs = applyTimeoutMs / 10
+	w, x, applied := h.world, &h.applier, h.seen.reported
+	if x.step != 0 && (h.ticks-x.since)*10 > limitMs {
+		return true
+	}
+	return applied < uint64(len(w.check.committed)) && w.now-w.check.committed[applied].at > limitMs*ms
 }

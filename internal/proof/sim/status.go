@@ -53,12 +53,29 @@ func (c *checker) says(h *server) api.Status {
 	return s
 }
 
-// allSayOK says whether all members find themselves well, or know what is wrong.
+// allSayOK reports whether all members find themselves healthy, or the model explains why not.
 func (w *world) allSayOK() bool {
+	tableFills := uint64(w.truth.Bytes()) > w.truth.Settings.MaxRequestsBytes/2
 	return !slices.ContainsFunc(w.machinesOf(w.check.latest()), func(h *server) bool {
-		s := w.check.says(h)
-		return s.Health != api.HealthOK && s.Warning == ""
+		switch s := w.check.says(h); s.Health {
+		case api.HealthOK:
+			return false
+		case api.HealthDegraded:
+			return !tableFills || s.Warning == ""
+		case api.HealthMemoryFull:
+			return !w.hasQuota() || s.Warning == ""
+		}
+		return true
 	})
+}
+
+// checkConnected checks that a node does not count a peer as connected without a connection. A
+// leader would refuse to repair that peer.
+func (h *server) checkConnected(p *contact) {
+	v := h.membership.View(h.clock(), raft.Status{})
+	if p.in == nil && p.out == nil && v.Contact(uint64(p.id)).Connected {
+		h.fail(honestStatus, "counts n%d as connected, although it has no connection to it", p.id)
+	}
 }
 
 // serves says why a node cannot serve, and must have noticed by now; "" if it may.

@@ -20,6 +20,12 @@ type stopping struct {
 	led   bool
 }
 
+// peerReply is when a node's consensus received a follower's reply.
+type peerReply struct {
+	term raft.Term
+	tick int64
+}
+
 // stop asks a process to end: it takes no more requests, answers those that it has, and hands
 // leadership over.
 func (h *server) stop() {
@@ -42,13 +48,14 @@ func (h *server) goesIf(handedOver bool) {
 	if !asked.asked || !handedOver || w.clients.waitAt(h) {
 		return
 	}
-	there := func(p raft.Progress) bool {
-		return s.Members.IsVoter(p.ID) && p.QuietTicks < w.plan.raft.ElectionTicks/2
+	there := func(id raft.NodeID) bool {
+		last := h.seen.replies[id]
+		return last.term == s.Hard.CurrentTerm && h.ticks-last.tick < int64(w.plan.raft.ElectionTicks/2)
 	}
 	if s.Role != raft.Leader && asked.led {
 		w.reach(markHandedOver)
 	} else if s.Role == raft.Leader && h.clock() < asked.at+4*h.memberClock().Election &&
-		slices.ContainsFunc(s.Progress, there) {
+		slices.ContainsFunc(w.check.inForce(&h.record.handed).Voters, there) {
 		w.fail(handsOver, "n%d stops without transferring leadership, although it has live "+
 			"followers: %+v", h.id, s.Progress)
 	}

@@ -22,6 +22,7 @@ type truth struct {
 	application statemachine.Machine // nil: the store
 	world       *world
 	done        [][]logmodel.Done // what became of the batches of each entry, by index - 1
+	watched     []*readiness      // of an application; the least recently requested first
 }
 
 // stream is one boot of one node.
@@ -71,6 +72,9 @@ func (t *truth) apply(e *raft.Entry) {
 	t.Calendar = cmp.Or(entry.Calendar, t.Calendar)
 	done := t.Apply(entry.Stamp, entry.Raise, batches)
 	t.checkWallClock()
+	for _, r := range t.watched {
+		t.extend(r)
+	}
 	t.done = append(t.done, done)
 	for i := range done {
 		if done[i].Status != statemachine.BatchApplied {

@@ -64,7 +64,9 @@ func (c *checker) wasAsked(h *server, m *raft.Message, ask raft.RequestVote) {
 	s := h.core.Status()
 	behind := cmp.Or(cmp.Compare(ask.LastLogTerm, s.LastTerm),
 		cmp.Compare(ask.LastLogIndex, s.LastIndex)) < 0
-	if !ask.PreVote && s.Hard == (raft.HardState{CurrentTerm: m.Term}) && s.Leader == 0 && !behind {
+	_, elected := c.leaders[m.Term]
+	follows := elected && s.Leader != 0
+	if !ask.PreVote && s.Hard == (raft.HardState{CurrentTerm: m.Term}) && !follows && !behind {
 		h.fail(liveness, "refuses n%d its vote in term %d without a reason", m.From, m.Term)
 	}
 }
@@ -131,8 +133,9 @@ func (c *checker) silent(h *server, m *raft.Message) {
 
 // leads checks that a leader goes when a configuration is committed that it is no part of.
 func (c *checker) leads(h *server) {
-	s := &h.seen.status
-	if s.Role == raft.Leader && s.MembersIndex <= s.Commit && !s.Members.IsVoter(h.id) {
+	s, configs := &h.seen.status, h.record.handed.configs
+	committed := len(configs) == 0 || configs[len(configs)-1].Index <= s.Commit
+	if s.Role == raft.Leader && committed && !s.Members.IsVoter(h.id) {
 		h.fail(votersOnly, "still leads term %d, although entry %d, which removes it, is committed",
 			s.Hard.CurrentTerm, s.MembersIndex)
 	}

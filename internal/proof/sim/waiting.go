@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -62,6 +63,9 @@ func (c *clients) leaves(ticket uint64) {
 // checkLook checks what a node found for a client who may have to wait.
 func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, r *api.ReadResult) {
 	if client == 0 { // another node asks, or an operator, who is told of more than this
+		if q.Kind == api.WaitQuery && c.world.Options.Application != nil {
+			c.checkForwarded(h, q, r)
+		}
 		return
 	}
 	w, a := c.world, &c.attempts[client-1]
@@ -86,7 +90,7 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 
 // checkQueues checks that no offer is lost, by what the log says is there.
 func (c *clients) checkQueues(h *server) {
-	w, at := c.world, uint64(h.replica.Status().Applied)
+	w, at := c.world, h.seen.reported
 	var waiting, awake [3]uint64       // in the order of workload.Store.Available, and then in groups
 	var reserves, awakeReserves uint64 // among those of class 0
 	overtakes := false                 // a pop was woken behind a reserve that sleeps
@@ -144,6 +148,25 @@ func (c *clients) checkQueues(h *server) {
 	}
 }
 
+// checkQueued checks the node's list of wait queues, by which checkQueues goes, against the clients:
+// each request that is waiting there must be in it.
+func (c *clients) checkQueued(h *server) {
+	var queued []replica.Ticket
+	h.node.Queued(func(t replica.Ticket, _ api.RequestID, _ bool) { queued = append(queued, t) })
+	for i := range c.all {
+		x := &c.all[i]
+		if !x.waiting {
+			continue
+		}
+		a := &c.attempts[x.ticket-1]
+		waits := a.waits && a.node == h.index && a.boot == h.boot && a.taken && !a.answered
+		lapsed := a.strict != nil && h.clock() >= a.takenAt+a.strict.AtMostMs
+		if waits && !lapsed && !slices.Contains(queued, x.ticket) {
+			h.fail(noOfferLost, "has the %v in no wait queue, and has not answered it", &c.ops[a.op])
+		}
+	}
+}
+
 // checkGroups checks that a new entry of a stream wakes a consumer of each group.
 func (c *clients) checkGroups(h *server, at uint64) {
 	var sleeping []string
@@ -174,6 +197,8 @@ func (c *clients) hands(h *server, e *host.Events) (questions []int) {
 	for i := range e.Reads {
 		t := e.Reads[i].Ticket
 		a := &c.attempts[t-1]
+		a.taken = true
+		a.takenAt = h.clock()
 		if about := c.ops[a.op].about; about != nil {
 			_, a.mayWait = c.waiting(h, *about)
 			questions = append(questions, int(t))
@@ -191,6 +216,7 @@ func (c *clients) handed(h *server, questions []int) {
 		must, may := c.waiting(h, *c.ops[a.op].about)
 		a.mustWait, a.mayWait = must, may || a.mayWait
 	}
+	c.checkQueued(h)
 	c.checkQueues(h)
 }
 
@@ -201,8 +227,8 @@ func (c *clients) waiting(h *server, id api.RequestID) (must, may bool) {
 	if h.record.rolledBack {
 		return false, true
 	}
-	told, alias := uint64(h.core.Status().Applied), id
-	if h.replica.Version() >= api.RetryByIDSince {
+	told, alias := h.seen.reported, id
+	if c.world.truth.ContextAt(told).Version >= api.RetryByIDSince {
 		alias = id.Alias()
 	}
 	for i := len(c.attempts) - 1; i >= 0 && c.attempts[i].began >= h.started; i-- {

@@ -84,6 +84,10 @@ func (c *checker) leaves(h *server, m *raft.Message) {
 			return // it asks about a term that nobody is in yet
 		}
 		c.voted(h, m.Term, h.id)
+		if body.Transfer && !c.invited[candidacy{m.Term, h.id}] {
+			h.fail(noDisruption, "campaigns in term %d as the target of a transfer, which no leader began",
+				m.Term)
+		}
 		c.stood[candidacy{m.Term, h.id}] = body.Transfer
 	case raft.VoteReply:
 		if body.PreVote {

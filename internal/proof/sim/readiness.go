@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"bytes"
+	"slices"
+)
+
+// maxWatched bounds the commands whose readiness the model computes after each entry.
+const maxWatched = 64
+
+// readiness is the model's history of one blocking command or query of an Application. The model's
+// copy of the application has only the newest state, and nodes lag behind it.
+type readiness struct {
+	command []byte
+	from    uint64 // the index of the entry that ready[0] is for
+	ready   []bool
+
+	// forwardedAt is the newest index at which a leader has rightly found the command not ready, in a
+	// check for another node.
+	forwardedAt uint64
+}
+
+// watch begins the history of a command, unless it has one. The command that was requested least
+// recently may lose its history.
+func (t *truth) watch(command []byte) {
+	r := t.historyOf(command)
+	if r == nil {
+		r = &readiness{command: command, from: t.Index}
+		t.extend(r)
+	}
+	t.watched = slices.DeleteFunc(t.watched, func(other *readiness) bool { return other == r })
+	t.watched = append(t.watched, r)
+	if len(t.watched) > maxWatched {
+		t.watched = t.watched[1:]
+	}
+}
+
+// extend adds the model's newest state to a history.
+func (t *truth) extend(r *readiness) {
+	r.ready = append(r.ready, !t.application.Traits().MustWait(r.command))
+}
+
+// historyOf returns the history of a command, or nil if it has none.
+func (t *truth) historyOf(command []byte) *readiness {
+	for _, r := range t.watched {
+		if bytes.Equal(r.command, command) {
+			return r
+		}
+	}
+	return nil
+}
+
+// readyAt reports whether a command was ready after the entry at index, if the model knows that.
+func (t *truth) readyAt(command []byte, index uint64) (ready, known bool) {
+	if r := t.historyOf(command); r != nil && r.from <= index && index <= t.Index {
+		return r.ready[index-r.from], true
+	}
+	if index != t.Index {
+		return false, false
+	}
+	return !t.application.Traits().MustWait(command), true
+}
+
+// mustWake reports whether a node that has applied the entry at index must not leave a command
+// asleep. A node with a full disk has the leader check its reads. If the leader has found the
+// command not ready at a later entry, the node's own state is outdated, and need not wake it.
+func (t *truth) mustWake(command []byte, index uint64) bool {
+	ready, _ := t.readyAt(command, index)
+	r := t.historyOf(command)
+	return ready && (r == nil || r.forwardedAt <= index)
+}
