@@ -36,17 +36,19 @@ func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release fu
 }
 
 // readAcknowledged queries this node once it has applied all acknowledged writes. A linearizable
-// read alone is not enough: a node with a full disk has the leader answer it.
+// read alone is not enough: a node with a full disk has the leader answer it. A view comes
+// with the leader's time at that read.
 func (c *Call) readAcknowledged(ctx context.Context, kind api.QueryKind) (
 	result api.ReadResult, _ *Error,
 ) {
-	o := api.ReadOptions{Kind: api.SettingsQuery}
+	o := api.ReadOptions{Kind: api.SettingsQuery, Timed: kind == api.ViewQuery}
 	for range 2 {
 		s := api.Call{Read: true, Options: o, TimeoutMs: c.remainingMs()}
 		if c.gateway.node.Submit(c.cancellation(ctx), &s); s.Code() != "" {
 			return api.ReadResult{}, c.readError(s.Code(), o)
 		}
 		s.ReadResult.LogTime = max(s.ReadResult.LogTime, result.LogTime)
+		s.ReadResult.Calendar = max(s.ReadResult.Calendar, result.Calendar)
 		result = s.ReadResult
 		o = api.ReadOptions{Kind: kind, Consistency: api.Stale, MinIndex: result.Index}
 	}

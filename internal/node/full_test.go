@@ -205,3 +205,37 @@ func TestFullDiskDropsNextSpare(t *testing.T) {
 		return !hasNextSpare()
 	})
 }
+
+// clocked answers a query with the time of the read.
+type clocked struct{ tape }
+
+func (m *clocked) Query(ctx *statemachine.Context, _ []byte) []byte {
+	return strconv.AppendUint(nil, ctx.ReadTime, 10)
+}
+
+// TestForwardedReadHasLeadersTime: a follower that is low on space has the leader answer its reads.
+// Their time must advance without entries, in the query and in its result.
+func TestForwardedReadHasLeadersTime(t *testing.T) {
+	c := newCluster(t, 3)
+	for id := uint64(1); id <= 3; id++ {
+		config := c.configs[id]
+		config.Machine = func() statemachine.Machine { return &clocked{} }
+		c.configs[id] = config
+		c.start(id)
+	}
+	n := c.nodes[c.follower()]
+	eventually(t, "the cluster has the newest version", func() bool {
+		return n.status().ClusterVersion == api.ClusterVersion
+	})
+	n.inbox.put(func(p *host.Events) { p.Space = api.SpaceLow })
+	read := func() api.ReadResult {
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		return n.Query(ctx, nil, api.ReadOptions{Timed: true})
+	}
+	first := read()
+	eventually(t, "the time advances", func() bool {
+		r := read()
+		return r.LogTime > first.LogTime && string(r.Reply) == strconv.FormatUint(r.LogTime, 10)
+	})
+}

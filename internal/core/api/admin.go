@@ -61,6 +61,10 @@ type AdminReply struct {
 	Generation uint64 `json:"generation,omitempty"` // join: of the directory under its number
 	Answer     []byte `json:"answer,omitempty"`     // read
 	Hash       uint64 `json:"hash,omitempty"`       // hash: of the state at Index
+
+	// LogTime and Calendar are those of a read's ReadResult, from ForwardedTimeSince on.
+	LogTime  uint64 `json:"log_time,omitempty"`
+	Calendar uint64 `json:"calendar,omitempty"`
 }
 
 // Reflects is the index of the log that the reply is as of.

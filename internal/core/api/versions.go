@@ -85,6 +85,7 @@ const (
 
 // Version 7, of the next release.
 const (
-	DeliverySince   = 7 // a reply holds one entry of any size; a read with COUNT may take fewer
-	HashMarginSince = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
+	DeliverySince      = 7 // a reply holds one entry of any size; a read with COUNT may take fewer
+	HashMarginSince    = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
+	ForwardedTimeSince = 7 // AdminReply.LogTime and AdminReply.Calendar
 )

@@ -102,7 +102,7 @@ func (a *Applier) Answer(q *replica.Query) api.ReadResult {
 		}
 		kind = api.MachineQuery
 	}
-	a.State.SetReadTime(q.LogTime)
+	a.State.SetReadTime(q.LogTime, q.Calendar)
 	reply, ok := a.State.AnswerWithin(kind, q.Query, q.MaxReply)
 	if !ok {
 		return api.ReadResult{Code: api.CodeLargeReply}

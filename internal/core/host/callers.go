@@ -155,6 +155,10 @@ func (h *Host) readAtLeader(q Read) {
 		switch r.Code {
 		case "":
 			a.Result = api.ReadResult{Reply: r.Answer, Index: r.Index, Op: r.Op, Term: r.Term}
+			if q.Options.Timed {
+				a.Result.LogTime = r.LogTime
+				a.Result.Calendar = r.Calendar
+			}
 		case api.CodeLargeReply:
 			a.Result.Code = r.Code
 		default: // the reply is too large for a message, or the leader runs an older release

@@ -224,6 +224,9 @@ func (h *Host) list(x *execution) {
 }
 
 // readForPeer answers a read for another node, whose disk is full.
+//
+// Every such read is timed, and the request has no field for that: the other node may be too far
+// behind to know that the cluster version allows one.
 func (h *Host) readForPeer(x *execution) {
 	q := &x.request
 	query, err := base64.StdEncoding.DecodeString(q.Query)
@@ -231,11 +234,15 @@ func (h *Host) readForPeer(x *execution) {
 		x.end(members.NotLeader.Reply())
 		return
 	}
-	o := api.ReadOptions{Kind: q.Kind, MinIndex: q.MinIndex, MaxReply: q.MaxReply}
+	o := api.ReadOptions{Kind: q.Kind, MinIndex: q.MinIndex, MaxReply: q.MaxReply, Timed: true}
 	h.readState(x, Read{Query: query, Options: o}, func(r api.ReadResult) {
 		out := api.AdminReply{Outcome: api.Applied, Answer: r.Reply, Index: r.Index, Term: r.Term}
 		if h.replica.Version() >= api.MaxReplySince {
 			out.Op = r.Op
+		}
+		if h.replica.Version() >= api.ForwardedTimeSince {
+			out.LogTime = r.LogTime
+			out.Calendar = r.Calendar
 		}
 		if len(r.Reply) > api.MaxRequestBytes {
 			out = api.AdminReply{Code: api.CodeValueTooLarge, Outcome: api.NotApplied}

@@ -46,7 +46,8 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 		return EntryDone{}, fmt.Errorf("unknown entry kind %d: %w", kind, api.ErrNeedsUpgrade)
 	}
 	s.point.Index, s.point.Term = index, term
-	s.steps, s.context.ReadTime = 0, 0
+	s.steps = 0
+	s.SetReadTime(0, 0)
 	if s.point.Version > version && s.traits.Raised != nil {
 		s.traits.Raised(s.context.enter(s.point, &s.settings), version)
 	}

@@ -27,6 +27,9 @@ type Context struct {
 	ClockFloor uint64
 	// ReadTime is the leader's log time at a query, if that is known, and otherwise 0.
 	ReadTime uint64
+	// ReadCalendar is, at a query, the leader's correction of the wall clock that the log still lacks
+	// (api.ReadAnswer.Calendar), and otherwise 0.
+	ReadCalendar uint64
 
 	// Allowance bounds the Cost of a command of a Metered machine; 0: there is no bound. Cost is set
 	// by the machine: about how many bytes it has copied, hashed or returned.
@@ -75,7 +78,16 @@ func (c *Context) Overdrawn() bool {
 // caught up: if it stood still, so would rate limiters. dropClockFloor is the one exception.
 func (c *Context) SteadyNow() uint64 {
 	logTime := max(c.LogTime, c.ReadTime)
-	return max(c.Now+logTime-c.LogTime, c.ClockFloor+logTime/2)
+	return max(c.Now+logTime-c.LogTime, c.UnixMsAt(logTime), c.ClockFloor+logTime/2)
+}
+
+// UnixMsAt converts a log time to wall-clock time, in ms since 1970. At a query it includes
+// ReadCalendar.
+func (c *Context) UnixMsAt(logTime uint64) uint64 {
+	if c.ReadCalendar > 0 {
+		return c.ReadCalendar + logTime
+	}
+	return c.Now + logTime - c.LogTime
 }
 
 // seedOfRand sets the generators of this package apart from others seeded with a counter.

@@ -125,8 +125,11 @@ func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]b
 	return s.Answer(kind, q), true
 }
 
-// SetReadTime sets Context.ReadTime for the queries until the next entry.
-func (s *State) SetReadTime(logTime uint64) { s.context.ReadTime = logTime }
+// SetReadTime sets Context.ReadTime and Context.ReadCalendar for the queries until the next entry.
+func (s *State) SetReadTime(logTime, calendar uint64) {
+	s.context.ReadTime = logTime
+	s.context.ReadCalendar = calendar
+}
 
 // View returns the machine's Traits.View as of Point, or nil if it has none.
 func (s *State) View() any {

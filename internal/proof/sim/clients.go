@@ -93,6 +93,7 @@ type attempt struct {
 	timeoutMs uint64
 	floor     uint64
 	options   api.ReadOptions // of a read
+	needsTime bool            // its result must have the leader's time, at any node
 	shown     int64           // when a stale read was let go
 	identity  api.Identity
 	named     api.RequestID // what its node called it last
@@ -287,6 +288,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 			a.options.Kind = api.RequestQuery
 		}
 		a.options.Timed = op.redis
+		a.needsTime = op.redis && !op.stale && w.leadersHaveVersion(api.ForwardedTimeSince)
 		if op.stale {
 			a.options.Consistency = api.Stale
 			if c.random.below(2) == 0 {

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -87,6 +89,13 @@ func (h *server) outdated(code wire.HelloCode) {
 		h.upgraded, h.knows = true, api.ClusterVersion
 		h.crash(lifeKilled)
 	}
+}
+
+// leadersHaveVersion reports whether any node that leads from now on has applied a cluster version.
+func (w *world) leadersHaveVersion(version uint64) bool {
+	return w.truth.Version >= version && !slices.ContainsFunc(w.hosts, func(h *server) bool {
+		return h.up && h.seen.status.Role == raft.Leader && h.state.Point().Version < version
+	})
 }
 
 // raised checks that all members support the version of an entry, also those that are down.

@@ -179,6 +179,10 @@ func (c *clients) checkRead(h *server, a *attempt, op *operation, result *api.Re
 		w.check.ages(h, a, result)
 	}
 	c.checkReadAt(h, a, result, op.stale)
+	if floor := w.truth.ContextAt(a.floor).LogTime; a.needsTime && result.LogTime < floor {
+		h.fail(rightAnswer, "reads at log time %d; an entry of log time %d was acknowledged before "+
+			"the read began", result.LogTime, floor)
+	}
 	if op.about != nil {
 		c.checkPending(h, a, result.Reply)
 		c.checkFate(h, *op.about, result.Reply, result.Index)

@@ -34,6 +34,7 @@ func serveExport(x *web.Exchange) {
 	result := &x.Call.Result
 	moment := result.View.(export.Moment)
 	moment.LogTime = max(moment.LogTime, result.LogTime) // see timeLeft
+	moment.Calendar = cmp.Or(result.Calendar, moment.Calendar)
 	x.SetNumber("Drystone-Index", result.Index)
 	x.SetNumber("Drystone-Term", result.Term)
 	x.SetNumber("Drystone-Op", result.Op)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 func TestExportFilters(t *testing.T) {
@@ -40,6 +41,16 @@ func TestExportFilters(t *testing.T) {
 		if a := f.call("GET", "/v1/export?"+query, nil, as("root")...); a.status != 400 {
 			t.Errorf("%s: %d %s", query, a.status, a.body)
 		}
+	}
+}
+
+// In an idle cluster, the leader's time is later than that of the last entry.
+func TestExportHasLeadersTime(t *testing.T) {
+	f := newFront(t)
+	f.call("PUT", "/v1/kv/k?ttl=60s", []byte("v"))
+	f.service.With(func(s *webtest.Service) { s.ReadTime = s.LogTime + 9000 })
+	if a := f.call("GET", "/v1/export", nil); !strings.Contains(a.body, `"ttl_ms":51000`) {
+		t.Errorf("9 s after a TTL of 60 s was set, the export is %d %s", a.status, a.body)
 	}
 }
 

@@ -55,7 +55,7 @@ func (c *call) logTime() int64 { return int64(max(c.ctx.LogTime, c.ctx.ReadTime)
 
 func (c *call) idleSince(logTime int64) int64 { return max(c.logTime()-logTime, 0) }
 
-func (c *call) unixMsAt(logTime int64) int64 { return logTime + int64(c.ctx.Now-c.ctx.LogTime) }
+func (c *call) unixMsAt(logTime int64) int64 { return int64(c.ctx.UnixMsAt(uint64(logTime))) }
 
 // mayDeliver pays for the delivery of an entry that follows some others. At a limit it returns
 // false if the command may deliver fewer entries, and otherwise ends the handler. A command with a

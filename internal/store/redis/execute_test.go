@@ -97,3 +97,21 @@ func TestScriptIsUndoneAfterAPanic(t *testing.T) {
 		t.Errorf("the script got %s, and left %s", got, after)
 	}
 }
+
+// After an outage, the log of an idle cluster lacks the correction of its wall clock.
+func TestScriptReadsAtLeadersTime(t *testing.T) {
+	s := newTestStore(t)
+	s.mustDo(scriptOf("return call('set', 'k', 'v', 'ex', 100)"))
+	s.ctx.ReadTime = s.ctx.LogTime + 10_000
+	s.ctx.ReadCalendar = s.ctx.Now - s.ctx.LogTime + 3_600_000
+	for expression, want := range map[string]string{
+		"tonumber(call('time')[1])": ":1800003610",
+		"call('ttl', 'k')":          ":90",
+		"call('expiretime', 'k')":   ":1800003700",
+	} {
+		r := s.mustDo(scriptOf("return " + expression))
+		if got := strings.TrimSpace(string(r.Values[0])); got != want {
+			t.Errorf("%s is %s, want %s", expression, got, want)
+		}
+	}
+}

@@ -19,7 +19,8 @@ type View struct {
 func NewView(x *Execution, ctx *statemachine.Context) *View {
 	v := &View{ctx: statemachine.Context{
 		Op: ctx.Op, LogTime: ctx.LogTime, Now: ctx.Now, Version: ctx.Version,
-		Settings: ctx.Settings, ReadTime: ctx.ReadTime, ClockFloor: ctx.ClockFloor,
+		Settings: ctx.Settings, ReadTime: ctx.ReadTime, ReadCalendar: ctx.ReadCalendar,
+		ClockFloor: ctx.ClockFloor,
 	}}
 	v.x.Replace(x.Freeze(), false)
 	v.x.Begin(&v.ctx)

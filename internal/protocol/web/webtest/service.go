@@ -27,6 +27,8 @@ type Service struct {
 	Index   uint64        // index of the last log entry
 	LogTime uint64        // timestamp for the next log entry, in milliseconds
 
+	ReadTime uint64 // the leader's log time, which a timed read returns; 0: not known
+
 	View api.Status // returned by Status, with the state machine's fields filled in
 
 	// Injected failures. Each applies to all calls until it is reset.
@@ -240,10 +242,14 @@ func (s *Service) read(q []byte, o api.ReadOptions) api.ReadResult {
 			reply = api.EncodeFate(nil, api.Fate{State: api.FatePending})
 		}
 	}
-	return api.ReadResult{
+	result := api.ReadResult{
 		Reply: reply, Index: s.Index, Op: s.state.Point().Op, Term: 3, StaleMs: 7,
 		View: s.state.TakeView(),
 	}
+	if o.Timed && o.Consistency == api.Linearizable {
+		result.LogTime = s.ReadTime
+	}
+	return result
 }
 
 // Status returns the node's status, once the log has been applied up to the given index.
