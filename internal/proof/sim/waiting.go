@@ -148,8 +148,8 @@ func (c *clients) checkQueues(h *server) {
 	}
 }
 
-// checkQueued checks the node's list of wait queues, by which checkQueues goes, against the clients:
-// each request that is waiting there must be in it.
+// checkQueued checks that each request that is waiting at a node is in the node's list of queued
+// requests, on which checkQueues relies.
 func (c *clients) checkQueued(h *server) {
 	var queued []replica.Ticket
 	h.node.Queued(func(t replica.Ticket, _ api.RequestID, _ bool) { queued = append(queued, t) })
