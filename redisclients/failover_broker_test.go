@@ -41,10 +41,10 @@ var (
 	}
 
 	fullSystems = []brokerSystem{
-		{"drystone", startWaitingBroker, allEvents, jobLibraries},
-		{"redis", startRedisBroker, allEvents, jobLibraries},
+		{"drystone", startWaitingBroker, allEvents, listLibraries},
+		{"redis", startRedisBroker, allEvents, listLibraries},
 		{"drystone-no-wait", func(t *testing.T) broker { return startDrystoneBroker(t) },
-			[]brokerEvent{rollingRestart}, jobLibraries},
+			[]brokerEvent{rollingRestart}, listLibraries},
 		{"groups", startWaitingBroker, append(allEvents, remainingJobs), groupLibraries},
 	}
 	smallSystems = []brokerSystem{

@@ -132,7 +132,7 @@ func (c *Call) onNames(until time.Time) *api.Wait {
 		Names: queues, Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
 		TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
 		CutOffMs: milliseconds(c.OutlastsOutage), GraceMs: milliseconds(c.WithdrawAfter),
-		Pausable: c.Operation.Pausable,
+		Pausable: c.Operation.Pausable, OnSleep: c.OnSleep,
 	}
 	if c.Operation.WaitGroup != nil {
 		w.Group = c.Operation.WaitGroup(c.Encoded)
@@ -164,6 +164,12 @@ func (c *Call) probe(ctx context.Context) {
 		c.Fail(e)
 	case found(r.Reply): // a value has arrived after all
 		c.Result = Result{}
+		if c.OnWake != nil {
+			if refusal := c.OnWake(); refusal != "" {
+				c.Fail(c.Refusal(refusal))
+				return
+			}
+		}
 		c.execute(ctx)
 	}
 }

@@ -57,4 +57,7 @@ type Wait struct {
 	// state machine. If ask returns nil, the node discards Admit's result, runs the query as a
 	// linearizable read, and calls Admit again; this time ask returns the query's reply.
 	Admit func(ask func(query []byte) (reply []byte)) Code
+	// OnSleep, if not nil, runs each time the request is found not ready. Until Admit is called, no
+	// attempt of it is on its way to the log. It runs in the node's event loop and must not block.
+	OnSleep func()
 }

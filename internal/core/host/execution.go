@@ -29,7 +29,7 @@ func (h *Host) execute(q api.AdminRequest, timeoutMs uint64, answer func(api.Adm
 	case api.AdminHash:
 		h.reportHash(x)
 	case api.AdminTransfer:
-		t := &members.Transfer{To: raft.NodeID(q.Node), Clock: h.config.Clock}
+		t := h.newTransfer(x, raft.NodeID(q.Node))
 		x.next = func() { h.transfer(x, t) }
 	default:
 		h.reconfigure(x)
@@ -124,7 +124,7 @@ func (h *Host) change(x *execution, plan members.Plan) {
 	} else if verdict == nil && len(to.Voters) == 0 {
 		return // a late replacement, which meant an earlier directory
 	}
-	t := &members.Transfer{Clock: h.config.Clock}
+	t := h.newTransfer(x, 0)
 	x.next = func() {
 		done, verdict := h.stepTransfer(t, h.now)
 		if done {
@@ -155,6 +155,14 @@ func (h *Host) advanceChange(x *execution, c *members.Change) {
 		h.admin.changing = nil
 	}
 	h.finish(x, index, verdict)
+}
+
+// newTransfer returns the transfer that a request needs. The transfer waits for the node's clients
+// (replica.Config.PrepareTransfer), but leaves half of the request's time to the election.
+func (h *Host) newTransfer(x *execution, to raft.NodeID) *members.Transfer {
+	beginBy := (h.now + x.until) / 2
+	prepare := func() bool { return h.replica.PrepareTransfer() || h.now >= beginBy }
+	return &members.Transfer{To: to, Clock: h.config.Clock, Prepare: prepare}
 }
 
 // stepTransfer calls t.Step, with the members that are behind in applying the log.

@@ -14,6 +14,9 @@ type Transfer struct {
 	Passed []raft.NodeID // whom it does not choose
 	Behind []raft.NodeID // voters that are behind in applying the log, and would refuse
 	Clock  Clock
+	// Prepare, if not nil, delays a valid transfer until it returns true.
+	Prepare func() bool
+
 	begun  bool
 	beganT uint64
 }
@@ -58,6 +61,10 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 	case slices.Contains(t.Behind, t.To):
 		return false, Refuse(api.CodeTransferFailed, "node %d is behind in applying the log, and could "+
 			"accept no writes as the leader; node %d is still the leader", t.To, s.ID)
+	}
+	if t.Prepare != nil && !t.Prepare() {
+		t.begun = false
+		return false, nil
 	}
 	if e.Transfer(t.To) != nil {
 		return false, NotLeader

@@ -92,6 +92,19 @@ func TestFullLeader(t *testing.T) {
 	w.settle()
 }
 
+func TestFullLeaderPreparesItsClientsForTheTransfer(t *testing.T) {
+	w, l := quiet(t, defaults(3, 61))
+	prepared := false
+	l.replica.config.PrepareTransfer = func() bool { return prepared }
+	w.fill(api.SpaceLow, l)
+	if w.leader() != l {
+		t.Fatal("the leadership has moved before the clients were ready")
+	}
+	prepared = true
+	w.until(1000, "another leads", func() bool { return w.leader() != nil && w.leader() != l })
+	w.settle()
+}
+
 // TestLargeRequest: a leader that knows of no room for a large request refuses it, and takes the
 // small ones of the same node.
 func TestLargeRequest(t *testing.T) {

@@ -17,6 +17,8 @@ type Protocol interface {
 	Serve(net.Listener) error
 	// ServeSentinel is like Serve, for a further port that only directs clients to the first.
 	ServeSentinel(net.Listener) error
+	// PrepareTransfer is node.Config.PrepareTransfer.
+	PrepareTransfer() bool
 	// Stop moves the clients away before a planned stop, while the node still serves requests.
 	Stop(ctx context.Context)
 	// Shutdown closes the listener and the connections. It waits for replies until ctx ends.

@@ -157,6 +157,9 @@ func Start(c Config) (*Server, error) {
 			return m
 		}
 	}
+	if c.RESP != nil { // first called after Load, when s.resp is set
+		c.Node.PrepareTransfer = func() bool { return s.resp.PrepareTransfer() }
+	}
 	if c.Backup.Folder != "" {
 		c.Node.BackupQueue = backup.NewQueue()
 	}

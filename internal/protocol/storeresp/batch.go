@@ -1,6 +1,8 @@
 package storeresp
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -106,6 +108,12 @@ func (s span) stepRange() (first, end int) {
 	first, _ = s.startOf(s.from)
 	end, _ = s.startOf(s.to)
 	return first, end
+}
+
+// hasWrite reports whether one of the span's steps is a write.
+func (s span) hasWrite() bool {
+	first, end := s.stepRange()
+	return slices.ContainsFunc(s.steps[first:end], func(s step) bool { return !s.operation.Read })
 }
 
 // pack returns the span's steps and their operations. writes is true if one of them is a write, and

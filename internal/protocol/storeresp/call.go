@@ -90,13 +90,26 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 		stopDelivery = c.deliverWhileBlocked(leave)
 	}
 	call.OutlastsOutage = c.server.Wait
+	var holder *handover // it has kept the woken write from the log
+	call.OnSleep = func() { c.inFlight.Store(false) }
 	call.OnWake = func() (refusal api.Code) {
-		if woken = true; c.server.stopping.Load() || c.socket.killed.Load() {
+		woken = true
+		if c.server.stopping.Load() || c.socket.killed.Load() {
+			return api.CodeDraining
+		}
+		if holder = c.beginWokenWrite(); holder != nil {
 			return api.CodeDraining
 		}
 		return ""
 	}
+	waitEnds := time.Now().Add(call.Wait)
 	e = c.attempt(ctx, call, p)
+	for holder != nil && awaitEnd(ctx, holder) && !c.server.stopping.Load() {
+		if holder = c.beginWokenWrite(); holder == nil {
+			call.Wait = max(time.Until(waitEnds), time.Millisecond)
+			e = c.attempt(ctx, call, p)
+		}
+	}
 	switch stopDelivery(); {
 	case e == nil || ctx.Err() == nil:
 		return woken, e
@@ -106,4 +119,13 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	}
 	c.closing = true // the commands behind it are dropped
 	return woken, e
+}
+
+// awaitEnd reports whether a handover has ended before ctx.
+func awaitEnd(ctx context.Context, h *handover) bool {
+	select {
+	case <-ctx.Done():
+	case <-h.lasting.Done():
+	}
+	return ctx.Err() == nil
 }

@@ -49,6 +49,9 @@ type conn struct {
 	received atomic.Int64 // commands
 	working  atomic.Bool  // a command or transaction has begun, and has no reply yet
 	done     atomic.Bool  // it has written its last reply
+	inFlight atomic.Bool  // a write of the current pipeline has begun, and does not sleep
+
+	answeredIn *handover // the handover during which its last pipeline with a write ended
 
 	socket *socket
 	stream io.ReadWriter // socket, or TLS over it
@@ -160,6 +163,7 @@ func (c *conn) hangUp() {
 		return
 	}
 	c.done.Store(true)
+	c.inFlight.Store(false)
 	c.endTransaction()
 	c.shrink()
 	c.endTLS()
@@ -242,9 +246,13 @@ func (c *conn) Read(p []byte) (int, error) {
 			return n, err
 		}
 	}
+	if n := c.readRestOfPipeline(p); n > 0 {
+		return n, nil
+	}
 	if err := c.flush(); err != nil {
 		return 0, err
 	}
+	c.endWrites()
 	c.holdBuffers()
 	c.working.Store(c.multi.open || c.in.Incomplete())
 	deadline, timedOut := c.uploadBy, error(os.ErrDeadlineExceeded)

@@ -29,6 +29,7 @@
 //	server, socket, conn       accepting; bytes, with read-ahead; the loop over commands
 //	memory, refusal            what a connection may hold; its state after a refusal
 //	outage, call, stop         when a request waits, fails or is closed; carrying that out; a stop
+//	handover                   holding back writes while the master changes as planned
 //	leaving, outbox, returns   whether a client has left; its unwritten items; putting them back
 //	commands, plan             the connection's own commands; adding a command to a batch
 //	batch, execute, format     collecting plans; running them; passing on their replies

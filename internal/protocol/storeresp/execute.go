@@ -160,6 +160,11 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	} else if c.refusal != nil {
 		return 0, c.replyTo(p, c.refusal)
 	}
+	if r.hasWrite() {
+		if e := c.awaitHandover(); e != nil {
+			return 0, e
+		}
+	}
 	call := c.newCall(r, p.timeout)
 	defer c.finish(call, r)
 	if call.IsScripted() {

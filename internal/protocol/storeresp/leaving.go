@@ -8,11 +8,14 @@ import (
 
 // The end of a connection's input does not prove that its client has left: `echo LPOP q | nc` only
 // half-closes, and reads the reply. It has left if its command has also blocked, or has waited for
-// longer than stalledClient.
+// longer than stalledClient, or if the master has just changed.
 
 // stalledClient is the wait after which a client may have timed out, and resent its command on
 // another connection.
 const stalledClient = time.Second
+
+// switchWindow is how long after a change of the master clients close their connections for it.
+const switchWindow = 2 * time.Second
 
 var processStart = time.Now()
 
@@ -21,7 +24,21 @@ func uptime() int64 { return int64(time.Since(processStart)) }
 
 // hasAbandoned reports whether the client has given up on a command that has waited so long here.
 func (c *conn) hasAbandoned(waited time.Duration) bool {
-	return (c.queued+waited > stalledClient || c.server.pauses.recent()) && c.socket.hasEnded()
+	mayHaveTimedOut := c.queued+waited > stalledClient || c.server.pauses.recent()
+	return mayHaveTimedOut && c.socket.hasEnded() || c.hasLeftForNewMaster()
+}
+
+// hasLeftForNewMaster reports whether the client has closed its connection within switchWindow of a
+// change of the master. It then resends its commands there.
+func (c *conn) hasLeftForNewMaster() bool {
+	changedAt := c.server.master.changedAt.Load()
+	return changedAt != 0 && uptime()-changedAt < int64(switchWindow) && c.hasClosedAfterReply()
+}
+
+// hasClosedAfterReply reports whether the connection was killed, or its input has ended after the
+// client has had a reply. A client that only half-closes does that before its first reply.
+func (c *conn) hasClosedAfterReply() bool {
+	return c.socket.killed.Load() || c.outbox.written > 0 && c.socket.hasEnded()
 }
 
 // departure notices that a client leaves while its request waits. A quick request costs no system

@@ -22,6 +22,8 @@ type masterView struct {
 	wasSelf  atomic.Bool                      // this node has been the master since its start
 	wasAsked atomic.Bool                      // a client has asked it for the master
 
+	changedAt atomic.Int64 // the uptime when another master followed the last one; 0 before
+
 	mu       sync.Mutex
 	seenAt   time.Time          // when there last was a master, or else the start
 	replayTo uint64             // the commit index when this node first reached a leader; 0 before
@@ -71,6 +73,9 @@ func (s *Server) refreshMaster() (master *api.MemberStatus, missingFor time.Dura
 		v.wasSelf.Store(true)
 	}
 	if last := v.last.Load(); last == nil || last.RESP != master.RESP {
+		if last != nil {
+			v.changedAt.Store(uptime())
+		}
 		v.last.Store(master)
 		for f := range v.feeds {
 			f.Wake()

@@ -46,7 +46,8 @@ type Server struct {
 	warnedAt  atomic.Int64  // Unix nanoseconds
 
 	master       masterView
-	failedOverAt atomic.Int64 // Unix nanoseconds; see failOver
+	handover     atomic.Pointer[handover] // nil outside a planned change of the master
+	failedOverAt atomic.Int64             // Unix nanoseconds; see failOver
 
 	authFailures gateway.AuthFailures
 

@@ -9,9 +9,10 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// A planned stop gives no error. Workers record a job right after its pop, and lose it if that
-// fails. So the node first gives out no more items, and serves all other commands for a while. A
-// pop waits until its connection is closed, because that is where a worker survives it.
+// A planned stop gives no error. At the master, it begins with a handover (handover.go). Workers
+// record a job right after its pop, and lose it if that fails. So the node then gives out no more
+// items, and serves all other commands for a while. A pop waits until its connection is closed,
+// because that is where a worker survives it.
 
 const (
 	stopGrace = time.Second
@@ -22,16 +23,15 @@ const (
 )
 
 // Stop moves the clients to other nodes while this one still works. It returns when they have their
-// replies, and all undelivered items are back; or after 4 s, or when ctx ends.
+// replies, and all undelivered items are back; or 4 s after the handover, or when ctx ends.
 func (s *Server) Stop(ctx context.Context) {
+	s.handOver(ctx)
+	s.stopping.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, 4*stopGrace)
 	defer cancel()
-	if s.stopping.Store(true); s.count().open > 0 {
-		s.handOver(ctx)
-		for end := time.Now().Add(stopGrace); s.count().open > 0 && time.Now().Before(end); {
-			if !sleep(ctx, stopQuiet) {
-				break
-			}
+	for end := time.Now().Add(stopGrace); s.count().open > 0 && time.Now().Before(end); {
+		if !sleep(ctx, stopQuiet) {
+			break
 		}
 	}
 	s.closeListeners()
@@ -44,16 +44,34 @@ func (s *Server) Stop(ctx context.Context) {
 	}
 }
 
-// handOver transfers the leadership, so that the sentinels announce another master.
+// handOver makes the sentinels announce another master, if this node is the master and has clients.
 func (s *Server) handOver(ctx context.Context) {
-	if status, _ := s.Gateway.LocalStatus(); status.LeaderID != status.NodeID {
+	status, _ := s.Gateway.LocalStatus()
+	master := chooseMaster(&status, false)
+	isLeader := status.LeaderID == status.NodeID
+	isMaster := isLeader || master != nil && master.ID == status.NodeID
+	if !isMaster || len(status.Members) < 2 || s.count().open == 0 {
 		return
 	}
+	for !s.PrepareTransfer() && sleep(ctx, handoverPollEvery) {
+	}
+	h := s.beginHandover()
+	defer h.end()
+	s.stopping.Store(true)
+	if !isLeader || s.transferLeadership(ctx) {
+		awaitEnd(ctx, h)
+	}
+}
+
+// transferLeadership reports whether another node leads, or may be about to. If not, the node tries
+// again when it closes.
+func (s *Server) transferLeadership(ctx context.Context) bool {
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
 	defer call.Finish()
 	call.SetTimeout(stopGrace)
 	call.Operation = &anyCommand
-	call.Administer(ctx, api.AdminRequest{Op: api.AdminTransfer}) // if it fails, the node tries again
+	_, e := call.Administer(ctx, api.AdminRequest{Op: api.AdminTransfer})
+	return e == nil || e.Outcome == gateway.Unknown
 }
 
 func (s *Server) interruptWhenQuiet(ctx context.Context) {
@@ -93,6 +111,7 @@ func (c *conn) park() *gateway.Error {
 	if c.flush(); c.subscribed.feed != nil {
 		defer c.deliverWhileBlocked(func(error) {})()
 	}
+	c.inFlight.Store(false)
 	<-c.server.parking.Done()
 	return errHangUp
 }
