@@ -180,3 +180,18 @@ func TestUndoRestoresTheState(t *testing.T) {
 		})
 	}
 }
+
+// A rollback adds deleted lists again, here at each other's places in the arena.
+func TestUndoOfDeletionsKeepsEachListUnderItsName(t *testing.T) {
+	s := newStoreOfVersion(t, api.ClusterVersion)
+	s.call("rpush a a1 a2; rpush b b1")
+	s.do(redis.Exec{Steps: steps(redis.SetItem{Stack: "a", Value: []byte("x")}, evalOf(`
+		redis.call('del', 'a', 'b')
+		redis.call('rpush', 'e', 1) redis.call('rpush', 'f', 1) redis.call('del', 'e', 'f')
+		redis.call('set', ('n'):rep(513), 1) -- undoes the script, and then the transaction`))})
+	s.Store = restored(t, s.Snapshot())
+	if a, b := s.call("lrange a 0 -1"), s.call("lrange b 0 -1"); a != "*2 $2 a1 $2 a2" ||
+		b != "*1 $2 b1" {
+		t.Errorf("after a transaction that was undone, a snapshot has a = %s and b = %s", a, b)
+	}
+}

@@ -9,6 +9,7 @@ func (c *stacks) save(l *List) {
 	if u := c.undo; u.needs(l.epoch) {
 		old := *l
 		u.add(l.epoch, listForkBytes, func(*undoRecord) {
+			old.number = l.number // the rollback of a later deletion may have given it another
 			*l = old
 			c.byName.set(l)
 		})
