@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -41,30 +43,24 @@ func TestReturnAfterOtherCommands(t *testing.T) {
 		{list, "rpush q a b", "rename q other", 0, "lpop q", "$1 a"},
 	} {
 		s := newStoreOfVersion(t, api.ReturnsSince)
-		run := func(commands string) string {
-			calls := strings.NewReplacer("; ", "') r = redis.call('", " ", "', '").Replace(commands)
-			reply := s.do(evalOf("local r = redis.call('" + calls + "') return r")).Values[0]
-			return strings.Join(strings.Fields(string(reply)), " ")
-		}
-		run("set filler 1; " + c.before)
-		reply := execution.EncodeReply(nil, s.do(c.pop))
-		pops := redis.PoppedBy(overRedis(c.pop), reply, s.ctx.Op)
-		run(c.between)
+		s.call("set filler 1; " + c.before)
+		pops := s.popUndelivered(c.pop)
+		s.call(c.between)
 		s.ctx.LogTime += 10
 		s.Expire(&s.ctx)
 		s.Store = restored(t, s.Snapshot())
 		s.ctx.Settings.MaxDataBytes = 1
 		dropped := s.do(redis.Return{Pops: pops}).Size
-		if got := run(c.after); got != c.want || dropped != c.dropped {
+		if got := s.call(c.after); got != c.want || dropped != c.dropped {
 			t.Errorf("%+v: got %s, and %d dropped", c, got, dropped)
 		}
 	}
 }
 
-// A return is not refused at a limit on its work, but drops its items. So its parts must stay within
-// the lowest limits, which are those of a full entry.
+// A return is not refused at a limit on its work, but drops its items. So its parts must stay
+// within the lowest limits, which are those of a full entry.
 func TestReturnInPartsDropsNothing(t *testing.T) {
-	const items = 40_000
+	const items = redis.MaxMembers + 1
 	members, scores := make([][]byte, items), redis.Scores(nil)
 	for i := range members {
 		members[i] = fmt.Append(nil, i)
@@ -78,11 +74,14 @@ func TestReturnInPartsDropsNothing(t *testing.T) {
 			redis.PopScored{Sets: [][]byte{{'q'}}, Count: items}},
 	} {
 		for version := uint64(api.ReturnsSince - 1); version <= api.ClusterVersion; version++ {
-			for _, steps := range []uint64{api.MinScriptSteps, api.DefaultScriptSteps} {
+			allSteps := []uint64{api.MinScriptSteps}
+			if version == api.ReturnsSince { // only there do the parts depend on the setting
+				allSteps = append(allSteps, api.DefaultScriptSteps)
+			}
+			for _, steps := range allSteps {
 				s := newStoreOfVersion(t, api.ClusterVersion)
 				s.do(c.add)
-				reply := execution.EncodeReply(nil, s.do(c.pop))
-				popped := redis.PoppedBy(overRedis(c.pop), reply, s.ctx.Op)[0]
+				popped := s.popUndelivered(c.pop)[0]
 				s.ctx.Version, s.ctx.EntryFull, s.ctx.Settings.MaxScriptSteps = version, true, steps
 				parts := popped.Split(version, s.ctx.Settings)
 				for slices.Reverse(parts); len(parts) > 0; {
@@ -107,5 +106,112 @@ func TestReturnInPartsDropsNothing(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// popUndelivered executes a pop, and returns what it has taken.
+func (s *redisStore) popUndelivered(pop any) []redis.Popped {
+	reply := execution.EncodeReply(nil, s.do(pop))
+	return redis.PoppedBy(overRedis(pop), reply, s.ctx.Op)
+}
+
+// call runs commands, which "; " separates, and returns the words of the last reply.
+func (s *redisStore) call(commands string) string {
+	calls := strings.NewReplacer("; ", "') r = redis.call('", " ", "', '").Replace(commands)
+	reply := s.do(evalOf("local r = redis.call('" + calls + "') return r")).Values[0]
+	return strings.Join(strings.Fields(string(reply)), " ")
+}
+
+func TestReturnKeepsTheDeadline(t *testing.T) {
+	for _, kind := range []struct {
+		add string // with the member after it
+		pop any
+	}{
+		{"rpush q", native.Pop{Stack: "q", Count: 1}},
+		{"rpush q", redis.PopAny{Stacks: [][]byte{{'x'}, {'q'}}, Count: 1}},
+		{"sadd q", redis.PopMembers{Name: "q", Count: 1}},
+		{"zadd q 1", redis.PopScored{Sets: [][]byte{{'q'}}, Count: 1}},
+	} {
+		for _, c := range []struct {
+			name, before, between string
+			version, elapsedMs    uint64
+			wantTTL               string
+			dropped               uint64
+		}{
+			{"the last item", "ADD a", "ping", 7, 400, ":600", 0},
+			{"at version 6", "ADD a", "ping", 6, 400, ":-1", 0},
+			{"too late", "ADD a", "ping", 7, 1000, ":-2", 1},
+			{"a new key has no TTL", "ADD a", "ADD b", 7, 400, ":-1", 0},
+			{"too late for a new key", "ADD a", "ADD b", 7, 1000, ":-1", 1},
+			{"a longer TTL", "ADD a; ADD b", "pexpire q 5000", 7, 2000, ":3000", 0},
+			{"no more TTL", "ADD a; ADD b", "persist q", 7, 2000, ":-1", 0},
+			{"the rest has gone", "ADD a; ADD b", "rename q other", 7, 400, ":600", 0},
+		} {
+			s := newStoreOfVersion(t, c.version)
+			s.call(strings.ReplaceAll(c.before, "ADD", kind.add) + "; pexpire q 1000")
+			pops := s.popUndelivered(kind.pop)
+			s.call(strings.ReplaceAll(c.between, "ADD", kind.add))
+			s.ctx.LogTime += c.elapsedMs
+			s.Expire(&s.ctx)
+			dropped := s.do(redis.Return{Pops: pops}).Size
+			s.Store = restored(t, s.Snapshot())
+			if ttl := s.call("pttl q"); ttl != c.wantTTL || dropped != c.dropped {
+				t.Errorf("%T, %s: PTTL is %s, and %d items were dropped", kind.pop, c.name, ttl, dropped)
+			}
+		}
+	}
+}
+
+func TestReturnKeepsJobs(t *testing.T) {
+	for _, end := range []keyspace.End{keyspace.Top, keyspace.Bottom} {
+		// Both stores get the same jobs, and only the first has undelivered pops.
+		var seen [2][]execution.Reply
+		for i, popped := range [][]string{{"q", "q.dead"}, nil} {
+			s := jobStore{newStoreOfVersion(t, api.ReturnDetailsSince)}
+			s.ctx.Now = 1 << 40
+			reserve := overHTTP(native.Reserve{Stack: "q", End: end, LeaseMs: 1000})
+			for n := range 6 {
+				value := fmt.Append(nil, "job ", n)
+				s.write(overHTTP(native.Push{Stack: "q", End: end, Values: [][]byte{value}}))
+				if n == 2 {
+					continue // a plain item between the jobs
+				}
+				s.write(overHTTP(native.Nack{
+					Stack: "q", Lease: s.write(reserve).Lease, Error: fmt.Sprint("error ", n), Dead: n > 3,
+				}))
+			}
+			for _, name := range popped {
+				p := s.popUndelivered(native.Pop{Stack: name, End: end, Count: 9})[0]
+				s.do(redis.Return{Pops: []redis.Popped{p.Slice(1, p.Items()), p.Slice(0, 1)}})
+			}
+			s.Store = restored(t, s.Snapshot())
+			s.ctx.Op = 1000
+			for range 4 {
+				r := s.write(reserve)
+				seen[i] = append(seen[i], r)
+				s.write(overHTTP(native.Nack{Stack: "q", Lease: r.Lease, Dead: true}))
+			}
+			list := native.EncodeQuery(nil, native.ListDead{Stack: "q", Limit: 10})
+			seen[i] = append(seen[i], decoded(t, bytes.Clone(s.Query(&s.ctx, list))))
+		}
+		if dead := seen[1][4].Rows(); len(dead) != 6 || dead[0].Error != "error 4" {
+			t.Fatalf("without pops there are %d dead letters, or the first lacks its error", len(dead))
+		}
+		if diff := cmp.Diff(seen[1], seen[0]); diff != "" {
+			t.Errorf("the returned jobs differ at the end %d (-want +got):\n%s", end, diff)
+		}
+	}
+}
+
+func TestReturnDetailsAreAbsentAtVersion6(t *testing.T) {
+	s := newStoreOfVersion(t, api.ReturnsSince)
+	s.call("rpush q a; pexpire q 1000")
+	pops := s.popUndelivered(native.Pop{Stack: "q", Count: 1})
+	if !pops[0].Taken.IsZero() {
+		t.Errorf("the pop has reported %+v", pops[0].Taken)
+	}
+	pops[0].Taken.Expires = 1000
+	if code := s.do(redis.Return{Pops: pops}).Code; code != execution.BadRequest {
+		t.Errorf("a return with a deadline has the code %d", code)
 	}
 }

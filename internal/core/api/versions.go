@@ -88,4 +88,6 @@ const (
 	DeliverySince      = 7 // a reply holds one entry of any size; a read with COUNT may take fewer
 	HashMarginSince    = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
 	ForwardedTimeSince = 7 // AdminReply.LogTime and AdminReply.Calendar
+
+	ReturnDetailsSince = 7 // an undelivered item returns with its key's deadline, and with its job
 )

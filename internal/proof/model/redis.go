@@ -157,6 +157,9 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 			result.Size = uint64(i)
 			return result
 		}
+		if !c.Pipelined {
+			result.Taken = nil
+		}
 		result.Kind = execution.KindOf(o)
 		reply.Values = append(reply.Values, execution.EncodeReply(nil, result))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -109,12 +110,30 @@ func (r redisRules) pop(c native.Pop) execution.Reply {
 		return execution.Reply{}
 	}
 	return r.withList(c.Stack, func(s *Stack) execution.Reply {
+		var jobs []execution.TakenJob
+		rest := s.clone()
+		for i := range min(c.Count, s.Size()) {
+			if item := rest.take(c.End); item.Job != (keyspace.Job{}) || item.Deliveries > 0 {
+				jobs = append(jobs, execution.TakenJob{Index: i, Deliveries: item.Deliveries, Job: item.Job})
+			}
+		}
 		s, reply := s.pop(c)
+		r.reportTaken(&reply, s.Expires, s.Size() == 0, jobs)
 		if c.Count > 0 {
 			r.putList(c.Stack, s)
 		}
 		return reply
 	})
+}
+
+// reportTaken adds the key's deadline and the jobs to the reply of a pop that has taken something.
+func (r redisRules) reportTaken(
+	reply *execution.Reply, expires uint64, emptied bool, jobs []execution.TakenJob,
+) {
+	if r.ctx.Version >= api.ReturnDetailsSince && len(reply.Values) > 0 &&
+		(expires > 0 || len(jobs) > 0) {
+		reply.Taken = &execution.Taken{Expires: expires, Emptied: expires > 0 && emptied, Jobs: jobs}
+	}
 }
 
 func (r redisRules) move(c redis.Move) execution.Reply {

@@ -20,7 +20,9 @@ func (r redisRules) doToSet(argument any) execution.Reply {
 				seed = statemachine.Mix(seed, *r.draws)
 				*r.draws++
 			}
+			emptied := c.Count >= uint64(len(d.Members))
 			reply.Values = d.sample(seed, c.Count, true)
+			r.reportTaken(reply, d.Expires, emptied, nil)
 			r.doToMembers(redis.DeleteMembers{Typed: set(c.Name), Members: reply.Values})
 		})
 	case redis.SampleMembers:

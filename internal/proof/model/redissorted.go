@@ -116,11 +116,13 @@ func (r redisRules) popScored(c redis.PopScored) execution.Reply {
 	exists := func(name string) bool { return r.get(name) != nil }
 	name := names[max(0, slices.IndexFunc(names, exists))]
 	return r.withDict(sortedSet(name), func(d *Dict, reply *execution.Reply) {
+		expires := d.Expires
 		for _, m := range pageOf(d.Members, c.Highest, 0, c.Count) {
 			reply.Next, reply.Values = name, append(reply.Values, []byte(m.Name), []byte(m.Value))
 			d.delete(m.Name)
 			r.save(name, d)
 		}
+		r.reportTaken(reply, expires, len(d.Members) == 0, nil)
 	})
 }
 

@@ -102,8 +102,8 @@ func (s *returnSender) sendAll(ctx context.Context, pops []redis.Popped) {
 	s.refused = append(refused, s.refused...)
 }
 
-var errLargeItem = gateway.NewError(api.CodeValueTooLarge, "An item exceeds max-value-bytes, which "+
-	"was lowered after it was stored. Raise that setting, or finish the cluster's upgrade.")
+var errLargeItem = gateway.NewError(api.CodeValueTooLarge, "An item exceeds max-value-bytes, "+
+	"which was lowered after it was stored. Raise that setting, or finish the cluster's upgrade.")
 
 // send sends one request, and counts its items. After an error, none of them was put back.
 func (s *returnSender) send(

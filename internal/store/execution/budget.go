@@ -35,6 +35,8 @@ type Budget struct {
 	Walking bool
 	// InScript is set for the operations of a script.
 	InScript bool
+	// InTransaction is set for the steps of a MULTI.
+	InTransaction bool
 	// Whole forbids a pop to take fewer items than it would in Redis.
 	Whole bool
 

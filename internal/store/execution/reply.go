@@ -41,6 +41,7 @@ type Reply struct {
 	Moved  uint64      // items that were requeued
 	Object *ObjectInfo // of Describe and Clock
 	Page   *Page
+	Taken  *Taken // of a Redis pop; nil if it would be zero
 }
 
 // Rows returns the rows of the reply's Page, or nil.
@@ -134,6 +135,7 @@ const (
 	hasDelayed // Delayed and FirstID
 	hasJob
 	isPaused
+	hasTaken
 )
 
 // has says which optional fields a reply has.
@@ -150,6 +152,7 @@ func (r *Reply) has() uint64 {
 		mark(hasDelayed, r.Delayed|r.FirstID > 0) |
 		mark(hasJob, r.Job > 0) |
 		mark(isPaused, r.Paused) |
+		mark(hasTaken, r.Taken != nil) |
 		mark(hasPage, r.Page != nil) |
 		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
 }
@@ -216,6 +219,8 @@ func (r *Reply) Append(dst []byte) []byte {
 		dst = codec.Encode(dst, r.Page)
 	} else if fields&hasTxn != 0 {
 		dst = codec.Encode(dst, r.Txn)
+	} else if fields&hasTaken != 0 {
+		dst = codec.Encode(dst, r.Taken)
 	}
 	return dst
 }
@@ -272,6 +277,9 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	} else if fields&hasTxn != 0 {
 		r.Txn = &TxnReply{}
 		err = codec.Decode(d.Take(uint64(d.Len())), r.Txn)
+	} else if fields&hasTaken != 0 {
+		r.Taken = &Taken{}
+		err = codec.Decode(d.Take(uint64(d.Len())), r.Taken)
 	}
 	if err != nil {
 		d.Fail(err)
@@ -300,7 +308,7 @@ func (r *Reply) ResultBytes() (sum int) {
 	for _, row := range r.Rows() {
 		sum += len(row.Name) + len(row.Value) + len(row.Error)
 	}
-	return sum
+	return sum + r.Taken.Bytes()
 }
 
 // Cost is what it takes to build a reply, without the steps of a transaction.
@@ -308,20 +316,25 @@ func (r *Reply) Cost() int {
 	return r.ResultBytes() + keyspace.TouchCost*(len(r.Values)+len(r.Stacks)+len(r.Keys)+len(r.Rows()))
 }
 
-// Rope returns the encoding of a reply that has only values, of at least minBytes, or else nil.
+// Rope returns the encoding of a reply of at least minBytes that has only values and Taken, or
+// else nil.
 func (r *Reply) Rope(minBytes int) *api.Rope {
-	if r.has() != hasValues || r.ResultBytes() < minBytes {
+	fields := r.has()
+	if fields&^hasTaken != hasValues || r.ResultBytes() < minBytes {
 		return nil
 	}
 	var b api.RopeBuilder
 	head := []byte{byte(r.Kind), byte(r.Code)}
-	for _, n := range [...]uint64{hasValues, r.Size, uint64(len(r.Values))} {
+	for _, n := range [...]uint64{fields, r.Size, uint64(len(r.Values))} {
 		head = binary.AppendUvarint(head, n)
 	}
 	b.Append(head)
 	for _, value := range r.Values {
 		b.Append(binary.AppendUvarint(head[:0], uint64(len(value))))
 		b.Append(value)
+	}
+	if r.Taken != nil {
+		b.Append(codec.Encode(nil, r.Taken))
 	}
 	return b.Rope()
 }

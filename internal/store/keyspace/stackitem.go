@@ -15,6 +15,9 @@ type Item struct {
 	hasDetails bool // otherwise it has no job, and a run holds its age
 }
 
+// Deliveries returns how often the item has been given out since it entered its list.
+func (i *Item) Deliveries() uint64 { return i.deliveries }
+
 // history is what is known of an item that was given out and returned. In a deque, it is a row of
 // stacks.returned or a jobRow, under the position that the item has now.
 type history struct {
@@ -64,6 +67,18 @@ func (e *Editor) arriving(value string, h history, job Job) Item {
 // Put pushes an item without deliveries onto an end of a list that Change has returned.
 func (e *Editor) Put(l *List, end End, value string, job Job) {
 	e.put(l, end, e.arriving(value, history{}, job))
+}
+
+// Unpop is like Put, for an item that a pop has taken from that end. It keeps its deliveries.
+func (e *Editor) Unpop(l *List, end End, value string, job Job, deliveries uint64) {
+	item := e.arriving(value, history{deliveries: deliveries}, job)
+	if deliveries == 0 {
+		e.put(l, end, item)
+		return
+	}
+	e.stacks.edit(l)
+	l.insertOutermost(end, item)
+	e.stacks.edited(l)
 }
 
 // put is like Put, for an item that keeps its deliveries and its age.

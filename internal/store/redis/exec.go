@@ -131,7 +131,7 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 	if c.Pipelined || ctx.Version < api.RefusalsSince {
 		return steps(x, ctx, &c, false)
 	}
-	x.Whole = true
+	x.Whole, x.InTransaction = true, true
 	before, r := x.Checkpoint(), steps(x, ctx, &c, false)
 	if r.Code == execution.Refused {
 		x.RollBack(before)

@@ -106,13 +106,32 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
-	x.Values.Reset()
-	for range count {
-		x.Values.Add(x.Take(k, c.End).Value)
-	}
+	expires, jobs := k.Expires(), takeItems(x, k, c.End, count)
 	shrunk(x, k)
 	x.Effect.Took = true
-	return Reply{Size: k.Size(), Values: x.Values.All}
+	return Reply{Size: k.Size(), Values: x.Values.All, Taken: taken(x, expires, k.Size() == 0, jobs)}
+}
+
+// minJobsRoom is how many bytes of jobs a pop may report even if its values fill the reply.
+const minJobsRoom = 4 << 20
+
+// takeItems moves so many items to x.Values, and returns their jobs if the reply reports those. It
+// stops early once the jobs fill the reply, except in a pipeline or a trial, which take few items.
+func takeItems(
+	x *Execution, k *keyspace.List, end keyspace.End, count uint64,
+) (jobs []execution.TakenJob) {
+	x.Values.Reset()
+	room := max(x.Room(), minJobsRoom)
+	for i := uint64(0); i < count && (room > 0 || x.Whole); i++ {
+		item := x.Take(k, end)
+		x.Values.Add(item.Value)
+		if (item.Job != keyspace.Job{} || item.Deliveries() > 0) && reportsTaken(x) {
+			job := execution.TakenJob{Index: i, Deliveries: item.Deliveries(), Job: item.Job}
+			jobs = append(jobs, job)
+			room -= job.Bytes()
+		}
+	}
+	return jobs
 }
 
 // PopAny is a Pop from the first of several stacks that has an item. Reply.Next is its name.

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"sort"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -14,10 +16,10 @@ const (
 	maxReturnBytes = 512 << 10
 	elementBytes   = 32
 
-	// A Return drops the items at which it reaches a limit on its work, and in a full entry those
-	// limits are low (trial.go). So a request has at most maxTrialUnits (see units), which take under
-	// 200,000 steps. With a max-script-steps below ampleSteps, it has only minTrialUnits, which need
-	// no steps.
+	// A Return drops the items at which it reaches a limit on its work. Before api.ReturnDetailsSince,
+	// those limits are low in a full entry (trial.go).
+	// So a request then has at most maxTrialUnits (see units), which take under 200,000 steps. With a
+	// max-script-steps below ampleSteps, it has only minTrialUnits, which need no steps.
 	maxTrialUnits = 1024
 	minTrialUnits = maxFullEntryCost / execution.CostPerMember / sortedTrees
 	ampleSteps    = 1 << 20
@@ -26,7 +28,7 @@ const (
 // maxUnits returns the most units that one request may have.
 func maxUnits(version uint64, settings api.Settings) int {
 	switch {
-	case version < api.ReturnsSince:
+	case version < api.ReturnsSince, version >= api.ReturnDetailsSince:
 		return MaxMembers
 	case settings.WithScriptLimits().MaxScriptSteps < ampleSteps:
 		return minTrialUnits
@@ -44,7 +46,7 @@ func (p *Popped) units() int {
 
 // Bytes returns about the memory of the pop.
 func (p *Popped) Bytes() int {
-	sum := len(p.Name) + elementBytes*(1+len(p.Elements))
+	sum := len(p.Name) + elementBytes*(1+len(p.Elements)) + p.Taken.Bytes()
 	for _, element := range p.Elements {
 		sum += len(element)
 	}
@@ -55,6 +57,16 @@ func (p *Popped) Bytes() int {
 func (p *Popped) Slice(from, to int) Popped {
 	part := *p
 	part.Elements = p.Elements[from*p.Width() : to*p.Width()]
+	part.Taken.Jobs = nil
+	jobs := p.Taken.Jobs
+	first := sort.Search(len(jobs), func(i int) bool { return jobs[i].Index >= uint64(from) })
+	for _, job := range jobs[first:] {
+		if job.Index >= uint64(to) {
+			break
+		}
+		job.Index -= uint64(from)
+		part.Taken.Jobs = append(part.Taken.Jobs, job)
+	}
 	return part
 }
 

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -20,7 +21,7 @@ var returnOperations = since(api.ReturnsSince,
 )
 
 // Return puts back items that reached no client. Only a node sends it. Reply.Size is the number of
-// items that it has dropped, because their name was purged or has another type.
+// items that it has dropped, because their name was purged, has expired or has another type.
 type Return struct {
 	noFields
 	Pops []Popped // the latest first
@@ -33,10 +34,23 @@ type Popped struct {
 	End      keyspace.End // of a list
 	Op       uint64       // a purge after this op came after the pop
 	Elements [][]byte     // as in the pop's reply: in a sorted set, members and scores in turn
+
+	Taken execution.Taken // from api.ReturnDetailsSince on; Return encodes it
 }
 
 // Record encodes or decodes the command.
-func (c *Return) Record(r *codec.Record) { codec.List(r, &c.Pops) }
+func (c *Return) Record(r *codec.Record) {
+	codec.List(r, &c.Pops)
+	r.Optional(c.hasDetails, func() {
+		for i := range c.Pops {
+			c.Pops[i].Taken.Record(r)
+		}
+	})
+}
+
+func (c *Return) hasDetails() bool {
+	return slices.ContainsFunc(c.Pops, func(p Popped) bool { return !p.Taken.IsZero() })
+}
 
 // Record encodes or decodes the pop.
 func (p *Popped) Record(r *codec.Record) {
@@ -85,17 +99,81 @@ func (p *Popped) Inverse() any {
 }
 
 func returnPops(x *Execution, ctx *statemachine.Context, c Return) (r Reply) {
+	if ctx.Version >= api.ReturnDetailsSince {
+		x.SetLimits(MaxWriteCost, x.Room()) // also in a trial: the size of the request bounds its work
+	} else if c.hasDetails() {
+		return Reply{Code: execution.BadRequest}
+	}
 	anySize := *ctx // the setting may have been lowered since an item was stored
 	anySize.Settings.MaxValueBytes = api.MaxRequestBytes
 	for _, p := range c.Pops {
 		x.Select(int(p.Database % operation.Databases))
-		inverse := p.Inverse()
-		if x.PurgedSince(p.Name, p.Op) ||
-			declared.Of(inverse).DoValue(x, &anySize, inverse).Code != execution.OK {
+		if x.PurgedSince(p.Name, p.Op) || !p.putBack(x, &anySize) {
 			r.Size += uint64(p.Items())
 		}
 	}
 	return r
+}
+
+// putBack reports whether it has put the items back.
+//
+// A key that is absent gets the deadline that it had at the pop. One that exists keeps its own: a
+// client has set that since, or has stored items that must not expire with these.
+func (p *Popped) putBack(x *Execution, ctx *statemachine.Context) bool {
+	isAbsent := lookUp(x, p.Name).Type == 0
+	if x.Expired(p.Taken.Expires) && (isAbsent || p.Taken.Emptied) {
+		return false
+	}
+	if !p.addItems(x, ctx) {
+		return false
+	}
+	if o := lookUp(x, p.Name); isAbsent && o.Type != 0 && p.Taken.Expires > 0 {
+		x.SetDeadline(&o, p.Taken.Expires)
+	}
+	return true
+}
+
+func (p *Popped) addItems(x *Execution, ctx *statemachine.Context) bool {
+	if p.Type == keyspace.Stack && len(p.Taken.Jobs) > 0 {
+		return p.restoreJobs(x)
+	}
+	inverse := p.Inverse()
+	return declared.Of(inverse).DoValue(x, ctx, inverse).Code == execution.OK
+}
+
+// restoreJobs is like the push of Inverse, and gives the items their jobs and deliveries.
+func (p *Popped) restoreJobs(x *Execution) bool {
+	k, code := listToChange(x, p.Name)
+	if code != execution.OK && code != execution.NoSuchStack || !p.End.Valid() || p.Items() == 0 {
+		return false
+	}
+	k = open(x, p.Name, k)
+	jobs := p.Taken.Jobs
+	for i, value := range slices.Backward(p.Elements) {
+		var job execution.TakenJob
+		if last := len(jobs) - 1; last >= 0 && jobs[last].Index == uint64(i) {
+			job, jobs = jobs[last], jobs[:last]
+		}
+		job.Error = strings.Clone(job.Error)
+		x.Unpop(k, p.End, string(value), job.Job, job.Deliveries)
+		x.Cost += job.Bytes() + len(value)
+	}
+	x.Offer(k.Name(), p.Items())
+	return true
+}
+
+// reportsTaken reports whether the reply to a pop has Reply.Taken. No node puts back the items of a
+// script or a MULTI.
+func reportsTaken(x *Execution) bool {
+	return x.Version >= api.ReturnDetailsSince && !x.InScript && !x.InTransaction
+}
+
+// taken returns the Reply.Taken of a pop from a key with a deadline, or with 0 for none.
+func taken(x *Execution, expires uint64, emptied bool, jobs []execution.TakenJob) *execution.Taken {
+	if expires == 0 && len(jobs) == 0 || !reportsTaken(x) {
+		return nil
+	}
+	return &execution.Taken{Expires: expires, Emptied: emptied && expires > 0, Jobs: jobs}
 }
 
 // IsPop reports whether an operation takes items out of the store, so that only its reply has them.
@@ -138,6 +216,9 @@ func PoppedBy(command, reply []byte, op uint64) (all []Popped) {
 func poppedByStep(step, reply []byte) Popped {
 	r, _ := execution.DecodeReply(reply)
 	p := Popped{Database: uint64(operation.DatabaseOf(step)), Elements: r.Values}
+	if r.Taken != nil {
+		p.Taken = *r.Taken
+	}
 	switch a, _ := StepOf(step).Decode(step); c := a.(type) {
 	case *native.Pop:
 		p.Typed, p.End = Typed{c.Stack, keyspace.Stack}, c.End

@@ -122,7 +122,7 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 	}
 	d.Save()
 	x.Effect.Took = true
-	return Reply{Values: x.Values.All}
+	return Reply{Values: x.Values.All, Taken: taken(x, d.Expires(), d.Len() == 0, nil)}
 }
 
 // SampleMembers asks for Count random members of a set. If Distinct, there may be fewer.

@@ -155,7 +155,7 @@ func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 	d.DeleteRange(ranks{0, d.Len()}.page(0, uint64(count), c.Highest).from, count)
 	d.Save()
 	x.Effect.Took = true
-	return Reply{Values: x.Values.All, Next: name}
+	return Reply{Values: x.Values.All, Next: name, Taken: taken(x, d.Expires(), d.Len() == 0, nil)}
 }
 
 // GetRank asks for the rank of a member of a sorted set (Reply.Size). The code is NoSuchKey if the
