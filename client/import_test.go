@@ -278,6 +278,16 @@ func TestImportOvertakenByAnotherRun(t *testing.T) {
 	}
 }
 
+func TestImportWithTheDefaultModeByName(t *testing.T) {
+	n, e := newImportNode(t), longStack("jobs")
+	_, err := n.Push(t.Context(), "jobs", [][]byte{[]byte("old")}, client.PushOptions{})
+	must(err)
+	_, err = n.Import(t.Context(), strings.NewReader(e.line()), client.ImportOptions{Mode: "refuse"})
+	if !errors.Is(err, client.ErrExists) {
+		t.Errorf("the import of an existing name returns %v", err)
+	}
+}
+
 func TestImportBesideOtherWriters(t *testing.T) {
 	n, e := newImportNode(t), longStack("jobs")
 	push := func() {

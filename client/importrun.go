@@ -13,6 +13,9 @@ import (
 
 const importPath, checkPath = "/v1/import", "/v1/import/check"
 
+// importRefuse is the node's name for the default mode.
+const importRefuse ImportMode = "refuse"
+
 // A batch takes a node a few milliseconds, so other clients hardly wait for it.
 const maxImportElements, maxImportBytes = 4096, 512 << 10
 
@@ -273,7 +276,7 @@ func (r *importRun) noteConflict(b *importBatch) error {
 		return nil
 	}
 	p := b.parts[r.last.Conflict-1]
-	if r.options.Mode == "" {
+	if cmp.Or(r.options.Mode, importRefuse) == importRefuse { // the node would never get past it
 		return &ImportError{p.line, fmt.Sprintf("the name %s already exists", p), ErrExists}
 	}
 	r.result.ConflictLine = cmp.Or(r.result.ConflictLine, p.line)
@@ -286,7 +289,7 @@ func (r *importRun) request(path, action string, b *importBatch, reply *importRe
 		method: http.MethodPost, path: path, body: b.body, contentType: bytesType,
 		write: path == importPath, idempotent: true, query: url.Values{
 			"id": {r.input.progressID()}, "prefix": {string(r.input.prefix)}, "action": {action},
-			"mode": {string(cmp.Or(r.options.Mode, "refuse"))},
+			"mode": {string(cmp.Or(r.options.Mode, importRefuse))},
 		},
 	}
 	setNumber(k.query, "from", b.from)
