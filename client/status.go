@@ -68,6 +68,13 @@ type Member struct {
 	// Responding reports that the member is connected and, if the node expects regular messages from
 	// it, sends them. Nodes of release 0.2 and earlier never set it.
 	Responding bool `json:"responding,omitempty"`
+
+	// Name is the member's name, or "" if it has none.
+	Name string `json:"name,omitempty"`
+	// NonVoter reports that the member is a read replica, which never votes or leads until
+	// PromoteMember is called. A member with neither Voter nor NonVoter is a learner, which the leader
+	// promotes once it has caught up.
+	NonVoter bool `json:"non_voter,omitempty"`
 }
 
 // StatusOptions are the options of Client.Status.

@@ -35,6 +35,11 @@ type AdminRequest struct {
 	TimeoutMs   uint64  `json:"timeout_ms,omitempty"`
 	Stale       bool    `json:"-"` // list: take what the node asked has applied
 
+	// Name and NonVoter are those of a node that joins. They need cluster version 7, because an older
+	// leader would ignore them.
+	Name     string `json:"name,omitempty"`
+	NonVoter bool   `json:"non_voter,omitempty"`
+
 	Query    string    `json:"query,omitempty"` // read; in base64
 	Kind     QueryKind `json:"kind,omitempty"`
 	MinIndex uint64    `json:"min_index,omitempty"`

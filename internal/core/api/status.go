@@ -134,6 +134,10 @@ type MemberStatus struct {
 	// answering node regularly. Followers send nothing to each other.
 	Responding bool `json:"responding,omitempty"`
 
+	Name string `json:"name,omitempty"`
+	// NonVoter is set for a member that is no voter, and becomes one only at an operator's request.
+	NonVoter bool `json:"non_voter,omitempty"`
+
 	Sentinel  string `json:"-"` // see wire.Hello
 	StartedMs uint64 `json:"-"`
 }

@@ -89,5 +89,8 @@ const (
 	HashMarginSince    = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
 	ForwardedTimeSince = 7 // AdminReply.LogTime and AdminReply.Calendar
 
+	NamesSince     = 7 // the roster has the names of members
+	NonVotersSince = 7 // the roster marks non-voters; only voters count in a comparison of states
+
 	ReturnDetailsSince = 7 // an undelivered item returns with its key's deadline, and with its job
 )

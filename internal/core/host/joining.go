@@ -208,8 +208,12 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 	if h.Features&wire.FeatureRepair != 0 {
 		return api.AdminRequest{Op: api.AdminRepair, Node: h.Node, Incarnation: h.Incarnation}, verdict
 	}
+	if h.NonVoter && m.self.Version < api.NonVotersSince { // the leader may run an older release
+		return q, members.JoinRefused(members.TooEarly(m.self.Version).Reply())
+	}
 	return api.AdminRequest{
 		Op: api.AdminJoin, Node: h.Node, Peer: h.Peer, Incarnation: h.Incarnation, Knows: h.Supports(),
+		Name: h.Name, NonVoter: h.NonVoter,
 	}, m.self.Outdated(h)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -125,8 +126,8 @@ func (v *View) Status() api.Status {
 		s.Settings = at.Settings
 	}
 	s.Joint = len(r.Members.Next) > 0
+	s.Members = append(s.Members, v.Members(r.Members)...)
 	for _, id := range r.Members.All() {
-		s.Members = append(s.Members, v.Member(r.Members, id))
 		if v.Contact(uint64(id)).HoldsUpgrades {
 			s.HeldBy = append(s.HeldBy, uint64(id))
 		}
@@ -142,6 +143,19 @@ func (v *View) member(id uint64, voter bool) api.MemberStatus {
 		m.ContactMs = &c.QuietMs
 	}
 	return m
+}
+
+// Members returns a row for each member of a configuration.
+func (v *View) Members(of raft.Members) (rows []api.MemberStatus) {
+	roster := members.RosterOf(of)
+	for _, id := range of.All() {
+		row := v.Member(of, id)
+		held, _ := roster.Holder(row.ID)
+		row.Name = held.Name
+		row.NonVoter = held.NonVoter
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 // Member is what the node says of a member: with what it knows of its log, if it leads.

@@ -58,9 +58,7 @@ func (m *Membership) describe(
 		Term: uint64(s.Hard.CurrentTerm), Index: uint64(index),
 	}
 	v := m.View(now, *s)
-	for _, id := range of.All() {
-		out.Members = append(out.Members, v.Member(of, id))
-	}
+	out.Members = v.Members(of)
 	listed := members.RosterOf(of)
 	for _, e := range listed {
 		vacant := listed.Vacant(e.Node)

@@ -14,7 +14,7 @@ func TestLegible(t *testing.T) {
 		{Node: 1, Incarnation: who("a")},
 	}.Encode(nil)}
 	later := good
-	later.Directory = append([]byte{good.Directory[0] + 1}, good.Directory[1:]...)
+	later.Directory = append([]byte{extendedFormat + 1}, good.Directory[1:]...)
 	entry := func(m raft.Members) raft.Entry {
 		return raft.Entry{Index: 7, Kind: raft.EntryConfig, Data: raft.EncodeMembers(nil, m)}
 	}

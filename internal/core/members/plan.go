@@ -29,9 +29,9 @@ func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 			return invited(s, r, q)
 		}, nil
 	case api.AdminJoin:
-		if !Valid(q.Incarnation, q.Peer) || q.Incarnation == "" || q.Node == 0 {
+		if !joinerOf(q).valid() || q.Incarnation == "" {
 			return nil, Refuse(api.CodeBadCommand,
-				"the join request lacks a valid node ID, data directory ID or peer address")
+				"the join request lacks a valid node ID, data directory ID, peer address or name")
 		}
 		return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 			return admitted(s, r, q)
@@ -109,9 +109,16 @@ func invited(s raft.Status, r Roster, q api.AdminRequest) (raft.Members, *Refusa
 	return with(slices.Clone(s.Members.Voters), slices.Clone(s.Members.Learners), next), nil
 }
 
+// joinerOf returns the entry that a request to join asks for.
+func joinerOf(q api.AdminRequest) Entry {
+	return Entry{
+		Node: q.Node, Incarnation: q.Incarnation, Peer: q.Peer, Name: q.Name, NonVoter: q.NonVoter,
+	}
+}
+
 // admitted lets a directory in as a learner: it gets the log, and counts for nothing yet.
 func admitted(s raft.Status, r Roster, q api.AdminRequest) (raft.Members, *Refusal) {
-	next, e, err := r.Admit(q.Node, q.Incarnation, q.Peer, IsMember(s.Members, q.Node))
+	next, e, err := r.Admit(joinerOf(q), IsMember(s.Members, q.Node))
 	switch {
 	case errors.Is(err, errMember):
 		return raft.Members{}, Refuse(api.CodeMemberExists, "node %d is already a member with a "+

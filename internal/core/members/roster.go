@@ -13,6 +13,11 @@ type Entry struct {
 	Generation  uint64 // counts the directories under this number, from 0
 	Incarnation string // of the directory; "": the number waits for one
 	Peer        string // host:port at which it was found last; a hint, "" for not known
+
+	// From cluster version 7 on. A replacement inherits these from the directory before it.
+	Name     string // "": the member has none
+	NonVoter bool   // the member stays a learner until an operator promotes it
+	Promoted bool   // it was a non-voter, and its own request never makes it one again
 }
 
 // Roster lists all directories that ever were members, with their numbers and addresses. It travels
@@ -88,29 +93,31 @@ func (r Roster) last(node uint64) (at int, ok bool) {
 
 // Admit returns a roster in which a directory has a number that is new or waits for one, and its
 // entry. If the directory has the number already, nothing changes. member says whether the number
-// is a member's.
-func (r Roster) Admit(node uint64, incarnation, peer string, member bool) (Roster, Entry, error) {
-	if e, ok := r.Find(node, incarnation); ok {
-		if held, _ := r.Holder(node); member && held == e {
+// is a member's. The joiner's Generation and Promoted must be zero.
+func (r Roster) Admit(joiner Entry, member bool) (Roster, Entry, error) {
+	if e, ok := r.Find(joiner.Node, joiner.Incarnation); ok {
+		if held, _ := r.Holder(joiner.Node); member && held == e {
 			return r, e, nil
 		}
 		return nil, Entry{}, errGone
 	}
-	last, known := r.last(node)
+	last, known := r.last(joiner.Node)
 	switch {
 	case known && r[last].Incarnation != "" && member:
 		return nil, Entry{}, errMember
 	case known && r[last].Incarnation != "":
 		return nil, Entry{}, errSpent
 	}
-	e := Entry{Node: node, Incarnation: incarnation, Peer: peer}
 	out := slices.Clone(r)
-	if known {
-		e.Generation = r[last].Generation
-		out[last] = e
-		return out, e, nil
+	if !known {
+		return out.insert(joiner), joiner, nil
 	}
-	return out.insert(e), e, nil
+	e := &out[last]
+	e.Incarnation = joiner.Incarnation
+	e.Peer = joiner.Peer
+	e.Name = cmp.Or(joiner.Name, e.Name)
+	e.NonVoter = e.NonVoter || joiner.NonVoter && !e.Promoted
+	return out, *e, nil
 }
 
 // Invite returns a roster in which a new number, or one whose directory is to be replaced, waits
@@ -119,7 +126,9 @@ func (r Roster) Invite(node uint64, peer string, replace bool) (Roster, error) {
 	last, known := r.last(node)
 	e := Entry{Node: node, Peer: peer}
 	if known {
-		e.Generation = r[last].Generation
+		e = r[last]
+		e.Incarnation = ""
+		e.Peer = peer
 		switch {
 		case r[last].Incarnation == "":
 			out := slices.Clone(r)
@@ -140,6 +149,16 @@ func (r Roster) Withdraw(node uint64) Roster {
 	return slices.DeleteFunc(slices.Clone(r), func(e Entry) bool {
 		return e.Node == node && e.Incarnation == ""
 	})
+}
+
+// Update returns a roster in which change has been applied to a number's newest entry, if there is
+// one. change must not touch Node or Generation.
+func (r Roster) Update(node uint64, change func(*Entry)) Roster {
+	out := slices.Clone(r)
+	if last, known := out.last(node); known {
+		change(&out[last])
+	}
+	return out
 }
 
 // Located returns a roster whose numbers' newest entries have the addresses that where gives.

@@ -5,13 +5,26 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
-// version begins every encoded roster.
-const version = 1
+// The formats of a roster. An encoded roster begins with its format.
+const (
+	plainFormat    = 1
+	extendedFormat = 2 // entries have flags and a name; from cluster version 7 on
+)
+
+// The flags of an entry in extendedFormat. At most one of them is set.
+const (
+	flagNonVoter = 1
+	flagPromoted = 2
+)
+
+// MaxNameBytes is the longest name that a roster can hold.
+const MaxNameBytes = 255
 
 // Bounds of what is read.
 const (
@@ -23,12 +36,30 @@ const (
 // ErrMalformed is wrapped by every error of DecodeRoster.
 var ErrMalformed = errors.New("cannot decode the member list")
 
-// Encode appends a roster: a version byte, a 4-byte count, then for each entry its number (8), its
-// generation (4), 1 and 16 bytes of incarnation or 0, a 2-byte length and its address; little
-// endian. It panics on an incarnation that is not 32 hexadecimal digits, and on an address that is
-// too long: both are checked where they enter.
+// format returns the lowest format that can hold the roster.
+func (r Roster) format() byte {
+	if slices.ContainsFunc(r, func(e Entry) bool { return e.Name != "" || e.flags() != 0 }) {
+		return extendedFormat
+	}
+	return plainFormat
+}
+
+func (e Entry) flags() (flags byte) {
+	if e.NonVoter {
+		flags |= flagNonVoter
+	}
+	if e.Promoted {
+		flags |= flagPromoted
+	}
+	return flags
+}
+
+// Encode appends a roster, as docs/internals/formats.md describes under "Directory". It panics on
+// an incarnation that is not 32 hexadecimal digits, and on an address or name that is too long:
+// these are checked where they enter.
 func (r Roster) Encode(dst []byte) []byte {
-	dst = append(dst, version)
+	format := r.format()
+	dst = append(dst, format)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(r)))
 	for _, e := range r {
 		assert(e.valid(), "an entry that cannot be read back")
@@ -42,6 +73,10 @@ func (r Roster) Encode(dst []byte) []byte {
 		}
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(e.Peer)))
 		dst = append(dst, e.Peer...)
+		if format == extendedFormat {
+			dst = append(dst, e.flags(), byte(len(e.Name)))
+			dst = append(dst, e.Name...)
+		}
 	}
 	return dst
 }
@@ -56,7 +91,8 @@ func (e Entry) valid() bool {
 	whole := e.Incarnation == "" ||
 		err == nil && len(b) == incarnationBytes && hex.EncodeToString(b) == e.Incarnation
 	return whole && e.Node > 0 && e.Generation <= MaxGeneration && len(e.Peer) <= maxPeerBytes &&
-		utf8.ValidString(e.Peer)
+		utf8.ValidString(e.Peer) && len(e.Name) <= MaxNameBytes && utf8.ValidString(e.Name) &&
+		!(e.NonVoter && e.Promoted)
 }
 
 // DecodeRoster reads what Encode wrote; b is that and no more. Nothing aliases b. No bytes are an
@@ -65,8 +101,10 @@ func DecodeRoster(b []byte) (Roster, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
-	if b[0] != version {
-		return nil, fmt.Errorf("%w: version %d, expected %d", ErrMalformed, b[0], version)
+	format := b[0]
+	if format != plainFormat && format != extendedFormat {
+		return nil, fmt.Errorf("%w: version %d, expected %d or %d", ErrMalformed, format, plainFormat,
+			extendedFormat)
 	}
 	d := codec.NewDecoder(b[1:])
 	count := int(d.Uint32())
@@ -80,16 +118,26 @@ func DecodeRoster(b []byte) (Roster, error) {
 			e.Incarnation = hex.EncodeToString(d.Take(incarnationBytes))
 		}
 		e.Peer = string(d.Take(uint64(d.Uint16())))
+		var flags byte
+		if format == extendedFormat {
+			flags = d.Byte()
+			e.NonVoter = flags == flagNonVoter
+			e.Promoted = flags == flagPromoted
+			e.Name = string(d.Take(uint64(d.Byte())))
+		}
 		if d.Err() != nil {
 			break
 		}
-		if !e.valid() || len(r) > 0 && compare(r[len(r)-1], e) >= 0 {
+		if !e.valid() || flags != e.flags() || len(r) > 0 && compare(r[len(r)-1], e) >= 0 {
 			return nil, fmt.Errorf("%w: entry %d is invalid or out of order", ErrMalformed, len(r))
 		}
 		r = append(r, e)
 	}
 	if err := d.End(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
+	}
+	if r.format() != format {
+		return nil, fmt.Errorf("%w: version %d without a name or a flag", ErrMalformed, format)
 	}
 	return r, nil
 }

@@ -9,13 +9,60 @@ import (
 
 func sample() Roster {
 	return Roster{
-		{1, 0, who("a"), "10.0.0.1:1"}, {1, 1, who("b"), "10.0.0.1:1"},
-		{2, 0, who("c"), ""}, {3, 7, "", "host:3"},
+		{Node: 1, Incarnation: who("a"), Peer: "10.0.0.1:1"},
+		{Node: 1, Generation: 1, Incarnation: who("b"), Peer: "10.0.0.1:1"},
+		{Node: 2, Incarnation: who("c")}, {Node: 3, Generation: 7, Peer: "host:3"},
+	}
+}
+
+func extendedSample() Roster {
+	r := sample()
+	r[1].Name = "zürich"
+	r[2].NonVoter = true
+	r[3].Promoted = true
+	return r
+}
+
+func TestEncodingUsesTheLowestFormat(t *testing.T) {
+	const head = "\x01\x00\x00\x00" + "\x07\x00\x00\x00\x00\x00\x00\x00" + "\x00\x00\x00\x00" +
+		"\x00" + "\x01\x00p"
+	for e, want := range map[Entry]string{
+		{Node: 7, Peer: "p"}:                 "\x01" + head,
+		{Node: 7, Peer: "p", Name: "ab"}:     "\x02" + head + "\x00\x02ab",
+		{Node: 7, Peer: "p", NonVoter: true}: "\x02" + head + "\x01\x00",
+		{Node: 7, Peer: "p", Promoted: true}: "\x02" + head + "\x02\x00",
+	} {
+		if got := string(Roster{e}.Encode(nil)); got != want {
+			t.Errorf("%+v: %q, want %q", e, got, want)
+		}
+	}
+	for _, tail := range []string{"\x00\x00", "\x03\x01a", "\x04\x01a", "\x00\x01\xff"} {
+		if r, err := DecodeRoster([]byte("\x02" + head + tail)); err == nil {
+			t.Errorf("%q is read as %+v", tail, r)
+		}
+	}
+}
+
+func TestReplacementInheritsNameAndRole(t *testing.T) {
+	for _, c := range []struct{ before, joiner, want Entry }{
+		{Entry{Name: "a", NonVoter: true}, Entry{}, Entry{Name: "a", NonVoter: true}},
+		{Entry{Name: "a"}, Entry{Name: "b", NonVoter: true}, Entry{Name: "b", NonVoter: true}},
+		{Entry{Promoted: true}, Entry{NonVoter: true}, Entry{Promoted: true}},
+	} {
+		c.before.Node, c.before.Incarnation = 4, who("a")
+		c.joiner.Node, c.joiner.Incarnation = 4, who("b")
+		c.want.Node, c.want.Incarnation, c.want.Generation = 4, who("b"), 1
+		r, _ := Roster{c.before}.Invite(4, "", true)
+		r, _ = r.Invite(4, "h:4", false)
+		r, got, err := r.Admit(c.joiner, false)
+		if err != nil || got != c.want || !slices.Equal(r, Roster{c.before, c.want}) {
+			t.Errorf("%+v: %+v in %+v, %v", c, got, r, err)
+		}
 	}
 }
 
 func TestEncodingRoundTrip(t *testing.T) {
-	for _, r := range []Roster{{}, sample(), sample()[2:3]} {
+	for _, r := range []Roster{{}, sample(), sample()[2:3], extendedSample()} {
 		b := r.Encode(nil)
 		got, err := DecodeRoster(b)
 		if err != nil || !slices.Equal(got, r) {
@@ -38,6 +85,7 @@ func TestEncodingRoundTrip(t *testing.T) {
 func FuzzDecodeRoster(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(sample().Encode(nil))
+	f.Add(extendedSample().Encode(nil))
 	f.Add([]byte{1, 255, 255, 255, 255})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := DecodeRoster(b)
@@ -58,7 +106,7 @@ func TestNumbersAreUsedOnce(t *testing.T) {
 	var r Roster
 	admit := func(node uint64, by string, member bool, want error) Entry {
 		t.Helper()
-		next, e, err := r.Admit(node, who(by), "", member)
+		next, e, err := r.Admit(Entry{Node: node, Incarnation: who(by)}, member)
 		if !errors.Is(err, want) {
 			t.Fatalf("node %d, directory %s: %v, want %v", node, by, err, want)
 		}

@@ -18,8 +18,8 @@ func KnownToAll(c *Configuration, told func(Entry) uint64) uint64 {
 }
 
 // Current adds to the plan for a request that a joiner must be able to read the log, and that a
-// replacement must name the directory that it removes. version returns the cluster's version when
-// the plan is carried out.
+// replacement must name the directory that it removes. It also refuses a roster that the cluster's
+// version does not have yet. version returns that version when the plan is carried out.
 func Current(plan Plan, q api.AdminRequest, version func() uint64) Plan {
 	return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 		if needs := version(); q.Op == api.AdminJoin && q.Knows < needs {
@@ -35,6 +35,17 @@ func Current(plan Plan, q api.AdminRequest, version func() uint64) Plan {
 				"replacement was requested, and stays: request it again only if this data directory is "+
 				"lost too", q.Node)
 		}
-		return plan(s, r)
+		to, verdict := plan(s, r)
+		if version() < api.NonVotersSince && RosterOf(to).format() > r.format() {
+			return raft.Members{}, TooEarly(version())
+		}
+		return to, verdict
 	}
+}
+
+// TooEarly refuses a name or a non-voter in a cluster whose version has neither.
+func TooEarly(version uint64) *Refusal {
+	return Refuse(api.CodeNeedsUpgrade, "non-voters and names of members need cluster version %d, "+
+		"but this cluster is at version %d: upgrade all nodes, and run them without --hold-upgrades",
+		api.NonVotersSince, max(1, version))
 }

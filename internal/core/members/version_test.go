@@ -75,3 +75,18 @@ func TestLateReplacementSparesTheJoiner(t *testing.T) {
 		}
 	}
 }
+
+func TestExtendedRosterWaitsForItsVersion(t *testing.T) {
+	s, r := aLeader()
+	for _, q := range []api.AdminRequest{{NonVoter: true}, {Name: "a"}} {
+		q.Op, q.Node, q.Incarnation, q.Knows = api.AdminJoin, 9, who("9"), 7
+		for version, want := range map[uint64]api.Code{6: api.CodeNeedsUpgrade, 7: ""} {
+			plan, _ := PlanFor(q, 30)
+			to, refused := Current(plan, q, func() uint64 { return version })(s, r)
+			e, admitted := RosterOf(to).Holder(9)
+			if code(refused) != want || admitted != (want == "") || admitted && e != joinerOf(q) {
+				t.Errorf("%+v at version %d: %+v, %+v", q, version, e, refused)
+			}
+		}
+	}
+}

@@ -40,6 +40,12 @@ type Hello struct {
 	OriginIndex, OriginTerm uint64
 
 	Service string // the name of the node's application; "" in releases 0.1 and 0.2
+
+	Name string // the name that the node was started with; "" up to release 0.5
+	// NonVoter asks to be admitted as a non-voter; only a node without a cluster sets it. Incarnation
+	// is then encoded within this field. So an older release, which would admit the node as a voter,
+	// finds no incarnation and refuses.
+	NonVoter bool
 }
 
 // FeatureShip, in a dialer's Hello, says that the connection is to carry one snapshot instead of
@@ -118,6 +124,8 @@ const (
 	tagMaxVersion  = 13
 	tagSentinel    = 14
 	tagStarted     = 15
+	tagName        = 16
+	tagNonVoter    = 17
 )
 
 // The tagged fields of a HelloReply.
@@ -136,7 +144,9 @@ func EncodeHello(dst []byte, h Hello) []byte {
 	dst = appendU64(dst, h.To)
 	dst = appendU64(dst, h.Boot)
 	dst = appendTagged(dst, tagCluster, h.Cluster)
-	dst = appendTagged(dst, tagIncarnation, h.Incarnation)
+	if !h.NonVoter {
+		dst = appendTagged(dst, tagIncarnation, h.Incarnation)
+	}
 	dst = appendTagged(dst, tagPeer, h.Peer)
 	dst = appendTagged(dst, tagHTTP, h.HTTP)
 	dst = appendTagged(dst, tagRESP, h.RESP)
@@ -149,7 +159,12 @@ func EncodeHello(dst []byte, h Hello) []byte {
 	dst = appendTagged(dst, tagService, h.Service)
 	dst = appendTaggedNumber(dst, tagMaxVersion, h.MaxVersion)
 	dst = appendTagged(dst, tagSentinel, h.Sentinel)
-	return appendTaggedNumber(dst, tagStarted, h.StartedMs)
+	dst = appendTaggedNumber(dst, tagStarted, h.StartedMs)
+	dst = appendTagged(dst, tagName, h.Name)
+	if h.NonVoter {
+		dst = appendBytes(append(dst, tagNonVoter), []byte(h.Incarnation))
+	}
+	return dst
 }
 
 // appendTaggedNumber appends a tagged u64, unless it is 0.
@@ -209,6 +224,11 @@ func DecodeHello(b []byte) (Hello, error) {
 			h.Sentinel = c.text(value)
 		case tagStarted:
 			h.StartedMs = c.number(value)
+		case tagName:
+			h.Name = c.text(value)
+		case tagNonVoter:
+			h.NonVoter = true
+			h.Incarnation = c.text(value)
 		}
 	}
 	if err := c.err("hello"); err != nil {

@@ -13,6 +13,7 @@ func hellos() []Hello {
 	return []Hello{
 		{},
 		{Protocol: 1, Node: 2, To: 3},
+		{Protocol: 1, Node: 4, Incarnation: strings.Repeat("i", 32), Name: "zürich", NonVoter: true},
 		{
 			Protocol: Protocol, Node: 1, To: 2, Boot: 3, Life: 4, Features: 1 << 63, MaxVersion: 6,
 			Cluster: strings.Repeat("c", 32), Incarnation: strings.Repeat("i", 32),
@@ -103,5 +104,16 @@ func TestHellosThatNobodyWritesAreRefused(t *testing.T) {
 	nested := append([]byte{Version, kindHelloReply, tagHello, 2, 0, 0, 0}, Version, kindHello)
 	if _, err := DecodeHelloReply(nested); !errors.Is(err, ErrMalformed) {
 		t.Errorf("an answer with a cut hello in it: %v", err)
+	}
+}
+
+// Release 0.5 skips the tag of a non-voter. It must then find no incarnation, or it would admit a
+// voter.
+func TestHelloOfNonVoterHasNoIncarnationForOlderReleases(t *testing.T) {
+	const incarnation = "0123456789abcdef0123456789abcdef"
+	body := EncodeHello(nil, Hello{Node: 4, Incarnation: incarnation, NonVoter: true})
+	body[len(body)-len(incarnation)-5] = 200 // a tag that this release does not know either
+	if got, err := DecodeHello(body); err != nil || got != (Hello{Node: 4}) {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
