@@ -18,17 +18,27 @@ const (
 )
 
 // longValue is a value that only grows at its end. Its bytes never change, so snapshots and
-// watchers share them.
+// watchers share them. A draft is the exception: see keydraft.go.
 type longValue struct {
 	bytes     []byte
-	chunkHash uint64 // of all whole chunks
+	chunkHash uint64 // of all whole chunks; meaningless in a draft
+	draft     *draft // nil unless it is one
 }
 
 // append returns the value with more bytes. It uses the spare capacity of v, so of two results for
 // one v only the later is valid; the earlier must have been rolled back.
 func (v longValue) append(more []byte) longValue {
 	hashed := v.hashedBytes()
-	for v.bytes = append(v.bytes, more...); hashed < v.hashedBytes(); hashed += longChunkBytes {
+	v.bytes = append(v.bytes, more...)
+	if v.draft != nil {
+		return v
+	}
+	return v.hashChunks(hashed)
+}
+
+// hashChunks returns the value with a chunkHash that also covers the chunks from an offset on.
+func (v longValue) hashChunks(hashed int) longValue {
+	for ; hashed < v.hashedBytes(); hashed += longChunkBytes {
 		v.chunkHash = statemachine.HashBytes(v.chunkHash, v.bytes[hashed:hashed+longChunkBytes])
 	}
 	return v
@@ -37,20 +47,25 @@ func (v longValue) append(more []byte) longValue {
 func (v longValue) hashedBytes() int { return len(v.bytes) - len(v.bytes)%longChunkBytes }
 
 func (v longValue) hash(name string) uint64 {
+	if v.draft != nil {
+		return 0
+	}
 	seed := statemachine.Mix(statemachine.HashString(longSeed, name), v.chunkHash)
 	return statemachine.HashBytes(seed, v.bytes[v.hashedBytes():])
 }
 
 // setLong adds the long value of a key that has none.
 func (c *keys) setLong(e *Editor, name string, v longValue) {
+	e.updateChange(v)
 	recordKey(c.undo, &c.long, name, 0)
 	btree.Set(&c.long.Map, strings.Clone(name), v)
 	c.bytes, c.hash, e.tracked = c.bytes+uint64(len(v.bytes)), c.hash+v.hash(name), true
 }
 
 // removeLong removes the long value of a key, if it has one.
-func (c *keys) removeLong(name string) {
+func (c *keys) removeLong(e *Editor, name string) {
 	if v, found := btree.Get(&c.long.Map, name); found {
+		e.updateChange(v) // a rollback may have restored an earlier value
 		recordKey(c.undo, &c.long, name, len(v.bytes))
 		btree.Delete(&c.long.Map, name)
 		c.bytes, c.hash = c.bytes-uint64(len(v.bytes)), c.hash-v.hash(name)

@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // BitField is an integer within a string, most significant bit first, and what to do with it.
@@ -143,17 +144,62 @@ func (c *EditBits) length() (length uint64) {
 	return length
 }
 
-func (c *EditBits) apply(x *Execution, value []byte) (r Reply) {
+// run calls do for each action, and returns the results.
+func (c *EditBits) run(x *Execution, do func(BitField) string) (r Reply) {
 	if !x.MayTouch(len(c.Actions)) {
 		return Reply{Code: execution.TooManyMembers}
 	}
 	for _, f := range c.Actions {
 		if !f.valid() {
 			return Reply{Code: execution.BadRequest}
-		} else if !x.Emit(&r, f.apply(value)) {
+		} else if !x.Emit(&r, do(f)) {
 			return Reply{Code: execution.ResultsTooLarge}
 		}
 	}
+	return r
+}
+
+func (c *EditBits) apply(x *Execution, value []byte) Reply {
+	return c.run(x, func(f BitField) string { return f.apply(value) })
+}
+
+// patchBits is editBits for a long value. Each action works on a copy of its own few bytes, so
+// nothing changes unless all succeed.
+func patchBits(x *Execution, o *keyspace.Object, c *EditBits, length int) Reply {
+	written := map[int]byte{}
+	var patches []keyspace.Patch
+	r := c.run(x, func(f BitField) string {
+		p := keyspace.Patch{Offset: int(f.Offset / 8)}
+		f.Offset %= 8
+		p.Bytes = make([]byte, (f.Offset+uint64(f.Bits)+7)/8)
+		copy(p.Bytes, o.Value[min(p.Offset, len(o.Value)):])
+		for i := range p.Bytes {
+			if b, found := written[p.Offset+i]; found {
+				p.Bytes[i] = b
+			}
+		}
+		result := f.apply(p.Bytes)
+		if f.Action != GetBits {
+			patches = append(patches, p)
+			for i, b := range p.Bytes {
+				written[p.Offset+i] = b
+			}
+		}
+		return result
+	})
+	changed := length > len(o.Value)
+	for _, p := range patches {
+		for offset := p.Offset; offset < p.Offset+len(p.Bytes); offset++ {
+			changed = changed || written[offset] != o.Value[offset]
+		}
+	}
+	if r.Code != execution.OK || !changed {
+		return r
+	}
+	if !x.MayWork(nameSteps) || !x.MayCopy(x.PatchCopyBytes(o, length)) {
+		return Reply{Code: execution.TooCostly}
+	}
+	x.Patch(o, length, patches...)
 	return r
 }
 
@@ -166,6 +212,8 @@ func editBits(x *Execution, ctx *statemachine.Context, c EditBits) Reply {
 		return Reply{Code: code}
 	case length > ctx.Settings.MaxValueBytes:
 		return Reply{Code: execution.TooLarge}
+	case x.CanPatch(&o):
+		return patchBits(x, &o, &c, int(length))
 	case !x.MayCopy(int(length)):
 		return Reply{Code: execution.TooCostly}
 	}

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // textToChange is like text, for a string that overwrite may change or create.
@@ -12,7 +13,8 @@ func (c *call) textToChange(name []byte) []byte {
 }
 
 // overwrite puts bytes at an offset of a string, which it pads with zeros, and returns its length.
-// Snapshots and watchers share the stored value, so a change before its end pays for a whole copy.
+// Snapshots and watchers share the stored value, so a change before its end pays for a whole copy,
+// unless the request has one already.
 func (c *call) overwrite(name []byte, offset int, patch []byte) int {
 	x := c.unchecked
 	o, code := stringToChange(x, c.destination(name))
@@ -22,6 +24,12 @@ func (c *call) overwrite(name []byte, offset int, patch []byte) int {
 	if c.paySteps(nameSteps); offset >= old {
 		c.payCopy(o.CopyBytes + length - old)
 		x.Append(&o, append(make([]byte, offset-old, length-old), patch...))
+		return length
+	}
+	if x.CanPatch(&o) {
+		c.payCopy(x.PatchCopyBytes(&o, length))
+		c.payBytes(len(patch))
+		x.Patch(&o, length, keyspace.Patch{Offset: offset, Bytes: patch})
 		return length
 	}
 	c.payCopy(length)

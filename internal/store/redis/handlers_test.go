@@ -44,7 +44,8 @@ func TestLongStringPaysOnlyForACopy(t *testing.T) {
 		shared := s.x.Find("k").Value
 		old := bytes.Clone(shared)
 		s.mustDo(wordsOf(c.command))
-		if steps := s.x.Scripts.Steps; c.copies && steps < length/8 || !c.copies && steps > 500 {
+		steps := s.x.Scripts.Steps
+		if c.copies && steps < length/costPerStep || !c.copies && steps > 500 {
 			t.Errorf("%s took %d steps", c.command, steps)
 		} else if !bytes.Equal(shared, old) {
 			t.Errorf("%s has changed a value that snapshots share", c.command)
