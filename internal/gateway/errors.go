@@ -32,6 +32,7 @@ type Error struct {
 	Step      int    // 1-based index of the transaction step that failed, or 0
 
 	Acknowledged bool // an ack has ended the lease that the request names
+	AtWaitLimit  bool // the node has no room for one more blocked request
 }
 
 func (e *Error) Error() string { return e.Detail }

@@ -32,6 +32,7 @@ func (c *Call) wait(ctx context.Context) {
 	c.chargeNames()
 	release, e := c.ReserveWait()
 	if e != nil {
+		e.AtWaitLimit = true
 		c.Fail(e)
 		return
 	}

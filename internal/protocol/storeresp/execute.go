@@ -105,7 +105,14 @@ func (c *conn) runAlone(p *plan, key string) error {
 		defer c.keep(0)
 	}
 	wait := time.Duration(p.WaitMs) * time.Millisecond
-	if _, e := c.execute(&request{span: own.all(), key: key, wait: wait}); e != nil {
+	r := &request{span: own.all(), key: key, wait: wait}
+	var e *gateway.Error
+	if p.Blocks {
+		e = c.executeBlocking(r)
+	} else {
+		_, e = c.execute(r)
+	}
+	if e != nil {
 		return e
 	}
 	return nil
