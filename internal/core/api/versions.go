@@ -87,10 +87,12 @@ const (
 const (
 	DeliverySince      = 7 // a reply holds one entry of any size; a read with COUNT may take fewer
 	DraftsSince        = 7 // a request copies a long string once, however often it changes it
-	ForwardedTimeSince = 7 // AdminReply.LogTime and AdminReply.Calendar
-	HashMarginSince    = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
 	HigherStepsSince   = 7 // the former default of max_script_steps rises to that of a new cluster
-	NamesSince         = 7 // the roster has the names of members
-	NonVotersSince     = 7 // the roster marks non-voters; only voters count in a comparison of states
+	HashMarginSince    = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
+	ForwardedTimeSince = 7 // AdminReply.LogTime and AdminReply.Calendar
+
+	NamesSince     = 7 // the roster has the names of members
+	NonVotersSince = 7 // the roster marks non-voters; only voters count in a comparison of states
+
 	ReturnDetailsSince = 7 // an undelivered item returns with its key's deadline, and with its job
 )

@@ -38,6 +38,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 		if version < api.MajorityClockSince && s.point.Version >= api.MajorityClockSince {
 			s.dropClockFloor()
 		}
+		s.raiseSettings(version)
 	case EntryConfig:
 		s.configure(bytes.Clone(data))
 		done.Config = s.config

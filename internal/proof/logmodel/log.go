@@ -144,6 +144,12 @@ func (l *Log) next(stamp, raise uint64) {
 	l.Index, l.steps = l.Index+1, 0
 	from := l.Version
 	l.LogTime, l.Version = max(l.LogTime, stamp), max(l.Version, raise)
+	if l.traits.Bilingual && from < api.HigherStepsSince && l.Version >= api.HigherStepsSince {
+		isChosen := from < api.ScriptsSince && l.Settings.MaxScriptSteps != 0 // for a new cluster
+		if !isChosen && l.Settings.WithScriptLimits().MaxScriptSteps == 20_000_000 {
+			l.Settings.MaxScriptSteps = 200_000_000
+		}
+	}
 	if l.Version > from && l.traits.Raised != nil {
 		l.traits.Raised(l.Context(), from)
 	}

@@ -20,6 +20,7 @@ func TestFlagsDiffer(t *testing.T) {
 		if got != w.truth.Settings || !set {
 			t.Errorf("n%d goes by %+v; the log says %+v", h.id, got, w.truth.Settings)
 		}
+		got.MaxScriptSteps = 0 // no flag sets it, but the rise of the cluster version does
 		// One that has started again, with a newer program, has other flags now.
 		proposed = proposed || h.flags.settings == got || h.boot > 1
 	}

@@ -11,7 +11,7 @@ func TestSettings(t *testing.T) {
 	f := newFront(t)
 	const before = `{"max_value_bytes":1048576,"max_sessions":10000,"session_ttl_ms":3600000,` +
 		`"max_requests_bytes":268435456,"request_retention_ms":600000,"max_data_bytes":0,` +
-		`"max_script_steps":20000000,"max_script_bytes":33554432}` + "\n"
+		`"max_script_steps":200000000,"max_script_bytes":33554432}` + "\n"
 	f.call("GET", "/v1/settings", nil).want(t, 200, before)
 	once := strings.Replace(before, "10000", "7", 1)
 	f.json("PUT", "/v1/settings", `{"max_sessions":7}`, keyed, "k1").want(t, 200, once)
