@@ -24,6 +24,7 @@
 //	snapshot                §7, Figure 13
 //	membership              §6, learners
 //	read, transfer          thesis §6.4 and §3.10
+//	encoding, decoding      messages as bytes, for the host's network
 //	rule, format            trace events and their formatting
 //	invariants              what must always hold
 //
@@ -45,6 +46,9 @@
 // while its own disk still writes them. Its write counts when it is done, and the disks of others
 // may commit the entry before that. Only entries that are committed and on this node's disk are
 // given to the state machine.
+//
+// The package's example is a complete host. EncodeMessage and DecodeMessage convert messages for
+// the network.
 //
 // Slices in a Ready, and entry data everywhere, are shared and must not be modified.
 package raft

@@ -158,6 +158,10 @@ func (r *Raft) Tick() {
 // Propose appends one command to a leader's log (Fig2/L.2). The caller must not change data any
 // more. If the entry is committed, Ready.Apply returns it on every node. It may be lost if
 // leadership moves. Errors: NotLeaderError, ErrTransferring.
+//
+// Directly after the call, Status has the entry's index in LastIndex, and its term in LastTerm. The
+// command was committed if Ready.Apply returns an entry with that index and term. If the entry at
+// that index has another term, the command was lost.
 func (r *Raft) Propose(data []byte) error {
 	l, err := r.leading()
 	if err != nil {

@@ -28,17 +28,6 @@ func (c *cursor) flags(known uint8) uint8 {
 // bytes reads a length and as many bytes, aliasing the input.
 func (c *cursor) bytes() []byte { return c.Take(uint64(c.Uint32())) }
 
-// count reads how many items of at least size bytes follow. More than can be there fails, so that
-// a caller may allocate that many.
-func (c *cursor) count(size int) int {
-	n := uint64(c.Uint32())
-	if n*uint64(size) > uint64(c.Len()) {
-		c.fail()
-		return 0
-	}
-	return int(n)
-}
-
 // tagged returns the next tagged field, or false at the end of the body. Tags must ascend from
 // last, so that none comes twice, and zeros after a body are not taken for fields.
 func (c *cursor) tagged(last *uint8) (tag uint8, value []byte, ok bool) {

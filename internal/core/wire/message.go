@@ -12,7 +12,7 @@ import (
 func EncodeMessage(dst []byte, m Message) []byte {
 	assert((m.Raft == nil) != (m.Peer == nil), "a message is one of its fields")
 	if m.Raft != nil {
-		return encodeRaft(dst, m.Raft)
+		return raft.EncodeMessage(dst, *m.Raft)
 	}
 	return encodePeer(dst, m.Peer)
 }
@@ -26,7 +26,7 @@ func DecodeMessage(b []byte) (Message, error) {
 		return Message{}, err
 	}
 	if kind < kindForward {
-		return c.raft(kind)
+		return decodeRaft(b)
 	}
 	return c.peer(kind)
 }
@@ -37,107 +37,13 @@ func Aliases(body []byte) bool {
 	return len(body) >= 2 && (body[1] == kindAppendEntries || body[1] == kindForward)
 }
 
-func encodeRaft(dst []byte, m *raft.Message) []byte {
-	head := func(kind uint8) {
-		dst = append(dst, Version, kind)
-		dst = appendU64(dst, uint64(m.From))
-		dst = appendU64(dst, uint64(m.To))
-		dst = appendU64(dst, uint64(m.Term))
+// decodeRaft decodes a body of Raft's own kinds, which package raft defines for all its hosts.
+func decodeRaft(b []byte) (Message, error) {
+	m, err := raft.DecodeMessage(b)
+	if err != nil {
+		return Message{}, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
-	switch body := m.Body.(type) {
-	case raft.RequestVote:
-		head(kindRequestVote)
-		dst = appendU64(dst, uint64(body.LastLogIndex))
-		dst = appendU64(dst, uint64(body.LastLogTerm))
-		dst = append(dst, bit(body.PreVote, flagPreVote)|bit(body.Transfer, flagTransfer))
-	case raft.VoteReply:
-		head(kindVoteReply)
-		dst = append(dst, bit(body.PreVote, flagPreVote)|bit(body.Granted, flagGranted))
-	case raft.AppendEntries:
-		head(kindAppendEntries)
-		dst = appendU64(dst, uint64(body.PrevLogIndex))
-		dst = appendU64(dst, uint64(body.PrevLogTerm))
-		dst = appendU64(dst, uint64(body.LeaderCommit))
-		dst = appendSlots(dst, body.PrevLogIndex, body.Entries)
-	case raft.AppendReply:
-		head(kindAppendReply)
-		dst = append(dst, bit(body.Success, flagSuccess))
-		dst = appendU64(dst, uint64(body.MatchIndex))
-		dst = appendU64(dst, uint64(body.PrevLogIndex))
-		dst = appendU64(dst, uint64(body.HintIndex))
-		dst = appendU64(dst, uint64(body.HintTerm))
-	case raft.Heartbeat:
-		head(kindHeartbeat)
-		dst = appendU64(dst, uint64(body.Commit))
-		dst = appendU64(dst, body.Read)
-		dst = appendU64(dst, uint64(body.CommitTerm))
-	case raft.HeartbeatReply:
-		head(kindHeartbeatReply)
-		dst = appendU64(dst, body.Read)
-	case raft.InstallSnapshot:
-		head(kindInstallSnapshot)
-		dst = appendMeta(dst, body.Meta)
-	case raft.SnapshotReply:
-		head(kindSnapshotReply)
-		dst = appendU64(dst, uint64(body.MatchIndex))
-	case raft.TimeoutNow:
-		head(kindTimeoutNow)
-	default:
-		assert(false, "a raft message without a body")
-	}
-	return dst
-}
-
-func (c *cursor) raft(kind uint8) (Message, error) {
-	m := &raft.Message{
-		From: raft.NodeID(c.Uint64()), To: raft.NodeID(c.Uint64()), Term: raft.Term(c.Uint64()),
-	}
-	switch kind {
-	case kindRequestVote:
-		body := raft.RequestVote{
-			LastLogIndex: raft.Index(c.Uint64()), LastLogTerm: raft.Term(c.Uint64()),
-		}
-		flags := c.flags(flagPreVote | flagTransfer)
-		body.PreVote, body.Transfer = flags&flagPreVote != 0, flags&flagTransfer != 0
-		m.Body = body
-	case kindVoteReply:
-		flags := c.flags(flagPreVote | flagGranted)
-		m.Body = raft.VoteReply{
-			PreVote: flags&flagPreVote != 0, Granted: flags&flagGranted != 0,
-		}
-	case kindAppendEntries:
-		body := raft.AppendEntries{
-			PrevLogIndex: raft.Index(c.Uint64()), PrevLogTerm: raft.Term(c.Uint64()),
-			LeaderCommit: raft.Index(c.Uint64()),
-		}
-		body.Entries = c.slots(body.PrevLogIndex)
-		m.Body = body
-	case kindAppendReply:
-		m.Body = raft.AppendReply{
-			Success:    c.flags(flagSuccess) != 0,
-			MatchIndex: raft.Index(c.Uint64()), PrevLogIndex: raft.Index(c.Uint64()),
-			HintIndex: raft.Index(c.Uint64()), HintTerm: raft.Term(c.Uint64()),
-		}
-	case kindHeartbeat:
-		m.Body = raft.Heartbeat{
-			Commit: raft.Index(c.Uint64()), Read: c.Uint64(), CommitTerm: raft.Term(c.Uint64()),
-		}
-	case kindHeartbeatReply:
-		m.Body = raft.HeartbeatReply{Read: c.Uint64()}
-	case kindInstallSnapshot:
-		m.Body = raft.InstallSnapshot{Meta: c.meta()}
-	case kindSnapshotReply:
-		m.Body = raft.SnapshotReply{MatchIndex: raft.Index(c.Uint64())}
-	case kindTimeoutNow:
-		m.Body = raft.TimeoutNow{}
-	default:
-		return Message{}, fmt.Errorf("%w: unknown message kind %d", ErrMalformed, kind)
-	}
-	c.skipTagged()
-	if err := c.err("raft message"); err != nil {
-		return Message{}, err
-	}
-	return Message{Raft: m}, nil
+	return Message{Raft: &m}, nil
 }
 
 func encodePeer(dst []byte, m api.PeerMessage) []byte {
@@ -234,6 +140,7 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 // encoded.
 func FrameBound(m Message) int {
 	const small = HeaderBytes + 96
+	const slotBytes = 8 + 1 + 4 // of an entry, without its data
 	if m.Raft != nil {
 		switch body := m.Raft.Body.(type) {
 		case raft.AppendEntries:

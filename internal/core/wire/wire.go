@@ -40,15 +40,7 @@ var (
 
 // The kinds of body. A number stands for its kind for ever.
 const (
-	kindRequestVote     = 1
-	kindVoteReply       = 2
-	kindAppendEntries   = 3
-	kindAppendReply     = 4
-	kindHeartbeat       = 5
-	kindHeartbeatReply  = 6
-	kindInstallSnapshot = 7
-	kindSnapshotReply   = 8
-	kindTimeoutNow      = 9
+	kindAppendEntries = 3 // the kinds below 16 are those of raft.EncodeMessage
 
 	kindForward    = 16
 	kindRefusal    = 17
@@ -79,13 +71,7 @@ const (
 )
 
 // The bits of a flags byte. Others are refused: a later version adds tagged fields instead.
-const (
-	flagPreVote  = 1 << 0 // RequestVote, VoteReply
-	flagTransfer = 1 << 1 // RequestVote
-	flagGranted  = 1 << 1 // VoteReply
-	flagSuccess  = 1 << 0 // AppendReply
-	flagOK       = 1 << 0 // ReadAnswer
-)
+const flagOK = 1 << 0 // ReadAnswer
 
 func assert(ok bool, msg string) {
 	if !ok {
