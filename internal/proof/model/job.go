@@ -29,7 +29,29 @@ func (i Item) arriving(ctx *statemachine.Context, leaseOrDelay uint64) Item {
 
 // add puts an item onto an end of the stack of that name. Dead jobs lie in slots.
 func (s *Stack) add(name string, item Item, end keyspace.End) {
-	if item.InSlot = item.Job.ID > 0 && strings.HasSuffix(name, ".dead"); item.InSlot {
+	s.place(item, end, item.Job.ID > 0 && strings.HasSuffix(name, ".dead"))
+}
+
+// Unpop returns the stack of that name after the items of an undelivered Redis pop have returned to
+// its top, with their jobs and deliveries. The last item becomes the top. s may be nil.
+func (s *Stack) Unpop(ctx *statemachine.Context, name string, items []Item) *Stack {
+	now := s.clone()
+	now.Transient = now.Transient || s == nil
+	for _, was := range items {
+		item := Item{Value: was.Value, Job: was.Job, Deliveries: was.Deliveries}.arriving(ctx, 0)
+		if item.Deliveries > 0 {
+			now.place(item, keyspace.Top, true)
+		} else {
+			now.add(name, item, keyspace.Top)
+		}
+	}
+	return now
+}
+
+// place puts an item beyond all others at an end.
+func (s *Stack) place(item Item, end keyspace.End, inSlot bool) {
+	item.InSlot = inSlot
+	if inSlot {
 		item.End, item.Place, item.Tie = end, s.position(end)+outward(end), 0
 		if outer := s.at(end); outer.InSlot {
 			item.Place = outer.Place + outward(end)

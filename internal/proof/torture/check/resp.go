@@ -71,7 +71,7 @@ func (t things) stepRESP(r *request) (ok bool, next things) {
 		}
 	}
 	if r.answer == nil {
-		next.noteUndelivered(r, want.Results)
+		next.noteUndelivered(t, r, want.Results)
 		return true, next
 	}
 	got := history.Result{Code: r.answer.Code}

@@ -18,21 +18,27 @@ type undelivered struct {
 	from   string
 	values []string // of a stack, the top last; or a member and its score
 	sorted bool
+	items  []model.Item // like values; nil unless they return with their jobs
 }
 
 // noteUndelivered records the result of a request without a reply, if that is a pop outside MULTI,
-// scripts and ONCE. It changes t, which is not shared yet.
-func (t things) noteUndelivered(r *request, results []history.Result) {
+// scripts and ONCE. It changes t, the state after the request, which is not shared yet.
+func (t things) noteUndelivered(before things, r *request, results []history.Result) {
 	op := r.op
 	if op.Op != history.Pop && op.Op != history.ZPopMin || op.Key != "" ||
 		r.part.version < api.ReturnsSince || len(results[0].Values) == 0 {
 		return
 	}
-	u := &undelivered{op.Args.Thing(), results[0].Values, op.Op == history.ZPopMin}
+	u := &undelivered{
+		from: op.Args.Thing(), values: results[0].Values, sorted: op.Op == history.ZPopMin,
+	}
 	if u.sorted {
 		u.values = u.values[len(u.values)-2:] // BZPOPMIN returns the name first
 	} else {
 		slices.Reverse(u.values)
+	}
+	if s, ok := before[u.from].(*model.Stack); ok && r.part.version >= api.ReturnDetailsSince {
+		u.items = s.Items[len(s.Items)-len(u.values):]
 	}
 	t["\x01"+strconv.FormatUint(r.context.Op, 10)] = u
 }
@@ -50,6 +56,12 @@ func (t things) returned(name string, ctx statemachine.Context) (all []things) {
 }
 
 func (u *undelivered) putBack(t things, ctx statemachine.Context) things {
+	if u.items != nil {
+		next := maps.Clone(t)
+		s, _ := t[u.from].(*model.Stack)
+		next[u.from] = s.Unpop(&ctx, u.from, u.items)
+		return next
+	}
 	if !u.sorted {
 		s := model.StoreOf(maps.All(t))
 		push := history.Op{Op: history.Push, Args: history.Args{Stack: u.from, Values: u.values}}

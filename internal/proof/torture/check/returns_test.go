@@ -47,6 +47,24 @@ func TestReturnToList(t *testing.T) {
 	}
 }
 
+func TestReturnKeepsDeliveries(t *testing.T) {
+	for version, want := range map[uint64]int{api.ReturnsSince: 1, api.ReturnDetailsSince: 2} {
+		for deliveries := 1; deliveries <= 2; deliveries++ {
+			var s tale
+			s.h.Header.ClusterVersion = version
+			s.push("a", 1)
+			s.reserve("a", 7, 1).Result.Job = 7
+			s.ask(history.Nack, history.Args{Stack: "s", Lease: 7}, history.Result{Size: 1})
+			unknown(s.pop(0, "a")).RESP = true
+			s.size(0)
+			s.reserve("a", 12, deliveries).Result.Job = either[uint64](deliveries == 2, 7, 12)
+			if r := All(&s.h, limit); r.OK() != (deliveries == want) {
+				t.Errorf("delivery %d at version %d: %v", deliveries, version, r.Problems)
+			}
+		}
+	}
+}
+
 func TestReturnToSortedSet(t *testing.T) {
 	// The steps follow a pop of m, with the score 2, that got no reply. Each has its reply.
 	for steps, want := range map[string]bool{
