@@ -147,11 +147,12 @@ func start(
 	name string, o *Options, newMachine func() statemachine.Machine, app gateway.Application,
 	adjust ...func(*server.Config),
 ) (*Node, error) {
-	c, err := o.config(name)
+	plan, err := o.plan(name, app)
 	if err != nil {
 		return nil, err
 	}
-	c.Node.Machine, c.Application = newMachine, app
+	c := plan.Config
+	c.Node.Machine = newMachine
 	for _, f := range adjust {
 		f(&c)
 	}
@@ -159,7 +160,11 @@ func start(
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot start: %w", name, err)
 	}
-	return newNode(s)
+	n, err := newNode(s)
+	if err == nil {
+		go plan.WarnOfIgnoredSettings(n.running, s.Node(), s.Logger())
+	}
+	return n, err
 }
 
 func newNode(s *server.Server) (n *Node, err error) {

@@ -1,15 +1,15 @@
 package drystone
 
 import (
-	"fmt"
+	"cmp"
+	"errors"
 	"log/slog"
 	"net"
-	"slices"
-	"strconv"
+	"strings"
 
-	"github.com/drystone-store/drystone/internal/command"
-	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/gateway"
 )
 
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster
@@ -30,6 +30,11 @@ type Options struct {
 	// Peer is the address (host:port) at which this node listens for other nodes. The default is its
 	// entry in Cluster.
 	Peer string
+	// Advertise is the address (host:port) at which the other nodes reach this one, if it differs
+	// from Peer, as behind a container's published port. The default is Peer. If Peer stands for all
+	// interfaces, such as "0.0.0.0:7000", the default is the node's entry in Cluster, and a node that
+	// joins must set Advertise.
+	Advertise string
 
 	// HTTP is the address (host:port) at which the node listens for clients. If it is empty, the node
 	// does not listen; see [Node.ServeHTTP].
@@ -46,56 +51,43 @@ type Options struct {
 	Flags []string
 }
 
-// config validates the options, fills in their defaults, and converts them to a server's
+// plan validates the options, fills in their defaults, and converts them to a server's
 // configuration. name is the application's name.
-func (o *Options) config(name string) (server.Config, error) {
-	c, err := o.nodeConfig(name)
+func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, error) {
+	program := nodeconfig.Program{Name: name, Version: name, API: app}
+	in, err := nodeconfig.ForOptions(program, o.Flags)
 	if err != nil {
-		return server.Config{}, err
+		return nil, withAdvice(err)
 	}
-	config, app := server.Config{Node: c, HTTP: o.HTTP}, command.App{Name: name}
-	err = app.Tune(&config, o.Flags)
-	return config, err
+	in.ID = o.ID
+	in.Dir = o.Dir
+	in.Addresses = o.Cluster
+	in.Join = o.Join
+	in.Peer = o.Peer
+	in.Advertise = o.Advertise
+	in.HTTP = o.HTTP
+	in.URL = o.URL
+	plan, err := nodeconfig.Resolve(in)
+	if err != nil {
+		return nil, withAdvice(err)
+	}
+	c := &plan.Config.Node
+	c.Logger = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	for _, warning := range plan.Warnings {
+		c.Logger.Warn(warning)
+	}
+	// If the name does not resolve, listening fails with the same error.
+	if resolved, err := net.ResolveTCPAddr("tcp", c.PeerListen); err == nil {
+		c.PeerListen = plan.ReachablePeerAddress(resolved, c.Logger)
+	}
+	return plan, nil
 }
 
-// nodeConfig converts all options but Flags.
-func (o *Options) nodeConfig(name string) (c node.Config, err error) {
-	if o.ID == 0 {
-		o.ID = 1
+// withAdvice returns an error whose text includes the advice that the command line would print
+// below it.
+func withAdvice(err error) error {
+	if f, ok := errors.AsType[*failure.Error](err); ok && f.Next != "" {
+		return errors.New(f.Text + ". " + strings.ReplaceAll(f.Next, "\n", " "))
 	}
-	if o.Dir == "" {
-		o.Dir = name + "-" + strconv.FormatUint(o.ID, 10)
-	}
-	c = node.Config{
-		ID: o.ID, Dir: o.Dir, PeerListen: o.Peer, AdvertiseHTTP: o.URL, Logger: o.Log, Version: name,
-	}
-	for i, address := range o.Cluster {
-		switch _, port, err := net.SplitHostPort(address); {
-		case err != nil:
-			return c, fmt.Errorf("address %d of Options.Cluster is %q: it must be a node's peer address, "+
-				"as host:port", i+1, address)
-		case port != "0" && slices.Contains(o.Cluster[:i], address):
-			return c, fmt.Errorf("duplicate address %s in Options.Cluster: each node needs its own",
-				address)
-		}
-	}
-	if o.Join {
-		c.Join = o.Cluster
-		return c, nil
-	}
-	if len(o.Cluster) == 0 {
-		o.Cluster = []string{"127.0.0.1:0"}
-	}
-	if o.ID > uint64(len(o.Cluster)) {
-		return c, fmt.Errorf("node %d has no address in Options.Cluster, which lists addresses only "+
-			"up to node %d", o.ID, len(o.Cluster))
-	}
-	c.Cluster = map[uint64]string{}
-	for i, address := range o.Cluster {
-		c.Cluster[uint64(i+1)] = address
-	}
-	if c.PeerListen == "" {
-		c.PeerListen = o.Cluster[o.ID-1]
-	}
-	return c, nil
+	return err
 }

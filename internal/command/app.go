@@ -12,9 +12,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/server"
@@ -61,6 +62,9 @@ type App struct {
 	Port    int     // HTTP port of node 1, default 12380; its peer port is one lower
 	Engines Engines // default: only replica.Native
 }
+
+// Engines are the consensus engines that --engine chooses from; the first is the default.
+type Engines = nodeconfig.Engines
 
 // withDefaults returns a copy of a with the version, the examples and Shows filled in.
 func (a App) withDefaults() *App {
@@ -114,10 +118,17 @@ func (a *App) port() int {
 }
 
 func (a *App) engines() Engines {
-	if a.Engines == nil {
-		return Engines{replica.Native}
-	}
-	return a.Engines
+	return a.Engines.OrNative()
+}
+
+// newInput returns the settings of a node, with their flags declared in fs.
+func (a *App) newInput(fs *pflag.FlagSet) *nodeconfig.Input {
+	in := &nodeconfig.Input{Program: nodeconfig.Program{
+		Name: a.Name, Version: a.Version, API: a.API, Engines: a.Engines, DefaultPort: a.port(),
+		HasRESP: a.RESP != nil, Queues: a.Queues,
+	}}
+	in.Register(fs)
+	return in
 }
 
 // named replaces "drystone" with the application's name in the commands that text mentions.

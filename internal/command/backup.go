@@ -18,6 +18,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node/backup"
@@ -306,7 +307,7 @@ func (d *download) probe(ctx context.Context, node string) *client.Error {
 	// A follower with a full disk may be unable to catch up, and then only the leader can help.
 	for _, m := range s.Members {
 		sameScheme := strings.HasPrefix(m.HTTP, "https://") == strings.HasPrefix(node, "https://")
-		if url, err := nodeURL(m.HTTP); s.Health == api.HealthDiskFull && m.ID == s.LeaderID &&
+		if url, err := nodeconfig.NodeURL(m.HTTP); s.Health == api.HealthDiskFull && m.ID == s.LeaderID &&
 			m.ID != s.NodeID && err == nil && sameScheme && !slices.Contains(d.nodes, url) {
 			d.nodes = append(d.nodes, url)
 		}

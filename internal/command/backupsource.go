@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -24,7 +25,8 @@ func openSource(path string, p *Progress) (*backup.Source, error) {
 			return nil, Errorf("%s is a folder of continuous backups, with a subfolder for each node",
 				path).WithNext("Give one of them:\n  %s", strings.Join(found, "\n  "))
 		}
-		if nested := filepath.Join(path, "data"); !isDataDir(path) && isDataDir(nested) {
+		nested := filepath.Join(path, "data")
+		if !nodeconfig.IsDataDir(path) && nodeconfig.IsDataDir(nested) {
 			path = nested // a node of a dev cluster
 		}
 	}
@@ -40,7 +42,7 @@ func findSubfolders(folder string) (paths []string) {
 			paths = append(paths, words.ShellPath(path))
 		}
 	}
-	if isDataDir(folder) {
+	if nodeconfig.IsDataDir(folder) {
 		return nil
 	}
 	return paths
@@ -72,7 +74,7 @@ func sourceFailure(path string, err error) *Failure {
 		f = Errorf("%v", err).WithNext("Give the whole subfolder that it belongs to.")
 	case errors.Is(err, storage.ErrNoData):
 		f = Errorf("%s is not a backup, and has no data of a cluster", path).
-			WithNext("%s", nestedDataHint(path))
+			WithNext("%s", nodeconfig.NestedDataHint(path))
 	case errors.As(err, &unfinished):
 		return sourceFailure(path, unfinishedError(path, unfinished))
 	case errors.As(err, &locked):

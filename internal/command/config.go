@@ -193,3 +193,14 @@ func fileOf(err error, dir string) string {
 	}
 	return dir
 }
+
+// shown is what the status says of the flags: those given, with their values.
+func shown(fs *pflag.FlagSet, from sources) map[string]string {
+	values := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(from)) {
+		if f := fs.Lookup(name); f != nil {
+			values[name] = strings.TrimSpace(f.Value.String())
+		}
+	}
+	return values
+}

@@ -4,10 +4,11 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 )
 
 // A flag is stronger than the environment, which is stronger than the file, which is stronger than
@@ -19,9 +20,8 @@ func TestFillPrecedence(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := serveFlags{app: app}
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	f.register(flags)
+	app.newInput(flags)
 	if err := flags.Parse([]string{"--heartbeat", "30ms", "--config", file}); err != nil {
 		t.Fatal(err)
 	}
@@ -32,11 +32,13 @@ func TestFillPrecedence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f.heartbeat != 30*time.Millisecond || f.election != 200*time.Millisecond ||
-		f.logLevel != "warn" || f.segmentBytes.byteSize != 1<<20 || f.maxSessions != 5 ||
-		!f.unsafeNoFsync ||
-		f.port != uint16(app.port()) {
-		t.Errorf("%+v", f)
+	for name, want := range map[string]string{
+		"heartbeat": "30ms", "election": "200ms", "log-level": "warn", "segment-bytes": "1MiB",
+		"max-sessions": "5", "unsafe-no-fsync": "true", "port": "12380",
+	} {
+		if got := flags.Lookup(name).Value.String(); got != want {
+			t.Errorf("--%s is %s, want %s", name, got, want)
+		}
 	}
 	want := sources{
 		"heartbeat": fromFlag, "config": fromFlag, "election": fromEnvironment, "log-level": fromFile,
@@ -56,10 +58,9 @@ func TestFillPrecedence(t *testing.T) {
 // Kubernetes sets environment variables for services that look like settings. They are ignored. A
 // misspelt setting is still reported, and so is an invalid port.
 func TestServiceVariables(t *testing.T) {
-	fillFrom := func(environ ...string) (serveFlags, []string, error) {
-		f := serveFlags{app: app}
+	fillFrom := func(environ ...string) (*nodeconfig.Input, []string, error) {
 		flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-		f.register(flags)
+		f := app.newInput(flags)
 		_, strange, err := app.fill(flags, environ)
 		return f, strange, err
 	}
@@ -72,112 +73,17 @@ func TestServiceVariables(t *testing.T) {
 			service+"_PORT_53_UDP=udp://[fd00::7]:53", service+"_PORT_53_UDP_PROTO=udp")
 	}
 	f, strange, err := fillFrom(append(environ, "DRYSTONE_PROT=7", "DRYSTONE_HTTP_PORT=8")...)
-	if err != nil || f.port != uint16(app.port()) {
-		t.Errorf("port %d, %v", f.port, err)
+	if err != nil || f.Port != uint16(app.port()) {
+		t.Errorf("port %d, %v", f.Port, err)
 	}
 	if diff := cmp.Diff([]string{"DRYSTONE_HTTP_PORT", "DRYSTONE_PROT"}, strange); diff != "" {
 		t.Error(diff)
 	}
-	if f, _, err := fillFrom(append(environ, "DRYSTONE_PORT=7")...); err != nil || f.port != 7 {
-		t.Errorf("port %d, %v", f.port, err)
+	if f, _, err := fillFrom(append(environ, "DRYSTONE_PORT=7")...); err != nil || f.Port != 7 {
+		t.Errorf("port %d, %v", f.Port, err)
 	}
 	if _, _, err := fillFrom("DRYSTONE_PORT=12380/tcp"); err == nil {
 		t.Error("a port that is no number is taken")
-	}
-}
-
-// A single node, the original command line, and a node that listens at another address than the one
-// it advertises.
-func TestPlanAddresses(t *testing.T) {
-	for _, c := range []struct {
-		args []string
-		want servePlan
-	}{
-		{nil, servePlan{
-			app: app, id: 1,
-			members: memberList{1: "127.0.0.1:12379"}, dir: "drystone-1",
-			peerListen: "127.0.0.1:12379", httpListen: "127.0.0.1:12380",
-			advertisePeer: "127.0.0.1:12379",
-		}},
-		{
-			[]string{"--id", "2", "--cluster", "http://127.0.0.1:12379,http://127.0.0.1:22379",
-				"--port", "22380"},
-			servePlan{
-				app: app, id: 2,
-				members: memberList{1: "127.0.0.1:12379", 2: "127.0.0.1:22379"}, dir: "drystone-2",
-				peerListen: "127.0.0.1:22379", httpListen: "127.0.0.1:22380",
-				advertisePeer: "127.0.0.1:22379",
-			},
-		},
-		{
-			[]string{"--cluster", "10.0.0.1:1", "--peer", ":7", "--http", "0.0.0.0:8", "--insecure-bind",
-				"--advertise-http", "10.0.0.1:8", "--dir", "d"},
-			servePlan{
-				app: app, id: 1,
-				members: memberList{1: "10.0.0.1:1"}, dir: "d", peerListen: ":7", httpListen: "0.0.0.0:8",
-				advertisePeer: "10.0.0.1:1", advertiseHTTP: "10.0.0.1:8",
-			},
-		},
-		{
-			[]string{"--cluster", "10.0.0.1:1", "--peer", "10.0.0.2:7", "--insecure-bind"},
-			servePlan{
-				app: app, id: 1,
-				members: memberList{1: "10.0.0.1:1"}, dir: "drystone-1", peerListen: "10.0.0.2:7",
-				httpListen: "127.0.0.1:12380", advertisePeer: "10.0.0.2:7",
-			},
-		},
-	} {
-		f := serveFlags{app: app}
-		flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-		f.register(flags)
-		if err := flags.Parse(c.args); err != nil {
-			t.Fatal(err)
-		}
-		from, _, err := app.fill(flags, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := f.plan(from)
-		if err != nil {
-			t.Errorf("%v: %v", c.args, err)
-			continue
-		}
-		c.want.tls = &f.tls
-		same := cmp.Comparer(func(a, b *App) bool { return a == b })
-		if diff := cmp.Diff(c.want, *got, cmp.AllowUnexported(servePlan{}, tlsFlags{}),
-			same); diff != "" {
-			t.Errorf("%v: %s", c.args, diff)
-		}
-	}
-}
-
-// Other nodes get an HTTP address that they can reach.
-func TestToldHTTP(t *testing.T) {
-	for _, c := range []struct{ listening, peer, given, want string }{
-		{"127.0.0.1:8", "127.0.0.1:7", "", "127.0.0.1:8"},
-		{"[::]:8", "10.0.0.1:7", "", "10.0.0.1:8"},
-		{"0.0.0.0:8", "node.example:7", "", "node.example:8"},
-		{"0.0.0.0:8", "10.0.0.1:7", "front.example:80", "front.example:80"},
-		{"10.0.0.2:8", "10.0.0.1:7", "", "10.0.0.2:8"},
-	} {
-		p := servePlan{advertisePeer: c.peer}
-		if got := p.advertised(c.given, c.listening); got != c.want {
-			t.Errorf("%+v: %s", c, got)
-		}
-	}
-}
-
-// A single node works with small limits: a request that is larger than the limit is accepted when
-// no other waits.
-func TestSmallInflight(t *testing.T) {
-	f := serveFlags{app: app}
-	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	f.register(flags)
-	if err := flags.Parse([]string{"--max-inflight-bytes", "64KiB"}); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.checkBounds(); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
@@ -88,7 +89,7 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 // those. Environment then returns no variables, and a warning for the user.
 func (g *Globals) Environment() (env []string, warning string) {
 	variable := g.app.env("endpoints")
-	if inherited := splitAddresses(os.Getenv(variable)); len(inherited) > 0 &&
+	if inherited := nodeconfig.SplitAddresses(os.Getenv(variable)); len(inherited) > 0 &&
 		!sharesNode(inherited, g.Servers()) {
 		return nil, fmt.Sprintf("warning: %s names other nodes than --endpoints, and the command "+
 			"inherits it with your token and TLS variables, so its own `%s ack` or other request goes "+
@@ -119,7 +120,7 @@ func sharesNode(a, b []string) bool {
 
 // nodeName returns one spelling of an endpoint: its host, port and path, without the scheme.
 func nodeName(endpoint string) string {
-	if url, err := nodeURL(endpoint); err == nil {
+	if url, err := nodeconfig.NodeURL(endpoint); err == nil {
 		_, endpoint, _ = strings.Cut(url, "://")
 	}
 	host, path, _ := strings.Cut(endpoint, "/")

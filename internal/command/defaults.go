@@ -1,50 +1,18 @@
 package command
 
 import (
-	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 )
-
-// Some flags take 0 or an empty string to mean their default. Such a value often comes from a
-// variable that was not set, or from a user who means "none". Released programs accept it, so it is
-// a warning and no error.
-
-const zeroMark = "zero means default"
 
 // ZeroMeansDefault marks flags for which 0 or an empty string stands for the default, so that a
 // user who gives such a value is warned.
 func ZeroMeansDefault(flags *pflag.FlagSet, names ...string) {
-	for _, name := range names {
-		if err := flags.SetAnnotation(name, zeroMark, []string{"yes"}); err != nil {
-			panic("drystone: " + err.Error())
-		}
-	}
-}
-
-// zeroWarning returns the warning for a flag that was given, or "" if its value is used.
-func zeroWarning(f *pflag.Flag) string {
-	value := strings.Trim(f.Value.String(), " ,")
-	if f.Value.Type() != "string" && strings.TrimRight(value, "sB") == "0" {
-		value = ""
-	}
-	if f.Annotations[zeroMark] == nil || value != "" {
-		return ""
-	}
-	given, used := "empty", f.DefValue
-	if f.Value.Type() != "string" {
-		given = "0"
-	}
-	if _, described, ok := strings.Cut(f.Usage, "(default "); ok {
-		used = strings.TrimSuffix(described, ")")
-	}
-	if used == "" {
-		used = "none"
-	}
-	return fmt.Sprintf("--%s is %s, so its default is used: %s", f.Name, given, used)
+	nodeconfig.ZeroMeansDefault(flags, names...)
 }
 
 func emptyVariableWarning(name string) string {
@@ -63,7 +31,7 @@ func (a *App) defaultWarnings(flags *pflag.FlagSet, from sources) (warnings []st
 		if from[f.Name] != fromFlag && isEmptyVariable(a.env(f.Name)) {
 			warnings = append(warnings, emptyVariableWarning(a.env(f.Name)))
 		}
-		warning := zeroWarning(f)
+		warning := nodeconfig.ZeroWarning(f)
 		switch {
 		case warning == "" || from[f.Name] == fromDefault:
 			return
@@ -84,7 +52,7 @@ func (g *Globals) warnOfDefaults(c *cobra.Command) {
 		return
 	}
 	c.Flags().Visit(func(f *pflag.Flag) {
-		if warning := zeroWarning(f); warning != "" {
+		if warning := nodeconfig.ZeroWarning(f); warning != "" {
 			c.PrintErrln("warning: " + warning)
 		}
 	})

@@ -2,79 +2,32 @@ package command
 
 import (
 	"errors"
+	"fmt"
+	"net"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 )
 
-// FuzzMembers: an accepted list reads the same after it was printed. Its addresses are valid, and
-// no two nodes have the same.
-func FuzzMembers(f *testing.F) {
-	for _, text := range []string{
-		"http://127.0.0.1:12379,b:2", "3=a:1,1=http://b:2/", "[::1]:1", "1=a:1,1=b:1", "a:1,a:1",
-		"18446744073709551616=a:1", "a:65536", ":1", "1=h=1:2", "http:// :0",
-		strings.Repeat("h", 299) + ":1",
-	} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		list, err := parseMembers(text)
-		if err != nil {
-			return
-		}
-		again, err := parseMembers(list.String())
-		if err != nil || !cmp.Equal(list, again) {
-			t.Errorf("%q prints as %q, which reads as %v, %v", text, list, again, err)
-		}
-		if n := strings.Count(text, ",") + 1; len(list) != n && strings.TrimSpace(text) != "" {
-			t.Errorf("%q has %d nodes, and %d are read", text, n, len(list))
-		}
-		seen := map[string]bool{}
-		for id, address := range list {
-			if _, err := checkAddress(address); err != nil || id == 0 || seen[address] {
-				t.Errorf("node %d is at %q: %v", id, address, err)
-			}
-			seen[address] = true
-		}
-	})
-}
-
-// FuzzSize: an accepted size is not negative, and reads the same after it was printed.
-func FuzzSize(f *testing.F) {
-	for _, s := range []string{"0", " 64 MiB ", "1kB", "9223372036854775807", "8388608TiB", "-1",
-		"1e3", "0x10", "1_000", "B"} {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		var s, again byteSize
-		if s.Set(text) != nil {
-			return
-		}
-		if err := again.Set(s.String()); err != nil || again != s || s < 0 {
-			t.Errorf("%q is %d, prints as %q and reads as %d: %v", text, s, s.String(), again, err)
-		}
-	})
-}
-
 // serving reads the settings of a node and checks them.
-func serving(config string, environ []string) (*serveFlags, *servePlan, map[string]string, error) {
-	f := &serveFlags{app: app}
+func serving(config string, environ []string) (*nodeconfig.Plan, map[string]string, error) {
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	f.register(flags)
-	f.config = config
+	in := app.newInput(flags)
+	in.ConfigFile = config
 	from, _, err := app.fill(flags, environ)
 	if err != nil {
-		return f, nil, nil, err
+		return nil, nil, err
 	}
-	f.insecureBind = true // or host names would be looked up
-	p, err := f.plan(from)
-	f.config = ""
-	return f, p, shown(flags, from), err
+	given := shown(flags, from)
+	_ = flags.Set("insecure-bind", "true") // or host names would be looked up
+	in.ConfigFile = ""
+	p, err := resolve(*in, flags, from)
+	return p, given, err
 }
 
 // FuzzConfig reads any settings file. Either it is refused with an explanation and the exit status
@@ -94,16 +47,18 @@ func FuzzConfig(f *testing.F) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		flags, p, given, err := serving(file, nil)
+		p, given, err := serving(file, nil)
 		if err != nil {
 			var bad *Failure
-			if !errors.As(err, &bad) || bad.Status != ExitUsage || bad.Text == "" {
+			if !errors.As(err, &bad) || bad.Text == "" ||
+				bad.Status != ExitUsage && !strings.Contains(bad.Text, "data directory") {
 				t.Errorf("refused with %#v", err)
 			}
 			return
 		}
-		for _, address := range []string{p.peerListen, p.httpListen, p.advertisePeer} {
-			if _, err := checkAddress(address); err != nil {
+		c := p.Config
+		for _, address := range []string{c.Node.PeerListen, c.HTTP, c.Node.AdvertisePeer} {
+			if _, _, err := net.SplitHostPort(address); err != nil {
 				t.Errorf("%q is taken for an address: %v", address, err)
 			}
 		}
@@ -114,9 +69,9 @@ func FuzzConfig(f *testing.F) {
 			}
 			environ = append(environ, app.env(name)+"="+value)
 		}
-		again, q, _, err := serving("", environ)
-		if err != nil || !reflect.DeepEqual(p, q) || !reflect.DeepEqual(flags, again) {
-			t.Errorf("%q: %+v %+v, and of %q: %+v %+v %v", text, flags, p, environ, again, q, err)
+		q, _, err := serving("", environ)
+		if err != nil || fmt.Sprint(p.Config, p.RESP) != fmt.Sprint(q.Config, q.RESP) {
+			t.Errorf("%q: %+v, and of %q: %+v %v", text, p, environ, q, err)
 		}
 	})
 }

@@ -136,7 +136,7 @@ func withResponding(members []api.MemberStatus, reporter uint64) []api.MemberSta
 	members = slices.Clone(members)
 	for i, m := range members {
 		members[i].Responding = m.ID == reporter ||
-			m.ContactMs != nil && millis(*m.ContactMs) < recentContact
+			m.ContactMs != nil && time.Duration(*m.ContactMs)*time.Millisecond < recentContact
 	}
 	return members
 }

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -17,10 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/recovery"
-	"github.com/drystone-store/drystone/internal/storage/snapshot"
-	"github.com/drystone-store/drystone/internal/storage/wal"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 )
 
 // This file normalizes user input: flag values as people type them or as scripts produce them, and
@@ -47,10 +41,8 @@ func (s lenientDuration) Set(text string) error {
 // and leading zeros (from date), which would otherwise make a number octal.
 type lenientScalar struct{ pflag.Value }
 
-var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
-
 func (t lenientScalar) Set(text string) error {
-	return t.Value.Set(leadingZeros.ReplaceAllString(keyword(text), "$1$2"))
+	return t.Value.Set(nodeconfig.TrimNumber(text))
 }
 
 // relaxFlags makes the duration, number and boolean flags of c and its subcommands lenient. A
@@ -94,18 +86,12 @@ func (l *addressList) Set(text string) error {
 		*l.all = nil
 	}
 	l.given = true
-	*l.all = append(*l.all, splitAddresses(text)...)
+	*l.all = append(*l.all, nodeconfig.SplitAddresses(text)...)
 	return nil
 }
 
 func (l *addressList) String() string { return strings.Join(*l.all, ",") }
 func (l *addressList) Type() string   { return "strings" }
-
-func splitAddresses(text string) []string {
-	return strings.FieldsFunc(strings.ReplaceAll(text, byteOrderMark, " "), func(r rune) bool {
-		return r == ',' || r <= ' '
-	})
-}
 
 // readText reads a configuration file, and converts it to UTF-8 if it was saved as UTF-16, as
 // Windows tools do.
@@ -156,61 +142,4 @@ func cleanToken(text string) (string, error) {
 		return "", Usagef("invalid token: must be printable ASCII without spaces or line breaks")
 	}
 	return text, nil
-}
-
-// isDataDir reports whether dir contains a node's identity file or a log segment.
-func isDataDir(dir string) bool {
-	entries, err := os.ReadDir(dir)
-	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-		return e.Name() == "identity" && e.Type().IsRegular() || wal.IsSegment(e.Name())
-	})
-}
-
-// nestedDataHint returns a sentence that lists the data directories of a dev cluster below dir, or
-// "" if there are none.
-func nestedDataHint(dir string) string {
-	var found []string
-	for _, pattern := range []string{"data", filepath.Join("*", "data")} {
-		all, _ := filepath.Glob(filepath.Join(dir, pattern)) // no pattern is malformed
-		found = append(found, slices.DeleteFunc(all, func(d string) bool { return !isDataDir(d) })...)
-	}
-	if len(found) == 0 {
-		return ""
-	}
-	return "Found node data in " + strings.Join(found, ", ") + "."
-}
-
-// checkDir returns an error if dir contains files of another program. It ignores hidden files and
-// lost+found.
-func checkDir(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil || isDataDir(dir) {
-		return nil // the node reports an unreadable directory when it opens it
-	}
-	if info, err := os.Stat(filepath.Join(dir, storage.RepairName)); err == nil && !info.IsDir() {
-		return nil // a repair was interrupted between the old identity and the new one
-	}
-	var names []string
-	for _, e := range entries {
-		name := e.Name()
-		if !strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "identity") && !wal.IsFile(name) &&
-			!snapshot.IsFile(name) && name != "LOCK" && name != "lost+found" &&
-			name != storage.AsideName && !strings.HasPrefix(name, storage.RepairName) &&
-			!strings.HasPrefix(name, recovery.ArchiveName) && (name != storage.ServiceName || e.IsDir()) {
-			names = append(names, name)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	if within := nestedDataHint(dir); within != "" {
-		return Errorf("%s is not a node's data directory", dir).WithNext("%s", within)
-	}
-	const few = 3
-	list := strings.Join(names[:min(few, len(names))], ", ")
-	if more := len(names) - few; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return Errorf("%s is not a node's data directory: it contains %s", dir, list).
-		WithNext("Nothing was changed. Use --dir to give the node a new or empty directory.")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
@@ -82,7 +83,7 @@ func dataDir(path string) (string, error) {
 		}
 	}
 	return "", Errorf("%s is not a node's data directory: it has no log and no identity file", path).
-		WithNext("%s", nestedDataHint(path))
+		WithNext("%s", nodeconfig.NestedDataHint(path))
 }
 
 // inspection reads one directory.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // progressInterval is how often a progress line is redrawn. A command that ends sooner shows none.
@@ -64,3 +66,5 @@ func (p *Progress) SetPercent(percent uint64) { p.percent.Store(percent) }
 
 // Add counts bytes. It is safe for concurrent use.
 func (p *Progress) Add(bytes int) { p.bytes.Add(int64(bytes)) }
+
+func formatSize(n uint64) string { return words.Size(n) }

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/dev"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 )
 
 // Globals holds the global flags, and the state of the running command.
@@ -201,7 +202,7 @@ func (g *Globals) check(c *cobra.Command) error {
 		return Usagef("--endpoints is empty: give host:port, or omit the flag")
 	}
 	if v := os.Getenv(g.app.env("endpoints")); v != "" && !given("endpoints") {
-		g.endpoints = splitAddresses(v)
+		g.endpoints = nodeconfig.SplitAddresses(v)
 	}
 	if v := os.Getenv(g.app.env("token")); v != "" && !given("token") {
 		g.Token = v
@@ -229,7 +230,7 @@ func (g *Globals) check(c *cobra.Command) error {
 		return err
 	}
 	for i, e := range g.endpoints {
-		if g.endpoints[i], err = nodeURL(g.tls.withScheme(e)); err != nil {
+		if g.endpoints[i], err = nodeconfig.NodeURL(g.tls.withScheme(e)); err != nil {
 			return Usagef("invalid --endpoints %v", err)
 		}
 	}

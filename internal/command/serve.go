@@ -7,17 +7,16 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
-	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command/bind"
 	"github.com/drystone-store/drystone/internal/command/logqueue"
-	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
@@ -33,7 +32,7 @@ const signalDebounce = 100 * time.Millisecond
 const loadStopTimeout = time.Second
 
 func newServeCommand(g *Globals) *cobra.Command {
-	f := serveFlags{app: g.app}
+	var in *nodeconfig.Input
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run one node",
@@ -49,23 +48,16 @@ overrides the file. If any of these flags is given, the word serve may be omitte
     --http 10.0.0.2:12380 --certs certs`,
 		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			from, strange, err := f.app.fill(c.LocalNonPersistentFlags(), os.Environ())
+			from, strange, err := g.app.fill(c.LocalNonPersistentFlags(), os.Environ())
 			if err != nil {
 				return err
 			}
-			engine, err := f.app.engines().Named(f.engine)
+			plan, err := resolve(*in, c.LocalNonPersistentFlags(), from)
 			if err != nil {
-				return err
-			}
-			plan, err := f.plan(from)
-			if err != nil {
-				return err
-			}
-			if err := checkDir(plan.dir); err != nil {
 				return err
 			}
 			defer logqueue.IgnoreSIGPIPE()()
-			logger, lines, err := f.app.newLogger(c.ErrOrStderr(), f.logFormat, f.logLevel)
+			logger, lines, err := g.app.newLogger(c.ErrOrStderr(), in.LogFormat, in.LogLevel)
 			if err != nil {
 				return err
 			}
@@ -73,23 +65,20 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 			defer ignoreHangUp(logger)()
 			for _, name := range strange {
 				logger.Warn("ignoring an environment variable that is "+
-					"not a setting of "+f.app.Name, "name", name)
+					"not a setting of "+g.app.Name, "name", name)
 			}
-			for _, warning := range f.app.defaultWarnings(c.LocalNonPersistentFlags(), from) {
+			for _, warning := range g.app.defaultWarnings(c.LocalNonPersistentFlags(), from) {
 				logger.Warn(warning)
 			}
-			s := &running{
-				flags: &f, plan: plan, engine: engine, from: from, log: logger,
-				given: shown(c.LocalNonPersistentFlags(), from),
-			}
+			s := &running{app: g.app, plan: plan, dev: in.Dev, log: logger}
 			if err := s.run(); err != nil {
 				// Write it through the log's queue, because standard error may hang.
-				return &Failure{Status: f.app.report(err, c, escaping{lines})}
+				return &Failure{Status: g.app.report(err, c, escaping{lines})}
 			}
 			return nil
 		},
 	}
-	f.register(c.Flags())
+	in = g.app.newInput(c.Flags())
 	g.app.describeSettings(c.Flags())
 	return c
 }
@@ -113,14 +102,13 @@ func ignoreHangUp(log *slog.Logger) (stop func()) {
 
 // running is a server that the command line has started.
 type running struct {
-	flags  *serveFlags
-	plan   *servePlan
-	engine replica.EngineKind
-	from   sources
-	given  map[string]string
-	log    *slog.Logger
+	app  *App
+	plan *nodeconfig.Plan
+	dev  string // see nodeconfig.Input.Dev
+	log  *slog.Logger
 
 	*server.Server
+	advice  *servePlan
 	endWork func() // and waits until it has ended
 }
 
@@ -134,37 +122,12 @@ func (s *running) run() error {
 	// Ports first: a busy one is reported before anything of the directory is touched.
 	asked, listening := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer listening()
-	listener, err := bind.Listen(asked, "HTTP", s.plan.httpListen, s.waits)
-	if err != nil {
+	config := s.config()
+	defer closeListeners(&config)
+	if err := s.listen(asked, &config); err != nil {
 		return err
 	}
-	defer listener.Close()
-	peers, err := s.listenForPeers(asked)
-	if err != nil {
-		return err
-	}
-	defer peers.Close()
-	resp, err := s.listenForRESP(asked)
-	if err != nil {
-		return err
-	}
-	s.plan.advertiseHTTP = s.plan.advertised(s.plan.advertiseHTTP, listener.Addr().String())
-	config := s.config(listener, peers)
-	if resp != nil {
-		defer resp.Close()
-		config.RESP, config.NewRESP, config.RESPWait = resp, s.flags.app.RESP, s.flags.resp.wait
-		config.Hosts = append(config.Hosts, s.flags.resp.listen) // it may have a name
-		config.Node.AdvertiseRESP = s.plan.advertised(s.flags.resp.advertise, resp.Addr().String())
-	}
-	if r := &s.flags.resp; resp != nil && r.sentinel != "" {
-		if config.Sentinel, err = bind.Listen(asked, "Sentinel", r.sentinel, s.waits); err != nil {
-			return err
-		}
-		defer config.Sentinel.Close()
-		config.Hosts = append(config.Hosts, r.sentinel)
-		config.Node.AdvertiseSentinel = s.plan.advertised(r.advertiseSentinel,
-			config.Sentinel.Addr().String())
-	}
+	s.advice = newServePlan(s.app, &config)
 	listening()
 
 	started := make(chan error, 1)
@@ -176,14 +139,16 @@ func (s *running) run() error {
 	select {
 	case err := <-started:
 		if err != nil {
-			return startError(s.plan, err)
+			return startError(s.advice, err)
 		}
 	case sig := <-signals: // a disk may hang
 		s.log.Info("stopped during startup", "signal", sig.String())
 		return nil
 	}
-	s.flags.warnOfSettings(&config.Node)
-	go s.compareSettings(ctx)
+	for _, warning := range s.plan.Warnings {
+		s.log.Warn(warning)
+	}
+	go s.plan.WarnOfIgnoredSettings(ctx, s.Node(), s.log)
 	failed := s.work()
 	select {
 	case sig := <-signals:
@@ -191,7 +156,7 @@ func (s *running) run() error {
 	case err := <-failed:
 		return errors.Join(Errorf("the node has stopped: %v", err), s.stop(signals, "error", err))
 	case <-s.Done():
-		return exitError(s.plan, s.Err())
+		return exitError(s.advice, s.Err())
 	}
 }
 
@@ -208,7 +173,7 @@ func (s *running) work() <-chan error {
 		case <-ctx.Done():
 			return
 		}
-		if do := s.flags.app.Work; do != nil {
+		if do := s.app.Work; do != nil {
 			if err := do(ctx, s.Server); err != nil && ctx.Err() == nil {
 				failed <- err
 			}
@@ -245,7 +210,7 @@ func (s *running) stop(signals <-chan os.Signal, why ...any) error {
 		return Errorf("stopped immediately by a second signal (%s); the log on disk is intact", sig)
 	}
 	if err := s.Err(); err != nil { // it had failed as the signal came
-		return exitError(s.plan, err)
+		return exitError(s.advice, err)
 	}
 	s.log.Info("stopped")
 	return nil
@@ -279,64 +244,29 @@ func another(signals <-chan os.Signal, first time.Time, stopped <-chan struct{})
 	}
 }
 
-func (s *running) config(http, peers net.Listener) server.Config {
-	f, p := s.flags, s.plan
-	c := node.Config{
-		ID: f.id, Engine: s.engine, Cluster: p.members, Join: p.join, Dir: p.dir,
-		PeerListen: p.peerListen, PeerListener: peers,
-		AdvertisePeer: p.advertisePeer, AdvertiseHTTP: p.advertiseHTTP,
-		Version: f.app.Version, Flags: s.given,
-		Machine: func() statemachine.Machine { return f.app.Machine(s.log) }, Logger: s.log,
+// config returns the server's configuration, without its listeners.
+func (s *running) config() server.Config {
+	c := s.plan.Config
+	c.Node.Machine = func() statemachine.Machine { return s.app.Machine(s.log) }
+	c.Node.Logger = s.log
+	c.Routes = s.app.Routes
+	c.FitCollector = true
+	if s.dev != "" {
+		c.Process = s.app.devProgram().ProcessFunc(s.dev)
 	}
-	config := server.Config{
-		HTTP: p.httpListen, Listener: http, Node: c, FitCollector: true,
-		Application: f.app.API, Routes: f.app.Routes,
-	}
-	f.tune(&config)
-	if f.dev != "" {
-		config.Process = f.app.devProgram().ProcessFunc(f.dev)
-	}
-	return config
+	return c
 }
 
-// warnOfSettings logs settings that are allowed but rarely intended.
-func (f *serveFlags) warnOfSettings(c *node.Config) {
-	if n := len(c.Cluster); n > 0 && n%2 == 0 && len(c.Join) == 0 {
-		c.Logger.Warn(words.EvenClusterWarning(n))
+// resolve chooses between --port and --http, and checks the settings. from has the source of each
+// flag that was given.
+func resolve(in nodeconfig.Input, flags *pflag.FlagSet, from sources) (*nodeconfig.Plan, error) {
+	switch rank := from.rank("http") - from.rank("port"); {
+	case in.HTTP == "" || rank < 0:
+		in.HTTP = net.JoinHostPort("127.0.0.1", strconv.Itoa(int(in.Port)))
+	case rank == 0:
+		return nil, Usagef("--port %d and --http %s both set the HTTP address; use only one",
+			in.Port, in.HTTP)
 	}
-	if f.unsafeNoFsync {
-		c.Logger.Warn("--unsafe-no-fsync: a power failure can lose acknowledged writes")
-	}
-	if f.insecureBind && !f.isSecure() {
-		c.Logger.Warn("--insecure-bind: anyone who can reach these addresses can read and write")
-	}
-}
-
-// compareSettings logs the flags that differ from the cluster's settings, once these are known. The
-// cluster's settings are used.
-func (s *running) compareSettings(ctx context.Context) {
-	look := time.NewTicker(100 * time.Millisecond)
-	defer look.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-look.C:
-		}
-		status, err := s.Node().Status(ctx, 0)
-		if err != nil {
-			return
-		}
-		// Some entry of this term is applied: the settings are in the log before any request.
-		if status.LeaderID == 0 || status.Op == 0 {
-			continue
-		}
-		for _, d := range settingDifferences(s.flags.settings(), status.Settings) {
-			if s.from[d.flag] != fromDefault {
-				s.log.Warn("ignoring a flag that differs from the cluster's setting", "flag", "--"+d.flag,
-					"here", d.here, "cluster", d.cluster)
-			}
-		}
-		return
-	}
+	in.Given = shown(flags, from)
+	return nodeconfig.Resolve(in)
 }

@@ -154,37 +154,3 @@ func exitError(p *servePlan, err error) error {
 	}
 	return Errorf("the node has stopped: %v", err)
 }
-
-type settingDifference struct {
-	flag          string
-	here, cluster any
-}
-
-// settingDifferences lists the cluster settings that differ from a node's flags.
-func settingDifferences(here, cluster api.Settings) (out []settingDifference) {
-	here, cluster = here.WithScriptLimits(), cluster.WithScriptLimits()
-	for i, v := range []struct{ here, cluster uint64 }{
-		{here.MaxValueBytes, cluster.MaxValueBytes},
-		{here.MaxSessions, cluster.MaxSessions},
-		{here.SessionTTLMs, cluster.SessionTTLMs},
-		{here.MaxRequestsBytes, cluster.MaxRequestsBytes},
-		{here.RequestRetentionMs, cluster.RequestRetentionMs},
-		{here.MaxDataBytes, cluster.MaxDataBytes},
-		{here.MaxScriptSteps, cluster.MaxScriptSteps},
-		{here.MaxScriptBytes, cluster.MaxScriptBytes},
-	} {
-		if v.here == v.cluster {
-			continue
-		}
-		d := settingDifference{settingFlags[i], v.here, v.cluster}
-		switch d.flag {
-		case "session-ttl", "request-retention":
-			d.here, d.cluster = millis(v.here), millis(v.cluster)
-		case "max-value-bytes", "max-requests-bytes", "max-data-bytes", "max-script-bytes":
-			a, b := byteSize(v.here), byteSize(v.cluster)
-			d.here, d.cluster = a.String(), b.String()
-		}
-		out = append(out, d)
-	}
-	return out
-}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -121,25 +122,23 @@ func (a *App) settings() []string {
 	return names
 }
 
-// settingFlags returns those of settingFlags that the application has.
+// settingFlags returns those of nodeconfig.SettingFlags that the application has.
 func (a *App) settingFlags() []string {
 	if a.isService() {
-		return settingFlags[:api.ServiceSettings]
+		return nodeconfig.SettingFlags[:api.ServiceSettings]
 	}
-	return settingFlags
+	return nodeconfig.SettingFlags
 }
 
-// settingNames are the HTTP API's names for settingFlags, in the same order.
+// settingNames are the HTTP API's names for nodeconfig.SettingFlags, in the same order.
 var settingNames = []string{"max_value_bytes", "max_sessions", "session_ttl_ms",
 	"max_requests_bytes", "request_retention_ms", "max_data_bytes",
 	"max_script_steps", "max_script_bytes"}
 
 // newSettingFlags returns a new set of the flags of serve, which include the cluster settings.
-func newSettingFlags() (*serveFlags, *pflag.FlagSet) {
-	f := &serveFlags{app: &App{}}
+func newSettingFlags() (*nodeconfig.Input, *pflag.FlagSet) {
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	f.register(flags)
-	return f, flags
+	return new(App).newInput(flags), flags
 }
 
 // describeSettings rewrites the usage of settings that have another meaning for a service.
@@ -157,7 +156,7 @@ func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 	for i, field := range s.All() {
 		*field = all[settingNames[i]]
 	}
-	f.setSettings(s)
+	f.SetSettings(s)
 	return flags
 }
 
@@ -173,9 +172,9 @@ func (a *App) settingChange(name, value string) (client.Settings, error) {
 	if err := flag.Value.Set(value); err != nil {
 		return nil, Usagef("invalid %s %s: %s", name, words.Shell(value), formatValueError(flag, err))
 	}
-	if err := f.checkBounds(); err != nil {
+	if err := f.CheckBounds(); err != nil {
 		return nil, Usagef("%s", strings.TrimPrefix(err.Error(), "--"))
 	}
-	s := f.settings()
+	s := f.Settings()
 	return client.Settings{settingNames[at]: *s.All()[at]}, nil
 }

@@ -21,7 +21,7 @@ func newVersionCommand(g *Globals) *cobra.Command {
 				Platform string   `json:"platform"`
 				Engines  []string `json:"engines"`
 			}{g.app.Version, revision(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH,
-				g.app.engines().names()}
+				g.app.engines().Names()}
 			if g.JSON {
 				return PrintJSON(c.OutOrStdout(), v)
 			}

@@ -1,4 +1,4 @@
-package command
+package nodeconfig
 
 import (
 	"errors"
@@ -10,8 +10,8 @@ import (
 // A node's HTTP address is host:port or a URL. The URL has a path if an application has mounted the
 // node in its own HTTP server, and is https if that server uses TLS.
 
-// nodeURL validates a node's HTTP address, and returns it as a URL without a trailing slash.
-func nodeURL(text string) (string, error) {
+// NodeURL validates a node's HTTP address, and returns it as a URL without a trailing slash.
+func NodeURL(text string) (string, error) {
 	address, scheme := bareAddress(text)
 	if scheme != "http" && scheme != "https" {
 		return "", fmt.Errorf("%q: the address must be host:port or an http or https URL", text)
@@ -40,25 +40,12 @@ func nodeURL(text string) (string, error) {
 	return scheme + "://" + host + mount, nil
 }
 
-// advertisedURL is like nodeURL, but shortens an http URL without a path to host:port, the form
+// advertisedURL is like NodeURL, but shortens an http URL without a path to host:port, the form
 // that a node advertises.
 func advertisedURL(text string) (string, error) {
-	u, err := nodeURL(text)
+	u, err := NodeURL(text)
 	if bare, ok := strings.CutPrefix(u, "http://"); ok && !strings.Contains(bare, "/") {
 		u = bare
 	}
 	return u, err
-}
-
-// memberURL returns the URL for a member's advertised address. scheme is the one by which we
-// reached the node that listed the member. It overrides an advertised http, because the member may
-// be behind a TLS server; an advertised https always wins.
-func memberURL(address, scheme string) string {
-	own, bare, ok := strings.Cut(address, "://")
-	if !ok {
-		bare = address
-	} else if own == "https" {
-		scheme = own
-	}
-	return scheme + "://" + strings.TrimRight(bare, "/")
 }

@@ -1,4 +1,4 @@
-package command
+package nodeconfig
 
 import (
 	"errors"
@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // byteSize is a flag value such as 64MiB. Units are case-insensitive. KiB and K mean 1024 bytes, as
@@ -65,5 +63,3 @@ func (s *byteSize) String() string {
 }
 
 func (s *byteSize) Type() string { return "SIZE" }
-
-func formatSize(n uint64) string { return words.Size(n) }

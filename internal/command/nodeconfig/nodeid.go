@@ -1,4 +1,4 @@
-package command
+package nodeconfig
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/failure"
 )
 
 // nodeIDFlag is the value of --id: a number, or "auto".
@@ -26,11 +27,11 @@ func (f nodeIDFlag) String() string {
 }
 
 func (f nodeIDFlag) Set(text string) error {
-	text = keyword(text)
+	text = TrimNumber(text)
 	if *f.auto = text == "auto"; *f.auto {
 		return nil
 	}
-	id, err := strconv.ParseUint(leadingZeros.ReplaceAllString(text, "$1$2"), 0, 64)
+	id, err := strconv.ParseUint(text, 0, 64)
 	if err != nil {
 		return errors.New("must be a whole number, or auto")
 	}
@@ -39,19 +40,19 @@ func (f nodeIDFlag) Set(text string) error {
 }
 
 // resolveAutoID sets the node's ID from --cluster and this machine's host name, if --id is auto.
-func (f *serveFlags) resolveAutoID() error {
-	if !f.autoID {
+func (in *Input) resolveAutoID() error {
+	if !in.autoID {
 		return nil
 	}
-	members, err := parseMembers(f.cluster)
+	members, err := parseMembers(in.cluster)
 	if err != nil {
-		return Usagef("--cluster: %v", err)
+		return failure.Usage("--cluster: %v", err)
 	}
 	hostname, err := os.Hostname()
 	if err != nil {
-		return Usagef("--id auto: cannot read this machine's host name: %s", words.Cause(err))
+		return failure.Usage("--id auto: cannot read this machine's host name: %s", words.Cause(err))
 	}
-	f.id, err = members.idOfHost(hostname)
+	in.ID, err = members.idOfHost(hostname)
 	return err
 }
 
@@ -69,11 +70,11 @@ func (l memberList) idOfHost(hostname string) (uint64, error) {
 	case len(ids) == 1:
 		return ids[0], nil
 	case len(l) == 0:
-		return 0, Usagef("--id auto requires --cluster, with the host names of all nodes")
+		return 0, failure.Usage("--id auto requires --cluster, with the host names of all nodes")
 	case len(ids) == 0:
-		return 0, Usagef("--id auto: no entry of --cluster %s has this machine's host name, %s", l,
+		return 0, failure.Usage("--id auto: no entry of --cluster %s has this machine's host name, %s", l,
 			words.Quote(hostname)).WithNext("Use that host name in --cluster, or give --id a number.")
 	}
-	return 0, Usagef("--id auto: %s of --cluster all have this machine's host name, %s",
+	return 0, failure.Usage("--id auto: %s of --cluster all have this machine's host name, %s",
 		words.Nodes(ids), words.Quote(hostname)).WithNext("Give --id a number.")
 }

@@ -1,4 +1,4 @@
-package command
+package nodeconfig
 
 import (
 	"github.com/spf13/pflag"
@@ -46,21 +46,21 @@ func describeDefault(fs *pflag.FlagSet, name, text string) {
 // the data, the log and the requests in flight together stay below host.Heap.MaxLive. The
 // deduplication table is not smaller than the quota of a small node, because a consumer with
 // idempotency keys moves the data there.
-func (f *serveFlags) tuneMemory(c *node.Config, limit int64) {
+func (in *Input) tuneMemory(c *node.Config, limit int64) {
 	c.MemoryBytes = limit
-	c.SegmentBytes = f.segmentBytes.within(shares.Segment.Of(limit))
-	c.MaxInflight = f.maxInflightBytes.within(shares.Inflight.Of(limit))
-	c.TrailingBytes = f.trailingBytes.within(shares.TrailingLog.Of(limit))
-	c.Settings.MaxRequestsBytes = uint64(f.maxRequestsBytes.within(shares.Deduplication.Of(limit)))
-	if !f.maxDataBytes.given {
-		c.Settings.MaxDataBytes = f.app.API.QuotaShare().Of(uint64(limit))
+	c.SegmentBytes = in.segmentBytes.within(shares.Segment.Of(limit))
+	c.MaxInflight = in.maxInflightBytes.within(shares.Inflight.Of(limit))
+	c.TrailingBytes = in.trailingBytes.within(shares.TrailingLog.Of(limit))
+	c.Settings.MaxRequestsBytes = uint64(in.maxRequestsBytes.within(shares.Deduplication.Of(limit)))
+	if !in.maxDataBytes.given {
+		c.Settings.MaxDataBytes = in.API.QuotaShare().Of(uint64(limit))
 	}
 	s := &c.Settings
-	if f.resp.listen != "" {
-		s.MaxValueBytes = f.maxValueBytes.raisedTo(shares.RedisValue.Of(limit), shares.MaxDefaultValue)
+	if in.resp.Listen != "" {
+		s.MaxValueBytes = in.maxValueBytes.raisedTo(shares.RedisValue.Of(limit), shares.MaxDefaultValue)
 	}
-	s.MaxScriptBytes = f.maxScriptBytes.raisedTo(shares.Request.Of(limit), shares.MaxDefaultRequest)
-	if f.app.isService() {
+	s.MaxScriptBytes = in.maxScriptBytes.raisedTo(shares.Request.Of(limit), shares.MaxDefaultRequest)
+	if in.API.IsService() {
 		*s = s.WithoutScriptLimits()
 	}
 }

@@ -1,4 +1,4 @@
-package command
+package nodeconfig
 
 import (
 	"strings"
@@ -16,12 +16,12 @@ func TestRequestLimitsFollowTheMemory(t *testing.T) {
 		{":1", "", 0, 1, 32}, {":1", "", 128, 1, 32}, {":1", "", 1024, 4, 64}, {":1", "", 65536, 8, 256},
 		{"", "", 4096, 1, 256}, {":1", "--max-value-bytes 1MiB --max-script-bytes 32MiB", 4096, 1, 32},
 	} {
-		f, flags := newSettingFlags()
+		f, flags := newInput()
 		if err := flags.Parse(strings.Fields(c.flags)); err != nil {
 			t.Fatal(err)
 		}
-		f.resp.listen = c.resp
-		config := node.Config{Settings: f.settings()}
+		f.resp.Listen = c.resp
+		config := node.Config{Settings: f.Settings()}
 		f.tuneMemory(&config, int64(c.memory<<20))
 		if s := config.Settings; s.MaxValueBytes != c.value<<20 || s.MaxScriptBytes != c.script<<20 ||
 			s.MaxScriptSteps != api.NewClusterSteps {

@@ -1,4 +1,4 @@
-package command
+package nodeconfig
 
 import (
 	"path/filepath"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/node/backup"
 )
 
@@ -23,10 +24,10 @@ func (f *backupFlags) register(fs *pflag.FlagSet) {
 
 func (f *backupFlags) check() error {
 	if f.Every <= 0 {
-		return Usagef("--backup-every %v is too short: it must be positive, such as 24h", f.Every)
+		return failure.Usage("--backup-every %v is too short: it must be positive, such as 24h", f.Every)
 	}
 	if f.Keep <= 0 {
-		return Usagef("--backup-keep %v is too short: it must be positive, such as 168h", f.Keep)
+		return failure.Usage("--backup-keep %v is too short: it must be positive, such as 168h", f.Keep)
 	}
 	return nil
 }

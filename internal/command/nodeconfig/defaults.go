@@ -1,0 +1,46 @@
+package nodeconfig
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// Some flags take 0 or an empty string to mean their default. Such a value often comes from a
+// variable that was not set, or from a user who means "none". Released programs accept it, so it is
+// a warning and no error.
+
+const zeroMark = "zero means default"
+
+// ZeroMeansDefault marks flags for which 0 or an empty string stands for the default, so that a
+// user who gives such a value is warned.
+func ZeroMeansDefault(flags *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		if err := flags.SetAnnotation(name, zeroMark, []string{"yes"}); err != nil {
+			panic("drystone: " + err.Error())
+		}
+	}
+}
+
+// ZeroWarning returns the warning for a flag that was given, or "" if its value is used.
+func ZeroWarning(f *pflag.Flag) string {
+	value := strings.Trim(f.Value.String(), " ,")
+	if f.Value.Type() != "string" && strings.TrimRight(value, "sB") == "0" {
+		value = ""
+	}
+	if f.Annotations[zeroMark] == nil || value != "" {
+		return ""
+	}
+	given, used := "empty", f.DefValue
+	if f.Value.Type() != "string" {
+		given = "0"
+	}
+	if _, described, ok := strings.Cut(f.Usage, "(default "); ok {
+		used = strings.TrimSuffix(described, ")")
+	}
+	if used == "" {
+		used = "none"
+	}
+	return fmt.Sprintf("--%s is %s, so its default is used: %s", f.Name, given, used)
+}

@@ -1,0 +1,90 @@
+package nodeconfig
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/storage/recovery"
+	"github.com/drystone-store/drystone/internal/storage/snapshot"
+	"github.com/drystone-store/drystone/internal/storage/wal"
+)
+
+// IsDataDir reports whether dir contains a node's identity file or a log segment.
+func IsDataDir(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return e.Name() == "identity" && e.Type().IsRegular() || wal.IsSegment(e.Name())
+	})
+}
+
+// NestedDataHint returns a sentence that lists the data directories of a dev cluster below dir, or
+// "" if there are none.
+func NestedDataHint(dir string) string {
+	var found []string
+	for _, pattern := range []string{"data", filepath.Join("*", "data")} {
+		all, _ := filepath.Glob(filepath.Join(dir, pattern)) // no pattern is malformed
+		found = append(found, slices.DeleteFunc(all, func(d string) bool { return !IsDataDir(d) })...)
+	}
+	if len(found) == 0 {
+		return ""
+	}
+	return "Found node data in " + strings.Join(found, ", ") + "."
+}
+
+// checkDir returns an error if dir contains files of another program. It ignores hidden files and
+// lost+found. setting is the flag or field that gives dir.
+func checkDir(setting, dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil || IsDataDir(dir) {
+		return nil // the node reports an unreadable directory when it opens it
+	}
+	if info, err := os.Stat(filepath.Join(dir, storage.RepairName)); err == nil && !info.IsDir() {
+		return nil // a repair was interrupted between the old identity and the new one
+	}
+	var names []string
+	for _, e := range entries {
+		name := e.Name()
+		if !strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "identity") && !wal.IsFile(name) &&
+			!snapshot.IsFile(name) && name != "LOCK" && name != "lost+found" &&
+			name != storage.AsideName && !strings.HasPrefix(name, storage.RepairName) &&
+			!strings.HasPrefix(name, recovery.ArchiveName) && (name != storage.ServiceName || e.IsDir()) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	if within := NestedDataHint(dir); within != "" {
+		return failure.New("%s is not a node's data directory", dir).WithNext("%s", within)
+	}
+	const few = 3
+	list := strings.Join(names[:min(few, len(names))], ", ")
+	if more := len(names) - few; more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	return failure.New("%s is not a node's data directory: it contains %s", dir, list).
+		WithNext("Nothing was changed. Use %s to give the node a new or empty directory.", setting)
+}
+
+// isMember reports whether a directory belongs to a member of a cluster. A directory whose identity
+// is damaged or under repair does too: the node deals with that when it opens the directory.
+func isMember(path string) bool {
+	if _, err := os.Stat(filepath.Join(path, storage.RepairName)); err == nil {
+		return true
+	}
+	if !IsDataDir(path) {
+		return false
+	}
+	dir, err := disk.OS(path)
+	if err != nil {
+		return false
+	}
+	id, err := storage.LoadIdentity(dir)
+	return err != nil || id.Cluster != ""
+}

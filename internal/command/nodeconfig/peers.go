@@ -1,0 +1,197 @@
+package nodeconfig
+
+import (
+	"cmp"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/failure"
+)
+
+// setPeers sets the peer addresses: those of the other nodes, the one at which this node listens,
+// and the one that it advertises.
+func (p *Plan) setPeers() error {
+	members, err := p.members()
+	if err != nil {
+		return err
+	}
+	own, err := p.ownAddress(members)
+	if err != nil {
+		return err
+	}
+	if err := p.setOwnAddresses(own); err != nil {
+		return err
+	}
+	c := &p.Config.Node
+	switch {
+	case p.input.Join:
+		return p.setJoin(members, own)
+	case len(members) == 0:
+		c.Cluster = memberList{c.ID: own}
+	default:
+		c.Cluster = members
+	}
+	return nil
+}
+
+// members returns the entries of --cluster or Options.Cluster.
+func (p *Plan) members() (memberList, error) {
+	in := p.input
+	if !in.embedded {
+		members, err := parseMembers(in.cluster)
+		if err != nil {
+			return nil, failure.Usage("--cluster: %v", err)
+		}
+		return members, nil
+	}
+	members := memberList{}
+	for i, given := range in.Addresses {
+		address, err := peerAddress(given)
+		if err != nil {
+			err = failure.Usage("address %d of Options.Cluster is %q: it must be a node's peer address, "+
+				"as host:port", i+1, given)
+			if err := p.refuseUnlessMember(err); err != nil {
+				return nil, err
+			}
+			address = given
+		}
+		isTaken := slices.Contains(slices.Collect(maps.Values(members)), address)
+		if isTaken && !strings.HasSuffix(address, ":0") {
+			return nil, failure.Usage("duplicate address %s in Options.Cluster: each node needs its own",
+				address)
+		}
+		members[uint64(i+1)] = address
+	}
+	return members, nil
+}
+
+// isOwnEntry reports whether the entry with an ID stands for this node. The addresses that a
+// joining node has in Options.Cluster have no IDs, if another field gives its own address.
+func (p *Plan) isOwnEntry(id uint64) bool {
+	in := p.input
+	return id == p.Config.Node.ID && !(in.embedded && in.Join && in.Peer != "")
+}
+
+// ownAddress returns this node's entry among the members, or else the address that takes its place.
+func (p *Plan) ownAddress(members memberList) (string, error) {
+	const anyLoopbackPort = "127.0.0.1:0"
+	in, id := p.input, p.Config.Node.ID
+	own, listed := members[id]
+	switch {
+	case listed && p.isOwnEntry(id):
+		return own, nil
+	case !in.Join && in.embedded && id > 1:
+		return "", failure.Usage("node %d has no address in Options.Cluster, which lists addresses "+
+			"only up to node %d", id, max(len(members), 1))
+	case !in.Join && len(members) > 0:
+		return "", failure.Usage("--id %d is not in --cluster, which lists %s", id,
+			words.Nodes(members.ids()))
+	case in.Peer != "":
+		return p.hostAndPort("peer", in.Peer)
+	case !in.embedded:
+		return peerBeside(p.Config.HTTP), nil
+	case in.Join:
+		return anyLoopbackPort, p.refuseUnlessMember(failure.Usage("Options.Join requires " +
+			"Options.Peer, the address at which this node listens for the other nodes"))
+	}
+	return anyLoopbackPort, nil
+}
+
+// setOwnAddresses sets where the node listens for peers, and what it advertises. own is the default
+// of both.
+func (p *Plan) setOwnAddresses(own string) error {
+	in, c := p.input, &p.Config.Node
+	peer := own
+	if own != in.Peer && in.Peer != "" {
+		var err error
+		if peer, err = p.hostAndPort("peer", in.Peer); err != nil {
+			return err
+		}
+	}
+	advertise, err := p.hostAndPort("advertise-peer", in.Advertise)
+	if err != nil {
+		return err
+	}
+	c.PeerListen = peer
+	c.AdvertisePeer = cmp.Or(advertise, peer)
+	// Other machines cannot use an address such as 0.0.0.0, which stands for all interfaces.
+	if advertise == "" && everywhere(peer) {
+		c.AdvertisePeer = own
+	}
+	return nil
+}
+
+// setJoin sets the addresses of the nodes that a joining node asks.
+func (p *Plan) setJoin(members memberList, own string) error {
+	in, c := p.input, &p.Config.Node
+	if !in.embedded {
+		c.Cluster = members
+	}
+	for _, id := range members.ids() {
+		if address := members[id]; !p.isOwnEntry(id) && address != own {
+			c.Join = append(c.Join, address)
+		}
+	}
+	if len(c.Join) == 0 {
+		err := p.refuseUnlessMember(failure.Usage("%s requires %s with the peer address of another "+
+			"node in the cluster", in.setting("join"), in.setting("cluster")))
+		if err != nil {
+			return err
+		}
+	}
+	if everywhere(c.AdvertisePeer) {
+		return p.refuseUnlessMember(failure.Usage("%s requires %s with an address at which the other "+
+			"nodes can reach this node: they cannot connect to %s", in.setting("join"),
+			in.setting("advertise-peer"), c.AdvertisePeer))
+	}
+	return nil
+}
+
+// hostAndPort checks an address flag, and returns it as host:port, or "" if it is empty.
+func (p *Plan) hostAndPort(flag, given string) (string, error) {
+	if given == "" {
+		return "", nil
+	}
+	address, err := peerAddress(given)
+	if err == nil {
+		return address, nil
+	}
+	cause := err.Error()
+	if flag == "http" {
+		cause = formatHTTPAddressError(err)
+	}
+	err = failure.Usage("%s %s", p.input.errorPrefix(flag), cause)
+	if flag == "advertise-peer" { // no release has accepted such a value
+		return "", err
+	}
+	return given, p.refuseUnlessMember(err)
+}
+
+// everywhere reports whether a listen address stands for all interfaces of this machine.
+func everywhere(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && (host == "" || net.ParseIP(host).IsUnspecified())
+}
+
+// peerBeside returns the peer address of a node without one in its flags: the port below its HTTP
+// port.
+func peerBeside(httpListen string) string {
+	host, port, _ := net.SplitHostPort(httpListen)
+	n, _ := strconv.Atoi(port)
+	return net.JoinHostPort(host, strconv.Itoa(max(n-1, 0)))
+}
+
+// Advertised returns the address of a client port that others are given: the flag's, or else the
+// listen address. If that stands for all interfaces, the host of the peer address is used.
+func (p *Plan) Advertised(flag, listening string) string {
+	host, _, _ := net.SplitHostPort(p.Config.Node.AdvertisePeer)
+	if everywhere(listening) && host != "" {
+		_, port, _ := net.SplitHostPort(listening)
+		listening = net.JoinHostPort(host, port)
+	}
+	return cmp.Or(flag, listening)
+}

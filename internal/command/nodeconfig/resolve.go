@@ -1,0 +1,122 @@
+// Package nodeconfig turns the flags of serve, and the Options of package drystone, into the
+// configuration of a node. Resolve does that for both, with one set of rules.
+//
+// Every program that embeds a node links this package, so it must not import the commands, their
+// parser of arguments, or the reader of configuration files.
+package nodeconfig
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/node/memory"
+	"github.com/drystone-store/drystone/internal/protocol/server"
+)
+
+// Plan has the checked settings of a node.
+type Plan struct {
+	// Config lacks only the state machine, the logger, the routes and the listeners of the ports.
+	Config server.Config
+	RESP   RESP
+	// Warnings are for the node's log.
+	Warnings []string
+
+	input *Input
+}
+
+// Resolve checks the settings of a node, and fills in their defaults. It reads the data directory,
+// and changes nothing. An error is a *failure.Error that names the flag, or the field of Options.
+func Resolve(in Input) (*Plan, error) {
+	p := &Plan{input: &in}
+	for _, step := range []func() error{
+		p.setIdentity, in.CheckBounds, p.setHTTP, p.setPeers, p.setRESP, p.checkSecurity, p.checkDir,
+	} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	p.tune()
+	p.warnOfSettings()
+	return p, nil
+}
+
+// setIdentity sets the node's engine, ID and directory.
+func (p *Plan) setIdentity() (err error) {
+	in, c := p.input, &p.Config.Node
+	if c.Engine, err = in.Engines.OrNative().Named(in.engine); err != nil {
+		return err
+	}
+	if err := in.resolveAutoID(); err != nil {
+		return err
+	}
+	if in.ID == 0 && !in.embedded {
+		return failure.Usage("--id 0: node IDs start at 1")
+	}
+	c.ID = cmp.Or(in.ID, 1)
+	c.Dir = cmp.Or(in.Dir, fmt.Sprintf("%s-%d", in.Program.Name, c.ID))
+	return nil
+}
+
+// setHTTP sets the address at which the node listens for HTTP, and the one that it advertises.
+func (p *Plan) setHTTP() (err error) {
+	in := p.input
+	if p.Config.HTTP, err = p.hostAndPort("http", in.HTTP); err != nil {
+		return err
+	}
+	if in.URL == "" {
+		return nil
+	}
+	if p.Config.Node.AdvertiseHTTP, err = advertisedURL(in.URL); err != nil {
+		return failure.Usage("%s %v", in.errorPrefix("advertise-http"), err)
+	}
+	return nil
+}
+
+func (p *Plan) setRESP() error {
+	err := p.input.resp.check()
+	p.RESP = p.input.resp
+	return err
+}
+
+func (p *Plan) checkSecurity() error {
+	in := p.input
+	peer := listenAddress{in.setting("peer"), p.Config.Node.PeerListen}
+	return in.checkSecurity(peer, listenAddress{in.setting("http"), p.Config.HTTP})
+}
+
+func (p *Plan) checkDir() error { return checkDir(p.input.setting("dir"), p.Config.Node.Dir) }
+
+// tune applies the flags that have no field in Options.
+func (p *Plan) tune() {
+	in, config, c := p.input, &p.Config, &p.Config.Node
+	config.Application = in.API
+	config.Backup = in.backup.options()
+	config.QueueMetrics, config.Queues = in.queueMetrics, in.Queues
+	config.Tokens = in.tokensFile()
+	in.tls.tune(config)
+	c.Version, c.Flags = in.Version, in.Given
+	c.Heartbeat, c.Election, c.DiskTimeout = in.heartbeat, in.election, in.diskTimeout
+	c.SnapshotCount, c.SnapshotBytes = in.snapshotEntries, int64(in.snapshotBytes)
+	c.UnsafeNoFsync, c.HoldUpgrades = in.unsafeNoFsync, in.holdUpgrades
+	c.Settings, c.Faults = in.Settings(), in.enableFaults
+	in.repair.tune(c)
+	in.tuneMemory(c, memory.Limit())
+}
+
+// warnOfSettings adds a warning for each setting that is allowed but rarely intended.
+func (p *Plan) warnOfSettings() {
+	in := p.input
+	p.Warnings = append(p.Warnings, in.warnings...)
+	if n := len(p.Config.Node.Cluster); n > 0 && n%2 == 0 && !in.Join {
+		p.Warnings = append(p.Warnings, words.EvenClusterWarning(n))
+	}
+	if in.unsafeNoFsync {
+		p.Warnings = append(p.Warnings, "--unsafe-no-fsync: a power failure can lose acknowledged writes")
+	}
+	if in.insecureBind && !in.isSecure() {
+		p.Warnings = append(p.Warnings,
+			"--insecure-bind: anyone who can reach these addresses can read and write")
+	}
+}

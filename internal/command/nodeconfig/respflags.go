@@ -1,0 +1,78 @@
+package nodeconfig
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/command/failure"
+)
+
+// RESP has the flags of serve for the ports of the Redis protocol.
+type RESP struct {
+	Listen, Advertise string // "" if there is no such port
+	Optional          bool   // a busy port is only a warning
+	Wait              time.Duration
+
+	Sentinel, AdvertiseSentinel string // of the port that is only a sentinel
+}
+
+const minRESPWait, maxRESPWait = time.Second, 10 * time.Minute
+
+func (r *RESP) register(fs *pflag.FlagSet) {
+	fs.StringVar(&r.Listen, "resp", "", "address to listen on for the Redis protocol, such as "+
+		"127.0.0.1:6379, or off (default off)")
+	fs.StringVar(&r.Advertise, "advertise-resp", "", "Redis address to advertise to clients and "+
+		"nodes (default the listen address)")
+	fs.DurationVar(&r.Wait, "resp-wait", 0, "in an outage, let Redis commands wait this long, and "+
+		"then close their connection; use 20s for Celery, RQ and Sidekiq (default off)")
+	fs.StringVar(&r.Sentinel, "sentinel", "", "address of a further port that is only a Redis "+
+		"sentinel, such as 127.0.0.1:26379, for StackExchange.Redis, or off (default off)")
+	fs.StringVar(&r.AdvertiseSentinel, "advertise-sentinel", "", "address of that port to advertise "+
+		"to clients and nodes (default the listen address)")
+	fs.BoolVar(&r.Optional, "resp-if-free", false, "")
+	_ = fs.MarkHidden("resp-if-free") // only dev uses it, for its nodes
+	ZeroMeansDefault(fs, "resp", "advertise-resp", "resp-wait", "sentinel", "advertise-sentinel")
+}
+
+// check brings all addresses into the form HOST:PORT.
+func (r *RESP) check() error {
+	if r.Wait != 0 && (r.Wait < minRESPWait || r.Wait > maxRESPWait) {
+		return failure.Usage("--resp-wait must be from 1s to 10m, or 0 for off; it is %v", r.Wait)
+	}
+	if err := checkPort("resp", &r.Listen, &r.Advertise); err != nil {
+		return err
+	}
+	if err := checkPort("sentinel", &r.Sentinel, &r.AdvertiseSentinel); err != nil {
+		return err
+	}
+	switch {
+	case r.Sentinel == "":
+	case r.Listen == "":
+		return failure.Usage("--sentinel requires --resp")
+	case r.Sentinel == r.Listen:
+		return failure.Usage("--sentinel needs another port than --resp; both are %s", r.Listen)
+	}
+	return nil
+}
+
+// checkPort normalizes the values of the flags --NAME and --advertise-NAME.
+func checkPort(name string, listen, advertise *string) (err error) {
+	if strings.EqualFold(strings.TrimSpace(*listen), "off") {
+		*listen, *advertise = "", ""
+	}
+	if *listen == "" && *advertise != "" {
+		return failure.Usage("--advertise-%s requires --%s", name, name)
+	}
+	for i, address := range []*string{listen, advertise} {
+		if *address == "" {
+			continue
+		}
+		bare := strings.TrimPrefix(strings.TrimPrefix(*address, "redis://"), "rediss://")
+		if *address, err = peerAddress(bare); err != nil {
+			return failure.Usage("%s%s %v", [...]string{"--", "--advertise-"}[i], name, err)
+		}
+	}
+	return nil
+}

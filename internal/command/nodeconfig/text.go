@@ -1,0 +1,24 @@
+package nodeconfig
+
+import (
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+)
+
+// TrimNumber removes what scripts add to a number or a keyword: surrounding spaces (from wc), and
+// leading zeros (from date), which would make a number octal. It also converts to lower case.
+func TrimNumber(text string) string {
+	text = words.Keyword(text)
+	digits := strings.TrimLeft(text, "+-")
+	sign := text[:len(text)-len(digits)]
+	for len(digits) > 1 && digits[0] == '0' && '0' <= digits[1] && digits[1] <= '9' {
+		digits = digits[1:]
+	}
+	return sign + digits
+}
+
+// SplitAddresses splits a list at commas, spaces, line breaks and byte-order marks.
+func SplitAddresses(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r <= ' ' || r == '\ufeff' })
+}
