@@ -64,8 +64,9 @@ const newerNeeded = "Cluster Version" // nobody gets an entry that its program d
 // nobody else's.
 func (w *world) program(index int) (knows uint64) {
 	chance := random{w.Options.Seed*hostsMax + uint64(index)}
-	if w.story == nil && w.Options.Seed%3 == 0 && chance.below(2) == 0 {
-		if w.Options.Seed%9 == 0 { // the usual upgrade, from the last release
+	fromLastRelease := w.Options.Seed%9 == 0 || w.Options.Seed%9 == 5 // the latter has Redis clients
+	if w.story == nil && (w.Options.Seed%3 == 0 || fromLastRelease) && chance.below(2) == 0 {
+		if fromLastRelease {
 			return api.ClusterVersion - 1
 		}
 		return 1 + uint64(chance.below(api.ClusterVersion-1))

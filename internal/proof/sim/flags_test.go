@@ -1,8 +1,11 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // TestFlagsDiffer: every node is started with flags of its own, and all go by the settings of one.
@@ -57,4 +60,25 @@ func TestWatch(t *testing.T) {
 	if jumped < 300 || turned < 300 {
 		t.Errorf("%d jumps, %d other rates", jumped, turned)
 	}
+}
+
+// TestUpgradeWithRedisClients: some seeds execute Redis commands at the last release's cluster
+// version, and then at the newest.
+func TestUpgradeWithRedisClients(t *testing.T) {
+	t.Parallel()
+	for seed := uint64(5); seed < 200; seed += 9 {
+		w := newWorld(Options{Seed: seed, Duration: 8 * time.Second, MinOps: 100}.onStore())
+		mustHold(t, w, fmt.Sprintf("seed %d", seed))
+		versions := map[uint64]bool{}
+		for _, op := range w.clients.ops {
+			if op.redis && op.done != nil {
+				versions[w.truth.ContextAt(op.done.Index).Version] = true
+			}
+		}
+		if versions[api.PreviousVersion] && versions[api.ClusterVersion] {
+			t.Logf("seed %d", seed)
+			return
+		}
+	}
+	t.Error("no seed has Redis commands before and after the upgrade")
 }
