@@ -27,6 +27,7 @@ func OpenDiskLog(o Options, position []byte) (*Log, error) {
 	l := &Log{loop: newLoop()}
 	machine, err := diskstate.New(l.loop, l.isFreeing, position)
 	if err != nil {
+		o.closeListener()
 		return nil, fmt.Errorf("log cannot start: %w", err)
 	}
 	describe := func(c *server.Config) {

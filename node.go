@@ -149,6 +149,7 @@ func start(
 ) (*Node, error) {
 	plan, err := o.plan(name, app)
 	if err != nil {
+		o.closeListener()
 		return nil, err
 	}
 	c := plan.Config

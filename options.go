@@ -2,6 +2,7 @@ package drystone
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"net"
@@ -36,6 +37,21 @@ type Options struct {
 	// joins must set Advertise.
 	Advertise string
 
+	// Listener, if not nil, takes the place of Peer: the node opens no peer port, and accepts its
+	// peers from Listener. It may be a part of a port that the program shares with its own server,
+	// and its connections need not be TCP. The node closes it when it stops, or fails to start.
+	//
+	// The node advertises Advertise, or else its entry in Cluster, or else Listener.Addr. Any client
+	// that reaches Listener can join the cluster, so a TCP address other than loopback requires the
+	// flags for peer TLS, or "--insecure-bind".
+	Listener net.Listener
+	// Dial, if not nil, opens every connection to a peer. A peer address is then any string of 1 to
+	// 300 bytes of UTF-8 that Dial understands. The flags for peer TLS apply on top of its connections.
+	//
+	// Dial is called from several goroutines, and must return when ctx ends, after 5 seconds at most.
+	// The connection must outlive ctx, and its Close must end a blocked Read or Write.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
+
 	// HTTP is the address (host:port) at which the node listens for clients. If it is empty, the node
 	// does not listen; see [Node.ServeHTTP].
 	HTTP string
@@ -65,6 +81,8 @@ func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, 
 	in.Join = o.Join
 	in.Peer = o.Peer
 	in.Advertise = o.Advertise
+	in.Listener = o.Listener
+	in.Dial = o.Dial
 	in.HTTP = o.HTTP
 	in.URL = o.URL
 	plan, err := nodeconfig.Resolve(in)
@@ -76,11 +94,22 @@ func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, 
 	for _, warning := range plan.Warnings {
 		c.Logger.Warn(warning)
 	}
+	if o.Listener != nil || o.Dial != nil {
+		return plan, nil
+	}
 	// If the name does not resolve, listening fails with the same error.
 	if resolved, err := net.ResolveTCPAddr("tcp", c.PeerListen); err == nil {
 		c.PeerListen = plan.ReachablePeerAddress(resolved, c.Logger)
 	}
 	return plan, nil
+}
+
+// closeListener closes the program's listener after a start that has failed before the server
+// took it over.
+func (o *Options) closeListener() {
+	if o.Listener != nil {
+		o.Listener.Close()
+	}
 }
 
 // withAdvice returns an error whose text includes the advice that the command line would print

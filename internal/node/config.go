@@ -50,6 +50,8 @@ type Config struct {
 	AdvertisePeer string       // what others are told; the listen address when empty
 	AdvertiseHTTP string
 	AdvertiseRESP string
+	// Dial, if not nil, opens every connection to a peer, and a peer address may be any string.
+	Dial transport.DialFunc
 	// AdvertiseSentinel is the address of the port that is only a sentinel, if there is one.
 	AdvertiseSentinel string
 
@@ -166,6 +168,15 @@ func fill[T comparable](v *T, d T) {
 	if *v == zero {
 		*v = d
 	}
+}
+
+// answerTimeout returns the transport's AnswerTimeout. The system cannot be asked to notice a dead
+// peer behind a connection that Dial has made.
+func (c *Config) answerTimeout() time.Duration {
+	if c.Dial != nil {
+		return transport.DefaultAnswerTimeout
+	}
+	return 0
 }
 
 // tick is the unit of the consensus' clock.

@@ -118,7 +118,8 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election), HasPosition: c.HasPosition,
 	})
 	peers, err := transport.Start(transport.Config{
-		Listen: n.config.PeerListen, Listener: n.config.PeerListener, Hello: n.hello,
+		Listen: c.PeerListen, Listener: transport.AdaptListener(c.PeerListener),
+		Dial: transport.AdaptDial(c.Dial), AnswerTimeout: c.answerTimeout(), Hello: n.hello,
 		Accept: n.accept, Join: n.letIn, MaxFrameBytes: maxFrameBytes, Logger: n.config.Logger,
 		Otherwise: n.config.Cluster, Security: n.config.PeerSecurity, Borrow: n.borrow,
 	}, n)
@@ -131,6 +132,12 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	n.peers = peers
 	n.carryOut()
 	return n, nil
+}
+
+// TryPeer opens a trial connection to a peer address, and returns the error of its handshakes.
+func (n *Node) TryPeer(ctx context.Context, address string) error {
+	_, err := n.peers.WhoIs(ctx, address)
+	return err
 }
 
 // now is the node's monotonic clock in ms.

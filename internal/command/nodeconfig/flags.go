@@ -1,6 +1,7 @@
 package nodeconfig
 
 import (
+	"net"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -10,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
@@ -39,6 +41,10 @@ type Input struct {
 
 	// Addresses is Options.Cluster, which takes the place of --cluster.
 	Addresses []string
+
+	// Listener and Dial are those of Options. Resolve neither uses nor closes the listener.
+	Listener net.Listener
+	Dial     transport.DialFunc
 
 	// Given has the flags that the user has set, by name, with their values.
 	Given map[string]string

@@ -2,6 +2,7 @@ package nodeconfig
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -23,7 +24,12 @@ func (p *Plan) setPeers() error {
 	if err != nil {
 		return err
 	}
-	if err := p.setOwnAddresses(own); err != nil {
+	if p.input.Listener != nil || p.input.Dial != nil {
+		err = p.setOwnNetwork(own)
+	} else {
+		err = p.setOwnAddresses(own)
+	}
+	if err != nil {
 		return err
 	}
 	c := &p.Config.Node
@@ -50,14 +56,9 @@ func (p *Plan) members() (memberList, error) {
 	}
 	members := memberList{}
 	for i, given := range in.Addresses {
-		address, err := peerAddress(given)
+		address, err := p.clusterEntry(i+1, given)
 		if err != nil {
-			err = failure.Usage("address %d of Options.Cluster is %q: it must be a node's peer address, "+
-				"as host:port", i+1, given)
-			if err := p.refuseUnlessMember(err); err != nil {
-				return nil, err
-			}
-			address = given
+			return nil, err
 		}
 		isTaken := slices.Contains(slices.Collect(maps.Values(members)), address)
 		if isTaken && !strings.HasSuffix(address, ":0") {
@@ -69,11 +70,23 @@ func (p *Plan) members() (memberList, error) {
 	return members, nil
 }
 
+// clusterEntry checks the address with a number in Options.Cluster, and returns it.
+func (p *Plan) clusterEntry(number int, given string) (string, error) {
+	if p.input.Dial != nil {
+		return given, checkDialable(fmt.Sprintf("address %d of Options.Cluster", number), given)
+	}
+	if address, err := peerAddress(given); err == nil {
+		return address, nil
+	}
+	return given, p.refuseUnlessMember(failure.Usage("address %d of Options.Cluster is %q: it must "+
+		"be a node's peer address, as host:port", number, given))
+}
+
 // isOwnEntry reports whether the entry with an ID stands for this node. The addresses that a
 // joining node has in Options.Cluster have no IDs, if another field gives its own address.
 func (p *Plan) isOwnEntry(id uint64) bool {
 	in := p.input
-	return id == p.Config.Node.ID && !(in.embedded && in.Join && in.Peer != "")
+	return id == p.Config.Node.ID && !(in.embedded && in.Join && (in.Peer != "" || in.Listener != nil))
 }
 
 // ownAddress returns this node's entry among the members, or else the address that takes its place.
@@ -90,13 +103,15 @@ func (p *Plan) ownAddress(members memberList) (string, error) {
 	case !in.Join && len(members) > 0:
 		return "", failure.Usage("--id %d is not in --cluster, which lists %s", id,
 			words.Nodes(members.ids()))
+	case in.Listener != nil:
+		return cmp.Or(in.Peer, in.Listener.Addr().String()), nil
 	case in.Peer != "":
 		return p.hostAndPort("peer", in.Peer)
 	case !in.embedded:
 		return peerBeside(p.Config.HTTP), nil
 	case in.Join:
 		return anyLoopbackPort, p.refuseUnlessMember(failure.Usage("Options.Join requires " +
-			"Options.Peer, the address at which this node listens for the other nodes"))
+			"Options.Peer or Options.Listener, where this node accepts the other nodes"))
 	}
 	return anyLoopbackPort, nil
 }

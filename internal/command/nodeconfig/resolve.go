@@ -17,7 +17,7 @@ import (
 
 // Plan has the checked settings of a node.
 type Plan struct {
-	// Config lacks only the state machine, the logger, the routes and the listeners of the ports.
+	// Config lacks only the state machine, the logger, the routes and the listeners of its ports.
 	Config server.Config
 	RESP   RESP
 	// Warnings are for the node's log.
@@ -83,6 +83,9 @@ func (p *Plan) setRESP() error {
 func (p *Plan) checkSecurity() error {
 	in := p.input
 	peer := listenAddress{in.setting("peer"), p.Config.Node.PeerListen}
+	if in.Listener != nil {
+		peer = listenAddress{"Options.Listener", tcpAddress(in.Listener)}
+	}
 	return in.checkSecurity(peer, listenAddress{in.setting("http"), p.Config.HTTP})
 }
 

@@ -15,7 +15,7 @@ func BeginsWithTLS(conn syscall.Conn) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	var head [3]byte
+	var head [TLSHeadBytes]byte
 	var n int
 	var peekErr error
 	err = raw.Read(func(fd uintptr) bool {
@@ -33,9 +33,17 @@ func BeginsWithTLS(conn syscall.Conn) (bool, error) {
 	case n == 0:
 		return false, io.EOF
 	}
+	return IsTLS(head[:]), nil
+}
+
+// TLSHeadBytes is how many bytes IsTLS needs.
+const TLSHeadBytes = 3
+
+// IsTLS reports whether the first bytes of a connection start a TLS handshake.
+func IsTLS(head []byte) bool {
 	// A record starts with its type (22, handshake) and a version from 3.1. A peer's frame starts
 	// with its length in little-endian order, which is below 64 KiB for a hello: its third byte is 0.
-	return head[0] == 22 && head[1] == 3 && head[2] != 0, nil
+	return head[0] == 22 && head[1] == 3 && head[2] != 0
 }
 
 // lingerTimeout is how long Linger waits for the other side to close.

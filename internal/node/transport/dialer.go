@@ -10,23 +10,19 @@ import (
 // dialTimeout is how long a node waits for a TCP connection to a peer.
 const dialTimeout = 2 * time.Second
 
-// dialPeer opens a TCP connection to a peer address. Every outgoing peer connection is opened here.
-func dialPeer(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
-	d := net.Dialer{Timeout: timeout}
-	return d.DialContext(ctx, "tcp", address)
-}
+// DialFunc connects to a peer address. Every outgoing peer connection is opened by one.
+type DialFunc = func(ctx context.Context, address string) (net.Conn, error)
 
 // dialTCP is the default of Config.Dial.
 func dialTCP(ctx context.Context, address string) (net.Conn, error) {
-	return dialPeer(ctx, address, dialTimeout)
+	d := net.Dialer{Timeout: dialTimeout}
+	return d.DialContext(ctx, "tcp", address)
 }
-
-type dialFunc = func(ctx context.Context, address string) (net.Conn, error)
 
 // dial connects to a peer, with TLS unless s is nil. With AllowPlain, it connects again without
 // TLS if the peer hangs up on the TLS handshake, as a node without a certificate does. It never
 // does so for a peer that has answered with TLS.
-func (s *Security) dial(ctx context.Context, dial dialFunc, address string) (net.Conn, error) {
+func (s *Security) dial(ctx context.Context, dial DialFunc, address string) (net.Conn, error) {
 	conn, err := dial(ctx, address)
 	if err != nil || s == nil {
 		return conn, err
@@ -64,9 +60,11 @@ func (t *Transport) speaksTLS(ctx context.Context, address string) bool {
 	return err != nil && answered
 }
 
-// Reachable reports whether a peer address accepts a TCP connection within the timeout.
-func Reachable(address string, timeoutMs uint64) bool {
-	conn, err := dialPeer(context.Background(), address, time.Duration(timeoutMs)*time.Millisecond)
+// Reachable reports whether a peer address accepts a connection within the timeout.
+func (t *Transport) Reachable(address string, timeoutMs uint64) bool {
+	ctx, cancel := context.WithTimeout(t.ctx, time.Duration(timeoutMs)*time.Millisecond)
+	defer cancel()
+	conn, err := t.config.Dial(ctx, address)
 	if err != nil {
 		return false
 	}

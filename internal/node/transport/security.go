@@ -26,8 +26,13 @@ type Security struct {
 // returns the connection to read frames from. It refuses a plain peer without reading from it.
 func (s *Security) secure(conn net.Conn) (_ net.Conn, err error) {
 	isTLS := s != nil
-	if socket, ok := conn.(syscall.Conn); ok {
-		isTLS, err = sockets.BeginsWithTLS(socket)
+	switch c := conn.(type) {
+	case syscall.Conn:
+		isTLS, err = sockets.BeginsWithTLS(c)
+	case *bridge:
+		var head []byte
+		head, err = c.peek(sockets.TLSHeadBytes)
+		isTLS = err == nil && sockets.IsTLS(head)
 	}
 	switch {
 	case err != nil:
@@ -107,5 +112,5 @@ func writerOf(conn net.Conn, toSocket writeFunc) writeFunc {
 // isHangUp reports whether the other side has closed or reset the connection.
 func isHangUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) ||
-		errors.Is(err, syscall.EPIPE)
+		errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe)
 }

@@ -131,7 +131,8 @@ func (b *bulk) send(s Shipment) error {
 	defer time.AfterFunc(verdictLinger, func() { b.conn.Close() }).Stop()
 	said := <-verdict
 	var refused *ShipError
-	if errors.As(said, &refused) || said != nil && errors.Is(broke, net.ErrClosed) {
+	closedHere := errors.Is(broke, net.ErrClosed) || errors.Is(broke, io.ErrClosedPipe)
+	if errors.As(said, &refused) || said != nil && closedHere {
 		return said
 	}
 	return broke

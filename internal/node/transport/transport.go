@@ -1,4 +1,5 @@
-// Package transport carries wire.Messages between nodes over TCP.
+// Package transport carries wire.Messages between nodes over TCP, or over the connections of a
+// program that embeds a node (see AdaptDial).
 //
 // Two nodes have two connections for messages, one in each direction. The dialer sends a Hello. The
 // acceptor answers with its verdict and its own Hello, and the dialer answers with its verdict.
@@ -36,7 +37,7 @@ type Config struct {
 	Listener net.Listener // used, and closed, instead of Listen when not nil
 
 	// Dial connects to a peer; nil is TCP.
-	Dial func(ctx context.Context, address string) (net.Conn, error)
+	Dial DialFunc
 
 	Security *Security // nil: no TLS
 
@@ -72,6 +73,9 @@ type Config struct {
 
 	Logger *slog.Logger // nil: nothing is logged
 }
+
+// DefaultAnswerTimeout is the Config.AnswerTimeout for connections that the system does not watch.
+const DefaultAnswerTimeout = 10 * time.Second
 
 // Handler is called when something happens. Many goroutines call its methods. For one connection,
 // Receive is called in the order of the messages, and only after Met. Met and Lost of one peer are
@@ -125,7 +129,7 @@ func Start(c Config, h Handler) (*Transport, error) {
 	setDefault(&c.HandshakeTimeout, handshakeTimeout)
 	setDefault(&c.ShipTimeout, 10*time.Second)
 	if !sockets.KnowsUnacked {
-		setDefault(&c.AnswerTimeout, 10*time.Second)
+		setDefault(&c.AnswerTimeout, DefaultAnswerTimeout)
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -161,7 +165,7 @@ func setDefault[T int | time.Duration](v *T, d T) {
 // Addr is where peers are accepted.
 func (t *Transport) Addr() net.Addr { return t.listener.Addr() }
 
-// SetPeers sets the nodes to keep connections to, with their addresses (host:port). Connections
+// SetPeers sets the nodes to keep connections to, with their addresses. Connections
 // with other nodes are closed, and Lost is not called for them. A changed address is used for the
 // next dial. This node itself may be among them, and is ignored.
 func (t *Transport) SetPeers(addresses map[raft.NodeID]string) {

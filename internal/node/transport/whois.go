@@ -10,7 +10,16 @@ import (
 // WhoIs asks the node at a peer address for its hello. The question contains nothing about this
 // node and changes nothing. A node with a damaged data directory finds the others in this way.
 func (s *Security) WhoIs(ctx context.Context, address string) (wire.Hello, error) {
-	conn, err := s.dial(ctx, dialTCP, address)
+	return s.whoIs(ctx, dialTCP, address)
+}
+
+// WhoIs is like Security.WhoIs, with the transport's own Dial and Security.
+func (t *Transport) WhoIs(ctx context.Context, address string) (wire.Hello, error) {
+	return t.config.Security.whoIs(ctx, t.config.Dial, address)
+}
+
+func (s *Security) whoIs(ctx context.Context, dial DialFunc, address string) (wire.Hello, error) {
+	conn, err := s.dial(ctx, dial, address)
 	if err != nil {
 		return wire.Hello{}, err
 	}

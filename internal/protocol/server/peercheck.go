@@ -17,7 +17,7 @@ const (
 // checkPeers opens a trial connection to each peer after the node's peer certificate or CAs have
 // changed, until all peers have accepted one or the server stops. A change affects only new
 // connections, so otherwise nobody would notice that the nodes' files disagree before a restart.
-func (s *Server) checkPeers(security *transport.Security) {
+func (s *Server) checkPeers() {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		<-s.done
@@ -36,7 +36,7 @@ func (s *Server) checkPeers(security *transport.Security) {
 		if changes == accepted {
 			continue
 		}
-		problem, allAccepted := s.tryPeers(ctx, security)
+		problem, allAccepted := s.tryPeers(ctx)
 		switch {
 		case problem == "":
 			s.warnings.Clear(warning.PeerRefusesCertificate, "")
@@ -50,16 +50,14 @@ func (s *Server) checkPeers(security *transport.Security) {
 }
 
 // tryPeers returns the message about a peer whose TLS settings do not match this node's, or "".
-func (s *Server) tryPeers(ctx context.Context, security *transport.Security) (
-	problem string, allAccepted bool,
-) {
+func (s *Server) tryPeers(ctx context.Context) (problem string, allAccepted bool) {
 	status, allAccepted := s.gateway.LocalStatus()
 	for _, m := range status.Members {
 		if m.ID == status.NodeID || m.Peer == "" {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
-		_, err := security.WhoIs(ctx, m.Peer)
+		err := s.node.TryPeer(ctx, m.Peer)
 		cancel()
 		if err == nil {
 			continue

@@ -193,7 +193,7 @@ func Start(c Config) (*Server, error) {
 		Logger:    log, Routes: c.Routes, Faults: s.node, Process: c.Process,
 		Metrics: s.scrape,
 		Others:  s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
-		HasTokens: c.Tokens != "",
+		HasTokens: c.Tokens != "", AnyPeerAddress: c.Node.Dial != nil,
 	})
 	s.declareRequests()
 	s.startBackup(&c)
@@ -212,7 +212,7 @@ func Start(c Config) (*Server, error) {
 		go s.keyring.Run(s.done)
 	}
 	if c.Node.PeerSecurity != nil {
-		go s.checkPeers(c.Node.PeerSecurity)
+		go s.checkPeers()
 	}
 	if len(c.QueueMetrics) > 0 {
 		go s.queues.poll()

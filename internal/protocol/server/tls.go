@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -72,8 +73,7 @@ func (c *Config) requiresTLS() bool {
 func (c *Config) advertisedHTTP() string {
 	address := cmp.Or(c.Node.AdvertiseHTTP, c.Node.HTTPListen)
 	if isUnspecified(address) { // other machines cannot use that
-		candidates := []string{c.Node.AdvertisePeer, c.Node.Cluster[c.Node.ID], c.Node.PeerListen}
-		candidates = append(candidates, c.Hosts...)
+		candidates := append(c.peerAddresses(), c.Hosts...)
 		if c.TLS.SecuresHTTP() {
 			candidates = append(candidates, machineName())
 		}
@@ -91,11 +91,10 @@ func (c *Config) advertisedHTTP() string {
 // ownHosts returns the names and addresses that the configuration gives to this node, and loopback.
 func (c *Config) ownHosts() []string {
 	n := &c.Node
-	all := append([]string{
+	all := slices.Concat([]string{
 		"localhost", "127.0.0.1", "::1", c.HTTP, n.HTTPListen, n.AdvertiseHTTP, n.AdvertiseRESP,
 		n.AdvertiseSentinel, addressOf(c.RESP), addressOf(c.Sentinel),
-		n.PeerListen, n.AdvertisePeer, n.Cluster[n.ID],
-	}, c.Hosts...)
+	}, c.peerAddresses(), c.Hosts)
 	if c.listensEverywhere() {
 		all = append(all, machineName())
 	}
@@ -108,6 +107,22 @@ func (c *Config) ownHosts() []string {
 	}
 	return sortedSet(hosts)
 }
+
+// peerAddresses returns this node's own peer addresses, the advertised one first. With a program's
+// own Dial they may be any strings, and only those of the form host:port say anything about a host.
+func (c *Config) peerAddresses() []string {
+	n := &c.Node
+	all := []string{n.AdvertisePeer, n.Cluster[n.ID], n.PeerListen}
+	if n.Dial == nil {
+		return all
+	}
+	return slices.DeleteFunc(all, func(address string) bool {
+		_, err := netip.ParseAddrPort(address)
+		return err != nil && !nameAndPort.MatchString(address)
+	})
+}
+
+var nameAndPort = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*:[0-9]+$`)
 
 // addressOf returns the address of a listener, or "" for nil.
 func addressOf(l net.Listener) string {

@@ -59,6 +59,9 @@ func (x *Exchange) readAdminRequest(q *api.AdminRequest) (ok bool) {
 // normalizePeer converts a new member's peer address to host:port, and removes any http:// prefix.
 // An empty address is valid: the new member then reports its address when it joins.
 func (x *Exchange) normalizePeer(peer *string) bool {
+	if x.api.config.AnyPeerAddress {
+		return true
+	}
 	*peer = strings.TrimSpace(*peer)
 	if scheme, rest, ok := strings.Cut(*peer, "://"); ok && words.Keyword(scheme) == "http" {
 		*peer = rest

@@ -1,0 +1,139 @@
+package transport
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync"
+	"time"
+)
+
+// A program that embeds a node may supply its own connections. The transport relies on properties
+// of TCP sockets that those need not have:
+//
+//   - A small write completes while the peer is writing too. Over net.Pipe, a failing TLS handshake
+//     would block both sides.
+//   - A write can be resumed after its deadline. A tls.Conn is broken by then, and the stream of an
+//     RPC framework may have no deadlines at all.
+//   - Close does not block, because the transport calls it under locks.
+//   - The first bytes can be inspected before they are read.
+//
+// A bridge provides these properties on top of any net.Conn, at the price of one copy.
+
+const (
+	// foreignDialTimeout limits a program's own dial, which may include handshakes of its own.
+	foreignDialTimeout = 5 * time.Second
+
+	// bridgeLinger is how long a closed bridge may take to write its last bytes.
+	bridgeLinger = time.Second
+)
+
+// AdaptDial returns a Config.Dial for a program's function, which may return any kind of
+// connection. It returns nil for nil.
+func AdaptDial(dial DialFunc) DialFunc {
+	if dial == nil {
+		return nil
+	}
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, foreignDialTimeout)
+		defer cancel()
+		conn, err := dial(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		return adapt(conn), nil
+	}
+}
+
+// AdaptListener returns a Config.Listener for a program's listener, which may accept any kind of
+// connection. The result closes l only once. It returns nil for nil.
+func AdaptListener(l net.Listener) net.Listener {
+	if l == nil {
+		return nil
+	}
+	return &foreignListener{l, sync.OnceValue(l.Close)}
+}
+
+type foreignListener struct {
+	net.Listener
+	closeOnce func() error
+}
+
+func (l *foreignListener) Close() error { return l.closeOnce() }
+
+func (l *foreignListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return adapt(conn), nil
+}
+
+// adapt returns a TCP socket as it is, and a bridge for any other connection.
+func adapt(conn net.Conn) net.Conn {
+	if _, isSocket := conn.(*net.TCPConn); isSocket {
+		return conn
+	}
+	near, far := net.Pipe()
+	b := &bridge{Conn: near, foreign: conn, closeForeign: sync.OnceFunc(func() { conn.Close() })}
+	go b.copyOut(far)
+	go b.copyIn(far)
+	return b
+}
+
+// bridge is one end of a pipe. Two goroutines copy between the other end and a foreign connection.
+type bridge struct {
+	net.Conn
+	foreign      net.Conn
+	closeForeign func()
+	unread       []byte // the bytes that peek has taken from the pipe
+}
+
+// copyOut writes to the foreign connection until the bridge is closed. After a failed write it
+// discards the rest, so that the transport gets to read what has arrived, and then the end.
+func (b *bridge) copyOut(far net.Conn) {
+	copyPlainly(b.foreign, far)
+	b.closeForeign()
+	copyPlainly(io.Discard, far)
+}
+
+// copyIn reads from the foreign connection until it ends. After the bridge is closed it discards the
+// rest, so that the peer's last write cannot block the peer from reading this side's.
+func (b *bridge) copyIn(far net.Conn) {
+	copyPlainly(far, b.foreign)
+	far.Close()
+	copyPlainly(io.Discard, b.foreign)
+}
+
+// copyPlainly copies until either side fails. It hides the methods WriteTo and ReadFrom: a wrapper
+// that embeds a *net.TCPConn inherits those, and they would bypass its own Read and Write.
+func copyPlainly(to io.Writer, from io.Reader) {
+	_, _ = io.Copy(struct{ io.Writer }{to}, struct{ io.Reader }{from})
+}
+
+func (b *bridge) Close() error {
+	time.AfterFunc(bridgeLinger, b.closeForeign)
+	return b.Conn.Close()
+}
+
+// peek returns the first n bytes of the connection, and leaves them for Read.
+func (b *bridge) peek(n int) ([]byte, error) {
+	head := make([]byte, n)
+	if _, err := io.ReadFull(b.Conn, head); err != nil {
+		return nil, err
+	}
+	b.unread = head
+	return head, nil
+}
+
+func (b *bridge) Read(to []byte) (int, error) {
+	if len(b.unread) == 0 {
+		return b.Conn.Read(to)
+	}
+	n := copy(to, b.unread)
+	b.unread = b.unread[n:]
+	return n, nil
+}
+
+func (b *bridge) LocalAddr() net.Addr  { return b.foreign.LocalAddr() }
+func (b *bridge) RemoteAddr() net.Addr { return b.foreign.RemoteAddr() }
