@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// host runs one node. It gives the node a disk, a network and a state machine, which here is the sum
-// of all commands. A real host runs these methods on one goroutine, and calls Tick from a ticker.
+// host runs one node. It gives the node a disk, a network and a state machine, which here is the
+// sum of all commands. A real host runs these methods on one goroutine, and ticks by a timer.
 type host struct {
 	id      raft.NodeID
 	node    *raft.Raft // nil while the host is down

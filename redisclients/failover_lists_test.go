@@ -9,7 +9,7 @@ import (
 )
 
 // listLibraries adds go-redis itself, with LPUSH and BRPOP, to the job libraries. It closes its
-// connections at +switch-master, and its jobs take no time, so a command is nearly always in flight.
+// connections at +switch-master, and its jobs take no time, so a command is often in flight.
 var listLibraries = append(jobLibraries, jobLibrary{
 	name: "go-redis", start: startListJobs, concurrency: 8, database: 3, backlog: []any{"list"},
 })
