@@ -103,6 +103,9 @@ func (a *App[S]) Since(version int) {
 // freeze returns a point-in-time view of the state. Writes wait while it runs, so its cost should
 // not grow with the state. Another goroutine then writes the view while writes continue. restore
 // reads the written data, to its end, into a new zero state.
+//
+// If freeze panics, or the view's WriteTo fails by itself, the node keeps its log, warns, and tries
+// again later.
 func (a *App[S]) Snapshot(freeze func(*S) io.WriterTo, restore func(*S, io.Reader) error) {
 	app := application.Of(a)
 	app.Freeze, app.Restore = nil, nil

@@ -25,8 +25,9 @@ type Error = client.Error
 // Errors that any call can return, in addition to the application's own. Test for them with
 // errors.Is.
 //
-// A write that fails with any error but ErrUnknown has changed nothing. The one exception is the
-// code "bad_result": the write was applied, but its result does not fit the caller's type.
+// A write that fails with any error but ErrUnknown has changed nothing. The exceptions have the
+// outcome "applied": with the code "bad_result", the result does not fit the caller's type, and
+// with "results_withheld", the results of [Log.ProposeBatch] are too large.
 var (
 	// ErrNotReady means that a blocking call timed out before its operation was ready. Nothing was
 	// changed. See [WriteWhen].

@@ -4,10 +4,12 @@ import (
 	"context"
 	"io"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/core/api"
 	op "github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -22,15 +24,17 @@ type Log struct {
 	node  *Node
 	loop  *loop
 	frees atomic.Pointer[func([]byte) bool] // see Frees
+	views atomic.Pointer[application.Views] // nil until UseFreeze
 }
 
 // Entry is one task for the loop over [Log.Committed]. If Restore is not nil, the loop replaces its
 // state. If Save is not nil, it saves its state. If Flush or Freeze is set, which happens only
-// after [OpenDiskLog], it does what they say. Otherwise it applies Command.
+// after [OpenDiskLog] or [Log.UseFreeze], it does what they say. Otherwise it applies Command.
 //
-// The node also uses Save to measure the state for the setting max_data_bytes, so Save entries come
-// more often than snapshots: after writes, and at most once a second unless the limit is near. The
-// node pauses between them for 5 to 20 times as long as the last one took.
+// Unless the setting max_data_bytes is 0, the node of [OpenLog] also uses Save or Freeze to measure
+// the state. Those entries then come more often than snapshots: after writes, and at most once a
+// second unless the limit is near. The node pauses between them for 5 to 20 times as long as the
+// last one took.
 type Entry struct {
 	Index   uint64    // the log index of Command; several commands may share one
 	Command []byte    // the command to apply, which the loop may keep; see Entry.Reply
@@ -41,14 +45,18 @@ type Entry struct {
 	// durably, unless it has done so for each command. Their callers get their replies afterwards.
 	Flush bool
 
-	// Freeze asks for the whole state, for a backup or another node. The loop takes a view of the
-	// state as it is now, such as a read transaction, and calls Freeze with a function that writes
-	// that view and releases it. The node calls the function exactly once, on another goroutine, while
-	// the loop goes on. Its writes fail if the node no longer needs them. It has returned before any
-	// Restore.
+	// Freeze asks for the whole state. The loop takes a view of the state as it is now, such as a copy
+	// or a read transaction, and calls Freeze with a function that writes that view and releases it.
+	// The node calls the function exactly once, on another goroutine, while the loop goes on; those of
+	// several views may run at the same time. Its writes fail if the node no longer needs them. It has
+	// returned before any Restore, which gets these bytes.
 	//
-	// Restore gets these bytes as a stream, or no bytes for the empty state. The loop must store
-	// [Entry.Position] with the new state, and must have no position while the state is incomplete.
+	// If the function returns an error of its own or panics, the node keeps its log, warns, and tries
+	// again later.
+	//
+	// After [OpenDiskLog], the state is needed only for a backup or another node. Restore gets it as a
+	// stream, or no bytes for the empty state. The loop must store [Entry.Position] with the new
+	// state, and must have no position while the state is incomplete.
 	Freeze func(write func(io.Writer) error)
 
 	reply      []byte
@@ -74,7 +82,7 @@ func (e *Entry) Reply(result []byte) {
 func OpenLog(o Options) (*Log, error) {
 	l := &Log{loop: newLoop()}
 	newMachine := func() statemachine.Machine {
-		return &application.LogMachine{Loop: l.loop, IsFreeing: l.isFreeing}
+		return &application.LogMachine{Loop: l.loop, IsFreeing: l.isFreeing, Views: l.views.Load}
 	}
 	if err := l.start(&o, newMachine); err != nil {
 		return nil, err
@@ -87,8 +95,10 @@ func (l *Log) start(
 ) (err error) {
 	propose := application.Propose
 	propose.FreesIf = l.isFreeing
+	batch := application.Batch
+	batch.FreesIf = func(list []byte) bool { return api.AllInList(list, l.isFreeing) }
 	l.node, err = start("log", o, newMachine, gateway.Application{
-		Operations: []*op.Description{&propose, &application.Sync},
+		Operations: []*op.Description{&propose, &batch, &application.Sync},
 	}, adjust...)
 	if err == nil {
 		l.node.runInBackground(func(ctx context.Context) error {
@@ -96,6 +106,17 @@ func (l *Log) start(
 		})
 	}
 	return err
+}
+
+// UseFreeze makes the loop over [Log.Committed] get entries with [Entry.Freeze] in place of those
+// with Save, so that neither a snapshot nor a measurement of the state stops the writes. Call it
+// before the loop begins. It has no effect after [OpenDiskLog], whose loop always gets Freeze.
+//
+// Both kinds of snapshot are stored alike, so a program can switch between them, node by node.
+func (l *Log) UseFreeze() {
+	if views := new(application.Views); l.views.CompareAndSwap(nil, views) {
+		context.AfterFunc(l.node.running, views.Close)
+	}
 }
 
 // Frees sets the function that reports whether a command removes data and adds none. Only such
@@ -128,6 +149,8 @@ func (l *Log) Committed() iter.Seq[*Entry] {
 // Propose appends a command to the log, and returns the result that the loop passed to
 // [Entry.Reply]. It can be called on any node. The command is never applied twice, even if nodes or
 // connections fail. A non-nil error is an [*Error], whose Outcome says whether it was applied.
+//
+// A command may have 4.5 times as many bytes as the setting max_value_bytes, 4.5 MiB by default.
 func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	return l.ProposeOnce(ctx, "", command)
 }
@@ -142,9 +165,37 @@ func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err e
 func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 	result []byte, err error,
 ) {
+	return l.write(ctx, application.Propose.Name, id, command)
+}
+
+// ProposeBatch appends several commands as one request, and returns their results in the same
+// order. They are applied in order, with no other command between them, and all or none. The loop
+// gets an [Entry] for each, with its own reply and, after [OpenDiskLog], its own position. id is
+// that of [Log.ProposeOnce], for the whole batch. An empty batch does nothing.
+//
+// The commands together may be as large as one command: 4.5 times the setting max_value_bytes. If
+// the results exceed 32 MiB in total, the batch is applied all the same, and the error has the code
+// "results_withheld" and the outcome "applied". ProposeBatch needs cluster version 7, and fails
+// with [ErrNeedsUpgrade] before it. Other errors are those of [Log.Propose].
+func (l *Log) ProposeBatch(ctx context.Context, id string, commands [][]byte) (
+	results [][]byte, err error,
+) {
+	if len(commands) == 0 {
+		return nil, nil
+	}
+	replies, err := l.write(ctx, application.Batch.Name, id, api.EncodeList(commands))
+	if err != nil {
+		return nil, err
+	}
+	return slices.AppendSeq(make([][]byte, 0, len(commands)), api.ListItems(replies)), nil
+}
+
+// write calls the named operation with an encoded command, and returns its encoded reply.
+func (l *Log) write(ctx context.Context, name, id string, command []byte) ([]byte, error) {
 	var w client.LocalWrite
+	var result []byte
 	var failure *Error
-	name, now := application.Propose.Name, time.Now()
+	now := time.Now()
 	if l.node.calls.BeginLocal(ctx, &w, id, now) { // the first attempt goes straight to the gateway
 		result, failure = inProcess{l.node}.write(ctx, name, command, &w, now)
 	}

@@ -148,6 +148,8 @@ func (a *App) describeWrite(service string, r *api.Request) (operation string, n
 		}
 	}
 	switch {
+	case r.Kind == api.CommandList:
+		return application.Batch.Name, nil
 	case r.Kind != api.MachineCommand:
 		return "", nil
 	case service == "log":

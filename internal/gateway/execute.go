@@ -149,6 +149,10 @@ func (c *Call) resolveWrite(r *api.Result, id api.RequestID) *Error {
 	if r.Outcome != api.Applied {
 		return c.writeError(r)
 	}
+	if c.Operation.RequestKind == api.CommandList && len(r.Reply) == 0 {
+		return ResultsWithheld("All commands of the batch were applied, but their results exceed " +
+			"32 MiB in total, and were dropped.")
+	}
 	c.recordReplySize(len(r.Reply))
 	return nil
 }

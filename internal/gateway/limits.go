@@ -27,9 +27,10 @@ type Encoding uint8
 
 // The encodings of a body.
 const (
-	Raw    Encoding = iota // the body is one value
-	JSON                   // the body is a JSON document
-	Binary                 // the body has any number of values, as the log holds them
+	Raw     Encoding = iota // the body is one value
+	JSON                    // the body is a JSON document
+	Binary                  // the body has any number of values, as the log holds them
+	Command                 // a Log's command, whose base64 must fit a JSON body
 )
 
 // A JSON body may be larger than its value. Escaping turns one byte into up to six (\u0001), and
@@ -46,6 +47,8 @@ func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
 		return maxValueBytes
 	case Binary:
 		return api.MaxRequestBytes
+	case Command:
+		return (JSON.maxBytes(maxValueBytes) - uint64(len(`""`))) / 4 * 3
 	}
 	return jsonGrowth*maxValueBytes + jsonOverhead
 }

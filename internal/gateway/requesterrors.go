@@ -169,6 +169,13 @@ var requestErrors = Table{{
 	Next: "Send smaller values, or fewer at a time. `GET /v1/status` shows the limit under " +
 		"settings.",
 }, {
+	Code: codeResultsWithheld, Statuses: []int{409}, Outcomes: []Outcome{Applied},
+	Title: "Applied, but the results exceed 32 MiB",
+	Cause: "The batch of a replicated log is applied regardless of the size of its results, and so " +
+		"is a transaction before cluster version 4.",
+	Effect: "All commands or steps were applied, but the results are not returned.",
+	Next:   "Do not retry it. Read the values with several smaller requests.",
+}, {
 	Code: CodeMediaType, Statuses: []int{415}, Outcomes: notApplied,
 	Title: "Unsupported media type",
 	Cause: "The body is a multipart form, compressed data, JSON that is not UTF-8, or options " +
@@ -185,3 +192,12 @@ var requestErrors = Table{{
 	Effect: "This request had no effect. The first request keeps its effect.",
 	Next:   "Use a new key for each new command. To retry a command, send it unchanged.",
 }}
+
+const codeResultsWithheld api.Code = "results_withheld"
+
+// ResultsWithheld returns the error for a write that was applied, and whose results are too large.
+func ResultsWithheld(detail string) *Error {
+	e := NewError(codeResultsWithheld, detail)
+	e.RetrySafe = false // a retry without an idempotency key would apply the write again
+	return e
+}

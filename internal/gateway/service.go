@@ -37,27 +37,48 @@ func (c *Call) SetInput(input []byte) *Error {
 // AcceptInput is like SetInput, for an input that did not arrive as a request body. It first checks
 // the input's size and reserves memory for it, as a protocol does while it receives a body.
 func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
-	if e := c.acceptSize(ctx, len(input)); e != nil {
+	if limit, ok := c.gateway.BodyLimit(JSON, uint64(len(input))); !ok {
+		return c.inputTooLarge("The input, encoded as JSON,", uint64(len(input)), limit)
+	}
+	if e := c.reserveInput(ctx, len(input)); e != nil {
 		return e
 	}
 	return c.SetInput(input)
 }
 
-// AcceptEncoded is like AcceptInput, for an operation whose JSON input is its command in base64. It
-// takes the command itself, which must not change until Do returns. The call gets no Result.JSON.
+// AcceptEncoded is like AcceptInput, for an operation whose JSON input is its command in base64, or
+// a list of such commands. It takes the encoded command or list itself, which must not change until
+// Do returns. The call gets no Result.JSON.
 func (c *Call) AcceptEncoded(ctx context.Context, command []byte) *Error {
-	if e := c.acceptSize(ctx, base64.StdEncoding.EncodedLen(len(command))+len(`""`)); e != nil {
+	subject, size := "The command", uint64(len(command))
+	if c.Operation.RequestKind == api.CommandList {
+		subject, size = "The batch", 0
+		for item := range api.ListItems(command) {
+			size += max(1, uint64(len(item))) // so that the number of empty commands is bounded too
+		}
+	}
+	if limit, ok := c.gateway.BodyLimit(Command, size); !ok {
+		return c.inputTooLarge(subject, size, limit)
+	}
+	if e := c.reserveInput(ctx, base64.StdEncoding.EncodedLen(len(command))+len(`""`)); e != nil {
 		return e
 	}
 	c.Encoded, c.binary = command, true
 	return nil
 }
 
-// acceptSize checks the size of a JSON input, and reserves memory for it.
-func (c *Call) acceptSize(ctx context.Context, size int) *Error {
-	if e := c.gateway.CheckBodySize(JSON, uint64(size)); e != nil {
-		return e
+// inputTooLarge returns the error for the input of a caller in this process, which has no body.
+func (c *Call) inputTooLarge(subject string, size, limit uint64) *Error {
+	e := c.gateway.tooLarge("%s has %d bytes; the setting max_value_bytes allows %d.", subject, size,
+		limit)
+	if e.Code == api.CodeValueTooLarge {
+		e.Advise("Split it into smaller parts, or raise the setting max_value_bytes.")
 	}
+	return e
+}
+
+// reserveInput reserves memory for an input that has so many bytes as JSON.
+func (c *Call) reserveInput(ctx context.Context, size int) *Error {
 	if e := c.ClaimBody(ctx, int64(size), int64(size)); e != nil {
 		return e
 	}

@@ -109,6 +109,8 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	feature := "The command"
 	if route := c.Operation.Route; route != "" {
 		feature = "The route " + route
+	} else if c.Operation.RequestKind == api.CommandList {
+		feature = "A batch"
 	}
 	if e := heldError(&s, feature, version); e != nil {
 		return e

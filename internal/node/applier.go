@@ -19,6 +19,9 @@ type applier struct {
 	traits    statemachine.Traits // of the machine
 	remeasure *time.Timer         // wakes the applier when a measurement is due
 
+	encoder       encoderHealth
+	snapshotRetry *time.Timer // wakes the applier when a failed snapshot is due again
+
 	stopMeasuring func() // ends the last measurement, which frees its copy of the state; may be nil
 
 	mu    sync.Mutex

@@ -33,7 +33,7 @@ func (b *backpressure) update(s *host.Snapshots) {
 // wait returns when a call may go on.
 func (b *backpressure) wait(ctx context.Context, c *api.Call) {
 	released := b.released.Load()
-	if released == nil || c.Read || c.Wait != nil || c.Request.Kind != api.MachineCommand {
+	if released == nil || c.Read || c.Wait != nil || !c.Request.Kind.IsForMachine() {
 		return
 	}
 	select {

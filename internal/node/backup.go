@@ -39,7 +39,7 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 	if a.traits.Builtin {
 		frozen = n.Spool(frozen)
 	}
-	state.frozen <- frozen
+	state.frozen <- watchedState{frozen, a}
 }
 
 // minFreeForSpool is the disk space that a spool leaves free, besides that for two snapshots.

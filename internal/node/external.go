@@ -86,6 +86,7 @@ func (s *shipper) export(ctx context.Context, to raft.NodeID) (*storage.Outgoing
 		n.applier.snapshots.with(func(h *host.Snapshots) { yield = h.ShouldThrottle(n.now(), progress) })
 		return yield
 	}
+	content := watchedState{f.content, n.applier}
 	return n.store.Export(to, f.meta,
-		&pacedSnapshot{content: f.content, stop: ctx.Done(), shouldYield: shouldYield})
+		&pacedSnapshot{content: content, stop: ctx.Done(), shouldYield: shouldYield})
 }

@@ -92,6 +92,10 @@ func (a *applier) measureIfDue() {
 		return
 	}
 	settings, _ := a.State.Settings()
+	if settings.MaxDataBytes == 0 && a.traits.SavedBytes != nil {
+		n.memory.with(func(s *memory) { s.gauge.Estimate(a.traits.SavedBytes()) })
+		return
+	}
 	n.memory.with(func(s *memory) {
 		begin, waitMs = s.gauge.Begin(n.now(), a.State.Point().Op, a.Applied, settings.MaxDataBytes)
 	})
@@ -113,10 +117,14 @@ func (a *applier) measureIfDue() {
 	n.running.Go(func() {
 		defer close(ended)
 		defer cancel()
-		bytes := count(ctx.Err)
+		began := time.Now()
+		bytes, err := count(ctx.Err)
+		a.recordEncoderError(err, began)
 		n.memory.with(func(s *memory) {
 			if ctx.Err() != nil {
 				bytes = s.gauge.Bytes // the count is incomplete
+			} else if err != nil {
+				bytes = max(bytes, s.gauge.Bytes) // the count is only a lower bound
 			}
 			s.gauge.End(n.now(), bytes)
 			n.measuredBytes.Store(bytes)

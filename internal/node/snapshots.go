@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -46,12 +47,12 @@ func (a *applier) snapshotIfDue() {
 		a.traits.SetHeapTight(heap.Tight())
 	}
 	n.memory.with(func(s *memory) { measuring = s.gauge.Measuring() })
-	if measuring && heap.Tight() {
+	if measuring && heap.Tight() || at.Point.Index == 0 {
 		return
 	}
 	a.snapshots.with(func(s *host.Snapshots) {
 		s.Heap, s.HeapFull = heap, full
-		if a.traits.External != nil && a.traits.External.WantsSnapshot() && at.Point.Index > 0 {
+		if a.traits.External != nil && a.traits.External.WantsSnapshot() {
 			s.Damaged()
 		}
 		due = s.Begin(n.now(), a.Applied, space)
@@ -73,11 +74,19 @@ func (a *applier) snapshotIfDue() {
 		if errors.Is(err, errClosed) {
 			return
 		}
-		if err != nil && !disk.IsFull(err) {
+		switch {
+		case a.recordEncoderError(err, began):
+		case errors.Is(err, statemachine.ErrAbandoned):
+			a.retrySnapshot(0)
+		case err != nil && !disk.IsFull(err):
 			n.fail(fmt.Errorf("save snapshot of entry %d: %w", meta.LastIncludedIndex, err))
 			return
+		default:
+			n.learnSpace(host.ForSnapshot, err)
 		}
-		n.learnSpace(host.ForSnapshot, err)
+		if err == nil && a.traits.External == nil {
+			a.encoder.failure.Store(nil)
+		}
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) {
 			s.End(n.now(), size, err != nil, space)

@@ -77,6 +77,7 @@ func (n *Node) hostStatus() api.Status {
 	if message := c.scrubWarning.Load(); message != nil && *message != "" {
 		status.Warn(warning.DirectoryDamaged, *message)
 	}
+	c.applier.encoder.addWarning(&status, n.now())
 	return status
 }
 

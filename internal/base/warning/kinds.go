@@ -95,6 +95,9 @@ var (
 		"A service's [upgrade function](../guides/service-upgrades.md) panicked, and was rolled back")
 	StatesDiffer = declare("states_differ", urgent,
 		"The nodes of a service have different states, and no majority agrees")
+	SnapshotFailing = declare("snapshot_failing", urgent,
+		"A service's own encoder [cannot write its state]"+
+			"(../reference/service-reference.md#a-state-that-cannot-be-saved), so the log grows")
 	LargePlainCollection = declare("large_plain_collection", advisory,
 		"A service's state has a large Go map or slice, which belongs in a `drystone.Map`")
 )

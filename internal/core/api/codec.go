@@ -14,7 +14,7 @@ import (
 // later one take part for as long as nobody uses what is new.
 const (
 	entryVersion = 4
-	batchVersion = 4
+	batchVersion = 5
 )
 
 // A batch begins with a version byte and these fields, fixed in place so that a leader reads and
@@ -74,7 +74,7 @@ func EncodeBatch(dst []byte, b Batch) []byte {
 }
 
 // version is the lowest that can hold b: version 1 has no Keep, and no kinds of requests but the
-// first two; version 2 has no Try; version 3 has no MaxReply.
+// first two; version 2 has no Try; version 3 has no MaxReply; version 4 has no CommandList.
 func (b *Batch) version() byte {
 	version := byte(1)
 	if len(b.Keep) > 0 {
@@ -82,10 +82,12 @@ func (b *Batch) version() byte {
 	}
 	for i := range b.Requests {
 		switch r := &b.Requests[i]; {
+		case r.Kind == CommandList:
+			return 5
 		case r.MaxReply != 0:
-			return 4
+			version = 4
 		case r.Try:
-			version = 3
+			version = max(version, 3)
 		case r.Kind > SettingsCommand:
 			version = max(version, 2)
 		}

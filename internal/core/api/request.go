@@ -11,8 +11,8 @@ type Identity struct {
 	Ack     uint64 // replies up to here are known to the client, and need not be kept
 }
 
-// RequestKind says who interprets Request.Command. All but MachineCommand are for the State, and
-// all but the first two must not come in a session.
+// RequestKind says who interprets Request.Command. All but MachineCommand and CommandList are for
+// the State. Only those two and SettingsCommand may come in a session.
 type RequestKind uint8
 
 const (
@@ -41,9 +41,17 @@ const (
 	// dropped. It is refused with CodeBadCommand for a request in a session, where Ack does it, and if
 	// it names itself, and with CodeForbidden if its fate is FateForeign.
 	FreeRequest
+	// CommandList holds one or more commands for the machine (list.go). They are executed in order,
+	// each as an op of its own, with nothing between them. The result has the last op. It is refused
+	// with CodeBadCommand if the list is empty or malformed, if the machine takes no lists, and before
+	// cluster version ListsSince.
+	CommandList
 
-	lastKind = FreeRequest
+	lastKind = CommandList
 )
+
+// IsForMachine reports whether the machine executes requests of this kind.
+func (k RequestKind) IsForMachine() bool { return k == MachineCommand || k == CommandList }
 
 // Request is one operation on its way to the log.
 type Request struct {

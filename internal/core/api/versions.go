@@ -95,4 +95,6 @@ const (
 	NonVotersSince = 7 // the roster marks non-voters; only voters count in a comparison of states
 
 	ReturnDetailsSince = 7 // an undelivered item returns with its key's deadline, and with its job
+
+	ListsSince = 7 // CommandList, the request of Log.ProposeBatch
 )

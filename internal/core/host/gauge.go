@@ -62,5 +62,11 @@ func (g *Gauge) Measuring() bool { return g.measuring }
 // End takes the result of a measurement.
 func (g *Gauge) End(now, bytes uint64) { g.Bytes, g.measuring, g.ended = bytes, false, now }
 
+// Estimate sets the size without a measurement. The next Begin measures the state at once.
+func (g *Gauge) Estimate(bytes uint64) {
+	g.Bytes = bytes
+	g.known = false
+}
+
 // Restored records that a snapshot has replaced the state, which is then measured at once.
 func (g *Gauge) Restored() { g.known = false }

@@ -21,6 +21,8 @@ type Snapshots struct {
 	pause   uint64 // until then the disk is not tried again, in ms,
 	free    int64  // unless it has much more free than these bytes
 
+	retryAt uint64 // after the program's encoder has failed, none begins before then, in ms
+
 	// For ShouldYield.
 	applied   LogSize // the last that Begin was given
 	busyUntil uint64  // busyMs after that changed
@@ -43,6 +45,9 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 	// On a full disk, a snapshot frees the log before it, and what callers have deleted.
 	due = due || s.again || entries > 0 && disk.left >= api.SpaceLow
 	if !due || s.saving || now < s.pause && disk.free <= 2*s.free {
+		return false
+	}
+	if now < s.retryAt {
 		return false
 	}
 	s.saved, s.again, s.saving, s.began = applied, false, true, now
@@ -146,6 +151,16 @@ func (s *Snapshots) End(now uint64, bytes int64, noRoom bool, disk DiskSpace) {
 	if disk.Full() {
 		s.pause, s.free = now+min(max(1000, pauses*(now-s.began)), longest), disk.free
 	}
+}
+
+// RetryLater makes a snapshot due after a backoff, which it returns in ms. Call it when the
+// program's encoder has failed after running for tookMs. A later write may fix the state.
+func (s *Snapshots) RetryLater(now, tookMs uint64) (backoffMs uint64) {
+	const minBackoffMs, maxBackoffMs, backoffFactor = 1000, 60_000, 10
+	backoffMs = min(max(minBackoffMs, backoffFactor*tookMs), maxBackoffMs)
+	s.again = true
+	s.retryAt = now + backoffMs
+	return backoffMs
 }
 
 // Restored says that a received snapshot of so many bytes has replaced the state.

@@ -29,7 +29,8 @@ type Description struct {
 	Scripted bool
 
 	// RequestKind and QueryKind identify a built-in operation, such as opening a session or reading
-	// the settings. They are zero for the operations of the store and of services.
+	// the settings. They are zero for the operations of the store and of services, except that the
+	// batch of a drystone.Log is an api.CommandList.
 	RequestKind api.RequestKind
 	QueryKind   api.QueryKind
 
@@ -149,7 +150,7 @@ func Segment(name string) string {
 // Adds reports whether a call with this command may add data. Such a call is refused when the data
 // has reached its quota.
 func (d *Description) Adds(command []byte) bool {
-	if d.Read || d.RequestKind != api.MachineCommand || d.Frees {
+	if d.Read || !d.RequestKind.IsForMachine() || d.Frees {
 		return false
 	}
 	return d.FreesIf == nil || !d.FreesIf(command)

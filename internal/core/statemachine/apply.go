@@ -228,6 +228,8 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 		return s.fenceRequest(r)
 	case api.FreeRequest:
 		return s.freeRequest(r)
+	case api.CommandList:
+		return s.executeList(r.Command)
 	}
 	s.point.Op++
 	ctx := s.context.enter(s.point, &s.settings)

@@ -294,7 +294,7 @@ func TestAnEntryThatCannotBeUnderstoodChangesNothing(t *testing.T) {
 	good := api.EncodeBatch(nil, api.Batch{Node: 1, Boot: 1, Number: 1,
 		Requests: []api.Request{command("good")}})
 	laterBatch := slices.Clone(good)
-	laterBatch[0] = 5
+	laterBatch[0] = 6
 	entry := func(batches ...[]byte) []byte {
 		return api.EncodeEntry(nil, api.Entry{Stamp: 9, Batches: batches})
 	}
@@ -320,7 +320,7 @@ func TestAnEntryThatCannotBeUnderstoodChangesNothing(t *testing.T) {
 			Kind: api.SettingsCommand, Command: []byte{5}})), true},
 		{"damaged batch", statemachine.EntryCommand, entry(good, good[:len(good)-1]), false},
 		{"unknown kind of request", statemachine.EntryCommand,
-			entry(good, request(api.Request{Kind: 7})), false},
+			entry(good, request(api.Request{Kind: 8})), false},
 		{"trailing", statemachine.EntryCommand, append(entry(good), 0), false},
 	} {
 		t.Run(step.name, func(t *testing.T) {

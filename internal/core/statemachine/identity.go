@@ -38,7 +38,7 @@ func (s *State) recallInSession(
 	switch {
 	case session == nil:
 		return s.refuse(r, api.CodeSessionExpired), true
-	case id.Key != "" || id.Seq == 0 || r.Kind > api.SettingsCommand:
+	case id.Key != "" || id.Seq == 0 || r.Kind > api.SettingsCommand && r.Kind != api.CommandList:
 		return s.refuse(r, api.CodeBadCommand), true
 	case id.Seq <= session.acked:
 		return s.refuse(r, api.CodeReplyForgotten), true

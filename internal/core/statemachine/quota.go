@@ -29,6 +29,9 @@ func (s *State) overQuota(r *api.Request) bool {
 // Frees reports whether a request is accepted while disk space or memory is short. Before
 // api.JudgedSince, that includes all that the quota exempts, as in release 0.3.
 func Frees(t *Traits, r *api.Request, version uint64) bool {
+	if r.Kind == api.CommandList {
+		return t.Frees != nil && api.AllInList(r.Command, t.Frees)
+	}
 	if r.Kind != api.MachineCommand {
 		return r.Kind != api.OpenSession
 	}

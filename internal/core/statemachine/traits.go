@@ -84,7 +84,11 @@ type Traits struct {
 	// Measure is for a machine without Bytes. Its node measures the data from time to time, and
 	// MaxDataBytes is enforced only before the log. Measure freezes the data as Snapshot does. It
 	// returns a function that counts the bytes on another goroutine, until canceled returns an error.
-	Measure func() func(canceled func() error) uint64
+	// If the data cannot be encoded, that function returns an *EncoderError with the count so far.
+	Measure func() func(canceled func() error) (uint64, error)
+	// SavedBytes returns the size of the data when it was last saved, restored or measured. It
+	// takes the place of Measure while there is no quota.
+	SavedBytes func() uint64
 	// Frees reports whether a command adds no data. Only such commands are accepted while a disk or a
 	// heap is full. It must depend on the command alone, because other goroutines call it.
 	Frees func(cmd []byte) bool
@@ -99,6 +103,10 @@ type Traits struct {
 	// Prefetch loads into the CPU's cache what the next requests of a batch will need. It returns how
 	// many of them it has covered, at least one. It must not change what an entry does.
 	Prefetch func(requests []api.Request) (covered int)
+
+	// Lists means that the machine takes the commands of an api.CommandList. It must understand them
+	// all, and must not refuse one for its cost or at the quota.
+	Lists bool
 
 	// Bilingual means that commands may have DialectBit in their first byte, which selects the rules
 	// of a second protocol. Deduplication ignores that bit, so a write that was made over one protocol

@@ -71,6 +71,9 @@ func requestText(r *api.Request, command func([]byte) string) string {
 	if text, ok := requestTexts[r.Kind]; ok {
 		return text
 	}
+	if r.Kind == api.CommandList {
+		return fmt.Sprintf("batch of %d commands", api.CountList(r.Command))
+	}
 	text := ""
 	if command != nil {
 		text = command(r.Command)

@@ -21,7 +21,8 @@ import (
 // TestMain makes this binary the program of an application when it is called by its name.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"jobs": func() { program().Main() },
+		"jobs":            func() { program().Main() },
+		"killed-in-batch": killInBatch,
 		"votes": func() { // a file in its directory says which release it is
 			if _, err := os.Stat("old"); err == nil {
 				release(1).Main()

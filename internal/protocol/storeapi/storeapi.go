@@ -138,9 +138,8 @@ func replyError(
 		return errorTable.Error(codeResultsTooLarge,
 			"The results exceed 16 MiB in total, the limit of one transaction. No step was applied.")
 	case execution.ResultsWithheld:
-		e := errorTable.Error(codeResultsWithheld, "")
-		e.RetrySafe = false // the steps were applied, so a retry could apply them again
-		return e
+		return gateway.ResultsWithheld("Before cluster version 4, a transaction is applied " +
+			"regardless of the size of its results.")
 	case execution.TooManyValues:
 		return gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",
 			native.MaxValues)

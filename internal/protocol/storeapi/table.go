@@ -17,7 +17,6 @@ const (
 	codeWrongType        api.Code = "wrong_type"
 	codeLeaseLost        api.Code = "lease_lost"
 	codeResultsTooLarge  api.Code = "results_too_large"
-	codeResultsWithheld  api.Code = "results_withheld"
 )
 
 var notApplied = []gateway.Outcome{gateway.NotApplied}
@@ -101,11 +100,4 @@ var errorTable = gateway.Table{{
 	Effect: "No step was applied. The error's field `step` identifies the step that exceeded " +
 		"the limit.",
 	Next: "Read or pop less in one transaction.",
-}, {
-	Code: codeResultsWithheld, Statuses: []int{409}, Outcomes: []gateway.Outcome{gateway.Applied},
-	Title: "Transaction applied, but its results exceed 32 MiB",
-	Cause: "Before cluster version 4, a transaction is applied regardless of the size of its " +
-		"results.",
-	Effect: "All steps were applied, but the results are not returned.",
-	Next:   "Do not retry it. Read the values with several smaller requests.",
 }}

@@ -38,7 +38,7 @@ func (body loopBody) Deliver(task LogTask) []byte { body(task); return nil }
 // TestLogSnapshotAllocatesOnce: saving and restoring each need one copy of the saved state.
 func TestLogSnapshotAllocatesOnce(t *testing.T) {
 	const size = 17 << 20
-	m := LogMachine{Loop: loopBody(func(task LogTask) {
+	m := LogMachine{Views: func() *Views { return nil }, Loop: loopBody(func(task LogTask) {
 		if task.Restore != nil {
 			if _, err := io.CopyN(io.Discard, task.Restore, size); err != nil {
 				t.Error(err)

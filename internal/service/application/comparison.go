@@ -141,6 +141,7 @@ type stateHash struct {
 }
 
 func (s *stateHash) compute(state *exact.Frozen) {
+	defer func() { _ = recover() }() // a panic of an AppendBinary method is like its error
 	start := time.Now()
 	hash, err := state.Hash()
 	if err != nil {

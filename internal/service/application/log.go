@@ -2,13 +2,16 @@ package application
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"io"
 	"reflect"
+	"sync/atomic"
 
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -20,8 +23,13 @@ type LogMachine struct {
 	Loop LogLoop
 	// IsFreeing reports whether a command adds no data. It may be nil.
 	IsFreeing func(command []byte) bool
+	// Views returns where the loop's frozen states are kept, or nil if the loop takes Entry.Save in
+	// place of Entry.Freeze. The program decides that before its loop begins, but after the node has
+	// started, so a result of nil is final only within LogLoop.Run.
+	Views func() *Views
 
-	results uint64 // running hash of all commands and their results
+	results    uint64        // running hash of all commands and their results
+	savedBytes atomic.Uint64 // see statemachine.Traits.SavedBytes
 }
 
 // LogLoop is the user's loop over Log.Committed.
@@ -50,10 +58,12 @@ type LogTask struct {
 
 var (
 	bytesSchema = jsonvalue.Schema(reflect.TypeFor[[]byte]())
+	listSchema  = jsonvalue.Schema(reflect.TypeFor[[][]byte]())
 	noneSchema  = jsonvalue.Schema(reflect.TypeFor[*struct{}]())
 )
 
-// Propose is the only write operation of a LogMachine. Its input and its result are byte strings.
+// Propose is the write operation of a LogMachine for one command. Its input and its result are
+// byte strings.
 var Propose = operation.Description{
 	Name: "propose", Input: bytesSchema, Output: bytesSchema,
 	ParseInput: func(body []byte) (command []byte, err error) {
@@ -64,6 +74,28 @@ var Propose = operation.Description{
 	},
 	FormatResult: func(reply []byte) ([]byte, *operation.Refusal) {
 		result, _ := json.Marshal(reply) // cannot fail for a []byte
+		return result, nil
+	},
+}
+
+// Batch is like Propose, for a list of commands.
+var Batch = operation.Description{
+	Name: "batch", Input: listSchema, Output: listSchema,
+	RequestKind: api.CommandList, MinVersion: api.ListsSince,
+	ParseInput: func(body []byte) ([]byte, error) {
+		var commands [][]byte
+		if json.Unmarshal(body, &commands) != nil || len(commands) == 0 {
+			return nil, errors.New(`a batch must be an array of one or more base64 strings, such as ` +
+				`["aGVsbG8="]`)
+		}
+		return api.EncodeList(commands), nil
+	},
+	FormatResult: func(reply []byte) ([]byte, *operation.Refusal) {
+		var results []string // a nil []byte would be null
+		for item := range api.ListItems(reply) {
+			results = append(results, base64.StdEncoding.EncodeToString(item))
+		}
+		result, _ := json.Marshal(results) // cannot fail for strings
 		return result, nil
 	},
 }
@@ -93,24 +125,67 @@ func (m *LogMachine) Hash() uint64 { return m.results }
 // Traits implements statemachine.Machine.
 func (m *LogMachine) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		Hash: m.Hash, Compared: true, Measure: m.Measure, Frees: m.Frees, Run: m.Run,
+		Hash: m.Hash, Compared: true, Measure: m.Measure, SavedBytes: m.savedBytes.Load,
+		Frees: m.Frees, Run: m.Run, Lists: true,
 	}
 }
 
-// Snapshot asks the user's loop over Log.Committed to write its state to a buffer in memory. No
-// command is applied meanwhile.
+// resultsBytes is the size of LogMachine.results, which precedes the program's state in a snapshot.
+const resultsBytes = 8
+
+// Snapshot asks the user's loop over Log.Committed to freeze its state. A loop that does not use
+// Entry.Freeze writes its state to a buffer in memory, and no command is applied meanwhile.
 func (m *LogMachine) Snapshot() io.WriterTo {
-	state := &chunkBuffer{}
-	_, _ = state.Write(binary.LittleEndian.AppendUint64(nil, m.results)) // cannot fail
-	m.Run(func() { m.Loop.Deliver(LogTask{Save: state}) })
-	return state
+	head := binary.LittleEndian.AppendUint64(nil, m.results)
+	saved := &chunkBuffer{}
+	_, _ = saved.Write(head) // cannot fail
+	if frozen := m.freezeOrSave(head, saved); frozen != nil {
+		return logSnapshot{frozen, &m.savedBytes}
+	}
+	return logSnapshot{saved, &m.savedBytes}
 }
 
-// Measure asks the user's loop over Log.Committed to save its state, and keeps only the length.
-func (m *LogMachine) Measure() func(canceled func() error) uint64 {
-	var saved byteCounter
-	m.Run(func() { m.Loop.Deliver(LogTask{Save: &saved}) })
-	return func(func() error) uint64 { return saved.bytes }
+// freezeOrSave returns a snapshot of head and a view of the loop's state. If the loop does not use
+// Entry.Freeze, it has the loop write its state to save, and returns nil.
+func (m *LogMachine) freezeOrSave(head []byte, save io.Writer) (frozen io.WriterTo) {
+	m.Run(func() {
+		if views := m.Views(); views != nil {
+			frozen = views.Freeze(m.Loop, head)
+		} else {
+			m.Loop.Deliver(LogTask{Save: save})
+		}
+	})
+	return frozen
+}
+
+// logSnapshot is the snapshot of a LogMachine. It records the size of the program's state.
+type logSnapshot struct {
+	content    io.WriterTo
+	savedBytes *atomic.Uint64
+}
+
+func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
+	written, err := s.content.WriteTo(to)
+	if err == nil {
+		s.savedBytes.Store(uint64(written - resultsBytes))
+	}
+	return written, err
+}
+
+// Measure is like Snapshot, but keeps only the length of the state.
+func (m *LogMachine) Measure() func(canceled func() error) (uint64, error) {
+	var counter byteCounter
+	frozen := m.freezeOrSave(nil, &counter)
+	return func(canceled func() error) (size uint64, err error) {
+		if frozen != nil {
+			counter.canceled = canceled
+			_, err = frozen.WriteTo(&counter)
+		}
+		if err == nil {
+			m.savedBytes.Store(counter.bytes)
+		}
+		return counter.bytes, err
+	}
 }
 
 // Frees reports whether a command is accepted while disk space or memory is short.
@@ -120,20 +195,25 @@ func (m *LogMachine) Frees(command []byte) bool {
 
 // Restore asks the user's loop over Log.Committed to replace its state with a snapshot.
 func (m *LogMachine) Restore(from io.Reader) error {
-	var results [8]byte
+	var results [resultsBytes]byte
 	if _, err := io.ReadFull(from, results[:]); err != nil {
 		return err
 	}
 	// Reading to the end verifies the checksums. The loop must not see part of a damaged snapshot,
 	// because a repaired node may continue with the first entry of the log.
 	state := &chunkBuffer{}
-	if _, err := io.Copy(state, from); err != nil {
+	size, err := io.Copy(state, from)
+	if err != nil {
 		return err
+	}
+	if views := m.Views(); views != nil {
+		views.Abandon()
 	}
 	if err := m.Loop.Run(func() { m.Loop.Deliver(LogTask{Restore: state}) }); err != nil {
 		return err
 	}
 	m.results = binary.LittleEndian.Uint64(results[:])
+	m.savedBytes.Store(uint64(size))
 	return nil
 }
 

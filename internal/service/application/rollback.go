@@ -116,7 +116,7 @@ func (m *Machine) checkpoint() {
 	header := &snapshotHeader{replicated: m.replicated, Due: m.due}
 	m.undo = undoLog{header: snapshotHeaderType.Copy(header).(*snapshotHeader)}
 	if m.app.Freeze != nil {
-		m.undo.custom = m.app.Freeze(m.state)
+		m.undo.custom = m.freezeCustom()
 	} else {
 		m.undo.state = m.app.stateType.Freeze(m.state)
 	}

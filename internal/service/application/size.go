@@ -1,23 +1,26 @@
 package application
 
 import (
+	"io"
 	"runtime"
 
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/service/exact"
 )
 
 // Measure freezes the application's state, and returns a function that counts its saved bytes.
-func (m *Machine) Measure() func(canceled func() error) uint64 {
+func (m *Machine) Measure() func(canceled func() error) (uint64, error) {
 	state := m.freeze()
-	write := state.WriteTo
-	if frozen, ok := state.(*exact.Frozen); ok {
-		write = frozen.WriteUnsorted
-	}
-	return func(canceled func() error) uint64 {
-		saved := byteCounter{canceled: canceled}
-		// A state that cannot be saved stops the node at its next snapshot, which reports why.
-		_, _ = write(&saved)
-		return saved.bytes
+	return func(canceled func() error) (uint64, error) {
+		size, err := statemachine.Encode(&byteCounter{canceled: canceled}, func(w io.Writer) (err error) {
+			if frozen, ok := state.(*exact.Frozen); ok {
+				_, err = frozen.WriteUnsorted(w)
+			} else {
+				_, err = state.WriteTo(w)
+			}
+			return err
+		})
+		return uint64(size), err
 	}
 }
 

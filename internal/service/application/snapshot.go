@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/service/exact"
 )
 
@@ -49,12 +50,30 @@ func (m *Machine) freeze() io.WriterTo {
 		m.checkpoint()
 	}
 	if m.app.Freeze != nil {
-		return m.app.Freeze(m.state) // a service's view may be writable only once
+		return m.freezeCustom() // a service's view may be writable only once
 	}
 	state := *m.undo.state
 	state.Legacy = !m.Exact
 	return &state
 }
+
+// freezeCustom calls App.Freeze. If that panics, it returns a view that cannot be written.
+func (m *Machine) freezeCustom() (frozen io.WriterTo) {
+	if m.app.UnderTest {
+		return m.app.Freeze(m.state)
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			frozen = failedView{statemachine.EncoderPanic(p)}
+		}
+	}()
+	return m.app.Freeze(m.state)
+}
+
+// failedView stands in for a view that the application could not make.
+type failedView struct{ err error }
+
+func (v failedView) WriteTo(io.Writer) (int64, error) { return 0, v.err }
 
 // Discard drops the state ahead of a Restore.
 func (m *Machine) Discard() {
@@ -68,7 +87,10 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	if err != nil {
 		return int64(headerBytes), err
 	}
-	stateBytes, err := s.state.WriteTo(to)
+	stateBytes, err := statemachine.Encode(to, func(w io.Writer) error {
+		_, err := s.state.WriteTo(w)
+		return err
+	})
 	return int64(headerBytes) + stateBytes, err
 }
 

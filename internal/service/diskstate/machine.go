@@ -25,7 +25,7 @@ type Machine struct {
 
 	owner   string // of the positions that it gives out
 	journal *journal
-	views   views
+	views   application.Views
 
 	at       position // of the application, if it stores what it was given
 	given    bool     // the application has asked for that position
@@ -137,7 +137,7 @@ func (m *Machine) Hash() uint64 { return m.results }
 // Traits implements statemachine.Machine.
 func (m *Machine) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		Hash: m.Hash, Compared: true, Frees: m.Frees, Run: m.Run, External: m,
+		Hash: m.Hash, Compared: true, Frees: m.Frees, Run: m.Run, Lists: true, External: m,
 	}
 }
 
@@ -159,10 +159,7 @@ func (m *Machine) Run(work func()) {
 
 // Close abandons the snapshots that are being written, and all later ones, so that the application
 // can close its files.
-func (m *Machine) Close() {
-	m.views.closed.Store(true)
-	m.views.abandon()
-}
+func (m *Machine) Close() { m.views.Close() }
 
 // Release closes the machine's file, after the node has stopped.
 func (m *Machine) Release() { m.endSegment() }

@@ -15,20 +15,14 @@ import (
 	"github.com/drystone-store/drystone/internal/service/application"
 )
 
-// errNoFreeze fails only the snapshot. If it stopped the node, a backup would stop one after the
-// other.
-var errNoFreeze = errors.New("the loop over Log.Committed did not call Entry.Freeze, so this " +
-	"node cannot write a backup, or send its state to another node")
-
 // Snapshot returns the whole state, in the format of an application.LogMachine.
-func (m *Machine) Snapshot() io.WriterTo {
-	write := func(io.Writer) error { return errNoFreeze }
+func (m *Machine) Snapshot() (whole io.WriterTo) {
 	m.Run(func() {
 		m.begin()
-		m.loop.Deliver(application.LogTask{Freeze: func(w func(io.Writer) error) { write = w }})
+		whole = m.views.Freeze(m.loop, binary.LittleEndian.AppendUint64(nil, m.results))
 	})
 	m.hasWhole = true // a restored cluster's first snapshot is made so
-	return m.views.newSnapshot(binary.LittleEndian.AppendUint64(nil, m.results), write)
+	return whole
 }
 
 // Reference returns what a snapshot has in place of the state.
@@ -133,7 +127,7 @@ func (m *Machine) replaceWith(op uint64, from io.Reader) (err error) {
 }
 
 func (m *Machine) replace(op uint64, state io.Reader) error {
-	m.views.abandon()
+	m.views.Abandon()
 	m.endSegment()
 	if err := errors.Join(m.journal.removeUpTo(math.MaxUint64), m.journal.dir.Sync()); err != nil {
 		return err

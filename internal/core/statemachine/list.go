@@ -1,0 +1,36 @@
+package statemachine
+
+import (
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// executeList executes the commands of an api.CommandList, and returns the list of their replies.
+//
+// The list is checked before its first command runs, and the machine refuses no command, so all of
+// them are executed or none. Each has an op of its own, by which an External machine resumes after
+// a crash in the middle of the list.
+func (s *State) executeList(list []byte) (replies []byte, code api.Code) {
+	if !s.traits.Lists || s.point.Version < api.ListsSince || api.CountList(list) == 0 {
+		return nil, api.CodeBadCommand
+	}
+	withheld := false
+	s.inMachine = true
+	for command := range api.ListItems(list) {
+		s.point.Op++
+		ctx := s.context.enter(s.point, &s.settings)
+		ctx.PrefersRope = false
+		reply := s.machine.Apply(ctx, command)
+		assert(!ctx.Overdrawn() && !ctx.OverQuota, "a machine refuses no command of a list")
+		s.point.Op += ctx.ExtraOps
+		if !withheld {
+			replies = codec.AppendBytes(replies, reply)
+			withheld = len(replies) > api.MaxListReplyBytes
+		}
+	}
+	s.inMachine = false
+	if withheld {
+		return nil, ""
+	}
+	return replies, ""
+}
