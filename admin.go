@@ -28,8 +28,8 @@ func (n *Node) AddMember(ctx context.Context, id uint64, peer string) (client.Me
 	return n.calls.AddMember(ctx, id, peer)
 }
 
-// PromoteMember makes a learner that has caught up a voter. Timeout and errors are those of
-// [Node.Members].
+// PromoteMember makes a learner or non-voter that has caught up a voter. Timeout and errors are
+// those of [Node.Members].
 func (n *Node) PromoteMember(ctx context.Context, id uint64) (client.Members, error) {
 	return n.calls.PromoteMember(ctx, id)
 }

@@ -28,6 +28,11 @@ type Options struct {
 	// Join makes the node join a running cluster. Cluster then lists the peer addresses of existing
 	// members, and Peer is this node's own.
 	Join bool
+	// NonVoter makes a node that joins a read replica: it gets all the data, serves reads and
+	// forwards writes, but never votes or leads until [Node.PromoteMember]. It requires Join, and
+	// does not change the role of a node that is a member already. Before cluster version 7 the node
+	// is not admitted, and waits with the health "needs_upgrade".
+	NonVoter bool
 	// Peer is the address (host:port) at which this node listens for other nodes. The default is its
 	// entry in Cluster.
 	Peer string
@@ -79,6 +84,7 @@ func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, 
 	in.Dir = o.Dir
 	in.Addresses = o.Cluster
 	in.Join = o.Join
+	in.NonVoter = o.NonVoter
 	in.Peer = o.Peer
 	in.Advertise = o.Advertise
 	in.Listener = o.Listener

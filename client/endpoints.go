@@ -308,11 +308,12 @@ func (c *Client) Retention() time.Duration {
 	return c.pool.retention
 }
 
-// follow adds the members' addresses to the endpoints, and removes those of former members.
+// follow adds the members' addresses to the endpoints, and removes those of former members. It
+// adds no non-voter, so that one that hangs delays only the callers that have chosen it.
 func (p *pool) follow(scheme string, members []Member) {
 	told := map[string]uint64{}
 	for _, m := range members {
-		if m.HTTP == "" {
+		if m.HTTP == "" || m.NonVoter {
 			continue
 		}
 		told[m.url(scheme)] = m.ID

@@ -308,3 +308,14 @@ func testLeavingBlamesNobody(t *testing.T) {
 		t.Error("the node is blamed")
 	}
 }
+
+func TestDiscoveryLeavesOutNonVoters(t *testing.T) {
+	p := &pool{all: []*endpoint{{url: "http://c:1", given: true}}}
+	p.follow("http", []Member{
+		{ID: 1, HTTP: "a:1", Voter: true}, {ID: 2, HTTP: "b:1", NonVoter: true},
+		{ID: 3, HTTP: "c:1", NonVoter: true},
+	})
+	if got, want := p.urls(), []string{"http://c:1", "http://a:1"}; !slices.Equal(got, want) {
+		t.Errorf("the endpoints are %v, want %v", got, want)
+	}
+}

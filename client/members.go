@@ -39,7 +39,7 @@ func (c *Client) AddMember(ctx context.Context, id uint64, peer string) (Members
 	return c.members(ctx, http.MethodPost, "/v1/members", body)
 }
 
-// PromoteMember promotes a learner that has caught up to a voter.
+// PromoteMember promotes a learner or non-voter that has caught up to a voter.
 func (c *Client) PromoteMember(ctx context.Context, id uint64) (Members, error) {
 	return c.members(ctx, http.MethodPost, memberPath(id)+"/promote", nil)
 }

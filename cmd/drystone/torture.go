@@ -56,6 +56,7 @@ The exit status is 1 if a check fails. The nodes' directories and logs are then 
 	}
 	f := c.Flags()
 	f.IntVar(&o.Nodes, "nodes", 5, "number of nodes, 1 to 9")
+	f.IntVar(&o.NonVoters, "non-voters", 0, "how many of the nodes are non-voters")
 	f.DurationVar(&o.For, "for", time.Minute, "how long to inject faults")
 	f.StringVar(&faults, "faults", faults,
 		"fault classes to inject: a comma-separated list, all, or none")
@@ -76,6 +77,9 @@ func completeTorture(o *torture.Options, faults string, given map[string]string)
 	switch {
 	case o.Nodes < 1 || o.Nodes > torture.NodesMax:
 		return command.Usagef("--nodes %d: must be from 1 to %d", o.Nodes, torture.NodesMax)
+	case o.NonVoters < 0 || o.NonVoters >= o.Nodes:
+		return command.Usagef("--non-voters %d: must be from 0 to %d, so that one of the nodes votes",
+			o.NonVoters, o.Nodes-1)
 	case o.For < time.Second || o.For > 24*time.Hour:
 		return command.Usagef("--for %v: must be from 1s to 24h", o.For)
 	case o.Clients < 1 || o.Clients > 200:

@@ -147,15 +147,17 @@ func (o *clusterView) isDev(a *App) bool {
 
 // fullyHealthy reports whether status --check succeeds: the verdict is ok, any warning is only
 // advisory, and no node is still joining or a learner. It is strict because a rolling restart stops
-// the next node as soon as the check passes.
+// the next node as soon as the check passes. It ignores non-voters.
 func (o *clusterView) fullyHealthy() bool {
 	isUrgent := func(n nodeView) bool {
-		return n.Status != nil && n.Status.Warning != "" && !n.Status.WarningAdvisory
+		return !n.NonVoter && n.Status != nil && n.Status.Warning != "" && !n.Status.WarningAdvisory
 	}
 	if o.Verdict != "ok" || o.bestStatus() == nil || slices.ContainsFunc(o.Nodes, isUrgent) {
 		return false
 	}
-	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Learner })
+	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+		return n.Learner && !n.NonVoter
+	})
 	return !hasLearner && len(o.Expected) == 0 && !o.expectedUnknown
 }
 

@@ -13,6 +13,7 @@ import (
 // They do not fail status --check.
 func (o *clusterView) compareNodes() []string {
 	warnings := []string{o.tokensWarning(), o.oldClusterWarning()}
+	warnings = append(warnings, o.nonVoterWarnings()...)
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 }
 
@@ -69,4 +70,28 @@ func (o *clusterView) oldClusterWarning() string {
 		", and start again with an empty directory; without a majority, see `drystone recover " +
 		"--help`. To complete the restore instead, stop the old nodes, move their directories away, " +
 		"and start them again: those writes will be lost"
+}
+
+// diverged describes two nodes, other than non-voters, whose states differ. It returns "" if there
+// are none.
+func (o *clusterView) diverged() string {
+	for i, a := range o.Nodes {
+		for _, b := range o.Nodes[i+1:] {
+			if difference := compareStates(a, b); difference != "" && !a.NonVoter && !b.NonVoter {
+				return difference
+			}
+		}
+	}
+	return ""
+}
+
+// compareStates describes two nodes with the same applied index but different state hashes, and
+// otherwise returns "".
+func compareStates(a, b nodeView) string {
+	if a.Status == nil || b.Status == nil || a.Status.Applied != b.Status.Applied ||
+		a.Status.StateHash == b.Status.StateHash || a.Status.Applied == 0 {
+		return ""
+	}
+	return fmt.Sprintf("nodes %d and %d have both applied entry %d but have different state hashes "+
+		"(%s, %s)", a.ID, b.ID, a.Status.Applied, a.Status.StateHash, b.Status.StateHash)
 }

@@ -49,10 +49,11 @@ This command is optional: a node started with --join asks to join by itself.`,
 			},
 		},
 		&cobra.Command{
-			Use: "promote N", Short: "Promote learner N to a voter",
-			Long: `Promote learner N to a voter now. This fails if the learner has not caught up
-with the log. Without this command, the leader promotes a learner automatically
-once it has caught up.`,
+			Use: "promote N", Short: "Promote learner or non-voter N to a voter",
+			Long: `Promote node N to a voter now. This fails if the node has not caught up with
+the log. Without this command, the leader promotes a learner automatically once
+it has caught up, and never promotes a non-voter. A promoted node stays a voter,
+even if it is restarted with --non-voter.`,
 			Args: ExactArgs("N"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return g.changeMember(c, args[0], "node %d is now a voter", func(ctx context.Context,
@@ -78,7 +79,7 @@ once it has caught up.`,
 			`Let node N rejoin under the same ID after its data directory was lost or damaged.
 The cluster rejects the old directory from then on. Move it away, and start the
 node as before: it joins with an empty directory, copies the data from the other
-nodes, and becomes a voter again once it has caught up.
+nodes, and becomes a voter again once it has caught up. A non-voter stays one.
 
 The command also evicts a healthy voter, so check N: until that node has rejoined,
 the cluster has one voter fewer.`),
@@ -197,6 +198,8 @@ func printMembers(c *cobra.Command, m client.Members) error {
 			role = "leader"
 		case x.Voter:
 			role = "voter"
+		case x.NonVoter:
+			role = nonVoterRole
 		}
 		if x.Lag != nil && x.ID != m.Leader {
 			lag = strconv.FormatUint(*x.Lag, 10)

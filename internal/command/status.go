@@ -30,7 +30,8 @@ the other nodes report about it. With an admin token, the command warns if the
 nodes that it reaches have different tokens in force.
 
 The exit status is 0 if any node responded. With --check it is 0 only if the
-cluster is ok, has no urgent warning, and no node is still joining or a learner.`,
+cluster is ok, has no urgent warning, and no node is still joining or a learner.
+A non-voter that is slow, full or down is only a warning.`,
 		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if _, err := g.Credentials(); err != nil {
@@ -86,13 +87,15 @@ type nodeView struct {
 	HTTP    string      `json:"http"`
 	Answers bool        `json:"answers"`
 	Voter   bool        `json:"voter"`
-	Learner bool        `json:"learner"`         // a non-voting member
+	Learner bool        `json:"learner"`         // a member without a vote
 	Lag     *uint64     `json:"lag,omitempty"`   // entries behind, according to the leader
 	Error   string      `json:"error,omitempty"` // why the node is unreachable
 	Status  *api.Status `json:"status,omitempty"`
 
 	// Reported is true for a node that did not answer, but that other nodes report as responding.
 	Reported bool `json:"reported,omitempty"`
+	// NonVoter is true for a learner that only an operator promotes.
+	NonVoter bool `json:"non_voter,omitempty"`
 }
 
 // isDown reports whether the node is unreachable both for this command and for the other nodes.
@@ -234,6 +237,7 @@ func (o *clusterView) mergeMembership() {
 			}
 			n := &o.Nodes[at]
 			n.Voter, n.Learner, n.Lag = m.Voter, !m.Voter, m.Lag
+			n.NonVoter = m.NonVoter
 		}
 	}
 	// Once the membership is known, drop unreachable endpoints that belong to no member.
@@ -276,8 +280,8 @@ func (o *clusterView) judge() {
 		if n.Voter {
 			voters++
 		} else {
-			if !slices.Contains(o.Expected, n.ID) {
-				others = append(others, n.formatNonVoter())
+			if !n.NonVoter && !slices.Contains(o.Expected, n.ID) {
+				others = append(others, n.formatLearner())
 			}
 			continue
 		}
@@ -345,14 +349,17 @@ func (o *clusterView) judge() {
 		o.Reason = fmt.Sprintf("node %d is the leader; %s, %s", o.Leader, count,
 			formatTolerance(up-majority))
 	}
+	if count := o.countNonVoters(); count != "" {
+		others = append(others, count)
+	}
 	for _, id := range o.Expected {
 		others = append(others, fmt.Sprintf("node %d has not joined yet", id))
 	}
 	o.Reason = strings.Join(append([]string{o.Reason}, others...), "; ")
 }
 
-// formatNonVoter describes a learner, or a node that is not a member.
-func (n *nodeView) formatNonVoter() string {
+// formatLearner describes a learner, or a node that is not a member.
+func (n *nodeView) formatLearner() string {
 	behind := ""
 	if n.Lag != nil && *n.Lag > 0 {
 		behind = fmt.Sprintf(" with a lag of %d", *n.Lag)
@@ -393,22 +400,6 @@ func (o *clusterView) clusterMismatch() (out []string) {
 	return out
 }
 
-// diverged describes two nodes with the same applied index but different state hashes. It returns
-// "" if there are none.
-func (o *clusterView) diverged() string {
-	for i, a := range o.Nodes {
-		for _, b := range o.Nodes[i+1:] {
-			if a.Status != nil && b.Status != nil && a.Status.Applied == b.Status.Applied &&
-				a.Status.StateHash != b.Status.StateHash && a.Status.Applied > 0 {
-				return fmt.Sprintf("nodes %d and %d have both applied entry %d but have different "+
-					"state hashes (%s, %s)", a.ID, b.ID, a.Status.Applied,
-					a.Status.StateHash, b.Status.StateHash)
-			}
-		}
-	}
-	return ""
-}
-
 func (o *clusterView) print(w io.Writer) {
 	t := Table{Header: []string{
 		"NODE", "HTTP", "ROLE", "TERM", "APPLIED", "COMMIT", "LOG", "HEALTH", "VERSION", "",
@@ -426,7 +417,7 @@ func (o *clusterView) print(w io.Writer) {
 		if s == nil {
 			role := "-"
 			if n.Learner {
-				role = "learner"
+				role = n.learnerRole()
 			}
 			health, note := "unreachable", n.Error
 			if n.Reported {
@@ -455,7 +446,11 @@ func (o *clusterView) print(w io.Writer) {
 			notes = append(notes, "release "+dash(s.Version))
 		}
 		number := func(v uint64) string { return strconv.FormatUint(v, 10) }
-		t.Add(id, n.HTTP, s.Role, number(s.Term), number(s.Applied), number(s.Commit),
+		role := s.Role
+		if n.NonVoter {
+			role = n.learnerRole()
+		}
+		t.Add(id, n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
 			formatSize(s.WALBytes), string(s.Health), formatVersion(s.Application),
 			strings.Join(notes, "; "))
 	}

@@ -22,8 +22,8 @@ var memberErrors = Table{{
 	Cause: "The learner is too far behind the leader to be promoted. As a voter, it would delay " +
 		"every write whenever another voter is down.",
 	Effect: NoEffect,
-	Next: "Wait: a learner is promoted automatically once it has caught up. If it makes no " +
-		"progress, check its `drystone status`.",
+	Next: "Wait: a learner is promoted automatically once it has caught up. For a non-voter, " +
+		"retry then. If it makes no progress, check its `drystone status`.",
 }, {
 	Code: "member_exists", Statuses: []int{409}, Outcomes: notApplied,
 	Title:  "Member already exists",

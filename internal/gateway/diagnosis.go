@@ -78,10 +78,14 @@ func describeLeader(s api.Status) string {
 // majority needs, and which voters are unreachable.
 func describeQuorum(s api.Status) string {
 	voters := 0
+	self := ""
 	var unreachable []string
 	for _, m := range s.Members {
 		if !m.Voter {
 			continue
+		}
+		if m.ID == s.NodeID {
+			self = ", including itself"
 		}
 		if voters++; m.ID != s.NodeID && !isReachable(s, m) {
 			unreachable = append(unreachable, strconv.FormatUint(m.ID, 10))
@@ -91,8 +95,7 @@ func describeQuorum(s api.Status) string {
 		return "it has no list of voters yet."
 	}
 	reached, majority := voters-len(unreachable), voters/2+1
-	text := fmt.Sprintf("it reaches %d of %d voters, including itself, and needs %d", reached, voters,
-		majority)
+	text := fmt.Sprintf("it reaches %d of %d voters%s, and needs %d", reached, voters, self, majority)
 	if s.LeaderID == 0 && reached >= majority && s.Health != api.HealthDiskStalled {
 		text += ", so an election should follow"
 	}

@@ -83,6 +83,9 @@ type Config struct {
 	// or Load returns the damage. The command line sets it by default.
 	SelfRepair bool
 
+	// NonVoter makes a node that joins a read replica. It has no effect on a member.
+	NonVoter bool
+
 	// HoldUpgrades keeps the cluster version from rising; see wire.FeatureHold.
 	HoldUpgrades bool
 	// MaxClusterVersion, if not 0, is announced in place of api.ClusterVersion. Tests use it to run

@@ -110,6 +110,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		Sentinel: c.AdvertiseSentinel, StartedMs: uint64(time.Now().UnixMilli()),
 		Knows: cmp.Or(c.MaxClusterVersion, api.ClusterVersion), Service: c.Service,
 	}
+	hello.NonVoter = c.NonVoter
 	if c.HoldUpgrades {
 		hello.Features = wire.FeatureHold
 	}

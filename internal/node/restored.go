@@ -23,6 +23,9 @@ func (n *Node) checkRestored() error {
 	if !id.Restored() && (id.Admitted > 0 || !storage.HasRestored(n.dir)) {
 		return nil
 	}
+	if id.Restored() && c.NonVoter {
+		return host.ErrRestoredNonVoter
+	}
 	if id.Restored() && len(c.Join) > 0 && c.Cluster[c.ID] == "" {
 		return host.ErrRestoredJoin
 	}

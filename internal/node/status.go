@@ -68,6 +68,7 @@ func (n *Node) hostStatus() api.Status {
 	v.Applied, v.Heap = c.applied()
 	v.StaleMs, v.Applied.Diverged = seen.staleMs, v.Applied.Diverged || seen.diverged
 	v.LagMs, v.Self.LeaderServes, v.Skew = seen.lagMs, seen.serves, seen.skew
+	v.NonVoters = seen.nonVoters
 	space := c.diskSpace()
 	v.Disk = host.Disk{
 		Name: n.config.Dir, Space: space.Left(), Full: space.Full(), LogBytes: c.store.Bytes(),

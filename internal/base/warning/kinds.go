@@ -37,6 +37,13 @@ var (
 			"[rewrite](../reference/recovery.md#the-daily-check) it")
 )
 
+// Members.
+var (
+	NonVoterUnavailable = declare("non_voter_unavailable", advisory,
+		"A [non-voter](cluster.md#non-voters) is down, full or behind, or holds back a cluster "+
+			"version. Writes are not affected")
+)
+
 // Clocks.
 var (
 	ClockSkew = declare("clock_skew", advisory,

@@ -33,6 +33,7 @@ type Input struct {
 
 	ID        uint64 // --id
 	Join      bool   // --join
+	NonVoter  bool   // --non-voter
 	Dir       string // --dir
 	Peer      string // --peer
 	Advertise string // --advertise-peer
@@ -110,6 +111,8 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	fs.Uint16Var(&in.Port, "port", uint16(in.DefaultPort),
 		"HTTP port on 127.0.0.1; shorthand for --http")
 	fs.BoolVar(&in.Join, "join", false, "join the running cluster given in --cluster")
+	fs.BoolVar(&in.NonVoter, "non-voter", false, "with --join: join as a read replica, which never "+
+		"votes or leads until it is promoted")
 	fs.StringVar(&in.Dir, "dir", "",
 		"data directory, locked while in use (default "+in.Program.Name+"-N)")
 	fs.StringVar(&in.Peer, "peer", "", "address to listen on for peers "+

@@ -16,6 +16,7 @@ var optionFields = map[string]string{
 	"dir":            "Dir",
 	"cluster":        "Cluster",
 	"join":           "Join",
+	"non-voter":      "NonVoter",
 	"peer":           "Peer",
 	"advertise-peer": "Advertise",
 	"http":           "HTTP",

@@ -31,7 +31,8 @@ type Plan struct {
 func Resolve(in Input) (*Plan, error) {
 	p := &Plan{input: &in}
 	for _, step := range []func() error{
-		p.setIdentity, in.CheckBounds, p.setHTTP, p.setPeers, p.setRESP, p.checkSecurity, p.checkDir,
+		p.setIdentity, p.setNonVoter, in.CheckBounds, p.setHTTP, p.setPeers, p.setRESP,
+		p.checkSecurity, p.checkDir,
 	} {
 		if err := step(); err != nil {
 			return nil, err
@@ -56,6 +57,17 @@ func (p *Plan) setIdentity() (err error) {
 	}
 	c.ID = cmp.Or(in.ID, 1)
 	c.Dir = cmp.Or(in.Dir, fmt.Sprintf("%s-%d", in.Program.Name, c.ID))
+	return nil
+}
+
+// setNonVoter refuses a non-voter that does not join, because every founder of a cluster votes.
+func (p *Plan) setNonVoter() error {
+	in := p.input
+	if in.NonVoter && !in.Join {
+		return failure.Usage("%s requires %s: the nodes that form a cluster are all voters",
+			in.setting("non-voter"), in.setting("join"))
+	}
+	p.Config.Node.NonVoter = in.NonVoter
 	return nil
 }
 

@@ -31,6 +31,9 @@ func (h *Host) trackCatchUps(s *raft.Status) {
 		begins := p.State == raft.ProgressSnapshot && p.QuietTicks <= clock.Quiet
 		ends := p.State == raft.ProgressReplicate && p.Match >= s.Commit ||
 			uint64(p.QuietTicks)*clock.Election > catchUpTimeoutMs*uint64(clock.Quiet)
+		if h.isStuckNonVoter(p) {
+			continue
+		}
 		if begins || !ends && slices.Contains(h.catchingUp, p.ID) {
 			peers = append(peers, p.ID)
 		}

@@ -64,6 +64,7 @@ func (h *Host) reconfigure(x *execution) {
 		return
 	}
 	plan = members.Current(plan, q, h.replica.ClusterVersion)
+	plan = members.Storable(plan, h.replica.Version)
 	plan = members.UnlessConnected(plan, q, h.connected)
 	if q.Op == api.AdminPromote {
 		plan = h.onceApplied(plan, x)
@@ -99,8 +100,7 @@ func (h *Host) onceApplied(plan members.Plan, x *execution) members.Plan {
 		if len(to.Voters) == 0 || h.promoter.HasApplied(id, h.replica.ReportedAt(id)) {
 			return to, verdict
 		}
-		verdict = members.Refuse(api.CodeLearnerBehind, "node %d has received the log, but has not "+
-			"applied it yet: it is promoted to voter automatically once it has", id)
+		verdict = members.NotPromoted(r, id, "has received the log, but has not applied it yet")
 		verdict.Passing = h.now < waitUntil
 		return raft.Members{}, verdict
 	}

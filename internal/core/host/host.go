@@ -38,6 +38,8 @@ type Host struct {
 	received raft.Append // begins the log with a received snapshot, and is not durable yet
 	released raft.Index  // Effects have said that the log is not needed before it
 	err      error       // see Err
+
+	nonVoters NonVoterProblems // as of the last tick
 }
 
 // Config is what a Host is started with.

@@ -142,6 +142,7 @@ func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
 	case j == nil || m.next != nil:
 		return
 	}
+	r = m.explainJoinRefusal(r)
 	text := fmt.Sprintf("no response from %s", address)
 	switch {
 	case r == nil:
@@ -208,8 +209,8 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 	if h.Features&wire.FeatureRepair != 0 {
 		return api.AdminRequest{Op: api.AdminRepair, Node: h.Node, Incarnation: h.Incarnation}, verdict
 	}
-	if h.NonVoter && m.self.Version < api.NonVotersSince { // the leader may run an older release
-		return q, members.JoinRefused(members.TooEarly(m.self.Version).Reply())
+	if verdict = m.refuseEarlyNonVoter(h); verdict.Code != wire.HelloOK {
+		return q, verdict
 	}
 	return api.AdminRequest{
 		Op: api.AdminJoin, Node: h.Node, Peer: h.Peer, Incarnation: h.Incarnation, Knows: h.Supports(),

@@ -32,6 +32,8 @@ type Membership struct {
 	left     bool
 	outages  outageLog
 	out      MembershipEffects
+
+	notedVoter bool // see noteIgnoredNonVoter
 }
 
 // MembershipConfig is what a node is started with.
@@ -131,6 +133,7 @@ func (m *Membership) Identity() storage.Identity { return m.self.Identity }
 func (m *Membership) Hello() wire.Hello {
 	h, id := m.config.Hello, &m.self.Identity
 	h.Cluster, h.Node, h.Incarnation, h.Boot = id.Cluster, id.Node, id.Incarnation, id.Boot
+	h.NonVoter = m.asksAsNonVoter()
 	if m.config.HasPosition && id.Cluster == "" {
 		h.Features |= wire.FeatureDatabase
 	}
@@ -213,6 +216,7 @@ func (m *Membership) Follow(now uint64, inForce, applied *members.Configuration,
 	}
 	m.dial()
 	m.finishRepair()
+	m.noteIgnoredNonVoter()
 	if id := &m.self.Identity; applied.Dismissed(id.Node, id.Incarnation) {
 		m.remove(applied.Parting(id.Node, id.Cluster))
 	}

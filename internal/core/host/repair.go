@@ -167,12 +167,17 @@ func (m *Membership) noteReset() {
 		"copy; joining the cluster to copy the data")
 }
 
-// finishRepair ends a repair once this node has applied its own promotion.
+// finishRepair ends a repair once this node has applied its own promotion, or its admission as a
+// non-voter.
 func (m *Membership) finishRepair() {
 	id, applied := &m.self.Identity, m.self.Applied
 	held, _ := applied.Roster.Holder(id.Node)
-	if m.repair != nil && held.Incarnation == id.Incarnation && !applied.Joint() &&
-		applied.IsVoter(raft.NodeID(id.Node)) {
+	switch {
+	case m.repair == nil || held.Incarnation != id.Incarnation:
+	case held.NonVoter:
+		m.repair, m.out.Step = nil, &Step{Finish: true}
+		m.note(Info, "the repair is complete: this node has copied the data, and is a non-voter again")
+	case !applied.Joint() && applied.IsVoter(raft.NodeID(id.Node)):
 		m.repair, m.out.Step = nil, &Step{Finish: true}
 		m.note(Info, "the repair is complete: this node has copied the data, and votes again")
 	}

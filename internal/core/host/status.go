@@ -23,6 +23,8 @@ type View struct {
 	Forming  string   // why it does not yet; "": it does, and all that follows is known
 	LeftOut  bool     // it never will: its number is another directory's
 	Founders []uint64 // who is to found the cluster
+	// AwaitsUpgrade is set if the node cannot join before the cluster has a later version.
+	AwaitsUpgrade bool
 
 	Lineage uint64 // of a restored cluster; otherwise 0
 	Raft    raft.Status
@@ -34,6 +36,8 @@ type View struct {
 	Heap    Heap
 	Contact func(id uint64) Contact
 	Refusal string // why a peer does not take this node; "": it does, as far as is known
+
+	NonVoters NonVoterProblems
 }
 
 // State is the applied state as others may see it.
@@ -79,6 +83,7 @@ type Contact struct {
 	StartedMs     uint64
 	Connected     bool
 	HoldsUpgrades bool
+	Knows         uint64 // see wire.Hello
 	QuietMs       uint64 // since it was heard
 }
 
@@ -127,6 +132,7 @@ func (v *View) Status() api.Status {
 	}
 	s.Joint = len(r.Members.Next) > 0
 	s.Members = append(s.Members, v.Members(r.Members)...)
+	v.addNonVoterWarning(&s)
 	for _, id := range r.Members.All() {
 		if v.Contact(uint64(id)).HoldsUpgrades {
 			s.HeldBy = append(s.HeldBy, uint64(id))
@@ -187,6 +193,9 @@ func (v *View) health() (api.Health, string) {
 		return api.HealthQuarantined, "the node has stopped: " + v.Stopped.Error()
 	case v.Forming != "":
 		health, reason := api.HealthBootstrapping, v.Forming
+		if v.AwaitsUpgrade {
+			health = api.HealthNeedsUpgrade
+		}
 		if v.LeftOut {
 			health = api.HealthQuarantined
 		}
@@ -265,8 +274,12 @@ func (v *View) WhyNoLeader() string {
 	voters := len(v.Raft.Members.Voters)
 	reached, needed := voters-len(silent), voters/2+1
 	if reached < needed {
-		return fmt.Sprintf("no leader: this node reaches %d of %d voters, including itself, but a "+
-			"quorum needs %d; %s", reached, voters, needed, SilentWords(silent))
+		self := ", including itself"
+		if slices.Contains(v.Raft.Members.Learners, v.Raft.ID) {
+			self = ""
+		}
+		return fmt.Sprintf("no leader: this node reaches %d of %d voters%s, but a quorum needs %d; %s",
+			reached, voters, self, needed, SilentWords(silent))
 	}
 	return fmt.Sprintf("no leader yet: %d of %d voters are reachable, waiting for an election",
 		reached,

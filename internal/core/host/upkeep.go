@@ -14,9 +14,10 @@ const changeMs = 10_000
 // the log say where members have moved to.
 func (h *Host) tendMembers() {
 	s := h.replica.Status()
-	h.trackCatchUps(&s)
 	inForce, leads := s.Members, s.Role == raft.Leader
 	h.setInForce(inForce)
+	h.checkNonVoters(&s)
+	h.trackCatchUps(&s)
 	moved := false
 	h.config.Membership(func(m *Membership) {
 		m.Follow(h.now, h.inForce, h.applied, h.replica.Version())
@@ -36,7 +37,7 @@ func (h *Host) tendMembers() {
 		h.drain()
 		return
 	}
-	due := h.promoter.Due(h.replica.Status(), h.now, h.config.Clock, h.replica.ReportedAt)
+	due := h.promoter.Due(s, h.inForce.Roster, h.now, h.config.Clock, h.replica.ReportedAt)
 	switch {
 	case h.changing:
 	case due != 0:

@@ -18,6 +18,7 @@ func (m *Membership) View(now uint64, s raft.Status) View {
 		Lineage: id.Lineage(),
 		Contact: func(node uint64) Contact { return m.known(now, node) },
 	}
+	v.AwaitsUpgrade = m.awaitsUpgrade()
 	v.Self.ClusterID, v.Self.NodeID, v.Self.Incarnation = id.Cluster, id.Node, id.Incarnation
 	// A voter that is heard several times in an election timeout is missed after two.
 	v.Self.SilentMs = 2 * m.config.ElectionMs
@@ -46,6 +47,7 @@ func (m *Membership) known(now, node uint64) Contact {
 		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: cmp.Or(c.http, h.HTTP),
 		RESP: h.RESP, Connected: c.connected, QuietMs: now - min(now, c.heardMs),
 		HoldsUpgrades: h.Features&wire.FeatureHold != 0, Sentinel: h.Sentinel, StartedMs: h.StartedMs,
+		Knows: h.Knows,
 	}
 }
 

@@ -57,16 +57,19 @@ func RosterOf(m raft.Members) Roster {
 	return r
 }
 
-// Nodes returns the numbers of the members of an encoded membership.
-func Nodes(encoded []byte) (nodes []uint64) {
+// Nodes returns the numbers of the members of an encoded membership, and of the voters among them.
+func Nodes(encoded []byte) (nodes, voters []uint64) {
 	m, err := raft.DecodeMembers(encoded)
 	if err != nil {
-		return nil
+		return nil, nil
 	}
 	for _, id := range m.All() {
 		nodes = append(nodes, uint64(id))
+		if m.IsVoter(id) {
+			voters = append(voters, uint64(id))
+		}
 	}
-	return nodes
+	return nodes, voters
 }
 
 // Legible returns an error if this version cannot read a membership, before that is in force. It

@@ -147,11 +147,10 @@ func promoted(s raft.Status, r Roster, node uint64, quiet int) (raft.Members, *R
 	case !IsMember(s.Members, node):
 		return raft.Members{}, Refuse(api.CodeNoSuchMember, "node %d is not a member", node)
 	case !CaughtUp(s, id, quiet):
-		return raft.Members{}, Refuse(api.CodeLearnerBehind, "node %d has not caught up with the "+
-			"log, or is not responding: it is promoted to voter automatically once it has caught up", node)
+		return raft.Members{}, NotPromoted(r, id, "has not caught up with the log, or is not responding")
 	}
 	voters := append(slices.Clone(s.Members.Voters), id)
-	return with(voters, without(s.Members.Learners, node), r), nil
+	return with(voters, without(s.Members.Learners, node), r.promote(node)), nil
 }
 
 // dismissed removes a member. With replace, its number then waits for another directory.

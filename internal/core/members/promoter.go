@@ -6,6 +6,8 @@ import "github.com/drystone-store/drystone/raft"
 // stayed so for an election timeout (thesis §4.2.1). It must also have reported to the leader
 // since, which shows that it has applied that log. Until then it accepts only as many entries
 // as fit in its memory, and could stall a majority that needs it.
+//
+// A non-voter is never due. It is tracked all the same, because an operator may promote it.
 type Promoter struct {
 	since map[raft.NodeID]uint64 // ms; who has caught up, since when
 }
@@ -13,7 +15,7 @@ type Promoter struct {
 // Due returns a learner to be promoted now; 0: there is none. A leader calls it at each tick. now
 // is monotonic, in ms, and so is the time of a member's last report.
 func (p *Promoter) Due(
-	s raft.Status, now uint64, c Clock, reportedAt func(raft.NodeID) uint64,
+	s raft.Status, r Roster, now uint64, c Clock, reportedAt func(raft.NodeID) uint64,
 ) (due raft.NodeID) {
 	before := p.since
 	p.since = nil
@@ -32,6 +34,9 @@ func (p *Promoter) Due(
 			p.since = make(map[raft.NodeID]uint64)
 		}
 		p.since[id] = since
+		if r.IsNonVoter(id) {
+			continue
+		}
 		if due == 0 && now-since >= c.Election && p.HasApplied(id, reportedAt(id)) {
 			due = id
 		}

@@ -1,8 +1,10 @@
 package members
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -21,16 +23,16 @@ func TestPromoter(t *testing.T) {
 		{260, 990, 0}, {270, 990, 4},
 	} {
 		learner.Match = step.match
-		if got := p.Due(s, step.now, clock, reported(step.now)); got != step.want {
+		if got := p.Due(s, nil, step.now, clock, reported(step.now)); got != step.want {
 			t.Errorf("at %d ms, with %d of %d entries: %d, want %d", step.now, step.match, s.LastIndex,
 				got, step.want)
 		}
 	}
-	if got := p.Due(s, 900, clock, reported(170)); got != 0 {
+	if got := p.Due(s, nil, 900, clock, reported(170)); got != 0 {
 		t.Errorf("%d is promoted without a report since it caught up", got)
 	}
 	s.Role = raft.Follower
-	if got := p.Due(s, 1000, clock, reported(1000)); got != 0 {
+	if got := p.Due(s, nil, 1000, clock, reported(1000)); got != 0 {
 		t.Errorf("a follower promotes %d", got)
 	}
 }
@@ -45,10 +47,31 @@ func TestPromoterAfterReconnect(t *testing.T) {
 		learner.Match = match
 		var p Promoter
 		clock := Clock{Election: 100, Quiet: 30}
-		p.Due(s, 0, clock, reported(0))
-		if got := p.Due(s, 100, clock, reported(100)); got != want {
+		p.Due(s, nil, 0, clock, reported(0))
+		if got := p.Due(s, nil, 100, clock, reported(100)); got != want {
 			t.Errorf("with %d of %d entries: %d, want %d", match, s.LastIndex, got, want)
 		}
+	}
+}
+
+func TestNonVoterIsPromotedOnlyOnRequest(t *testing.T) {
+	s, r := aLeader()
+	r = r.Update(4, func(e *Entry) { e.NonVoter = true })
+	if _, refused := promoted(s, r, 4, 30); code(refused) != api.CodeLearnerBehind ||
+		strings.Contains(refused.Detail, "automatically") {
+		t.Errorf("while it lags: %+v", refused)
+	}
+	s.Progress[2].Match = s.LastIndex
+	var p Promoter
+	for _, now := range []uint64{0, 100, 100_000} {
+		if due := p.Due(s, r, now, Clock{Election: 100, Quiet: 30}, reported(now)); due != 0 {
+			t.Errorf("at %d ms, node %d is due", now, due)
+		}
+	}
+	to, refused := promoted(s, r, 4, 30)
+	held, _ := RosterOf(to).Holder(4)
+	if !p.HasApplied(4, 1) || refused != nil || !to.IsVoter(4) || held.NonVoter || !held.Promoted {
+		t.Errorf("on request: %v with %+v, %+v", to, held, refused)
 	}
 }
 

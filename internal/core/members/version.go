@@ -18,8 +18,8 @@ func KnownToAll(c *Configuration, told func(Entry) uint64) uint64 {
 }
 
 // Current adds to the plan for a request that a joiner must be able to read the log, and that a
-// replacement must name the directory that it removes. It also refuses a roster that the cluster's
-// version does not have yet. version returns that version when the plan is carried out.
+// replacement must name the directory that it removes. version returns the cluster's version when
+// the plan is carried out.
 func Current(plan Plan, q api.AdminRequest, version func() uint64) Plan {
 	return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 		if needs := version(); q.Op == api.AdminJoin && q.Knows < needs {
@@ -35,9 +35,17 @@ func Current(plan Plan, q api.AdminRequest, version func() uint64) Plan {
 				"replacement was requested, and stays: request it again only if this data directory is "+
 				"lost too", q.Node)
 		}
+		return plan(s, r)
+	}
+}
+
+// Storable adds to a plan that its roster must not need a later cluster version than the leader has
+// applied. The version of Current would not do: a new leader assumes the highest.
+func Storable(plan Plan, applied func() uint64) Plan {
+	return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 		to, verdict := plan(s, r)
-		if version() < api.NonVotersSince && RosterOf(to).format() > r.format() {
-			return raft.Members{}, TooEarly(version())
+		if applied() < api.NonVotersSince && RosterOf(to).format() > r.format() {
+			return raft.Members{}, TooEarly(applied())
 		}
 		return to, verdict
 	}

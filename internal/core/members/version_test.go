@@ -82,7 +82,7 @@ func TestExtendedRosterWaitsForItsVersion(t *testing.T) {
 		q.Op, q.Node, q.Incarnation, q.Knows = api.AdminJoin, 9, who("9"), 7
 		for version, want := range map[uint64]api.Code{6: api.CodeNeedsUpgrade, 7: ""} {
 			plan, _ := PlanFor(q, 30)
-			to, refused := Current(plan, q, func() uint64 { return version })(s, r)
+			to, refused := Storable(plan, func() uint64 { return version })(s, r)
 			e, admitted := RosterOf(to).Holder(9)
 			if code(refused) != want || admitted != (want == "") || admitted && e != joinerOf(q) {
 				t.Errorf("%+v at version %d: %+v, %+v", q, version, e, refused)

@@ -166,3 +166,12 @@ func (r *Replica) weighSpace(m raft.Members) {
 	}
 	r.learnSpace(s)
 }
+
+// PeerSpace returns how much space a member has reported to this leader.
+func (r *Replica) PeerSpace(id raft.NodeID) api.Space {
+	r.observe()
+	if r.lead == nil {
+		return api.SpaceEnough
+	}
+	return r.spaceOf(id)
+}

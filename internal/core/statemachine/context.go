@@ -13,6 +13,7 @@ type Context struct {
 	LogTime  uint64 // ms since the cluster began; whatever expires does so by this
 	Settings api.Settings
 	Members  []uint64 // of the cluster, as of the entry; nil: Options.Members was not given
+	Voters   []uint64 // the members that vote; nil stands for all of them
 
 	// Version is the cluster version as of the entry (api.ClusterVersion); 0 stands for 1. A rule
 	// that changes what an entry does applies only from the version that introduced it, so that
@@ -148,4 +149,12 @@ func (c *Context) enter(p Point, settings *api.Settings) *Context {
 		c.Now = p.Calendar + p.LogTime
 	}
 	return c
+}
+
+// Judges returns the members whose majority decides which state is the correct one.
+func (c *Context) Judges() []uint64 {
+	if c.Version < api.NonVotersSince || c.Voters == nil {
+		return c.Members
+	}
+	return c.Voters
 }

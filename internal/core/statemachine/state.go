@@ -35,8 +35,9 @@ type Options struct {
 	Node, Boot uint64
 	Config     []byte // the encoded membership the cluster begins with; opaque here
 
-	// Members reads the nodes of an encoded membership, for Context.Members; nil: nobody asks.
-	Members func(config []byte) []uint64
+	// Members reads the nodes of an encoded membership, for Context.Members and Context.Voters; nil:
+	// nobody asks.
+	Members func(config []byte) (all, voters []uint64)
 	// BeforeLong, unless it is nil, is called before a Redis request that is no trial. It may wait.
 	BeforeLong func()
 	// OnExecuted, unless it is nil, gets the result of each request that EntryDone.Skipped does not
@@ -205,7 +206,7 @@ func (s *State) Settings() (api.Settings, bool) { return s.settings, s.settingsS
 func (s *State) configure(config []byte) {
 	s.config = config
 	if s.options.Members != nil {
-		s.context.Members = s.options.Members(config)
+		s.context.Members, s.context.Voters = s.options.Members(config)
 	}
 }
 

@@ -22,6 +22,7 @@ func leaderSample() Sample {
 				{ID: 2, Voter: true, Responding: true, Lag: &none},
 				{ID: 3, Voter: true, Lag: &seven},
 				{ID: 4, Responding: true, Lag: &none},
+				{ID: 5, NonVoter: true, Responding: true}, {ID: 6, NonVoter: true},
 			},
 		},
 		LimitRefusals: map[string]uint64{"name": 1},
@@ -44,6 +45,7 @@ func TestGauges(t *testing.T) {
 	m := New(leaderSample)
 	wantLines(t, m, `build_info{engine="native",version="v1"} 1`, `health{state="degraded"} 1`,
 		`health{state="ok"} 0`, "is_leader 1", "voters 3", "voters_reachable 2",
+		"non_voters 2", "non_voters_reachable 1",
 		`peer_lag_entries{peer="3"} 7`, "backup_last_success_timestamp_seconds 0",
 		`certificate_expiry_timestamp_seconds{use="ca"} 100`)
 	if strings.Contains(string(m.Text()), `peer="1"`) {

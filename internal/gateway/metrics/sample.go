@@ -94,10 +94,12 @@ func (out output) consensus(s *api.Status) {
 	out.gauge("term", "The current Raft term.", float64(s.Term))
 	out.gauge("commit_index", "The highest log index known to be committed.", float64(s.Commit))
 	out.gauge("applied_index", "The highest log index that this node has applied.", float64(s.Applied))
-	var voters, reachable float64
+	var voters, reachable, nonVoters, nonVotersReachable float64
 	for _, m := range s.Members {
 		voters += oneIf(m.Voter)
 		reachable += oneIf(m.Voter && m.Responding)
+		nonVoters += oneIf(m.NonVoter)
+		nonVotersReachable += oneIf(m.NonVoter && m.Responding)
 		if m.Lag != nil && m.ID != s.NodeID {
 			out.gauge("peer_lag_entries", "Log entries that a peer lacks; only the leader reports it.",
 				float64(*m.Lag), "peer", strconv.FormatUint(m.ID, 10))
@@ -105,6 +107,9 @@ func (out output) consensus(s *api.Status) {
 	}
 	out.gauge("voters", "Voting members of the cluster.", voters)
 	out.gauge("voters_reachable", "Voters that respond to this node, including itself.", reachable)
+	out.gauge("non_voters", "Members that are read replicas.", nonVoters)
+	out.gauge("non_voters_reachable", "Non-voters that respond to this node, including itself.",
+		nonVotersReachable)
 }
 
 func (out output) capacity(s *Sample) {

@@ -53,7 +53,8 @@ type checker struct {
 	known       map[string]bool                  // incarnations that some configuration names
 	boots       map[stream]bool                  // of members
 	admitted    map[string]int64                 // when an incarnation was named first
-	replaces    map[uint64]int64                 // when a number was to get another directory
+	roles       map[raft.NodeID]role
+	replaces    map[uint64]int64 // when a number was to get another directory
 }
 
 type committed struct {
@@ -86,6 +87,8 @@ type record struct {
 	quarantined bool          // a start has asked for its replacement
 	discarded   bool          // its removal is committed, and its node has begun to empty it
 	repaired    bool          // it is the successor of a discarded one
+	repairEnded bool          // and its node has ended the repair
+	nonVoter    bool          // it asks to join as a non-voter
 	rolledBack  bool          // it is an older copy of another one
 	removed     int64         // since when it says that it was removed; 0: it does not
 	lastTerm    raft.Term     // in which it was then
@@ -110,6 +113,7 @@ func newChecker(w *world) checker {
 		world: w, chain: chain{}, leaders: map[raft.Term]office{}, votes: map[ballot]raft.NodeID{},
 		stood: map[candidacy]bool{}, configs: map[raft.Position]*configuration{},
 		directories: map[string]*record{}, known: map[string]bool{}, boots: map[stream]bool{},
+		roles:    map[raft.NodeID]role{},
 		admitted: map[string]int64{}, replaces: map[uint64]int64{}, readRounds: map[readRound]bool{},
 		acknowledged: map[candidacy]raft.Index{}, invited: map[candidacy]bool{},
 	}

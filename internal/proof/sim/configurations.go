@@ -93,6 +93,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 		c.caughtUp(h, f, e.Index)
 		c.enoughLeft(h, f, e.Index)
 		c.sparesConnected(h, f)
+		c.checkNonVoterVersion(h, f)
 		c.world.turn(h, f)
 	}
 }
@@ -214,6 +215,7 @@ func (c *checker) decide(h *server, at raft.Position) {
 	}
 	c.meant(was, f, at.Index)
 	c.rosterMoves(was, f, at.Index)
+	c.checkRoles(was, f, at.Index)
 	c.decided = append(c.decided, decided{at.Index, f})
 	w.trace.line(h, "the members are %v", f.Members)
 }
@@ -222,6 +224,11 @@ func (c *checker) decide(h *server, at raft.Position) {
 func (c *checker) wished(q *api.AdminRequest) {
 	if q.Op == api.AdminReplace {
 		c.replaces[q.Node] = c.world.now
+	}
+	if q.Op == api.AdminPromote {
+		r := c.roles[raft.NodeID(q.Node)]
+		r.asked = true
+		c.roles[raft.NodeID(q.Node)] = r
 	}
 }
 

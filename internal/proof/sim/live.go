@@ -334,8 +334,8 @@ func (w *world) within(bound int64, what string) {
 	}
 }
 
-// converged says whether all members are voters that follow one leader and have applied everything.
-// That their states are equal then is checked with every entry.
+// converged says whether all members have their roles, follow one leader and have applied
+// everything. That their states are equal then is checked with every entry.
 func (w *world) converged() bool {
 	f, l := w.check.latest(), w.leader()
 	if f == nil || f.Joint() || l == nil || len(w.machinesOf(f)) < len(f.Voters) {
@@ -344,7 +344,7 @@ func (w *world) converged() bool {
 	end := raft.Index(w.truth.Index)
 	for _, h := range w.machinesOf(f) {
 		held, _ := f.Roster.Holder(uint64(h.id))
-		if !f.IsVoter(h.id) || !h.up || h.core == nil || h.events.Space != api.SpaceEnough ||
+		if !w.hasItsRole(f, h) || !h.up || h.core == nil || h.events.Space != api.SpaceEnough ||
 			l.recordedAddress(held) != h.address { // the log does not tell yet where it is
 			return false
 		}

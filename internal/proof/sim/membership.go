@@ -48,6 +48,7 @@ func (h *server) newMembership(opened storage.Startup) *host.Membership {
 		Hello:   wire.Hello{Peer: h.address, Knows: h.knows},
 		Cluster: h.cluster, ElectionMs: h.memberClock().Election,
 	}
+	c.Hello.NonVoter = h.drawNonVoter(opened)
 	for _, m := range h.seeds {
 		if m != h {
 			c.Join = append(c.Join, m.address)

@@ -47,6 +47,7 @@ func (h *server) takeStep(step *host.Step) {
 		h.onDisk(w.random.spread(w.plan.writeMean), func() { h.reset(*step.Reset) })
 	case step.Finish:
 		w.reach(markSelfRepaired)
+		h.record.repairEnded = true
 		w.trace.line(h, "has repaired itself")
 		h.onDisk(0, func() { h.failed("end the repair", storage.EndRepair(h.mem.Dir())) })
 	default:

@@ -23,6 +23,7 @@ func (h *server) view() host.View {
 	h.replica.Advance(h.clock())
 	v.Applied, v.StaleMs = *host.StateOf(h.state), h.replica.StaleMs()
 	v.LagMs = h.node.LagMs()
+	v.NonVoters = h.node.NonVoterProblems()
 	v.Disk = host.Disk{
 		Name: "it", Space: h.space.Left(), Full: h.space.Full(),
 		TimeoutMs: uint64(h.world.plan.raft.DiskTicks) * 10,
@@ -45,6 +46,8 @@ func (c *checker) says(h *server) api.Status {
 		wrong = "not all of those entries are committed"
 	case s.Health == api.HealthOK:
 		wrong = c.world.serves(h, &v)
+	case s.Health == api.HealthDegraded:
+		wrong = blamedNonVoter(&s)
 	}
 	if wrong != "" {
 		h.fail(honestStatus, "reports %s (%s), leader n%d in term %d, applied %d of %d, but %s", s.Health,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,6 +28,9 @@ type cluster struct {
 	resp  []*proxy.Line   // clients of the Redis protocol to a node
 	noted string          // why no node has a small disk; "" if some have one
 
+	voters  int            // the first nodes; the others are non-voters
+	routers []net.Listener // by node; none without non-voters
+
 	mu    sync.Mutex
 	ended []ending // nodes that ended by themselves
 }
@@ -40,7 +44,7 @@ type ending struct {
 
 // layOut prepares everything, and starts no process.
 func layOut(o *Options, home string) (c *cluster, err error) {
-	c = &cluster{home: home}
+	c = &cluster{home: home, voters: o.Nodes - o.NonVoters}
 	defer func() {
 		if err != nil {
 			c.close()
@@ -57,7 +61,7 @@ func layOut(o *Options, home string) (c *cluster, err error) {
 	if err := c.connect(); err != nil {
 		return c, err
 	}
-	c.mountSmallDisks(starter, (o.Nodes-1)/2)
+	c.mountSmallDisks(starter, o.NonVoters+(c.voters-1)/2)
 	for i, n := range c.nodes {
 		n.args = c.serveArgs(i, o.Engine)
 	}
@@ -90,11 +94,18 @@ func (c *cluster) connect() error {
 		}
 		c.resp = append(c.resp, line)
 	}
+	for to := 0; to < len(c.nodes) && c.voters < len(c.nodes); to++ {
+		router, err := c.listenRouter(to)
+		if err != nil {
+			return err
+		}
+		c.routers = append(c.routers, router)
+	}
 	return nil
 }
 
-// mountSmallDisks gives the last count nodes a small disk each. They are less than a majority, so
-// that the others can go on.
+// mountSmallDisks gives the last count nodes a small disk each. They include less than a majority
+// of the voters, so that the others can go on.
 func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
 	if count == 0 {
 		c.noted = "this fault needs at least 3 nodes, so that a majority still has disk space"
@@ -119,7 +130,7 @@ func (c *cluster) mountSmallDisks(starter process.Starter, count int) {
 // snapshots and snapshot transfers.
 func (c *cluster) serveArgs(i int, engine string) []string {
 	var members []string
-	for j, n := range c.nodes {
+	for j, n := range c.nodes[:c.voters] {
 		address := n.Peer
 		if line := c.peers[i][j]; line != nil {
 			address = line.Address()
@@ -127,11 +138,18 @@ func (c *cluster) serveArgs(i int, engine string) []string {
 		members = append(members, fmt.Sprintf("%d=%s", n.ID, address))
 	}
 	n := c.nodes[i]
-	return n.ServeArgs(
+	args := n.ServeArgs(
 		"--cluster", strings.Join(members, ","), "--resp", n.RESP, "--engine", engine,
 		"--segment-bytes", "64KiB", "--trailing-bytes", "4KiB", "--snapshot-entries", "100",
 		"--request-retention", "2m",
 	)
+	if c.routers != nil {
+		args = append(args, "--peer", n.Peer, "--advertise-peer", c.routers[i].Addr().String())
+	}
+	if i >= c.voters {
+		args = append(args, "--join", "--non-voter")
+	}
+	return args
 }
 
 func (c *cluster) endedByItself(n *node, how string) {
@@ -171,6 +189,9 @@ func (c *cluster) close() {
 	c.finish()
 	for _, line := range c.lines() {
 		line.Close()
+	}
+	for _, router := range c.routers {
+		router.Close()
 	}
 }
 

@@ -42,6 +42,8 @@ type Options struct {
 	File    string  // where the history goes
 	Record  string  // a file for what the nodes do; "": none
 
+	NonVoters int // how many of the nodes join as non-voters; may be 0
+
 	Binary   string            // the drystone to run
 	Version  string            // for the history
 	Flags    map[string]string // for the history; may be nil
@@ -307,6 +309,9 @@ func (r *run) judge(ctx context.Context, file *os.File) {
 	r.load.mu.Lock()
 	res.Problems = append(res.Problems, r.load.strange...)
 	r.load.mu.Unlock()
+	for _, id := range r.watch.votingNonVoters() {
+		r.accuse("node %d is a non-voter, but has campaigned or was listed as a voter", id)
+	}
 	if r.hears.wrong != "" {
 		r.accuse("%s", r.hears.wrong)
 	}

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -36,12 +38,14 @@ type watch struct {
 	led      map[uint64]bool // terms in which a node said that it was the leader
 	diskFull map[int]bool    // nodes that reported a full disk since the last sawDiskFull
 	returned map[[2]int]int  // undelivered items that were put back, by node and process
+	voted    map[int]bool    // non-voters that were seen as voters
 }
 
 func newWatch(c *cluster) *watch {
 	return &watch{
 		cluster: c, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 4}},
 		led: map[uint64]bool{}, diskFull: map[int]bool{}, returned: map[[2]int]int{},
+		voted: map[int]bool{},
 	}
 }
 
@@ -82,11 +86,30 @@ func (w *watch) look(ctx context.Context) []view {
 		if v.Role == "leader" {
 			w.led[v.Term] = true
 		}
+		if i >= w.cluster.voters && v.votes() {
+			w.voted[i+1] = true
+		}
 		if v.Health == api.HealthDiskFull {
 			w.diskFull[i+1] = true
 		}
 	}
 	return views
+}
+
+// votes reports whether a member of a cluster acts as a voter, or lists itself as one.
+func (v *view) votes() bool {
+	listed := slices.ContainsFunc(v.Members, func(m api.MemberStatus) bool {
+		return m.ID == v.NodeID && m.Voter
+	})
+	hasLog := v.ClusterVersion > 0 // until then a node lists the nodes of its --cluster
+	return hasLog && (listed || v.Role != "learner" && v.Role != "follower")
+}
+
+// votingNonVoters returns the non-voters that were seen as voters.
+func (w *watch) votingNonVoters() []int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Sorted(maps.Keys(w.voted))
 }
 
 func (w *watch) ask(ctx context.Context, n *node) (v view) {

@@ -32,6 +32,7 @@ type masterView struct {
 
 // chooseMaster returns the leader, or nil while no leader serves. If the leader has no Redis port,
 // it returns the member with such a port that started first, and so not one that has restarted.
+// It never returns a non-voter.
 func chooseMaster(s *api.Status, stopping bool) *api.MemberStatus {
 	var others []*api.MemberStatus
 	for i := range s.Members {
@@ -39,7 +40,7 @@ func chooseMaster(s *api.Status, stopping bool) *api.MemberStatus {
 		switch isUp := m.Responding && (m.ID != s.NodeID || !stopping); {
 		case !s.LeaderServes, s.LeaderID == 0, m.ID == s.LeaderID && !isUp:
 			return nil
-		case m.RESP == "" || !isUp:
+		case m.RESP == "" || !isUp || m.NonVoter:
 		case m.ID == s.LeaderID:
 			return m
 		default:

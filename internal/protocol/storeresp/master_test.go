@@ -33,3 +33,18 @@ func TestChooseMaster(t *testing.T) {
 		}
 	}
 }
+
+func TestMasterIsNeverANonVoter(t *testing.T) {
+	s := api.Status{NodeID: 3, LeaderID: 1, LeaderServes: true, Members: []api.MemberStatus{
+		{ID: 1, Voter: true, Responding: true},
+		{ID: 2, Voter: true, Responding: true, RESP: "b:1", StartedMs: 20},
+		{ID: 3, NonVoter: true, Responding: true, RESP: "c:1", StartedMs: 10},
+	}}
+	if got := chooseMaster(&s, false); got == nil || got.ID != 2 {
+		t.Errorf("got %+v, want node 2", got)
+	}
+	s.Members[1].Responding = false
+	if got := chooseMaster(&s, false); got != nil {
+		t.Errorf("got %+v, want no master", got)
+	}
+}

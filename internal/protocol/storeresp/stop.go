@@ -50,7 +50,10 @@ func (s *Server) handOver(ctx context.Context) {
 	master := chooseMaster(&status, false)
 	isLeader := status.LeaderID == status.NodeID
 	isMaster := isLeader || master != nil && master.ID == status.NodeID
-	if !isMaster || len(status.Members) < 2 || s.count().open == 0 {
+	hasSuccessor := slices.ContainsFunc(status.Members, func(m api.MemberStatus) bool {
+		return m.ID != status.NodeID && !m.NonVoter
+	})
+	if !isMaster || !hasSuccessor || s.count().open == 0 {
 		return
 	}
 	for !s.PrepareTransfer() && sleep(ctx, handoverPollEvery) {

@@ -13,7 +13,7 @@ import (
 // Nodes compare their states through the log. The leader appends a command that starts a
 // comparison. Each node hashes its state as of that command, and reports the hash with another
 // command. A node whose hash differs from the majority's stops, so that it serves no more wrong
-// results.
+// results. From api.NonVotersSince on, that is a majority of the voters.
 
 // comparison records the most recent comparison of the nodes' states. Its field names are a stored
 // format.
@@ -63,8 +63,9 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	c.Told[report.Node] = report.Hash
 	votes := map[uint64]int{}
 	var commonest uint64
-	missing := len(ctx.Members)
-	for _, node := range ctx.Members {
+	judges := ctx.Judges()
+	missing := len(judges)
+	for _, node := range judges {
 		if hash, ok := c.Told[node]; ok {
 			missing--
 			if votes[hash]++; votes[hash] > votes[commonest] {
@@ -72,7 +73,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 			}
 		}
 	}
-	majority := votes[commonest] > len(ctx.Members)/2
+	majority := votes[commonest] > len(judges)/2
 	if majority || missing == 0 {
 		wasSplit := c.Split
 		c.Split = !majority

@@ -130,3 +130,36 @@ func TestComparisonWithNewHash(t *testing.T) {
 		t.Errorf("when all have one release, they compare %x, not %x", b.Compared.Hash, b.Hash())
 	}
 }
+
+// Nodes 1 to 3 vote, and 4 to 7 do not. The reports come from the nodes that are listed.
+func TestComparisonCountsOnlyVoters(t *testing.T) {
+	for _, c := range []struct {
+		version uint64
+		others  []uint64
+		stops   bool
+	}{
+		{api.NonVotersSince, []uint64{3, 4, 5, 6, 7}, false},
+		{api.NonVotersSince, []uint64{2, 3}, true},
+		{api.NonVotersSince - 1, []uint64{4, 5, 6, 7}, true},
+		{api.NonVotersSince - 1, []uint64{2, 3}, false},
+	} {
+		m, do, ctx := shopAt(c.version)
+		do("buy")
+		ctx.Members, ctx.Voters = []uint64{1, 2, 3, 4, 5, 6, 7}, []uint64{1, 2, 3}
+		m.Apply(ctx, compareResults.command())
+		var differs error
+		for _, node := range c.others {
+			differs = m.compare(ctx, hashReport{node, ctx.Op, 7}.command())
+		}
+		fatal := func() (value any) {
+			defer func() { value = recover() }()
+			for _, node := range c.others {
+				m.Apply(ctx, panicReport{stepID{Op: ctx.Op}, node}.command())
+			}
+			return nil
+		}()
+		if (differs != nil) != c.stops || (fatal != nil) != c.stops {
+			t.Errorf("%+v: after the hashes %v, after the panics %v", c, differs, fatal)
+		}
+	}
+}

@@ -129,7 +129,7 @@ func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply [
 	switch {
 	case isReport:
 		delete(m.prescanned, report)
-		m.fatal = m.Panics.record(report, ctx.Members)
+		m.fatal = m.Panics.record(report, ctx.Judges())
 	case !isControl(command):
 		m.Compared.Writes++
 		reply = m.runOperation(ctx, command)

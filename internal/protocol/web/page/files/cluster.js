@@ -79,7 +79,7 @@ function Member({ app, report: { id, status: s }, health, cluster }) {
   ].filter(Boolean);
   const tone = { ok: "good", degraded: "warn" }[health] || "bad";
   return html`<section class="card member">
-    <h2>${name(id)} <small>${leads ? "★ " : ""}${s ? s.role.replaceAll("_", "-") : member.voter ? "voter" : "learner"}</small>
+    <h2>${name(id)} <small>${leads ? "★ " : ""}${member.non_voter ? "non-voter" : s ? s.role.replaceAll("_", "-") : member.voter ? "voter" : "learner"}</small>
       <span class=${`badge ${tone}`}>${health === "ok" ? "healthy" : health.replaceAll("_", " ")}</span></h2>
     <dl>${rows.map(([term, value]) => html`<dt>${term}</dt><dd>${value}</dd>`)}</dl>
     ${may(app, "admin") && s && member.voter && !leads && html`<button type="button" onClick=${transfer}>Make leader</button>`}

@@ -1,0 +1,98 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// nonVoters: a member is a non-voter exactly if it, or a directory before it, has joined as one,
+// and no operator has promoted it. There is none before cluster version 7.
+const nonVoters = "Non-Voters"
+
+var (
+	markNonVoter         = newMark("non-voter")          // one was admitted
+	markNonVoterPromoted = newMark("non-voter promoted") // by an operator
+	markNonVoterReplaced = newMark("non-voter replaced") // or repaired
+)
+
+// role is what the model knows of a node ID, over all of its directories.
+type role struct {
+	nonVoter bool
+	promoted bool // it was a non-voter
+	asked    bool // an operator has asked to promote it
+}
+
+// drawNonVoter returns whether a start has --non-voter. Half of the machines that come after the
+// founders join with it. A member gets it at random, which must not change its role.
+func (h *server) drawNonVoter(opened storage.Startup) bool {
+	w := h.world
+	if w.story != nil || w.program(h.index) < api.NonVotersSince {
+		return false
+	}
+	chance := random{w.Options.Seed<<24 + uint64(h.index)<<16}
+	if opened.Identity.Cluster != "" || h.record.repaired {
+		chance = random{chance.next() + uint64(h.boot)}
+		return chance.below(2) == 0
+	}
+	h.record.nonVoter = h.index >= w.plan.nodes && chance.below(2) == 0
+	return h.record.nonVoter
+}
+
+// checkRoles updates the model with a configuration that is newly committed, and compares the two.
+func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
+	w := c.world
+	for _, id := range now.All() {
+		r := c.roles[id]
+		if !members.IsMember(was.Members, uint64(id)) {
+			w.reachIf(r.nonVoter, markNonVoterReplaced)
+			r.nonVoter = r.nonVoter || c.directory(now, id).nonVoter && !r.promoted
+			w.reachIf(r.nonVoter, markNonVoter)
+		}
+		if r.nonVoter && now.IsVoter(id) {
+			if !r.asked {
+				w.fail(nonVoters, "entry %d makes the non-voter n%d a voter, unasked", at, id)
+			}
+			w.reach(markNonVoterPromoted)
+			r = role{promoted: true}
+		}
+		c.roles[id] = r
+		if held, _ := now.Roster.Holder(uint64(id)); held.NonVoter != r.nonVoter {
+			w.fail(nonVoters, "entry %d has n%d as a non-voter: %t, but it should be %t", at, id,
+				held.NonVoter, r.nonVoter)
+		}
+	}
+}
+
+// checkNonVoterVersion checks a configuration that a leader appends. The leader has applied the
+// version if the configuration adds a non-voter, so the model has it too.
+func (c *checker) checkNonVoterVersion(h *server, f *configuration) {
+	for _, e := range f.Roster {
+		if e.NonVoter && c.world.truth.Version < api.NonVotersSince {
+			h.fail(nonVoters, "admits the non-voter n%d at cluster version %d", e.Node,
+				c.world.truth.Version)
+		}
+	}
+}
+
+// blamedNonVoter returns why the status of a degraded node is wrong, if it blames a non-voter.
+func blamedNonVoter(s *api.Status) string {
+	for _, m := range s.Members {
+		if !m.Voter && strings.Contains(s.Reason, fmt.Sprintf("node %d is not responding", m.ID)) {
+			return "that node is not a voter"
+		}
+	}
+	return ""
+}
+
+// hasItsRole reports whether a member is a voter, or a non-voter that is not under repair.
+func (w *world) hasItsRole(f *configuration, h *server) bool {
+	if w.check.roles[h.id].nonVoter {
+		return !h.record.repaired || h.record.repairEnded
+	}
+	return f.IsVoter(h.id)
+}
