@@ -3,6 +3,7 @@ package drystone
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"iter"
 	"time"
 
@@ -23,6 +24,14 @@ func (n *Node) Status() (status client.Status) {
 	encoded, _ := json.Marshal(s)
 	_ = json.Unmarshal(encoded, &status)
 	return status
+}
+
+// WriteMetrics writes the node's metrics to w in the Prometheus text format: those of GET /metrics,
+// without go_* and process_*, so that a program can append them to its own. It needs no majority.
+// The error is that of w.
+func (n *Node) WriteMetrics(w io.Writer) error {
+	_, err := w.Write(n.server.NodeMetrics())
+	return err
 }
 
 // Leaders returns an iterator over the leader's node ID and its term, as this node sees them. It

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -73,4 +74,14 @@ func newRefusal(err error) *operation.Refusal {
 	return application.WithDefaults(operation.Refusal{
 		Own: true, Status: e.Status, Code: e.Code, Title: e.Title, Detail: detail, Next: e.Next,
 	})
+}
+
+// withAdvice returns an error whose text includes the advice that the command line would print
+// below it.
+func withAdvice(err error) error {
+	if f, ok := errors.AsType[*failure.Error](err); ok && f.Next != "" {
+		text := f.Text + ". " + strings.Join(strings.Fields(f.Next), " ")
+		return &failure.Error{Status: f.Status, Text: text, Cause: f.Cause}
+	}
+	return err
 }

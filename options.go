@@ -3,12 +3,9 @@ package drystone
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net"
-	"strings"
 
-	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
@@ -51,7 +48,7 @@ type Options struct {
 	// flags for peer TLS, or "--insecure-bind".
 	Listener net.Listener
 	// Dial, if not nil, opens every connection to a peer. A peer address is then any string of 1 to
-	// 300 bytes of UTF-8 that Dial understands. The flags for peer TLS apply on top of its connections.
+	// 300 bytes of UTF-8 that Dial understands. The flags for peer TLS apply on top.
 	//
 	// Dial is called from several goroutines, and must return when ctx ends, after 5 seconds at most.
 	// The connection must outlive ctx, and its Close must end a blocked Read or Write.
@@ -116,13 +113,4 @@ func (o *Options) closeListener() {
 	if o.Listener != nil {
 		o.Listener.Close()
 	}
-}
-
-// withAdvice returns an error whose text includes the advice that the command line would print
-// below it.
-func withAdvice(err error) error {
-	if f, ok := errors.AsType[*failure.Error](err); ok && f.Next != "" {
-		return errors.New(f.Text + ". " + strings.ReplaceAll(f.Next, "\n", " "))
-	}
-	return err
 }

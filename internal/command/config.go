@@ -3,7 +3,6 @@ package command
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"regexp"
 	"slices"
@@ -183,15 +182,6 @@ func formatValueError(f *pflag.Flag, err error) string {
 		return "must be a whole number"
 	}
 	return err.Error()
-}
-
-// fileOf is the file that an error is about, or the directory where it was met.
-func fileOf(err error, dir string) string {
-	var path *fs.PathError
-	if errors.As(err, &path) && path.Path != "" {
-		return path.Path
-	}
-	return dir
 }
 
 // shown is what the status says of the flags: those given, with their values.

@@ -1,11 +1,7 @@
 package command
 
 import (
-	"fmt"
-	"path/filepath"
-
 	"github.com/drystone-store/drystone/internal/node/backup"
-	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
@@ -39,10 +35,4 @@ func judgeDatabase(dir string, s recovery.Survivor) string {
 		return databaseUnchecked
 	}
 	return ""
-}
-
-func unusableDatabaseAdvice(dir string) string {
-	return fmt.Sprintf("Recover another node, or restore a backup. If you have the right database\n"+
-		"for this node, start the node once with it, or delete %s.",
-		filepath.Join(dir, storage.DatabaseFaultName))
 }

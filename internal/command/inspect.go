@@ -4,20 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/command/datadir"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 )
 
@@ -49,7 +45,7 @@ next start truncates it); 5 corrupt (the output names the first bad file and off
 			if writes = writes || who; writes || isBackup(args[0]) {
 				return g.inspectBackup(c, args[0], writes, who)
 			}
-			dir, err := dataDir(args[0])
+			dir, err := datadir.Find(args[0])
 			if err != nil {
 				return err
 			}
@@ -60,30 +56,6 @@ next start truncates it); 5 corrupt (the output names the first bad file and off
 	c.Flags().BoolVar(&writes, "writes", false, "list the writes: INDEX TIME OPERATION NAME")
 	c.Flags().BoolVar(&who, "who", false, "list the writes with the name of their token after TIME")
 	return c
-}
-
-// dataDir finds the data of a node: the directory itself, or the one that dev keeps it in.
-func dataDir(path string) (string, error) {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return "", Errorf("%s: %s", path, words.File(err))
-	case !info.IsDir():
-		return "", Errorf("%s is a file, not a node's data directory", path)
-	}
-	for _, dir := range []string{path, filepath.Join(path, "data")} {
-		entries, err := os.ReadDir(dir)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
-			return "", Errorf("%s: %s", dir, words.File(err))
-		}
-		for _, e := range entries {
-			if e.Name() == "identity" || wal.IsFile(e.Name()) || snapshot.IsFile(e.Name()) {
-				return dir, nil
-			}
-		}
-	}
-	return "", Errorf("%s is not a node's data directory: it has no log and no identity file", path).
-		WithNext("%s", nodeconfig.NestedDataHint(path))
 }
 
 // inspection reads one directory.
@@ -121,13 +93,13 @@ type recordJSON struct {
 func (i *inspection) run() error {
 	dir, err := disk.OS(i.dir)
 	if err != nil {
-		return Errorf("%s: %s", fileOf(err, i.dir), words.File(err))
+		return Errorf("%s: %s", datadir.FileOf(err, i.dir), words.File(err))
 	}
 	i.report, err = storage.Check(dir, i.visit)
 	if unfinished := (*storage.UnfinishedError)(nil); errors.As(err, &unfinished) {
-		return unfinishedError(i.dir, unfinished)
+		return datadir.UnfinishedError(i.dir, unfinished)
 	} else if err != nil {
-		return Errorf("cannot read %s: %s", fileOf(err, i.dir), words.File(err))
+		return Errorf("cannot read %s: %s", datadir.FileOf(err, i.dir), words.File(err))
 	}
 	if i.json {
 		i.snapshotLines()

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/datadir"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/service/application"
@@ -36,7 +37,7 @@ func (g *Globals) inspectBackup(c *cobra.Command, path string, writes, who bool)
 	}
 	p.Stop()
 	if err != nil {
-		return sourceFailure(path, err)
+		return datadir.SourceError(path, err)
 	}
 	defer source.Close()
 	switch out := c.OutOrStdout(); {
@@ -44,7 +45,7 @@ func (g *Globals) inspectBackup(c *cobra.Command, path string, writes, who bool)
 		c.PrintErrf("%s lists no writes: it has only %s\n", path, formatRange(&source.Ranges[0]))
 	case writes:
 		if err := g.printWrites(c, source, who); err != nil {
-			return sourceFailure(path, err)
+			return datadir.SourceError(path, err)
 		}
 	case g.JSON:
 		return PrintJSON(out, struct {

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -11,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/datadir"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
@@ -39,14 +38,14 @@ stop a majority of the old cluster that still runs elsewhere.`,
   NAME recover NAME-1 --confirm CLUSTER_ID`, "NAME", g.app.Name),
 		Args: ExactArgs("DIR"),
 		RunE: func(c *cobra.Command, args []string) error {
-			dir, err := dataDir(args[0])
+			dir, err := datadir.Find(args[0])
 			if err != nil {
 				return err
 			}
 			confirmed := c.Flags().Changed("confirm")
 			s, err := runRecover(c, dir, confirmed, confirm)
 			if err != nil {
-				return recoverError(dir, confirm, s, err)
+				return datadir.RecoverError(dir, "--confirm", confirm, s, err)
 			}
 			database := judgeDatabase(dir, s)
 			if g.JSON {
@@ -59,7 +58,7 @@ stop a majority of the old cluster that still runs elsewhere.`,
 			next := formatNextStep(dir, c.Name(), s)
 			switch {
 			case database == databaseUnusable:
-				next = "Nothing was changed. " + unusableDatabaseAdvice(dir)
+				next = "Nothing was changed. " + datadir.UnusableDatabaseAdvice(dir)
 			case confirmed && database == databaseUnchecked:
 				next = formatRecovered(dir, s) + "\n" + databaseAdvice
 			case confirmed:
@@ -95,7 +94,7 @@ func runRecover(c *cobra.Command, dir string, confirmed bool, cluster string) (
 		return recovery.Examine(dir)
 	}
 	defer StartProgress(c, "recovering").Stop()
-	return recovery.Recover(dir, strings.ToLower(strings.TrimSpace(cluster)))
+	return datadir.Recover(dir, cluster)
 }
 
 func printSurvivor(w io.Writer, s recovery.Survivor) {
@@ -152,56 +151,4 @@ func restoredAdvice(dir string, o storage.Origin) string {
 		"--cluster, which\nlists all of them, and no --join. Once all have met, they form a cluster "+
 		"with a new ID.\nMove the nodes' old directories away, and keep them until the new cluster "+
 		"works.", dir, o)
-}
-
-// recoverError converts an error of recover into a message with advice.
-func recoverError(dir, confirm string, s recovery.Survivor, err error) error {
-	var (
-		locked     *disk.LockedError
-		other      *recovery.ClusterError
-		unfinished *storage.UnfinishedError
-		foreign    *storage.ForeignError
-	)
-	switch {
-	case errors.As(err, &locked):
-		return Errorf("%v", err).WithNext("Stop that node first, also if it is quarantined. Nothing " +
-			"was changed.")
-	case errors.As(err, &other):
-		return Errorf("%s belongs to cluster %s, but --confirm is %s", dir, other.Found,
-			words.Quote(confirm)).WithNext("Check that this is the right directory. Nothing was changed.")
-	case errors.Is(err, recovery.ErrDatabase):
-		return Errorf("the node of %s has found its database unusable: %s", dir, s.Database.Cause).
-			WithNext("Nothing was changed. %s", unusableDatabaseAdvice(dir))
-	case errors.Is(err, storage.ErrNoData):
-		return Errorf("%s holds no data: its node has never been part of a cluster", dir).
-			WithNext("Run the command on the directory of a node that survived.")
-	case errors.Is(err, recovery.ErrNothingReadable):
-		cause := "its node has not received any"
-		if d := s.Damage; d != nil {
-			cause = d.Error()
-		}
-		return Errorf("no entry of %s is usable: %s", dir, cause).WithNext("Recover another node's " +
-			"directory, or restore a backup. Nothing was changed.")
-	case errors.As(err, &unfinished):
-		return unfinishedError(dir, unfinished)
-	case errors.As(err, &foreign):
-		return Errorf("%s: %v", dir, err).WithNext("Run this command with the newer release. Nothing " +
-			"was changed.")
-	case disk.IsFull(disk.Full(err)):
-		return Errorf("no space left in %s", dir).WithNext("A recovery needs space for a copy of the " +
-			"newest snapshot and of the log after it. Free disk space,\nand run the command again. No " +
-			"data was lost.")
-	}
-	return Errorf("%s: %s", fileOf(err, dir), words.File(err)).WithNext("Fix that, and run the " +
-		"command again. No data was lost.")
-}
-
-// unfinishedError returns the error for a directory on which restore or recover was interrupted.
-func unfinishedError(dir string, e *storage.UnfinishedError) error {
-	f := Errorf("%s is incomplete, because `%s` was interrupted", dir, e.Command)
-	if e.Origin.IsZero() {
-		return f.WithNext("Run the same restore command again.")
-	}
-	return f.WithNext("No data was lost. To complete it, run:\n  %s recover %s --confirm %s",
-		program(), words.ShellPath(dir), e.Origin.Cluster)
 }

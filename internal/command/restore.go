@@ -10,10 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/datadir"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
@@ -198,14 +197,7 @@ func (r *restoration) explain(source *backup.Source, err error) *Failure {
 	}
 	target, ok := errors.AsType[*targetError](err)
 	if !ok {
-		return sourceFailure(r.source, err)
+		return datadir.SourceError(r.source, err)
 	}
-	if _, ok := errors.AsType[*storage.NotEmptyError](target.error); ok {
-		return Errorf("cannot restore into %s: %v", r.dir, target).
-			WithNext("Give a new or empty directory, or move this one away first.")
-	}
-	if locked, ok := errors.AsType[*disk.LockedError](target.error); ok {
-		return Errorf("%v", locked).WithNext("Stop that process, or give another directory.")
-	}
-	return Errorf("cannot restore into %s: %s", r.dir, words.File(target.error))
+	return datadir.TargetError(r.dir, target.error)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/bind"
+	"github.com/drystone-store/drystone/internal/command/datadir"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/protocol/server"
@@ -28,7 +29,7 @@ func startError(p *servePlan, err error) error {
 	)
 	switch {
 	case errors.As(err, &unfinished):
-		return unfinishedError(p.dir, unfinished)
+		return datadir.UnfinishedError(p.dir, unfinished)
 	case errors.As(err, &restored):
 		return restoredDataError(p, restored)
 	case errors.As(err, &cert):
@@ -58,7 +59,7 @@ func startError(p *servePlan, err error) error {
 		return Errorf("no space left for %s", p.dir).WithNext("Free a few MiB on that disk, or raise "+
 			"the user's quota, and start node %d again.", p.id)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EROFS):
-		return Errorf("%s: %s", fileOf(err, p.dir), words.File(err)).WithNext("The user who runs the "+
+		return Errorf("%s: %s", datadir.FileOf(err, p.dir), words.File(err)).WithNext("The user who runs the "+
 			"node needs read and write access to the data directory %s\n"+
 			"and to every file in it.", p.dir)
 	case errors.Is(err, syscall.EIO):

@@ -4,10 +4,11 @@ package failure
 
 import "fmt"
 
-// Exit statuses of the errors that New and Usage return.
+// Exit statuses of the errors that New and Usage return, and of damaged data.
 const (
-	StatusFailed = 1
-	StatusUsage  = 2
+	StatusFailed  = 1
+	StatusUsage   = 2
+	StatusCorrupt = 5
 )
 
 // Error is an error for the user of the command line.
@@ -20,10 +21,15 @@ type Error struct {
 	// QuotesUser is set if Next repeats the user's own command line, and must be printed unchanged.
 	// Otherwise a service built on drystone puts its own name into commands such as "drystone dev".
 	QuotesUser bool
+
+	Cause error // for errors.Is in a program that embeds a node; may be nil
 }
 
 // Error returns Text.
 func (e *Error) Error() string { return e.Text }
+
+// Unwrap returns Cause.
+func (e *Error) Unwrap() error { return e.Cause }
 
 // New returns an error with exit status 1.
 func New(format string, args ...any) *Error {

@@ -28,8 +28,9 @@ type Metrics struct {
 	fsyncs    prometheus.Histogram
 	snapshots prometheus.Histogram
 
-	scraping sync.Mutex // one scrape at a time, so that many at once cannot take every core
-	registry *prometheus.Registry
+	scraping sync.Mutex           // one scrape at a time, so that many at once cannot take every core
+	registry *prometheus.Registry // of the node
+	process  *prometheus.Registry // of Go's runtime and the process
 	current  queueCollector
 }
 
@@ -46,11 +47,11 @@ func New(sample func() Sample) *Metrics {
 			Name: prefix + "snapshot_duration_seconds", Buckets: prometheus.ExponentialBuckets(.01, 2, 16),
 			Help: "Time to save a snapshot of the state.",
 		}),
-		registry: prometheus.NewRegistry(),
+		registry: prometheus.NewRegistry(), process: prometheus.NewRegistry(),
 	}
-	m.registry.MustRegister(
+	m.registry.MustRegister(m.requests, m.fsyncs, m.snapshots, sampler(sample), &m.current)
+	m.process.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		m.requests, m.fsyncs, m.snapshots, sampler(sample), &m.current,
 	)
 	return m
 }
@@ -63,15 +64,24 @@ func (m *Metrics) ObserveSnapshot(d time.Duration) { m.snapshots.Observe(d.Secon
 
 // Text returns all metrics, with those of some queues, in the Prometheus text format.
 func (m *Metrics) Text(queues ...Queue) []byte {
+	return m.gather(queues, m.registry, m.process)
+}
+
+// NodeText is like Text, without the metrics of Go's runtime and of the process.
+func (m *Metrics) NodeText(queues ...Queue) []byte { return m.gather(queues, m.registry) }
+
+func (m *Metrics) gather(queues []Queue, registries ...*prometheus.Registry) []byte {
 	m.scraping.Lock()
 	defer m.scraping.Unlock()
 	m.current.queues = queues
-	// If a collector fails, as that of the process does without file descriptors, Gather still returns
-	// the other metrics, and they are needed most then.
-	families, _ := m.registry.Gather()
 	var text bytes.Buffer
-	for _, family := range families {
-		_, _ = expfmt.MetricFamilyToText(&text, family) // writing to a buffer cannot fail
+	for _, registry := range registries {
+		// If a collector fails, as that of the process does without file descriptors, Gather still
+		// returns the other metrics, and they are needed most then.
+		families, _ := registry.Gather()
+		for _, family := range families {
+			_, _ = expfmt.MetricFamilyToText(&text, family) // writing to a buffer cannot fail
+		}
 	}
 	return text.Bytes()
 }

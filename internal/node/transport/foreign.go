@@ -81,7 +81,7 @@ func adapt(conn net.Conn) net.Conn {
 	return b
 }
 
-// bridge is one end of a pipe. Two goroutines copy between the other end and a foreign connection.
+// bridge is one end of a pipe. Goroutines copy between the other end and a foreign connection.
 type bridge struct {
 	net.Conn
 	foreign      net.Conn
@@ -97,8 +97,8 @@ func (b *bridge) copyOut(far net.Conn) {
 	copyPlainly(io.Discard, far)
 }
 
-// copyIn reads from the foreign connection until it ends. After the bridge is closed it discards the
-// rest, so that the peer's last write cannot block the peer from reading this side's.
+// copyIn reads from the foreign connection until it ends. After the bridge is closed it discards
+// the rest, so that the peer's last write cannot keep the peer from reading this side's.
 func (b *bridge) copyIn(far net.Conn) {
 	copyPlainly(far, b.foreign)
 	far.Close()

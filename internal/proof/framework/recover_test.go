@@ -7,24 +7,20 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
 // loseMajority stops a cluster, empties all directories but one, and recovers that one.
 func (c *cluster) loseMajority(survivor int) {
 	c.t.Helper()
 	c.settle()
+	clusterID := c.node(survivor).Status().ClusterID
 	c.stop(c.all()...)
 	for _, i := range c.others(survivor) {
 		if err := os.RemoveAll(c.options[i].Dir); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	s, err := recovery.Examine(c.options[survivor].Dir)
-	if err == nil {
-		_, err = recovery.Recover(c.options[survivor].Dir, s.Origin.Cluster)
-	}
-	if err != nil {
+	if err := drystone.Recover(c.options[survivor].Dir, clusterID); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -16,6 +16,9 @@ func (s *Server) scrape(tokenPrefix string) []byte {
 	return s.metrics.Text(slices.DeleteFunc(s.queues.read(), isHidden)...)
 }
 
+// NodeMetrics returns the text of /metrics, without the metrics of Go's runtime and of the process.
+func (s *Server) NodeMetrics() []byte { return s.metrics.NodeText(s.queues.read()...) }
+
 // sample reads the node's state for a scrape of its metrics.
 func (s *Server) sample() metrics.Sample {
 	status, _ := s.gateway.FullStatus()
