@@ -16,8 +16,8 @@ import (
 // key is how the keys of a map are written: as texts in the order of the keys. Numbers go by size,
 // texts by their bytes, times by their instants, arrays and structs field by field.
 type key struct {
-	reflect.Type
-	fields []int // of a struct, without blanks
+	Type   reflect.Type // not embedded: its Method would keep the linker from dropping unused methods
+	fields []int        // of a struct, without blanks
 	parts  []*key
 }
 
@@ -58,13 +58,13 @@ func (k *key) kind() string {
 	if k.Type == timeType {
 		return "t"
 	}
-	switch k.Kind() {
+	switch k.Type.Kind() {
 	case reflect.Array:
-		return "(" + strconv.Itoa(k.Len()) + k.parts[0].kind() + ")"
+		return "(" + strconv.Itoa(k.Type.Len()) + k.parts[0].kind() + ")"
 	case reflect.Struct:
 		text := "("
 		for i, part := range k.parts {
-			text += k.Field(k.fields[i]).Name + " " + part.kind() + ","
+			text += k.Type.Field(k.fields[i]).Name + " " + part.kind() + ","
 		}
 		return text + ")"
 	}
@@ -79,15 +79,15 @@ func (k *key) hasTime() bool {
 
 // length is how many parts an array or a struct has.
 func (k *key) length() int {
-	if k.Kind() == reflect.Array {
-		return k.Len()
+	if k.Type.Kind() == reflect.Array {
+		return k.Type.Len()
 	}
 	return len(k.fields)
 }
 
 // at is a part of an array or a struct.
 func (k *key) at(v reflect.Value, i int) (*key, reflect.Value) {
-	if k.Kind() == reflect.Array {
+	if k.Type.Kind() == reflect.Array {
 		return k.parts[0], v.Index(i)
 	}
 	return k.parts[i], v.Field(k.fields[i])
@@ -104,7 +104,7 @@ func (k *key) place(text string) string {
 
 // of returns the text of a key.
 func (k *key) of(v reflect.Value) string {
-	if k.Kind() == reflect.String {
+	if k.Type.Kind() == reflect.String {
 		return v.String()
 	}
 	return string(k.append(nil, v))
@@ -117,7 +117,7 @@ func (k *key) append(dst []byte, v reflect.Value) []byte {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(at.Unix())^sign)
 		return binary.BigEndian.AppendUint32(dst, uint32(at.Nanosecond()))
 	}
-	switch k.Kind() {
+	switch k.Type.Kind() {
 	case reflect.String:
 		// A text ends with 0 1, and a 0 in it is 0 255: it comes before all that begin with it.
 		return append(append(dst, strings.ReplaceAll(v.String(), "\x00", "\x00\xff")...), 0, 1)
@@ -149,7 +149,7 @@ func (k *key) append(dst []byte, v reflect.Value) []byte {
 // read returns the key of a text; false: it is of none.
 func (k *key) read(text string) (reflect.Value, bool) {
 	v := reflect.New(k.Type).Elem()
-	if k.Kind() == reflect.String {
+	if k.Type.Kind() == reflect.String {
 		v.SetString(text)
 		return v, true
 	}
@@ -168,7 +168,7 @@ func (k *key) take(text string, v reflect.Value) (rest string, ok bool) {
 		v.Set(reflect.ValueOf(time.Unix(seconds, ns).UTC()))
 		return text[12:], ns < 1e9
 	}
-	switch k.Kind() {
+	switch k.Type.Kind() {
 	case reflect.String:
 		for i := 0; i+1 < len(text); i++ {
 			if text[i] != 0 {
@@ -202,7 +202,7 @@ func (k *key) take(text string, v reflect.Value) (rest string, ok bool) {
 		return "", false
 	}
 	n := binary.BigEndian.Uint64([]byte(text[:8]))
-	switch k.Kind() {
+	switch k.Type.Kind() {
 	case reflect.Float32, reflect.Float64:
 		if n&sign != 0 {
 			n ^= sign
