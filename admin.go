@@ -53,8 +53,8 @@ func (n *Node) TransferLeadership(ctx context.Context, to uint64) (client.Member
 }
 
 // Backup streams a full backup to w, for [Restore] or the command restore. It has every write that
-// was acknowledged before the call, and writes go on meanwhile. It needs a majority to begin, within
-// 10 seconds, and a node makes at most four at a time; otherwise the error is an [*Error].
+// was acknowledged before the call, and writes go on meanwhile. It needs a majority to begin,
+// within 10 seconds, and a node makes at most four at a time; otherwise the error is an [*Error].
 //
 // Backup also fails if w does, if ctx ends, or if the node stops. The error then wraps that cause,
 // and w has an incomplete backup, which restore refuses. A blocked w.Write is not interrupted.

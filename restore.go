@@ -23,14 +23,14 @@ func Restore(dir string, backup io.Reader) error {
 }
 
 // Recover makes the data directory of a stopped node the beginning of a new cluster, as the command
-// recover does with --confirm. Use it only when a majority of the voters has lost its data for good,
-// and no node of the old cluster runs. Acknowledged writes that only the lost nodes had are lost.
-// Afterwards, start the nodes as after [Restore].
+// recover does with --confirm. Use it only when a majority of the voters has lost its data for
+// good, and no node of the old cluster runs. Acknowledged writes that only the lost nodes had are
+// lost. Afterwards, start the nodes as after [Restore].
 //
-// clusterID guards against a wrong directory: it is the ClusterID of the node's [Node.Status]. If it
-// differs, the error names the directory's. Recover also refuses a directory that is in use, has no
-// usable entry, or belongs to a database that its node has found unusable. A refusal changes nothing,
-// and a call that was interrupted can be repeated.
+// clusterID guards against a wrong directory: it is the ClusterID of the node's [Node.Status]. If
+// it differs, the error names the directory's. Recover also refuses a directory that is in use, has
+// no usable entry, or belongs to a database that its node has found unusable. A refusal changes
+// nothing, and a call that was interrupted can be repeated.
 func Recover(dir, clusterID string) error {
 	dir, err := datadir.Find(dir)
 	if err != nil {

@@ -59,9 +59,9 @@ func startError(p *servePlan, err error) error {
 		return Errorf("no space left for %s", p.dir).WithNext("Free a few MiB on that disk, or raise "+
 			"the user's quota, and start node %d again.", p.id)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EROFS):
-		return Errorf("%s: %s", datadir.FileOf(err, p.dir), words.File(err)).WithNext("The user who runs the "+
-			"node needs read and write access to the data directory %s\n"+
-			"and to every file in it.", p.dir)
+		return Errorf("%s: %s", datadir.FileOf(err, p.dir), words.File(err)).
+			WithNext("The user who runs the node needs read and write access to the data directory %s\n"+
+				"and to every file in it.", p.dir)
 	case errors.Is(err, syscall.EIO):
 		return Errorf("cannot read the disk that holds %s: %v", p.dir, err).WithNext("Check the disk, "+
 			"and start node %d again. If the files are still unreadable:\n"+

@@ -38,7 +38,8 @@ func Find(path string) (string, error) {
 			}
 		}
 	}
-	return "", failure.New("%s is not a node's data directory: it has no log and no identity file", path).
+	return "", failure.New("%s is not a node's data directory: it has no log and no identity file",
+		path).
 		WithNext("%s", nodeconfig.NestedDataHint(path))
 }
 

@@ -28,8 +28,9 @@ func RecoverError(dir, setting, confirm string, s recovery.Survivor, err error) 
 	)
 	switch {
 	case errors.As(err, &locked):
-		return failure.New("%v", err).WithNext("Stop that node first, also if it is quarantined. Nothing " +
-			"was changed.")
+		return failure.New("%v", err).
+			WithNext("Stop that node first, also if it is quarantined. Nothing " +
+				"was changed.")
 	case errors.As(err, &other):
 		return failure.New("%s belongs to cluster %s, but %s is %s", dir, other.Found, setting,
 			words.Quote(confirm)).WithNext("Check that this is the right directory. Nothing was changed.")
@@ -44,17 +45,20 @@ func RecoverError(dir, setting, confirm string, s recovery.Survivor, err error) 
 		if d := s.Damage; d != nil {
 			cause = d.Error()
 		}
-		return failure.New("no entry of %s is usable: %s", dir, cause).WithNext("Recover another node's " +
-			"directory, or restore a backup. Nothing was changed.")
+		return failure.New("no entry of %s is usable: %s", dir, cause).
+			WithNext("Recover another node's " +
+				"directory, or restore a backup. Nothing was changed.")
 	case errors.As(err, &unfinished):
 		return UnfinishedError(dir, unfinished)
 	case errors.As(err, &foreign):
-		return failure.New("%s: %v", dir, err).WithNext("Run this command with the newer release. Nothing " +
-			"was changed.")
+		return failure.New("%s: %v", dir, err).
+			WithNext("Run this command with the newer release. Nothing " +
+				"was changed.")
 	case disk.IsFull(disk.Full(err)):
-		return failure.New("no space left in %s", dir).WithNext("A recovery needs space for a copy of the " +
-			"newest snapshot and of the log after it. Free disk space,\nand run the command again. No " +
-			"data was lost.")
+		return failure.New("no space left in %s", dir).
+			WithNext("A recovery needs space for a copy of the " +
+				"newest snapshot and of the log after it. Free disk space,\nand run the command again. No " +
+				"data was lost.")
 	}
 	return failure.New("%s: %s", FileOf(err, dir), words.File(err)).WithNext("Fix that, and run the " +
 		"command again. No data was lost.")
