@@ -20,10 +20,16 @@ func (n *Node) Members(ctx context.Context) (client.Members, error) {
 	return n.calls.Members(ctx, client.ReadOptions{})
 }
 
-// AddMember reserves an ID for a new node, which then joins as a learner with [Options.Join], and
-// votes once it has caught up. Such a node also joins without this call; the code is then
-// "member_exists". peer is its address (host:port), which must be reachable, or "" if it does not
-// run yet. Timeout and errors are those of [Node.Members].
+// AddMember adds the node that waits at the address peer: one that was started with [Options.Join]
+// and an empty Cluster. It is a learner when the call returns, and votes once it has caught up. If
+// id is 0, the node keeps its own ID, or gets one if it has only a name; the result's Added has the
+// ID. A second call for the same node changes nothing. The code is "member_exists" if another data
+// directory has the ID or the name.
+//
+// For any other node, AddMember only reserves the ID. Such a node also joins without this call, and
+// the code is then "member_exists". peer must be reachable, or "" if the node does not run yet.
+//
+// Timeout and other errors are those of [Node.Members].
 func (n *Node) AddMember(ctx context.Context, id uint64, peer string) (client.Members, error) {
 	return n.calls.AddMember(ctx, id, peer)
 }
@@ -35,7 +41,8 @@ func (n *Node) PromoteMember(ctx context.Context, id uint64) (client.Members, er
 }
 
 // ReplaceMember removes a member whose data directory is lost, and lets a node with an empty
-// directory join under the same ID. Timeout and errors are those of [Node.Members].
+// directory join under the same ID, or under the same name. A node that waits at the member's
+// address needs no [Node.AddMember]. Timeout and errors are those of [Node.Members].
 func (n *Node) ReplaceMember(ctx context.Context, id uint64) (client.Members, error) {
 	return n.calls.ReplaceMember(ctx, id)
 }

@@ -13,9 +13,15 @@ import (
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster
 // that does not listen for HTTP.
 type Options struct {
-	// ID is the number of the node, starting at 1. The default is 1.
+	// ID is the number of the node, starting at 1. 0 means 1, unless both Join and Name are set: the
+	// cluster then assigns an unused ID, which the data directory keeps.
 	ID uint64
-	// Dir is the data directory. The default is the application's name and the ID, as in "counter-1".
+	// Name is an optional name that is unique among the members. It has at most 255 bytes of
+	// printable UTF-8 without spaces, and not only digits. Names need cluster version 7. Before it, a
+	// new node with a name is not admitted, and a member's name waits to be registered.
+	Name string
+	// Dir is the data directory. The default is the application's name and the ID, as in "counter-1",
+	// or Name in place of an ID that the cluster assigns.
 	Dir string
 
 	// Cluster lists the peer addresses (host:port) of the initial members, in the order of their IDs.
@@ -24,6 +30,10 @@ type Options struct {
 	Cluster []string
 	// Join makes the node join a running cluster. Cluster then lists the peer addresses of existing
 	// members, and Peer is this node's own.
+	//
+	// Such a node never forms a cluster. If Cluster is empty, a member resumes, a restored directory
+	// is refused, and any other node waits with the health "bootstrapping" until [Node.AddMember] is
+	// called at a member.
 	Join bool
 	// NonVoter makes a node that joins a read replica: it gets all the data, serves reads and
 	// forwards writes, but never votes or leads until [Node.PromoteMember]. It requires Join, and
@@ -78,6 +88,7 @@ func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, 
 		return nil, withAdvice(err)
 	}
 	in.ID = o.ID
+	in.Name = o.Name
 	in.Dir = o.Dir
 	in.Addresses = o.Cluster
 	in.Join = o.Join

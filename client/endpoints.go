@@ -232,7 +232,7 @@ func (c *Client) meet(ctx context.Context, e *endpoint, timeout time.Duration) *
 	r, err := c.exchange(mayDial(ctx), k, e.url, timeout)
 	if err == nil {
 		var s Status
-		if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 || s.Health == "" {
+		if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 && s.Name == "" || s.Health == "" {
 			err = stranger(e.url, r.status)
 		} else {
 			err = c.pool.learn(e, &s)

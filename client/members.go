@@ -17,6 +17,23 @@ type Members struct {
 	Joint   bool     `json:"joint"`   // a membership change is in progress
 	Invited []uint64 `json:"invited"` // node IDs with which a new node may join
 	Removed []uint64 `json:"removed"` // IDs of removed nodes, which are never reused
+
+	// InvitedNames has the IDs in Invited that keep the name of a replaced member, by name.
+	InvitedNames map[string]uint64 `json:"invited_names,omitempty"`
+	// Added is the ID of the waiting node that AddMember or AddNamedMember has added. It is 0 after
+	// any other call, and before cluster version 7.
+	Added uint64 `json:"added,omitempty"`
+}
+
+// IDOf returns the node ID that has a name, or 0 if there is none. The ID is a member's, or waits
+// for the replacement of a member.
+func (m Members) IDOf(name string) uint64 {
+	for _, member := range m.Members {
+		if member.Name == name && name != "" {
+			return member.ID
+		}
+	}
+	return m.InvitedNames[name]
 }
 
 // Members returns the membership according to the leader. With ReadOptions.Stale, any node responds
@@ -27,12 +44,24 @@ func (c *Client) Members(ctx context.Context, o ReadOptions) (out Members, err e
 }
 
 // AddMember lets the node with this ID join the cluster. The node must have been started with
-// --join, and be reachable at the peer address (host:port).
+// --join, and be reachable at the peer address (host:port). If it was started without --cluster, it
+// waits for this call, and is a learner when the call returns. For such a node, id may be 0: it
+// then keeps its own ID, or gets one if it has only a name.
 func (c *Client) AddMember(ctx context.Context, id uint64, peer string) (Members, error) {
 	body, err := json.Marshal(struct {
 		ID   uint64 `json:"id"`
 		Peer string `json:"peer"`
 	}{id, peer})
+	if err != nil {
+		return Members{}, err
+	}
+	return c.members(ctx, http.MethodPost, "/v1/members", body)
+}
+
+// AddNamedMember is like AddMember with the ID 0, but fails unless the node that waits at the peer
+// address has this name. It needs cluster version 7.
+func (c *Client) AddNamedMember(ctx context.Context, name, peer string) (Members, error) {
+	body, err := json.Marshal(map[string]string{"name": name, "peer": peer})
 	if err != nil {
 		return Members{}, err
 	}

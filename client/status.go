@@ -50,6 +50,10 @@ type Status struct {
 	// AppHeld reports that the setting hold-upgrades keeps a new release from being activated.
 	AppHeld bool `json:"app_held"`
 
+	// Name is the node's name, or "" if it has none. A named node that has not joined a cluster yet
+	// may have the NodeID 0.
+	Name string `json:"name,omitempty"`
+
 	Raw json.RawMessage `json:"-"` // the whole reply, including fields unknown to this client
 }
 

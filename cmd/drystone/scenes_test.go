@@ -146,7 +146,7 @@ var clusterScenes = []cliScene{
 		"--key k1 --json settings set max_sessions 9", "request k1", "--json settings",
 		"settings set session-ttl 600", "settings set max-value 1", "settings set max-value-bytes 1GiB",
 		"settings show"}},
-	{"misused", nil, []string{"push", "push jobs -1", "pop jobs --count 0", "member remove two",
+	{"misused", nil, []string{"push", "push jobs -1", "pop jobs --count 0", "member remove 0",
 		"--key \u00a0 push jobs 1", "--timeout 2m top jobs", "psuh jobs 1", "explain nonsense"}},
 }
 

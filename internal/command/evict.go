@@ -30,7 +30,7 @@ func newEvictCommand(g *Globals, e *eviction, short, long string) *cobra.Command
 		Long: strings.TrimSpace(long + "\n\nOn a terminal, this command asks for confirmation if the " +
 			"node is up and healthy."),
 		RunE: func(c *cobra.Command, args []string) error {
-			id, err := nodeIDArg(args[0])
+			id, err := g.nodeID(c, args[0])
 			if err != nil {
 				return err
 			}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strconv"
-	"text/tabwriter"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +17,8 @@ import (
 )
 
 func newMemberCommand(g *Globals) *cobra.Command {
-	c := Parent(&cobra.Command{Use: "member", Short: "Manage cluster membership"})
+	c := Parent(&cobra.Command{Use: "member", Short: "Manage cluster membership",
+		Long: "Manage cluster membership. N is a node's ID or its name."})
 	c.AddCommand(
 		&cobra.Command{
 			Use: "list", Short: "List the members of the cluster", Args: NoArgs,
@@ -38,14 +41,13 @@ and may be stale. A note on standard error then names that node.`,
 with the log. The node must already be running with --join, and the leader must
 be able to reach it at the peer address ADDRESS.
 
-This command is optional: a node started with --join asks to join by itself.`,
-			Example: "  drystone member add 4 10.0.0.4:12379",
+A node that was started with --join and without --cluster waits for this command.
+N is then its ID or its name, or 0 for whichever node waits at ADDRESS. A node
+with both flags asks to join by itself, and needs no command.`,
+			Example: "  drystone member add 4 10.0.0.4:12379\n  drystone member add paris 10.0.0.4:12379",
 			Args:    ExactArgs("N", "ADDRESS"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return g.changeMember(c, args[0], "node %d is now allowed to join the cluster",
-					func(ctx context.Context, cl *client.Client, id uint64) (client.Members, error) {
-						return cl.AddMember(ctx, id, args[1])
-					})
+				return g.addMember(c, args[0], args[1])
 			},
 		},
 		&cobra.Command{
@@ -112,8 +114,8 @@ func newLeaderCommand(g *Globals) *cobra.Command {
 	c := Parent(&cobra.Command{Use: "leader", Short: "Manage cluster leadership"})
 	c.AddCommand(&cobra.Command{
 		Use: "transfer [N]", Short: "Transfer leadership to another voter",
-		Long: `Transfer leadership to node N. Without N, the leader chooses the most up-to-date
-of the other voters.`,
+		Long: `Transfer leadership to node N, given by its ID or its name. Without N, the leader
+chooses the most up-to-date of the other voters.`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -124,7 +126,7 @@ of the other voters.`,
 			var to uint64
 			if len(args) == 1 {
 				var err error
-				if to, err = nodeIDArg(args[0]); err != nil {
+				if to, err = g.nodeID(c, args[0]); err != nil {
 					return err
 				}
 			}
@@ -138,18 +140,10 @@ of the other voters.`,
 	return c
 }
 
-func nodeIDArg(text string) (uint64, error) {
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || n == 0 {
-		return 0, Usagef("invalid node ID %q: must be a positive integer", text)
-	}
-	return n, nil
-}
-
 func (g *Globals) changeMember(c *cobra.Command, text, done string,
 	do func(context.Context, *client.Client, uint64) (client.Members, error),
 ) error {
-	id, err := nodeIDArg(text)
+	id, err := g.nodeID(c, text)
 	if err != nil {
 		return err
 	}
@@ -171,14 +165,7 @@ func (g *Globals) members(c *cobra.Command, done string,
 			return err
 		}
 		if g.JSON {
-			return PrintJSON(c.OutOrStdout(), struct {
-				Members []client.Member `json:"members"`
-				Leader  uint64          `json:"leader_id"`
-				Joint   bool            `json:"joint"`
-				Invited []uint64        `json:"invited"`
-				Removed []uint64        `json:"removed"`
-				Index   uint64          `json:"index"`
-			}{m.Members, m.Leader, m.Joint, m.Invited, m.Removed, m.Index})
+			return printMembersJSON(c, m)
 		}
 		if done != "" {
 			c.PrintErrln(done)
@@ -188,9 +175,25 @@ func (g *Globals) members(c *cobra.Command, done string,
 	})
 }
 
+func printMembersJSON(c *cobra.Command, m client.Members) error {
+	return PrintJSON(c.OutOrStdout(), struct {
+		Members []client.Member `json:"members"`
+		Leader  uint64          `json:"leader_id"`
+		Joint   bool            `json:"joint"`
+		Invited []uint64        `json:"invited"`
+		Removed []uint64        `json:"removed"`
+		Index   uint64          `json:"index"`
+
+		InvitedNames map[string]uint64 `json:"invited_names,omitempty"`
+		Added        uint64            `json:"added,omitempty"`
+	}{m.Members, m.Leader, m.Joint, m.Invited, m.Removed, m.Index, m.InvitedNames, m.Added})
+}
+
 func printMembers(c *cobra.Command, m client.Members) error {
-	w := tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tPEER\tHTTP\tLAG")
+	t := Table{Header: []string{"NODE", "NAME", "ROLE", "PEER", "HTTP", "LAG"}}
+	if !slices.ContainsFunc(m.Members, func(x client.Member) bool { return x.Name != "" }) {
+		t.Without = []string{"NAME"}
+	}
 	for _, x := range m.Members {
 		role, lag := "learner", "-"
 		switch {
@@ -204,9 +207,11 @@ func printMembers(c *cobra.Command, m client.Members) error {
 		if x.Lag != nil && x.ID != m.Leader {
 			lag = strconv.FormatUint(*x.Lag, 10)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", x.ID, role, x.Peer, x.HTTP, lag)
+		t.Add(strconv.FormatUint(x.ID, 10), dash(x.Name), role, x.Peer, x.HTTP, lag)
 	}
-	if err := w.Flush(); err != nil {
+	var text strings.Builder
+	t.Print(&text)
+	if _, err := io.WriteString(c.OutOrStdout(), text.String()); err != nil {
 		return err
 	}
 	if m.Joint {

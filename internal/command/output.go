@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -16,7 +17,7 @@ import (
 // Table prints aligned columns for a human reader.
 type Table struct {
 	Header  []string
-	Without string // the header of a column to omit, if any
+	Without []string // the headers of the columns to omit
 	rows    [][]string
 }
 
@@ -35,7 +36,7 @@ func (t *Table) Print(w io.Writer) {
 	for _, row := range all {
 		var line strings.Builder
 		for i, cell := range row {
-			if t.Without != "" && t.Header[i] == t.Without {
+			if slices.Contains(t.Without, t.Header[i]) {
 				continue
 			}
 			line.WriteString(cell)

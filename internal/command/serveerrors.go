@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"syscall"
@@ -106,6 +107,7 @@ func damageError(p *servePlan, d *wal.DamageError) error {
 
 // exitError converts the error that stopped a running node into a message with advice.
 func exitError(p *servePlan, err error) error {
+	p.id = cmp.Or(p.id, storedID(p.dir)) // the cluster may have assigned it since the start
 	var (
 		load     *server.LoadError
 		listen   *server.ListenError

@@ -1,15 +1,19 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // servePlan has the facts about a node that advice after a failure needs.
@@ -32,10 +36,24 @@ type nodeTLS struct {
 
 func newServePlan(app *App, c *server.Config) *servePlan {
 	return &servePlan{
-		app: app, id: c.Node.ID, members: c.Node.Cluster, join: c.Node.Join, dir: c.Node.Dir,
+		app: app, id: cmp.Or(c.Node.ID, storedID(c.Node.Dir)),
+		members: c.Node.Cluster, join: c.Node.Join, dir: c.Node.Dir,
 		peerListen: c.Node.PeerListen, advertiseHTTP: c.Node.AdvertiseHTTP,
 		tls: &nodeTLS{c.TLS, c.AllowPlain},
 	}
+}
+
+// storedID returns the node ID that a data directory has, or 0 if it has none or is unreadable.
+func storedID(path string) uint64 {
+	if !nodeconfig.IsDataDir(path) {
+		return 0
+	}
+	dir, err := disk.OS(path)
+	if err != nil {
+		return 0
+	}
+	id, _ := storage.LoadIdentity(dir) // the node reports the error when it opens the directory
+	return id.Node
 }
 
 // explain returns the message for a certificate file that keeps the node from starting.

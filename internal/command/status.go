@@ -84,6 +84,7 @@ type clusterView struct {
 
 type nodeView struct {
 	ID      uint64      `json:"id"` // 0 if no node lists this address
+	Name    string      `json:"name,omitempty"`
 	HTTP    string      `json:"http"`
 	Answers bool        `json:"answers"`
 	Voter   bool        `json:"voter"`
@@ -173,6 +174,7 @@ func fetchNode(ctx context.Context, url string, c httpclient.Credentials) nodeVi
 		return v
 	}
 	v.ID, v.Answers, v.Status = s.NodeID, true, s
+	v.Name = s.Name
 	return v
 }
 
@@ -201,7 +203,8 @@ func (v *nodeView) memberURLs() (urls []string) {
 // add appends v, unless the same node was already reached at another address.
 func (o *clusterView) add(v nodeView) {
 	for _, known := range o.Nodes {
-		if v.ID != 0 && known.ID == v.ID && known.Status.Incarnation == v.Status.Incarnation {
+		if v.Answers && known.Answers && known.ID == v.ID &&
+			known.Status.Incarnation == v.Status.Incarnation {
 			return
 		}
 	}
@@ -219,7 +222,9 @@ func (o *clusterView) mergeMembership() {
 		for _, m := range source.Status.Members {
 			for i := range o.Nodes {
 				n := &o.Nodes[i]
-				if n.ID == 0 && m.HTTP != "" && n.HTTP == strings.TrimPrefix(source.url(m), "http://") {
+				// A node that answers without an ID stands for the member whose name it asks for.
+				unknown := n.ID == 0 && (!n.Answers || n.Name == m.Name)
+				if unknown && m.HTTP != "" && n.HTTP == strings.TrimPrefix(source.url(m), "http://") {
 					n.ID = m.ID
 				}
 			}
@@ -236,13 +241,14 @@ func (o *clusterView) mergeMembership() {
 				})
 			}
 			n := &o.Nodes[at]
+			n.Name = m.Name
 			n.Voter, n.Learner, n.Lag = m.Voter, !m.Voter, m.Lag
 			n.NonVoter = m.NonVoter
 		}
 	}
 	// Once the membership is known, drop unreachable endpoints that belong to no member.
 	if o.anyReachable() {
-		o.Nodes = slices.DeleteFunc(o.Nodes, func(n nodeView) bool { return n.ID == 0 })
+		o.Nodes = slices.DeleteFunc(o.Nodes, func(n nodeView) bool { return n.ID == 0 && !n.Answers })
 	}
 }
 
@@ -313,6 +319,10 @@ func (o *clusterView) judge() {
 			unhealthy = append(unhealthy, fmt.Sprintf("%s is %s: %s", name, s.Health, s.Reason))
 		}
 	}
+	if voters == 0 { // each node that answers is waiting to be added
+		waiting = others
+		others = nil
+	}
 	majority := voters/2 + 1
 	o.missing = max(0, majority-up)
 	count := fmt.Sprintf("%d of %s available", up, words.Plural(voters, "voter"))
@@ -365,6 +375,8 @@ func (n *nodeView) formatLearner() string {
 		behind = fmt.Sprintf(" with a lag of %d", *n.Lag)
 	}
 	switch {
+	case n.ID == 0:
+		return fmt.Sprintf("node %s is not a member: %s", words.Quote(n.Name), n.Status.Reason)
 	case !n.Learner && n.Status != nil:
 		return fmt.Sprintf("node %d is not a member: %s", n.ID, n.Status.Reason)
 	case !n.Learner:
@@ -402,10 +414,13 @@ func (o *clusterView) clusterMismatch() (out []string) {
 
 func (o *clusterView) print(w io.Writer) {
 	t := Table{Header: []string{
-		"NODE", "HTTP", "ROLE", "TERM", "APPLIED", "COMMIT", "LOG", "HEALTH", "VERSION", "",
+		"NODE", "NAME", "HTTP", "ROLE", "TERM", "APPLIED", "COMMIT", "LOG", "HEALTH", "VERSION", "",
 	}}
 	if !o.hasVersions() {
-		t.Without = "VERSION"
+		t.Without = append(t.Without, "VERSION")
+	}
+	if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Name != "" }) {
+		t.Without = append(t.Without, "NAME")
 	}
 	mixed := o.mixedBinaries()
 	for _, n := range o.Nodes {
@@ -428,7 +443,7 @@ func (o *clusterView) print(w io.Writer) {
 					role = "follower"
 				}
 			}
-			t.Add(id, dash(n.HTTP), role, "-", "-", "-", "-", health, "-", note)
+			t.Add(id, dash(n.Name), dash(n.HTTP), role, "-", "-", "-", "-", health, "-", note)
 			continue
 		}
 		var notes []string
@@ -450,7 +465,7 @@ func (o *clusterView) print(w io.Writer) {
 		if n.NonVoter {
 			role = n.learnerRole()
 		}
-		t.Add(id, n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
+		t.Add(id, dash(n.Name), n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
 			formatSize(s.WALBytes), string(s.Health), formatVersion(s.Application),
 			strings.Join(notes, "; "))
 	}

@@ -21,6 +21,8 @@ func explainRefusal(code api.Code, s api.Status) string {
 	case api.CodeBootstrapping, api.CodeQuarantined:
 		switch {
 		case s.Reason == "":
+		case s.NodeID == 0:
+			return words.Sentence(s.Reason)
 		case s.Health == api.HealthNeedsUpgrade:
 			return fmt.Sprintf("Node %d needs an upgrade: %s", s.NodeID, words.WithPeriod(s.Reason))
 		default:

@@ -6,7 +6,7 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // node and the state machine return are in package api.
 const (
 	CodeMalformed        api.Code = "malformed_request"
-	CodeBadRequest       api.Code = "bad_request"
+	CodeBadRequest       api.Code = api.CodeBadRequest
 	CodeBadName          api.Code = "bad_name"
 	CodeBadJSON          api.Code = "bad_json"
 	CodeUnknownField     api.Code = "unknown_field"

@@ -26,7 +26,7 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 	state := &futureState{frozen: make(chan io.WriterTo, 1), stopped: n.ctx.Done()}
 	deliver(&backup.Full{
 		Header: backup.Header{
-			Origin: backup.Origin{Cluster: n.identity().Cluster, Node: n.config.ID},
+			Origin: backup.Origin{Cluster: n.identity().Cluster, Node: n.ID()},
 			Position: backup.Position{
 				Index: at.Index, Term: at.Term, Time: backup.WallTime(at.Calendar, at.LogTime, now),
 			},
@@ -85,7 +85,7 @@ func (s *futureState) WriteTo(to io.Writer) (int64, error) {
 func (n *member) startBackupQueue(cluster string, loaded raft.Restored) {
 	base := loaded.Snapshot
 	n.config.BackupQueue.Start(backup.Start{
-		Cluster: cluster, Node: n.config.ID, Members: base.Members.Voters,
+		Cluster: cluster, Node: n.ID(), Members: base.Members.Voters,
 		Applied: uint64(base.LastIncludedIndex), Committed: uint64(loaded.Commit),
 		IsNew: base.LastIncludedIndex == 0 && len(loaded.Entries) == 0,
 	})

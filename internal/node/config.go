@@ -39,10 +39,15 @@ const MaxValueBytes = api.MaxRequestBytes
 
 // Config is what a node is started with. Zero values take the defaults of the command line.
 type Config struct {
-	ID      uint64            // this node's number, at least 1
+	ID      uint64            // this node's number; 0, it may be 0 with Name and Joins: see Node.ID
 	Cluster map[uint64]string // peer addresses h:p by node number; own entry included
 	Join    []string          // with an empty directory: ask the nodes here to be let in
 	Dir     string            // data directory; created, and locked while in use
+
+	// Waits makes a node with an empty directory and without Join wait until a cluster adds it.
+	Waits bool
+	// Name is the node's name among the members, or "". It must pass members.CheckName.
+	Name string
 
 	PeerListen    string       // where peers connect to
 	PeerListener  net.Listener // used, and closed, instead of PeerListen when not nil
@@ -105,6 +110,9 @@ type Config struct {
 	// ObserveFsync receives the duration of each write and sync of the log, and ObserveSnapshot that
 	// of each snapshot saved. They must not block, and may be nil.
 	ObserveFsync, ObserveSnapshot func(time.Duration)
+	// ObserveID receives the ID of a node that was configured without one, before the node takes
+	// part. It must not block, and may be nil.
+	ObserveID func(uint64)
 	// ObserveState may read the replicated state after it has changed, until it returns. Optional.
 	ObserveState func(*statemachine.State)
 	PeerSecurity *transport.Security // nil: no TLS between peers
@@ -118,7 +126,7 @@ type Config struct {
 }
 
 func (c *Config) setDefaults() error {
-	if c.ID == 0 {
+	if c.ID == 0 && (c.Name == "" || !c.Joins()) {
 		return fmt.Errorf("invalid node ID 0: node IDs start at 1")
 	}
 	if _, ok := c.Cluster[c.ID]; !ok && len(c.Cluster) > 0 && len(c.Join) == 0 {
@@ -166,6 +174,9 @@ func (c *Config) setDefaults() error {
 	return nil
 }
 
+// Joins reports whether the node was told to join a cluster, and so never forms one by itself.
+func (c *Config) Joins() bool { return c.Waits || len(c.Join) > 0 }
+
 func fill[T comparable](v *T, d T) {
 	var zero T
 	if *v == zero {
@@ -189,7 +200,7 @@ func (c *Config) ticks(d time.Duration) int { return max(1, int(d/c.tick())) }
 
 func (c *Config) raftConfig(id storage.Identity) raft.Config {
 	return raft.Config{
-		ID:             raft.NodeID(c.ID),
+		ID:             raft.NodeID(id.Node),
 		Seed:           rand.Uint64(), // no two nodes draw the same election timeouts for long (§5.2)
 		Admitted:       members.Admitted(id),
 		HeartbeatTicks: c.ticks(c.Heartbeat),

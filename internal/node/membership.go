@@ -34,6 +34,7 @@ func (n *Node) carryOut() (fx host.MembershipEffects) {
 	if n.peers == nil || n.closed {
 		return fx
 	}
+	n.setID(n.membership.Identity().Node)
 	fx = n.membership.Effects()
 	for _, line := range fx.Notes {
 		n.config.Logger.Log(context.Background(), slog.Level(line.Level), line.Text, line.Details...)
@@ -130,6 +131,13 @@ func (n *Node) letIn(ctx context.Context, h wire.Hello) (verdict wire.HelloReply
 		n.withMembership(func(m *host.Membership) { verdict = m.JoinReply(h, r) })
 	}
 	return verdict
+}
+
+// identify asks the node at a peer address who it is.
+func (n *Node) identify(address string, timeoutMs uint64) (p host.Probe) {
+	timeout := time.Duration(timeoutMs) * time.Millisecond
+	p.Hello, p.Connected, p.Mismatch = n.peers.Identify(address, timeout)
+	return p
 }
 
 // hello is how this node presents itself.

@@ -37,6 +37,7 @@ type Node struct {
 	leadership    atomic.Pointer[leadership]
 
 	active  atomic.Pointer[member] // member, for the paths that must not take mu
+	id      atomic.Uint64          // see ID
 	removed atomic.Bool            // the identity says that this node was removed
 
 	savingIdentity sync.Mutex // held while the identity file is written; lock it before mu
@@ -86,6 +87,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	}
 	n.leadership.Store(&leadership{changed: make(chan struct{})})
 	n.endCheck = sync.OnceFunc(func() { close(n.checked) })
+	n.id.Store(config.ID)
 	n.pending = pending{now: n.now}
 	if config.Faults {
 		n.faults = faults.New(config.ID, n.deliver, config.Witness)
@@ -104,15 +106,19 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
+	n.setID(opened.Identity.Node)
 	c := &n.config
 	hello := wire.Hello{
 		Life: n.life, Peer: c.AdvertisePeer, HTTP: c.AdvertiseHTTP, RESP: c.AdvertiseRESP,
 		Sentinel: c.AdvertiseSentinel, StartedMs: uint64(time.Now().UnixMilli()),
-		Knows: cmp.Or(c.MaxClusterVersion, api.ClusterVersion), Service: c.Service,
+		Knows: cmp.Or(c.MaxClusterVersion, api.ClusterVersion), Service: c.Service, Name: c.Name,
 	}
 	hello.NonVoter = c.NonVoter
 	if c.HoldUpgrades {
 		hello.Features = wire.FeatureHold
+	}
+	if c.Waits {
+		hello.Features |= wire.FeatureWaiting
 	}
 	n.membership = host.Resume(opened, host.MembershipConfig{
 		Hello:   hello,
@@ -139,6 +145,27 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 func (n *Node) TryPeer(ctx context.Context, address string) error {
 	_, err := n.peers.WhoIs(ctx, address)
 	return err
+}
+
+// ID returns the node's ID. If Config.ID is 0, it is the ID in the data directory, or 0 until a
+// cluster has assigned one.
+func (n *Node) ID() uint64 { return n.id.Load() }
+
+// setID passes on the ID that a node without one has found in its identity. After open, the caller
+// holds mu.
+func (n *Node) setID(id uint64) {
+	if n.id.Swap(id) == id {
+		return
+	}
+	if n.peers != nil {
+		n.peers.SetNode(id)
+	}
+	if n.faults != nil {
+		n.faults.SetNode(id)
+	}
+	if observe := n.config.ObserveID; observe != nil {
+		observe(id)
+	}
 }
 
 // now is the node's monotonic clock in ms.

@@ -23,7 +23,7 @@ func (n *Node) accept(from raft.NodeID, meta raft.SnapshotMeta, size int64) (
 	c := n.joined()
 	if c == nil {
 		return nil, &transport.ShipError{Code: wire.ShipNotNow,
-			Detail: fmt.Sprintf("node %d has not joined its cluster yet", n.config.ID)}
+			Detail: fmt.Sprintf("node %d has not joined its cluster yet", n.ID())}
 	}
 	if !host.NeedsSnapshot(meta, c.seen.Load().status.Commit, c.store) {
 		return nil, nil

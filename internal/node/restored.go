@@ -26,7 +26,7 @@ func (n *Node) checkRestored() error {
 	if id.Restored() && c.NonVoter {
 		return host.ErrRestoredNonVoter
 	}
-	if id.Restored() && len(c.Join) > 0 && c.Cluster[c.ID] == "" {
+	if id.Restored() && c.Joins() && c.Cluster[c.ID] == "" {
 		return host.ErrRestoredJoin
 	}
 	if name := storage.ReadService(n.dir); name != "" && c.Service != "" && name != c.Service {

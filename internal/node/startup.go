@@ -17,7 +17,7 @@ const checkWait = time.Second
 // newIdentity returns the identity that an empty directory gets.
 func (n *Node) newIdentity() storage.Identity {
 	return storage.Identity{
-		Node: n.config.ID, Engine: n.config.Engine.Name,
+		Node: n.ID(), Engine: n.config.Engine.Name,
 		Incarnation: fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()),
 	}
 }

@@ -33,7 +33,7 @@ func (n *Node) Status(ctx context.Context, applied uint64) (api.Status, error) {
 		return s, nil
 	}
 	return s, fmt.Errorf("node %d has applied the log only up to index %d, but index %d was requested",
-		n.config.ID, s.Applied,
+		n.ID(), s.Applied,
 		applied)
 }
 

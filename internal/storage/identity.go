@@ -35,8 +35,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Identity says to which node and cluster a directory belongs. An emptied directory gets another
 // incarnation, because it does not know how the node has voted before.
 type Identity struct {
-	Version     int            `json:"version"` // of the format that was read; the newest is written
-	Node        uint64         `json:"node"`
+	Version     int            `json:"version"`     // of the format that was read; the newest is written
+	Node        uint64         `json:"node"`        // 0 until a cluster has assigned one
 	Incarnation string         `json:"incarnation"` // 32 hexadecimal digits, drawn once
 	Engine      string         `json:"engine"`
 	Cluster     string         `json:"cluster"` // 32 hexadecimal digits; "" until it is formed
@@ -220,6 +220,9 @@ func OpenIdentity(dir disk.Dir, want Identity) (Identity, error) {
 			id = want
 		}
 	default:
+		if id.Cluster == "" && (id.Node == 0 || want.Node == 0) {
+			id.Node = want.Node // the incarnation stays, because a cluster may have admitted it
+		}
 		if err := id.mustServe(want); err != nil {
 			return Identity{}, err
 		}

@@ -313,3 +313,34 @@ func FuzzIdentity(f *testing.F) {
 		}
 	})
 }
+
+// A directory without a node ID keeps its incarnation until a cluster assigns one, and then the ID.
+func TestIdentityWithoutID(t *testing.T) {
+	d := disk.NewMem(1).Dir()
+	start := func(node, wantNode uint64, incarnation string) Identity {
+		t.Helper()
+		s, err := Start(d, Identity{Node: node, Incarnation: hex32(incarnation)}, false)
+		if err != nil || s.Identity.Node != wantNode || s.Identity.Incarnation != hex32("a") {
+			t.Fatalf("as node %d: %+v, %v", node, s.Identity, err)
+		}
+		return s.Identity
+	}
+	start(0, 0, "a")
+	start(3, 3, "b")
+	id := start(0, 0, "b")
+	id.Node = 5
+	id = id.Form([]PeerIdentity{{Node: 1, Incarnation: hex32("c")}})
+	if err := SaveIdentity(d, id); err != nil {
+		t.Fatal(err)
+	}
+	start(0, 5, "b")
+	if _, err := Start(d, Identity{Node: 1, Incarnation: hex32("b")}, false); err == nil {
+		t.Error("node 1 starts with the directory of node 5")
+	}
+	repair := Repair{Cluster: id.Cluster, Node: 5, Damaged: hex32("d")}
+	d = disk.NewMem(2).Dir() // a repair was interrupted between the old identity and the new one
+	if err := repair.save(d); err != nil {
+		t.Fatal(err)
+	}
+	start(0, 5, "a")
+}

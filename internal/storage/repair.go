@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,6 +29,9 @@ type Repair struct {
 	Addresses []string `json:"addresses"`       // of the peers to ask to join
 	Attempt   int      `json:"attempt"`         // counts the repairs since the node last voted, from 1
 	Keep      bool     `json:"keep"`            // the disk has room for the damaged files beside a new copy
+
+	// Node is the directory's node ID, which its configuration may not have; 0 up to release 0.5.
+	Node uint64 `json:"node,omitempty"`
 }
 
 // Startup is a directory at the beginning of a node's start.
@@ -41,13 +45,15 @@ type Startup struct {
 }
 
 // Start is the first step of a node's start. It continues an interrupted repair, and then calls
-// OpenIdentity. With precheck, it leaves a member's directory unchanged instead.
+// OpenIdentity. With precheck, it leaves a member's directory unchanged instead. If want.Node is 0,
+// a member keeps its node ID, and any other directory has none.
 func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
 	if s.Repair, err = loadRepair(dir); err != nil {
 		return s, err
 	}
 	id, err := LoadIdentity(dir)
 	if err == nil && id.Cluster != "" {
+		want.Node = cmp.Or(want.Node, id.Node)
 		err = id.mustServe(want)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -59,6 +65,8 @@ func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
 		return s, err
 	case r != nil && id.Cluster != r.Cluster && (id.Cluster != "" || id.Restored()):
 		s.Repair = nil // the directory has been given other data since
+	case r != nil:
+		want.Node = cmp.Or(want.Node, r.Node)
 	}
 	if s.Unchecked = precheck && id.Cluster != "" && id.Removed == ""; s.Unchecked {
 		s.Identity = id

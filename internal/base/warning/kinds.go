@@ -42,6 +42,8 @@ var (
 	NonVoterUnavailable = declare("non_voter_unavailable", advisory,
 		"A [non-voter](cluster.md#non-voters) is down, full or behind, or holds back a cluster "+
 			"version. Writes are not affected")
+	NameNotRegistered = declare("name_not_registered", advisory,
+		"Another member has the node's [name](lost-nodes.md#names), or the cluster version is below 7")
 )
 
 // Clocks.

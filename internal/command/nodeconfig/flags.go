@@ -32,6 +32,7 @@ type Input struct {
 	Program
 
 	ID        uint64 // --id
+	Name      string // --name
 	Join      bool   // --join
 	NonVoter  bool   // --non-voter
 	Dir       string // --dir
@@ -106,11 +107,14 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	in.ID = 1
 	fs.Var(nodeIDFlag{&in.ID, &in.autoID}, "id", "ID of this node, or auto for the entry of "+
 		"--cluster with this machine's host name; the ID of a removed node cannot be reused")
+	fs.StringVar(&in.Name, "name", "", "unique name of this member; with --join and without --id, "+
+		"the cluster assigns the ID")
 	fs.StringVar(&in.cluster, "cluster", "", "comma-separated peer addresses of all nodes: "+
 		"either ID=HOST:PORT, or [http://]HOST:PORT in order of node ID (default only this node)")
 	fs.Uint16Var(&in.Port, "port", uint16(in.DefaultPort),
 		"HTTP port on 127.0.0.1; shorthand for --http")
-	fs.BoolVar(&in.Join, "join", false, "join the running cluster given in --cluster")
+	fs.BoolVar(&in.Join, "join", false, "join the running cluster given in --cluster; without "+
+		"--cluster, wait until a member adds this node")
 	fs.BoolVar(&in.NonVoter, "non-voter", false, "with --join: join as a read replica, which never "+
 		"votes or leads until it is promoted")
 	fs.StringVar(&in.Dir, "dir", "",

@@ -13,6 +13,7 @@ import (
 // optionFields has the field of drystone.Options for each flag that Options.Flags refuses.
 var optionFields = map[string]string{
 	"id":             "ID",
+	"name":           "Name",
 	"dir":            "Dir",
 	"cluster":        "Cluster",
 	"join":           "Join",

@@ -140,10 +140,11 @@ func (p *Plan) setOwnAddresses(own string) error {
 	return nil
 }
 
-// setJoin sets the addresses of the nodes that a joining node asks.
+// setJoin sets the addresses of the nodes that a joining node asks. If there are none, the node
+// waits to be added.
 func (p *Plan) setJoin(members memberList, own string) error {
 	in, c := p.input, &p.Config.Node
-	if !in.embedded {
+	if !in.embedded && c.ID != 0 { // without an ID, it cannot tell which entry will be its own
 		c.Cluster = members
 	}
 	for _, id := range members.ids() {
@@ -151,12 +152,10 @@ func (p *Plan) setJoin(members memberList, own string) error {
 			c.Join = append(c.Join, address)
 		}
 	}
-	if len(c.Join) == 0 {
-		err := p.refuseUnlessMember(failure.Usage("%s requires %s with the peer address of another "+
-			"node in the cluster", in.setting("join"), in.setting("cluster")))
-		if err != nil {
-			return err
-		}
+	c.Waits = len(c.Join) == 0
+	if c.Waits && len(c.Cluster) > 0 {
+		return failure.Usage("--join requires --cluster with the peer address of another node in the " +
+			"cluster, or no --cluster to wait until a member adds this node")
 	}
 	if everywhere(c.AdvertisePeer) {
 		return p.refuseUnlessMember(failure.Usage("%s requires %s with an address at which the other "+

@@ -8,9 +8,11 @@ package nodeconfig
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/node/memory"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
@@ -43,7 +45,7 @@ func Resolve(in Input) (*Plan, error) {
 	return p, nil
 }
 
-// setIdentity sets the node's engine, ID and directory.
+// setIdentity sets the node's engine, name, ID and directory.
 func (p *Plan) setIdentity() (err error) {
 	in, c := p.input, &p.Config.Node
 	if c.Engine, err = in.Engines.OrNative().Named(in.engine); err != nil {
@@ -51,6 +53,15 @@ func (p *Plan) setIdentity() (err error) {
 	}
 	if err := in.resolveAutoID(); err != nil {
 		return err
+	}
+	if err := members.CheckName(in.Name); err != nil && in.Name != "" {
+		return failure.Usage("%s %s %v", in.setting("name"), words.Quote(in.Name), err)
+	}
+	c.Name = in.Name
+	_, hasID := in.Given["id"]
+	if in.Join && in.Name != "" && (in.ID == 0 || !in.embedded && !hasID) {
+		c.Dir = cmp.Or(in.Dir, in.Program.Name+"-"+url.PathEscape(in.Name))
+		return nil // the cluster assigns the ID
 	}
 	if in.ID == 0 && !in.embedded {
 		return failure.Usage("--id 0: node IDs start at 1")

@@ -7,7 +7,7 @@ type AdminOp string
 // that it is done. Only a transfer of leadership to no certain node moves it each time.
 const (
 	AdminList     AdminOp = "list"     // who is a member
-	AdminAdd      AdminOp = "add"      // a number is invited: the next node of it may join
+	AdminAdd      AdminOp = "add"      // a waiting node is admitted, or else its number is invited
 	AdminJoin     AdminOp = "join"     // a directory asks to be let in, as a learner
 	AdminPromote  AdminOp = "promote"  // a learner becomes a voter
 	AdminReplace  AdminOp = "replace"  // a number's directory is removed, and another invited
@@ -40,6 +40,10 @@ type AdminRequest struct {
 	Name     string `json:"name,omitempty"`
 	NonVoter bool   `json:"non_voter,omitempty"`
 
+	// Waiting marks the join request of a waiting node, which is admitted only under an ID or a name
+	// that the cluster expects. It is sent from cluster version 7 on.
+	Waiting bool `json:"waiting,omitempty"`
+
 	Query    string    `json:"query,omitempty"` // read; in base64
 	Kind     QueryKind `json:"kind,omitempty"`
 	MinIndex uint64    `json:"min_index,omitempty"`
@@ -63,6 +67,10 @@ type AdminReply struct {
 	Invited []uint64       `json:"invited,omitempty"` // numbers that wait for a node
 	Removed []uint64       `json:"removed,omitempty"` // numbers that are spent
 
+	// From cluster version 7 on.
+	Node         uint64            `json:"node,omitempty"`          // join, add: the admitted node
+	InvitedNames map[string]uint64 `json:"invited_names,omitempty"` // of the numbers in Invited
+
 	Generation uint64 `json:"generation,omitempty"` // join: of the directory under its number
 	Answer     []byte `json:"answer,omitempty"`     // read
 	Hash       uint64 `json:"hash,omitempty"`       // hash: of the state at Index
@@ -77,6 +85,7 @@ func (r *AdminReply) Reflects() uint64 { return max(r.Index, r.Commit) }
 
 // Codes of what is asked of a cluster.
 const (
+	CodeBadRequest        Code = "bad_request" // the node at an address is not the one that was meant
 	CodeMemberExists      Code = "member_exists"
 	CodeNoSuchMember      Code = "no_such_member"
 	CodeNumberUsed        Code = "number_used"

@@ -60,6 +60,9 @@ type Status struct {
 	Queues         QueueStats        `json:"-"`
 	Application
 
+	// Name is the node's name among the members or, until it is one, the name that it asks for.
+	Name string `json:"name,omitempty"`
+
 	// WarningAdvisory is set if nothing in Warning is a reason to stop a rolling restart, so that
 	// `status --check` still succeeds.
 	WarningAdvisory bool `json:"warning_advisory,omitempty"`

@@ -197,6 +197,10 @@ func (h *Host) sendPeer(to raft.NodeID, m api.PeerMessage) {
 // takeReply takes a node's answer. If that node does not lead, the next leader is asked.
 func (h *Host) takeReply(x *relay, r api.AdminReply) {
 	x.id, x.pause = 0, h.now+relayPauseMs
+	withoutID := x.request.Op == api.AdminAdd && x.request.Node == 0
+	if withoutID && r.Code == api.CodeBadCommand && !h.knowsNames(x.asked) {
+		r = members.TooEarly(h.replica.Version()).Reply()
+	}
 	switch {
 	case x.request.Stale, x.request.Op == api.AdminRead && r.Code != api.CodeNoLeader:
 		x.end(r)

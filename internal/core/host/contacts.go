@@ -46,6 +46,7 @@ func (m *Membership) Check(h wire.Hello) wire.HelloReply {
 	if verdict := m.checkOrigin(h); verdict.Code != wire.HelloOK {
 		return verdict
 	}
+	m.onDialed(h)
 	return m.adviseWiped(h, m.self.Check(h))
 }
 
@@ -105,6 +106,10 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 		!members.IsMember(m.self.Applied.Members, uint64(by)) {
 		return // it left the cluster, not this node
 	}
+	if r.Code != wire.HelloRemoved && m.self.InForce != nil &&
+		m.self.InForce.Roster.Vacant(uint64(by)) {
+		return // any node may be at the address of a vacant ID
+	}
 	r = m.explainRefusal(r)
 	text := fmt.Sprintf("node %d rejected this node: %s", by, strings.TrimSuffix(r.Detail, "."))
 	c := m.contact(uint64(by))
@@ -132,7 +137,7 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 
 // dial says whom to keep connections to: the members in force, since a leader must reach those that
 // it has just let in, and all who are listened to, since they must be answered. One of them may ask
-// for a vote before this node's log names it.
+// for a vote before this node's log names it. A vacant ID is dialed too, to wake a waiting node.
 func (m *Membership) dial() {
 	where := make(map[raft.NodeID]string)
 	m.out.Dial = where
@@ -149,6 +154,11 @@ func (m *Membership) dial() {
 		}
 	}
 	if inForce != nil {
+		for _, e := range inForce.Roster {
+			if id := raft.NodeID(e.Node); e.Incarnation == "" && where[id] == "" {
+				where[id] = m.expectedAt(e)
+			}
+		}
 		for _, id := range inForce.All() {
 			c := m.contact(uint64(id))
 			held, _ := inForce.Roster.Holder(c.node)
@@ -156,11 +166,23 @@ func (m *Membership) dial() {
 				Incarnation: c.hello.Incarnation, Address: c.hello.Peer, Trusted: c.trusted && c.connected,
 				Moved: members.Moved(m.self.Identity, held, c.hello.Peer),
 			})
+			where[id] = cmp.Or(where[id], m.founderAddress(held))
 		}
 	}
 	maps.DeleteFunc(where, func(id raft.NodeID, address string) bool {
 		return address == "" || uint64(id) == m.self.Identity.Node
 	})
+}
+
+// founderAddress returns the address that a directory had when it formed the cluster, or "". Until
+// the members change, a node that is started without --cluster has no other.
+func (m *Membership) founderAddress(e members.Entry) string {
+	for _, p := range m.self.Identity.Peers {
+		if p.Node == e.Node && p.Incarnation == e.Incarnation {
+			return p.Peer
+		}
+	}
+	return ""
 }
 
 // told is the address that a directory gave of itself; "": it has not spoken, or left.

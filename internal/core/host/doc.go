@@ -77,6 +77,7 @@
 //	snapshots, shipper, catchup       when to take, send and compact behind a snapshot
 //	guard, backlog, space             messages that must not reach Raft; a full disk
 //	membership, contacts, joining     identity, handshakes, forming and joining a cluster
+//	adding, membernames               waiting nodes; the names of members
 //	startup, repair                   checking the directory; quarantine and self-repair
 //	admin, execution, upkeep          membership changes: relayed, executed, begun by the leader
 //	status, view, outages, timeout    what the node reports and logs; a forced election timeout

@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"encoding/base64"
+	"fmt"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -31,8 +32,10 @@ func (h *Host) execute(q api.AdminRequest, timeoutMs uint64, answer func(api.Adm
 	case api.AdminTransfer:
 		t := h.newTransfer(x, raft.NodeID(q.Node))
 		x.next = func() { h.transfer(x, t) }
+	case api.AdminAdd:
+		h.add(x)
 	default:
-		h.reconfigure(x)
+		h.reconfigure(x, h.config.Reach)
 	}
 }
 
@@ -52,7 +55,7 @@ func (h *Host) await(x *execution, otherwise *members.Refusal) {
 }
 
 // reconfigure begins a change of the members. A new member must be reached first.
-func (h *Host) reconfigure(x *execution) {
+func (h *Host) reconfigure(x *execution, connect func(address string, timeoutMs uint64) bool) {
 	q, s := x.request, h.replica.Status()
 	plan, verdict := members.PlanFor(q, h.config.Clock.Quiet)
 	reach := false
@@ -66,6 +69,7 @@ func (h *Host) reconfigure(x *execution) {
 	plan = members.Current(plan, q, h.replica.ClusterVersion)
 	plan = members.Storable(plan, h.replica.Version)
 	plan = members.UnlessConnected(plan, q, h.connected)
+	plan = h.onceVersionIsKnown(plan)
 	if q.Op == api.AdminPromote {
 		plan = h.onceApplied(plan, x)
 	}
@@ -73,13 +77,11 @@ func (h *Host) reconfigure(x *execution) {
 		h.change(x, plan)
 		return
 	}
-	unreachable := members.Refuse(api.CodeMemberUnreachable, "the leader, node %d, cannot connect "+
-		"to node %d at %s: check that it is running with --join, and that other nodes can reach it "+
-		"at this address (--advertise-peer)", s.ID, q.Node, q.Peer)
+	unreachable := h.unreachable(q)
 	h.await(x, unreachable)
 	timeoutMs := min(x.until-h.now, reachMs)
 	h.beside(func() func() {
-		reached := h.config.Reach(q.Peer, timeoutMs)
+		reached := connect(q.Peer, timeoutMs)
 		return func() {
 			if !reached {
 				x.end(unreachable.Reply())
@@ -88,6 +90,17 @@ func (h *Host) reconfigure(x *execution) {
 			}
 		}
 	})
+}
+
+// unreachable refuses a new member to which the leader cannot connect.
+func (h *Host) unreachable(q api.AdminRequest) *members.Refusal {
+	who := fmt.Sprintf("node %d", q.Node)
+	if q.Node == 0 {
+		who = "a node"
+	}
+	return members.Refuse(api.CodeMemberUnreachable, "the leader, node %d, cannot connect to %s at "+
+		"%s: check that it is running with --join, and that other nodes can reach it at this address "+
+		"(--advertise-peer)", h.replica.Status().ID, who, q.Peer)
 }
 
 // onceApplied adds to the plan for a promotion that the learner must have applied the log. The plan
@@ -108,7 +121,7 @@ func (h *Host) onceApplied(plan members.Plan, x *execution) members.Plan {
 
 // change changes the members by a plan. A leader that is to be removed first hands over leadership.
 func (h *Host) change(x *execution, plan members.Plan) {
-	c := &members.Change{Next: plan, Where: func(e members.Entry) (address string) {
+	c := &members.Change{Next: h.withNames(plan), Where: func(e members.Entry) (address string) {
 		h.config.Membership(func(m *Membership) { address = m.Where(e) })
 		return address
 	}}
@@ -192,8 +205,12 @@ func (h *Host) finish(x *execution, index raft.Index, verdict *members.Refusal) 
 	s := h.replica.Status()
 	out := h.describe(&s, s.Members, min(s.MembersIndex, s.Commit))
 	out.Index, out.Commit = cmp.Or(uint64(index), out.Index), uint64(s.Commit)
-	e, _ := members.RosterOf(s.Members).Find(x.request.Node, x.request.Incarnation)
+	q := &x.request
+	e, _ := members.RosterOf(s.Members).FindDirectory(q.Incarnation)
 	out.Generation = e.Generation
+	if q.Op == api.AdminJoin && (e.Name != "" || h.replica.Version() >= api.NamesSince) {
+		out.Node = e.Node
+	}
 	x.end(out)
 }
 

@@ -103,6 +103,9 @@ type joining struct {
 	refusal   string            // of the last who answered
 	code      wire.HelloCode    // and its code
 	told      map[string]string // by address: what the log was told
+
+	waits  bool // it was given no address, and asks the member that has dialed it last
+	asking bool // a Question is under way
 }
 
 // Question is a request to be let in, for the node at Address, after a pause. See JoinAnswered.
@@ -112,7 +115,8 @@ type Question struct {
 	TimeoutMs uint64 // 0: as long as a join may take
 }
 
-// askToJoin begins to ask the nodes of --join, or else those of the first start.
+// askToJoin begins to ask the nodes of --join, or else those of the first start. If there are none,
+// it waits to be added (adding.go).
 func (m *Membership) askToJoin() {
 	j := &joining{addresses: m.config.Join, told: make(map[string]string)}
 	for _, c := range m.contacts {
@@ -122,10 +126,16 @@ func (m *Membership) askToJoin() {
 	}
 	m.first, m.joining, m.self.Asking = nil, j, true
 	m.dial()
+	j.waits = len(j.addresses) == 0
+	if j.waits {
+		m.note(Info, m.waitingAdvice())
+		return
+	}
 	m.ask(0)
 }
 
 func (m *Membership) ask(afterMs uint64) {
+	m.joining.asking = true
 	m.out.Ask = &Question{Address: m.joining.addresses[m.joining.asked], AfterMs: afterMs}
 }
 
@@ -146,6 +156,13 @@ func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
 	text := fmt.Sprintf("no response from %s", address)
 	switch {
 	case r == nil:
+	case j.waits && r.Code == wire.HelloNotMember: // the dial was meant for another node
+		j.refusal, j.code = "", wire.HelloOK
+		m.awaitDial()
+		return
+	case m.self.Identity.Node == 0 && r.Hello.Supports() < api.NamesSince:
+		text = fmt.Sprintf("node %d runs a release that cannot assign an ID to a name, which needs "+
+			"cluster version %d: upgrade all nodes", r.Hello.Node, api.NamesSince)
 	case r.Code != wire.HelloOK:
 		text = fmt.Sprintf("node %d rejected this node: %s", r.Hello.Node, r.Detail)
 	default:
@@ -164,6 +181,10 @@ func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
 		m.note(Warn, "not admitted to the cluster yet", "cause", text)
 	}
 	j.told[address] = text
+	if j.waits {
+		m.awaitDial()
+		return
+	}
 	if j.asked++; j.asked < len(j.addresses) {
 		m.ask(0)
 		return
@@ -193,18 +214,14 @@ func (m *Membership) admitted(grant string) error {
 
 // JoinRequest asks the leader to let a directory in that has asked this node, or says why not.
 func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire.HelloReply) {
-	id := &m.self.Identity
-	if verdict = members.CheckOrigin(m.Hello(), h); verdict.Code != wire.HelloOK {
+	if verdict = m.checkJoiner(h); verdict.Code != wire.HelloOK {
 		return q, verdict
-	}
-	if h.Cluster != "" && h.Cluster != id.Cluster {
-		return q, wire.HelloReply{Code: wire.HelloOtherCluster, Detail: fmt.Sprintf("cluster ID "+
-			"mismatch: node %d belongs to cluster %s, but this is node %d of cluster %s",
-			h.Node, h.Cluster, id.Node,
-			id.Cluster)}
 	}
 	if m.startup != nil {
 		return q, m.turnAway(h)
+	}
+	if m.joining != nil { // its status would quote the asker's, which would quote this answer
+		return q, wire.HelloReply{Code: wire.HelloNotNow, Detail: "it has not joined a cluster either"}
 	}
 	if h.Features&wire.FeatureRepair != 0 {
 		return api.AdminRequest{Op: api.AdminRepair, Node: h.Node, Incarnation: h.Incarnation}, verdict
@@ -212,10 +229,40 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 	if verdict = m.refuseEarlyNonVoter(h); verdict.Code != wire.HelloOK {
 		return q, verdict
 	}
-	return api.AdminRequest{
+	q = m.joinRequestOf(h)
+	if q.Name != "" && m.self.Version < api.NamesSince { // the leader may run an older release
+		return api.AdminRequest{}, members.JoinRefused(members.TooEarly(m.self.Version).Reply())
+	}
+	q.Waiting = h.Features&wire.FeatureWaiting != 0 && m.self.Version >= api.NamesSince
+	return q, m.self.Outdated(h)
+}
+
+// checkJoiner refuses a directory that belongs to another cluster, or has restored data.
+func (m *Membership) checkJoiner(h wire.Hello) wire.HelloReply {
+	id := &m.self.Identity
+	if verdict := members.CheckOrigin(m.Hello(), h); verdict.Code != wire.HelloOK {
+		return verdict
+	}
+	if h.Cluster != "" && h.Cluster != id.Cluster {
+		return wire.HelloReply{Code: wire.HelloOtherCluster, Detail: fmt.Sprintf("cluster ID "+
+			"mismatch: node %d belongs to cluster %s, but this is node %d of cluster %s",
+			h.Node, h.Cluster, id.Node, id.Cluster)}
+	}
+	return wire.HelloReply{}
+}
+
+// joinRequestOf returns the request to admit the directory with this hello.
+func (m *Membership) joinRequestOf(h wire.Hello) api.AdminRequest {
+	q := api.AdminRequest{
 		Op: api.AdminJoin, Node: h.Node, Peer: h.Peer, Incarnation: h.Incarnation, Knows: h.Supports(),
 		Name: h.Name, NonVoter: h.NonVoter,
-	}, m.self.Outdated(h)
+	}
+	// A name must not keep a member from being repaired or replaced. It is registered later.
+	if _, wasMember := m.self.Applied.Roster.Holder(h.Node); wasMember &&
+		m.self.Version < api.NamesSince {
+		q.Name = ""
+	}
+	return q
 }
 
 // JoinReply is what a directory that asked to be let in is told, by the leader's answer.
@@ -249,6 +296,9 @@ func (m *Membership) Waits() string {
 	if m.joining != nil {
 		if m.joining.refusal != "" {
 			return "this node is waiting to join: " + m.joining.refusal
+		}
+		if m.joining.waits {
+			return m.waitingAdvice()
 		}
 		return "this node is waiting to join the cluster"
 	}

@@ -88,7 +88,7 @@ func NewMembership(id storage.Identity, c MembershipConfig) *Membership {
 		m.note(Warn, id.Removed)
 	case id.Cluster != "":
 		m.compareFounders()
-	case len(c.Join) > 0 && !id.Restored():
+	case (len(c.Join) > 0 || c.Hello.Features&wire.FeatureWaiting != 0) && !id.Restored():
 		m.askToJoin()
 	default:
 		if len(c.Join) > 0 {
@@ -154,7 +154,7 @@ func (m *Membership) save(id storage.Identity) { m.next, m.out.Save = &id, &id }
 
 // Saved says that the identity of Save is durable.
 func (m *Membership) Saved() {
-	enters := m.self.Identity.Cluster == ""
+	enters, unnumbered := m.self.Identity.Cluster == "", m.self.Identity.Node == 0
 	m.self.Identity, m.next = *m.next, nil
 	if why := m.self.Identity.Removed; why != "" {
 		m.note(Warn, why)
@@ -167,6 +167,9 @@ func (m *Membership) Saved() {
 			m.repairs++
 		}
 		m.note(Info, what, "cluster", m.self.Identity.Cluster)
+		if unnumbered {
+			m.note(Info, "the cluster has assigned an ID to this node", "node", m.self.Identity.Node)
+		}
 		if id := m.self.Identity; id.Node != 1 && len(id.Peers) == 1 && m.joining == nil {
 			m.note(Warn, "this node has formed a new cluster of its own, because --cluster lists no "+
 				"other node. If it belongs in an existing cluster, stop it, move its directory away, and "+

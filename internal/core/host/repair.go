@@ -71,7 +71,8 @@ func (m *Membership) onRepairAnswered(address string, r *wire.HelloReply) {
 			m.note(Info, "the cluster has removed the damaged data directory",
 				"incarnation", id.Incarnation)
 			m.out.Step = &Step{Reset: &storage.Repair{
-				Cluster: id.Cluster, Origin: id.Origin, Damaged: id.Incarnation, Attempt: q.attempt,
+				Cluster: id.Cluster, Origin: id.Origin, Node: id.Node, Damaged: id.Incarnation,
+				Attempt:   q.attempt,
 				Addresses: slices.Concat(s.addresses[s.asked:], s.addresses[:s.asked]),
 			}}
 			return

@@ -130,6 +130,7 @@ func (v *View) Status() api.Status {
 	if at.SettingsSet {
 		s.Settings = at.Settings
 	}
+	v.addName(&s)
 	s.Joint = len(r.Members.Next) > 0
 	s.Members = append(s.Members, v.Members(r.Members)...)
 	v.addNonVoterWarning(&s)

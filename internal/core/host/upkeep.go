@@ -11,14 +11,14 @@ const changeMs = 10_000
 
 // tendMembers is what a node does about the members by itself, at each tick. It connects to members
 // and hangs up on those that were removed. A leader promotes learners that have caught up, and has
-// the log say where members have moved to.
+// the log record the new addresses and names of members.
 func (h *Host) tendMembers() {
 	s := h.replica.Status()
 	inForce, leads := s.Members, s.Role == raft.Leader
 	h.setInForce(inForce)
 	h.checkNonVoters(&s)
 	h.trackCatchUps(&s)
-	moved := false
+	moved, named := false, false
 	h.config.Membership(func(m *Membership) {
 		m.Follow(h.now, h.inForce, h.applied, h.replica.Version())
 		if h.removed = m.self.Identity.Removed; h.removed != "" {
@@ -26,6 +26,7 @@ func (h *Host) tendMembers() {
 		}
 		h.replica.Agree(inForce, m.KnownToAll())
 		moved = leads && m.AnyMoved()
+		named = leads && m.hasNewNames()
 		if !h.draining {
 			v := m.View(h.now, h.replica.Status())
 			v.LagMs = h.LagMs()
@@ -45,6 +46,9 @@ func (h *Host) tendMembers() {
 			h.changes("promoted a learner to voter after it caught up", "member", due))
 	case moved:
 		answer := h.changes("recorded the new address of a member in the log")
+		h.change(h.begin(api.AdminRequest{}, changeMs, answer), members.Relocation)
+	case named:
+		answer := h.changes("recorded the name of a member in the log")
 		h.change(h.begin(api.AdminRequest{}, changeMs, answer), members.Relocation)
 	}
 }

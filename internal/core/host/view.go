@@ -20,6 +20,10 @@ func (m *Membership) View(now uint64, s raft.Status) View {
 	}
 	v.AwaitsUpgrade = m.awaitsUpgrade()
 	v.Self.ClusterID, v.Self.NodeID, v.Self.Incarnation = id.Cluster, id.Node, id.Incarnation
+	v.Self.Name = m.config.Hello.Name
+	if id.Node == 0 || m.joining != nil && m.joining.waits {
+		v.Founders = nil
+	}
 	// A voter that is heard several times in an election timeout is missed after two.
 	v.Self.SilentMs = 2 * m.config.ElectionMs
 	if m.Quarantined() {
@@ -64,6 +68,12 @@ func (m *Membership) describe(
 	listed := members.RosterOf(of)
 	for _, e := range listed {
 		vacant := listed.Vacant(e.Node)
+		if e.Incarnation == "" && e.Name != "" {
+			if out.InvitedNames == nil {
+				out.InvitedNames = map[string]uint64{}
+			}
+			out.InvitedNames[e.Name] = e.Node
+		}
 		switch {
 		case vacant && !slices.Contains(out.Invited, e.Node):
 			out.Invited = append(out.Invited, e.Node)

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -17,6 +18,9 @@ type Grant struct {
 	Addresses map[uint64]string      `json:"addresses"`
 	Origin    storage.Origin         `json:"origin,omitzero"` // of a restored cluster
 
+	// Node is the ID of a joiner that has asked without one.
+	Node uint64 `json:"node,omitempty"`
+
 	// Match is the last entry that the joiner has acknowledged to the leader, if it is a member
 	// already.
 	Match uint64 `json:"match,omitempty"`
@@ -27,6 +31,10 @@ func NewGrant(member storage.Identity, joiner uint64, r api.AdminReply) Grant {
 	g := Grant{
 		Cluster: member.Cluster, Peers: member.Peers, Admitted: r.Index, Origin: member.Origin,
 		Boots: r.Generation * BootsPerGeneration, Addresses: map[uint64]string{},
+	}
+	if joiner == 0 {
+		joiner = r.Node
+		g.Node = r.Node
 	}
 	for _, m := range r.Members {
 		if m.ID != joiner {
@@ -41,6 +49,7 @@ func NewGrant(member storage.Identity, joiner uint64, r api.AdminReply) Grant {
 // Enter returns the joiner's identity as a member. It must be durable before the joiner speaks as
 // one.
 func (g Grant) Enter(id storage.Identity) (storage.Identity, error) {
+	id.Node = cmp.Or(id.Node, g.Node)
 	id.Origin = g.Origin
 	id = id.Form(g.Peers)
 	if id.Cluster != g.Cluster {
@@ -48,7 +57,7 @@ func (g Grant) Enter(id storage.Identity) (storage.Identity, error) {
 			"ID computed from the initial members in the response",
 			g.Cluster)
 	}
-	if !g.sensible(id.Peers) {
+	if id.Node == 0 || !g.sensible(id.Peers) {
 		return id, fmt.Errorf("cluster %s sent an invalid response to the join request", g.Cluster)
 	}
 	id.Admitted, id.Boot = g.Admitted, max(id.Boot, g.Boots)+1
@@ -75,6 +84,8 @@ func JoinRefused(r api.AdminReply) wire.HelloReply {
 		code = wire.HelloWiped
 	case api.CodeNumberUsed:
 		code = wire.HelloUsed
+	case api.CodeNoSuchMember:
+		code = wire.HelloNotMember
 	}
 	return wire.HelloReply{Code: code, Detail: r.Detail}
 }

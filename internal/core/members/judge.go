@@ -24,6 +24,9 @@ func (n Self) Check(h wire.Hello) wire.HelloReply {
 	refuse := func(code wire.HelloCode, format string, args ...any) wire.HelloReply {
 		return wire.HelloReply{Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
+	if id.Node == 0 {
+		return refuse(wire.HelloNotNow, "the node has not joined a cluster yet, and has no ID")
+	}
 	if h.To != id.Node {
 		return refuse(wire.HelloWrongNode, "this is node %d, not node %d: an address in --cluster "+
 			"points to the wrong node", id.Node, h.To)

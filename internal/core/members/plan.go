@@ -21,7 +21,8 @@ const promoteLag = 200
 func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 	switch q.Op {
 	case api.AdminAdd:
-		if q.Node == 0 || !Valid("", q.Peer) {
+		// With an address and no node ID, the request means a waiting node, and becomes an AdminJoin.
+		if q.Node == 0 && q.Peer == "" || !Valid("", q.Peer) || len(q.Name) > MaxNameBytes {
 			return nil, Refuse(api.CodeBadCommand, "a member needs a node ID of at least 1 and "+
 				"a peer address")
 		}
@@ -29,7 +30,8 @@ func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 			return invited(s, r, q)
 		}, nil
 	case api.AdminJoin:
-		if !joinerOf(q).valid() || q.Incarnation == "" {
+		identified := q.Name == "" && q.Node != 0 || CheckName(q.Name) == nil
+		if !identified || !Valid(q.Incarnation, q.Peer) || q.Incarnation == "" {
 			return nil, Refuse(api.CodeBadCommand,
 				"the join request lacks a valid node ID, data directory ID, peer address or name")
 		}
@@ -118,6 +120,11 @@ func joinerOf(q api.AdminRequest) Entry {
 
 // admitted lets a directory in as a learner: it gets the log, and counts for nothing yet.
 func admitted(s raft.Status, r Roster, q api.AdminRequest) (raft.Members, *Refusal) {
+	node, verdict := joinerID(s.Members, r, q)
+	if verdict != nil {
+		return raft.Members{}, verdict
+	}
+	q.Node = node
 	next, e, err := r.Admit(joinerOf(q), IsMember(s.Members, q.Node))
 	switch {
 	case errors.Is(err, errMember):

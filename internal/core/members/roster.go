@@ -55,6 +55,16 @@ func (r Roster) Find(node uint64, incarnation string) (Entry, bool) {
 	return Entry{}, false
 }
 
+// FindDirectory returns a directory's entry, under whichever number it has.
+func (r Roster) FindDirectory(incarnation string) (Entry, bool) {
+	for _, e := range r {
+		if e.Incarnation == incarnation && incarnation != "" {
+			return e, true
+		}
+	}
+	return Entry{}, false
+}
+
 // Holder returns the newest directory under a number.
 func (r Roster) Holder(node uint64) (held Entry, ok bool) {
 	for _, e := range r {

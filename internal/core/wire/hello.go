@@ -68,6 +68,11 @@ const FeatureDatabase = 1 << 3
 // it supports, so no leader of any release raises the cluster version beyond that.
 const FeatureHold = 1 << 4
 
+// FeatureWaiting marks the Hello of a node that was told to join, and was given no address to ask.
+// A leader admits it at an operator's request. The mark stays after that, so that a retry of the
+// request has the same result.
+const FeatureWaiting = 1 << 5
+
 // Supports returns the highest cluster version at which the node can take part. A hold that comes
 // after the version was raised must not cost the cluster a member.
 func (h Hello) Supports() uint64 {

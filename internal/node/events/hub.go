@@ -16,7 +16,7 @@ import (
 type Hub struct {
 	Stacks StackTracker
 
-	node uint64
+	node atomic.Uint64
 	life string // names this run of the node
 
 	listeners atomic.Int64
@@ -60,10 +60,14 @@ const toldBytes = 48
 
 // NewHub returns the Hub of a node.
 func NewHub(node uint64) *Hub {
-	h := &Hub{node: node, life: strconv.FormatInt(time.Now().UnixMicro(), 36)}
+	h := &Hub{life: strconv.FormatInt(time.Now().UnixMicro(), 36)}
+	h.SetNode(node)
 	h.sampling.Store(&sampling{meter: meter{most: mostTold}})
 	return h
 }
+
+// SetNode sets the ID of a node that was started without one.
+func (h *Hub) SetNode(id uint64) { h.node.Store(id) }
 
 // Watcher returns one whose events the Hub keeps.
 func (h *Hub) Watcher() Watcher {
@@ -90,7 +94,7 @@ func (h *Hub) listens() (now, anew bool) {
 }
 
 // Tell tells of something that happened now.
-func (h *Hub) Tell(b Body) { h.tell(Event{now(), h.node, b}) }
+func (h *Hub) Tell(b Body) { h.tell(Event{now(), h.node.Load(), b}) }
 
 func (h *Hub) tell(e Event) {
 	if s, ok := e.Of.(State); ok {

@@ -24,7 +24,7 @@ type Witness interface {
 // Faults are those of one node. They end with its process. The methods may be called from any
 // goroutine.
 type Faults struct {
-	self    uint64
+	self    atomic.Uint64
 	send    func(to raft.NodeID, messages []wire.Message) // never blocks
 	witness Witness                                       // nil: nobody is told
 
@@ -49,8 +49,13 @@ type fault struct {
 // New returns no faults for a node. Its messages go through Send, which passes them on to send. w
 // may be nil.
 func New(self uint64, send func(raft.NodeID, []wire.Message), w Witness) *Faults {
-	return &Faults{self: self, send: send, witness: w}
+	f := &Faults{send: send, witness: w}
+	f.SetNode(self)
+	return f
 }
+
+// SetNode sets the ID of a node that was started without one.
+func (f *Faults) SetNode(id uint64) { f.self.Store(id) }
 
 // Tell tells the witness of a fault that is over at once.
 func (f *Faults) Tell(a api.Fault) { f.tell(&a, false) }

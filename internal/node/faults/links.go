@@ -58,7 +58,7 @@ func (f *Faults) meet(to uint64, m wire.Message) (copies int, delay time.Duratio
 	var spent *fault
 	for _, a := range f.all {
 		switch {
-		case !a.IsOn(f.self, to) || a.Type != "" && a.Type != typeOf(m):
+		case !a.IsOn(f.self.Load(), to) || a.Type != "" && a.Type != typeOf(m):
 			continue
 		case a.Drop > 0 && typeOf(m) == "", copies == 0:
 			continue
@@ -144,7 +144,7 @@ func (f *Faults) KeepOut(from uint64, messages []wire.Message) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, a := range f.all {
-		if a.Cut != nil && a.Cuts(from, f.self) {
+		if a.Cut != nil && a.Cuts(from, f.self.Load()) {
 			for _, m := range messages {
 				f.lose(a, m)
 			}
@@ -167,7 +167,7 @@ func (f *Faults) CutsOff(to raft.NodeID) bool {
 // cut returns the fault that keeps all messages from a peer; nil: there is none.
 func (f *Faults) cut(to uint64) *fault {
 	for _, a := range f.all {
-		if a.Cuts(f.self, to) {
+		if a.Cuts(f.self.Load(), to) {
 			return a
 		}
 	}

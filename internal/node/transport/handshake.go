@@ -38,18 +38,19 @@ func (t *Transport) judge(h wire.Hello) wire.HelloReply {
 	refuse := func(code wire.HelloCode, format string, args ...any) wire.HelloReply {
 		return wire.HelloReply{Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
+	self := t.self.Load()
 	if h.Protocol < wire.MinProtocol {
 		return refuse(wire.HelloVersion, "protocol mismatch: node %d uses version %d, but node %d "+
 			"requires at least %d",
-			h.Node, h.Protocol, t.self, wire.MinProtocol)
+			h.Node, h.Protocol, self, wire.MinProtocol)
 	}
-	if h.To != t.self {
+	if h.To != self && self != 0 { // the Handler of a node without an ID refuses every peer
 		return refuse(wire.HelloWrongNode, "the connection reached node %d, but was meant for node %d",
-			t.self, h.To)
+			self, h.To)
 	}
-	if h.Node == t.self || h.Node == 0 {
+	if h.Node == self || h.Node == 0 {
 		return refuse(wire.HelloWrongNode, "a peer of node %d sent the invalid node ID %d",
-			t.self, h.Node)
+			self, h.Node)
 	}
 	t.mu.Lock()
 	known := t.peers[raft.NodeID(h.Node)]

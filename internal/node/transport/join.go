@@ -45,21 +45,23 @@ func (t *Transport) letJoin(conn net.Conn, h wire.Hello) error {
 	ctx, cancel := context.WithTimeout(t.ctx, JoinTimeout-JoinTimeout/3) // the rest is for the answer
 	defer cancel()
 	conn.SetDeadline(time.Now().Add(JoinTimeout))
+	self := t.self.Load()
+	onlyAsks := h.Node == 0 && h.Name == "" // see WhoIs
 	reply := wire.HelloReply{Code: wire.HelloWrongNode,
 		Detail: fmt.Sprintf("node ID %d is already in use by the node that received the join "+
-			"request: choose another --id", t.self)}
+			"request: choose another --id", self)}
 	switch {
 	case h.Protocol < wire.MinProtocol:
 		reply.Code = wire.HelloVersion
 		reply.Detail = fmt.Sprintf("protocol mismatch: node %d uses version %d, but node %d "+
 			"requires at least %d", h.Node,
-			h.Protocol, t.self, wire.MinProtocol)
-	case h.Node != t.self && h.Node != 0:
+			h.Protocol, self, wire.MinProtocol)
+	case !onlyAsks && (h.Node != self || h.Node == 0):
 		reply = t.config.Join(ctx, h)
 	}
 	reply.Hello = t.hello(h.Node)
-	// Node 0 only asks who answers (see WhoIs), and the host logs repairs.
-	if reply.Code != wire.HelloOK && h.Node != 0 && h.Features&wire.FeatureRepair == 0 {
+	// The host logs repairs.
+	if reply.Code != wire.HelloOK && !onlyAsks && h.Features&wire.FeatureRepair == 0 {
 		t.refusing(h.Node, conn.RemoteAddr(), reply)
 	}
 	if _, err := conn.Write(wire.AppendHelloReplyFrame(nil, reply)); err != nil {

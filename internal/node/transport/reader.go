@@ -111,7 +111,7 @@ func (p *peer) addressed(m wire.Message) error {
 	if m.Raft == nil {
 		return nil
 	}
-	if m.Raft.From != p.id || uint64(m.Raft.To) != p.t.self {
+	if m.Raft.From != p.id || uint64(m.Raft.To) != p.t.self.Load() {
 		return fmt.Errorf("node %d sent a Raft message whose sender (node %d) or recipient (node %d) "+
 			"does not match the connection",
 			p.id, m.Raft.From,

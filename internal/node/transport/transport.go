@@ -24,6 +24,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -42,7 +43,7 @@ type Config struct {
 	Security *Security // nil: no TLS
 
 	// Hello returns this node's hello for each handshake. To and Protocol are filled in later. Node
-	// never changes.
+	// changes only from 0: see SetNode.
 	Hello func() wire.Hello
 
 	// Accept decides about a snapshot of so many bytes that a peer offers. It returns where to store
@@ -104,7 +105,7 @@ type Handler interface {
 type Transport struct {
 	config   Config
 	handler  Handler
-	self     uint64 // this node's number
+	self     atomic.Uint64 // this node's number; 0 until SetNode, if it has none
 	log      *slog.Logger
 	quota    logQuota
 	listener net.Listener
@@ -148,9 +149,10 @@ func Start(c Config, h Handler) (*Transport, error) {
 		c.Listener = l
 	}
 	t := &Transport{
-		config: c, handler: h, self: c.Hello().Node, log: c.Logger, listener: c.Listener,
+		config: c, handler: h, log: c.Logger, listener: c.Listener,
 		peers: make(map[raft.NodeID]*peer),
 	}
+	t.SetNode(c.Hello().Node)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.running.Go(t.accept)
 	return t, nil
@@ -161,6 +163,10 @@ func setDefault[T int | time.Duration](v *T, d T) {
 		*v = d
 	}
 }
+
+// SetNode sets the ID of a node that was started without one. Call it before the Handler accepts a
+// peer.
+func (t *Transport) SetNode(id uint64) { t.self.Store(id) }
 
 // Addr is where peers are accepted.
 func (t *Transport) Addr() net.Addr { return t.listener.Addr() }
@@ -180,7 +186,7 @@ func (t *Transport) SetPeers(addresses map[raft.NodeID]string) {
 		}
 	}
 	for id, address := range addresses {
-		if uint64(id) != t.self {
+		if uint64(id) != t.self.Load() {
 			t.peerLocked(id).dialTo(address)
 		}
 	}

@@ -89,6 +89,7 @@ type record struct {
 	repaired    bool          // it is the successor of a discarded one
 	repairEnded bool          // and its node has ended the repair
 	nonVoter    bool          // it asks to join as a non-voter
+	added       bool          // a leader has looked at it for an operator's request to add it
 	rolledBack  bool          // it is an older copy of another one
 	removed     int64         // since when it says that it was removed; 0: it does not
 	lastTerm    raft.Term     // in which it was then

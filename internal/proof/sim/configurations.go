@@ -90,6 +90,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 		}
 	}
 	if leads {
+		c.checkNames(h, f)
 		c.caughtUp(h, f, e.Index)
 		c.enoughLeft(h, f, e.Index)
 		c.sparesConnected(h, f)
@@ -208,6 +209,9 @@ func (c *checker) decide(h *server, at raft.Position) {
 		if held, _ := f.Roster.Holder(uint64(id)); before.Peer != "" && before.Peer != held.Peer {
 			w.reach(markMoved)
 		}
+	}
+	for _, id := range f.All() {
+		w.assign(c.directory(f, id), id)
 	}
 	leader := uint64(w.hosts[c.leaders[at.Term].machine].id)
 	if !f.Joint() && f.Roster != nil && !members.IsMember(f.Members, leader) {

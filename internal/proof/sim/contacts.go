@@ -101,11 +101,12 @@ func travels[T any](
 
 // judge decides about a peer that presents itself. Package transport refuses one that comes from
 // behind a boot that was met already.
-func (h *server) judge(hello *wire.Hello) wire.HelloReply {
+func (h *server) judge(hello *wire.Hello) (verdict wire.HelloReply) {
 	if h.contact(raft.NodeID(hello.Node)).stale(hello) {
 		return wire.HelloReply{Code: wire.HelloWiped, Detail: "set back to an older copy"}
 	}
-	return h.membership.Check(*hello)
+	h.withMembership(func(m *host.Membership) { verdict = m.Check(*hello) })
+	return verdict
 }
 
 func (c *contact) stale(hello *wire.Hello) bool {

@@ -45,6 +45,7 @@ func (h *server) copies() {
 // use gives a machine that is down another directory.
 func (h *server) use(m *disk.Mem, r *record) {
 	m.SetHook(h.onDiskOp)
+	h.id = r.node
 	h.directory, h.changes, h.crashAt = directory{m, r}, 0, 0
 }
 
@@ -70,6 +71,7 @@ func (w *world) wipe(h *server) {
 	w.faults[faultWipe]++
 	w.trace.line(h, "its data directory is wiped")
 	h.mount(disk.NewMem(w.random.next()), &record{node: h.id})
+	h.redrawNaming()
 	if w.random.below(2) == 0 {
 		w.disturb(w.random.spread(8*second), h.takeFromShelf)
 	}
@@ -123,6 +125,10 @@ func (h *server) takeFromShelf() {
 	}
 	if !r.rolledBack && (r.cluster != "" || h.world.check.known[r.incarnation]) {
 		x.shelf = nil // the new one is a member: the old one is not missed
+		return
+	}
+	if h.naming.waits && !r.rolledBack && h.world.isExpected(h, h.world.check.latest()) {
+		x.shelf = nil // the members must find the new one
 		return
 	}
 	h.crash(lifePower)

@@ -39,7 +39,8 @@ type server struct {
 	listed   []uint64  // its --cluster; none: it was started with --join
 	seeds    []*server // the machines of its --join
 	replaces mark      // what it means that it is let in
-	echo     echo      // of this boot and of the one before
+	naming   naming
+	echo     echo // of this boot and of the one before
 
 	process
 }
@@ -100,7 +101,8 @@ func (w *world) newHost(id raft.NodeID) *server {
 	h.settle()
 	h.knows = w.program(h.index)
 	w.hosts = append(w.hosts, h)
-	h.use(disk.NewMem(w.random.next()), &record{node: id})
+	h.drawNaming()
+	h.use(disk.NewMem(w.random.next()), &record{node: h.id})
 	return h
 }
 

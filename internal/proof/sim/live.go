@@ -183,7 +183,7 @@ func (w *world) cureAll() {
 	for _, h := range w.hosts {
 		h.ill = false
 		w.cure(h)
-		if h.up && h.identity.Cluster == "" &&
+		if h.up && h.identity.Cluster == "" && !h.naming.waits &&
 			(h.joins || w.founded() || w.check.known[h.record.incarnation]) {
 			// Those who run it know by now whom to ask, and start it again with --join.
 			h.listed, h.seeds = nil, w.machinesOf(w.check.latest())
@@ -339,6 +339,9 @@ func (w *world) within(bound int64, what string) {
 func (w *world) converged() bool {
 	f, l := w.check.latest(), w.leader()
 	if f == nil || f.Joint() || l == nil || len(w.machinesOf(f)) < len(f.Voters) {
+		return false
+	}
+	if !w.namesSettled(f) {
 		return false
 	}
 	end := raft.Index(w.truth.Index)

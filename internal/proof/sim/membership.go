@@ -54,6 +54,7 @@ func (h *server) newMembership(opened storage.Startup) *host.Membership {
 			c.Join = append(c.Join, m.address)
 		}
 	}
+	h.addNaming(&c)
 	return host.Resume(opened, c)
 }
 
@@ -117,6 +118,7 @@ func (h *server) onIdentity() {
 		w.beforeStart(h) // it meets everybody anew
 	}
 	h.identity, h.saves = id, nil
+	w.assign(h.record, raft.NodeID(id.Node))
 	w.check.identity(h)
 	h.withMembership((*host.Membership).Saved)
 }
@@ -162,7 +164,7 @@ func (h *server) ask(address string, timeout int64) {
 
 // letIn answers a directory that asks to be let in: it carries the question to the leader.
 func (h *server) letIn(hello wire.Hello, answer func(wire.HelloReply)) {
-	if hello.Node == uint64(h.id) {
+	if hello.Node == h.identity.Node && hello.Node != 0 {
 		answer(wire.HelloReply{Code: wire.HelloWrongNode, Detail: "this is that node too"})
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -153,6 +154,9 @@ func (o *operators) add(id raft.NodeID) *server {
 	}
 	w.trace.line(h, "a new machine")
 	w.after(o.random.between(0, 100*ms), h, h.restart)
+	if h.naming.waits {
+		o.addWaiting(h)
+	}
 	return h
 }
 
@@ -238,7 +242,10 @@ func (c *checker) told(a *answered) {
 	if r.Code != "" {
 		return
 	}
-	f, at := c.configAt(raft.Index(r.Index)), r.Index > 0
+	if q.Op == api.AdminAdd && q.Node == 0 {
+		q.Node = r.Node // which is 0 before cluster version 7
+	}
+	f, at := c.configAt(raft.Index(r.Index)), r.Index > 0 && q.Node != 0
 	member := members.IsMember(f.Members, q.Node)
 	_, named := f.Roster.Find(q.Node, q.Incarnation)
 	held, _ := f.Roster.Holder(q.Node)
@@ -312,4 +319,17 @@ func (h *server) reaches(address string, _ uint64) bool {
 	}
 	w.reach(markUnreachable)
 	return false
+}
+
+// identifies asks the node at an address who it is.
+func (h *server) identifies(address string, timeoutMs uint64) host.Probe {
+	if !h.reaches(address, timeoutMs) {
+		return host.Probe{}
+	}
+	peer := h.world.addresses[address]
+	peer.record.added = true
+	hello := peer.hello(0)
+	return host.Probe{
+		Connected: true, Hello: travels(h.world, hello, wire.EncodeHello, wire.DecodeHello),
+	}
 }

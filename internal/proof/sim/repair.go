@@ -25,7 +25,7 @@ func (h *server) selfRepairs() bool {
 func (h *server) newIdentity() storage.Identity {
 	w := h.world
 	return storage.Identity{
-		Node: uint64(h.id), Engine: w.Options.Engine.Name, Incarnation: w.incarnation(),
+		Node: h.configuredID(), Engine: w.Options.Engine.Name, Incarnation: w.incarnation(),
 	}
 }
 

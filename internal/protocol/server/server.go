@@ -150,6 +150,7 @@ func Start(c Config) (*Server, error) {
 	c.Node.ObserveFsync, c.Node.ObserveSnapshot = s.metrics.ObserveFsync, s.metrics.ObserveSnapshot
 	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
 	c.Node.ObserveState = s.events.Stacks.Observe
+	c.Node.ObserveID = s.events.SetNode
 	if newMachine := c.Node.Machine; newMachine != nil {
 		c.Node.Machine = func() statemachine.Machine { // first called by Load, when s.gateway is set
 			m := newMachine()
@@ -205,7 +206,7 @@ func Start(c Config) (*Server, error) {
 		s.http = web.NewServer(s.api, s.api.IsHot, log)
 		listener, scheme := s.listenHTTP(listener)
 		go func() { served <- &ListenError{s.address, s.http.Serve(listener)} }()
-		log.Info("listening", "node", c.Node.ID, "http", scheme+"://"+c.Node.HTTPListen,
+		log.Info("listening", "node", s.node.ID(), "http", scheme+"://"+c.Node.HTTPListen,
 			"peers", c.Node.PeerListen, "dir", c.Node.Dir)
 	}
 	if s.keyring != nil {

@@ -90,6 +90,11 @@ func (l *eventStream) run(ctx context.Context, local bool) {
 	sent, refreshed := time.Now(), time.Time{}
 	ok := l.SendEvents(ctx, webjson.Literal(fmt.Appendf(nil, "id: %s\n\n", l.at)))
 	for backlog := false; ok; {
+		if l.node == 0 { // the client reconnects, and then gets the events under the assigned ID
+			if s, _ := l.api.gateway.LocalStatus(); s.NodeID != 0 {
+				return
+			}
+		}
 		if !local && time.Since(refreshed) > rosterInterval {
 			others.refresh(ctx)
 			refreshed = time.Now()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 )
@@ -43,17 +44,40 @@ func listMembers(x *Exchange) {
 func (x *Exchange) readAdminRequest(q *api.AdminRequest) (ok bool) {
 	switch q.Op {
 	case api.AdminAdd:
-		ok = x.readObject(webjson.Uint("id", &q.Node, 1), webjson.String("peer", &q.Peer))
-		if ok && q.Node == 0 {
-			return x.Failf(gateway.CodeBadRequest, `The field id is missing; send a body such as `+
-				`{"id":4,"peer":"10.0.0.4:12379"}.`)
-		}
-		return ok && x.normalizePeer(&q.Peer)
+		return x.readNewMember(q)
 	case api.AdminTransfer:
 		return x.readObject(webjson.Uint("to", &q.Node, 1))
 	}
 	q.Node, ok = x.pathNumber("member")
 	return ok && x.readObject()
+}
+
+// readNewMember reads the body of a request to add a member. The ID 0 and a name each stand for the
+// node that waits at the peer address.
+func (x *Exchange) readNewMember(q *api.AdminRequest) bool {
+	hasID := false
+	id := webjson.Field{Name: "id", Read: func(r *webjson.Reader) *gateway.Error {
+		hasID = true
+		return r.Uint("id", &q.Node, 0)
+	}}
+	if !x.readObject(id, webjson.String("peer", &q.Peer), webjson.String("name", &q.Name)) ||
+		!x.normalizePeer(&q.Peer) {
+		return false
+	}
+	switch invalid := members.CheckName(q.Name); {
+	case q.Name != "" && invalid != nil:
+		return x.Failf(gateway.CodeBadRequest, "The name %s %v.", words.Quote(q.Name), invalid)
+	case q.Name != "" && hasID:
+		return x.Failf(gateway.CodeBadRequest, "The body has both id and name; send only one of them.")
+	case q.Name == "" && !hasID:
+		return x.Failf(gateway.CodeBadRequest, `The field id is missing; send a body such as `+
+			`{"id":4,"peer":"10.0.0.4:12379"}.`)
+	}
+	if q.Node == 0 && q.Peer == "" {
+		return x.Failf(gateway.CodeBadRequest, "The field peer is missing; a node without an ID is "+
+			"added by the address at which it waits.")
+	}
+	return true
 }
 
 // normalizePeer converts a new member's peer address to host:port, and removes any http:// prefix.
@@ -96,8 +120,11 @@ func (x *Exchange) administer(q api.AdminRequest) {
 		Invited []uint64           `json:"invited"`
 		Removed []uint64           `json:"removed"`
 		Index   uint64             `json:"index"`
+
+		InvitedNames map[string]uint64 `json:"invited_names,omitempty"`
+		Added        uint64            `json:"added,omitempty"`
 	}{
 		r.Members, r.Leader, r.Joint, append([]uint64{}, r.Invited...), append([]uint64{}, r.Removed...),
-		r.Reflects(),
+		r.Reflects(), r.InvitedNames, r.Node,
 	})
 }

@@ -71,6 +71,10 @@ func TestMembers(t *testing.T) {
 			api.AdminRequest{Op: api.AdminAdd, Node: 4, Peer: "h:1"}},
 		{"POST", "/v1/members", `{"id":4,"peer":" HTTP://h:1"}`,
 			api.AdminRequest{Op: api.AdminAdd, Node: 4, Peer: "h:1"}},
+		{"POST", "/v1/members", `{"id":0,"peer":"h:1"}`,
+			api.AdminRequest{Op: api.AdminAdd, Peer: "h:1"}},
+		{"POST", "/v1/members", `{"name":"a","peer":"h:1"}`,
+			api.AdminRequest{Op: api.AdminAdd, Name: "a", Peer: "h:1"}},
 		{"POST", "/v1/members/4/promote", "", api.AdminRequest{Op: api.AdminPromote, Node: 4}},
 		{"POST", "/v1/members/4/replace", "", api.AdminRequest{Op: api.AdminReplace, Node: 4}},
 		{"DELETE", "/v1/members/4", "", api.AdminRequest{Op: api.AdminRemove, Node: 4}},
@@ -90,6 +94,11 @@ func TestMembers(t *testing.T) {
 				t.Errorf("%s %s asks for %+v", c.method, c.path, last)
 			}
 		})
+	}
+	for _, bad := range []string{
+		`{"id":0}`, `{"name":"a"}`, `{"name":"4","peer":"h:1"}`, `{"id":4,"name":"a","peer":"h:1"}`,
+	} {
+		f.json("POST", "/v1/members", bad).wantProblem(t, 400, "bad_request", "not_applied")
 	}
 	for _, bad := range []string{"h", "h:", "h:0", "h:65536", "https://h:1", "h:1/x"} {
 		f.json("POST", "/v1/members", `{"id":4,"peer":"`+bad+`"}`).

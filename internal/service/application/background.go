@@ -46,6 +46,9 @@ func (i *Instance) Run(ctx context.Context, n Node) {
 // timer run or upgrade that panics on this node.
 func (i *Instance) reportLoop(ctx context.Context, n Node) {
 	status, _ := n.Status(ctx, 0) // does not block for index 0
+	if status.NodeID == 0 {
+		status, _ = n.Status(ctx, 1) // the node has an ID once it has joined and applied an entry
+	}
 	Submit(ctx, n, i.App.Announcement(status.NodeID))
 	tick := time.Tick(startInterval)
 	for {

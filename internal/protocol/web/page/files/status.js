@@ -33,7 +33,7 @@ export function Members({ status }) {
   return html`<table class="fields roster">
     <caption><span>Members</span><small>as ${name(status.node_id)} sees them. Messages and logs need a token with the role admin.</small></caption>
     <thead><tr><th>node</th><th>role</th><th>responds</th><th>lag (entries)</th><th>address</th></tr></thead>
-    <tbody>${status.members.map((/** @type {any} */ m) => html`<tr key=${m.id}><th>${name(m.id)}</th>
+    <tbody>${status.members.map((/** @type {any} */ m) => html`<tr key=${m.id}><th>${name(m.id)}${m.name && html` <small>${m.name}</small>`}</th>
       <td>${m.non_voter ? "non-voter" : roleOf(status, m).replaceAll("_", " ")}</td><td>${responds(status, m) ? "yes" : "no"}</td>
       <td>${m.lag === null ? "–" : number(m.lag)}</td><td>${m.http}</td></tr>`)}</tbody>
   </table>`;

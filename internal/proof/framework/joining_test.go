@@ -1,0 +1,350 @@
+package framework
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/storage/recovery"
+)
+
+// joiners starts the nodes of a counter one by one.
+type joiners struct {
+	t   *testing.T
+	ctx context.Context
+	app *drystone.App[tally]
+	add *drystone.Operation[int, int]
+}
+
+func newJoiners(t *testing.T) *joiners {
+	t.Parallel()
+	j := &joiners{t: t, ctx: within(t, 3*time.Minute), app: drystone.New[tally]("tally")}
+	j.add = drystone.Write(j.app, "add", func(s *tally, _ *drystone.Context, n int) (int, error) {
+		s.N += n
+		return s.N, nil
+	})
+	return j
+}
+
+// complete gives options a directory and a peer address, unless they have them.
+func (j *joiners) complete(o *drystone.Options) {
+	if o.Dir == "" {
+		o.Dir = j.t.TempDir()
+	}
+	if o.Peer == "" {
+		o.Peer = proc.Loopback(proc.FreePorts(j.t, 1)[0])
+	}
+}
+
+func (j *joiners) start(o *drystone.Options) *drystone.Node {
+	j.t.Helper()
+	j.complete(o)
+	n, err := j.app.Start(*o)
+	if err != nil {
+		j.t.Fatal(err)
+	}
+	j.t.Cleanup(func() { n.Close() })
+	return n
+}
+
+// found starts a cluster of one node, whose counter is 100.
+func (j *joiners) found(o *drystone.Options) *drystone.Node {
+	j.t.Helper()
+	n := j.start(o)
+	once := n.With(client.CallOptions{WriteOptions: client.WriteOptions{Key: "first"}})
+	until(j.t, "the founder accepts a write", func() bool {
+		_, err := j.add.Call(j.ctx, once, 100)
+		return err == nil
+	})
+	return n
+}
+
+// addMember calls AddMember until its outcome does not depend on timing.
+func (j *joiners) addMember(at *drystone.Node, id uint64, peer string) (
+	m client.Members, refusal *drystone.Error,
+) {
+	j.t.Helper()
+	until(j.t, "AddMember is decided", func() bool {
+		var err error
+		m, err = at.AddMember(j.ctx, id, peer)
+		refusal, _ = errors.AsType[*drystone.Error](err)
+		return err == nil || refusal.Status != 503 && refusal.Outcome != client.OutcomeUnknown ||
+			refusal.Code == "needs_upgrade"
+	})
+	return m, refusal
+}
+
+// awaitVoter waits until a node is a voter with an ID and a name, and has the founder's state.
+func (j *joiners) awaitVoter(n *drystone.Node, id uint64, name string) {
+	j.t.Helper()
+	until(j.t, "the node is the voter "+name, func() bool {
+		s := n.Status()
+		return s.NodeID == id && s.Name == name && !s.Joint &&
+			slices.ContainsFunc(s.Members, func(m client.Member) bool {
+				return m.ID == id && m.Name == name && m.Voter
+			})
+	})
+	until(j.t, "the node has the founder's state", func() bool {
+		sum, err := j.add.Call(j.ctx, n, 0)
+		return err == nil && sum == 100
+	})
+}
+
+func (j *joiners) awaitReason(n *drystone.Node, text string) {
+	j.t.Helper()
+	until(j.t, "the status has the reason "+text, func() bool {
+		return strings.Contains(n.Status().Reason, text)
+	})
+}
+
+func (j *joiners) wantWaiting(n *drystone.Node) {
+	j.t.Helper()
+	if s := n.Status(); s.Health != "bootstrapping" || s.ClusterID != "" || len(s.Members) > 0 ||
+		!strings.Contains(s.Reason, "member add") {
+		j.t.Fatalf("the node does not wait: %+v", s)
+	}
+}
+
+func (j *joiners) wantRefusal(e *drystone.Error, code, text string) {
+	j.t.Helper()
+	if e == nil || e.Code != code || !strings.Contains(e.Detail, text) {
+		j.t.Fatalf("got %+v, want %s with %q", e, code, text)
+	}
+}
+
+func TestJoinWaitsUntilAdded(t *testing.T) {
+	j := newJoiners(t)
+	founder := j.found(&drystone.Options{Name: "one"})
+	second, third := drystone.Options{ID: 5, Join: true}, drystone.Options{Name: "three", Join: true}
+	for range 2 {
+		n := j.start(&second)
+		if _, err := j.add.Call(within(t, 100*time.Millisecond), n, 1); err == nil {
+			t.Fatal("a waiting node has acknowledged a write")
+		}
+		j.wantWaiting(n)
+		n.Close()
+	}
+	n := j.start(&second)
+	_, refusal := j.addMember(founder, 6, second.Peer)
+	j.wantRefusal(refusal, "bad_request", "has the ID 5, not 6")
+	if m, refusal := j.addMember(founder, 5, second.Peer); refusal != nil || len(m.Members) != 2 {
+		t.Fatalf("%+v, %v", m, refusal)
+	}
+	j.awaitVoter(n, 5, "")
+
+	named := j.start(&third)
+	j.wantWaiting(named)
+	for range 2 { // at a follower, and again
+		m, refusal := j.addMember(n, 0, third.Peer)
+		if refusal != nil || m.Added != 2 || m.IDOf("three") != 2 || m.IDOf("one") != 1 {
+			t.Fatalf("%+v, %v", m, refusal)
+		}
+		j.awaitVoter(named, 2, "three")
+	}
+	named.Close()
+	j.awaitVoter(j.start(&third), 2, "three")
+}
+
+func TestJoinByNameAfterReplacementAndRemoval(t *testing.T) {
+	j := newJoiners(t)
+	first := drystone.Options{Name: "one"}
+	founder := j.found(&first)
+	j.awaitVoter(j.start(&drystone.Options{Name: "two", Join: true, Cluster: []string{first.Peer}}),
+		2, "two")
+	o := drystone.Options{Name: "x", Join: true}
+	n := j.start(&o)
+	j.addMember(founder, 7, o.Peer)
+	j.awaitVoter(n, 7, "x")
+	n.Close()
+
+	o.Dir = ""
+	n = j.start(&o)
+	_, refusal := j.addMember(founder, 0, o.Peer)
+	j.wantRefusal(refusal, "member_exists", "member replace 7")
+	j.awaitReason(n, "member remove 7")
+	n.Close()
+	until(t, "the ID is vacant", func() bool {
+		m, err := founder.ReplaceMember(j.ctx, 7)
+		return err == nil && m.InvitedNames["x"] == 7
+	})
+	n = j.start(&o) // nobody adds it
+	j.awaitVoter(n, 7, "x")
+	n.Close()
+
+	// The members dial the address of node 7, but that does not admit a node of another name.
+	other := j.start(&drystone.Options{Name: "y", Join: true, Peer: o.Peer})
+	until(t, "the member is removed", func() bool {
+		_, err := founder.RemoveMember(j.ctx, 7)
+		return err == nil
+	})
+	j.wantWaiting(other)
+	other.Close()
+	o.Dir = ""
+	n = j.start(&o)
+	j.addMember(founder, 0, o.Peer)
+	j.awaitVoter(n, 3, "x")
+}
+
+// The first configuration has no addresses, so the founders find each other by their identities.
+func TestJoinLetsAllFoundersResume(t *testing.T) {
+	j := newJoiners(t)
+	first, second := drystone.Options{ID: 1}, drystone.Options{ID: 2}
+	j.complete(&first)
+	j.complete(&second)
+	first.Cluster = []string{first.Peer, second.Peer}
+	second.Cluster = first.Cluster
+	follower := j.start(&second)
+	j.found(&first).Close()
+	follower.Close()
+	first.Join, first.Cluster = true, nil
+	second.Join, second.Cluster = true, nil
+	j.start(&first)
+	j.awaitVoter(j.start(&second), 2, "")
+}
+
+func TestJoinOfLogsWaits(t *testing.T) {
+	for kind, open := range map[string]func(drystone.Options) (*drystone.Log, error){
+		"memory": drystone.OpenLog,
+		"disk":   func(o drystone.Options) (*drystone.Log, error) { return drystone.OpenDiskLog(o, nil) },
+	} {
+		t.Run(kind, func(t *testing.T) {
+			j := newJoiners(t)
+			start := func(o *drystone.Options) *drystone.Log {
+				j.complete(o)
+				l, err := open(*o)
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { l.Close() })
+				go func() {
+					for e := range l.Committed() {
+						e.Reply(e.Command)
+						e.Position()
+						if e.Freeze != nil {
+							e.Freeze(func(io.Writer) error { return nil })
+						}
+					}
+				}()
+				return l
+			}
+			o := drystone.Options{Name: "two", Join: true}
+			founder, joiner := start(&drystone.Options{}), start(&o)
+			j.wantWaiting(joiner.Node())
+			until(t, "the node is added", func() bool {
+				m, err := founder.Node().AddMember(j.ctx, 0, o.Peer)
+				return err == nil && m.Added == 2
+			})
+			until(t, "it accepts a write", func() bool {
+				reply, err := joiner.ProposeOnce(j.ctx, "key", []byte("a"))
+				return err == nil && string(reply) == "a"
+			})
+		})
+	}
+}
+
+func TestJoinChecksTheCertificateOfTheMember(t *testing.T) {
+	j := newJoiners(t)
+	newCA := func() []string {
+		dir := t.TempDir()
+		ca, key, err := certs.NewCA(time.Now())
+		for name, content := range map[string]string{
+			certs.CAFile: string(ca), certs.CAKeyFile: string(key),
+			certs.TokensFile: auth.Grant{Name: "test", Role: operation.Admin}.Line("secret"),
+		} {
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return []string{"--certs", dir}
+	}
+	o := drystone.Options{Name: "two", Join: true, Flags: newCA()}
+	n := j.start(&o)
+	for _, flags := range [][]string{nil, newCA()} {
+		stranger := j.found(&drystone.Options{Flags: flags})
+		until(t, "the stranger is refused for its TLS settings", func() bool {
+			_, refusal := j.addMember(stranger, 0, o.Peer)
+			j.wantRefusal(refusal, "member_unreachable", "")
+			return strings.Contains(refusal.Detail, "TLS")
+		})
+		j.wantWaiting(n)
+	}
+	j.addMember(j.found(&drystone.Options{Flags: o.Flags}), 0, o.Peer)
+	j.awaitVoter(n, 2, "two")
+}
+
+func TestJoinRefusesRestoredData(t *testing.T) {
+	j := newJoiners(t)
+	var o drystone.Options
+	n := j.found(&o)
+	cluster := n.Status().ClusterID
+	n.Close()
+	if _, err := recovery.Recover(o.Dir, cluster); err != nil {
+		t.Fatal(err)
+	}
+	o.Join = true
+	for _, o.Name = range []string{"", "one"} {
+		if _, err := j.app.Start(o); err == nil || !strings.Contains(err.Error(), "cannot join") {
+			t.Errorf("with the name %q: %v", o.Name, err)
+		}
+	}
+}
+
+func TestNamesWaitForTheirVersion(t *testing.T) {
+	j := newJoiners(t)
+	var log warningtest.Log
+	first := drystone.Options{Name: "one", Flags: []string{"--hold-upgrades"}, Log: log.Logger()}
+	founder := j.found(&first)
+	warningtest.Expect(t, warning.NameNotRegistered, warningtest.InProcess(founder, "", &log))
+	if s := founder.Status(); s.Name != "" || s.Members[0].Name != "" {
+		t.Errorf("a name is registered at version %d: %+v", s.ClusterVersion, s)
+	}
+	waiting := drystone.Options{Name: "two", Join: true}
+	j.start(&waiting)
+	_, refusal := j.addMember(founder, 0, waiting.Peer)
+	j.wantRefusal(refusal, "needs_upgrade", "version 7")
+	n := j.start(&drystone.Options{ID: 3, Name: "three", Join: true, Cluster: []string{first.Peer}})
+	j.awaitReason(n, "version 7")
+
+	founder.Close()
+	first.Flags = nil
+	j.awaitVoter(j.start(&first), 1, "one")
+	j.awaitVoter(n, 3, "three")
+}
+
+func TestNameOfTwoFoundersIsRegisteredOnce(t *testing.T) {
+	t.Parallel()
+	app := drystone.New[tally]("tally")
+	c := newCluster(t, 2, func(_ int, o drystone.Options) (*drystone.Node, error) {
+		o.Name = "twin"
+		return app.Start(o)
+	})
+	until(t, "one founder has the name, and the other warns", func() bool {
+		a, b := c.node(0).Status(), c.node(1).Status()
+		return a.Name+b.Name == "twin" && strings.Contains(a.Warning+b.Warning, "belongs to node")
+	})
+}
+
+func TestNameIsCheckedAtTheStart(t *testing.T) {
+	for _, name := range []string{"12", "a b", "\x1b[2J", strings.Repeat("x", 256)} {
+		_, err := drystone.OpenLog(drystone.Options{Name: name, Dir: t.TempDir()})
+		if err == nil || !strings.Contains(err.Error(), "Options.Name") ||
+			strings.Contains(err.Error(), "\x1b") {
+			t.Errorf("%q: %v", name, err)
+		}
+	}
+}

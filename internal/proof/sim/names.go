@@ -1,0 +1,244 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+const (
+	// uniqueNames: a name has one owner, none has one before cluster version 7, and a node without an
+	// ID gets that of its name.
+	uniqueNames = "Names"
+	// addedFirst: a waiting node is admitted only at an operator's request, or under a vacant ID.
+	addedFirst = "Added First"
+)
+
+var (
+	markNameRegistered = newMark("name registered")  // that of a member
+	markNameReused     = newMark("name reused")      // after its owner was removed
+	markIDAssigned     = newMark("ID assigned")      // an unused one
+	markIDInherited    = newMark("ID inherited")     // by the name of a replaced member
+	markWaitingAdded   = newMark("waiting added")    // by an operator
+	markWaitingFound   = newMark("waiting replaced") // the members dialed its vacant ID
+)
+
+// naming has the flags by which a machine identifies itself, and enters a cluster.
+type naming struct {
+	name      string // --name
+	withoutID bool   // it has no --id; server.id is then that of its directory, or of the one before
+	waits     bool   // --join without --cluster
+	random    random // its own, so that the other draws of a seed stay as they are
+}
+
+// drawNaming draws the flags of a new machine, in three seeds of five. A machine that replaces
+// another usually takes its name, and some other machines take a removed or any machine's.
+func (h *server) drawNaming() {
+	w, n := h.world, &h.naming
+	if w.story != nil || w.Options.Scenario != "" || w.Options.Seed%5 >= 3 {
+		return
+	}
+	n.random = random{w.Options.Seed<<32 + uint64(h.index)}
+	r := &n.random
+	former := slices.IndexFunc(w.hosts[:h.index], func(other *server) bool { return other.id == h.id })
+	removed := slices.IndexFunc(w.hosts, func(other *server) bool {
+		return other.identity.Removed != ""
+	})
+	switch draw := r.below(8); {
+	case draw == 0:
+	case former >= 0:
+		n.name = w.hosts[former].naming.name
+	case draw < 5 && removed >= 0:
+		n.name = w.hosts[removed].naming.name
+	case draw < 3 && h.index > 0:
+		n.name = w.hosts[r.below(h.index)].naming.name
+	default:
+		n.name = fmt.Sprintf("m%d", h.index+1)
+	}
+	if h.index < w.plan.nodes || h.knows < api.NamesSince {
+		return
+	}
+	n.waits = r.below(2) == 0
+	n.withoutID = n.name != "" && r.below(3) > 0
+	if n.withoutID && former < 0 {
+		h.id = 0
+	}
+}
+
+// redrawNaming usually lets a named machine that was wiped wait without an ID, sometimes under
+// another name. The members still dial its address.
+func (h *server) redrawNaming() {
+	w, n := h.world, &h.naming
+	if n.name == "" || w.plan.churn == 0 || w.truth.Version < api.NamesSince ||
+		n.random.below(4) == 0 {
+		return
+	}
+	h.listed = nil
+	n.waits = true
+	n.withoutID = true
+	if n.random.below(3) == 0 {
+		n.name += "x"
+	}
+}
+
+// addNaming adds a machine's flags to the configuration of a start.
+func (h *server) addNaming(c *host.MembershipConfig) {
+	if h.knows >= api.NamesSince {
+		c.Hello.Name = h.naming.name
+	}
+	if h.naming.waits {
+		c.Join = nil
+		c.Hello.Features |= wire.FeatureWaiting
+	}
+}
+
+// configuredID returns the node ID with which a process opens its directory.
+func (h *server) configuredID() uint64 {
+	if h.naming.withoutID {
+		return h.identity.Node // 0 at the start
+	}
+	return uint64(h.id)
+}
+
+// assign notes the node ID that a cluster has given to a directory.
+func (w *world) assign(r *record, id raft.NodeID) {
+	r.node = id
+	if h := w.machineWith(r); h != nil {
+		h.id = id
+	}
+}
+
+// machineWith returns the machine on which a directory is mounted, or nil.
+func (w *world) machineWith(r *record) *server {
+	if at := slices.IndexFunc(w.hosts, func(h *server) bool { return h.record == r }); at >= 0 {
+		return w.hosts[at]
+	}
+	return nil
+}
+
+// addWaiting asks some members, at different times, to add a waiting machine.
+func (o *operators) addWaiting(h *server) {
+	w, r := o.world, &h.naming.random
+	for range 3 {
+		w.disturb(r.between(50*ms, 2*second), func() {
+			all := w.machinesOf(w.check.latest())
+			if len(all) == 0 {
+				return
+			}
+			q := api.AdminRequest{Op: api.AdminAdd, Node: pick(r, 0, uint64(h.id)), Peer: h.address}
+			if asked := pick(r, all...); asked.up {
+				asked.asked(q, 3000)
+			}
+		})
+	}
+}
+
+// ownersOf returns the newest entry of each member and each vacant ID, by its name.
+func ownersOf(f *configuration) (owners map[string]members.Entry, duplicate string) {
+	newest := map[uint64]members.Entry{}
+	for _, e := range f.Roster {
+		newest[e.Node] = e
+	}
+	owners = map[string]members.Entry{}
+	for _, e := range f.Roster {
+		inUse := e.Incarnation == "" || slices.Contains(f.All(), raft.NodeID(e.Node))
+		if e.Name == "" || e != newest[e.Node] || !inUse {
+			continue
+		}
+		if _, taken := owners[e.Name]; taken {
+			duplicate = e.Name
+		}
+		owners[e.Name] = e
+	}
+	return owners, duplicate
+}
+
+// checkNames checks a configuration that a leader appends.
+func (c *checker) checkNames(leader *server, f *configuration) {
+	w, before := c.world, c.inForce(&leader.record.handed)
+	owners, duplicate := ownersOf(f)
+	if duplicate != "" {
+		leader.fail(uniqueNames, "gives the name %s to two nodes", duplicate)
+	}
+	if len(owners) > 0 && w.truth.Version < api.NamesSince {
+		leader.fail(uniqueNames, "records a name at cluster version %d", w.truth.Version)
+	}
+	for _, id := range f.All() {
+		held, _ := f.Roster.Holder(uint64(id))
+		if slices.Contains(before.All(), id) {
+			was, _ := before.Roster.Holder(uint64(id))
+			w.reachIf(was.Name != held.Name, markNameRegistered)
+		} else if h := w.machineWith(c.directories[held.Incarnation]); h != nil {
+			c.checkAdmission(leader, h, before, held)
+		}
+	}
+}
+
+// checkAdmission checks the entry with which a leader admits the directory of the machine h.
+func (c *checker) checkAdmission(leader, h *server, before *configuration, e members.Entry) {
+	w, n, vacant := c.world, &h.naming, before.Roster.Vacant(e.Node)
+	if n.waits {
+		if !vacant && !h.record.added {
+			leader.fail(addedFirst, "admits the waiting n%d, which no operator has added", e.Node)
+		}
+		w.reachIf(h.record.added, markWaitingAdded)
+		w.reachIf(!h.record.added && !h.record.repaired, markWaitingFound)
+	}
+	if !n.withoutID || h.record.repaired {
+		return
+	}
+	owners, _ := ownersOf(before)
+	former, reserved := owners[n.name]
+	// The member may be renamed by the same entry, but a vacant ID is not.
+	if e.Name != n.name || reserved && former.Incarnation == "" && former.Node != e.Node {
+		leader.fail(uniqueNames, "admits %s as n%d with the name %q; the name's owner was %+v", n.name,
+			e.Node, e.Name, former)
+	}
+	w.reachIf(reserved, markIDInherited)
+	w.reachIf(!vacant, markIDAssigned)
+	w.reachIf(!reserved && slices.ContainsFunc(before.Roster, func(old members.Entry) bool {
+		return old.Name == n.name
+	}), markNameReused)
+}
+
+// isExpected reports whether a waiting machine has the address of a vacant ID, and its name.
+func (w *world) isExpected(h *server, f *configuration) bool {
+	owners, _ := ownersOf(f)
+	vacancy, owned := owners[h.naming.name]
+	former, _ := f.Roster.Holder(vacancy.Node)
+	return owned && vacancy.Incarnation == "" && vacancy.Peer == "" && former.Peer == h.address &&
+		(h.naming.withoutID || vacancy.Node == uint64(h.id))
+}
+
+// namesSettled reports whether each member has its name, unless another has it, and whether each
+// machine is a member that can become one by its name alone.
+func (w *world) namesSettled(f *configuration) bool {
+	if w.truth.Version < api.NamesSince {
+		return true
+	}
+	owners, _ := ownersOf(f)
+	all := w.machinesOf(f)
+	return every(w.hosts, func(h *server) bool {
+		n := &h.naming
+		_, owned := owners[n.name]
+		switch {
+		case n.name == "":
+			return true
+		case slices.Contains(all, h):
+			return owned
+		case h.identity.Cluster != "" || h.record.repaired || w.check.known[h.record.incarnation]:
+			return true
+		case n.waits:
+			return !w.isExpected(h, f)
+		}
+		asksAMember := slices.ContainsFunc(h.seeds, func(s *server) bool {
+			return slices.Contains(all, s)
+		})
+		return owned || !n.withoutID || !asksAMember
+	})
+}
