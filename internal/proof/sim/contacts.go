@@ -16,6 +16,7 @@ type conn struct {
 	speaker, listener *record    // their directories
 	hello             wire.Hello // of the dialer
 	boot              uint32     // of the process that accepted
+	dialerBoot        uint32     // of the process that dialled
 	open              bool       // that process knows that the dialer accepts it, too
 }
 
@@ -158,7 +159,7 @@ func (h *server) connect(p *contact) {
 		p.misses++
 		h.redial(p, w.random.between(pause/2, pause))
 	}
-	c := &conn{from: h, speaker: h.record, hello: h.hello(uint64(p.id))}
+	c := &conn{from: h, speaker: h.record, dialerBoot: h.boot, hello: h.hello(uint64(p.id))}
 	h.presents(c, h.where(p), dialTimeout, func(r *wire.HelloReply) {
 		switch {
 		case p.dialled != now:
@@ -209,6 +210,9 @@ func (h *server) onVerdict(c *conn, r wire.HelloReply) {
 	c.open = true
 	if !p.stale(&c.hello) {
 		h.meets(p, &p.in, c, c.hello)
+	}
+	if c.from.boot != c.dialerBoot { // it has ended while its verdict was under way
+		h.world.after(keepAlive/2, h, func() { h.breaks(c) })
 	}
 }
 
