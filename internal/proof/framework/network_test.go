@@ -102,8 +102,8 @@ func dialByUpgrade(ctx context.Context, address string) (net.Conn, error) {
 	return bufferedConn{conn, reader}, nil
 }
 
-// formGrowAndFailOver forms a cluster at three places, adds a node at the fourth after the log was
-// compacted, and stops the leader.
+// formGrowAndFailOver forms a cluster at three places, adds a node that waits at the fourth by name
+// after the log was compacted, and stops the leader.
 func formGrowAndFailOver(t *testing.T, places []place) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*proc.Timeout)
 	defer cancel()
@@ -143,11 +143,23 @@ func formGrowAndFailOver(t *testing.T, places []place) {
 	}
 
 	restores.Store(0)
-	joiner := start(places[3], drystone.Options{ID: 4, Join: true, Cluster: founders[:1]})
+	joiner := start(places[3], drystone.Options{Name: "newcomer", Join: true})
+	if health := joiner.Status().Health; health != "bootstrapping" {
+		t.Errorf("the waiting node has the health %s", health)
+	}
+	_, err := nodes[0].AddMember(ctx, 0, places[3].address)
+	for err != nil && ctx.Err() == nil { // the cluster may not have its newest version yet
+		t.Log(err)
+		time.Sleep(100 * time.Millisecond)
+		_, err = nodes[0].AddMember(ctx, 0, places[3].address)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	addOne(joiner)
 	until(t, "the new node votes", func() bool {
 		return slices.ContainsFunc(joiner.Status().Members, func(m client.Member) bool {
-			return m.ID == 4 && m.Voter && m.Peer == places[3].address
+			return m.Name == "newcomer" && m.Voter && m.Peer == places[3].address
 		})
 	})
 	if restores.Load() == 0 {
