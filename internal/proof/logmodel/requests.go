@@ -36,7 +36,7 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		switch open := l.use(&r.Identity); {
 		case !open:
 			return result, api.CodeSessionExpired
-		case id.Key != "" || id.Seq == 0 || r.Kind > api.SettingsCommand:
+		case id.Key != "" || id.Seq == 0 || r.Kind > api.SettingsCommand && r.Kind != api.CommandList:
 			return result, api.CodeBadCommand
 		}
 	}
@@ -133,6 +133,8 @@ func (l *Log) execute(b *api.Batch, r *api.Request) (reply []byte, code api.Code
 	switch r.Kind {
 	case api.MachineCommand:
 		return l.command(r)
+	case api.CommandList:
+		return l.list(r.Command)
 	case api.SettingsCommand:
 		change, err := api.DecodeSettings(r.Command)
 		if err != nil {
@@ -203,6 +205,23 @@ func (l *Log) command(r *api.Request) (reply []byte, code api.Code) {
 	}
 	l.Op, l.provisional = ctx.Op+ctx.ExtraOps, ctx.Provisional
 	return reply, ""
+}
+
+// list executes all commands of a list, one after the other, or none if the list is malformed.
+func (l *Log) list(encoded []byte) (replies []byte, code api.Code) {
+	var commands [][]byte
+	d := codec.NewDecoder(encoded)
+	for d.Len() > 0 && d.Err() == nil {
+		commands = append(commands, d.Bytes())
+	}
+	if d.Err() != nil || len(commands) == 0 || l.Version < api.ListsSince {
+		return nil, api.CodeBadCommand
+	}
+	for _, command := range commands {
+		reply, _ := l.command(&api.Request{Command: command}) // such a machine refuses nothing
+		replies = codec.AppendBytes(replies, reply)
+	}
+	return replies, ""
 }
 
 func (l *Log) sessionInfo(id uint64) []byte {

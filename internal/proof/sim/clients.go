@@ -233,6 +233,7 @@ func (c *clients) begin(i int) {
 			op.stack = p.stacks
 		}
 		c.draw(&op)
+		c.drawList(&op)
 		if !(r.chance(p.reuse) && c.reuse(&op)) && !(r.chance(p.inSession) && c.inSession(&op, i)) {
 			c.keyed(&op)
 		}

@@ -23,6 +23,13 @@ func (m *machine) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	return m.Machine.Apply(ctx, cmd)
 }
 
+// Traits implements statemachine.Machine.
+func (m *machine) Traits() statemachine.Traits {
+	traits := m.Machine.Traits()
+	traits.Lists = true // see lists.go
+	return traits
+}
+
 // draws are the numbers that requests drew on whatever replica.
 type draws struct {
 	of    map[uint64]uint64 // a request's, by Op

@@ -11,7 +11,7 @@ import (
 
 // mayRetryByID reports whether the operation could be retried under the ID of its attempt.
 func (c *clients) mayRetryByID(op *operation) bool {
-	return !op.identified() && op.kind == api.MachineCommand && op.session == nil && !op.freed &&
+	return !op.identified() && op.kind.IsForMachine() && op.session == nil && !op.freed &&
 		!c.all[op.client].scripted && c.world.truth.Version >= api.RetryByIDSince &&
 		c.world.retentionMs() >= retentionMin // a paused node may hold a retry for seconds
 }

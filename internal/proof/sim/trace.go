@@ -134,5 +134,5 @@ func (op *operation) String() string {
 }
 
 var kindNames = [...]string{
-	"write", "settings", "opening", "renewal", "closing", "fence", "freeing",
+	"write", "settings", "opening", "renewal", "closing", "fence", "freeing", "list",
 }

@@ -83,6 +83,7 @@ func (t *truth) apply(e *raft.Entry) {
 		for k := range done[i].Results {
 			r, result := &batches[i].Requests[k], &done[i].Results[k]
 			t.mark(r, result)
+			t.markLists(r, result)
 			t.markRetries(&batches[i], r, result)
 			if t.isStoreCommand(r) {
 				t.store.Observe(r.Command, result)
