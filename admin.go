@@ -48,7 +48,8 @@ func (n *Node) ReplaceMember(ctx context.Context, id uint64) (client.Members, er
 }
 
 // RemoveMember removes a member permanently; its ID is never reused. Call it at a node that stays,
-// because the removed node stops. Timeout and errors are those of [Node.Members].
+// because the removed node stops, and its [Node.Wait] returns an error. Timeout and errors are
+// those of [Node.Members].
 func (n *Node) RemoveMember(ctx context.Context, id uint64) (client.Members, error) {
 	return n.calls.RemoveMember(ctx, id)
 }

@@ -140,10 +140,14 @@ func (l *Log) Node() *Node { return l.node }
 // The nodes compare their replies periodically, and one that differs from the majority stops.
 //
 // There must be exactly one such loop, and only that loop may modify the state. The loop ends when
-// the log is closed, and leaving it earlier stops the node. Close waits for the loop body, so break
-// out of the loop instead of calling Close in it.
+// the node stops, and [Node.Wait] returns the reason. Leaving the loop earlier stops the node.
+// Close waits for the loop body, so break out of the loop instead of calling Close in it. Propose,
+// Sync and other calls that would wait for the loop fail in its body, with the code
+// "reentrant_call".
 func (l *Log) Committed() iter.Seq[*Entry] {
-	return func(yield func(*Entry) bool) { l.loop.serve(yield, l.node.server.Done()) }
+	return func(yield func(*Entry) bool) {
+		l.node.server.Node().RunAsApplier(func() { l.loop.serve(yield, l.node.server.Done()) })
+	}
 }
 
 // Propose appends a command to the log, and returns the result that the loop passed to

@@ -26,7 +26,7 @@ type Node struct {
 	calls   *client.Client
 	closing atomic.Bool // set when the node accepts no more calls
 
-	running   context.Context // canceled when the node stops, or begins to close
+	running   context.Context // canceled when the node stops, begins to close, or is removed
 	cancel    context.CancelFunc
 	workDone  chan struct{} // closed when the background work has returned
 	workError error         // the error of the background work; valid once workDone is closed
@@ -54,7 +54,9 @@ func (a *App[S]) Start(o Options) (*Node, error) {
 	select {
 	case <-n.server.Loaded():
 	case <-n.server.Done():
-		return nil, fmt.Errorf("%s cannot start: %w", app.Name, n.server.Err())
+		if n.server.Node().Removal() == nil { // Wait reports a removal
+			return nil, fmt.Errorf("%s cannot start: %w", app.Name, n.server.Err())
+		}
 	}
 	n.runInBackground(func(ctx context.Context) error { return a.runWorkers(ctx, n, instance) })
 	return n, nil
@@ -83,7 +85,8 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // Wait blocks until the node has stopped. It returns nil after [Node.Close], and otherwise the
-// error that stopped the node, such as a disk failure or a worker's error.
+// error that stopped the node, such as a disk failure, a worker's error, or its removal from the
+// cluster. A removed node stops again at once after each start.
 func (n *Node) Wait() error {
 	<-n.server.Done()
 	select {
@@ -121,11 +124,12 @@ func (n *Node) runInBackground(work func(context.Context) error) {
 }
 
 // runWorkers runs the framework's background tasks (Instance.Run) and the workers added with
-// App.Go, until ctx is canceled or a worker fails. It returns the first error of a worker. n must
-// have loaded its data.
+// App.Go, until ctx is canceled, a worker fails, or the node is removed. It returns the first error
+// of a worker. n must have loaded its data.
 func (a *App[S]) runWorkers(ctx context.Context, n *Node, instance *application.Instance) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	defer context.AfterFunc(n.running, func() { cancel(nil) })()
 	var wg sync.WaitGroup
 	wg.Go(func() { instance.Run(ctx, n.server.Node()) })
 	for _, worker := range a.workers {
@@ -154,6 +158,7 @@ func start(
 	}
 	c := plan.Config
 	c.Node.Machine = newMachine
+	c.Embedded = true
 	for _, f := range adjust {
 		f(&c)
 	}
@@ -172,7 +177,10 @@ func newNode(s *server.Server) (n *Node, err error) {
 	n = &Node{server: s, workDone: make(chan struct{})}
 	n.running, n.cancel = context.WithCancel(context.Background())
 	go func() {
-		<-s.Done()
+		select {
+		case <-s.Done():
+		case <-s.Node().Left():
+		}
 		n.cancel()
 	}()
 	n.calls, err = client.New(client.Options{

@@ -17,6 +17,10 @@ func explainRefusal(code api.Code, s api.Status) string {
 		if s.LeaderID == 0 {
 			return describeLeadership(s)
 		}
+		if s.LagMs > 0 {
+			return fmt.Sprintf("Node %d is too slow in applying its log: %s", s.NodeID,
+				words.WithPeriod(s.Reason))
+		}
 		return "The leader did not respond before the deadline. " + describeLeadership(s)
 	case api.CodeBootstrapping, api.CodeQuarantined:
 		switch {

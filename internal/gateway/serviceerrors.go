@@ -37,6 +37,13 @@ var serviceErrors = Table{{
 	Effect: NoEffect,
 	Next:   "Run the same release on all nodes, end any hold on upgrades, then retry.",
 }, {
+	Code: api.CodeReentrant, Statuses: []int{409}, Outcomes: notApplied,
+	Title: "Call from inside an operation",
+	Cause: "The program called its own node from inside a read, a write or the loop over " +
+		"Log.Committed. The node runs those one at a time, so the call would wait for itself.",
+	Effect: NoEffect,
+	Next:   "Use the state directly, or make the call in the background and do not wait for it there.",
+}, {
 	Code: CodeNotReady, Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Timeout while waiting",
 	Cause: "The operation blocks until it is ready, for example until a queue has a job. It " +

@@ -22,6 +22,10 @@ func (n *Node) Administer(ctx context.Context, q api.AdminRequest) api.AdminRepl
 		}
 		return members.Refuse(code, "%s", s.Reason).Reply()
 	}
+	if q.Op != api.AdminTransfer && n.isReentrant() { // only a transfer needs no applier
+		return members.Refuse(api.CodeReentrant, "this call was made from inside an operation or the "+
+			"loop over Log.Committed of the same node").Reply()
+	}
 	until := c.deadline(ctx)
 	answer := make(chan api.AdminReply, 1)
 	taken := c.call(func() {

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -51,7 +52,22 @@ func (n *Node) carryOut() (fx host.MembershipEffects) {
 	if fx.Leave {
 		n.member.halt()
 	}
+	if fx.Leave || n.member == nil && n.removed.Load() {
+		n.markLeft()
+	}
 	return fx
+}
+
+// Left returns a channel that is closed when the node was removed from its cluster, and has ended
+// its part in it. The node then refuses all calls. Removal has the reason.
+func (n *Node) Left() <-chan struct{} { return n.left }
+
+// Removal returns an error that describes the node's removal from its cluster, or nil.
+func (n *Node) Removal() error {
+	if why := n.identity().Removed; why != "" {
+		return errors.New(why)
+	}
+	return nil
 }
 
 // enter takes the steps of a start, makes this node's identity durable, and opens the log.

@@ -57,6 +57,10 @@ func (n *member) applied() (at host.State, heap host.Heap) {
 	n.memory.with(func(s *memory) {
 		at.DataBytes, heap = max(at.DataBytes, s.gauge.Bytes), s.heap
 	})
+	heap.Own = int64(at.DataBytes)
+	if seen := n.seen.Load(); seen != nil {
+		heap.Own += seen.logBytes
+	}
 	return at, heap
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/goroutine"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -32,6 +33,8 @@ type Node struct {
 	faults  *faults.Faults // nil without Config.Faults
 	aside   sync.WaitGroup // entering a cluster, and the end of a failure
 
+	appliers goroutine.Group // may run the program's code for the applier; see isReentrant
+
 	leaderTerm    atomic.Uint64 // the last term in which this node knew the leader
 	leaderChanges atomic.Uint64
 	leadership    atomic.Pointer[leadership]
@@ -39,6 +42,9 @@ type Node struct {
 	active  atomic.Pointer[member] // member, for the paths that must not take mu
 	id      atomic.Uint64          // see ID
 	removed atomic.Bool            // the identity says that this node was removed
+
+	left     chan struct{} // closed by markLeft; see Left
+	markLeft func()
 
 	savingIdentity sync.Mutex // held while the identity file is written; lock it before mu
 
@@ -88,6 +94,8 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	n.leadership.Store(&leadership{changed: make(chan struct{})})
 	n.endCheck = sync.OnceFunc(func() { close(n.checked) })
 	n.id.Store(config.ID)
+	n.left = make(chan struct{})
+	n.markLeft = sync.OnceFunc(func() { close(n.left) })
 	n.pending = pending{now: n.now}
 	if config.Faults {
 		n.faults = faults.New(config.ID, n.deliver, config.Witness)

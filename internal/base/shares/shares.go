@@ -17,6 +17,8 @@ var (
 	StoreHeap   = Share{2, 3} // from here on, writes are refused
 	ServiceHeap = Share{1, 2} // the same for a service, whose snapshot may copy its state
 	TightHeap   = Share{1, 3} // from here on, frozen states must be short-lived
+	// While the data and the log of a node in another program are below this, writes are accepted.
+	EmbeddedNode = Share{1, 16}
 
 	// The state.
 	StoreData     = Share{1, 4} // the default of --max-data-bytes

@@ -149,6 +149,7 @@ const (
 	CodeDraining       Code = "draining"
 	CodeBootstrapping  Code = "bootstrapping"
 	CodeQuarantined    Code = "quarantined"
+	CodeReentrant      Code = "reentrant_call" // made by the program's code that the node is running
 	CodeOutcomeUnknown Code = "outcome_unknown"
 	CodeValueTooLarge  Code = "value_too_large" // more than one message between nodes may carry
 )

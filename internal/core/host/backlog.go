@@ -6,7 +6,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// backlog has the sizes of the entries that are appended but not applied, oldest first.
+// backlog has the sizes of appended entries, oldest first, until they are applied or compacted.
 type backlog []backlogMark
 
 // backlogMark is the size of the entries of one write, which end at an index.

@@ -24,7 +24,8 @@ type Host struct {
 	catchingUp []raft.NodeID // followers for which this leader retains its log
 
 	unapplied      backlog
-	snapshotBehind bool // see Events
+	inMemory       backlog // the log
+	snapshotBehind bool    // see Events
 
 	callers    callers
 	admin      admin
@@ -265,6 +266,7 @@ func (h *Host) Ready(now uint64) (Effects, bool) {
 	h.takeAnswers(&fx)
 	h.resumeWoken()
 	h.unapplied.add(fx.Append.Entries, entryOverhead)
+	h.inMemory.add(fx.Append.Entries, entryOverhead)
 	if fx.Append.Snapshot != nil {
 		h.received = fx.Append
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // Heap is how much of its memory a node uses, in bytes.
@@ -16,6 +17,10 @@ type Heap struct {
 	// Counted means that the quota counts the memory of the data, and that a snapshot does not copy
 	// the state. That is true of the store, and not of a service.
 	Counted bool
+	// Shared means that the node runs inside another program, whose heap is a part of Live.
+	Shared bool
+	// Own is the size of the node's data and of its log in memory.
+	Own int64
 }
 
 // MaxLive returns the size at which the live heap is low on memory, or 0 if that is not known. The
@@ -35,8 +40,12 @@ func (h Heap) Low() bool { return h.Limit > 0 && h.Live >= h.MaxLive() }
 func (h Heap) Tight() bool { return h.Limit > 0 && h.Live >= shares.TightHeap.Of(h.Limit) }
 
 // Full reports whether the node must refuse writes, as with a full disk. An operator who has turned
-// the quota off gets only a warning.
-func (h Heap) Full(s *api.Settings) bool { return h.Low() && s.MaxDataBytes > 0 }
+// the quota off gets only a warning. So does a heap that the surrounding program has filled.
+func (h Heap) Full(s *api.Settings) bool { return h.Low() && s.MaxDataBytes > 0 && !h.isForeign() }
+
+// isForeign reports whether the node has so small a part in the heap that refusing writes would not
+// relieve it.
+func (h Heap) isForeign() bool { return h.Shared && h.Own < shares.EmbeddedNode.Of(h.Limit) }
 
 // nearQuota reports whether so many bytes are 80 % of the quota or more.
 func nearQuota(bytes, quota uint64) bool { return quota > 0 && bytes >= quota-quota/5 }
@@ -61,6 +70,10 @@ func (h Heap) Warning(s *api.Settings) string {
 		return h.describe() + ": this node rejects writes that add data, and resumes automatically. " +
 			"Remove data, or give the node more memory; max_data_bytes (" + words.Size(s.MaxDataBytes) +
 			") may be too high for it"
+	case s.MaxDataBytes > 0:
+		return h.describe() + ", but the node's data and log take only " + words.Size(uint64(h.Own)) +
+			". It accepts writes until they take " + words.Size(uint64(shares.EmbeddedNode.Of(h.Limit))) +
+			". Reduce the heap of the surrounding program, or give the process more memory"
 	}
 	return h.describe() + ", and max_data_bytes is 0: nothing stops it from running out of memory. " +
 		"Remove data or give the node more memory, and set max_data_bytes"
@@ -93,4 +106,17 @@ func (v *View) addMemoryWarnings(s *api.Status) {
 	if v.Heap.Low() && at.SettingsSet { // otherwise the message would give the quota as 0
 		s.Warn(warning.MemoryLow, v.Heap.Warning(&at.Settings))
 	}
+}
+
+// Loaded records the entries that the node has read from its disk at the start.
+func (h *Host) Loaded(entries []raft.Entry) {
+	for i := range entries { // one at a time, because the entries of one call are released together
+		h.inMemory.add(entries[i:i+1], entryOverhead)
+	}
+}
+
+// LogBytes returns the size of the log in memory, to within about 1 MiB.
+func (h *Host) LogBytes(s *raft.Status) int64 {
+	h.inMemory.removeUpTo(s.FirstIndex - 1)
+	return h.inMemory.bytesUpTo(s.LastIndex)
 }

@@ -4,7 +4,11 @@ package framework
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -119,4 +123,92 @@ func BenchmarkServiceWrite(b *testing.B) {
 		_, err := add.Call(ctx, nodes[leader], n)
 		return err
 	})
+}
+
+// BenchmarkBatch compares one producer's batches with commands that it packs by hand. An op is a
+// command.
+func BenchmarkBatch(b *testing.B) {
+	const size, commandBytes = 512, 128
+	commands := slices.Repeat([][]byte{make([]byte, commandBytes)}, size)
+	for name, propose := range map[string]func(*drystone.Log) error{
+		"batch": func(log *drystone.Log) error {
+			_, err := log.ProposeBatch(context.Background(), "", commands)
+			return err
+		},
+		"packed": func(log *drystone.Log) error {
+			_, err := log.Propose(context.Background(), slices.Concat(commands...))
+			return err
+		},
+	} {
+		b.Run(name, func(b *testing.B) {
+			var logs []*drystone.Log
+			leader := startThree(b, func(o drystone.Options) *drystone.Node {
+				log, err := openLoop(b, o, func(*drystone.Log, *drystone.Entry) {})
+				if err != nil {
+					b.Fatal(err)
+				}
+				logs = append(logs, log)
+				return log.Node()
+			})
+			benchmarkWrites(b, 1, func(_ context.Context, n int) error {
+				if n%size != 0 {
+					return nil
+				}
+				return propose(logs[leader])
+			})
+		})
+	}
+}
+
+// BenchmarkWriteBesideSnapshot reports the longest write at a node with 500,000 keys, while it
+// saves one snapshot for each op. Run it with -benchtime 3x.
+func BenchmarkWriteBesideSnapshot(b *testing.B) {
+	for _, kind := range []string{"save", "freeze"} {
+		b.Run(kind, func(b *testing.B) {
+			log, err := drystone.OpenLog(drystone.Options{
+				Dir: b.TempDir(), Flags: []string{"--snapshot-entries=1"},
+			})
+			if err != nil {
+				b.Fatal(err)
+			}
+			defer log.Close()
+			if kind == "freeze" {
+				log.UseFreeze()
+			}
+			go applyToKeys(log, 500_000)
+			if err := log.Sync(b.Context()); err != nil {
+				b.Fatal(err)
+			}
+			var longest time.Duration
+			for b.Loop() {
+				for index := log.Node().Status().Applied; log.Node().Status().SnapshotIndex <= index; {
+					began := time.Now()
+					if _, err := log.Propose(b.Context(), []byte("key")); err != nil {
+						b.Fatal(err)
+					}
+					longest = max(longest, time.Since(began))
+				}
+			}
+			b.ReportMetric(longest.Seconds()*1000, "longest-write-ms")
+		})
+	}
+}
+
+// applyToKeys is the loop of a program whose state is a Go map, which it saves as JSON.
+func applyToKeys(log *drystone.Log, keys int) {
+	values := map[string]string{}
+	for i := range keys {
+		values["key-"+strconv.Itoa(i)] = "value-" + strconv.Itoa(i)
+	}
+	for e := range log.Committed() {
+		switch {
+		case e.Save != nil:
+			_ = json.NewEncoder(e.Save).Encode(values)
+		case e.Freeze != nil:
+			view := maps.Clone(values)
+			e.Freeze(func(w io.Writer) error { return json.NewEncoder(w).Encode(view) })
+		default:
+			values[string(e.Command)] = "changed"
+		}
+	}
 }

@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"jobs":            func() { program().Main() },
 		"killed-in-batch": killInBatch,
+		"fills-heap":      fillHeap,
 		"votes": func() { // a file in its directory says which release it is
 			if _, err := os.Stat("old"); err == nil {
 				release(1).Main()

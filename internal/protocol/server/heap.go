@@ -12,7 +12,7 @@ import (
 const heapEvery = 100 * time.Millisecond
 
 // watchHeap reports the size of the heap to the node until the server stops, and closes the guard.
-func (s *Server) watchHeap(guard *memory.Guard) {
+func (s *Server) watchHeap(guard *memory.Guard, shared bool) {
 	defer guard.Close()
 	poll := time.NewTicker(heapEvery)
 	defer poll.Stop()
@@ -23,7 +23,7 @@ func (s *Server) watchHeap(guard *memory.Guard) {
 		case <-poll.C:
 			live, limit := guard.Usage(s.maxHeapBytes.Load())
 			s.heapBytes.Store(uint64(live))
-			s.maxHeapBytes.Store(s.node.SetHeap(host.Heap{Live: live, Limit: limit}))
+			s.maxHeapBytes.Store(s.node.SetHeap(host.Heap{Live: live, Limit: limit, Shared: shared}))
 		}
 	}
 }

@@ -60,6 +60,10 @@ type Config struct {
 	// only if the process is nothing but this node.
 	FitCollector bool
 
+	// Embedded means that the node runs inside another program. Most of the heap may then be that
+	// program's (host.Heap.Shared), and the server stops when the node is removed from its cluster.
+	Embedded bool
+
 	// Backup configures the continuous backup. There is none if its Folder is empty.
 	Backup backup.Options
 
@@ -218,8 +222,8 @@ func Start(c Config) (*Server, error) {
 	if len(c.QueueMetrics) > 0 {
 		go s.queues.poll()
 	}
-	go s.watchHeap(memory.NewGuard(c.FitCollector))
-	go s.run(served)
+	go s.watchHeap(memory.NewGuard(c.FitCollector), c.Embedded)
+	go s.run(served, c.Embedded)
 	return s, nil
 }
 
@@ -254,7 +258,7 @@ func (s *Server) Loaded() <-chan struct{} { return s.loaded }
 func (s *Server) Done() <-chan struct{} { return s.done }
 
 // Err returns the failure that stopped the server: a *LoadError, a *ListenError, or the node's
-// fatal error. It returns nil while the server runs, and if Close stopped it.
+// fatal error or removal. It returns nil while the server runs, and if Close stopped it.
 func (s *Server) Err() error {
 	select {
 	case <-s.done:
@@ -290,8 +294,9 @@ const trimEvery = time.Second
 const healthEvery = 250 * time.Millisecond
 
 // run loads the node's data, and does periodic work until the server stops. It stops the server if
-// loading, the node or the HTTP listener fails.
-func (s *Server) run(served <-chan error) {
+// loading, the node or the HTTP listener fails, and with stopIfRemoved after the node's removal.
+func (s *Server) run(served <-chan error, stopIfRemoved bool) {
+	var left <-chan struct{} // set after the load, so that a removed node starts and then stops
 	loaded := make(chan error, 1)
 	go func() { loaded <- s.node.Load() }()
 	poll := time.NewTicker(trimEvery)
@@ -311,6 +316,12 @@ func (s *Server) run(served <-chan error) {
 			}
 			close(s.loaded)
 			loaded = nil
+			if stopIfRemoved {
+				left = s.node.Left()
+			}
+		case <-left:
+			s.fail(s.node.Removal())
+			return
 		case <-s.node.Done():
 			s.fail(s.node.Err())
 			return

@@ -48,6 +48,9 @@ func (f *front) app(c operation.Description, body, timeout string) answer {
 
 var callScenes = []scene{
 	{"not_ready", fine, func(f *front) answer { return f.app(take, `"jobs"`, "100ms") }},
+	{"reentrant_call", refusing(api.CodeReentrant), func(f *front) answer {
+		return f.app(take, `"jobs"`, "1s")
+	}},
 	{"application_bad_body", fine, func(f *front) answer { return f.app(take, "", "1s") }},
 	{"application_refused", fine, func(f *front) answer {
 		lost := take

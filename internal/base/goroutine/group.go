@@ -1,0 +1,56 @@
+// Package goroutine finds out whether the calling goroutine is one of a few long-lived ones. A node
+// uses it to refuse a call that would wait for the very goroutine that makes it.
+package goroutine
+
+import (
+	"bytes"
+	"runtime"
+	"slices"
+	"sync"
+)
+
+// Group is a set of goroutines. The zero Group is empty. It is safe for concurrent use.
+type Group struct {
+	members sync.Map // the keys are the results of currentID
+}
+
+// Run calls f. Until f returns, the calling goroutine is a member of the group. The goroutines that
+// it starts are not.
+func (g *Group) Run(f func()) {
+	id := currentID()
+	g.members.Store(id, nil)
+	defer g.members.Delete(id)
+	callMarked(f)
+}
+
+// HasCurrent reports whether the calling goroutine is a member. It allocates nothing for a
+// goroutine that is in no group, unless its stack is very deep.
+func (g *Group) HasCurrent() bool {
+	// The ID takes microseconds and a global lock, so first look for the frame of Run on the stack.
+	var frames [64]uintptr
+	n := runtime.Callers(2, frames[:])
+	if n < len(frames) && !slices.Contains(frames[:n], marker) {
+		return false
+	}
+	_, found := g.members.Load(currentID())
+	return found
+}
+
+// callMarked calls f with marker on its stack.
+//
+//go:noinline
+func callMarked(f func()) { f() }
+
+// marker is the return address in callMarked.
+var marker = func() uintptr {
+	var caller [1]uintptr
+	callMarked(func() { runtime.Callers(2, caller[:]) })
+	return caller[0]
+}()
+
+// currentID returns the calling goroutine's number, from a trace that begins "goroutine 17 ".
+func currentID() string {
+	var trace [64]byte
+	words := bytes.Fields(trace[:runtime.Stack(trace[:], false)])
+	return string(words[1])
+}
