@@ -1,8 +1,11 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/storage"
 )
 
 // joinNonVoter starts a non-voter, and waits until it has caught up.
@@ -124,6 +128,10 @@ func TestNonVoterKeepsItsRoleUntilPromoted(t *testing.T) {
 	if waitRole(n, true).Incarnation == before {
 		t.Error("the damaged directory was not replaced")
 	}
+	n.WaitStatus("its repair has ended", func(api.Status) bool {
+		_, err := os.Stat(filepath.Join(n.Dir, storage.RepairName))
+		return errors.Is(err, os.ErrNotExist)
+	})
 
 	replace := func(flags ...string) {
 		n.Kill()
@@ -203,4 +211,15 @@ func TestNonVoterNeverFoundsACluster(t *testing.T) {
 	if got := items(t, n.URL(), "s"); !slices.Equal(got, []string{"x"}) {
 		t.Errorf("the recovered cluster has %q", got)
 	}
+}
+
+func TestNonVoterThatWaitsIsAddedByName(t *testing.T) {
+	c := proc.Start(t, proc.Options{Nodes: 1})
+	n := c.Add("--join", "--non-voter", "--name", "replica")
+	n.Start()
+	n.WaitServing()
+	wantOutput(t, c.Node(1), "", "member", "add", "2", n.Peer)
+	waitRole(n, true)
+	wantOutput(t, c.Node(1), "is now a voter", "member", "promote", "replica")
+	waitRole(n, false)
 }

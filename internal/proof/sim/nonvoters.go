@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -51,7 +52,10 @@ func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 		if !members.IsMember(was.Members, uint64(id)) {
 			w.reachIf(r.nonVoter, markNonVoterReplaced)
 			r.nonVoter = r.nonVoter || c.directory(now, id).nonVoter && !r.promoted
-			w.reachIf(r.nonVoter, markNonVoter)
+			if r.nonVoter {
+				w.reach(markNonVoter)
+				w.challengeRole(id)
+			}
 		}
 		if r.nonVoter && now.IsVoter(id) {
 			if !r.asked {
@@ -59,6 +63,7 @@ func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 			}
 			w.reach(markNonVoterPromoted)
 			r = role{promoted: true}
+			w.challengeRole(id)
 		}
 		c.roles[id] = r
 		if held, _ := now.Roster.Holder(uint64(id)); held.NonVoter != r.nonVoter {
@@ -66,6 +71,29 @@ func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 				held.NonVoter, r.nonVoter)
 		}
 	}
+}
+
+// challengeRole soon promotes, replaces or damages a member whose role has just been set. Among all
+// members and faults, chance alone would seldom pick that one.
+func (w *world) challengeRole(id raft.NodeID) {
+	r := &w.operators.random
+	w.disturb(r.spread(2*second), func() {
+		machines, l := w.machinesOf(w.check.latest()), w.leader()
+		at := slices.IndexFunc(machines, func(h *server) bool { return h.id == id })
+		if at < 0 || l == nil {
+			return
+		}
+		switch h := machines[at]; {
+		case w.plan.every[faultRot] > 0 && r.below(2) == 0:
+			w.strike(faultRot, h)
+		case !w.strikes(churn):
+		case w.check.roles[id].nonVoter && r.below(2) == 0:
+			l.asked(api.AdminRequest{Op: api.AdminPromote, Node: uint64(id)}, 3000)
+		case r.below(2) == 0:
+			w.wipe(h)
+			l.asked(api.AdminRequest{Op: api.AdminReplace, Node: uint64(id)}, 3000)
+		}
+	})
 }
 
 // checkNonVoterVersion checks a configuration that a leader appends. The leader has applied the
