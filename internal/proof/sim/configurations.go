@@ -203,6 +203,7 @@ func (c *checker) decide(h *server, at raft.Position) {
 	if !slices.Equal(f.Voters, voters) || was.Joint() && f.Joint() {
 		h.fail(oneChange, "commits %v at entry %d, after %v", f.Members, at.Index, was.Members)
 	}
+	c.rosterMoves(was, f, at.Index)
 	for _, id := range f.All() {
 		w.reachIf(slices.Contains(f.Next, id) && slices.Contains(was.Learners, id), markPromoted)
 		before, _ := was.Roster.Holder(uint64(id))
@@ -218,7 +219,6 @@ func (c *checker) decide(h *server, at raft.Position) {
 		w.reach(markLeaderRemoved)
 	}
 	c.meant(was, f, at.Index)
-	c.rosterMoves(was, f, at.Index)
 	c.checkRoles(was, f, at.Index)
 	c.decided = append(c.decided, decided{at.Index, f})
 	w.trace.line(h, "the members are %v", f.Members)
