@@ -4,7 +4,7 @@ package framework
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/gob"
 	"fmt"
 	"io"
 	"maps"
@@ -194,7 +194,7 @@ func BenchmarkWriteBesideSnapshot(b *testing.B) {
 	}
 }
 
-// applyToKeys is the loop of a program whose state is a Go map, which it saves as JSON.
+// applyToKeys is the loop of a program whose state is a Go map, which it saves with gob.
 func applyToKeys(log *drystone.Log, keys int) {
 	values := map[string]string{}
 	for i := range keys {
@@ -203,10 +203,10 @@ func applyToKeys(log *drystone.Log, keys int) {
 	for e := range log.Committed() {
 		switch {
 		case e.Save != nil:
-			_ = json.NewEncoder(e.Save).Encode(values)
+			_ = gob.NewEncoder(e.Save).Encode(values)
 		case e.Freeze != nil:
 			view := maps.Clone(values)
-			e.Freeze(func(w io.Writer) error { return json.NewEncoder(w).Encode(view) })
+			e.Freeze(func(w io.Writer) error { return gob.NewEncoder(w).Encode(view) })
 		default:
 			values[string(e.Command)] = "changed"
 		}
