@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
 
@@ -56,6 +57,10 @@ var (
 	// ErrPanicked means that the operation panicked. Nothing was changed.
 	ErrPanicked = client.ErrPanicked
 )
+
+// ErrRemoved matches the error of [Node.Wait] after the node was removed from its cluster. Its data
+// directory cannot join again; a node with an empty directory and [Options.Join] can.
+var ErrRemoved = node.ErrRemoved
 
 // newRefusal converts an operation's error to the form in which replies store it, or returns nil if
 // there is no error. Stored replies are hashed, so the conversion must not change.

@@ -86,7 +86,7 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Wait blocks until the node has stopped. It returns nil after [Node.Close], and otherwise the
 // error that stopped the node, such as a disk failure, a worker's error, or its removal from the
-// cluster. A removed node stops again at once after each start.
+// cluster ([ErrRemoved]). A removed node stops again at once after each start.
 func (n *Node) Wait() error {
 	<-n.server.Done()
 	select {

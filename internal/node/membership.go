@@ -62,10 +62,19 @@ func (n *Node) carryOut() (fx host.MembershipEffects) {
 // its part in it. The node then refuses all calls. Removal has the reason.
 func (n *Node) Left() <-chan struct{} { return n.left }
 
+// ErrRemoved matches every error of Removal.
+var ErrRemoved = errors.New("the node was removed from its cluster")
+
+// removalError is the reason that the node's identity stores.
+type removalError string
+
+func (e removalError) Error() string { return string(e) }
+func (e removalError) Unwrap() error { return ErrRemoved }
+
 // Removal returns an error that describes the node's removal from its cluster, or nil.
 func (n *Node) Removal() error {
 	if why := n.identity().Removed; why != "" {
-		return errors.New(why)
+		return removalError(why)
 	}
 	return nil
 }

@@ -142,7 +142,10 @@ func (p *Plan) warnOfSettings() {
 		p.Warnings = append(p.Warnings, "--unsafe-no-fsync: a power failure can lose acknowledged writes")
 	}
 	if in.insecureBind && !in.isSecure() {
-		p.Warnings = append(p.Warnings,
-			"--insecure-bind: anyone who can reach these addresses can read and write")
+		exposed := "who can reach these addresses"
+		if in.Listener != nil && in.HTTP == "" { // the listener may have TLS of its own
+			exposed = "whom Options.Listener accepts"
+		}
+		p.Warnings = append(p.Warnings, "--insecure-bind: anyone "+exposed+" can read and write")
 	}
 }

@@ -73,6 +73,10 @@ func (h *Host) addProbed(x *execution, found Probe) {
 		h.reconfigure(x, func(string, uint64) bool { return found.Connected })
 	case found.Hello.Incarnation == "":
 		verdict = h.unreachable(q)
+	case h.isMember(found.Hello) && (q.Name == "" || q.Name == found.Hello.Name):
+		// Its join request changes nothing, and is answered like a repeated one.
+		h.config.Membership(func(m *Membership) { x.request = m.joinRequestOf(found.Hello) })
+		h.reconfigure(x, func(string, uint64) bool { return true })
 	default:
 		verdict = members.Refuse(api.CodeBadRequest, "the node at %s is not waiting to be added. A "+
 			"waiting node is started with --join and without --cluster; a node with both joins by itself",
@@ -81,6 +85,13 @@ func (h *Host) addProbed(x *execution, found Probe) {
 	if verdict != nil {
 		x.end(verdict.Reply())
 	}
+}
+
+// isMember reports whether the directory of a peer belongs to a member.
+func (h *Host) isMember(peer wire.Hello) bool {
+	current := h.replica.Status().Members
+	holder, _ := members.RosterOf(current).Holder(peer.Node)
+	return holder.Incarnation == peer.Incarnation && members.IsMember(current, peer.Node)
 }
 
 // admission turns a request to add a waiting node into the join request of that node.

@@ -46,7 +46,10 @@ func (m *Membership) known(now, node uint64) Contact {
 	if node == m.self.Identity.Node {
 		h = &m.config.Hello
 	}
-	held, _ := m.self.Applied.Roster.Holder(node)
+	held, isApplied := m.self.Applied.Roster.Holder(node)
+	if !isApplied && m.self.InForce != nil { // it has just been added
+		held, _ = m.self.InForce.Roster.Holder(node)
+	}
 	return Contact{
 		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: cmp.Or(c.http, h.HTTP),
 		RESP: h.RESP, Connected: c.connected, QuietMs: now - min(now, c.heardMs),

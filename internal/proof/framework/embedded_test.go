@@ -23,7 +23,8 @@ func wantRemoved(t *testing.T, n *drystone.Node) {
 	go func() { stopped <- n.Wait() }()
 	until(t, "the removed node stops", func() bool { return len(stopped) > 0 })
 	err, health := <-stopped, n.Status().Health
-	if !strings.Contains(fmt.Sprint(err), "node 3 was removed") || health != "quarantined" {
+	if !errors.Is(err, drystone.ErrRemoved) || health != "quarantined" ||
+		!strings.Contains(fmt.Sprint(err), "node 3 was removed") {
 		t.Errorf("Wait returns %v, and the health is %s", err, health)
 	}
 }

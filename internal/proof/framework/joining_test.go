@@ -153,7 +153,14 @@ func TestJoinWaitsUntilAdded(t *testing.T) {
 		if refusal != nil || m.Added != 2 || m.IDOf("three") != 2 || m.IDOf("one") != 1 {
 			t.Fatalf("%+v, %v", m, refusal)
 		}
+		if peer := m.Members[1].Peer; peer != third.Peer {
+			t.Errorf("the new member has the address %q, not %q", peer, third.Peer)
+		}
 		j.awaitVoter(named, 2, "three")
+	}
+	founderPeer := founder.Status().Members[0].Peer
+	if m, refusal := j.addMember(n, 0, founderPeer); refusal != nil || m.Added != 1 {
+		t.Errorf("adding the founder: %+v, %v", m, refusal)
 	}
 	named.Close()
 	j.awaitVoter(j.start(&third), 2, "three")
