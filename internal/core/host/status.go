@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -158,6 +159,7 @@ func (v *View) Members(of raft.Members) (rows []api.MemberStatus) {
 	for _, id := range of.All() {
 		row := v.Member(of, id)
 		held, _ := roster.Holder(row.ID)
+		row.Peer = cmp.Or(row.Peer, held.Peer) // a member that was just added has no contact yet
 		row.Name = held.Name
 		row.NonVoter = held.NonVoter
 		rows = append(rows, row)

@@ -46,10 +46,7 @@ func (m *Membership) known(now, node uint64) Contact {
 	if node == m.self.Identity.Node {
 		h = &m.config.Hello
 	}
-	held, isApplied := m.self.Applied.Roster.Holder(node)
-	if !isApplied && m.self.InForce != nil { // it has just been added
-		held, _ = m.self.InForce.Roster.Holder(node)
-	}
+	held, _ := m.self.Applied.Roster.Holder(node)
 	return Contact{
 		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: cmp.Or(c.http, h.HTTP),
 		RESP: h.RESP, Connected: c.connected, QuietMs: now - min(now, c.heardMs),
