@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -55,7 +56,7 @@ func (c *Client) AddMember(ctx context.Context, id uint64, peer string) (Members
 	if err != nil {
 		return Members{}, err
 	}
-	return c.members(ctx, http.MethodPost, "/v1/members", body)
+	return c.addMember(ctx, body)
 }
 
 // AddNamedMember is like AddMember with the ID 0, but fails unless the node that waits at the peer
@@ -65,7 +66,26 @@ func (c *Client) AddNamedMember(ctx context.Context, name, peer string) (Members
 	if err != nil {
 		return Members{}, err
 	}
-	return c.members(ctx, http.MethodPost, "/v1/members", body)
+	return c.addMember(ctx, body)
+}
+
+// addMember sends a request to add a member. Up to release 0.5, a node refuses a body without a
+// node ID as invalid, with one of two messages; the cause is then its release.
+func (c *Client) addMember(ctx context.Context, body []byte) (Members, error) {
+	m, err := c.members(ctx, http.MethodPost, "/v1/members", body)
+	var e *Error
+	if !errors.As(err, &e) || e.Status != http.StatusBadRequest {
+		return m, err
+	}
+	if strings.Contains(e.Detail, `"name"; this object accepts id and peer`) ||
+		strings.Contains(e.Detail, "id is 0; it must be an integer of at least 1") {
+		e.Code = codeNeedsUpgrade
+		e.Title = "Operation not supported by all nodes"
+		e.Detail = "Adding a node without an ID needs cluster version 7, but the node that received " +
+			"the request runs an older release."
+		e.Next = "Upgrade all nodes, or add the node by its ID."
+	}
+	return m, err
 }
 
 // PromoteMember promotes a learner or non-voter that has caught up to a voter.
