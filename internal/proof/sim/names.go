@@ -36,11 +36,16 @@ type naming struct {
 	random    random // its own, so that the other draws of a seed stay as they are
 }
 
-// drawNaming draws the flags of a new machine, in three seeds of five. A machine that replaces
-// another usually takes its name, and some other machines take a removed or any machine's.
+// hasNames reports whether a run has names and waiting nodes. Three seeds of five do.
+func (w *world) hasNames() bool {
+	return w.story == nil && w.Options.Scenario == "" && w.Options.Seed%5 < 3
+}
+
+// drawNaming draws the flags of a new machine. A machine that replaces another usually takes its
+// name, and some other machines take a removed or any machine's.
 func (h *server) drawNaming() {
 	w, n := h.world, &h.naming
-	if w.story != nil || w.Options.Scenario != "" || w.Options.Seed%5 >= 3 {
+	if !w.hasNames() {
 		return
 	}
 	n.random = random{w.Options.Seed<<32 + uint64(h.index)}
@@ -136,6 +141,28 @@ func (o *operators) addWaiting(h *server) {
 			}
 		})
 	}
+}
+
+// replaceNamed now and then asks to replace a named member, and wipes its machine a little later.
+// If the replacement is committed by then, only a dial of the vacant ID can find the new directory.
+func (o *operators) replaceNamed(r *random) {
+	w := o.world
+	w.disturb(r.spread(8*second), func() {
+		o.replaceNamed(r)
+		if !w.founded() {
+			return
+		}
+		all := w.machinesOf(w.check.latest())
+		if len(all) < 2 {
+			return
+		}
+		h, asked := pick(r, all...), pick(r, all...)
+		if h.naming.name == "" || h.disks.shelf != nil || !asked.up || !w.strikes(churn) {
+			return
+		}
+		asked.asked(api.AdminRequest{Op: api.AdminReplace, Node: uint64(h.id)}, 3000)
+		w.disturb(r.between(0, 2*second), func() { w.wipe(h) })
+	})
 }
 
 // ownersOf returns the newest entry of each member and each vacant ID, by its name.

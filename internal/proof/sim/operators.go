@@ -23,6 +23,9 @@ func (o *operators) start() {
 	o.size = pick(&o.random, w.plan.nodes, w.plan.nodes, 2) // of two, each is needed
 	if w.plan.churn > 0 {
 		w.disturb(o.random.spread(w.plan.churn), w.onChurn)
+		if w.hasNames() {
+			o.replaceNamed(&random{w.Options.Seed << 33})
+		}
 	}
 	for _, h := range w.hosts {
 		if w.plan.every[faultSetBack] > 0 {
