@@ -127,7 +127,9 @@ func (h *server) takeFromShelf() {
 		x.shelf = nil // the new one is a member: the old one is not missed
 		return
 	}
-	if h.naming.waits && !r.rolledBack && h.world.isExpected(h, h.world.check.latest()) {
+	// A joint configuration still needs the vote of the directory that it replaces.
+	latest := h.world.check.latest()
+	if h.naming.waits && !r.rolledBack && h.world.isExpected(h, latest) && !latest.Joint() {
 		x.shelf = nil // the members must find the new one
 		return
 	}
