@@ -17,7 +17,7 @@ import (
 // keeps its log, and retries the snapshot until a later write has fixed the state.
 //
 // The snapshots of an External machine do not run the encoder. Only transfers and backups do, and
-// those are retried by the snapshot sender and by whoever wants the backup.
+// the snapshot sender and the caller of the backup retry those.
 
 // externalWarningMs is how long the warning of an External machine outlasts the failed attempt. No
 // further attempt may come, for example if the follower that needed the state was removed.
