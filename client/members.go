@@ -62,7 +62,7 @@ func (c *Client) AddMember(ctx context.Context, id uint64, peer string) (Members
 // AddNamedMember is like AddMember with the ID 0, but fails unless the node that waits at the peer
 // address has this name. It needs cluster version 7.
 func (c *Client) AddNamedMember(ctx context.Context, name, peer string) (Members, error) {
-	body, err := json.Marshal(map[string]string{"name": name, "peer": peer})
+	body, err := json.Marshal(map[string]any{"id": 0, "name": name, "peer": peer})
 	if err != nil {
 		return Members{}, err
 	}

@@ -67,8 +67,8 @@ func (x *Exchange) readNewMember(q *api.AdminRequest) bool {
 	switch invalid := members.CheckName(q.Name); {
 	case q.Name != "" && invalid != nil:
 		return x.Failf(gateway.CodeBadRequest, "The name %s %v.", words.Quote(q.Name), invalid)
-	case q.Name != "" && hasID:
-		return x.Failf(gateway.CodeBadRequest, "The body has both id and name; send only one of them.")
+	case q.Name != "" && q.Node != 0:
+		return x.Failf(gateway.CodeBadRequest, "The body has a name, so its id must be 0.")
 	case q.Name == "" && !hasID:
 		return x.Failf(gateway.CodeBadRequest, `The field id is missing; send a body such as `+
 			`{"id":4,"peer":"10.0.0.4:12379"}.`)

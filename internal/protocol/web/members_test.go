@@ -73,7 +73,7 @@ func TestMembers(t *testing.T) {
 			api.AdminRequest{Op: api.AdminAdd, Node: 4, Peer: "h:1"}},
 		{"POST", "/v1/members", `{"id":0,"peer":"h:1"}`,
 			api.AdminRequest{Op: api.AdminAdd, Peer: "h:1"}},
-		{"POST", "/v1/members", `{"name":"a","peer":"h:1"}`,
+		{"POST", "/v1/members", `{"id":0,"name":"a","peer":"h:1"}`,
 			api.AdminRequest{Op: api.AdminAdd, Name: "a", Peer: "h:1"}},
 		{"POST", "/v1/members/4/promote", "", api.AdminRequest{Op: api.AdminPromote, Node: 4}},
 		{"POST", "/v1/members/4/replace", "", api.AdminRequest{Op: api.AdminReplace, Node: 4}},
