@@ -62,7 +62,7 @@ test: ## the unit tests, and a sample of the simulator and of real clusters; nee
 test-slow: ## the rest: the simulator, real clusters, old releases, docs, examples, the race detector, the browser
 	@$(SUITE) long slow race browser
 
-test-heavy: ## before a release: installing without a clone, a second build, the largest requests that the settings allow, more rollbacks
+test-heavy: ## before a release: installing without a clone, a second build, arm64 under qemu, the largest requests that the settings allow, more rollbacks
 	@$(SUITE) heavy
 
 race: ## all packages that start goroutines, with the race detector; needs a C compiler

@@ -20,7 +20,7 @@ sample="$sample|TestSeeds|TestScripts|TestCallJobQueue|TestLogLeaderStops|TestCo
 long="$sampled ./drystonetest ./internal/core/etcdraft"
 long="$long $(printf './internal/proof/%s ' docs torture mutants seeds deploy)"
 # These slow tests take minutes of CPU time each, so only the heavy suite runs them.
-heavy='TestInstall|TestLargestOfTheSettings|TestReproducible'
+heavy='TestARM64|TestInstall|TestLargestOfTheSettings|TestReproducible'
 # The slow suite runs these for other releases, and one other test of a rollback for theirs.
 heavy="$heavy|TestRollback03|TestRollbackRandom04"
 examples=$(ls -d examples/*/)
@@ -95,7 +95,10 @@ suite_slow() {
 	wait $running || result=1
 }
 
-suite_heavy() { TEST_SLOW=1 gotest -run "^($heavy)\$" $e2e ./internal/proof/deploy || result=1; }
+suite_heavy() {
+	TEST_SLOW=1 gotest -run "^($heavy)\$" $e2e ./internal/proof/deploy ./internal/proof/crossarch ||
+		result=1
+}
 
 # race runs tests with the race detector, which also turns on the deep checks of package raft.
 race() {
