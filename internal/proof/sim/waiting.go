@@ -241,7 +241,9 @@ func (c *clients) waiting(h *server, id api.RequestID) (must, may bool) {
 			continue
 		}
 		must = must || !a.answered && names(id)
-		out := c.world.truth.Fate(a.named, told).State != api.FateAbsent
+		// A fence of the assigned ID can precede the request, which then still waits under its key.
+		status := c.world.truth.Fate(a.named, told).State
+		out := status != api.FateAbsent && status != api.FateFenced
 		may = may || !a.answered || a.outcome == api.Unknown && !out
 	}
 	return must, may
