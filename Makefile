@@ -65,6 +65,11 @@ test-slow: ## the rest: the simulator, real clusters, old releases, docs, exampl
 test-heavy: ## before a release: installing without a clone, a second build, arm64 under qemu, the largest requests that the settings allow, more rollbacks
 	@$(SUITE) heavy
 
+test-hosts: ## the Debian package under a real systemd, and the image in podman; needs root, debootstrap, systemd-container, podman and crun; ONLY=Systemd
+	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./internal/proof/hosts
+
+.PHONY: test-hosts
+
 race: ## all packages that start goroutines, with the race detector; needs a C compiler
 	@$(SUITE) raceall
 

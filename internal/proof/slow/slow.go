@@ -21,6 +21,8 @@ import (
 const (
 	// slowVariable, if not empty, turns the slow suite on.
 	slowVariable = "TEST_SLOW"
+	// hostsVariable, if not empty, turns on the tests under a real systemd and container runtime.
+	hostsVariable = "TEST_HOSTS"
 	// completeVariable, if not empty, fails a test that lacks something. CI sets it.
 	completeVariable = "TEST_COMPLETE"
 	// optionalVariable lists, with commas, what may be missing even then.
@@ -35,6 +37,14 @@ func Only(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv(slowVariable) == "" {
 		skip(tb, "slow (make test-slow runs them)")
+	}
+}
+
+// OnHosts skips the test unless `make test-hosts` runs it, also in CI.
+func OnHosts(tb testing.TB) {
+	tb.Helper()
+	if os.Getenv(hostsVariable) == "" {
+		skip(tb, "on real hosts (make test-hosts runs them)")
 	}
 }
 
