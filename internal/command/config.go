@@ -60,7 +60,7 @@ func (a *App) fill(flags *pflag.FlagSet, environ []string) (
 			env[name] = value
 		}
 	}
-	known := map[string]bool{}
+	known := map[string]bool{a.env(containerSetting): true}
 	for _, setting := range clientSettings {
 		known[a.env(setting)] = true
 	}

@@ -17,7 +17,7 @@ import (
 func (a *App) devProgram() dev.Program {
 	return dev.Program{
 		Name: a.Name, BasePort: a.port() - 1, StopTimeout: stopTimeout, Examples: a.Try,
-		RESP: a.RESP != nil,
+		RESP: a.RESP != nil, ContainerDir: a.containerDevDir(),
 	}
 }
 
@@ -79,6 +79,9 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 				return err
 			}
 			o.NodeFlags = g.app.devNodeFlags(args)
+			if warning := g.app.devBindWarning(o.InsecureBind); warning != "" {
+				c.PrintErrln("warning:", warning)
+			}
 			switch {
 			case readyFD > 0:
 				return d.program.RunDetached(*o, readyFD, c.ErrOrStderr())
@@ -101,6 +104,8 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 		"distance between the port numbers of consecutive nodes, at least 3")
 	f.StringVar(&o.Engine, "engine", "", "Raft implementation: "+engines.String()+
 		" (default as in the previous run, or "+engines[0].Name+")")
+	f.BoolVar(&o.InsecureBind, "insecure-bind", false, "open the client ports on all interfaces, "+
+		"without TLS, for a container that publishes them with -p 127.0.0.1:PORT:PORT")
 	f.BoolVar(&o.Reset, "reset", false, "delete the data of previous runs first")
 	f.StringVar(&o.Record, "record", "", "record the cluster's events to this file for replay; "+
 		"compressed if the name ends in .gz")

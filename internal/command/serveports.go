@@ -14,6 +14,7 @@ func (s *running) listen(ctx context.Context, c *server.Config) (err error) {
 	if c.Listener, err = bind.Listen(ctx, "HTTP", c.HTTP, s.waits); err != nil {
 		return err
 	}
+	s.hintAtLoopback(c.Listener.Addr())
 	c.Node.AdvertiseHTTP = s.plan.Advertised(c.Node.AdvertiseHTTP, c.Listener.Addr().String())
 	if c.Node.PeerListener, err = s.listenForPeers(ctx); err != nil {
 		return err

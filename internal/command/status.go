@@ -62,7 +62,7 @@ A non-voter that is slow, full or down is only a warning.`,
 		},
 	}
 	c.Flags().BoolVar(&check, "check", false, "exit with status 1 unless the cluster is fully healthy")
-	return c
+	return withNodeFlag(g, c)
 }
 
 // clusterView is the state of the cluster, merged from the statuses of its nodes.

@@ -48,6 +48,9 @@ func (s *supervisor) banner(elapsed time.Duration, url string) string {
 		name, nodes[len(nodes)-1].ID, dirFlag))
 	line("processes", name+" dev status"+dirFlag)
 	line("stop", ctrlCHint+name+" dev down"+dirFlag)
+	if s.program.ContainerDir != "" {
+		fmt.Fprintf(&b, "\n  Run %s in this container: docker exec CONTAINER %[1]s status\n", name)
+	}
 	b.WriteByte('\n')
 	return b.String()
 }

@@ -43,8 +43,7 @@ func (c *Client) call(ctx context.Context, method, route string, result any) err
 		return failure.New("the dev cluster in %s does not respond", c.Dir)
 	}
 	if err != nil {
-		return failure.New("no dev cluster is running in %s", c.Dir).
-			WithNext("Start one with `drystone dev%s`.", c.program.dirFlag(c.Dir))
+		return c.program.notRunningError(c.Dir)
 	}
 	defer reply.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(reply.Body, 1<<20))

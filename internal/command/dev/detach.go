@@ -89,6 +89,9 @@ func (o Options) detachedArgs(dir string) []string {
 	if o.Engine != "" {
 		args = append(args, "--engine", o.Engine)
 	}
+	if o.InsecureBind {
+		args = append(args, "--insecure-bind")
+	}
 	if o.Reset {
 		args = append(args, "--reset")
 	}

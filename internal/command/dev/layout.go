@@ -22,6 +22,7 @@ import (
 const (
 	defaultNodes = 3
 	layoutFile   = "dev.json"
+	lockFile     = "dev.lock"
 )
 
 // Layout describes the nodes of a dev cluster, and is stored in dev.json. The next `dev` in that

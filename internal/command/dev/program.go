@@ -19,13 +19,23 @@ type Program struct {
 	StopTimeout time.Duration // how long a node may take to stop gracefully
 	RESP        bool          // its nodes can serve the Redis protocol
 
+	// ContainerDir is a directory in the volume of the container that runs the program, or "".
+	ContainerDir string
+
 	// Examples lists the sample commands that `dev` prints at startup, each as {label, command}.
 	// "URL" in a command is replaced by the URL of a node.
 	Examples [][2]string
 }
 
-// DefaultDir returns the directory of the cluster if --dir is not given.
-func (p Program) DefaultDir() string { return p.Name + "-data" }
+// DefaultDir returns the directory of the cluster if --dir is not given. In a container that is
+// ContainerDir, unless the user has mounted the usual directory.
+func (p Program) DefaultDir() string {
+	usual := p.Name + "-data"
+	if _, err := os.Stat(usual); err != nil && p.ContainerDir != "" {
+		return p.ContainerDir
+	}
+	return usual
+}
 
 // dirFlag returns " --dir DIR", to append to a command that a message suggests. It returns "" if
 // dir is the default directory.
@@ -60,7 +70,7 @@ func createDir(dir string) (string, error) {
 // lock locks the cluster's directory, so that only one supervisor runs in it. If another process
 // holds the lock, it fails without waiting.
 func (p Program) lock(dir string) (unlock func(), err error) {
-	path := filepath.Join(dir, "dev.lock")
+	path := filepath.Join(dir, lockFile)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, failure.New("%s: %s", path, words.File(err))

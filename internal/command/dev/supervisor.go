@@ -35,6 +35,8 @@ type Options struct {
 	Reset     bool     // delete the existing cluster's data before starting
 	Record    string   // file to record the cluster's events to; "" records nothing
 	NodeFlags []string // extra flags for every node's `serve` command
+
+	InsecureBind bool // the HTTP and RESP ports listen on all interfaces
 }
 
 // supervisor runs the nodes of a cluster as child processes.
@@ -45,6 +47,8 @@ type supervisor struct {
 	nodes   []*node
 	resp    map[uint64]string // the addresses of the Redis protocol, by node
 	console io.Writer         // output for the user; writes never block, even on a suspended terminal
+
+	insecureBind bool // see Options
 
 	down        chan struct{} // closed by `dev down`
 	downOnce    sync.Once
@@ -79,7 +83,7 @@ func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) err
 	}
 	s := &supervisor{
 		program: p, dir: dir, layout: layout, console: console, down: make(chan struct{}),
-		startFailed: make(chan error, 1),
+		startFailed: make(chan error, 1), insecureBind: o.InsecureBind,
 	}
 	return s.run(o, ready)
 }
@@ -164,7 +168,7 @@ func (s *supervisor) probePorts(ctx context.Context) error {
 	for _, spec := range s.layout.Nodes {
 		for _, p := range []struct{ purpose, address string }{
 			{fmt.Sprintf("peers of node %d", spec.ID), spec.Peer},
-			{fmt.Sprintf("HTTP of node %d", spec.ID), spec.HTTP},
+			{fmt.Sprintf("HTTP of node %d", spec.ID), s.listenAddress(spec.HTTP)},
 		} {
 			l, err := bind.Listen(ctx, p.purpose, p.address, notify)
 			if err != nil {
@@ -190,7 +194,7 @@ func (s *supervisor) findRESPPorts(nodeFlags []string) {
 		if address == "" {
 			continue
 		}
-		l, err := net.Listen("tcp", address)
+		l, err := net.Listen("tcp", s.listenAddress(address))
 		if err != nil {
 			fmt.Fprintf(s.console, "warning: %s is in use, so node %d does not serve the Redis protocol\n",
 				address, spec.ID)
@@ -201,14 +205,31 @@ func (s *supervisor) findRESPPorts(nodeFlags []string) {
 	}
 }
 
+// listenAddress returns the address at which a node listens for the clients of a loopback address.
+func (s *supervisor) listenAddress(address string) string {
+	if !s.insecureBind {
+		return address
+	}
+	_, port, _ := net.SplitHostPort(address)
+	return net.JoinHostPort("0.0.0.0", port)
+}
+
+// serveArgs returns the command line of a node. It always advertises loopback addresses: these are
+// valid both in a container and on a host that publishes the ports under the same numbers.
 func (s *supervisor) serveArgs(spec NodeSpec, extra []string) []string {
 	args := []string{
 		"serve", "--id", strconv.FormatUint(spec.ID, 10), "--cluster", s.layout.clusterFlag(),
-		"--peer", spec.Peer, "--http", spec.HTTP, "--dir", spec.Dir,
+		"--peer", spec.Peer, "--http", s.listenAddress(spec.HTTP), "--dir", spec.Dir,
 		"--engine", s.layout.Engine, "--enable-faults", "--dev", s.dir,
 	}
+	if s.insecureBind {
+		args = append(args, "--insecure-bind", "--advertise-http", spec.HTTP)
+	}
 	if address := s.resp[spec.ID]; address != "" {
-		args = append(args, "--resp", address, "--resp-if-free")
+		args = append(args, "--resp", s.listenAddress(address), "--resp-if-free")
+		if s.insecureBind {
+			args = append(args, "--advertise-resp", address)
+		}
 	}
 	return append(args, extra...)
 }

@@ -75,6 +75,9 @@ func (in *Input) checkExposure(a listenAddress, lacks string) error {
 
 // checkFaults refuses fault injection at a node that anyone on another machine can call.
 func (in *Input) checkFaults(http listenAddress) error {
+	if in.Dev != "" && in.insecureBind { // dev has warned of this, and its page needs the faults
+		return nil
+	}
 	if !in.enableFaults || http.address == "" || in.hasTokens() && !in.tls.allowPlain ||
 		checkLoopback(http.setting, http.address) == nil {
 		return nil

@@ -33,16 +33,20 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 type Credentials struct {
 	Token string      // sent as a bearer token; may be empty
 	TLS   *tls.Config // for https; may be nil
+
+	NoProxy bool // ignore the proxy in the environment
 }
 
 // client returns Default, or a client like it that uses c.TLS and keeps no idle connection.
 func (c Credentials) client() *http.Client {
-	if c.TLS == nil {
+	if c.TLS == nil && !c.NoProxy {
 		return Default
 	}
-	return &http.Client{CheckRedirect: checkRedirect, Transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: c.TLS, DisableKeepAlives: true,
-	}}
+	transport := &http.Transport{TLSClientConfig: c.TLS, DisableKeepAlives: true}
+	if !c.NoProxy {
+		transport.Proxy = http.ProxyFromEnvironment
+	}
+	return &http.Client{CheckRedirect: checkRedirect, Transport: transport}
 }
 
 // Direct is the client for requests between nodes, and for event streams. It uses no proxy and no

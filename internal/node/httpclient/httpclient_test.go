@@ -19,7 +19,8 @@ func TestTokenFollowsNoRedirectToPlainHTTP(t *testing.T) {
 	defer secure.Close()
 	roots := x509.NewCertPool()
 	roots.AddCert(secure.Certificate())
-	_, err := Status(t.Context(), secure.URL, Credentials{"secret", &tls.Config{RootCAs: roots}})
+	_, err := Status(t.Context(), secure.URL,
+		Credentials{Token: "secret", TLS: &tls.Config{RootCAs: roots}})
 	if !strings.Contains(fmt.Sprint(err), "redirect from https to http") {
 		t.Error(err)
 	}

@@ -1,0 +1,197 @@
+package command
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/process"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+)
+
+// withNodeFlag adds --node to the status command.
+func withNodeFlag(g *Globals, status *cobra.Command) *cobra.Command {
+	status.Long += `
+
+With --node, the command asks one node's /readyz, sends no token, and exits with
+0 only if that node is ready. Without --endpoints it asks the local node, and
+then needs no --ca. This is the health check of the container image.`
+	oneNode := status.Flags().Bool("node", false, "judge only one node: exit with status 1 unless "+
+		"it is ready")
+	showCluster := status.RunE
+	status.RunE = func(c *cobra.Command, args []string) error {
+		if !*oneNode {
+			return showCluster(c, args)
+		}
+		return g.showReadiness(c)
+	}
+	return status
+}
+
+// readiness is the result of `status --node`.
+type readiness struct {
+	Endpoint string `json:"endpoint"`
+	Ready    bool   `json:"ready"`
+	Code     string `json:"code,omitempty"` // the error code, if the node has sent one
+	Reason   string `json:"reason,omitempty"`
+}
+
+func (g *Globals) showReadiness(c *cobra.Command) error {
+	ctx, cancel := context.WithTimeout(c.Context(), g.Timeout)
+	defer cancel()
+	g.Token = "" // /readyz is public, so the rules for sending a token do not apply
+	r, err := g.probeNode(ctx, c.Flags().Changed("endpoints"))
+	if err != nil {
+		return err
+	}
+	if g.JSON {
+		if err := PrintJSON(c.OutOrStdout(), r); err != nil {
+			return err
+		}
+	} else if r.Ready {
+		fmt.Fprintf(c.OutOrStdout(), "%s is ready\n", r.Endpoint)
+	}
+	if r.Ready {
+		return nil
+	}
+	return Errorf("%s is not ready: %s", r.Endpoint, r.Reason).
+		WithNext("%s", g.adviseUnready(r))
+}
+
+func (g *Globals) adviseUnready(r readiness) string {
+	if advice := g.adviseTLS(&client.Error{Code: r.Code, Detail: r.Reason}); advice != "" {
+		return advice
+	}
+	return "See the node's log, or run `drystone status` for the whole cluster."
+}
+
+// probeNode chooses the node, and asks it. The node of a container wins over endpoints from the
+// environment, which are there for other commands.
+func (g *Globals) probeNode(ctx context.Context, hasEndpointsFlag bool) (readiness, error) {
+	if g.app.inContainer() && !hasEndpointsFlag {
+		for _, instance := range process.Instances() {
+			if flags := g.app.parseServeArgs(instance.Args); flags != nil {
+				g.tls.ca = "" // a certificate from another PKI need not name the listen address
+				return g.probeLocalNode(ctx, flags)
+			}
+		}
+	}
+	if len(g.endpoints) == 0 {
+		return g.probeLocalNode(ctx, g.app.parseServeArgs([]string{"serve"}))
+	}
+	if len(g.endpoints) > 1 {
+		return readiness{}, Usagef("--node judges one node, but %d endpoints are set", len(g.endpoints)).
+			WithNext("Choose one, as in --endpoints %s", g.endpoints[0])
+	}
+	credentials, err := g.Credentials()
+	if err != nil {
+		return readiness{}, err
+	}
+	return askReadiness(ctx, g.endpoints[0], credentials), nil
+}
+
+// parseServeArgs returns the flags of a command line that runs a node, and nil for any other.
+func (a *App) parseServeArgs(args []string) *pflag.FlagSet {
+	root := newRoot(&Globals{app: a})
+	c, rest, err := root.Find(reorderArguments(root, impliedServe(root, args)))
+	if err != nil || c.Name() != "serve" || c.ParseFlags(rest) != nil {
+		return nil
+	}
+	return c.LocalNonPersistentFlags()
+}
+
+// probeLocalNode asks the node that serve runs with these flags in this environment.
+func (g *Globals) probeLocalNode(ctx context.Context, flags *pflag.FlagSet) (readiness, error) {
+	from, _, err := g.app.fill(flags, os.Environ())
+	if err != nil {
+		return readiness{}, err
+	}
+	setting := func(name string) string { return flags.Lookup(name).Value.String() }
+	endpoint := g.app.devProgram().Endpoints()[0]
+	if from.rank("http") > from.rank("port") {
+		endpoint = setting("http")
+	} else if from.rank("port") > 0 {
+		endpoint = "127.0.0.1:" + setting("port")
+	}
+	address, err := dialAddress(endpoint)
+	if err != nil {
+		return readiness{}, Usagef("invalid --http %v", err)
+	}
+	files := certs.Files{
+		Dir: setting("certs"), ClientCA: setting("client-ca"), PeerCA: setting("peer-ca"),
+		HTTP: certs.Pair{Cert: setting("tls-cert"), Key: setting("tls-key")},
+		Peer: certs.Pair{Cert: setting("peer-cert"), Key: setting("peer-key")},
+	}
+	direct := httpclient.Credentials{NoProxy: true}
+	if !files.SecuresHTTP() && !g.tls.enabled() {
+		if r := askReadiness(ctx, "http://"+address, direct); r.Code != "tls_required" {
+			return r, nil
+		}
+	}
+	if direct.TLS, err = g.localProbeTLS(files); err != nil {
+		return readiness{}, err
+	}
+	return askReadiness(ctx, "https://"+address, direct), nil
+}
+
+// dialAddress returns the host:port at which this machine reaches one of its listen addresses.
+func dialAddress(listen string) (string, error) {
+	url, err := nodeconfig.NodeURL(listen)
+	if err != nil {
+		return "", err
+	}
+	_, address, _ := strings.Cut(url, "://")
+	if host, port, _ := net.SplitHostPort(address); net.ParseIP(host).IsUnspecified() {
+		address = net.JoinHostPort("127.0.0.1", port)
+	}
+	return address, nil
+}
+
+// localProbeTLS returns the TLS configuration for a probe of the local node. Without --ca it does
+// not verify the certificate, like a probe of the kubelet: the request has no secret, and stays on
+// this machine. If the node requires a client certificate, its peer certificate serves as one.
+func (g *Globals) localProbeTLS(files certs.Files) (*tls.Config, error) {
+	if files.ClientCA != "" && g.tls.cert == "" {
+		node := nodeTLS{files: files}
+		if _, credentials := node.nodeCredentials(0); credentials.TLS != nil {
+			return credentials.TLS, nil
+		}
+	}
+	config, err := certs.ClientConfig(g.tls.ca, g.tls.cert)
+	if err != nil {
+		return nil, Errorf("%v", err).WithNext("Check --ca and --client-cert.")
+	}
+	config.InsecureSkipVerify = g.tls.ca == ""
+	return config, nil
+}
+
+// askReadiness requests /readyz once from the node at a base URL.
+func askReadiness(ctx context.Context, url string, c httpclient.Credentials) readiness {
+	reply, err := httpclient.Do(ctx, http.MethodGet, url+"/readyz", c, nil)
+	if err != nil {
+		return readiness{Endpoint: url, Reason: httpclient.FormatError(err)}
+	}
+	defer reply.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(reply.Body, 64<<10)) // a partial body is unexpected below
+	if reply.StatusCode == http.StatusOK && string(body) == "ok\n" {
+		return readiness{Endpoint: url, Ready: true}
+	}
+	var problem struct{ Code, Detail string }
+	if json.Unmarshal(body, &problem) != nil || problem.Code == "" {
+		return readiness{Endpoint: url, Reason: "the response (" + reply.Status + ") is not from a node"}
+	}
+	reason := strings.TrimSuffix(problem.Detail, ".") + " (" + problem.Code + ")"
+	return readiness{Endpoint: url, Code: problem.Code, Reason: strings.TrimSpace(reason)}
+}
