@@ -19,6 +19,16 @@ build: ## ./drystone
 dist: ## archives, Debian packages and an image in dist/; ARCH=amd64,arm64 VERSION=1.2.3
 	GOOS= GOARCH= $(GO) run -C tools -buildvcs=false ./dist -arch '$(DIST_ARCH)' -version '$(DIST_VERSION)'
 
+IMAGE_ARCH = $(if $(filter command,$(origin ARCH)),$(ARCH),$(shell $(GO) env GOHOSTARCH))
+ENGINE = $(shell command -v docker || command -v podman)
+
+image: ## the image localhost/drystone, in dist/drystone-image.tar and loaded into Docker or Podman; ENGINE=podman
+	@command -v $(GO) >/dev/null || { echo 'make image needs Go; docs/operate/deploy.md#container shows how to do without'; exit 1; }
+	GOOS= GOARCH= $(GO) run -C tools -buildvcs=false ./dist -image -arch '$(IMAGE_ARCH)' -version '$(DIST_VERSION)'
+	$(if $(ENGINE),$(ENGINE) load -i dist/drystone-image.tar,@echo 'Load it with: docker load -i dist/drystone-image.tar')
+
+.PHONY: image
+
 site: ## the lessons and recordings as a static web site in dist/site
 	GOOS= GOARCH= $(GO) run -C tools -buildvcs=false ./site
 	@echo 'Serve dist/site with any web server, such as: python3 -m http.server --bind 127.0.0.1 -d dist/site'

@@ -8,6 +8,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
+	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -21,6 +24,68 @@ const (
 	imageName = "localhost/drystone"
 	imageUser = 65532 // also the group; deploy/kubernetes.yaml uses the same
 )
+
+var imageEnv = []string{
+	"PATH=/usr/bin", "DRYSTONE_DIR=/var/lib/drystone", "DRYSTONE_CONTAINER=true",
+}
+
+// healthCheck has a long start period, because a node is not ready while it replays its log.
+var healthCheck = &v1.HealthConfig{
+	Test:        []string{"CMD", "/usr/bin/drystone", "status", "--node", "--timeout=4s"},
+	Interval:    5 * time.Second,
+	Timeout:     5 * time.Second,
+	StartPeriod: 5 * time.Minute,
+	Retries:     3,
+}
+
+// buildLocalImage writes the image for one architecture to path, with the tags latest and the
+// version. The archive has Docker's format, which every engine loads under the same name, and from
+// which Podman also reads the health check.
+func (r *release) buildLocalImage(path, arch string) error {
+	if !slices.Contains(architectures, arch) {
+		return fmt.Errorf("cannot build the image for %q: use either amd64 or arm64", arch)
+	}
+	scratch, err := os.MkdirTemp("", "drystone-image-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	c, err := r.collectContents(scratch, []string{arch})
+	if err != nil {
+		return err
+	}
+	image, err := r.buildImage(c, arch)
+	if err != nil {
+		return err
+	}
+	config, err := image.RawConfigFile()
+	if err != nil {
+		return err
+	}
+	layer, err := r.packLayer(c, arch)
+	if err != nil {
+		return err
+	}
+	manifest, err := json.Marshal(tarball.Manifest{{
+		RepoTags: []string{imageName + ":latest", imageName + ":" + r.imageTag()},
+		Config:   "config.json", Layers: []string{"layer.tar"},
+	}})
+	if err != nil {
+		return err
+	}
+	t := tree{}
+	t.add("config.json", config)
+	t.add("layer.tar", layer)
+	t.add("manifest.json", manifest)
+	archive, err := r.archive(t)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, archive, 0o644)
+}
 
 // packImage returns an OCI image layout as a tar archive, with one index of an image for each
 // architecture. The layout is staged in dir.
@@ -80,8 +145,8 @@ func readTree(dir fs.FS) (tree, error) {
 	})
 }
 
-// buildImage returns an image of one layer, which has the binary and no operating system.
-func (r *release) buildImage(c *contents, arch string) (v1.Image, error) {
+// packLayer returns the image's files as a tar archive: the binary, and no operating system.
+func (r *release) packLayer(c *contents, arch string) ([]byte, error) {
 	t := tree{
 		"usr/bin/drystone":  {data: c.binaries[arch], mode: 0o755},
 		"var/lib/drystone/": {mode: 0o700, owner: imageUser}, // a new volume inherits the owner
@@ -91,7 +156,12 @@ func (r *release) buildImage(c *contents, arch string) (v1.Image, error) {
 	t.add("etc/group", fmt.Appendf(nil, "drystone:x:%d:\n", imageUser))
 	t.add("usr/share/doc/drystone/LICENSE", c.sources["LICENSE"])
 	t.add("usr/share/doc/drystone/NOTICES", c.notices)
-	archive, err := r.archive(t)
+	return r.archive(t)
+}
+
+// buildImage returns an image of one layer.
+func (r *release) buildImage(c *contents, arch string) (v1.Image, error) {
+	archive, err := r.packLayer(c, arch)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +190,8 @@ func (r *release) buildImage(c *contents, arch string) (v1.Image, error) {
 		Config: v1.Config{
 			Entrypoint:   []string{"/usr/bin/drystone"},
 			Cmd:          []string{"serve"},
-			Env:          []string{"PATH=/usr/bin", "DRYSTONE_DIR=/var/lib/drystone"},
+			Env:          imageEnv,
+			Healthcheck:  healthCheck,
 			User:         fmt.Sprintf("%d:%[1]d", imageUser), // numeric, for runAsNonRoot
 			WorkingDir:   "/",
 			Volumes:      map[string]struct{}{"/var/lib/drystone": {}},

@@ -1,5 +1,6 @@
 // Command dist builds the files of a release: for each architecture a tar archive and a Debian
-// package, one OCI image archive, and SHA256SUMS. Run it with `make dist`.
+// package, one OCI image archive, and SHA256SUMS. Run it with `make dist`. With -image, as in
+// `make image`, it builds only an image to load into a local container engine.
 //
 // The output depends only on the sources, the version, the commit's time and the Go release. It
 // does not depend on the path of the tree, the clock, the user, the umask or the time zone.
@@ -21,8 +22,9 @@ import (
 )
 
 const (
-	summary  = "fault-tolerant replicated store for jobs, locks, stacks and keys"
-	sumsFile = "SHA256SUMS"
+	summary   = "fault-tolerant replicated store for jobs, locks, stacks and keys"
+	sumsFile  = "SHA256SUMS"
+	imageFile = "drystone-image.tar"
 )
 
 var architectures = []string{"amd64", "arm64"}
@@ -32,6 +34,7 @@ func main() {
 	out := flag.String("out", "", "directory for the files (default ROOT/dist)")
 	arch := flag.String("arch", strings.Join(architectures, ","), "comma-separated architectures")
 	version := flag.String("version", "", "version of the release (default from git)")
+	image := flag.Bool("image", false, "build only "+imageFile+", for one architecture")
 	dry := flag.Bool("n", false, "print the version, and build nothing")
 	flag.Parse()
 	if *out == "" {
@@ -40,7 +43,9 @@ func main() {
 	r, err := identifyRelease(*root, *version)
 	if err == nil {
 		fmt.Println(r.version)
-		if !*dry {
+		if !*dry && *image {
+			err = r.buildLocalImage(filepath.Join(*out, imageFile), *arch)
+		} else if !*dry {
 			err = r.build(*out, strings.Split(*arch, ","))
 		}
 	}

@@ -74,6 +74,9 @@ func TestDocsPaths(t *testing.T) {
 				path := m[1]
 				// The trailing /* matches only a directory, and not the binary that `make build` leaves.
 				first, _, _ := strings.Cut(path, "/")
+				if first == "dist" { // build output, of which a tree may have any part
+					continue
+				}
 				if path != first {
 					first += "/*"
 				}
