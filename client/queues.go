@@ -14,7 +14,7 @@ type Queue struct {
 	// RedisOnly reports that only Redis commands have used the list. Reserved, Delayed and Dead are
 	// then unknown, because a job library stores those jobs elsewhere.
 	RedisOnly bool
-	// Oldest is the longer wait of the items at the two ends, to a second or a tenth of the wait.
+	// Oldest is the wait of the oldest waiting item, to a second or a tenth of the wait.
 	Oldest time.Duration
 	Paused bool
 	// IsGroup reports that the queue is the consumer group Group of the stream Name. Waiting is then

@@ -96,5 +96,7 @@ const (
 
 	ReturnDetailsSince = 7 // an undelivered item returns with its key's deadline, and with its job
 
+	OldestSince = 7 // a queue's age is that of its oldest item, wherever that lies
+
 	ListsSince = 7 // CommandList, the request of Log.ProposeBatch
 )

@@ -32,7 +32,7 @@ func newQueueDescs(labels ...string) queueDescs {
 		prometheus.NewDesc(prefix+"queue_items",
 			"Items of a queue that --queue-metrics selects.", append(labels, "state"), nil),
 		prometheus.NewDesc(prefix+"queue_oldest_seconds",
-			"The longer wait of the items at the two ends of a queue; 0 if none waits.", labels, nil),
+			"The wait of the oldest waiting item of a queue; 0 if none waits.", labels, nil),
 	}
 }
 

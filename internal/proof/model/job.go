@@ -40,6 +40,7 @@ func (s *Stack) Unpop(ctx *statemachine.Context, name string, items []Item) *Sta
 	for _, was := range items {
 		item := Item{Value: was.Value, Job: was.Job, Deliveries: was.Deliveries}.arriving(ctx, 0)
 		if item.Deliveries > 0 {
+			item.Detailed = item.Detailed || ctx.Version >= api.OldestSince
 			now.place(item, keyspace.Top, true)
 		} else {
 			now.add(name, item, keyspace.Top)

@@ -83,6 +83,11 @@ func (s *Store) queueRow(ctx *statemachine.Context, database int, name string) e
 	}
 	if ctx.Version >= api.QueuesSince { // a stale read can see the time before the upgrade
 		since := min(k.at(keyspace.Top).Since, k.at(keyspace.Bottom).Since)
+		if ctx.Version >= api.OldestSince {
+			for _, item := range k.Items {
+				since = min(since, item.Since)
+			}
+		}
 		row.Since = keyspace.RoundSince(since, ctx.LogTime)
 	}
 	if dead := s.Stack(ctx.Index, name+".dead"); dead != nil && database == 0 {

@@ -188,13 +188,6 @@ func (e *Editor) BeginAges() {
 	}
 }
 
-// WaitingSince returns the rounded log time since which the older of the items at the two ends has
-// waited. The list must not be empty.
-func (e *Editor) WaitingSince(l *List) uint64 {
-	since := min(l.detailsAt(Top).since, l.detailsAt(Bottom).since)
-	return RoundSince(max(since, e.stacks.upgradedAt), e.Now)
-}
-
 func (l *List) writeAges(w *codec.Writer) {
 	w.Uvarint(l.since)
 	w.Uvarint(uint64(len(l.upper())))

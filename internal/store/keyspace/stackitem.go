@@ -76,6 +76,9 @@ func (e *Editor) Unpop(l *List, end End, value string, job Job, deliveries uint6
 		e.put(l, end, item)
 		return
 	}
+	if e.Version >= api.OldestSince {
+		item.hasDetails = true // a slot has no run, so even an item without a job needs its own time
+	}
 	e.stacks.edit(l)
 	l.insertOutermost(end, item)
 	e.stacks.edited(l)

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"cmp"
 	"encoding/binary"
+	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent"
@@ -73,6 +74,10 @@ type jobs struct {
 	rows  persistent.Packed // a jobRow for each such item of the deque, by position
 	slots persistent.Packed // for each such item in a slot, its job's ID and the slot as a key
 	bytes uint64
+
+	// See stackoldest.go.
+	arrivals  arrivals
+	rowsByRun histogram
 }
 
 // The overhead of a list with jobs, and of the details of an item in a slot, besides its error.
@@ -93,7 +98,9 @@ func (j *jobs) fork() *jobs {
 	if j == nil {
 		return nil
 	}
-	return &jobs{j.rows.Fork(), j.slots.Fork(), j.bytes}
+	fork := &jobs{j.rows.Fork(), j.slots.Fork(), j.bytes, j.arrivals, slices.Clone(j.rowsByRun)}
+	fork.arrivals.buckets = slices.Clone(j.arrivals.buckets)
+	return fork
 }
 
 // JobRows returns how many items have details and are not in Slots.
@@ -142,6 +149,12 @@ func (l *List) countJob(position uint64, row jobRow, times int) {
 	l.sum += uint64(times) * statemachine.HashBytes(statemachine.Mix(^l.seed(), position), encoded)
 	l.editJobs(times*(len(key)+len(encoded)+rowBytes), func(j *jobs) {
 		setOrDelete(&j.rows, key, encoded, times)
+		j.arrivals.count(row.since, times)
+		if times > 0 {
+			l.addRowToRun(int64(position))
+		} else {
+			j.removeRowFromRun(int64(position))
+		}
 	})
 }
 

@@ -129,6 +129,7 @@ func (l *List) countReturned(key string, item returnedItem, times int) {
 		h = statemachine.HashBytes(h, codec.Encode(nil, d))
 		l.editJobs(times*(slotDetailsBytes+len(d.Error)), func(j *jobs) {
 			setOrDelete(&j.slots, idKey(d.ID)+key, nil, times)
+			j.arrivals.count(d.since, times)
 		})
 	}
 	l.sum += uint64(times) * statemachine.HashString(h, item.value)

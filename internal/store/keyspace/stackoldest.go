@@ -1,0 +1,183 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// The oldest item may lie anywhere in its list. A plain item has the time of its run, and an item
+// with details has its own. To find the earliest without visiting the items, a list with jobs keeps
+// two histograms, each with about as many buckets as a list can have runs.
+//
+// The histograms are not stored, hashed or counted: a restore rebuilds them. Their buckets may
+// therefore differ between replicas, but the result of WaitingSince does not.
+
+// WaitingSince returns the rounded log time since which the oldest item has waited. Before
+// api.OldestSince it considers only the items at the two ends. The list must not be empty.
+func (e *Editor) WaitingSince(l *List) uint64 {
+	var since uint64
+	if e.Version >= api.OldestSince {
+		since = l.earliestArrival()
+	} else {
+		since = min(l.detailsAt(Top).since, l.detailsAt(Bottom).since)
+	}
+	return RoundSince(max(since, e.stacks.upgradedAt), e.Now)
+}
+
+func (l *List) earliestArrival() uint64 {
+	earliest, plainSlots := uint64(math.MaxUint64), l.Slots()
+	var rows histogram
+	if l.jobs != nil {
+		earliest = uint64(l.jobs.arrivals.buckets[0].from)
+		plainSlots -= l.jobs.slots.Len()
+		rows = l.jobs.rowsByRun
+	}
+	if plainSlots > 0 {
+		return 0 // they returned before the upgrade to api.QueuesSince
+	}
+	for i := range l.ExtraRuns() + 1 {
+		r, to := l.runAt(i)
+		plain := to - r.from
+		for len(rows) > 0 && rows[0].from < to {
+			plain -= rows[0].count
+			rows = rows[1:]
+		}
+		if plain > 0 { // otherwise all items that had the run's time have left
+			earliest = min(earliest, r.since)
+		}
+	}
+	return earliest
+}
+
+// runAt returns the run above so many others, and the position after its last item.
+func (l *List) runAt(i int) (r run, to int64) {
+	upper := l.upper()
+	r = run{l.lo(), l.since}
+	if i > 0 {
+		r = upper[i-1]
+	}
+	if i < len(upper) {
+		return r, upper[i].from
+	}
+	return r, l.hi()
+}
+
+// runIndex returns how many runs lie below the run of a position.
+func (l *List) runIndex(position int64) int {
+	upper := l.upper()
+	return sort.Search(len(upper), func(i int) bool { return upper[i].from > position })
+}
+
+// bucket counts the values from its own up to that of the next bucket. It is never empty.
+type bucket struct{ from, count int64 }
+
+// histogram is buckets in ascending order.
+type histogram []bucket
+
+// find returns the index of a value's bucket, or -1 if the value is below all buckets.
+func (h histogram) find(value int64) int {
+	return sort.Search(len(h), func(i int) bool { return h[i].from > value }) - 1
+}
+
+// remove takes out a value that was counted.
+func (h *histogram) remove(value int64) {
+	i := h.find(value)
+	(*h)[i].count--
+	if (*h)[i].count == 0 {
+		*h = slices.Delete(*h, i, i+1)
+	}
+}
+
+// merge joins the neighbouring buckets that belong together.
+func (h *histogram) merge(together func(a, b int64) bool) {
+	merged := (*h)[:0]
+	for _, b := range *h {
+		if last := len(merged) - 1; last >= 0 && together(merged[last].from, b.from) {
+			merged[last].count += b.count
+		} else {
+			merged = append(merged, b)
+		}
+	}
+	*h = merged
+}
+
+// arrivals counts the items with details by the rounded time since which they wait.
+type arrivals struct {
+	buckets   histogram
+	roundedAt uint64 // the log time for which the buckets are rounded; it has passed
+	added     int    // buckets since then
+}
+
+// bucketsPerRounding spreads the cost of rounding all buckets over so many new ones.
+const bucketsPerRounding = 16
+
+// count adds an item, or with -1 removes it.
+func (a *arrivals) count(since uint64, times int) {
+	if times < 0 {
+		a.buckets.remove(int64(since))
+		return
+	}
+	from := int64(RoundSince(since, a.roundedAt))
+	i := a.buckets.find(from)
+	if i >= 0 && a.buckets[i].from == from {
+		a.buckets[i].count++
+		return
+	}
+	a.buckets = slices.Insert(a.buckets, i+1, bucket{from, 1})
+	a.added++
+	if a.added == bucketsPerRounding {
+		a.round()
+	}
+}
+
+// round rounds all buckets for the time of the latest arrival, and merges the equal ones.
+func (a *arrivals) round() {
+	a.added = 0
+	a.roundedAt = max(a.roundedAt, uint64(a.buckets[len(a.buckets)-1].from))
+	for i, b := range a.buckets {
+		a.buckets[i].from = int64(RoundSince(uint64(b.from), a.roundedAt))
+	}
+	a.buckets.merge(func(a, b int64) bool { return a == b })
+}
+
+// addRowToRun counts a new jobRow in jobs.rowsByRun. A bucket there begins at the position of its
+// lowest row, and has rows of only one run. That stays so, because runs merge but never split.
+func (l *List) addRowToRun(position int64) {
+	inSameRun := func(a, b int64) bool { return l.runIndex(a) == l.runIndex(b) }
+	h := l.jobs.rowsByRun
+	i := h.find(position)
+	switch {
+	case i >= 0 && inSameRun(h[i].from, position):
+		h[i].count++
+	case i+1 < len(h) && inSameRun(h[i+1].from, position):
+		h[i+1] = bucket{position, h[i+1].count + 1}
+	default:
+		h = slices.Insert(h, i+1, bucket{position, 1})
+		if len(h) > 2*(l.ExtraRuns()+1) {
+			h.merge(inSameRun)
+		}
+		l.jobs.rowsByRun = h
+	}
+}
+
+// removeRowFromRun follows the deletion of a jobRow.
+func (j *jobs) removeRowFromRun(position int64) {
+	b := &j.rowsByRun[j.rowsByRun.find(position)]
+	if b.from == position && b.count > 1 {
+		*b = bucket{j.nextRow(position), b.count - 1}
+	} else {
+		j.rowsByRun.remove(position)
+	}
+}
+
+// nextRow returns the lowest position with a jobRow from a position on. There must be one.
+func (j *jobs) nextRow(position int64) int64 {
+	for key := range j.rows.From(idKey(uint64(position))) {
+		return int64(binary.BigEndian.Uint64(key))
+	}
+	return int64(binary.BigEndian.Uint64(j.rows.First())) // negative positions have the highest keys
+}
