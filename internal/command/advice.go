@@ -72,6 +72,9 @@ func (o *clusterView) advise(command string, dev bool) string {
 		steps = append(steps, "An election may be in progress: check again in a moment. If there is "+
 			"still no leader, see the nodes' logs.")
 	}
+	if o.Verdict == "degraded" && o.hasFormedPartly() {
+		steps = append(steps, outsiderAdvice)
+	}
 	if len(loading) > 0 {
 		steps = append(steps, "Wait for "+words.List(loading)+" to finish loading data.")
 	}
@@ -153,6 +156,9 @@ func (o *clusterView) fullyHealthy() bool {
 		return !n.NonVoter && n.Status != nil && n.Status.Warning != "" && !n.Status.WarningAdvisory
 	}
 	if o.Verdict != "ok" || o.bestStatus() == nil || slices.ContainsFunc(o.Nodes, isUrgent) {
+		return false
+	}
+	if slices.ContainsFunc(o.Nodes, nodeView.isOutsider) {
 		return false
 	}
 	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool {

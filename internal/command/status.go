@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -14,7 +12,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
@@ -31,6 +28,7 @@ nodes that it reaches have different tokens in force.
 
 The exit status is 0 if any node responded. With --check it is 0 only if the
 cluster is ok, has no urgent warning, and no node is still joining or a learner.
+Every node that responds must be a member, unless it was removed.
 A non-voter that is slow, full or down is only a warning.`,
 		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -354,6 +352,10 @@ func (o *clusterView) judge() {
 			formatTolerance(up-majority)) + strings.Join(quarantined, "")
 	case len(unhealthy) > 0:
 		o.Verdict, o.Reason = "degraded", strings.Join(unhealthy, "; ")
+	case o.hasFormedPartly():
+		o.Verdict = "degraded"
+		o.Reason = fmt.Sprintf("the cluster has formed without some of its nodes; node %d is the "+
+			"leader; %s, %s", o.Leader, count, formatTolerance(up-majority))
 	default:
 		o.Verdict = "ok"
 		o.Reason = fmt.Sprintf("node %d is the leader; %s, %s", o.Leader, count,
@@ -410,85 +412,4 @@ func (o *clusterView) clusterMismatch() (out []string) {
 		return nil
 	}
 	return out
-}
-
-func (o *clusterView) print(w io.Writer) {
-	t := Table{Header: []string{
-		"NODE", "NAME", "HTTP", "ROLE", "TERM", "APPLIED", "COMMIT", "LOG", "HEALTH", "VERSION", "",
-	}}
-	if !o.hasVersions() {
-		t.Without = append(t.Without, "VERSION")
-	}
-	if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Name != "" }) {
-		t.Without = append(t.Without, "NAME")
-	}
-	mixed := o.mixedBinaries()
-	for _, n := range o.Nodes {
-		id := "?"
-		if n.ID != 0 {
-			id = strconv.FormatUint(n.ID, 10)
-		}
-		s := n.Status
-		if s == nil {
-			role := "-"
-			if n.Learner {
-				role = n.learnerRole()
-			}
-			health, note := "unreachable", n.Error
-			if n.Reported {
-				health, note = "up", "according to its peers; not reachable from here: "+n.Error
-				if n.ID == o.Leader {
-					role = "leader"
-				} else if n.Voter && o.Leader != 0 {
-					role = "follower"
-				}
-			}
-			t.Add(id, dash(n.Name), dash(n.HTTP), role, "-", "-", "-", "-", health, "-", note)
-			continue
-		}
-		var notes []string
-		switch {
-		case s.Health == api.HealthQuarantined && s.ClusterID == "" && slices.Contains(o.Expected, n.ID):
-			// The reason that the node itself reports is out of date.
-			notes = append(notes, "marked for replacement, and about to rejoin")
-		case s.Health != api.HealthOK:
-			notes = append(notes, s.Reason)
-		}
-		if s.Engine != replica.Native.Name {
-			notes = append(notes, "engine "+s.Engine)
-		}
-		if mixed {
-			notes = append(notes, "release "+dash(s.Version))
-		}
-		number := func(v uint64) string { return strconv.FormatUint(v, 10) }
-		role := s.Role
-		if n.NonVoter {
-			role = n.learnerRole()
-		}
-		t.Add(id, dash(n.Name), n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
-			formatSize(s.WALBytes), string(s.Health), formatVersion(s.Application),
-			strings.Join(notes, "; "))
-	}
-	t.Print(w)
-	fmt.Fprintln(w)
-	if o.Cluster != "" && len(o.clusterMismatch()) == 0 {
-		fmt.Fprintf(w, "cluster: %s\n", o.Cluster)
-	}
-	fmt.Fprintf(w, "%s%s: %s\n", o.formatData(), o.Verdict, o.Reason)
-	if o.Next != "" {
-		fmt.Fprintln(w, o.Next)
-	}
-	if upgrade := o.formatUpgrade(); upgrade != "" {
-		fmt.Fprintln(w, upgrade)
-	}
-	o.printWarnings(w)
-	voters := 0
-	for _, n := range o.Nodes {
-		if n.Voter {
-			voters++
-		}
-	}
-	if voters > 0 && voters%2 == 0 {
-		fmt.Fprintf(w, "note: %s\n", words.EvenClusterWarning(voters))
-	}
 }

@@ -39,6 +39,12 @@ var (
 
 // Members.
 var (
+	NodeAlone = declare("node_alone", urgent,
+		"The node is its cluster's only member, although `--cluster` lists other nodes. "+
+			"[Let them join](cluster.md#first-start)")
+	ListedNotMember = declare("listed_not_member", advisory,
+		"`--cluster` lists a node that has never been a member. "+
+			"[Add it](lost-nodes.md#add-or-remove-a-node), or correct the flag")
 	NonVoterUnavailable = declare("non_voter_unavailable", advisory,
 		"A [non-voter](cluster.md#non-voters) is down, full or behind, or holds back a cluster "+
 			"version. Writes are not affected")

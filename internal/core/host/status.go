@@ -27,6 +27,7 @@ type View struct {
 	// AwaitsUpgrade is set if the node cannot join before the cluster has a later version.
 	AwaitsUpgrade bool
 
+	Joined  bool   // the node was admitted to a running cluster, and is not a founder
 	Lineage uint64 // of a restored cluster; otherwise 0
 	Raft    raft.Status
 	StaleMs uint64 // how old the state may be
@@ -135,6 +136,7 @@ func (v *View) Status() api.Status {
 	s.Joint = len(r.Members.Next) > 0
 	s.Members = append(s.Members, v.Members(r.Members)...)
 	v.addNonVoterWarning(&s)
+	v.addListedWarning(&s)
 	for _, id := range r.Members.All() {
 		if v.Contact(uint64(id)).HoldsUpgrades {
 			s.HeldBy = append(s.HeldBy, uint64(id))

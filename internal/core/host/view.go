@@ -18,6 +18,7 @@ func (m *Membership) View(now uint64, s raft.Status) View {
 		Lineage: id.Lineage(),
 		Contact: func(node uint64) Contact { return m.known(now, node) },
 	}
+	v.Joined = id.Admitted > 0
 	v.AwaitsUpgrade = m.awaitsUpgrade()
 	v.Self.ClusterID, v.Self.NodeID, v.Self.Incarnation = id.Cluster, id.Node, id.Incarnation
 	v.Self.Name = m.config.Hello.Name

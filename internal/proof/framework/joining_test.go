@@ -355,3 +355,32 @@ func TestNameIsCheckedAtTheStart(t *testing.T) {
 		}
 	}
 }
+
+// A node that was first started alone warns until the other nodes of its list have joined.
+func TestJoinCompletesALoneFounder(t *testing.T) {
+	j := newJoiners(t)
+	options := make([]drystone.Options, 3)
+	j.found(&options[0]).Close()
+	var cluster []string
+	for i := range options {
+		j.complete(&options[i])
+		cluster = append(cluster, options[i].Peer)
+	}
+	for i := range options {
+		options[i].ID = uint64(i + 1)
+		options[i].Cluster = cluster
+		options[i].Join = i > 0
+	}
+	var log warningtest.Log
+	options[0].Log = log.Logger()
+	founder := j.start(&options[0])
+	warningtest.Expect(t, warning.NodeAlone, warningtest.InProcess(founder, "", &log))
+
+	j.awaitVoter(j.start(&options[1]), 2, "")
+	warningtest.Expect(t, warning.ListedNotMember, warningtest.InProcess(founder, "", &log))
+
+	j.awaitVoter(j.start(&options[2]), 3, "")
+	until(t, "the warning ends", func() bool {
+		return !strings.Contains(founder.Status().Warning, "--cluster")
+	})
+}
