@@ -42,13 +42,14 @@ var engines = command.Engines{
 // app is the built-in store.
 var app = &command.App{
 	Name: "drystone", Version: version,
-	Short: "A fault-tolerant replicated store for jobs, locks, stacks and keys",
-	Long: `drystone is a fault-tolerant store for stacks, keys and write-once decisions.
-It replicates data with Raft, so acknowledged writes survive the loss of any
-minority of the nodes.`,
-	Example: `  drystone push jobs "one" "two"
-  drystone pop jobs
-  drystone kv put color red`,
+	Short: "A replicated store for jobs and locks",
+	Long: `drystone is a replicated store for jobs and locks that loses nothing it has
+acknowledged, even if any minority of its nodes fails. Use it over HTTP, with
+these commands, from Go, or with any Redis client.`,
+	Example: `  drystone push mails anna       # add a job to a queue
+  drystone work mails -- cat     # run a command for each job
+  drystone lock nightly -- date  # run a command while holding a lock`,
+	Everyday: []string{"kv", "lock", "pop", "push", "queues", "status", "work"},
 	Machine:  func(*slog.Logger) statemachine.Machine { return store.New() },
 	API:      storeapi.Application,
 	Routes:   storehttp.Routes,

@@ -45,6 +45,8 @@ type App struct {
 
 	// Commands returns the application's own commands. Each GroupID is run, use, change or look.
 	Commands func(*Globals) []*cobra.Command
+	// Everyday names the commands that the help lists first, beside dev and serve.
+	Everyday []string
 
 	// DescribeWrite returns the operation of an encoded command and the names that it changes, for
 	// inspect --writes. Only the store has it.

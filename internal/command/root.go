@@ -157,7 +157,7 @@ Exit status:
 	p.SortFlags = false
 
 	root.AddGroup(
-		&cobra.Group{ID: "run", Title: "Run nodes:"},
+		&cobra.Group{ID: "run", Title: "Everyday commands:"},
 		&cobra.Group{ID: "use", Title: "Read and write data:"},
 		&cobra.Group{ID: "change", Title: "Manage the cluster:"},
 		&cobra.Group{ID: "look", Title: "Diagnose and test:"},
@@ -178,6 +178,11 @@ Exit status:
 	root.AddCommand(newVersionCommand(g), newManualCommand(g))
 	if a.Commands != nil {
 		root.AddCommand(a.Commands(g)...)
+	}
+	for _, c := range root.Commands() {
+		if slices.Contains(a.Everyday, c.Name()) {
+			c.GroupID = "run"
+		}
 	}
 	relaxFlags(root)
 	a.renameInHelp(root)

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	summary   = "fault-tolerant replicated store for jobs, locks, stacks and keys"
+	summary   = "replicated store for jobs and locks"
 	sumsFile  = "SHA256SUMS"
 	imageFile = "drystone-image.tar"
 )
