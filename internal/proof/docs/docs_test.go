@@ -18,7 +18,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -26,9 +25,6 @@ import (
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
 const root = "../../.."
-
-// installing matches the section of the README that TestInstall of package e2e follows instead.
-var installing = regexp.MustCompile(`(?s)\n## Install\n.*?\n## `)
 
 func TestPages(t *testing.T) {
 	followPages(t, "README.md", "docs/reference/http.md", "docs/guides/faults.md",
@@ -64,30 +60,19 @@ func followPages(t *testing.T, pages ...string) {
 	for _, page := range pages {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			home, base := t.TempDir(), freeBase(t)
+			home, base := t.TempDir(), proc.FreeBase(t, 5)
 			m := openTerminal(t, home, furnish(t, home, base))
 			for _, page := range append([]string{page}, sequels[page]...) {
 				t.Log(page) // failures name only the line
 				text, err := os.ReadFile(filepath.Join(root, page))
 				must(t, err)
-				text = offsite.ReplaceAll(installing.ReplaceAll(text, []byte("\n## ")), nil)
+				text = offsite.ReplaceAll(text, nil)
 				for _, s := range readSteps(t, withPorts(t, base, string(text))) {
 					s.typed = spared(s.typed, base)
 					m.follow(s)
 				}
 			}
 		})
-	}
-}
-
-// freeBase returns a base port for dev and for the Procfile. The last two nodes of that have ports
-// which other programs are given for their connections.
-func freeBase(t *testing.T) int {
-	for {
-		base := proc.FreeBase(t, 3)
-		if ports.Take([]int{base + 30_000, base + 30_001, base + 40_000, base + 40_001}) {
-			return base
-		}
 	}
 }
 
@@ -130,7 +115,8 @@ func furnish(t *testing.T, home string, base int) []string {
 // spared is a command in a form that does not build again what is there, and leaves the usual ports
 // to others.
 func spared(typed string, base int) string {
-	typed = strings.ReplaceAll(typed, "${i}2380", fmt.Sprintf("$((i * 10000 + %d))", base+1-10_000))
+	httpPort := fmt.Sprintf("$((%d + (i <= 3 ? (i - 1) * 10000 : 20000 + (i - 3) * 10)))", base+1)
+	typed = strings.ReplaceAll(typed, "${i}2380", httpPort) // as in withPorts
 	typed = strings.NewReplacer("-p 12381", fmt.Sprint("-p ", base+2),
 		"-p 22381", fmt.Sprint("-p ", base+10_002)).Replace(typed)
 	typed = strings.Replace(typed, "go run ./cmd/drystone ", "./drystone ", 1)
@@ -149,7 +135,9 @@ func spared(typed string, base int) string {
 
 var loopback = regexp.MustCompile(`\b(127\.0\.0\.1|localhost):(\d{4,5})\b`)
 
-// withPorts gives a page ports of its own, so that it can be followed beside others.
+// withPorts gives a page ports of its own, so that it can be followed beside others. The
+// fourth and fifth node move next to the third, as in `drystone dev`. Their usual ports are in the
+// ephemeral range, where an outgoing connection of another test could take them.
 func withPorts(t *testing.T, base int, text string) string {
 	const usual = 12379 // the lowest port of `drystone dev`
 	others := map[int]int{}
@@ -158,7 +146,8 @@ func withPorts(t *testing.T, base int, text string) string {
 		port, err := strconv.Atoi(digits)
 		must(t, err)
 		if ofNode := (port - usual) % 10_000; ofNode == 0 || ofNode == 1 {
-			port += base - usual
+			node := (port - usual) / 10_000
+			port = base + min(node, 2)*10_000 + max(node-2, 0)*10 + ofNode
 		} else {
 			if others[port] == 0 {
 				others[port] = proc.FreePorts(t, 1)[0]

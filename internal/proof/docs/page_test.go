@@ -79,8 +79,18 @@ func readCommands(end int, block string) (steps []step) {
 	return steps
 }
 
-// elections matches what differs though pages show it: each election is an entry of the log.
-var elections = regexp.MustCompile(`"index":\d+`)
+// varying matches the figures that a page shows although they differ from run to run. The first two
+// groups are the text around the figures.
+var varying = []*regexp.Regexp{
+	regexp.MustCompile(`("index":)\d+()`), // each election is an entry of the log
+	regexp.MustCompile(`(up after )\d+( ms)`),
+	regexp.MustCompile(`(has no leader \(term )\d+(\))`),
+	regexp.MustCompile(`(is running \(process )\d+(\))`),
+	regexp.MustCompile(`(cluster: )[0-9a-f]{32}()`),
+	regexp.MustCompile(`(data: )[\d.]+ \w*B( of )`),
+	regexp.MustCompile(`( of )[\d.]+ \w*B( \(max-data-bytes)`),
+	regexp.MustCompile(`(leader |follower ) *\d+ +\d+ +\d+ +[\d.]+ \w*B( +ok)`),
+}
 
 // isAsShown says whether a command has printed what the page shows. There … stands for anything,
 // and on a line of its own for any lines.
@@ -99,7 +109,10 @@ func isAsShown(shows, printed string) bool {
 
 // plainLines are those of a text, without what need not be the same.
 func plainLines(text string) []string {
-	lines := strings.Split(strings.TrimSpace(elections.ReplaceAllString(text, `"index":0`)), "\n")
+	for _, figures := range varying {
+		text = figures.ReplaceAllString(text, "${1}0${2}")
+	}
+	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for i, line := range lines {
 		lines[i] = strings.Join(strings.Fields(line), " ")
 	}
