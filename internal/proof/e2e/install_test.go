@@ -15,7 +15,7 @@ import (
 
 const modulePath = "github.com/drystone-store/drystone"
 
-// TestInstall follows the README and docs/start/client.md outside the checkout. It installs
+// TestInstall follows install.md and client.md of docs/start outside the checkout. It installs
 // drystone from a git URL, starts `drystone dev`, and runs the client program in a module of its
 // own.
 func TestInstall(t *testing.T) {
@@ -26,7 +26,7 @@ func TestInstall(t *testing.T) {
 	repository := makeRepository(t)
 	base := proc.FreeBase(t, 3)
 	var pages []byte
-	for _, name := range []string{"README.md", "docs/start/client.md"} {
+	for _, name := range []string{"docs/start/install.md", "docs/start/client.md"} {
 		page, err := os.ReadFile(filepath.Join(moduleRoot(t), name))
 		if err != nil {
 			t.Fatal(err)
@@ -39,9 +39,9 @@ func TestInstall(t *testing.T) {
 	).Replace(string(pages))
 	env := installEnvironment(t, home)
 
-	install, found := strings.CutSuffix(commands(t, text, "## Install"), "drystone dev\n")
+	install, found := strings.CutSuffix(commands(t, text, "## Without a clone"), "drystone dev\n")
 	if !found {
-		t.Fatalf("the README installs, and does not start `drystone dev`: %s", install)
+		t.Fatalf("the page installs, and does not start `drystone dev`: %s", install)
 	}
 	runShell(t, home, env, install)
 	proc.StartDev(t, filepath.Join(home, "go/bin/drystone"), home, "--base-port", strconv.Itoa(base))
