@@ -169,6 +169,23 @@ func (r *Repair) moveAway(dir disk.Dir, names ...string) error {
 	return dir.Sync()
 }
 
+// LoadNodeID returns the ID of the node that a directory belongs to, also in the middle of a
+// repair, and changes nothing. It returns 0 if no node has used the directory.
+func LoadNodeID(dir disk.Dir) (uint64, error) {
+	id, err := LoadIdentity(dir)
+	if id.Restored() && id.Boot == 0 {
+		return 0, nil
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return id.Node, err
+	}
+	repair, err := loadRepair(dir)
+	if repair == nil {
+		return 0, err
+	}
+	return repair.Node, nil
+}
+
 // loadRepair returns the record of a repair, or nil if there is none.
 func loadRepair(dir disk.Dir) (*Repair, error) {
 	b, err := readFile(dir, RepairName, identityMax)

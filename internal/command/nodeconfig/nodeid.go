@@ -2,6 +2,7 @@ package nodeconfig
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"strconv"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // nodeIDFlag is the value of --id: a number, or "auto".
@@ -40,6 +43,8 @@ func (f nodeIDFlag) Set(text string) error {
 }
 
 // resolveAutoID sets the node's ID from --cluster and this machine's host name, if --id is auto.
+// If the host name does not decide, the data directory does: the machine may have been renamed, or
+// get its name from DHCP later, and systemd never restarts a node after a usage error.
 func (in *Input) resolveAutoID() error {
 	if !in.autoID {
 		return nil
@@ -53,7 +58,52 @@ func (in *Input) resolveAutoID() error {
 		return failure.Usage("--id auto: cannot read this machine's host name: %s", words.Cause(err))
 	}
 	in.ID, err = members.idOfHost(hostname)
-	return err
+	if err == nil || len(members) == 0 {
+		return err
+	}
+	dir := in.existingDir(members)
+	if dir == "" {
+		return err
+	}
+	cause := fmt.Sprintf("--id auto: this machine's host name, %s, does not select one entry of "+
+		"--cluster", words.Quote(hostname))
+	stored, loadErr := loadNodeID(dir)
+	if loadErr != nil {
+		return failure.New("%s, and the ID in %s cannot be read: %s", cause, dir, words.File(loadErr)).
+			WithNext("Correct the host name, or give --id a number.")
+	}
+	if stored == 0 {
+		return err
+	}
+	in.ID = stored
+	in.warnings = append(in.warnings, fmt.Sprintf("%s, so the node keeps the ID %d of its data "+
+		"directory. If that name is permanent, give --id a number", cause, stored))
+	return nil
+}
+
+// existingDir returns the data directory if it exists, and otherwise "". Without --dir, exactly one
+// member's default directory must exist.
+func (in *Input) existingDir(members memberList) string {
+	found := ""
+	for id := range members {
+		dir := in.dirOf(id)
+		if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+			continue
+		}
+		if found != "" && found != dir {
+			return ""
+		}
+		found = dir
+	}
+	return found
+}
+
+func loadNodeID(path string) (uint64, error) {
+	dir, err := disk.OS(path)
+	if err != nil {
+		return 0, err
+	}
+	return storage.LoadNodeID(dir)
 }
 
 // idOfHost returns the ID of the one member whose host is hostname, or begins with it and a dot.

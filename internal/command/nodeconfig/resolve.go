@@ -67,8 +67,13 @@ func (p *Plan) setIdentity() (err error) {
 		return failure.Usage("--id 0: node IDs start at 1")
 	}
 	c.ID = cmp.Or(in.ID, 1)
-	c.Dir = cmp.Or(in.Dir, fmt.Sprintf("%s-%d", in.Program.Name, c.ID))
+	c.Dir = in.dirOf(c.ID)
 	return nil
+}
+
+// dirOf returns the data directory that the node has with this ID.
+func (in *Input) dirOf(id uint64) string {
+	return cmp.Or(in.Dir, fmt.Sprintf("%s-%d", in.Program.Name, id))
 }
 
 // setNonVoter refuses a non-voter that does not join, because every founder of a cluster votes.
