@@ -71,7 +71,9 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 				}
 			}
 			if command.Terminal(c.ErrOrStderr()) != nil {
-				o.OnWait = func() { logLine{Message: fmt.Sprintf("waiting for lock %q", args[0])}.print(c, g) }
+				o.OnWait = func() {
+					logLine{Message: fmt.Sprintf("waiting for lock %q", args[0]), isRoutine: true}.print(c, g)
+				}
 			}
 			return g.Call(c, func(interrupted context.Context, cl *client.Client) error {
 				// A signal ends the wait. Once the command runs, the command decides what a signal means.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/signal"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
 // This file has what work and lock share. Package child supervises their commands.
@@ -75,14 +77,22 @@ type logLine struct {
 	Lease      uint64 `json:"lease,omitempty"`
 	Deliveries uint64 `json:"deliveries,omitempty"`
 	Dead       bool   `json:"dead,omitempty"`
+
+	isRoutine bool // in the journal, the line is not a warning
 }
 
 func (l logLine) print(c *cobra.Command, g *command.Globals) {
-	if l.Time = time.Now().Format(time.RFC3339); g.JSON {
-		_ = command.PrintJSON(c.ErrOrStderr(), l)
+	level := slog.LevelWarn
+	if l.isRoutine {
+		level = slog.LevelInfo
+	}
+	stderr := systemd.AtLevel(c.ErrOrStderr(), level)
+	l.Time = time.Now().Format(time.RFC3339)
+	if g.JSON {
+		_ = command.PrintJSON(stderr, l)
 		return
 	}
-	c.PrintErrln(l.Time, strings.ReplaceAll(words.Escape(l.Message), "\n", `\n`))
+	fmt.Fprintln(stderr, l.Time, strings.ReplaceAll(words.Escape(l.Message), "\n", `\n`))
 }
 
 func errorLine(err error) logLine {

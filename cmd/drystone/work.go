@@ -162,7 +162,9 @@ func untilSecondSignal(c *cobra.Command, g *command.Globals) (context.Context, f
 			return
 		}
 		first := time.Now()
-		logLine{Message: "taking no more jobs; a second signal stops the running ones"}.print(c, g)
+		logLine{
+			Message: "taking no more jobs; a second signal stops the running ones", isRoutine: true,
+		}.print(c, g)
 		for range signals {
 			if time.Since(first) > duplicateSignal {
 				cancel()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/logqueue"
+	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
 // newLogger writes to w: text for people, in colour on a terminal, or a line of JSON for each. It
@@ -50,6 +51,10 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 		}
 	default:
 		return nil, nil, Usagef("--log-format %s: must be text or json", format)
+	}
+	if systemd.IsJournal(w) {
+		unprefixed := handler
+		handler = func(w io.Writer) slog.Handler { return systemd.NewHandler(w, unprefixed) }
 	}
 	if raw := Terminal(w); raw != nil {
 		w = raw // the handlers escape what they must, and may add colours

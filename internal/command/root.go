@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/dev"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
 // Globals holds the global flags, and the state of the running command.
@@ -65,7 +67,7 @@ func (a *App) Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int 
 	}
 	root.SetArgs(reorderArguments(root, impliedServe(root, args)))
 	c, err := root.ExecuteC()
-	return a.report(g.checkOutput(out, err), c, stderr)
+	return a.report(g.checkOutput(out, err), c, systemd.AtLevel(stderr, slog.LevelError))
 }
 
 // impliedServe prepends "serve" to args if they have a flag of serve but no command. An argument

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -14,8 +15,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/logqueue"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/command/systemd"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
@@ -73,7 +76,11 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 			s := &running{app: g.app, plan: plan, dev: in.Dev, log: logger}
 			if err := s.run(); err != nil {
 				// Write it through the log's queue, because standard error may hang.
-				return &Failure{Status: g.app.report(err, c, escaping{lines})}
+				var stderr io.Writer = escaping{lines}
+				if systemd.IsJournal(c.ErrOrStderr()) {
+					stderr = systemd.WithPriority(stderr, slog.LevelError)
+				}
+				return &Failure{Status: g.app.report(err, c, stderr)}
 			}
 			return nil
 		},
@@ -149,6 +156,7 @@ func (s *running) run() error {
 		s.log.Warn(warning)
 	}
 	go s.plan.WarnOfIgnoredSettings(ctx, s.Node(), s.log)
+	go s.reportStart(ctx)
 	failed := s.work()
 	select {
 	case sig := <-signals:
@@ -157,6 +165,15 @@ func (s *running) run() error {
 		return errors.Join(Errorf("the node has stopped: %v", err), s.stop(signals, "error", err))
 	case <-s.Done():
 		return exitError(s.advice, s.Err())
+	}
+}
+
+// reportStart notifies systemd once the node has loaded its data, however long that takes. It does
+// not wait for a majority, because the machines of a cluster may start one after another.
+func (s *running) reportStart(ctx context.Context) {
+	if err := systemd.ReportStart(ctx, s.Loaded()); err != nil {
+		s.log.Warn("cannot notify systemd of the start, so it may stop this node after its timeout: "+
+			"let the node write to NOTIFY_SOCKET, or give its unit Type=exec", "error", words.Cause(err))
 	}
 }
 

@@ -12,9 +12,10 @@ var dialing = regexp.MustCompile(`^((net|tls)\.Dial\w*|` +
 	`http\.(Client|Transport|DefaultClient|DefaultTransport|Get|Head|Post|PostForm))$`)
 
 // mayDial matches the files that may use these names: the peer dialer, the HTTP clients, the public
-// client, the examples, and the tools for tests and benchmarks.
+// client, the examples, and the tools for tests and benchmarks. systemd's socket is local.
 var mayDial = regexp.MustCompile(
-	`^(internal/node/transport/dialer\.go|(bench|client|examples|` +
+	`^(internal/node/transport/dialer\.go|internal/command/systemd/notify\.go|` +
+		`(bench|client|examples|` +
 		`internal/(node/httpclient|node/proxy|proof|command/bench))/.*)$`)
 
 // TestOneDialer checks that connections are opened in one place for peers and in one for HTTP, so

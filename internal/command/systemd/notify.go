@@ -1,0 +1,57 @@
+// Package systemd implements two protocols of the service manager: the notification that a service
+// has started (sd_notify), and the priorities of lines in the journal. Outside systemd, neither has
+// an effect.
+package systemd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+)
+
+const (
+	// extendInterval is the time between extensions of the start timeout.
+	extendInterval = 5 * time.Second
+
+	// extension is how long systemd then waits for the next message. It equals the default timeout.
+	extension = 90 * time.Second
+)
+
+// ReportStart extends the unit's start timeout until started is closed, and then reports that the
+// service is ready. If ctx ends first, it returns without that report. It blocks while systemd is
+// busy, so call it in a goroutine of its own.
+func ReportStart(ctx context.Context, started <-chan struct{}) error {
+	path := os.Getenv("NOTIFY_SOCKET")
+	if path == "" {
+		return nil
+	}
+	return reportStart(ctx, started, func(message string) error { return notify(path, message) })
+}
+
+func reportStart(ctx context.Context, started <-chan struct{}, send func(string) error) error {
+	for {
+		// If systemd misses one extension, the next one is still in time.
+		_ = send(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d\nSTATUS=loading its data", extension.Microseconds()))
+		select {
+		case <-started:
+			return send("READY=1\nSTATUS=")
+		case <-ctx.Done():
+			return nil
+		case <-time.After(extendInterval):
+		}
+	}
+}
+
+// notify sends one message. A path that begins with @ names an abstract socket.
+func notify(path, message string) error {
+	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: path, Net: "unixgram"})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = io.WriteString(conn, message)
+	return err
+}
