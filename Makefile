@@ -34,7 +34,7 @@ site: ## the lessons and recordings as a static web site in dist/site
 	@echo 'Serve dist/site with any web server, such as: python3 -m http.server --bind 127.0.0.1 -d dist/site'
 
 reproducible: ## check that a second `make dist`, elsewhere and with an empty build cache, gives the same bytes
-	TEST_SLOW=1 TEST_COMPLETE=1 $(GO) test -count=1 -timeout 0 -v ./internal/proof/deploy -run TestReproducible -dist.full
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -timeout 0 -v ./internal/proof/deploy -run TestReproducible -dist.full
 
 quick: ## format, vet and the short tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
@@ -63,17 +63,18 @@ golden: ## rewrite the golden scripts; read the diff, commit only what you can e
 	@git --no-pager diff --stat -- raft/testdata
 
 # Without tables for debuggers the tests, and the programs that they build, are linked in half the time.
-test test-slow test-heavy race browser pictures: export GOFLAGS += -ldflags=-w
+test test-slow race browser pictures: export GOFLAGS += -ldflags=-w
 SUITE = GO='$(GO)' sh internal/proof/slow/suite.sh
 
 test: ## the unit tests, and a sample of the simulator and of real clusters; needs only Go and make
-	@$(SUITE) fast
+	@$(SUITE) unit
 
-test-slow: ## the rest: the simulator, real clusters, old releases, docs, examples, the race detector, the browser
-	@$(SUITE) long slow race browser
+test-slow: ## the rest: the simulator, real clusters, docs, examples, the race detector, the browser; PARTS='e2e race'
+	@$(SUITE) $(or $(PARTS),simulator e2e framework commands clients race browser)
 
-test-heavy: ## before a release: installing without a clone, a second build, arm64 under qemu, the largest requests that the settings allow, more rollbacks
-	@$(SUITE) heavy
+nightly: ## before a release: all tests, also of older releases, packages, arm64 and systemd; SEEDS=1000 on each engine; the mutants
+	TEST_NIGHTLY=1 $(MAKE) -k test test-slow test-hosts sim mutants
+	$(GO) run ./cmd/drystone sim --seeds $(SEEDS) --engine etcd
 
 test-hosts: ## the Debian package under a real systemd, and the image in podman; needs root, debootstrap, systemd-container, podman and crun; ONLY=Systemd
 	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./internal/proof/hosts
@@ -95,6 +96,9 @@ recordings: ## record the page's "Break a rule" again, from package raft with an
 
 types: ## type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/protocol/web/page
+
+workflows: ## check the GitHub workflows, if actionlint is installed
+	@if command -v actionlint >/dev/null; then actionlint; else echo 'Left out, missing actionlint: the workflows'; fi
 
 sim: ## SEEDS=1000 simulated clusters
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS)
@@ -185,5 +189,5 @@ module: ## give the module a path of your own in every file: MODULE=example.com/
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible scale interference help build quick check fix golden test test-slow test-heavy race browser pictures recordings types sim reach explore mutants fuzz failover quota housekeeping bench bench-peers record replay instructions compare module
+.PHONY: dist site reproducible scale interference help build quick check fix golden test test-slow nightly race browser pictures recordings types workflows sim reach explore mutants fuzz failover quota housekeeping bench bench-peers record replay instructions compare module
 .DEFAULT_GOAL := help

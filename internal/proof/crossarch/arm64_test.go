@@ -24,7 +24,7 @@ var (
 
 // TestARM64 applies the log here, and then runs itself under emulation to compare.
 func TestARM64(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	if *expected != "" {
 		compareLog(t)
 		return

@@ -43,6 +43,7 @@ func git(t *testing.T, dir string, args ...string) string {
 // which `make dist` has run.
 func releaseTree(t *testing.T) string {
 	t.Helper()
+	slow.Nightly(t)
 	slow.Needs(t, "git", "make")
 	shared.once.Do(func() {
 		var err error

@@ -108,7 +108,7 @@ func furnish(t *testing.T, home string, base int) []string {
 	nodes := fmt.Sprintf("_ENDPOINTS=127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", base+1, base+10_001,
 		base+20_001)
 	return append(os.Environ(), "HOME="+home, "GOMODCACHE="+known[0], "GOCACHE="+known[1],
-		"GOFLAGS=-ldflags=-w", // which links in half the time
+		"GOFLAGS="+os.Getenv("GOFLAGS")+" -ldflags=-w", // which links in half the time
 		"DRYSTONE"+nodes, "COUNTER"+nodes, "LOCK"+nodes)
 }
 

@@ -19,7 +19,7 @@ const modulePath = "github.com/drystone-store/drystone"
 // drystone from a git URL, starts `drystone dev`, and runs the client program in a module of its
 // own.
 func TestInstall(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	slow.Needs(t, "git")
 	t.Parallel()
 	home := t.TempDir()

@@ -37,7 +37,7 @@ const (
 // their default settings allow: each alone, and then from many clients. No node ends, and all
 // restart. The full form is -largest.clients 200 -largest.for 5s, also with -largest.mib 4096.
 func TestLargestOfTheSettings(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	o := steady()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), *largestMiB)
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // so that no request gives up early

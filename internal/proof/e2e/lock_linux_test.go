@@ -89,11 +89,13 @@ func TestLockHandoverCost(t *testing.T) {
 func TestLockLossAndHungNode(t *testing.T) {
 	slow.Only(t)
 	t.Parallel()
-	for name, binary := range map[string]string{
-		"current": proc.Binary(t), "0.4": proc.ReleasedAt(t, proc.Release04).Binary,
-	} {
-		t.Run(name, func(t *testing.T) {
+	for _, release := range []string{"current", "0.4"} {
+		t.Run(release, func(t *testing.T) {
 			t.Parallel()
+			binary := proc.Binary(t)
+			if release == "0.4" {
+				binary = proc.ReleasedAt(t, proc.Release04).Binary
+			}
 			w := &workshop{lined: startLined(t, proc.Options{Binary: binary}), t: t}
 			leader := w.WaitLeader()
 			w.client = new(lockTraffic).connect(t, leader)

@@ -307,61 +307,66 @@ func TestRecoverReleased(t *testing.T) {
 // Nodes with the same data form a cluster with an empty one, and its members can be replaced.
 func TestRestoredBootstrap(t *testing.T) {
 	slow.Only(t)
-	for _, binary := range []string{proc.Binary(t), proc.ReleasedAt(t, proc.Release02).Binary} {
-		old := proc.Start(t, proc.Options{Binary: binary})
-		push := func(value string) {
-			mustCall(t, http.MethodPost, route(old.Node(1), "stacks", "s")+"/push", value,
-				`{"values":["`+value+`"]}`)
-			waitEqual(t, old.URLs())
-		}
-		c := proc.New(t, proc.Options{})
-		push("a")
-		old.Node(3).Kill()
-		restoreDir(t, old.Node(3).Dir, c.Node(3).Dir)
-		old.Node(3).Start()
-		old.WaitReady()
-		push("b")
-		old.Node(3).Kill()
-		restoreDir(t, old.Node(3).Dir, c.Node(1).Dir)
+	t.Parallel()
+	t.Run("current", func(t *testing.T) { restoreBeside(t, proc.Binary(t)) })
+	t.Run("0.2", func(t *testing.T) { restoreBeside(t, proc.ReleasedAt(t, proc.Release02).Binary) })
+}
 
-		// A restored node in the place of node 3 of the running old cluster.
-		before := now(t, old.WaitLeader())
-		intruder := filepath.Join(t.TempDir(), "restored")
-		restoreDir(t, old.Node(3).Dir, intruder)
-		if binary != proc.Binary(t) {
-			out, _ := exec.Command(binary, "serve", "--dir", intruder, "--http",
-				old.Node(3).HTTP, "--peer", old.Node(3).Peer).CombinedOutput()
-			if !bytes.Contains(out, []byte("newer")) {
-				t.Errorf("release 0.2 on a restored directory: %s", out)
-			}
-		}
-		old.Node(3).Upgrade(proc.Binary(t))
-		old.Node(3).Start("--dir", intruder)
-		waitReason(old.Node(3), "belongs to the old cluster "+before.ClusterID)
-		mustCall(t, http.MethodPost, route(old.Node(1), "stacks", "s")+"/pop", "undisturbed", "")
-		killAll(old)
-
-		for _, n := range c.Nodes {
-			n.Start()
-		}
-		for _, n := range c.Nodes {
-			waitReason(n, "restored from different data", before.ClusterID)
-		}
-		c.Node(3).Kill()
-		removeDirs(t, c.Node(3))
-		restoreDir(t, old.Node(3).Dir, c.Node(3).Dir)
-		c.Node(3).Start()
-		c.WaitReady()
-
-		c.Node(1).Kill()
-		removeDirs(t, c.Node(1))
-		c.Node(1).Start()
-		eventuallyAdmin(t, http.MethodPost, c.Node(2).URL()+"/v1/members/1/replace")
-		c.WaitReady()
-		waitEqual(t, c.URLs())
-		if got := items(t, c.Node(1).URL(), "s"); len(got) != 2 {
-			t.Errorf("the stack holds %q", got)
-		}
-		killAll(c)
+// restoreBeside bootstraps a restored cluster beside an old one that runs binary.
+func restoreBeside(t *testing.T, binary string) {
+	old := proc.Start(t, proc.Options{Binary: binary})
+	push := func(value string) {
+		mustCall(t, http.MethodPost, route(old.Node(1), "stacks", "s")+"/push", value,
+			`{"values":["`+value+`"]}`)
+		waitEqual(t, old.URLs())
 	}
+	c := proc.New(t, proc.Options{})
+	push("a")
+	old.Node(3).Kill()
+	restoreDir(t, old.Node(3).Dir, c.Node(3).Dir)
+	old.Node(3).Start()
+	old.WaitReady()
+	push("b")
+	old.Node(3).Kill()
+	restoreDir(t, old.Node(3).Dir, c.Node(1).Dir)
+
+	// A restored node in the place of node 3 of the running old cluster.
+	before := now(t, old.WaitLeader())
+	intruder := filepath.Join(t.TempDir(), "restored")
+	restoreDir(t, old.Node(3).Dir, intruder)
+	if binary != proc.Binary(t) {
+		out, _ := exec.Command(binary, "serve", "--dir", intruder, "--http",
+			old.Node(3).HTTP, "--peer", old.Node(3).Peer).CombinedOutput()
+		if !bytes.Contains(out, []byte("newer")) {
+			t.Errorf("release 0.2 on a restored directory: %s", out)
+		}
+	}
+	old.Node(3).Upgrade(proc.Binary(t))
+	old.Node(3).Start("--dir", intruder)
+	waitReason(old.Node(3), "belongs to the old cluster "+before.ClusterID)
+	mustCall(t, http.MethodPost, route(old.Node(1), "stacks", "s")+"/pop", "undisturbed", "")
+	killAll(old)
+
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	for _, n := range c.Nodes {
+		waitReason(n, "restored from different data", before.ClusterID)
+	}
+	c.Node(3).Kill()
+	removeDirs(t, c.Node(3))
+	restoreDir(t, old.Node(3).Dir, c.Node(3).Dir)
+	c.Node(3).Start()
+	c.WaitReady()
+
+	c.Node(1).Kill()
+	removeDirs(t, c.Node(1))
+	c.Node(1).Start()
+	eventuallyAdmin(t, http.MethodPost, c.Node(2).URL()+"/v1/members/1/replace")
+	c.WaitReady()
+	waitEqual(t, c.URLs())
+	if got := items(t, c.Node(1).URL(), "s"); len(got) != 2 {
+		t.Errorf("the stack holds %q", got)
+	}
+	killAll(c)
 }

@@ -14,6 +14,8 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 //go:embed testdata/released/*/*.tar.gz
@@ -33,6 +35,8 @@ const (
 	Release03 = "2c4c30a6"
 	Release04 = "48d795b1"
 	Release05 = "335ec2f4"
+
+	latestRelease = Release05
 )
 
 var building sync.Mutex
@@ -85,9 +89,13 @@ func Released(tb testing.TB) Release {
 	return ReleasedAt(tb, Release01)
 }
 
-// ReleasedAt returns the release of a commit, built.
+// ReleasedAt returns the release of a commit, built. A test that needs an older release than the
+// latest runs only in `make nightly`.
 func ReleasedAt(tb testing.TB, commit string) Release {
 	tb.Helper()
+	if commit != latestRelease {
+		slow.Nightly(tb)
+	}
 	r, err := buildReleased(commit)
 	if err != nil {
 		tb.Fatalf("build %s: %v", commit, err)

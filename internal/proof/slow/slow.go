@@ -1,9 +1,11 @@
-// Package slow sorts tests into the two suites, and records each test that a run leaves out.
+// Package slow sorts tests into suites, and records each test that a run leaves out.
 //
 // `make test` passes with Go and make alone, in a few minutes. `make test-slow` runs the long
 // packages that suite.sh lists, and the tests that call [Only]. To run one of those by hand:
 //
 //	TEST_SLOW=1 go test ./internal/proof/e2e -run TestChaos
+//
+// The tests that call [Nightly] also need TEST_NIGHTLY=1, which `make nightly` sets.
 //
 // No test is skipped in any other way, so the Makefile can report all that a run left out.
 package slow
@@ -23,6 +25,8 @@ const (
 	slowVariable = "TEST_SLOW"
 	// hostsVariable, if not empty, turns on the tests under a real systemd and container runtime.
 	hostsVariable = "TEST_HOSTS"
+	// nightlyVariable, if not empty, turns on the tests that only a release needs.
+	nightlyVariable = "TEST_NIGHTLY"
 	// completeVariable, if not empty, fails a test that lacks something. CI sets it.
 	completeVariable = "TEST_COMPLETE"
 	// optionalVariable lists, with commas, what may be missing even then.
@@ -37,6 +41,15 @@ func Only(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv(slowVariable) == "" {
 		skip(tb, "slow (make test-slow runs them)")
+	}
+}
+
+// Nightly skips the test unless `make nightly` runs it, also in CI. It is for tests that only a
+// release needs, such as those of packages and of older releases. A helper may call it.
+func Nightly(tb testing.TB) {
+	tb.Helper()
+	if os.Getenv(nightlyVariable) == "" {
+		skip(tb, "for a release (make nightly runs them)")
 	}
 }
 

@@ -15,6 +15,9 @@ func TestOutcomes(t *testing.T) {
 	case "only":
 		Only(t)
 		return
+	case "nightly":
+		Nightly(t)
+		return
 	case "present":
 		Needs(t, os.Args[0])
 		return
@@ -30,6 +33,8 @@ func TestOutcomes(t *testing.T) {
 		{"only", "", "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
 		{"only", completeVariable, "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
 		{"only", slowVariable, "PASS", ""},
+		{"nightly", slowVariable, "SKIP", "for a release (make nightly runs them)\tTestOutcomes\n"},
+		{"nightly", nightlyVariable, "PASS", ""},
 		{"present", completeVariable, "PASS", ""},
 		{"missing", "", "SKIP", "missing no-such-program\tTestOutcomes\n"},
 		{"missing", completeVariable, "FAIL", ""},

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Runs the suites that its arguments name (fast, long, slow, heavy, race, raceall, browser), then prints
-# what was left out and why. The Makefile calls it from the root of the repository. It installs nothing.
+# Runs the parts of the test suite that its arguments name, one after another. It then prints the ten
+# slowest tests, and what was left out and why. The Makefile calls it from the root of the repository.
+# It installs nothing.
 #
 # Package slow, in this directory, explains the variables TEST_*.
 set -u
@@ -8,21 +9,25 @@ GO=${GO:-go}
 temp=$(mktemp -d) || exit 1
 export TEST_NOTES="$temp/notes" TEST_BINARY="$temp/drystone"
 : >"$TEST_NOTES"
+: >"$temp/durations"
 trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 
-# The long suite runs these packages and examples. The fast suite runs all other packages, and of
+# directories prints the packages that match some patterns, as relative paths.
+directories() { $GO list -e "$@" | sed "s|^$($GO list -m)|.|"; }
+
+# These packages belong to the part of the same name. The part "unit" runs all other packages, and of
 # the sampled ones the tests that $sample names.
-e2e=./internal/proof/e2e
-sampled="$e2e ./internal/proof/sim ./internal/proof/framework ./cmd/drystone"
+e2e=$(directories ./internal/proof/e2e/...)
+simulator="$(printf './internal/proof/%s ' sim mutants seeds) ./internal/core/etcdraft"
+framework="./drystonetest ./internal/proof/framework"
+commands="./cmd/drystone $(printf './internal/proof/%s ' docs deploy torture crossarch hosts)"
+long="$e2e $simulator $framework $commands"
+
 sample='TestAllKilled|TestSeedCalls|TestSnapshotCatchUp|TestReleasedData|TestReleasedRefusals04'
 sample="$sample|TestSeeds|TestScripts|TestCallJobQueue|TestLogLeaderStops|TestCommandReference"
-long="$sampled ./drystonetest ./internal/core/etcdraft"
-long="$long $(printf './internal/proof/%s ' docs torture mutants seeds deploy)"
-# These slow tests take minutes of CPU time each, so only the heavy suite runs them.
-heavy='TestARM64|TestInstall|TestLargestOfTheSettings|TestReproducible'
-# The slow suite runs these for other releases, and one other test of a rollback for theirs.
-heavy="$heavy|TestRollback03|TestRollbackRandom04"
+sampled="$(grep -rlE "^func ($sample)\(" internal/proof/e2e | sed 's|\(.*\)/.*|./\1|' | sort -u)"
+sampled="$sampled ./internal/proof/sim ./internal/proof/framework ./cmd/drystone"
 examples=$(ls -d examples/*/)
 
 # except prints its input without the lines that equal an argument.
@@ -30,13 +35,17 @@ except() { grep -vxF "$(printf '%s\n' "$@")"; }
 
 # tests_in prints the names of the tests in some directories.
 tests_in() {
-	for dir; do cat "$dir"/*_test.go; done | sed -n 's/^func \(Test[^(]*\)(.*testing\.T).*/\1/p'
+	find "$@" -maxdepth 1 -name '*_test.go' -exec cat {} + |
+		sed -n 's/^func \(Test[^(]*\)(.*testing\.T).*/\1/p'
 }
 
 # gotest never takes results from the cache: a cached test would not record that it is left out.
 # `make check` runs vet. More packages than cores run at a time, since tests of clusters mostly wait.
 # GOGC speeds up the compiler and the linker, and does not reach the tests.
-gotest() { GOGC=400 $GO test -exec 'env -u GOGC' -count=1 -vet=off -p 4 -timeout 30m "$@"; }
+gotest() {
+	GOGC=400 "$temp/report" "$temp/durations" \
+		$GO test -json -exec 'env -u GOGC' -count=1 -vet=off -p 4 -timeout 60m "$@"
+}
 
 # note records a reason, and what is left out for it.
 note() { printf '%s\t%s\n' "$1" "$2" >>"$TEST_NOTES"; }
@@ -47,57 +56,46 @@ lacks() {
 	[ -z "${TEST_COMPLETE:-}" ]
 }
 
-suite_fast() {
+suite_unit() {
 	for name in $(echo "$sample" | tr '|' ' '); do
 		tests_in $sampled | grep -x "$name" >/dev/null ||
 			{ echo "$0: the sample names $name, which does not exist" && result=1; }
 	done
 	gotest -short -run "^($sample)\$" $sampled &
 	running=$!
-	packages=$($GO list ./...) || result=1
 	# The packages that take longest begin first.
 	gotest ./internal/node ./internal/protocol/web ./internal/store \
-		$(echo "$packages" | sed "s|^$($GO list -m)|.|" | except $long) || result=1
+		$(directories ./... | except $long) || result=1
 	wait $running || result=1
 
 	modules=$(find bench browser redisclients -name '*_test.go' -exec dirname {} \; | sort -u)
 	unrun=$(($(tests_in $long $examples $modules | wc -l) - $(tests_in $sampled | grep -cxE "$sample")))
 }
 
-# suite_long runs what the fast suite leaves out by package, except the tests that call slow.Only.
-suite_long() {
-	# The tests of e2e take longest, and mostly wait. The others run beside them.
-	gotest $e2e &
-	running=$!
-	gotest $(printf '%s\n' $long | except $e2e) || result=1
+suite_simulator() { TEST_SLOW=1 gotest $simulator || result=1; }
+
+suite_e2e() { TEST_SLOW=1 gotest $e2e || result=1; }
+
+suite_framework() {
+	TEST_SLOW=1 gotest $framework || result=1
 	for example in $examples; do
-		[ "$example" != examples/sqlite/ ] || continue # the slow suite has time to compile its driver
-		(cd "$example" && gotest .) &
-		running="$running $!"
+		(cd "$example" && gotest .) || result=1
 	done
-	for pid in $running; do wait "$pid" || result=1; done
 }
 
-# suite_slow runs the tests that call slow.Only, and those of three other modules.
-suite_slow() {
-	files=$(find . -name '*_test.go' ! -path './browser/*' ! -path './redisclients/*' \
-		! -path '*/testdata/*' ! -path '*/.*' -exec grep -l 'slow\.Only(' {} +)
-	tests=$(awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ && name ~ /^Test/ { print name }' $files |
-		sort -u | grep -vxE "$heavy" | paste -s -d '|' -)
-	others=$(for file in $files; do dirname "$file"; done | sort -u | except $e2e)
-	note "heavy (make test-heavy runs them)" "$(echo "$heavy" | sed 's/|/, /g')"
-	TEST_SLOW=1 gotest -run "^($tests)\$" $e2e &
-	running=$!
-	TEST_SLOW=1 gotest -run "^($tests)\$" $others || result=1
-	(cd bench && gotest ./...) || result=1
-	(cd examples/sqlite && gotest .) || result=1
+# suite_commands also runs the tests that call slow.Only in the packages of the part "unit".
+suite_commands() {
+	TEST_SLOW=1 gotest $commands || result=1
+	for dir in $(directories ./... | except $long); do
+		tests=$(find "$dir" -maxdepth 1 -name '*_test.go' -exec cat {} + |
+			awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ { print name }' | paste -s -d '|' -)
+		[ -z "$tests" ] || TEST_SLOW=1 gotest -run "^($tests)\$" "$dir" || result=1
+	done
+}
+
+suite_clients() {
 	(cd redisclients && TEST_SLOW=1 gotest .) || result=1
-	wait $running || result=1
-}
-
-suite_heavy() {
-	TEST_SLOW=1 gotest -run "^($heavy)\$" $e2e ./internal/proof/deploy ./internal/proof/crossarch ||
-		result=1
+	(cd bench && gotest ./...) || result=1
 }
 
 # race runs tests with the race detector, which also turns on the deep checks of package raft.
@@ -125,7 +123,7 @@ suite_race() {
 suite_raceall() {
 	without='raft|drystonetest|internal/(core/(api|etcdraft|host|members|operation|replica)'
 	without="$without|base/codec|service/exact|storage|storage/wal"
-	without="$without|proof/(contract|deploy|docs|e2e|explore|mutants|seeds|sim|tidy))"
+	without="$without|proof/(contract|deploy|docs|e2e.*|explore|mutants|seeds|sim|tidy))"
 	race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$")
 }
 
@@ -140,27 +138,29 @@ suite_browser() {
 }
 
 echo "Building drystone and the tests. With an empty build cache, this takes a few minutes."
-GOGC=400 $GO build -o "$TEST_BINARY" ./cmd/drystone || exit 1
+GOGC=400 $GO build -o "$temp/" ./cmd/drystone ./internal/proof/slow/report || exit 1
 
 failed=
 unrun=0 # the number of slow tests that did not even begin
 for suite in "$@"; do
 	result=0
-	"suite_$suite"
+	"suite_$suite" || result=1
 	[ $result = 0 ] || failed="$failed $suite"
 done
 
-# The other suites skip the slow tests, which have run if the slow suite has.
 slow=$((unrun + $(sort -u "$TEST_NOTES" | grep -c '^slow ')))
-case " $* " in *" slow "*) slow=0 ;; esac
+case " $* " in *" unit "*) ;; *) slow=0 ;; esac # the part "race" repeats tests of other parts
 lacking=$(sort -u "$TEST_NOTES" | grep -v '^slow ')
 
+echo
+echo "The slowest tests:"
+sort -rn "$temp/durations" | head -n 10
 echo
 if [ -z "$failed" ]; then echo "All tests that ran have passed."; else echo "FAILED:$failed"; fi
 [ -n "$lacking" ] || [ $slow != 0 ] || echo "Nothing was left out."
 printf '%s' "$lacking" | awk -F '\t' '
 	$1 != reason { printf "%sLeft out, %s:\n ", (NR > 1 ? "\n" : ""), $1; reason = $1; width = 0; comma = "" }
-	width + length($2) > 94 { printf ",\n "; width = 0; comma = "" }
+	width > 0 && width + length($2) > 94 { printf ",\n "; width = 0; comma = "" }
 	{ printf "%s %s", comma, $2; width += length($2) + 2; comma = "," }
 	END { if (NR > 0) print "" }'
 [ $slow = 0 ] || echo "Left out $slow slow tests: make test-slow runs them."

@@ -1,6 +1,7 @@
 package tidy
 
 import (
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -29,5 +30,22 @@ func TestNoTestIsLost(t *testing.T) {
 				t.Errorf("%s:%d: call slow.Only in a Test function of the main module", s.path, i+1)
 			}
 		}
+	}
+}
+
+// TestWorkflowRunsEveryPart checks that GitHub runs the same parts as .ci/run does.
+func TestWorkflowRunsEveryPart(t *testing.T) {
+	list := func(path, pattern string) string {
+		text := strings.Join(readLines(t, filepath.Join(root, path)), "\n")
+		match := regexp.MustCompile(pattern).FindStringSubmatch(text)
+		if match == nil {
+			t.Fatalf("%s has no list of parts", path)
+		}
+		return strings.ReplaceAll(match[1], ",", "")
+	}
+	local := list(".ci/run", `all=\((.*)\)`)
+	hosted := list(".github/workflows/ci.yml", `part: \[(.*)\]`)
+	if local != hosted {
+		t.Errorf(".ci/run has the parts %s, but the workflow has %s", local, hosted)
 	}
 }

@@ -1,0 +1,20 @@
+name: ci
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [e2e, clients, lint, simulator, commands, framework, unit, browser, race]
+    uses: ./.github/workflows/part.yml
+    with:
+      part: ${{ matrix.part }}
