@@ -28,6 +28,12 @@ x-node: &node
     # For `docker compose exec drystone-1 drystone ...`.
     DRYSTONE_CA: /certs/ca.pem
     DRYSTONE_ENDPOINTS: drystone-1:12380,drystone-2:12380,drystone-3:12380
+  # The image's own check, which Podman does not read from an image in the OCI format.
+  healthcheck:
+    test: [CMD, drystone, status, --node, --timeout=4s]
+    interval: 5s
+    timeout: 5s
+    start_period: 5m
   # A new cluster limits its data to a quarter of this.
   mem_limit: 2g
   restart: unless-stopped
@@ -57,7 +63,7 @@ services:
   certs:
     <<: *container
     profiles: [setup]
-    command: [cert, init, .]
+    command: [cert, init, /var/lib/drystone]
     working_dir: /var/lib/drystone
     volumes: ["certs:/var/lib/drystone"]
     network_mode: none
