@@ -3,6 +3,7 @@ package dev
 import (
 	"fmt"
 	"net"
+	"os/exec"
 	"strings"
 	"time"
 
@@ -50,6 +51,8 @@ func (s *supervisor) banner(elapsed time.Duration, url string) string {
 	line("stop", ctrlCHint+name+" dev down"+dirFlag)
 	if s.program.ContainerDir != "" {
 		fmt.Fprintf(&b, "\n  Run %s in this container: docker exec CONTAINER %[1]s status\n", name)
+	} else if _, err := exec.LookPath(name); err != nil {
+		fmt.Fprintf(&b, "\n  %s is not on your PATH. Run it as you ran dev, or `go install` it.\n", name)
 	}
 	b.WriteByte('\n')
 	return b.String()

@@ -82,7 +82,7 @@ function Walk({ app, run }) {
   };
   return html`<article class=${`lesson ${phase} ${lesson.basic ? "basic" : ""}`}>
     <header key=${step} ref=${reveal}><button type="button" class="plain" onClick=${() => run.leave()}>← All lessons</button>
-      <small><a href=${linkOf(lesson)} title="The link to this lesson">Link</a> · ${step + 1} of ${lesson.steps.length}</small></header>
+      <small><a href=${linkOf(lesson)} title="The link to this lesson">Link</a> · step ${step + 1} of ${lesson.steps.length}</small></header>
     <h2>${lesson.title}</h2>
     ${say.split("\n").map((text) => html`<p>${text}</p>`)}
     ${watch && html`<p class="watch">${watch}</p>`}
