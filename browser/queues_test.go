@@ -172,6 +172,22 @@ func TestDeadLetters(t *testing.T) {
 		`document.querySelector(".curve path + path").getBBox().height > 80`)
 }
 
+// One request moves at most 10,000 dead letters.
+func TestRetryAllSendsSeveralRequests(t *testing.T) {
+	t.Parallel()
+	url := proc.Start(t, proc.Options{Nodes: 1}).Node(1).URL()
+	store := connect(t, url)
+	for range 2 {
+		pushInvoices(t, store, "mail.dead", 6000)
+	}
+	p := open(t, url+"/#queues", 1440, 600)
+	p.queues("mail 0 0 0 0 12,000")
+	p.press(".list", "mail")
+	p.press(".detail", "Retry all dead items")
+	p.press("#question", "Retry all")
+	p.queues("mail 0 12,000 0 0 0")
+}
+
 // A cluster of version 5 shows its counts and dead letters, and offers no action of version 6.
 func TestQueuesBeforeUpgrade(t *testing.T) {
 	t.Parallel()

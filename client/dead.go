@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"time"
 )
 
@@ -73,4 +75,31 @@ func (c *Client) CancelJob(ctx context.Context, stack string, job uint64, o Writ
 	meta, err := c.write(ctx, postJSON(stackPath(stack)+"/cancel", Fields{"job": job}), o, &out)
 	out.Meta = meta
 	return out, err
+}
+
+// ErrDeadBlocked reports that a stack cannot have dead letters, because the name NAME.dead is too
+// long or belongs to another type. Its jobs return to it even after their last delivery.
+var ErrDeadBlocked = errors.New("the job cannot move to the dead letters")
+
+// CheckDead returns an error that wraps ErrDeadBlocked if a stack cannot have dead letters now.
+func (c *Client) CheckDead(ctx context.Context, stack string) error {
+	_, err := c.deadSize(ctx, stack)
+	return err
+}
+
+// deadSize returns the number of a stack's dead letters.
+func (c *Client) deadSize(ctx context.Context, stack string) (uint64, error) {
+	name := stack + ".dead"
+	if len(name) > maxNameBytes {
+		return 0, fmt.Errorf("%w: with \".dead\" the stack's name exceeds %d bytes, so use a shorter one",
+			ErrDeadBlocked, maxNameBytes)
+	}
+	size, err := c.Size(ctx, name, ReadOptions{})
+	switch {
+	case errors.Is(err, ErrNoSuchStack):
+		return 0, nil
+	case errors.Is(err, &Error{Code: codeWrongType}):
+		return 0, fmt.Errorf("%w: %q is not a stack, so rename or delete it", ErrDeadBlocked, name)
+	}
+	return size, err
 }

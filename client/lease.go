@@ -120,6 +120,7 @@ type NackOptions struct {
 	// Error is why the delivery failed. It is cut to MaxErrorBytes, and dropped at the quota.
 	Error string
 	// Dead moves the item to the dead letters at once. It excludes Delay and Uncounted.
+	// If the stack cannot have dead letters, the item returns instead: see CheckDead.
 	Dead bool
 }
 
@@ -206,23 +207,26 @@ func (l *listReply) leases() (all []Lease) {
 	return all
 }
 
-// RequeueOptions are the options of Requeue.
+// RequeueOptions are the options of Requeue and RequeueAll.
 type RequeueOptions struct {
 	WriteOptions
-	Count uint64 // the maximum number of items; 0 means as many as one request may move
+	Count uint64 // the maximum number of items; 0 means as many as the call can move
 }
 
-// Requeued is the result of Requeue and RequeueJob.
+// Requeued is the result of Requeue, RequeueAll and RequeueJob.
 type Requeued struct {
 	Meta
 	Moved uint64 `json:"moved"`
 	Size  uint64 `json:"size"` // of the stack, afterwards
+	// Left is the number of dead letters that remain if Requeue has stopped at the limit of one
+	// request. Requeue reports it from cluster version 7 on.
+	Left uint64 `json:"left,omitempty"`
 }
 
 // Requeue moves the oldest items of the dead-letter stack NAME.dead to the top of the stack NAME,
 // in one request. Their deliveries count from 0 again. One call moves at most 10,000 items or 16
-// MiB, so call it until Moved is 0 to move all. It returns ErrNoSuchStack if neither the stack nor
-// a dead item exists.
+// MiB; RequeueAll has no such limit. It returns ErrNoSuchStack if neither the stack nor a dead item
+// exists.
 func (c *Client) Requeue(ctx context.Context, stack string, o RequeueOptions) (
 	r Requeued, err error,
 ) {

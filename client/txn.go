@@ -160,7 +160,8 @@ type Result struct {
 	DeadItems         []DeadItem     // of dead
 	Queues            []Queue        // of queues
 	Leases            []Lease        // of leases
-	Moved             uint64         // of requeue
+	Moved, Left       uint64         // of requeue
+	DeadBlocked       bool           // of nack; see ErrDeadBlocked
 	Paused            bool           // of describe, pause and resume
 
 	Keys   []Key   // of listKeys
@@ -180,7 +181,8 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Encoding string
 
 		Lease, Deliveries, Reserved uint64
-		Job, Moved                  uint64
+		Job, Moved, Left            uint64
+		DeadBlocked                 bool `json:"dead_blocked"`
 		Dead                        []DeadItem
 		Cancelled, Paused           bool
 		Delayed                     json.RawMessage
@@ -196,6 +198,7 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Deliveries: in.Deliveries, Keys: list.Keys, Stacks: list.Stacks, Next: list.next,
 		Items: in.items, Cancelled: in.Cancelled, Reserved: in.Reserved, Job: in.Job, Moved: in.Moved,
 		Paused: in.Paused, DeadItems: in.Dead, Queues: list.Queues, Leases: list.leases(),
+		Left: in.Left, DeadBlocked: in.DeadBlocked,
 	}
 	switch { // three operations have a field of this name
 	case len(in.Delayed) == 0:

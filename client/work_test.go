@@ -24,6 +24,7 @@ func TestJobs(t *testing.T) {
 		"LostLeaseInBatch": testLostLeaseInBatch, "Shutdown": testShutdown, "LongPoll": testLongPoll,
 		"Timeouts": testTimeouts, "Causes": testCauses, "QueuePages": testQueuePages,
 		"Pause":       testPause,
+		"DeadBlocked": testDeadBlocked, "GiveUpTooLate": testGiveUpTooLate, "RequeueAll": testRequeueAll,
 		"LostReplies": testLostReplies, "WrongType": testWrongType, "Lock": testLock,
 	} {
 		t.Run(name, func(t *testing.T) {

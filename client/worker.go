@@ -284,7 +284,7 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 			if err == context.Canceled {
 				err = cmp.Or(context.Cause(held), err)
 			}
-			result = w.fail(ctx, item, w.jobError(j, err))
+			result = w.fail(ctx, item, j, err)
 		}
 	}()
 	err = w.do(held, j)

@@ -51,6 +51,8 @@ type JobError struct {
 	// Backoff is the longest delay before the next attempt. The shortest is half of it, except that
 	// the delay of RetryAfter is exact.
 	Backoff time.Duration
+	// Blocked is why the job is retried although it should be dead, or nil. It wraps ErrDeadBlocked.
+	Blocked error
 }
 
 // Error returns the job's ID, stack, lease and delivery, its next attempt, and the cause.
@@ -64,6 +66,9 @@ func (e *JobError) Error() string {
 	case r != nil && !r.dead:
 		next = fmt.Sprint("next attempt in ", e.Backoff)
 	}
+	if e.Blocked != nil {
+		next += ", because " + e.Blocked.Error()
+	}
 	return fmt.Sprintf("%v failed (lease %d, delivery %d; %s): %v", e.Job, e.Job.Lease,
 		e.Job.Deliveries, next, e.Err)
 }
@@ -71,29 +76,35 @@ func (e *JobError) Error() string {
 // Unwrap returns Err.
 func (e *JobError) Unwrap() error { return e.Err }
 
-// jobError adds to a job's error what the cluster does with the job after an ordinary nack.
-func (o *WorkOptions) jobError(j *Job, err error) *JobError {
-	if o.MaxDeliveries > 0 && j.Deliveries >= uint64(o.MaxDeliveries) {
-		return &JobError{Job: j, Err: err, Dead: true}
+// backoffAfter returns the longest delay that the cluster chooses after so many deliveries.
+func (o *WorkOptions) backoffAfter(deliveries uint64) time.Duration {
+	if doublings := deliveries - 1; o.Backoff <= o.MaxBackoff>>doublings {
+		return o.Backoff << doublings
 	}
-	backoff := o.MaxBackoff
-	if doublings := j.Deliveries - 1; o.Backoff <= backoff>>doublings {
-		backoff = o.Backoff << doublings
-	}
-	return &JobError{Job: j, Err: err, Backoff: backoff}
+	return o.MaxBackoff
 }
 
 // fail reports a failed delivery, and returns its result. A nack may have an error, or give up,
 // only from cluster version 6 on. An item with a job ID proves that the cluster has that version.
-func (w *worker) fail(ctx context.Context, item ReservedItem, e *JobError) jobResult {
+func (w *worker) fail(ctx context.Context, item ReservedItem, j *Job, cause error) jobResult {
+	e := &JobError{Job: j, Err: cause, Backoff: w.backoffAfter(item.Deliveries)}
 	result := newResult(item, jobFailed)
 	if item.Job != 0 {
 		result.cause = cutError(fmt.Sprint(e.Err)) // package fmt survives a panic in Error
 	}
-	switch r, _ := errors.AsType[*retryError](e.Err); {
-	case r == nil || e.Dead:
+	r, _ := errors.AsType[*retryError](cause)
+	isLast := w.MaxDeliveries > 0 && item.Deliveries >= uint64(w.MaxDeliveries)
+	if isLast || r != nil && r.dead {
+		e.Blocked = w.checkDead(ctx, item.Stack)
+	}
+	switch {
+	case isLast && e.Blocked == nil:
+		e.Dead = true
+		e.Backoff = 0
+	case r == nil:
 	case !r.dead:
 		result.delay, e.Backoff = r.delay, r.delay
+	case e.Blocked != nil:
 	case item.Job != 0:
 		result.dead, e.Dead, e.Backoff = true, true, 0
 	default:
@@ -106,6 +117,17 @@ func (w *worker) fail(ctx context.Context, item ReservedItem, e *JobError) jobRe
 	}
 	w.report(e)
 	return result
+}
+
+// checkDead returns why a stack cannot have dead letters, or nil. Without a response it assumes
+// that the stack can, so that an outage does not turn a job that has given up into a retry.
+func (w *worker) checkDead(ctx context.Context, stack string) error {
+	ctx, cancel := context.WithTimeout(ctx, minCallTimeout)
+	defer cancel()
+	if err := w.client.CheckDead(ctx, stack); errors.Is(err, ErrDeadBlocked) {
+		return err
+	}
+	return nil
 }
 
 // moveToDead gives a job up with the operations of cluster version 5. The transaction is atomic, so

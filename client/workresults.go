@@ -112,6 +112,9 @@ func (w *worker) sendBatch(ctx context.Context, batch []jobResult) {
 		}
 	case !errors.Is(err, ErrLeaseLost) && !errors.Is(err, ErrNoSuchStack):
 		w.stop(err)
+	case r.dead: // it was reported without a next attempt
+		w.report(fmt.Errorf("%v did not move to the dead letters, and may run again: %w", r,
+			ErrLeaseLost))
 	case r.outcome != jobFailed: // which has been reported
 		w.report(fmt.Errorf("%v: %w; the job may run again, unless it has acknowledged itself", r,
 			ErrLeaseLost))

@@ -3,7 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,8 +91,8 @@ func newRequeueCommand(g *command.Globals) *cobra.Command {
 		Long: `Move the oldest values of the dead-letter stack STACK.dead to the top of STACK,
 and print how many were moved. Their deliveries count from 0 again.
 
-This is one atomic request, which moves at most 10,000 values or 16 MiB. Run it
-again for the rest.
+Without --count, it moves all values that were dead when it began. It sends one
+atomic request for each 10,000 values or 16 MiB.
 
 With --job, make one dead or delayed job wait now. The exit status is 4 if there
 is no such job.`,
@@ -110,7 +113,10 @@ is no such job.`,
 				if job != 0 {
 					r, err = cl.RequeueJob(ctx, args[0], job, o.WriteOptions)
 				} else {
-					r, err = cl.Requeue(ctx, args[0], o)
+					r, err = cl.RequeueAll(ctx, args[0], o)
+				}
+				if e, ok := errors.AsType[*client.Error](err); ok && r.Moved > 0 {
+					return incompleteRequeue(e, r, g.JSON)
 				}
 				if err != nil {
 					return err
@@ -119,14 +125,17 @@ is no such job.`,
 					err = command.PrintJSON(c.OutOrStdout(), struct {
 						Moved uint64 `json:"moved"`
 						Size  uint64 `json:"size"`
+						Left  uint64 `json:"left,omitempty"`
 						command.WriteMeta
-					}{r.Moved, r.Size, w})
+					}{r.Moved, r.Size, r.Left, w})
 				}
 				switch {
 				case job != 0 && r.Moved == 0:
 					return cmp.Or(err, noSuchJob(args[0], job))
 				case g.JSON:
 					return err
+				case r.Left > 0:
+					printDeadLeft(c, args[0], r.Left)
 				case r.Moved == 0:
 					c.PrintErrf("nothing was moved: there are no dead letters in %q\n", args[0]+".dead")
 				}
@@ -140,4 +149,25 @@ is no such job.`,
 	c.Flags().Uint64Var(&job, "job", 0, "move only the dead or delayed job with this `ID`")
 	c.MarkFlagsMutuallyExclusive("count", "job")
 	return c
+}
+
+func printDeadLeft(c *cobra.Command, stack string, left uint64) {
+	c.PrintErrf("%s of stack %q did not move; a new requeue moves the rest\n",
+		words.Plural(int(left), "dead letter"), stack)
+}
+
+// incompleteRequeue explains the failure of a request after the first. The usual advice, to retry
+// the command with that request's idempotency key, does not apply.
+func incompleteRequeue(e *client.Error, r client.Requeued, asJSON bool) error {
+	f := command.Errorf("%s", strings.TrimSuffix(e.Detail, "."))
+	f.Status = command.ExitUnknown
+	f.Next = fmt.Sprintf("The requeue is incomplete: it has moved at least %d of %d dead letters. "+
+		"Run it again, without --key, for the rest.", r.Moved, r.Moved+r.Left)
+	if asJSON {
+		e.Next = f.Next
+		e.Outcome = client.OutcomeUnknown
+		line, _ := json.Marshal(e) // it has only plain fields
+		f.JSON = string(line)
+	}
+	return f
 }

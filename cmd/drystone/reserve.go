@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -146,11 +147,21 @@ func newLeaseCommands(g *command.Globals) []*cobra.Command {
 
 func newNackCommand(g *command.Globals) *cobra.Command {
 	var o client.NackOptions
+	var deadErr error
 	c := leaseCommand(g, "nack", "Return a reserved value to its stack", "was released",
 		func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 			o.WriteOptions = g.Write()
-			return c.NackWith(ctx, stack, lease, o)
+			meta, err := c.NackWith(ctx, stack, lease, o)
+			if err == nil && o.Dead {
+				deadErr = c.CheckDead(ctx, stack)
+			}
+			return meta, err
 		})
+	c.PostRun = func(c *cobra.Command, _ []string) {
+		if errors.Is(deadErr, client.ErrDeadBlocked) {
+			c.PrintErrln("warning: the value will be delivered again, because", deadErr)
+		}
+	}
 	c.PreRunE = func(c *cobra.Command, _ []string) error { return checkNotNegative(c, "delay") }
 	c.Flags().DurationVar(&o.Delay, "delay", 0,
 		"return the value after this time (default the --backoff of reserve, or at once)")

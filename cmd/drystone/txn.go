@@ -116,6 +116,13 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	if r.Lease > 0 {
 		printLease(c, s.Stack, r.Lease, r.Deliveries, r.Job)
 	}
+	if r.Left > 0 {
+		printDeadLeft(c, s.Stack, r.Left)
+	}
+	if r.DeadBlocked {
+		c.PrintErrf("warning: the value will be delivered again, because %q cannot be a stack: the name "+
+			"is too long, or belongs to another type\n", s.Stack+".dead")
+	}
 	err := printReservedItems(c, r.Items)
 	for i := 0; i < len(r.DelayedItems) && err == nil; i++ {
 		err = printDelayed(c, false, &r.DelayedItems[i])

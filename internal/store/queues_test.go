@@ -190,3 +190,25 @@ func BenchmarkQueueCalls(b *testing.B) {
 		})
 	}
 }
+
+// Replies are stored, so they report what was not done only from cluster version 7 on.
+func TestDeadLetterReplies(t *testing.T) {
+	for version, reports := range map[uint64]bool{api.QueuesSince: false, api.DeadRepliesSince: true} {
+		s := newQueueStore(t)
+		s.ctx.Version = version
+		for range 17 {
+			s.write(overHTTP(native.Push{Stack: "q.dead", Values: valuesOf(1, 1<<20)}))
+		}
+		r := s.write(overHTTP(native.Requeue{Stack: "q", Count: 100}))
+		if r.Moved != 16 || (r.Left == 1) != reports {
+			t.Errorf("version %d: requeue moves %d, and leaves %d", version, r.Moved, r.Left)
+		}
+		s.write(overHTTP(native.PutKey{Key: "b.dead"}))
+		s.write(overHTTP(native.Push{Stack: "b", Values: values("v")}))
+		lease := s.write(overHTTP(native.Reserve{Stack: "b", LeaseMs: 100})).Lease
+		r = s.write(overHTTP(native.Nack{Stack: "b", Lease: lease, Dead: true}))
+		if r.Size != 1 || r.DeadBlocked != reports {
+			t.Errorf("version %d: nack returns %+v", version, r)
+		}
+	}
+}

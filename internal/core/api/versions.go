@@ -96,7 +96,8 @@ const (
 
 	ReturnDetailsSince = 7 // an undelivered item returns with its key's deadline, and with its job
 
-	OldestSince = 7 // a queue's age is that of its oldest item, wherever that lies
+	DeadRepliesSince = 7 // requeue reports what it has left, and nack a blocked dead letter
+	OldestSince      = 7 // a queue's age is that of its oldest item, wherever that lies
 
 	ListsSince = 7 // CommandList, the request of Log.ProposeBatch
 )

@@ -124,14 +124,15 @@ func (s *Store) nack(ctx *statemachine.Context, c native.Nack) execution.Reply {
 		if c.Error = native.CutError(c.Error); s.AtQuota {
 			c.Error = ""
 		}
-		s.giveBack(ctx, c)
+		blocked := s.giveBack(ctx, c)
+		r.DeadBlocked = blocked && ctx.Version >= api.DeadRepliesSince
 		r.Size = s.Stack(ctx.Index, c.Stack).Size()
 	}
 	return r
 }
 
 // giveBack ends a lease: its item returns, or goes to the dead ones.
-func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
+func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) (deadBlocked bool) {
 	name, lease := c.Stack, c.Lease
 	now, _ := s.Stack(ctx.Index, name).settle(native.Ack{Lease: lease}, func(now *Stack, l Lease) {
 		dead := name + ".dead"
@@ -148,7 +149,9 @@ func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
 		} else if c.DelayMs == 0 {
 			c.DelayMs = l.backoffMs()
 		}
-		if l.Most == 0 || l.Deliveries < l.Most || there != nil && !isStack || len(dead) > 512 {
+		isLast := l.Most > 0 && l.Deliveries >= l.Most
+		deadBlocked = isLast && (there != nil && !isStack || len(dead) > 512)
+		if !isLast || deadBlocked {
 			if c.DelayMs == 0 {
 				now.back(name, l.arriving(ctx, lease), ctx.Version >= api.BoundedSince)
 			} else {
@@ -165,6 +168,7 @@ func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) {
 		s.change(ctx, dead, others)
 	})
 	s.update(ctx, name, now)
+	return deadBlocked
 }
 
 // back puts an item back to the end from which it was taken, behind those that are back there and

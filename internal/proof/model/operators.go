@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -102,5 +103,9 @@ func (s *Store) requeue(ctx *statemachine.Context, c native.Requeue) execution.R
 	if s.update(ctx, c.Stack, now); moved > 0 {
 		s.update(ctx, c.Stack+".dead", dead)
 	}
-	return execution.Reply{Moved: moved, Size: now.Size()}
+	r := execution.Reply{Moved: moved, Size: now.Size()}
+	if ctx.Version >= api.DeadRepliesSince && moved == native.MaxValues {
+		r.Left = dead.Size()
+	}
+	return r
 }

@@ -117,6 +117,12 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"moved": func(dst []byte, a *response) []byte {
 		return strconv.AppendUint(dst, a.reply.Moved, 10)
 	},
+	"left": func(dst []byte, a *response) []byte {
+		return strconv.AppendUint(dst, a.reply.Left, 10)
+	},
+	"dead_blocked": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.DeadBlocked)
+	},
 	"revision": func(dst []byte, a *response) []byte {
 		return appendQuotedRevision(dst, a.reply.Revision)
 	},
@@ -153,6 +159,10 @@ func isOmitted(field string, r *execution.Reply) bool {
 		return r.Delayed == 0
 	case "job":
 		return r.Job == 0
+	case "left":
+		return r.Left == 0
+	case "dead_blocked":
+		return !r.DeadBlocked
 	case "ifPaused":
 		return !r.Paused
 	}

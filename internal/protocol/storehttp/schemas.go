@@ -196,6 +196,12 @@ var replySchemas = map[string]struct {
 	"paused":       {schema: booleanSchema},
 	"ifPaused":     {schema: booleanSchema, name: "paused"},
 	"cancelled":    {schema: booleanSchema},
+	"left": {schema: openapi.Schema{
+		Type: "integer", Description: "The dead letters that remain, if the request reached its limit.",
+	}},
+	"dead_blocked": {schema: openapi.Schema{
+		Type: "boolean", Description: "The value has returned, because NAME.dead cannot be a stack.",
+	}},
 	"next": {strings: true, schema: openapi.Schema{
 		Type:        "string",
 		Description: "Pass this as the parameter `after` to get the next page; empty on the last page.",

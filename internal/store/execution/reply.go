@@ -38,6 +38,9 @@ type Reply struct {
 	Delayed uint64 // the delayed items that a stack has, a push has added, or a cancel has removed
 	FirstID uint64 // of those that a push has added; the others have the next numbers
 
+	Left        uint64 // dead letters that remain after a requeue has reached its limit
+	DeadBlocked bool   // a nack has returned an item that should have become a dead letter
+
 	Moved  uint64      // items that were requeued
 	Object *ObjectInfo // of Describe and Clock
 	Page   *Page
@@ -136,6 +139,8 @@ const (
 	hasJob
 	isPaused
 	hasTaken
+	hasLeft
+	isDeadBlocked
 )
 
 // has says which optional fields a reply has.
@@ -149,6 +154,8 @@ func (r *Reply) has() uint64 {
 		mark(hasTxn, r.Txn != nil) |
 		mark(hasObject, r.Object != nil) |
 		mark(hasMoved, r.Moved > 0) |
+		mark(hasLeft, r.Left > 0) |
+		mark(isDeadBlocked, r.DeadBlocked) |
 		mark(hasDelayed, r.Delayed|r.FirstID > 0) |
 		mark(hasJob, r.Job > 0) |
 		mark(isPaused, r.Paused) |
@@ -209,6 +216,9 @@ func (r *Reply) Append(dst []byte) []byte {
 	if fields&hasMoved != 0 {
 		dst = binary.AppendUvarint(dst, r.Moved)
 	}
+	if fields&hasLeft != 0 {
+		dst = binary.AppendUvarint(dst, r.Left)
+	}
 	if fields&hasDelayed != 0 {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, r.Delayed), r.FirstID)
 	}
@@ -231,6 +241,7 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	r := Reply{Kind: Kind(d.Byte()), Code: Code(d.Byte())}
 	fields := d.Uvarint()
 	r.Created, r.Paused = fields&isCreated != 0, fields&isPaused != 0
+	r.DeadBlocked = fields&isDeadBlocked != 0
 	r.Size = d.Uvarint()
 	if fields&hasValues != 0 {
 		r.Values = d.Values()
@@ -263,6 +274,9 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	}
 	if fields&hasMoved != 0 {
 		r.Moved = d.Uvarint()
+	}
+	if fields&hasLeft != 0 {
+		r.Left = d.Uvarint()
 	}
 	if fields&hasDelayed != 0 {
 		r.Delayed, r.FirstID = d.Uvarint(), d.Uvarint()

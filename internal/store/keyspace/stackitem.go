@@ -145,7 +145,7 @@ const maxPassed = 100
 
 // returnItem ends a lease whose item was not acknowledged. The item returns after delayMs. If it
 // was given out too often, it goes to the dead-letter stack at once.
-func (e *Editor) returnItem(leaseName string, lease Lease, delayMs uint64) {
+func (e *Editor) returnItem(leaseName string, lease Lease, delayMs uint64) (isDead bool) {
 	from, id, _ := splitNumbered(leaseName)
 	job := lease.Job
 	job.ID = e.JobID(job, id)
@@ -159,19 +159,20 @@ func (e *Editor) returnItem(leaseName string, lease Lease, delayMs uint64) {
 			}
 			e.Put(e.Change(dead), Top, item.Value, job)
 			e.Offer(dead.name, 1)
-			return
+			return true
 		}
 	}
 	if delayMs == 0 {
 		e.putBack(e.Change(l), item)
 		e.Offer(l.name, 1)
-		return
+		return false
 	}
 	l = e.own(l)
 	later := &Delayed{
 		LogClock, Schedule{e.Now + delayMs, id}, []byte(item.Value), lease.Job, item.history, true,
 	}
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, later) })
+	return false
 }
 
 // putBack returns an item to the end from which it was taken, behind those that returned before it

@@ -129,15 +129,16 @@ type Failure struct {
 // LeaseExpired is the error of a job whose lease has ended by itself.
 const LeaseExpired = "lease expired"
 
-// Nack ends a lease that exists, as its time would. At the quota the error is dropped.
-func (e *Editor) Nack(stack string, id uint64, f Failure) {
+// Nack ends a lease that exists, as its time would. At the quota the error is dropped. It
+// reports whether the item has returned because its stack cannot have dead letters.
+func (e *Editor) Nack(stack string, id uint64, f Failure) (deadBlocked bool) {
 	if e.Effect.added.recorded {
 		f.Error = ""
 	}
-	e.fail(stack, id, f)
+	return e.fail(stack, id, f)
 }
 
-func (e *Editor) fail(stack string, id uint64, f Failure) {
+func (e *Editor) fail(stack string, id uint64, f Failure) (deadBlocked bool) {
 	name := numbered(stack, id)
 	l, _ := e.lease(name)
 	if f.Dead {
@@ -151,7 +152,8 @@ func (e *Editor) fail(stack string, id uint64, f Failure) {
 	if e.Version >= api.QueuesSince && (!f.Uncounted || f.Error != "") {
 		l.Job.Error = strings.Clone(f.Error)
 	}
-	e.returnItem(name, l, min(f.DelayMs, MaxDelayMs))
+	isDead := e.returnItem(name, l, min(f.DelayMs, MaxDelayMs))
+	return l.isLast() && !isDead
 }
 
 // Extend sets the log time at which a lease that exists ends.

@@ -2,6 +2,7 @@ package native
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -113,12 +114,12 @@ func nack(x *Execution, _ *statemachine.Context, c Nack) Reply {
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
-	x.Nack(c.Stack, c.Lease, keyspace.Failure{
+	blocked := x.Nack(c.Stack, c.Lease, keyspace.Failure{
 		DelayMs: c.DelayMs, Uncounted: c.Uncounted, Dead: c.Dead,
 		Error: CutError(c.Error),
 	})
 	k, _ := x.Stack(c.Stack)
-	return Reply{Size: k.Size()}
+	return Reply{Size: k.Size(), DeadBlocked: blocked && x.Version >= api.DeadRepliesSince}
 }
 
 // Extend gives a lease more time, counted from now.

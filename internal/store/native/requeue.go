@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -104,6 +105,9 @@ func requeue(x *Execution, _ *statemachine.Context, c Requeue) (r Reply) {
 		item := x.Take(dead, keyspace.Bottom)
 		x.Put(k, keyspace.Top, item.Value, keyspace.Job{ID: item.ID})
 		x.Requeued, x.Cost = x.Requeued+len(item.Value), x.Cost+keyspace.TouchCost+len(item.Value)
+	}
+	if x.Version >= api.DeadRepliesSince && (r.Moved == MaxValues || r.Moved < c.Count) {
+		r.Left = dead.Size()
 	}
 	x.Effect.Took = true
 	x.Offer(c.Stack, int(r.Moved))

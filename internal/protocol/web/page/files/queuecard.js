@@ -13,7 +13,7 @@ import { number, plural, shown, timeSpan } from "./text.js";
 /** @typedef {import("./queuerows.js").Queue} Queue */
 /** @typedef {"waiting"|"reserved"|"delayed"|"dead"} Part */
 
-const maxRequeued = 10_000; // by one request
+const maxRequeued = 10_000; // by one request, which also stops at 16 MiB
 
 /** @type {[Part, string][]} */
 const parts = [["waiting", "Waiting"], ["reserved", "Reserved"], ["delayed", "Delayed"], ["dead", "Dead"]];
@@ -63,10 +63,18 @@ function Actions({ app, row: { name, waiting, reserved = 0, delayed = 0, dead = 
     app.say(failure(r) || (paused ? "The queue is resumed." : "The queue is paused."));
   };
   const requeue = async () => {
-    const count = Math.min(dead, maxRequeued);
-    if (!(await app.confirm("Retry all", html`Workers of ${shown(name)} will get ${plural(count, "dead item")} again.`))) return;
-    const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { count });
-    app.say(failure(r) || `Requeued ${plural(r.body.moved, "item")}.`);
+    if (!(await app.confirm("Retry all", html`Workers of ${shown(name)} will get ${plural(dead, "dead item")} again.`))) return;
+    let moved = 0;
+    while (moved < dead) {
+      const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { count: Math.min(dead - moved, maxRequeued) });
+      if (failure(r)) {
+        app.say(`${moved ? `Requeued only ${number(moved)} of ${plural(dead, "item")}. ` : ""}${failure(r)}`);
+        return;
+      }
+      if (r.body.moved === 0) break; // another client has taken the rest
+      moved += r.body.moved;
+    }
+    app.say(`Requeued ${plural(moved, "item")}.`);
   };
   const remove = async () => {
     const lost = onDead ? plural(dead, "dead item") : `${plural(waiting, "waiting item")}, ${plural(reserved, "reserved item")} and ${plural(delayed, "delayed item")}`;

@@ -1,0 +1,65 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"math"
+)
+
+// RequeueAll is like Requeue, but sends as many requests as it takes to move the items that were
+// dead when it began, or Count of them. It does not move a job again that fails meanwhile.
+//
+// Each request is atomic, but the whole call is not. After an error, Moved counts the confirmed
+// moves and Left the others. Meta is that of the first request, with the Index of the last.
+//
+// The keys of the later requests derive from WriteOptions.Key, so a retry with the same key moves
+// nothing twice. From cluster version 7 on it resumes; before, it only reports what is Left.
+func (c *Client) RequeueAll(ctx context.Context, stack string, o RequeueOptions) (Requeued, error) {
+	dead, err := c.deadSize(ctx, stack)
+	if err != nil && !errors.Is(err, ErrDeadBlocked) {
+		return Requeued{}, err
+	}
+	all, err := c.Requeue(ctx, stack, o)
+	if err != nil {
+		return all, err
+	}
+	wanted := cmp.Or(o.Count, math.MaxUint64) - all.Moved
+	switch {
+	case all.Left > 0:
+	case all.Replayed && (o.Key != "" || o.Seq != 0): // these items may have died since then
+		all.Left = min(dead, wanted)
+		return all, nil
+	case dead > all.Moved: // a cluster before version 7 does not report what is left
+		all.Left = dead - all.Moved
+	}
+	all.Left = min(all.Left, wanted)
+	for all.Left > 0 {
+		o = RequeueOptions{WriteOptions: o.successor(), Count: all.Left}
+		part, err := c.Requeue(ctx, stack, o)
+		if err != nil {
+			return all, err
+		}
+		all.Moved += part.Moved
+		all.Left -= part.Moved
+		all.Size = part.Size
+		all.Index = part.Index
+		all.Replayed = all.Replayed && part.Replayed
+		if part.Moved == 0 { // another client has taken the rest
+			all.Left = 0
+		}
+	}
+	return all, nil
+}
+
+// successor returns the options for the next write of a call that sends several.
+func (o *WriteOptions) successor() WriteOptions {
+	next := WriteOptions{Session: o.Session, NoKey: o.NoKey}
+	if o.Key != "" {
+		key, _ := ParseKey(o.Key) // the previous write has checked it
+		next.Key = fmt.Sprintf("after-%x", sha256.Sum256([]byte(key)))
+	}
+	return next
+}
