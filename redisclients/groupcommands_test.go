@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 )
 
@@ -75,10 +77,36 @@ func (g *generator) groupRound() (commands [][]string) {
 	return slices.Concat([][]string{{"MULTI"}}, commands, [][]string{{"EXEC"}})
 }
 
+// maskGroupCounts removes the numbers that Redis 7.0 gets wrong after a trim, and that cluster
+// version 7 corrects. Whether they are known is still compared.
+func maskGroupCounts(r *respclient.Reply) {
+	all := r.Elements
+	for i := range all {
+		maskGroupCounts(&all[i])
+		_, err := strconv.Atoi(all[i].Text)
+		if err == nil && i > 0 && (all[i-1].Text == "lag" || all[i-1].Text == "entries-read") {
+			all[i].Text = "masked"
+		}
+	}
+}
+
 // TestDifferentialOfGroups is like TestDifferential, with few other commands, so that groups last.
 func TestDifferentialOfGroups(t *testing.T) {
+	t.Run("current", func(t *testing.T) {
+		compareGroups(t, startNodes(t, false)[0].address, maskGroupCounts)
+	})
+	t.Run("held", func(t *testing.T) {
+		n := proc.Start(t, proc.Options{RESP: true, Flags: []string{"--hold-upgrades"}}).Nodes[0]
+		n.WaitStatus("the cluster version", func(s api.Status) bool {
+			return s.ClusterVersion == api.GroupLagSince-1
+		})
+		compareGroups(t, n.RESP, func(*respclient.Reply) {})
+	})
+}
+
+func compareGroups(t *testing.T, address string, mask func(*respclient.Reply)) {
 	redis := must(respclient.Dial(startRedis(t), 5*time.Minute))
-	node := must(respclient.Dial(startNodes(t, false)[0].address, 5*time.Minute))
+	node := must(respclient.Dial(address, 5*time.Minute))
 	defer redis.Close()
 	defer node.Close()
 	compared := 0
@@ -96,6 +124,8 @@ func TestDifferentialOfGroups(t *testing.T) {
 				want, got := must(redis.Receive()), must(node.Receive())
 				maskGroupTimes(&want)
 				maskGroupTimes(&got)
+				mask(&want)
+				mask(&got)
 				if compared++; want.String() != got.String() {
 					t.Fatalf("seed %d: %q in %q:\nredis-server: %s\ndrystone:     %s", seed, command,
 						commands, want, got)

@@ -4,11 +4,13 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // streamCounters has what Redis derives a group's count of read entries from. Clients see when that
-// count is unknown, so these are Redis's rules, although ranks could give an exact lag.
+// count is unknown, so these are Redis's rules. In Redis 7.0 a known count can be wrong, as
+// after a trim past the group. So from api.GroupLagSince on, the numbers come from ranks.
 type streamCounters struct {
 	added, length int64
 	first, last   string
@@ -62,6 +64,8 @@ func replyPosition(c *call, g *keyspace.Group, s *streamCounters) {
 	}
 	if c.field("lag"); read == keyspace.UnknownRead {
 		c.replyNull()
+	} else if c.ctx.Version >= api.GroupLagSince {
+		c.replyInteger(g.Waiting())
 	} else {
 		c.replyInt64(s.added - read)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -161,6 +162,9 @@ func (d *delivery) readNew(count uint64, noAck bool) {
 		}
 		return true
 	})
+	if d.changed && g.Read != keyspace.UnknownRead && d.c.ctx.Version >= api.GroupLagSince {
+		g.Read = counters.added - int64(g.Waiting()) // with the entries that were trimmed unread
+	}
 }
 
 func (d *delivery) readHistory(after StreamID, count uint64) {
