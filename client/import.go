@@ -74,6 +74,7 @@ func (o ImportObject) String() string {
 // except with DryRun.
 type ImportResult struct {
 	ImportCounts
+	ImportReport
 	ConflictLine uint64 `json:"conflict_line,omitempty"` // the line of one of the Conflicts, or 0
 	// Changed has the first 10 existing objects that this run's check found to be replaced or merged.
 	Changed []ImportObject `json:"changed,omitempty"`
@@ -131,7 +132,8 @@ func (e *ImportError) Unwrap() error { return e.Err }
 // needs the role write and cluster version 5. Options.Timeout limits each batch, not the whole.
 //
 // It reads and checks all of the input before the first write. An input above 4 MiB takes about its
-// own size in os.TempDir, and no more memory. A line may have 40 MiB.
+// own size in os.TempDir, and more memory only for its consumer groups and the IDs of their
+// pending entries. A line may have 40 MiB.
 //
 // The error is an *ImportError or an *Error. After either, or after a crash, another Import of the
 // same data resumes where this one stopped, and writes nothing twice.
@@ -143,6 +145,7 @@ func (c *Client) Import(ctx context.Context, r io.Reader, o ImportOptions) (Impo
 	if err := run.send(checkPath, "advance", &importBatch{}); err != nil {
 		return ImportResult{}, err
 	}
+	run.hasUndo = run.last.ClusterVersion >= importUndoSince
 	run.clock = newImportClock(&run.last)
 	input, err := readImport(&importReader{run: run, from: r}, importLimits{
 		maxValueBytes: run.last.MaxValueBytes, prefix: run.last.TokenPrefix,

@@ -23,6 +23,11 @@ func (r *importRun) compare(action string, b *importBatch) (reply importReply, _
 	if reply.ClusterVersion == 0 && r.options.Mode == ImportMerge && reply.Merged+reply.Skipped > 0 {
 		r.result.NotCompared = true
 	}
+	if reply.Report != nil {
+		r.result.addGroups(reply.Report)
+	} else if b.hasEntries && reply.Merged > 0 && reply.ClusterVersion >= importDetailsSince {
+		r.result.GroupsIncomplete = true
+	}
 	r.noteDiffering(b, reply.Differing)
 	return reply, nil
 }
@@ -44,7 +49,7 @@ func (r *importRun) noteDiffering(b *importBatch, numbers []uint64) {
 // forecast ends a dry run: it compares the values, and estimates whether the input fits the quota.
 func (r *importRun) forecast() error {
 	var added, freed uint64
-	err := r.eachBatch("comparing", func(*importPart) {}, func(b *importBatch) error {
+	err := r.eachBatch("comparing", r.addBacklogs, func(b *importBatch) error {
 		reply, err := r.compare("finish", b)
 		if reply.ClusterVersion == 0 && reply.Replaced+reply.Skipped+reply.Conflicts == 0 {
 			reply.AddedBytes = uint64(len(b.body)) // without the overhead, which only a node can count

@@ -11,7 +11,7 @@ import (
 )
 
 // This file turns the JSON lines of docs/reference/export.md into the parts that the store imports,
-// sorted by stage, database and name, in constant memory.
+// sorted by stage, database and name, in constant memory except for consumer groups.
 
 func lineError(line uint64, format string, args ...any) *ImportError {
 	return &ImportError{Line: line, Detail: fmt.Sprintf(format, args...)}
@@ -41,12 +41,14 @@ type importInput struct {
 	stages uint8 // the bits of importStages that occur
 	byName bool  // ignore the stages, as release 0.4 did
 
-	spool spool
+	groups inputGroups
+	spool  spool
 }
 
 // readImport reads an input to its end. The error is an *ImportError, or that of the spool.
 func readImport(r io.Reader, limits importLimits) (*importInput, error) {
 	in, digest := &importInput{spool: spool{runBytes: 4 << 20}}, sha256.New()
+	in.groups = inputGroups{}
 	var key, value, encoded []byte
 	err := parseLines(r, limits, func(p *importPart) error {
 		if in.parts++; in.parts == 1 {
@@ -55,6 +57,7 @@ func readImport(r io.Reader, limits importLimits) (*importInput, error) {
 		for !bytes.HasPrefix(p.name, in.prefix) {
 			in.prefix = in.prefix[:len(in.prefix)-1]
 		}
+		in.groups.collect(p)
 		in.stages |= importStages[p.of]
 		encoded = p.append(encoded[:0])
 		digest.Write(encoded)

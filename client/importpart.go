@@ -13,7 +13,7 @@ const (
 	typeStream    = 11
 )
 
-const markTransient, markPaused, markGroup = 1, 2, 3
+const markTransient, markPaused, markGroup, markBacklog = 1, 2, 3, 4
 
 // A line is cut into parts of at most this size, or of one larger element. The cluster counts
 // progress in parts, so with other bounds an interrupted import would not resume.
@@ -38,6 +38,15 @@ type importPart struct {
 	// neither the input's ID nor where a line is cut.
 	expiresAt uint64
 	dueAt     []byte // a number for each delayed item
+
+	backlogBits uint64 // in head, with markBacklog
+}
+
+func (p *importPart) object() ImportObject { return ImportObject{string(p.name), int(p.database)} }
+
+// hasEntries reports whether the elements are entries of a stream.
+func (p *importPart) hasEntries() bool {
+	return p.of == typeStream && p.mark != markGroup && p.count > 0
 }
 
 // append appends the part as a batch has it (docs/internals/formats.md).

@@ -31,6 +31,7 @@ type importRun struct {
 	last    importReply
 	result  ImportResult
 	clock   importClock
+	hasUndo bool // the cluster had version importUndoSince when the run began
 
 	lastDiffering ImportObject // an object may differ in several parts
 }
@@ -41,6 +42,7 @@ type importReply struct {
 	Position, Op, Conflict uint64
 	Changed                []uint64
 	Finished               bool
+	Report                 *nodeReport
 	Mode                   ImportMode
 	MaxValueBytes          uint64 `json:"max_value_bytes"`
 	TokenPrefix            []byte `json:"token_prefix"`
@@ -62,6 +64,8 @@ type importBatch struct {
 	now            uint64 // from which its TTLs and delays count, in Unix ms
 	body           []byte
 	parts          []batchedPart
+	backlogBits    uint64
+	hasEntries     bool // of a stream
 }
 
 type batchedPart struct {
@@ -160,7 +164,7 @@ func (r *importRun) writeAll() error {
 		}
 		r.input.byName = r.input.byName && r.last.Position > 0
 	}
-	if err := r.eachBatch("importing", func(*importPart) {}, r.write); err != nil {
+	if err := r.eachBatch("importing", r.addBacklogs, r.write); err != nil {
 		return err
 	}
 	// The last batch has no data, so that the progress outlasts the reply to every batch with data.
@@ -192,16 +196,17 @@ func (r *importRun) eachBatch(
 	err := r.input.each(func(p *importPart) (err error) {
 		prepare(p)
 		count := max(p.count, 1)
-		if b.elements > 0 &&
-			(b.elements+count > maxImportElements || b.size+p.size() > maxImportBytes) {
+		if b.elements > 0 && (b.elements+count > maxImportElements || b.size+p.size() > maxImportBytes ||
+			b.backlogBits+p.backlogBits > maxBacklogBits) {
 			err = flush()
 		}
 		if !p.continues {
 			expired = p.expiresAt > 0 && p.expiresAt <= b.now
 		}
 		b.size, b.elements = b.size+p.size(), b.elements+count
-		b.parts = append(b.parts,
-			batchedPart{ImportObject{string(p.name), int(p.database)}, p.line, expired && !p.continues})
+		b.backlogBits += p.backlogBits
+		b.hasEntries = b.hasEntries || p.hasEntries()
+		b.parts = append(b.parts, batchedPart{p.object(), p.line, expired && !p.continues})
 		if expired {
 			err = cmp.Or(err, r.clock.skip(p))
 		}
@@ -232,6 +237,9 @@ func (r *importRun) check(b *importBatch) error {
 		sum.Skipped + more.Skipped, sum.Conflicts + more.Conflicts,
 	}
 	sum.Expired += b.expiredAfter(more.Position)
+	if more.Report != nil {
+		sum.addUnpaused(more.Report)
+	}
 	for _, number := range more.Changed {
 		if len(sum.Changed) < maxImportNames && number-1 < uint64(len(b.parts)) {
 			sum.Changed = append(sum.Changed, b.parts[number-1].ImportObject)
@@ -246,6 +254,9 @@ func (r *importRun) write(b *importBatch) error {
 	r.result.Expired, r.last.Differing = r.result.Expired+b.expiredAfter(0), nil
 	// A batch that another run has applied is compared too: that run may have reported nothing.
 	writeCompares := r.last.ClusterVersion >= importDiffsSince && r.last.Position < b.end()
+	if b.hasEntries && !r.hasUndo {
+		writeCompares = false // only a check reports on the groups
+	}
 	if r.options.Mode == ImportMerge && !writeCompares {
 		if _, err := r.compare("advance", b); err != nil {
 			return err
@@ -300,11 +311,17 @@ func (r *importRun) request(path, action string, b *importBatch, reply *importRe
 
 // send is like request, and stores the reply in r.last.
 func (r *importRun) send(path, action string, b *importBatch) error {
+	r.last.Report = nil
 	if err := r.request(path, action, b, &r.last); err != nil {
 		return err
 	}
 	if path == importPath && r.last.Position > 0 {
 		r.result.ImportCounts = r.last.ImportCounts
+		if r.hasUndo && r.last.Report != nil { // it covers all batches so far
+			r.result.ImportReport = ImportReport{}
+			r.result.addGroups(r.last.Report)
+			r.result.addUnpaused(r.last.Report)
+		}
 	}
 	if r.last.Finished && r.input.id != "" {
 		return errImportFinished

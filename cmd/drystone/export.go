@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -30,13 +32,14 @@ SOURCE is a backup file (- for standard input), a subfolder of drystone serve --
 data directory of a stopped node. It needs no server and is not changed, but all of its data is
 loaded into memory. --before leaves out that write or time, and everything after it;
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
+For an undo, add --details, which keeps the pauses of stacks and the errors of jobs.
 
 --format resp prints commands that build the same data in an empty Redis 7.0 or Valkey. Redis has
 no delayed items, so if there are any, it needs --delayed now or --delayed skip.
 
 The exit status is 0 only if the export is complete.`,
 		Example: `  drystone export --prefix shop/ > shop.jsonl
-  drystone export backups/CLUSTERID-1 --before 8812 --name jobs | drystone import --merge
+  drystone export backups/CLUSTERID-1 --before 8812 --name jobs --details | drystone import --merge
   drystone export --format resp | redis-cli --pipe`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
@@ -96,7 +99,36 @@ func withExport(
 	if err != nil {
 		return err
 	}
-	return do(view.(export.Moment).Write)
+	var counts export.DetailCounts
+	err = do(func(w io.Writer, filter export.Filter) (err error) {
+		counts, err = view.(export.Moment).WriteAndCount(w, filter)
+		return err
+	})
+	hasDetails, _ := c.Flags().GetBool("details")
+	if err == nil && !hasDetails && c.Flags().Changed("before") {
+		c.PrintErr(formatOmittedDetails(counts))
+	}
+	return err
+}
+
+// formatOmittedDetails returns the warning of an undo without --details, or "" if it omits nothing.
+func formatOmittedDetails(counts export.DetailCounts) string {
+	var omitted []string
+	next := "To keep pauses and errors, export JSON lines with --details."
+	if counts.Pauses > 0 {
+		omitted = append(omitted, fmt.Sprintf("the pause of %s (%s)",
+			words.Plural(counts.Pauses, "stack"),
+			formatObjects([]client.ImportObject{{Name: counts.FirstPaused}}, counts.Pauses)))
+		next += "\n  Once this export is imported, workers take those jobs until you run " +
+			"`drystone pause STACK`."
+	}
+	if counts.Failures > 0 {
+		omitted = append(omitted, "the last error of "+words.Plural(counts.Failures, "job"))
+	}
+	if len(omitted) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("warning: the export omits %s\n  %s\n", strings.Join(omitted, " and "), next)
 }
 
 // writeExport calls write. It shows the progress, unless the lines themselves go to a terminal.

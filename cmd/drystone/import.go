@@ -33,10 +33,13 @@ A line may have 40 MiB. A large input takes about its own size in TMPDIR.
 Keys and hashes are written first, and stacks last. TTLs and delays end at their
 absolute times if the input has those, and expired objects are skipped.
 
+A consumer group does not read entries that arrive below its position. Those that
+the input's group had not finished become pending, for XAUTOCLAIM to take.
+
 If an import is interrupted, run it again with the same input, at any later
 time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 		Example: `  drystone import shop.jsonl
-  drystone export nightly.backup --name jobs | drystone import --merge
+  drystone export nightly.backup --name jobs --details | drystone import --merge
   echo '{"type":"key","name":"color","value":"red"}' | drystone import`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
@@ -256,20 +259,14 @@ func formatImport(r *client.ImportResult, o *client.ImportOptions) string {
 	if r.ConflictLine > 0 {
 		text += fmt.Sprintf("; see line %d", r.ConflictLine)
 	}
-	return text + "\n" + formatImportWarnings(r)
+	return text + "\n" + formatImportWarnings(r) + formatGroupWarnings(&r.ImportReport) +
+		formatPauseWarning(&r.ImportReport, o.Mode)
 }
 
 func formatImportWarnings(r *client.ImportResult) (text string) {
 	if r.Differing > 0 {
-		var names []string
-		for _, object := range r.FirstDiffering {
-			names = append(names, object.String())
-		}
-		if more := int(r.Differing) - len(names); more > 0 {
-			names = append(names, fmt.Sprintf("and %d more", more))
-		}
 		text += fmt.Sprintf("warning: in %s, --merge keeps a value that differs from the input's: %s\n",
-			words.Plural(int(r.Differing), "object"), strings.Join(names, ", "))
+			words.Plural(int(r.Differing), "object"), formatObjects(r.FirstDiffering, int(r.Differing)))
 	}
 	if r.NotCompared {
 		text += "note: a node of release 0.4 cannot compare the existing values with the input's\n"

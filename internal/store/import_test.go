@@ -127,6 +127,34 @@ func TestImportOfAGroupNeedsItsVersion(t *testing.T) {
 	}
 }
 
+// backlogPart is the stream s with one entry, and copies of a backlog of the group g.
+func backlogPart(backlog string, times int) []byte {
+	head := codec.AppendBytes(make([]byte, 18), bytes.Repeat([]byte("\x01g"+backlog), times))
+	p := append(codec.AppendBytes([]byte("\x00\x01s\x00\x0b\x04\x00"), head), 1)
+	return codec.AppendString(p, "\x100123456789abcdef\x05\x02\x01k\x01v")
+}
+
+func TestImportOfABacklogIsValidated(t *testing.T) {
+	for _, c := range []struct {
+		backlog string
+		times   int
+		version uint64
+		valid   bool
+	}{
+		{"\x01\x01", 1 << 16, api.UndoSince, true},
+		{"\x01\x01", 1<<16 + 1, api.UndoSince, false},
+		{"\x01\x01", 1, api.UndoSince - 1, false},
+		{"\x00", 1, api.UndoSince, false},
+		{"\x05", 1, api.UndoSince, false},
+	} {
+		b := importItem(0, 0, 0)
+		b.Parts = backlogPart(c.backlog, c.times)
+		if _, code := b.Validate(1, c.version); (code == execution.OK) != c.valid {
+			t.Errorf("%#v: code %d", c, code)
+		}
+	}
+}
+
 // FuzzImportBatch checks that no batch leaves a state that its snapshot does not restore.
 func FuzzImportBatch(f *testing.F) {
 	f.Add(slices.Concat(importPart(keyspace.Stack, false, 9, "\x02\x00\x00", "v"),

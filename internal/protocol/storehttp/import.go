@@ -71,8 +71,14 @@ func serveImport(x *web.Exchange, o *execution.Operation) {
 	}
 	changed, _ := json.Marshal(slices.DeleteFunc(r.Changed[:], func(n uint64) bool { return n == 0 }))
 	body = fmt.Appendf(body, `"changed":%s,`, changed)
-	if len(reply.Values) > 1 {
+	if len(reply.Values) > 1 && len(reply.Values[1]) > 0 {
 		body = appendForecast(body, reply.Values[1])
+	}
+	if len(reply.Values) > 2 {
+		var report importer.Report
+		_ = codec.Decode(reply.Values[2], &report)
+		encoded, _ := json.Marshal(report)
+		body = fmt.Appendf(body, `"report":%s,`, encoded)
 	}
 	body = fmt.Appendf(body, `"max_value_bytes":%d,"token_prefix":%q}`+"\n", r.MaxValueBytes,
 		base64.StdEncoding.EncodeToString([]byte(x.Call.Principal().Prefix)))
@@ -145,6 +151,8 @@ func describeImport(d *openapi.Document) {
 	numbers := openapi.Schema{Type: "array", Items: new(openapi.SchemaRef("Count"))}
 	result.Properties.Set("changed", numbers)
 	result.Properties.Set("differing", numbers)
+	result.Properties.Set("report", openapi.Schema{Type: "object", Description: "The consumer " +
+		"groups that get entries below their position, and the stacks that lack their pause."})
 	result.Properties.Set("finished", booleanSchema)
 	result.Properties.Set("mode", openapi.Schema{Enum: importModes})
 	result.Properties.Set("token_prefix", openapi.Schema{Type: "string", Description: "In base64."})

@@ -4,6 +4,7 @@ package export
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -73,11 +74,24 @@ type exporter struct {
 	data     keyspace.Editor
 	calendar int64 // 0 without absolute times
 	details  bool
+	counts   DetailCounts
+}
+
+// DetailCounts counts the details of the selected objects, whether or not the export has them.
+type DetailCounts struct {
+	Pauses, Failures int
+	FirstPaused      string // the name of a stack
 }
 
 // Write writes the objects that a filter selects, in time proportional to their size. It stops at
 // the first error of w, and returns it.
 func (m Moment) Write(w io.Writer, f Filter) error {
+	_, err := m.WriteAndCount(w, f)
+	return err
+}
+
+// WriteAndCount is like Write, and also counts the pauses and failures that need Filter.Details.
+func (m Moment) WriteAndCount(w io.Writer, f Filter) (DetailCounts, error) {
 	x := &exporter{lineWriter: lineWriter{out: bufio.NewWriterSize(w, maxLinePayload)}}
 	x.details = f.Details
 	x.data.Replace(m.Data, false)
@@ -92,7 +106,7 @@ func (m Moment) Write(w io.Writer, f Filter) error {
 		}
 	}
 	fmt.Fprintf(x.out, frame+`,"end":true}`+"\n", m.Index)
-	return x.out.Flush()
+	return x.counts, x.out.Flush()
 }
 
 func (x *exporter) writeDatabase(f *Filter) {
@@ -132,8 +146,12 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 	if o.List.Transient() {
 		x.head.extra = `,"transient":true`
 	}
-	if x.details && o.List.Paused() && x.head.database == 0 {
-		x.head.extra += `,"paused":true`
+	if o.List.Paused() && x.head.database == 0 {
+		x.counts.Pauses++
+		x.counts.FirstPaused = cmp.Or(x.counts.FirstPaused, o.Name)
+		if x.details {
+			x.head.extra += `,"paused":true`
+		}
 	}
 	x.beginList(items)
 	for item, deliveries := range x.data.WithReserved(o.List) {
@@ -158,8 +176,11 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 	x.writeListLine()
 }
 
-// failureOf returns the part of a job that the export has.
+// failureOf counts a job's failure, and returns the part of it that the export has.
 func (x *exporter) failureOf(j keyspace.Job) failure {
+	if j.Error != "" || j.FailedAt > 0 || j.Attempts > 0 {
+		x.counts.Failures++
+	}
 	if !x.details {
 		return failure{}
 	}

@@ -19,7 +19,7 @@ func newResult(ctx *statemachine.Context, b *Batch, record *keyspace.ImportRecor
 	r := &Result{
 		Op: ctx.Op, Finished: record.FinishedAt > b.Since, MaxValueBytes: ctx.Settings.MaxValueBytes,
 	}
-	_ = codec.Decode([]byte(record.Progress), &r.Progress) // without progress, all fields stay 0
+	_ = codec.Decode([]byte(record.Progress), storedProgress{r}) // without progress, all fields stay 0
 	return r
 }
 
@@ -34,21 +34,37 @@ func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 	if clear(r.Counts[:]); b.Action == Restart {
 		r.Position = 0
 	}
+	r.report = Report{}
 	changed := r.Changed[:]
+	pending := 0
 	for p := range b.parts {
-		if number++; r.Finished || p.continues || b.From+number <= r.Position {
+		number++
+		if r.Finished || b.From+number <= r.Position {
 			continue
 		}
 		x.Select(int(p.database))
 		o := x.Find(string(p.name))
 		outcome := b.Mode.outcome(&p, &o)
+		if outcome == Merged {
+			for _, backlog := range r.report.checkGroups(x, &p) {
+				pending += len(backlog.ids)
+			}
+		}
+		if p.continues {
+			continue
+		}
+		r.report.checkPause(&p, &o, outcome)
 		if r.Counts[outcome]++; outcome == Conflicting {
 			r.Conflict = cmp.Or(r.Conflict, number)
 		} else if (outcome == Replaced || outcome == Merged) && len(changed) > 0 {
 			changed[0], changed = number, changed[1:]
 		}
 	}
-	return r.reply(b.forecast(x, ctx))
+	f := b.forecast(x, ctx)
+	if b.Action == Finish {
+		f.AddedBytes += uint64(pending) * keyspace.PendingBytes
+	}
+	return r.reply(f, true)
 }
 
 // outcome returns what happens to the first part of an object, given what its name stands for.
@@ -83,17 +99,18 @@ func write(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 		x.SetImport(b.ID, keyspace.ImportRecord{FinishedAt: ctx.Op})
 	case b.Action == Restart && r.Position > 0 && record.ChangedAt <= b.Since:
 		r.Progress, record.Progress = Progress{}, ""
+		r.report = Report{}
 		x.SetImport(b.ID, record)
 	case b.Action == Advance:
 		if b.Mode == Merge && ctx.Version >= api.ImportDiffsSince {
 			f = b.forecast(x, ctx)
 		}
 		if r.advance(x, ctx, &b); r.Position > before {
-			record.Progress = string(codec.Encode(nil, &r.Progress))
+			record.Progress = string(codec.Encode(nil, storedProgress{r}))
 			x.SetImport(b.ID, record)
 		}
 	}
-	return r.reply(f)
+	return r.reply(f, ctx.Version >= api.UndoSince)
 }
 
 // advance applies the parts from the position on.
@@ -122,12 +139,22 @@ func (t *Result) advance(x *execution.Execution, ctx *statemachine.Context, b *B
 		}
 		t.Counts[outcome]++
 		t.Position, t.Mode, t.last = t.Position+1, b.Mode, outcome
+		replace := outcome == Replaced && !p.continues
+		var backlogs []groupBacklog
+		// In any mode, workers may have created a group since the stream's first batch.
+		if ctx.Version >= api.UndoSince && outcome < Skipped {
+			t.report.checkPause(&p, &o, outcome)
+			if o.Type == keyspace.Stream && !replace {
+				backlogs = t.report.checkGroups(x, &p)
+			}
+		}
 		if outcome == Merged && p.mark == pausedMark {
 			p.mark = 0 // a merge does not stop the workers of an existing stack
 		}
 		// The rest of an object that has expired meanwhile is left out.
 		if outcome < Skipped && (o.Type != 0 || !x.Expired(t.expires)) {
-			p.store(x, ctx, &o, outcome == Replaced && !p.continues, t.expires)
+			p.store(x, ctx, &o, replace, t.expires)
+			storeBacklogs(x, o.Name, backlogs)
 		}
 	}
 }

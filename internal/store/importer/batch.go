@@ -14,8 +14,8 @@ import (
 // Kind is the kind of both the write and the read.
 const Kind execution.Kind = 120
 
-// The operations. Reply.Values of both has an encoded Result, and may then have a Forecast.
-// Neither can be a step of a transaction.
+// The operations. Reply.Values of both has an encoded Result, and may then have a Forecast
+// (or an empty value) and a Report. Neither can be a step of a transaction.
 var (
 	Write = operation.Write(byte(Kind), write, Batch{}, operation.Description{
 		Name: "import", Route: "POST /v1/import",
@@ -152,6 +152,8 @@ type Result struct {
 	// Changed numbers the first parts that would be Replaced or Merged, and is filled up with 0. Only
 	// Check sets it.
 	Changed [10]uint64
+
+	report Report // a value of its own in the reply
 }
 
 // Record is its encoding.
@@ -166,10 +168,15 @@ func (t *Result) Record(r *codec.Record) {
 	}
 }
 
-func (t *Result) reply(f *Forecast) execution.Reply {
+func (t *Result) reply(f *Forecast, withReport bool) execution.Reply {
 	values := [][]byte{codec.Encode(nil, t)}
 	if f != nil {
 		values = append(values, codec.Encode(nil, f))
+	} else if withReport {
+		values = append(values, nil)
+	}
+	if withReport {
+		values = append(values, codec.Encode(nil, &t.report))
 	}
 	return execution.Reply{Values: values}
 }

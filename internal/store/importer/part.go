@@ -20,6 +20,7 @@ const (
 	maxNumber     = 1 << 53 // of a position, a TTL or a count of deliveries
 
 	transientMark, pausedMark, groupMark = 1, 2, 3
+	backlogMark                          = 4    // see backlog.go
 	failureFollows                       = 0x80 // in the byte of an item's end
 )
 
@@ -44,7 +45,7 @@ func readPart(d *codec.Decoder) part {
 	}
 	_, validHead := p.streamHead()
 	if p.database >= operation.Databases || !keyspace.ValidName(p.name) || p.of.Class() == "" ||
-		p.ttlMs > maxNumber || p.count > MaxElements || p.mark > groupMark ||
+		p.ttlMs > maxNumber || p.count > MaxElements || p.mark > backlogMark ||
 		p.mark == pausedMark && (p.of != keyspace.Stack || p.database != 0) ||
 		!validHead || len(p.head) > 0 && p.of != keyspace.Stream ||
 		p.isString() && (p.continues || p.count > 1) {
@@ -111,6 +112,7 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 	if len(b.ID) != IDBytes || b.Mode > Merge || b.Action > Restart || b.From > maxNumber {
 		return 0, execution.BadRequest
 	}
+	backlogBits := uint64(0)
 	for d := codec.NewDecoder(b.Parts); d.Len() > 0; {
 		p := readPart(&d)
 		continuesNothing := p.continues && b.From == 0 && elements == 0
@@ -119,6 +121,13 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 			p.mark == pausedMark && version < api.QueuesSince ||
 			len(p.head) > streamIDBytes && version < api.GroupsSince {
 			return 0, execution.BadRequest
+		}
+		if p.mark == backlogMark {
+			bits, valid := p.measureBacklogs()
+			backlogBits += bits
+			if !valid || backlogBits > maxBacklogBits || version < api.UndoSince {
+				return 0, execution.BadRequest
+			}
 		}
 		e := codec.NewDecoder(p.encoded)
 		for range p.count {

@@ -16,18 +16,22 @@ type streamHead struct {
 	// With groupMark, the elements are the consumers and pending entries of this group.
 	group, delivered string
 	readPlusOne      uint64 // 0 if the count is unknown
+
+	backlogs []byte // with backlogMark; see part.backlogs
 }
 
 func (p *part) streamHead() (h streamHead, valid bool) {
 	isID := func(id string) bool { return id == "" || len(id) == streamIDBytes }
 	if len(p.head) <= streamIDBytes {
 		h.lastID = string(p.head)
-		return h, isID(h.lastID) && p.mark != groupMark
+		return h, isID(h.lastID) && p.mark != groupMark && p.mark != backlogMark
 	}
 	d := codec.NewDecoder(p.head[streamIDBytes:])
 	h = streamHead{lastID: string(p.head[:streamIDBytes]), added: d.Uvarint(), maxDeleted: d.String()}
 	if p.mark == groupMark {
 		h.group, h.delivered, h.readPlusOne = d.String(), d.String(), d.Uvarint()
+	} else if p.mark == backlogMark {
+		h.backlogs = d.Bytes()
 	}
 	return h, d.End() == nil && isID(h.maxDeleted) && isID(h.delivered) && h.added <= maxNumber &&
 		h.readPlusOne <= maxNumber+1 && len(h.group) <= keyspace.MaxNameBytes
@@ -57,7 +61,7 @@ func (p *part) storeStream(x *execution.Execution, name string) {
 	h, _ := p.streamHead()
 	d.Head, d.MaxDeleted = max(d.Head, h.lastID), max(d.MaxDeleted, h.maxDeleted)
 	if d.Added = max(d.Added, h.added); p.mark == groupMark {
-		p.storeGroup(&d, &h, int64(x.Now))
+		p.storeGroup(&d, &h, int64(x.Now), x.Version)
 		return
 	}
 	for member, value := range p.elements {
@@ -74,14 +78,22 @@ func (p *part) storeStream(x *execution.Execution, name string) {
 	}
 }
 
-func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64) {
+func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64, version uint64) {
 	g, found := d.Group(h.group)
 	if !found {
 		g.LastID, g.Read = h.delivered, int64(h.readPlusOne)-1
 	}
 	for id, value := range p.elements {
 		v, _ := readDelivery(value)
+		kept, _ := g.Pending(string(id))
 		switch at := now - int64(v.idleMs); {
+		case isUnclaimed(kept, version): // it returns to its consumer, and can still be claimed at once
+			if _, found := g.Consumer(v.consumer); !found {
+				g.SetConsumer(v.consumer, at)
+			}
+			kept.Consumer = v.consumer
+			kept.Deliveries = v.count
+			g.SetPending(string(id), kept)
 		case groupHas(g, id, value):
 		case len(id) == 0:
 			g.SetConsumer(v.consumer, at)
@@ -106,12 +118,13 @@ func groupHas(g *keyspace.Group, id, value []byte) (found bool) {
 
 // groupDiffers reports whether a stream has the part's group at another position, or one of its
 // pending entries with another consumer.
-func (p *part) groupDiffers(d keyspace.Dict) bool {
+func (p *part) groupDiffers(d keyspace.Dict, version uint64) bool {
 	h, _ := p.streamHead()
 	g, found := d.Group(h.group)
 	for id, value := range p.elements {
 		v, _ := readDelivery(value)
-		if kept, found := g.Pending(string(id)); found && kept.Consumer != v.consumer {
+		kept, found := g.Pending(string(id))
+		if found && kept.Consumer != v.consumer && !isUnclaimed(kept, version) {
 			return true
 		}
 	}

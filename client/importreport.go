@@ -1,0 +1,91 @@
+package client
+
+import "slices"
+
+// maxReportRows bounds each list of an ImportReport. It is above the bound of a node's report.
+const maxReportRows = 200
+
+// ImportReport has the effects of an import on workers that may need an operator's action.
+type ImportReport struct {
+	// Groups has the first existing consumer groups that got entries at or below their position,
+	// which XREADGROUP does not deliver. OtherGroups has the sums of the remaining groups.
+	Groups      []ImportGroup `json:"groups,omitempty"`
+	OtherGroups ImportEntries `json:"other_groups,omitzero"`
+	// GroupsIncomplete reports that some groups were not examined, because a node was too old or
+	// because there were too many.
+	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
+
+	// Unpaused has the first stacks that lack a pause: ImportMerge does not pause an existing stack,
+	// and ImportReplace ends a pause that the input lacks. OtherUnpaused counts the remaining stacks.
+	Unpaused      []ImportObject `json:"unpaused,omitempty"`
+	OtherUnpaused uint64         `json:"other_unpaused,omitempty"`
+}
+
+// ImportGroup is a consumer group that got entries at or below its position.
+type ImportGroup struct {
+	Stream ImportObject `json:"stream"`
+	Group  string       `json:"group"`
+	ImportEntries
+}
+
+// ImportEntries counts the entries that an import has added at or below the position of a group.
+type ImportEntries struct {
+	// Pending entries were undelivered or pending in the input's group. XAUTOCLAIM takes them at once.
+	Pending uint64 `json:"pending"`
+	// Finished entries were acknowledged in the input's group, and are not delivered again.
+	Finished uint64 `json:"finished"`
+	// Hidden entries are never delivered, for example because the input lacks the group, or the
+	// cluster version is below 7.
+	Hidden uint64 `json:"hidden"`
+}
+
+func (e *ImportEntries) add(more ImportEntries) {
+	e.Pending += more.Pending
+	e.Finished += more.Finished
+	e.Hidden += more.Hidden
+}
+
+// nodeReport is the report in a reply. Nodes before cluster version 7 may not send it.
+type nodeReport struct {
+	Groups        []nodeReportRow
+	OtherGroups   ImportEntries `json:"other_groups"`
+	Incomplete    bool
+	Unpaused      []nodeReportRow
+	OtherUnpaused uint64 `json:"other_unpaused"`
+}
+
+type nodeReportRow struct {
+	DB          int
+	Name, Group []byte
+	ImportEntries
+}
+
+func (r *ImportReport) addGroups(more *nodeReport) {
+	r.OtherGroups.add(more.OtherGroups)
+	r.GroupsIncomplete = r.GroupsIncomplete || more.Incomplete
+	for _, row := range more.Groups {
+		added := ImportGroup{ImportObject{string(row.Name), row.DB}, string(row.Group), row.ImportEntries}
+		i := slices.IndexFunc(r.Groups, func(g ImportGroup) bool {
+			return g.Stream == added.Stream && g.Group == added.Group
+		})
+		switch {
+		case i >= 0:
+			r.Groups[i].add(row.ImportEntries)
+		case len(r.Groups) < maxReportRows:
+			r.Groups = append(r.Groups, added)
+		default:
+			r.OtherGroups.add(row.ImportEntries)
+		}
+	}
+}
+
+func (r *ImportReport) addUnpaused(more *nodeReport) {
+	r.OtherUnpaused += more.OtherUnpaused
+	for _, row := range more.Unpaused {
+		if len(r.Unpaused) < maxReportRows {
+			r.Unpaused = append(r.Unpaused, ImportObject{string(row.Name), row.DB})
+		} else {
+			r.OtherUnpaused++
+		}
+	}
+}
