@@ -17,8 +17,8 @@ import (
 // TestUnitIsValid reads the output of systemd-analyze, which exits with 0 after an unknown key.
 func TestUnitIsValid(t *testing.T) {
 	slow.Needs(t, "systemd-analyze")
-	path := filepath.Join(t.TempDir(), "drystone.service")
-	verify := func(unit string) string {
+	verify := func(name, unit string) string {
+		path := filepath.Join(t.TempDir(), name+".service")
 		// The program of ExecStart must exist.
 		writeFile(t, path, strings.Replace(unit, "=/usr/bin/drystone ", "=/bin/true ", 1), 0o644)
 		out, err := exec.Command("systemd-analyze", "verify", "--man=no", path).CombinedOutput()
@@ -29,11 +29,12 @@ func TestUnitIsValid(t *testing.T) {
 		return strings.Join(regexp.MustCompile(`.*drystone.*`).FindAllString(string(out), -1), "\n")
 	}
 	unit := readFile(t, root, "deploy/drystone.service")
-	if verify(strings.Replace(unit, "ProtectHome=", "ProtectHomes=", 1)) == "" {
+	if verify("drystone", strings.Replace(unit, "ProtectHome=", "ProtectHomes=", 1)) == "" {
 		t.Error("a misspelled key is not reported")
 	}
-	expect(t, "systemd-analyze verify", verify(unit), "")
-	expect(t, "the worker's unit", verify(readFile(t, root, "deploy/drystone-worker.service")), "")
+	expect(t, "systemd-analyze verify", verify("drystone", unit), "")
+	worker := readFile(t, root, "deploy/drystone-worker.service")
+	expect(t, "the worker's unit", verify("drystone-worker", worker), "")
 }
 
 // system is a scratch root file system on a machine, with its own dpkg database and users.
