@@ -14,7 +14,7 @@ func Cut(encoded []byte) (t Token, rest []byte) {
 	var end int
 	switch t.Kind = encoded[0]; t.Kind {
 	case ':', '*', '%', '~', '$', '=':
-		t.Number, end = NumberAt(encoded, 1)
+		t.Number, end = numberAt(encoded, 1)
 	default:
 		end = bytes.IndexByte(encoded, '\r')
 	}
@@ -25,8 +25,8 @@ func Cut(encoded []byte) (t Token, rest []byte) {
 	return t, rest
 }
 
-// NumberAt returns the number that a Writer has encoded at an offset, and the offset of its CRLF.
-func NumberAt(encoded []byte, at int) (n int64, end int) {
+// numberAt returns the number that a Writer has encoded at an offset, and the offset of its CRLF.
+func numberAt(encoded []byte, at int) (n int64, end int) {
 	sign := int64(1)
 	if encoded[at] == '-' {
 		sign, at = -1, at+1

@@ -157,7 +157,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	first, end := r.stepRange()
 	f := &c.format
 	*f = formatter{conn: c, batch: r.batch, step: first}
-	f.out = redis.Formatter{Writer: &c.out, Replies: f}
+	f.out = redis.Formatter{ReplyWriter: &c.out, Replies: f}
 	if first == end && len(r.watched) == 0 {
 		return f.write(r, 0), nil
 	}

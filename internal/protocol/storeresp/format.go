@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
@@ -167,13 +166,16 @@ func (f *formatter) query(each func([]byte) bool) execution.Reply {
 	calls, deadline := 0, time.Now().Add(viewTimeout)
 	return f.view.Query(f.batch.step(f.step-1), each, func() bool {
 		calls++
-		return calls%1024 == 0 && (f.out.Err() != nil || f.conn.server.closing.Load() ||
+		return calls%1024 == 0 && (f.conn.out.Err() != nil || f.conn.server.closing.Load() ||
 			time.Now().After(deadline))
 	})
 }
 
+// ChargeElements does nothing, because only scripts pay for formatting.
+func (*formatter) ChargeElements() {}
+
 // Each writes the elements of the last reply.
-func (f *formatter) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
+func (f *formatter) Each(w redis.ReplyWriter, write func(redis.ReplyWriter, []byte)) {
 	if f.view == nil {
 		for i, element := range f.reply.Values {
 			if f.offsets != nil {
@@ -185,7 +187,7 @@ func (f *formatter) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
 	}
 	r := f.query(func(element []byte) bool {
 		write(w, element)
-		return f.out.Err() == nil
+		return f.conn.out.Err() == nil
 	})
 	if r.Code != f.reply.Code { // the reply cannot be completed
 		f.conn.closing = true

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
@@ -30,7 +29,7 @@ var bitCommands = []*Command{
 	data("bitfield_ro", -2, Reads, oneKey, planBitField(false)),
 }
 
-var formatBits = formatArray(func(w *resp.Writer, digits []byte) {
+var formatBits = formatArray(func(w ReplyWriter, digits []byte) {
 	if len(digits) == 0 {
 		w.Null()
 	} else {

@@ -3,7 +3,6 @@ package redis
 import (
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
@@ -49,26 +48,26 @@ func (c *call) emit(element []byte) {
 	}
 }
 
-var elementWriters = [...]func(*resp.Writer, []byte){
+var elementWriters = [...]func(ReplyWriter, []byte){
 	'e': writeEntry,
 	':': writeDecimal,
-	'$': (*resp.Writer).Bulk,
-	'+': func(w *resp.Writer, text []byte) { w.Status(string(text)) },
-	'-': func(w *resp.Writer, text []byte) { w.Error(string(text)) },
-	',': func(w *resp.Writer, n []byte) { w.Double(FormatScore(DecodeScore(n))) },
-	'_': func(w *resp.Writer, _ []byte) { w.Null() },
-	'N': func(w *resp.Writer, _ []byte) { w.NullArray() },
-	'*': headerWriter((*resp.Writer).Array, (*resp.Writer).Array),
-	'%': headerWriter((*resp.Writer).Map, (*resp.Writer).Map),
-	'P': headerWriter((*resp.Writer).Map, (*resp.Writer).Array),
-	'M': headerWriter((*resp.Writer).Array, (*resp.Writer).Map),
-	'p': func(w *resp.Writer, key []byte) { writePairKey(w, key, w.RESP3) },
-	'm': func(w *resp.Writer, key []byte) { writePairKey(w, key, !w.RESP3) },
+	'$': ReplyWriter.Bulk,
+	'+': func(w ReplyWriter, text []byte) { w.Status(string(text)) },
+	'-': func(w ReplyWriter, text []byte) { w.Error(string(text)) },
+	',': writeScore,
+	'_': func(w ReplyWriter, _ []byte) { w.Null() },
+	'N': func(w ReplyWriter, _ []byte) { w.NullArray() },
+	'*': headerWriter(ReplyWriter.Array, ReplyWriter.Array),
+	'%': headerWriter(ReplyWriter.Map, ReplyWriter.Map),
+	'P': headerWriter(ReplyWriter.Map, ReplyWriter.Array),
+	'M': headerWriter(ReplyWriter.Array, ReplyWriter.Map),
+	'p': func(w ReplyWriter, key []byte) { writePairKey(w, key, w.IsRESP3()) },
+	'm': func(w ReplyWriter, key []byte) { writePairKey(w, key, !w.IsRESP3()) },
 }
 
-func headerWriter(resp2, resp3 func(*resp.Writer, int)) func(*resp.Writer, []byte) {
-	return func(w *resp.Writer, digits []byte) {
-		if n, _ := ParseInteger(digits); w.RESP3 {
+func headerWriter(resp2, resp3 func(ReplyWriter, int)) func(ReplyWriter, []byte) {
+	return func(w ReplyWriter, digits []byte) {
+		if n, _ := ParseInteger(digits); w.IsRESP3() {
 			resp3(w, int(n))
 		} else {
 			resp2(w, int(n))
@@ -76,14 +75,14 @@ func headerWriter(resp2, resp3 func(*resp.Writer, int)) func(*resp.Writer, []byt
 	}
 }
 
-func writePairKey(w *resp.Writer, key []byte, nested bool) {
+func writePairKey(w ReplyWriter, key []byte, nested bool) {
 	if nested {
 		w.Array(2)
 	}
 	w.Bulk(key)
 }
 
-func writeEmitted(w *resp.Writer, element []byte) { elementWriters[element[0]](w, element[1:]) }
+func writeEmitted(w ReplyWriter, element []byte) { elementWriters[element[0]](w, element[1:]) }
 
 func formatEmitted(f *Formatter) {
 	if !f.Failed(f.Next()) {

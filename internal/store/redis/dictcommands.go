@@ -4,7 +4,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -54,8 +53,8 @@ func planGetMembers(of keyspace.Type, withValues bool, f Format) PlanFunc {
 }
 
 // orNull returns a function that writes the value in an element of GetMembers, or null.
-func orNull(write func(*resp.Writer, []byte)) func(*resp.Writer, []byte) {
-	return func(w *resp.Writer, element []byte) {
+func orNull(write func(ReplyWriter, []byte)) func(ReplyWriter, []byte) {
+	return func(w ReplyWriter, element []byte) {
 		if len(element) == 0 {
 			w.Null()
 		} else {
@@ -65,7 +64,7 @@ func orNull(write func(*resp.Writer, []byte)) func(*resp.Writer, []byte) {
 }
 
 // formatArray writes the elements of the reply as an array.
-func formatArray(write func(*resp.Writer, []byte)) Format {
+func formatArray(write func(ReplyWriter, []byte)) Format {
 	return func(f *Formatter) {
 		if r := f.Next(); !f.Failed(r) {
 			f.array(write)
@@ -75,13 +74,14 @@ func formatArray(write func(*resp.Writer, []byte)) Format {
 
 // planScanMembers plans a command like HSCAN key cursor [MATCH pattern] [COUNT count]. writeValue
 // writes every second element.
-func planScanMembers(of keyspace.Type, writeValue func(*resp.Writer, []byte)) PlanFunc {
+func planScanMembers(of keyspace.Type, writeValue func(ReplyWriter, []byte)) PlanFunc {
 	format := func(f *Formatter) {
 		if r := f.Next(); !f.Failed(r) {
+			f.chargeElements()
 			f.Array(2)
 			f.String(strconv.FormatUint(r.Size, 10))
-			write, other := (*resp.Writer).Bulk, writeValue
-			f.array(func(w *resp.Writer, element []byte) {
+			write, other := ReplyWriter.Bulk, writeValue
+			f.array(func(w ReplyWriter, element []byte) {
 				write(w, element)
 				write, other = other, write
 			})
@@ -97,7 +97,7 @@ func planScanMembers(of keyspace.Type, writeValue func(*resp.Writer, []byte)) Pl
 	}
 }
 
-func writeEmptyPage(w *resp.Writer) {
+func writeEmptyPage(w ReplyWriter) {
 	w.Array(2)
 	w.String("0")
 	w.Array(0)

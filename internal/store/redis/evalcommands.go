@@ -86,7 +86,8 @@ func formatScriptReply(f *Formatter) {
 	case r.Code == execution.NoSuchKey:
 		f.Error(string(errNoScript))
 	default:
-		f.Convert(r.Values[0])
+		// Scripts cannot call EVAL or SCRIPT, so the writer belongs to a connection.
+		f.ReplyWriter.(*resp.Writer).Convert(r.Values[0])
 	}
 }
 
@@ -116,7 +117,7 @@ func planScriptExists(p *Plan, a [][]byte) {
 			return
 		}
 		next := 0
-		f.array(func(w *resp.Writer, stored []byte) {
+		f.array(func(w ReplyWriter, stored []byte) {
 			if cached[next] {
 				w.Integer(1)
 			} else {

@@ -1,12 +1,27 @@
 package redis
 
-import (
-	"github.com/drystone-store/drystone/internal/base/resp"
-	"github.com/drystone-store/drystone/internal/store/execution"
-)
+import "github.com/drystone-store/drystone/internal/store/execution"
 
 // Format writes the reply to one command. It takes the reply to each of its steps from Next.
 type Format func(*Formatter)
+
+// ReplyWriter receives the values of a reply in order. A resp.Writer encodes them for a connection,
+// and a luaWriter builds Lua values for a script. The methods are documented at resp.Writer.
+type ReplyWriter interface {
+	IsRESP3() bool
+	Scratch() []byte
+	Status(text string)
+	Error(text string)
+	Integer(n int64)
+	Bulk(b []byte)
+	String(s string)
+	Double(digits []byte)
+	Null()
+	NullArray()
+	Array(elements int)
+	Set(elements int)
+	Map(pairs int)
+}
 
 // Replies is where a Formatter gets the replies to the steps of a command.
 type Replies interface {
@@ -15,8 +30,10 @@ type Replies interface {
 	// Next returns the reply to the next step, which is valid until the next call, and the number of
 	// its elements.
 	Next() (r *Reply, elements int)
+	// ChargeElements charges the caller for the elements of the last reply, unless it has paid.
+	ChargeElements()
 	// Each writes the elements of the last reply.
-	Each(w *resp.Writer, write func(*resp.Writer, []byte))
+	Each(w ReplyWriter, write func(ReplyWriter, []byte))
 	// LogTime returns the leader's log time at a read, if that is known, and otherwise 0.
 	LogTime() uint64
 	// Calendar returns api.ReadResult.Calendar at a read, and otherwise 0.
@@ -29,7 +46,7 @@ type Replies interface {
 
 // Formatter writes the replies to commands.
 type Formatter struct {
-	*resp.Writer
+	ReplyWriter
 	Replies  Replies
 	elements int // of the last reply
 }
@@ -42,11 +59,16 @@ func (f *Formatter) Next() (r *Reply) {
 
 func (f *Formatter) left() int { return f.Replies.Left() }
 
+// chargeElements must precede a format's first write if the format will call each. A script pays
+// for all elements before it pays for any Lua value, and that order decides which limit it reaches.
+func (f *Formatter) chargeElements() { f.Replies.ChargeElements() }
+
 // each writes the elements of the last reply, of which there are f.elements.
-func (f *Formatter) each(write func(*resp.Writer, []byte)) { f.Replies.Each(f.Writer, write) }
+func (f *Formatter) each(write func(ReplyWriter, []byte)) { f.Replies.Each(f.ReplyWriter, write) }
 
 // array writes the elements of the last reply as an array.
-func (f *Formatter) array(write func(*resp.Writer, []byte)) {
+func (f *Formatter) array(write func(ReplyWriter, []byte)) {
+	f.chargeElements()
 	f.Array(f.elements)
 	f.each(write)
 }
@@ -122,12 +144,12 @@ func (f *Formatter) value(r *Reply) {
 
 func formatElements(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
-		f.array((*resp.Writer).Bulk)
+		f.array(ReplyWriter.Bulk)
 	}
 }
 
 // formatFirst writes the only element of the reply, or null.
-func formatFirst(write func(*resp.Writer, []byte)) Format {
+func formatFirst(write func(ReplyWriter, []byte)) Format {
 	return func(f *Formatter) {
 		switch r := f.Next(); {
 		case f.Failed(r):
@@ -140,7 +162,7 @@ func formatFirst(write func(*resp.Writer, []byte)) Format {
 }
 
 // writeDecimal writes a decimal string as an integer.
-func writeDecimal(w *resp.Writer, digits []byte) {
+func writeDecimal(w ReplyWriter, digits []byte) {
 	n, _ := ParseInteger(digits) // the store has formatted it
 	w.Integer(n)
 }

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -36,18 +35,19 @@ var hashCommands = []*Command{
 		randomMembers(keyspace.Hash, "withvalues")),
 	data("hincrby", 4, Writes, oneKey, planHIncrBy),
 	data("hincrbyfloat", 4, Writes, oneKey, planHIncrByFloat),
-	data("hscan", -3, Reads, oneKey, planScanMembers(keyspace.Hash, (*resp.Writer).Bulk)),
+	data("hscan", -3, Reads, oneKey, planScanMembers(keyspace.Hash, ReplyWriter.Bulk)),
 }
 
-var writeFound = orNull((*resp.Writer).Bulk)
+var writeFound = orNull(ReplyWriter.Bulk)
 
 // writeExists writes an element of GetMembers without values as 0 or 1.
-func writeExists(w *resp.Writer, element []byte) { w.Integer(int64(len(element))) }
+func writeExists(w ReplyWriter, element []byte) { w.Integer(int64(len(element))) }
 
 func formatMap(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
+		f.chargeElements()
 		f.Map(f.elements / 2)
-		f.each((*resp.Writer).Bulk)
+		f.each(ReplyWriter.Bulk)
 	}
 }
 
@@ -80,7 +80,7 @@ func planHIncrBy(p *Plan, a [][]byte) {
 		if r := f.Next(); r.Code == execution.NotANumber {
 			f.Error("ERR hash value is not an integer")
 		} else if !f.Failed(r) {
-			writeDecimal(f.Writer, r.Values[0])
+			writeDecimal(f.ReplyWriter, r.Values[0])
 		}
 	})
 }

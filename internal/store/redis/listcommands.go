@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -74,7 +73,7 @@ func formatPopped(f *Formatter) {
 	case len(r.Values) == 0 && r.Size == 0:
 		f.NullArray()
 	default:
-		f.array((*resp.Writer).Bulk)
+		f.array(ReplyWriter.Bulk)
 	}
 }
 
@@ -103,11 +102,12 @@ func formatNamed(name string, several bool) Format {
 			f.NullArray()
 			return
 		}
+		f.chargeElements()
 		f.Array(2)
 		if f.String(name + r.Next); several {
 			f.Array(len(r.Values))
 		}
-		f.each((*resp.Writer).Bulk)
+		f.each(ReplyWriter.Bulk)
 	}
 }
 
@@ -164,16 +164,16 @@ func (p *Plan) move(from, to []byte, fromEnd, toEnd keyspace.End, timeout [][]by
 }
 
 var (
-	formatAwaitedMove = formatMove((*resp.Writer).NullArray)
-	formatDoomedMove  = formatMove(func(w *resp.Writer) { w.Error(errWrongType) })
+	formatAwaitedMove = formatMove(ReplyWriter.NullArray)
+	formatDoomedMove  = formatMove(func(w ReplyWriter) { w.Error(errWrongType) })
 )
 
-func formatMove(timedOut func(*resp.Writer)) Format {
+func formatMove(timedOut func(ReplyWriter)) Format {
 	return func(f *Formatter) {
 		switch r := f.Next(); {
 		case f.Failed(r):
 		case len(r.Values) == 0:
-			timedOut(f.Writer)
+			timedOut(f.ReplyWriter)
 		default:
 			f.value(r)
 		}
@@ -194,12 +194,12 @@ func planLRange(p *Plan, a [][]byte) {
 		formatElements)
 }
 
-var formatItem, formatIndex = formatFirst((*resp.Writer).Bulk), formatFirst(writeDecimal)
+var formatItem, formatIndex = formatFirst(ReplyWriter.Bulk), formatFirst(writeDecimal)
 
 func planLIndex(p *Plan, a [][]byte) {
 	index := p.Integer(a[2])
 	addStep(p, Range{Stack: p.str(a[1]), Start: index, Stop: index}, formatItem)
-	p.failIf(a[1], keyspace.Stack, (*resp.Writer).Null)
+	p.failIf(a[1], keyspace.Stack, ReplyWriter.Null)
 }
 
 func planLSet(p *Plan, a [][]byte) {
@@ -214,7 +214,7 @@ func planLSet(p *Plan, a [][]byte) {
 			f.Status("OK")
 		}
 	})
-	p.failIf(a[1], keyspace.Stack, func(w *resp.Writer) { w.Error(errNoSuchKey) })
+	p.failIf(a[1], keyspace.Stack, func(w ReplyWriter) { w.Error(errNoSuchKey) })
 }
 
 func planLInsert(p *Plan, a [][]byte) {

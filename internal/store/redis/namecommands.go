@@ -6,7 +6,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -253,9 +252,10 @@ func planScan(p *Plan, a [][]byte) {
 
 func formatScan(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
+		f.chargeElements()
 		f.Array(2)
 		f.String(strconv.FormatUint(f.Replies.CursorOf(r.Next), 10))
-		f.array((*resp.Writer).Bulk)
+		f.array(ReplyWriter.Bulk)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -40,6 +39,9 @@ type Plan struct {
 	script   *scriptCommand // the Caller, if that is a script
 
 	Format Format
+	// ValuePerStep is set if the reply is an array with the value of each step, as for MGET.
+	ValuePerStep bool
+
 	Blocks bool  // the command waits until there is an item, if MayBlock
 	WaitMs int64 // for at most this long
 	// Destination is the name to which a move that blocks will push, or "". See Doom.
@@ -105,7 +107,7 @@ func addStep[In any, P argument[In]](p *Plan, in In, f Format) {
 
 // failIf replaces the plan's replyError by a read. Redis checks some arguments only once it has
 // found the name, so the error is the reply only if that has the wanted type.
-func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(*resp.Writer)) {
+func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(ReplyWriter)) {
 	invalid, ok := p.Err.(ReplyError)
 	if !ok || LimitOfError(invalid) != "" && (p.script == nil || p.script.refuses) {
 		return
@@ -115,7 +117,7 @@ func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(*resp.Write
 		switch r := f.Next(); {
 		case f.Failed(r):
 		case r.Object.Type == 0:
-			absent(f.Writer)
+			absent(f.ReplyWriter)
 		case r.Object.Type == wanted:
 			f.Error(string(invalid))
 		default:

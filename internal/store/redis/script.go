@@ -16,7 +16,6 @@ type interpreter struct {
 	state *lua.State
 
 	out     resp.Writer // the reply of the script
-	replies resp.Writer // that of a command; redis.setresp sets its protocol
 	command scriptCommand
 
 	scriptRun
@@ -40,7 +39,9 @@ func interpreterOf(x *Execution) *interpreter {
 	if !ok {
 		in = &interpreter{x: x, state: lua.NewState(globals), out: resp.Writer{RESP3: true}}
 		in.state.Host, in.command.interpreter, x.Interpreter = in, in, in
-		in.command.format = Formatter{Writer: &in.replies, Replies: &in.command}
+		in.command.writer.state = in.state
+		in.command.replies.interpreter = in
+		in.command.format = Formatter{ReplyWriter: &in.command.writer, Replies: &in.command.replies}
 	}
 	return in
 }
@@ -119,7 +120,8 @@ func (in *interpreter) interpret(p *program, c *Eval) (limit error) {
 func (in *interpreter) release() {
 	in.out.Reset()
 	in.command.release()
-	in.scriptRun, in.replies.RESP3 = scriptRun{}, false
+	in.command.writer.resp3 = false
+	in.scriptRun = scriptRun{}
 }
 
 // beforeWrite makes sure that the script can be undone.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -43,14 +42,15 @@ var setCommands = []*Command{
 	data("sinterstore", -3, Writes, AllKeys, planStoreSets(SetIntersection)),
 	data("sdiffstore", -3, Writes, AllKeys, planStoreSets(SetDifference)),
 	handled(api.HandlersSince, "sintercard", -3, Reads, noKeys, sInterCard).withKeys(counted(0)),
-	data("sscan", -3, Reads, oneKey, planScanMembers(keyspace.Set, (*resp.Writer).Bulk)),
+	data("sscan", -3, Reads, oneKey, planScanMembers(keyspace.Set, ReplyWriter.Bulk)),
 }
 
 // formatMembers writes the elements of the reply as a set.
 func formatMembers(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
+		f.chargeElements()
 		f.Set(f.elements)
-		f.each((*resp.Writer).Bulk)
+		f.each(ReplyWriter.Bulk)
 	}
 }
 
@@ -78,7 +78,7 @@ func planSRandMember(p *Plan, a [][]byte) {
 	q := SampleMembers{Name: p.str(a[1]), Count: 1, Seed: p.Caller.Seed()}
 	switch len(a) {
 	case 2:
-		addStep(p, q, formatFirst((*resp.Writer).Bulk))
+		addStep(p, q, formatFirst(ReplyWriter.Bulk))
 	case 3:
 		count := p.sampleCount(a[2])
 		q.Count, q.Distinct = uint64(max(count, -count)), count > 0

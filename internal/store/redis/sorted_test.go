@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
@@ -28,17 +29,36 @@ func newRequests(t *testing.T) *requests {
 	return r
 }
 
-// plainCommand is like a command in a script, but has the limits of a request.
-type plainCommand struct{ scriptCommand }
+// plainCommand executes and formats the steps of a command with the limits of a request.
+type plainCommand struct {
+	Caller  // nil; the tested commands need only the methods below
+	Replies // likewise
+	*requests
+	steps [][]byte
+	reply Reply
+}
+
+func (*plainCommand) Access() Access           { return Access{Role: operation.Admin} }
+func (*plainCommand) CheckValue(int) error     { return nil }
+func (*plainCommand) CheckHashValue(int) error { return nil }
+func (*plainCommand) ChargeElements()          {}
+func (*plainCommand) LogTime() uint64          { return 0 }
+func (*plainCommand) Calendar() uint64         { return 0 }
+func (c *plainCommand) UnixMs() int64          { return int64(c.ctx.Now) }
+func (c *plainCommand) Left() int              { return len(c.steps) }
+
+func (c *plainCommand) AddStep(o *execution.Operation, argument any) error {
+	c.steps = append(c.steps, o.Encode(nil, o.Argument(argument)))
+	return nil
+}
 
 func (c *plainCommand) Next() (*Reply, int) {
-	step := c.steps[c.next]
-	execStep(c.x, c.ctx, step.operation.Encode(nil, step.argument), false, &c.reply)
-	c.next++
+	execStep(&c.x, &c.ctx, c.steps[0], false, &c.reply)
+	c.steps = c.steps[1:]
 	return &c.reply, len(c.reply.Values)
 }
 
-func (c *plainCommand) Each(w *resp.Writer, write func(*resp.Writer, []byte)) {
+func (c *plainCommand) Each(w ReplyWriter, write func(ReplyWriter, []byte)) {
 	for _, element := range c.reply.Values {
 		write(w, element)
 	}
@@ -52,14 +72,12 @@ func (r *requests) expect(pairs ...string) {
 		r.ctx.Op++
 		r.x.Begin(&r.ctx)
 		SetLimits(&r.x, &r.ctx, Operations.Of(Exec{}))
-		a, c := bytes.Fields([]byte(pairs[0])), &plainCommand{}
-		c.interpreter = &interpreter{x: &r.x}
-		c.ctx, c.access.Role = &r.ctx, operation.Admin
+		a, c := bytes.Fields([]byte(pairs[0])), &plainCommand{requests: r}
 		p := Plan{Caller: c}
-		if scriptTable.Named(a[0]).Plan(&p, a); p.Err != nil {
+		if NewTable(Commands).Named(a[0]).Plan(&p, a); p.Err != nil {
 			w.Error(p.Err.Error())
 		} else {
-			p.Format(&Formatter{Writer: &w, Replies: c})
+			p.Format(&Formatter{ReplyWriter: &w, Replies: c})
 		}
 		got := " " + strings.ReplaceAll(string(w.Bytes()), "\r\n", " ")
 		if !strings.Contains(got, " "+pairs[1]+" ") {

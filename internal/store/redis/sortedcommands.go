@@ -4,7 +4,6 @@ import (
 	"math"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -130,16 +129,21 @@ func formatNewScore(f *Formatter) {
 	}
 }
 
-func writeScore(w *resp.Writer, score []byte) { w.Double(FormatScore(DecodeScore(score))) }
+func writeScore(w ReplyWriter, score []byte) {
+	w.Double(appendScore(w.Scratch(), DecodeScore(score)))
+}
 
 // writeScoreText writes a score as a string, also in RESP3.
-func writeScoreText(w *resp.Writer, score []byte) { w.String(FormatScore(DecodeScore(score))) }
+func writeScoreText(w ReplyWriter, score []byte) {
+	w.Bulk(appendScore(w.Scratch(), DecodeScore(score)))
+}
 
 // formatScored writes an array of members with their scores, which RESP3 has in pairs.
 func formatScored(f *Formatter) {
-	if !f.RESP3 {
+	if !f.IsRESP3() {
 		formatFlatScored(f)
 	} else if r := f.Next(); !f.Failed(r) {
+		f.chargeElements()
 		f.Array(f.elements / 2)
 		f.eachScored(true)
 	}
@@ -147,6 +151,7 @@ func formatScored(f *Formatter) {
 
 func formatFlatScored(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
+		f.chargeElements()
 		f.Array(f.elements)
 		f.eachScored(false)
 	}
@@ -158,7 +163,7 @@ func (f *Formatter) eachScored(inPairs bool) {
 		return
 	}
 	isScore := true
-	f.each(func(w *resp.Writer, element []byte) {
+	f.each(func(w ReplyWriter, element []byte) {
 		if isScore = !isScore; isScore {
 			writeScore(w, element)
 			return
@@ -202,6 +207,7 @@ func formatAwaitedMember(f *Formatter) {
 	case f.elements == 0:
 		f.NullArray()
 	default:
+		f.chargeElements()
 		f.Array(3)
 		f.String(r.Next)
 		f.eachScored(false)
@@ -233,6 +239,7 @@ func formatNamedScored(f *Formatter) {
 	case f.elements == 0:
 		f.NullArray()
 	default:
+		f.chargeElements()
 		f.Array(2)
 		f.String(r.Next)
 		f.Array(f.elements / 2)

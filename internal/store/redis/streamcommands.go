@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -186,7 +185,7 @@ func planXDel(p *Plan, a [][]byte) {
 		c.Members = append(c.Members, []byte(p.streamID(id, 0).Member()))
 	}
 	addStep(p, c, formatSize)
-	p.failIf(a[1], keyspace.Stream, func(w *resp.Writer) { w.Integer(0) })
+	p.failIf(a[1], keyspace.Stream, func(w ReplyWriter) { w.Integer(0) })
 }
 
 func planXRange(reverse bool) PlanFunc {
@@ -237,11 +236,11 @@ func (p *parser) idBound(argument []byte, upper bool) (id StreamID) {
 }
 
 // writeEntry writes an element of the reply to ReadEntries.
-func writeEntry(w *resp.Writer, element []byte) {
+func writeEntry(w ReplyWriter, element []byte) {
 	d := codec.NewDecoder(element[streamIDBytes:])
 	count := d.Count(1)
 	w.Array(2)
-	w.Bulk(StreamIDOf(element).Text())
+	w.Bulk(StreamIDOf(element).appendText(w.Scratch()))
 	w.Array(count)
 	for range count {
 		w.Bulk(d.Bytes())

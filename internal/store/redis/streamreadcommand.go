@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -95,7 +94,7 @@ func (p *Plan) awaitEntries(q ReadStreams, waitMs int64) {
 			return
 		}
 		rest := q.From
-		f.each(func(_ *resp.Writer, id []byte) {
+		f.each(func(_ ReplyWriter, id []byte) {
 			for !rest[0].AtEnd {
 				rest = rest[1:]
 			}
@@ -123,20 +122,22 @@ func (f *Formatter) streams(r *Reply) {
 	case r.Size == 0:
 		f.NullArray()
 		return
-	case f.RESP3:
+	}
+	f.chargeElements()
+	if f.IsRESP3() {
 		f.Map(int(r.Size))
-	default:
+	} else {
 		f.Array(int(r.Size))
 	}
 	left := int64(0) // entries of the current stream
-	f.each(func(w *resp.Writer, element []byte) {
+	f.each(func(w ReplyWriter, element []byte) {
 		if left > 0 {
 			left--
 			writeEntry(w, element)
 			return
 		}
 		count, name, _ := bytes.Cut(element, []byte(" "))
-		if left, _ = ParseInteger(count); !w.RESP3 {
+		if left, _ = ParseInteger(count); !w.IsRESP3() {
 			w.Array(2)
 		}
 		w.Bulk(name)

@@ -49,6 +49,7 @@ var stringCommands = []*Command{
 func planGet(p *Plan, a [][]byte) { addStep(p, GetString{Key: p.str(a[1])}, formatValue) }
 
 func planMGet(p *Plan, a [][]byte) {
+	p.ValuePerStep = true
 	for _, key := range a[1:] {
 		addStep(p, GetString{Key: p.str(key)}, formatValues)
 	}
@@ -56,6 +57,19 @@ func planMGet(p *Plan, a [][]byte) {
 
 // formatValues writes an array with the value of each step. Another type is null, like an absent
 // name.
+// encodedValueBytes returns the length in RESP of the value that formatValues writes for a step.
+func encodedValueBytes(r *Reply, resp3 bool) int {
+	switch text := storeErrors[r.Code]; {
+	case text != "" && r.Code != execution.WrongType:
+		return len("-\r\n") + len(text)
+	case len(r.Values) > 0:
+		return resp.HeaderBytes(len(r.Values[0])) + len(r.Values[0]) + len("\r\n")
+	case resp3:
+		return len("_\r\n")
+	}
+	return len("$-1\r\n")
+}
+
 func formatValues(f *Formatter) {
 	f.Array(f.left())
 	for f.left() > 0 {
@@ -207,7 +221,7 @@ func planGetEX(p *Plan, a [][]byte) {
 		return
 	}
 	addStep(p, TakeKey{Key: p.str(a[1]), Expiry: times.expiry(p, Never, 0)}, formatValue)
-	p.failIf(a[1], keyspace.Key, (*resp.Writer).Null)
+	p.failIf(a[1], keyspace.Key, ReplyWriter.Null)
 }
 
 func planMSet(ifAbsent bool, f Format) PlanFunc {
@@ -243,7 +257,7 @@ func planIncr(sign int64) PlanFunc {
 
 func formatNumber(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
-		writeDecimal(f.Writer, r.Values[0])
+		writeDecimal(f.ReplyWriter, r.Values[0])
 	}
 }
 
