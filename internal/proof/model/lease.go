@@ -37,7 +37,7 @@ func (s *Stack) reserve(c native.Reserve, ctx *statemachine.Context) (*Stack, ex
 func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) execution.Reply {
 	for _, name := range c.Stacks {
 		if s.Stack(ctx.Index, name) == nil && s.things.At(ctx.Index, name) != nil {
-			return execution.Reply{Code: execution.WrongType, Next: name}
+			return execution.Reply{Code: execution.WrongType, Name: name}
 		}
 	}
 	p := &execution.Page{}

@@ -154,7 +154,7 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 		} else if !c.Pipelined && !r.ctx.Trial && r.isRefusal(result) {
 			restore()
 			result = redis.Refuse(result, r.ctx.Settings, false)
-			result.Size = uint64(i)
+			result.Refusal.Step = uint64(i)
 			return result
 		}
 		if !c.Pipelined {

@@ -76,7 +76,7 @@ func (r redisRules) doToList(argument any) execution.Reply {
 			if r.get(name) != nil {
 				reply := r.pop(native.Pop{Stack: name, End: c.End, Count: c.Count})
 				if reply.Code == execution.OK {
-					reply.Next = name
+					reply.Name = name
 				}
 				return reply
 			}

@@ -118,7 +118,7 @@ func (r redisRules) popScored(c redis.PopScored) execution.Reply {
 	return r.withDict(sortedSet(name), func(d *Dict, reply *execution.Reply) {
 		expires := d.Expires
 		for _, m := range pageOf(d.Members, c.Highest, 0, c.Count) {
-			reply.Next, reply.Values = name, append(reply.Values, []byte(m.Name), []byte(m.Value))
+			reply.Name, reply.Values = name, append(reply.Values, []byte(m.Name), []byte(m.Value))
 			d.delete(m.Name)
 			r.save(name, d)
 		}

@@ -47,7 +47,7 @@ func Reply(c *gateway.Call) (execution.Reply, *gateway.Error) {
 		outcome = gateway.Applied
 	}
 	if reply.Txn == nil {
-		return reply, replyError(reply.Code, c.Operation.Type, cmp.Or(nameOf(c), reply.Next), outcome)
+		return reply, replyError(reply.Code, c.Operation.Type, cmp.Or(nameOf(c), reply.Name), outcome)
 	}
 	txn, _ := native.Operations.Write(c.Encoded).Decode(c.Encoded) // cannot fail: this node encoded it
 	step := txn.(*native.Txn).Steps(reply.Txn.Held)[reply.Txn.Failed-1]

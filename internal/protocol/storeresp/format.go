@@ -107,7 +107,10 @@ func (f *formatter) refused(r *request, reply execution.Reply) bool {
 	c.countError()
 	c.command.failed.Add(1)
 	if first, end := r.stepRange(); first < end {
-		step := first + int(min(reply.Size, uint64(end-first-1)))
+		step := first
+		if reply.Refusal != nil {
+			step += int(min(reply.Refusal.Step, uint64(end-first-1)))
+		}
 		culprit := slices.IndexFunc(r.commands, func(cmd planned) bool { return cmd.stepsEnd > step })
 		c.call.MarkAtLimit(0, end-first)
 		c.recordRefusal(limit, r.commands[culprit].stats.Name,

@@ -21,11 +21,12 @@ type Reply struct {
 	Code     Code
 	Created  bool     // of a write that may make something of that name: it did
 	Paused   bool     // of a stack
-	Size     uint64   // items in the stack afterwards
+	Size     uint64   // the operation's numeric result, such as a stack's length after a push
 	Values   [][]byte // popped, top, or listed; that of a key or a decision
 	Stacks   []StackInfo
 	Keys     []KeyInfo
-	Next     string // of a list: give it as After for the rest; "" at the end
+	Next     string // the cursor of the next page of a listing; "" after the last page
+	Name     string // among several names, the name that was popped or that has the wrong type
 	Revision uint64 // of the key
 	Index    uint64 // of the entry that decided
 	Txn      *TxnReply
@@ -45,7 +46,21 @@ type Reply struct {
 	Object *ObjectInfo // of Describe and Clock
 	Page   *Page
 	Taken  *Taken // of a Redis pop; nil if it would be zero
+
+	Refusal *Refusal // set if the code is Refused
 }
+
+// Refusal describes why a Redis request was undone. Reply.Values has the text of its error.
+type Refusal struct {
+	Limit string // the name of the limit that the request has reached
+	Step  uint64 // in a MULTI, the index of the step that has reached it
+}
+
+// The kinds of the Redis pops from several names. Their replies have a Name.
+const (
+	KindPopAny    Kind = 24
+	KindPopScored Kind = 71
+)
 
 // Rows returns the rows of the reply's Page, or nil.
 func (r *Reply) Rows() []Row {
@@ -124,9 +139,9 @@ const (
 // Which optional fields follow in an encoded reply.
 const (
 	hasValues = 1 << iota
-	hasStacks // Stacks and Next
+	hasStacks // Stacks and the string slot
 	isCreated // no field: Created itself
-	hasKeys   // Keys and Next
+	hasKeys   // Keys and the string slot
 	hasRevision
 	hasIndex
 	hasTxn
@@ -146,7 +161,7 @@ const (
 // has says which optional fields a reply has.
 func (r *Reply) has() uint64 {
 	return mark(hasValues, len(r.Values) > 0) |
-		mark(hasStacks, len(r.Stacks) > 0 || r.Next != "" && len(r.Keys) == 0) |
+		mark(hasStacks, len(r.Stacks) > 0 || r.stringSlot() != "" && len(r.Keys) == 0) |
 		mark(isCreated, r.Created) |
 		mark(hasKeys, len(r.Keys) > 0) |
 		mark(hasRevision, r.Revision > 0) |
@@ -164,6 +179,40 @@ func (r *Reply) has() uint64 {
 		mark(hasLease, r.Lease|r.Deliveries|r.Reserved > 0)
 }
 
+// The encoding has one slot for a number and one for a string. Several fields share each slot, and
+// a reply's code and kind decide which field it holds.
+
+func (r *Reply) numberSlot() uint64 {
+	if r.Refusal != nil {
+		return r.Refusal.Step
+	}
+	return r.Size
+}
+
+func (r *Reply) stringSlot() string {
+	switch {
+	case r.Refusal != nil:
+		return r.Refusal.Limit
+	case r.Name != "":
+		return r.Name
+	}
+	return r.Next
+}
+
+// setSlots stores the decoded slots in their fields.
+func (r *Reply) setSlots(number uint64, text string) {
+	if r.Code == Refused {
+		r.Refusal = &Refusal{Limit: text, Step: number}
+		return
+	}
+	r.Size = number
+	if r.Code == WrongType || r.Kind == KindPopAny || r.Kind == KindPopScored {
+		r.Name = text
+	} else {
+		r.Next = text
+	}
+}
+
 func mark(field uint64, has bool) uint64 {
 	if has {
 		return field
@@ -179,7 +228,7 @@ func (r *Reply) Append(dst []byte) []byte {
 	fields := r.has()
 	dst = append(dst, byte(r.Kind), byte(r.Code))
 	dst = binary.AppendUvarint(dst, fields)
-	dst = binary.AppendUvarint(dst, r.Size)
+	dst = binary.AppendUvarint(dst, r.numberSlot())
 	if fields&hasValues != 0 {
 		dst = codec.AppendValues(dst, r.Values)
 	}
@@ -189,7 +238,7 @@ func (r *Reply) Append(dst []byte) []byte {
 			dst = codec.AppendString(dst, info.Name)
 			dst = binary.AppendUvarint(dst, info.Size)
 		}
-		dst = codec.AppendString(dst, r.Next)
+		dst = codec.AppendString(dst, r.stringSlot())
 	}
 	if fields&hasKeys != 0 {
 		dst = binary.AppendUvarint(dst, uint64(len(r.Keys)))
@@ -197,7 +246,7 @@ func (r *Reply) Append(dst []byte) []byte {
 			dst = codec.AppendString(dst, info.Key)
 			dst = binary.AppendUvarint(dst, info.Revision)
 		}
-		dst = codec.AppendString(dst, r.Next)
+		dst = codec.AppendString(dst, r.stringSlot())
 	}
 	if fields&hasRevision != 0 {
 		dst = binary.AppendUvarint(dst, r.Revision)
@@ -242,7 +291,7 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	fields := d.Uvarint()
 	r.Created, r.Paused = fields&isCreated != 0, fields&isPaused != 0
 	r.DeadBlocked = fields&isDeadBlocked != 0
-	r.Size = d.Uvarint()
+	number, text := d.Uvarint(), ""
 	if fields&hasValues != 0 {
 		r.Values = d.Values()
 	}
@@ -250,14 +299,15 @@ func DecodeReply(encoded []byte) (Reply, error) {
 		for range d.Count(2) {
 			r.Stacks = append(r.Stacks, StackInfo{Name: d.String(), Size: d.Uvarint()})
 		}
-		r.Next = d.String()
+		text = d.String()
 	}
 	if fields&hasKeys != 0 {
 		for range d.Count(2) {
 			r.Keys = append(r.Keys, KeyInfo{Key: d.String(), Revision: d.Uvarint()})
 		}
-		r.Next = d.String()
+		text = d.String()
 	}
+	r.setSlots(number, text)
 	if fields&hasRevision != 0 {
 		r.Revision = d.Uvarint()
 	}
@@ -339,7 +389,7 @@ func (r *Reply) Rope(minBytes int) *api.Rope {
 	}
 	var b api.RopeBuilder
 	head := []byte{byte(r.Kind), byte(r.Code)}
-	for _, n := range [...]uint64{fields, r.Size, uint64(len(r.Values))} {
+	for _, n := range [...]uint64{fields, r.numberSlot(), uint64(len(r.Values))} {
 		head = binary.AppendUvarint(head, n)
 	}
 	b.Append(head)

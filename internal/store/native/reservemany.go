@@ -18,7 +18,7 @@ const (
 
 // ReserveMany gives out up to Count items, from a later stack only when the earlier ones are empty.
 // Its reply has a Row for each, and ends early rather than pass MaxReplyBytes. With WrongType,
-// Reply.Next is the name that is no stack.
+// Reply.Name is the name that is no stack.
 type ReserveMany struct {
 	Stacks []string
 	Count  uint64
@@ -71,7 +71,7 @@ func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
 	}
 	for _, name := range c.Stacks {
 		if _, found := x.Stack(name); !found && x.Taken(name) {
-			return Reply{Code: execution.WrongType, Next: name}
+			return Reply{Code: execution.WrongType, Name: name}
 		}
 	}
 	p, cost := &execution.Page{}, x.Cost

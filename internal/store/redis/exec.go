@@ -172,7 +172,7 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 		}
 		if x.Whole && !c.Pipelined && LimitOf(&r) != "" {
 			r = Refuse(r, ctx.Settings, x.OutOfMemory)
-			r.Size = uint64(i)
+			r.Refusal.Step = uint64(i)
 			return r
 		}
 		replies.AddReply(&r)

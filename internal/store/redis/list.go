@@ -134,7 +134,7 @@ func takeItems(
 	return jobs
 }
 
-// PopAny is a Pop from the first of several stacks that has an item. Reply.Next is its name.
+// PopAny is a Pop from the first of several stacks that has an item. Reply.Name is its name.
 type PopAny struct {
 	noFields
 	Stacks [][]byte
@@ -178,7 +178,7 @@ func popAny(x *Execution, ctx *statemachine.Context, c PopAny) Reply {
 	}
 	r := popList(x, ctx, native.Pop{Stack: name, Count: c.Count, End: c.End})
 	if r.Code == execution.OK {
-		r.Next = name
+		r.Name = name
 	}
 	return r
 }

@@ -104,7 +104,7 @@ func formatNamed(name string, several bool) Format {
 		}
 		f.chargeElements()
 		f.Array(2)
-		if f.String(name + r.Next); several {
+		if f.String(name + r.Name); several {
 			f.Array(len(r.Values))
 		}
 		f.each(ReplyWriter.Bulk)

@@ -27,7 +27,7 @@ const (
 	KindExpire    execution.Kind = 21
 	kindRename    execution.Kind = 22
 	KindFlush     execution.Kind = 23
-	KindPopAny    execution.Kind = 24
+	KindPopAny    execution.Kind = execution.KindPopAny
 	KindMove      execution.Kind = 25
 	KindTrim      execution.Kind = 26
 	KindRemove    execution.Kind = 27

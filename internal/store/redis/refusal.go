@@ -10,8 +10,8 @@ import (
 
 // A program that is written for Redis does not expect our limits. So from cluster version
 // api.RefusalsSince on, a refusal that Redis would not make undoes the whole script or MULTI, and a
-// script cannot catch it. Its reply has the code Refused, the error's text as its value, the Limit
-// as Next, and in a MULTI the index of the step as Size.
+// script cannot catch it. Its reply has the code Refused, the error's text as its value, and the
+// details in Reply.Refusal.
 
 // Limit names a limit that Redis does not have. It is a label of a metric.
 type Limit string
@@ -55,7 +55,7 @@ func LimitOfError(err error) Limit {
 func LimitOf(r *Reply) Limit {
 	switch r.Code {
 	case execution.Refused:
-		return Limit(r.Next)
+		return Limit(r.Refusal.Limit)
 	case execution.TooCostly, execution.TooManyMembers:
 		return StepsLimit
 	case execution.ResultsTooLarge:
@@ -79,7 +79,11 @@ type Refusal struct {
 func (r Refusal) Error() string { return r.Text }
 
 func (r Refusal) reply() Reply {
-	return Reply{Code: execution.Refused, Values: [][]byte{[]byte(r.Text)}, Next: string(r.Limit)}
+	return Reply{
+		Code:    execution.Refused,
+		Values:  [][]byte{[]byte(r.Text)},
+		Refusal: &execution.Refusal{Limit: string(r.Limit)},
+	}
 }
 
 // exceeded returns the refusal at a setting. what is the subject of its sentence.

@@ -223,11 +223,11 @@ func poppedByStep(step, reply []byte) Popped {
 	case *native.Pop:
 		p.Typed, p.End = Typed{c.Stack, keyspace.Stack}, c.End
 	case *PopAny:
-		p.Typed, p.End = Typed{r.Next, keyspace.Stack}, c.End
+		p.Typed, p.End = Typed{r.Name, keyspace.Stack}, c.End
 	case *PopMembers:
 		p.Typed = Typed{c.Name, keyspace.Set}
 	case *PopScored:
-		p.Typed = Typed{r.Next, keyspace.SortedSet}
+		p.Typed = Typed{r.Name, keyspace.SortedSet}
 	}
 	return p
 }

@@ -106,7 +106,7 @@ func (o AddOptions) apply(old string, score float64) (_ float64, allowed bool) {
 }
 
 // PopScored takes the lowest or the highest members from the first of some sorted sets that exists.
-// Reply.Next is its name, and Reply.Values has each member followed by its score.
+// Reply.Name is its name, and Reply.Values has each member followed by its score.
 type PopScored struct {
 	noFields
 	Sets    [][]byte
@@ -155,7 +155,7 @@ func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 	d.DeleteRange(ranks{0, d.Len()}.page(0, uint64(count), c.Highest).from, count)
 	d.Save()
 	x.Effect.Took = true
-	return Reply{Values: x.Values.All, Next: name, Taken: taken(x, d.Expires(), d.Len() == 0, nil)}
+	return Reply{Values: x.Values.All, Name: name, Taken: taken(x, d.Expires(), d.Len() == 0, nil)}
 }
 
 // GetRank asks for the rank of a member of a sorted set (Reply.Size). The code is NoSuchKey if the

@@ -11,7 +11,7 @@ import (
 
 const (
 	kindAddScored      execution.Kind = 70
-	kindPopScored      execution.Kind = 71
+	kindPopScored      execution.Kind = execution.KindPopScored
 	kindRemoveInterval execution.Kind = 72
 	kindCombineScored  execution.Kind = 73
 	kindGetRank        execution.Kind = 74
@@ -209,7 +209,7 @@ func formatAwaitedMember(f *Formatter) {
 	default:
 		f.chargeElements()
 		f.Array(3)
-		f.String(r.Next)
+		f.String(r.Name)
 		f.eachScored(false)
 	}
 }
@@ -241,7 +241,7 @@ func formatNamedScored(f *Formatter) {
 	default:
 		f.chargeElements()
 		f.Array(2)
-		f.String(r.Next)
+		f.String(r.Name)
 		f.Array(f.elements / 2)
 		f.eachScored(true)
 	}
