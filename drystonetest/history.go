@@ -71,7 +71,7 @@ func (h *run) upgrade() {
 	h.reading = false
 	h.report(h.compare(what, false, func(c *application.Machine) []byte {
 		at := h.at
-		return c.Apply(&at, h.app.Announcement(1))
+		return c.Apply(&at, h.app.Announcement(1)).Reply
 	}))
 	h.report(h.broken(what))
 }
@@ -196,9 +196,9 @@ func execute(
 	c *application.Machine, at statemachine.Context, o *application.Operation, encoded []byte,
 ) []byte {
 	if o.Read {
-		return bytes.Clone(c.Query(&at, encoded))
+		return bytes.Clone(c.Query(&at, encoded).Reply)
 	}
-	return bytes.Clone(c.Apply(&at, encoded))
+	return bytes.Clone(c.Apply(&at, encoded).Reply)
 }
 
 // call calls an operation on all copies, and fails the test if anything is wrong with that.

@@ -55,7 +55,7 @@ func (m *Machine[S]) Advance(d time.Duration) {
 	for due := m.now.Due(); due > 0 && due <= end; due = m.now.Due() {
 		moveTo(due)
 		m.last = m.at
-		m.now.Expire(&m.last)
+		m.last.Op += m.now.Expire(&m.last).ExtraOps
 	}
 	moveTo(end)
 }
@@ -67,7 +67,7 @@ func (m *Machine[S]) Outage(d time.Duration) {
 	defer m.mu.Unlock()
 	if m.at.Now += uint64(max(0, d.Milliseconds())); m.now.Due() > 0 {
 		m.last = m.at
-		m.now.Expire(&m.last)
+		m.last.Op += m.now.Expire(&m.last).ExtraOps
 	}
 }
 

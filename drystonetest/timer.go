@@ -59,7 +59,8 @@ func (h *run) forgets() string {
 		return ""
 	}
 	for range tries {
-		if again.Expire(&at); due > 0 && again.Due() != next {
+		at.Op += again.Expire(&at).ExtraOps
+if due > 0 && again.Due() != next {
 			return "" // it draws its times, from Context.Rand
 		}
 	}

@@ -25,9 +25,9 @@ const MaxReplyBytes = 16 << 20
 const FreeBodyBytes = 32 << 10
 
 const (
-	bodyCopies       = 3       // a body is in memory as received, as a command, and in a batch
-	smallReplyCopies = 2       // from the store, and in the protocol's encoding
-	anyReply         = 1 << 30 // as a reply size limit (MaxReply), this means no limit
+	bodyCopies       = 3            // a body is in memory as received, as a command, and in a batch
+	smallReplyCopies = 2            // from the store, and in the protocol's encoding
+	anyReply         = api.AnyReply // as a reply size limit (MaxReply), this means no limit
 )
 
 func claimOfBody(size int64) int64 {
@@ -178,7 +178,7 @@ func (c *Call) largestReply() uint64 {
 	return uint64(max(MaxReplyBytes, s.Settings.MaxReplyBytes()))
 }
 
-func (c *Call) isRedisWrite() bool { return c.Operation.Dialect && !c.Operation.Read }
+func (c *Call) isRedisWrite() bool { return c.Operation.MayRunLong && !c.Operation.Read }
 
 // claimPredictedReply reserves memory for the reply to a service's write, based on the size of the
 // operation's recent replies. It has to predict the size, because such a write has already taken

@@ -44,7 +44,7 @@ func (c *Call) retry(ctx context.Context, s *api.Call) {
 		case code == api.CodeLongScript:
 			if c.awaitLongTurn(ctx) {
 				defer c.gateway.turns.end(time.Now()) // once: without MaxReply, it is not a trial
-				s.Request.MaxReply = 0
+				s.Request.EndTrial()
 				refusal = cmp.Or(c.claimLongReply(ctx), c.restartScript())
 			}
 		case c.foundEntryFull(&s.Result):
@@ -101,9 +101,9 @@ func (c *Call) nodeCall() *api.Call {
 	s.PutsBack = c.PutsBack
 	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
 		s.Request.MaxReply = api.SmallReply
-	} else if op.Dialect && c.gateway.clusterVersion.Load() >= api.RefusalsSince {
+	} else if op.MayRunLong && c.gateway.clusterVersion.Load() >= api.RefusalsSince {
 		// This makes it a trial. In a held cluster, hasVersion would read the status for each write.
-		s.Request.MaxReply = anyReply
+		s.Request.BeginTrial()
 	}
 	return s
 }

@@ -58,7 +58,7 @@ func refusedInLog(r *api.Result) bool { return r.Index != 0 }
 // the time to the write.
 func (c *Call) lookUpDuplicate(ctx context.Context) api.Call {
 	s := api.Call{
-		Read: true, Query: statemachine.EncodeDuplicateQuery(c.unguarded(), c.Operation.Dialect),
+		Read: true, Query: statemachine.EncodeDuplicateQuery(c.unguarded(), c.Operation.IgnoredBits),
 		Options:   api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply},
 		TimeoutMs: milliseconds(time.Until(c.deadline) / 2),
 	}

@@ -83,7 +83,7 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 		return c.Refusal(api.CodeQuarantined)
 	}
 	awaited := version
-	if c.Operation.Dialect { // during an upgrade, each command of a Redis pipeline would wait in turn
+	if c.Operation.Pipelined { // during an upgrade, each command of a pipeline would wait in turn
 		awaited = min(version, api.RedisSince)
 	}
 	if len(s.HeldBy) > 0 {

@@ -56,7 +56,7 @@ func (c *Call) wait(ctx context.Context) {
 // wait releases the claim on its body. The Redis protocol has its own budget for that.
 func (c *Call) chargeNames() {
 	const waitQueueBytes = 256 // of each name
-	if conn, op := c.caller.Conn, c.Operation; conn != nil && op.Probe != nil && !op.Dialect {
+	if conn, op := c.caller.Conn, c.Operation; conn != nil && op.Probe != nil && !op.Pipelined {
 		names := inputCopies*len(c.Encoded) + waitQueueBytes*len(c.awaited())
 		c.smallBody = max(c.smallBody, int64(names))
 		conn.holdPayload(c.smallBody)

@@ -19,7 +19,7 @@ type skewed struct {
 func (m *skewed) Hash() uint64 { return uint64(len(m.commands)) * (1 + m.skew) }
 
 func (m *skewed) Traits() statemachine.Traits {
-	return statemachine.Traits{Hash: m.Hash, Compared: true}
+	return statemachine.Traits{Hashing: statemachine.Hashing{Hash: m.Hash, Compared: true}}
 }
 
 func startSkewed(t *testing.T, skews ...uint64) *cluster {

@@ -64,7 +64,7 @@ type Config struct {
 	Election      time.Duration // the election timeout is drawn from [Election, 2·Election)
 	DiskTimeout   time.Duration // a leader whose write hangs longer gives up leadership
 	ApplyTimeout  time.Duration // likewise if it lags longer in applying the log
-	Compare       time.Duration // between comparisons of states; see statemachine.Traits.Compared
+	Compare       time.Duration // between comparisons of states; see statemachine.Hashing.Compared
 	MemoryBytes   int64         // of the process, at the start; 0: not known
 	UnsafeNoFsync bool          // acknowledges what a power cut may take back
 	SegmentBytes  int64

@@ -18,14 +18,14 @@ type hoarder struct {
 	size int64
 }
 
-func (m *hoarder) Apply(_ *statemachine.Context, command []byte) []byte {
+func (m *hoarder) Apply(_ *statemachine.Context, command []byte) statemachine.Outcome {
 	for range 2 {
 		if _, err := m.file.WriteAt(command, m.size); err != nil {
 			panic(err)
 		}
 		m.size += int64(len(command))
 	}
-	return nil
+	return statemachine.Outcome{}
 }
 
 func TestDatabaseGetsNoSpaceBeforeItFails(t *testing.T) {
@@ -67,7 +67,9 @@ func (m *looped) Traits() statemachine.Traits {
 	return statemachine.Traits{Run: func(work func()) { work() }}
 }
 
-func (m *looped) Query(*statemachine.Context, []byte) []byte { return fmt.Append(nil, m.id) }
+func (m *looped) Query(*statemachine.Context, []byte) statemachine.Outcome {
+	return statemachine.Outcome{Reply: fmt.Append(nil, m.id)}
+}
 
 func TestSyncStaysAtNodeWithoutSpace(t *testing.T) {
 	c := newCluster(t, 3)

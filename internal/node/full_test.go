@@ -17,9 +17,9 @@ import (
 // brief is a tape of large commands, which shows how many there are and the last one.
 type brief struct{ tape }
 
-func (m *brief) Query(*statemachine.Context, []byte) []byte {
+func (m *brief) Query(*statemachine.Context, []byte) statemachine.Outcome {
 	n := len(m.commands)
-	return []byte(strconv.Itoa(n) + " " + m.commands[n-1][:1])
+	return statemachine.Outcome{Reply: []byte(strconv.Itoa(n) + " " + m.commands[n-1][:1])}
 }
 
 // fullCluster is three nodes on small disks in memory, once each has its reserve.
@@ -209,8 +209,8 @@ func TestFullDiskDropsNextSpare(t *testing.T) {
 // clocked answers a query with the time of the read.
 type clocked struct{ tape }
 
-func (m *clocked) Query(ctx *statemachine.Context, _ []byte) []byte {
-	return strconv.AppendUint(nil, ctx.ReadTime, 10)
+func (m *clocked) Query(ctx *statemachine.Context, _ []byte) statemachine.Outcome {
+	return statemachine.Outcome{Reply: strconv.AppendUint(nil, ctx.ReadTime, 10)}
 }
 
 // TestForwardedReadHasLeadersTime: a follower that is low on space has the leader answer its reads.

@@ -68,20 +68,20 @@ type tape struct {
 	asked    chan struct{} // gets a word when "hold" begins
 }
 
-func (m *tape) Apply(_ *statemachine.Context, command []byte) []byte {
+func (m *tape) Apply(_ *statemachine.Context, command []byte) statemachine.Outcome {
 	if string(command) == "panic" {
 		panic("as it was told")
 	}
 	m.commands = append(m.commands, string(command))
-	return strconv.AppendInt(nil, int64(len(m.commands)), 10)
+	return statemachine.Outcome{Reply: strconv.AppendInt(nil, int64(len(m.commands)), 10)}
 }
 
-func (m *tape) Query(_ *statemachine.Context, q []byte) []byte {
+func (m *tape) Query(_ *statemachine.Context, q []byte) statemachine.Outcome {
 	if string(q) == "hold" && m.held != nil {
 		m.asked <- struct{}{}
 		<-m.held
 	}
-	return []byte(strings.Join(m.commands, " "))
+	return statemachine.Outcome{Reply: []byte(strings.Join(m.commands, " "))}
 }
 
 func (m *tape) Snapshot() io.WriterTo {

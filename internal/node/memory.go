@@ -87,7 +87,7 @@ func (n *member) reportSpace(disk *host.DiskSpace) {
 
 // measureIfDue measures a state that does not count its own bytes, beside the applier.
 func (a *applier) measureIfDue() {
-	if a.traits.Measure == nil {
+	if a.traits.Quota.Measure == nil {
 		return
 	}
 	n, saving, begin, waitMs := a.node, false, false, uint64(0)
@@ -96,8 +96,8 @@ func (a *applier) measureIfDue() {
 		return
 	}
 	settings, _ := a.State.Settings()
-	if settings.MaxDataBytes == 0 && a.traits.SavedBytes != nil {
-		n.memory.with(func(s *memory) { s.gauge.Estimate(a.traits.SavedBytes()) })
+	if settings.MaxDataBytes == 0 && a.traits.Quota.SavedBytes != nil {
+		n.memory.with(func(s *memory) { s.gauge.Estimate(a.traits.Quota.SavedBytes()) })
 		return
 	}
 	n.memory.with(func(s *memory) {
@@ -110,7 +110,7 @@ func (a *applier) measureIfDue() {
 		return
 	}
 	a.flush()
-	count := a.traits.Measure()
+	count := a.traits.Quota.Measure()
 	n.memory.with(func(s *memory) { s.gauge.Frozen(n.now()) })
 	ctx, cancel := context.WithCancel(n.ctx)
 	ended := make(chan struct{})

@@ -21,7 +21,7 @@ func (m *slowRestore) Restore(r io.Reader) error {
 	return m.tape.Restore(r)
 }
 
-func (m *slowRestore) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (m *slowRestore) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	m.wait()
 	return m.tape.Apply(ctx, command)
 }

@@ -92,7 +92,7 @@ func (a *applier) snapshotIfDue() {
 			s.End(n.now(), size, err != nil, space)
 			n.backpressure.update(s)
 		})
-		if a.traits.Measure != nil || err == nil {
+		if a.traits.Quota.Measure != nil || err == nil {
 			defer a.wake() // a measurement or the next snapshot may have waited
 		}
 		if err == nil && a.traits.External != nil {

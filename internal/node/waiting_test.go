@@ -18,18 +18,17 @@ import (
 // shelf is a machine of things that are put and taken: "put x", "take".
 type shelf struct{ things []string }
 
-func (s *shelf) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (s *shelf) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	if thing, put := bytes.CutPrefix(command, []byte("put ")); put {
 		s.things = append(s.things, string(thing))
-		ctx.Offer("shelf", 1)
-		return nil
+		return statemachine.Outcome{Offers: []statemachine.Offer{{Name: "shelf", Count: 1}}}
 	}
 	if len(s.things) == 0 {
-		return []byte("nothing")
+		return statemachine.Outcome{Reply: []byte("nothing")}
 	}
 	taken := s.things[0]
 	s.things = s.things[1:]
-	return []byte(taken)
+	return statemachine.Outcome{Reply: []byte(taken)}
 }
 
 func (s *shelf) MustWait(command []byte) bool {
@@ -39,8 +38,8 @@ func (s *shelf) MustWait(command []byte) bool {
 func (s *shelf) Query(
 	*statemachine.Context,
 	[]byte,
-) []byte {
-	return fmt.Append(nil, len(s.things))
+) statemachine.Outcome {
+	return statemachine.Outcome{Reply: fmt.Append(nil, len(s.things))}
 }
 
 func (s *shelf) Snapshot() io.WriterTo { return bytes.NewReader(nil) }

@@ -130,7 +130,7 @@ func FuzzDecodeCommand(f *testing.F) {
 		if err == nil && !bytes.Equal(native.EncodeCommand(nil, c), encoded) {
 			t.Fatalf("%+v has another encoding", c)
 		}
-		apply := store.New().Apply(testContext, encoded)
+		apply := store.New().Apply(testContext, encoded).Reply
 		if r, replyErr := execution.DecodeReply(apply); replyErr != nil {
 			t.Fatal(replyErr)
 		} else if err != nil && r.Code != execution.BadRequest {
@@ -154,7 +154,7 @@ func FuzzDecodeQuery(f *testing.F) {
 		if err == nil && !bytes.Equal(native.EncodeQuery(nil, q), encoded) {
 			t.Fatalf("%+v has another encoding", q)
 		}
-		if _, err := execution.DecodeReply(s.Query(testContext, encoded)); err != nil {
+		if _, err := execution.DecodeReply(s.Query(testContext, encoded).Reply); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -20,13 +20,13 @@ func TestScanPageCostsTheSameAtAnySize(t *testing.T) {
 				native.Decide{Name: name},
 			}[i%3])
 		}
-		replicas := []*redisStore{s, {restored(t, s.Snapshot()), t, s.ctx}}
+		replicas := []*redisStore{s, {Store: restored(t, s.Snapshot()), t: t, ctx: s.ctx}}
 		q := redis.Scan{Pattern: []byte("*"), Strings: true, Lists: true, Count: 10}
 		found, cost, pages := 0, 0, 0
 		for more := true; more; pages++ {
 			at := replicas[pages%2]
 			r := at.do(q)
-			if cost += at.ctx.Cost; size == 300 && len(r.Values) != 10 {
+			if cost += at.outcome.Cost; size == 300 && len(r.Values) != 10 {
 				t.Fatalf("a page of a small store has %d names", len(r.Values))
 			}
 			for _, name := range r.Values {
@@ -53,8 +53,8 @@ func TestScanOfAnUnknownCursorBeginsAnewAtOnce(t *testing.T) {
 	}
 	for cursor := range uint64(17) {
 		r := s.do(redis.Scan{Cursor: cursor, Pattern: []byte("*"), Strings: true, Count: 1})
-		if string(r.Values[0]) != "000000" || s.ctx.Cost > 200_000 {
-			t.Errorf("cursor %d begins at %s, and costs %d", cursor, r.Values[0], s.ctx.Cost)
+		if string(r.Values[0]) != "000000" || s.outcome.Cost > 200_000 {
+			t.Errorf("cursor %d begins at %s, and costs %d", cursor, r.Values[0], s.outcome.Cost)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func compareDatabases(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *
 	for n, database := range m.Databases() {
 		for name := range database.All(ctx.Index) {
 			q := redis.EncodeIn(nil, n, redis.Describe{Name: name})
-			if !bytes.Equal(m.Query(ctx, q), s.Query(ctx, q)) {
+			if !bytes.Equal(m.Query(ctx, q).Reply, s.Query(ctx, q).Reply) {
 				t.Fatalf("%q differs in database %d", name, n)
 			}
 		}
@@ -90,11 +90,12 @@ func TestDatabasesShareTheQuota(t *testing.T) {
 	before := s.image()
 	s.multi(inDatabase(7, push), inDatabase(0, push), inDatabase(3, redis.FlushAll{}),
 		inDatabase(3, push), inDatabase(7, push))
-	if !s.ctx.OverQuota || s.image() != before {
-		t.Fatalf("a write at the quota is refused: %v, or has left a trace", s.ctx.OverQuota)
+	if !s.wasOverQuota() || s.image() != before {
+		t.Fatalf("a write at the quota is refused: %v, or has left a trace", s.wasOverQuota())
 	}
 	for n, want := range map[int]uint64{0: 0, 3: 0, 7: 1} {
-		if r := decoded(t, s.Query(&s.ctx, inDatabase(n, redis.Describe{Name: "q"}))); r.Size != want {
+		r := decoded(t, s.Query(&s.ctx, inDatabase(n, redis.Describe{Name: "q"})).Reply)
+		if r.Size != want {
 			t.Errorf("after the rollback, database %d has %d items", n, r.Size)
 		}
 	}
@@ -115,7 +116,7 @@ func TestDatabasesAreHiddenFromWatchers(t *testing.T) {
 		s.multi(inDatabase(1, native.PutKey{Key: fmt.Sprint(i), TTL: 1}))
 	}
 	s.ctx.LogTime++
-	s.Expire(&s.ctx)
+	s.ctx.Op += s.Expire(&s.ctx).ExtraOps
 	s.multi(inDatabase(0, native.PutKey{Key: "k"}), inDatabase(1, redis.FlushAll{}))
 	if changes != 2 {
 		t.Errorf("the observer has counted %d, want the put and the deletion of k", changes)

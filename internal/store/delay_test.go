@@ -29,19 +29,19 @@ func newJobStore(t testing.TB) jobStore {
 
 func (s jobStore) write(command []byte) execution.Reply {
 	s.ctx.Op++
-	r := decoded(s.t, bytes.Clone(s.Apply(&s.ctx, command)))
-	s.ctx.Op += s.ctx.ExtraOps
+	r := decoded(s.t, bytes.Clone(s.Apply(&s.ctx, command).Reply))
+	s.ctx.Op += s.outcome.ExtraOps
 	return r
 }
 
 func (s jobStore) read(q native.Query) execution.Reply {
-	return decoded(s.t, s.Query(&s.ctx, native.EncodeQuery(nil, q)))
+	return decoded(s.t, s.Query(&s.ctx, native.EncodeQuery(nil, q)).Reply)
 }
 
 // pass begins an entry so many milliseconds later.
 func (s jobStore) pass(ms uint64) {
 	s.ctx.LogTime, s.ctx.Now = s.ctx.LogTime+ms, s.ctx.Now+ms
-	s.Expire(&s.ctx)
+	s.ctx.Op += s.Expire(&s.ctx).ExtraOps
 }
 
 // wantItems compares a stack's items, from the top, and the number of its delayed ones.

@@ -10,6 +10,5 @@ func (s *Store) Editor() *keyspace.Editor { return &s.x.Editor }
 
 // Execute is Apply without a commit.
 func (s *Store) Execute(ctx *statemachine.Context, cmd []byte) []byte {
-	o := WriteOf(cmd)
-	return s.answer(ctx, o, s.begin(ctx, o, cmd))
+	return s.execute(ctx, s.begin(ctx, WriteOf(cmd), cmd)).Reply
 }

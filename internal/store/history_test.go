@@ -52,11 +52,11 @@ func TestWhoWatchesMissesNothing(t *testing.T) {
 		for range rapid.IntRange(1, 60).Draw(rt, "commands") {
 			ctx.Op++
 			ctx.LogTime += 20
-			s.Expire(&ctx)
+			ctx.Op += s.Expire(&ctx).ExtraOps
 			ctx.Op++
 			ctx.Allowance = rapid.SampledFrom([]int{0, 0, 0, 40}).Draw(rt, "allowance")
-			s.Apply(&ctx, forVersion(api.JobsSince, overHTTP(drawCommand(rt))))
-			ctx.Op += ctx.ExtraOps // or two delayed items could get the same ID
+			outcome := s.Apply(&ctx, forVersion(api.JobsSince, overHTTP(drawCommand(rt))))
+			ctx.Op += outcome.ExtraOps // or two delayed items could get the same ID
 			switch rapid.IntRange(0, 5).Draw(rt, "then") {
 			case 0:
 				catchUp()

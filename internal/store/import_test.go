@@ -216,7 +216,7 @@ func TestImportForecastsItsSize(t *testing.T) {
 		forecast := func() (f importer.Forecast) {
 			check := b
 			check.Action = importer.Finish
-			reply, _ := execution.DecodeReply(s.Query(&s.ctx, importer.Check.Encode(nil, &check)))
+			reply, _ := execution.DecodeReply(s.Query(&s.ctx, importer.Check.Encode(nil, &check)).Reply)
 			_ = codec.Decode(reply.Values[1], &f)
 			return f
 		}

@@ -115,7 +115,8 @@ func (r modelRun) begin(ms uint64, upgrades bool) {
 		r.Traits().Raised(&r.ctx, api.JobsSince)
 	}
 	r.m.Expire(new(r.ctx))
-	if r.Expire(&r.ctx); r.IntN(100) == 0 {
+	r.ctx.Op += r.Expire(&r.ctx).ExtraOps
+	if r.IntN(100) == 0 {
 		hash := r.Hash()
 		if r.Store = restored(r.t, r.Snapshot()); r.Hash() != hash {
 			r.t.Fatal("a snapshot has another hash")
@@ -141,15 +142,15 @@ func (r modelRun) apply(command []byte) {
 		r.Editor().Commit()
 		return
 	}
-	r.same(store.WriteOf(command), command, r.Apply(new(r.ctx), command),
-		r.m.Apply(new(r.ctx), command))
+	r.same(store.WriteOf(command), command, r.Apply(new(r.ctx), command).Reply,
+		r.m.Apply(new(r.ctx), command).Reply)
 	r.ctx.Op += 100
 }
 
 func (r modelRun) compare(q native.Query) execution.Reply {
 	encoded := native.EncodeQuery(nil, q)
-	want := r.m.Query(&r.ctx, encoded)
-	r.same(store.ReadOf(encoded), encoded, r.Query(&r.ctx, encoded), want)
+	want := r.m.Query(&r.ctx, encoded).Reply
+	r.same(store.ReadOf(encoded), encoded, r.Query(&r.ctx, encoded).Reply, want)
 	return decoded(r.t, want)
 }
 

@@ -28,10 +28,10 @@ func (w *worker) do(c native.Command) execution.Reply {
 	w.t.Helper()
 	ctx := *testContext
 	ctx.Op, ctx.LogTime = w.ops, w.at
-	w.s.Expire(&ctx)
+	ctx.Op += w.s.Expire(&ctx).ExtraOps
 	ctx.Op++
 	w.ops = ctx.Op
-	r := decoded(w.t, w.s.Apply(&ctx, native.EncodeCommand(nil, c)))
+	r := decoded(w.t, w.s.Apply(&ctx, native.EncodeCommand(nil, c)).Reply)
 	r.Kind = 0
 	return r
 }

@@ -87,7 +87,7 @@ func TestLongValuesBehaveLikeShortOnes(t *testing.T) {
 			for j, each := range []*redisStore{old, s, replica} {
 				each.ctx.Op++
 				each.ctx.LogTime++
-				replies[j] = string(each.Apply(&each.ctx, command))
+				replies[j] = string(each.Apply(&each.ctx, command).Reply)
 			}
 			if replies[0] != replies[1] || replies[1] != replies[2] || old.Bytes() != s.Bytes() ||
 				s.Bytes() != replica.Bytes() || s.Hash() != replica.Hash() {
@@ -136,7 +136,7 @@ func TestCostIsIndependentOfWhatACommandDoesNotTouch(t *testing.T) {
 			s.do(native.PutKey{Key: "expired", TTL: 1})
 			s.ctx.LogTime, s.ctx.Op = 10, 1<<20
 			s.do(argument)
-			costs = append(costs, s.ctx.Cost)
+			costs = append(costs, s.outcome.Cost)
 		}
 		if costs[1] > costs[0]+10 || costs[0] > 1000 {
 			t.Errorf("%T costs %d, and %d at ten times the size", argument, costs[0], costs[1])

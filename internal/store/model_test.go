@@ -255,7 +255,7 @@ func redisDrawer(t *rapid.T, ctx *statemachine.Context) *model.RedisDrawer {
 // argumentOf returns an operation in words.
 func argumentOf(o *execution.Operation, encoded []byte) string {
 	a, _ := o.Decode(encoded)
-	return fmt.Sprintf("%T%+[1]v, Redis: %v", o.Value(a), o.Dialect)
+	return fmt.Sprintf("%T%+[1]v, Redis: %v", o.Value(a), execution.IsRedis(o))
 }
 
 // TestAStoreDoesWhatTheModelDoes compares random commands and queries with the model, on a store
@@ -296,7 +296,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			for _, timed := range []statemachine.Traits{m.Traits(), s.Traits(), other.Traits()} {
 				at := ctx
 				timed.Raised(&at, from)
-				timed.Expire(&at)
+				at.Op += timed.Expiry.Expire(&at).ExtraOps
 				ops = at.Op
 			}
 			ctx.Op = ops
@@ -311,23 +311,26 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 				rt.Fatalf("%+v must wait: %v", c, must)
 			}
 			want := m.Apply(&ctx, encoded)
-			extraOps := ctx.ExtraOps
-			same(c, want, s.Apply(&ctx, encoded))
-			cost, steps := ctx.Cost, ctx.Steps
-			if same(c, want, other.Apply(&ctx, encoded)); ctx.Cost != cost || ctx.Steps != steps {
+			got := s.Apply(&ctx, encoded)
+			same(c, want.Reply, got.Reply)
+			afterSnapshot := other.Apply(&ctx, encoded)
+			same(c, want.Reply, afterSnapshot.Reply)
+			if afterSnapshot.Cost != got.Cost || afterSnapshot.Steps != got.Steps {
 				rt.Fatalf("%+v has another cost or other steps after a snapshot", c)
 			}
-			if ctx.Op += ctx.ExtraOps; ctx.ExtraOps != extraOps {
-				rt.Fatalf("%+v takes %d more ops, not %d", c, ctx.ExtraOps, extraOps)
+			if afterSnapshot.ExtraOps != want.ExtraOps {
+				rt.Fatalf("%+v takes %d more ops, not %d", c, afterSnapshot.ExtraOps, want.ExtraOps)
 			}
+			ctx.Op += want.ExtraOps
 			if s.Hash() != other.Hash() {
 				rt.Fatalf("two stores differ after %+v", c)
 			}
 			q := drawQuery(rt)
 			encoded = native.EncodeQuery(nil, q)
-			same(q, m.Query(&ctx, encoded), s.Query(&ctx, encoded))
+			same(q, m.Query(&ctx, encoded).Reply, s.Query(&ctx, encoded).Reply)
 			encoded = drawer.Draw(true)
-			same(argumentOf(store.ReadOf(encoded), encoded), m.Query(&ctx, encoded), s.Query(&ctx, encoded))
+			same(argumentOf(store.ReadOf(encoded), encoded),
+				m.Query(&ctx, encoded).Reply, s.Query(&ctx, encoded).Reply)
 			switch rapid.IntRange(0, 9).Draw(rt, "freeze") {
 			case 0:
 				moments = append(moments, moment{s.Snapshot(), ctx, s.Hash(), s.Bytes()})
@@ -364,7 +367,7 @@ func compareContent(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *mo
 	count := 0
 	same := func(q native.Query) {
 		encoded := native.EncodeQuery(nil, q)
-		if !bytes.Equal(m.Query(ctx, encoded), s.Query(ctx, encoded)) {
+		if !bytes.Equal(m.Query(ctx, encoded).Reply, s.Query(ctx, encoded).Reply) {
 			t.Fatalf("%+v is answered otherwise", q)
 		}
 	}

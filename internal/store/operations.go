@@ -3,16 +3,20 @@ package store
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// The first byte of an encoded operation has statemachine.DialectBit if it is one of Redis.
+// isRedisCommand reports whether an encoded command or query follows the rules of Redis.
+func isRedisCommand(encoded []byte) bool {
+	return len(encoded) > 0 && encoded[0]&execution.RedisBit != 0
+}
+
+// setOf returns the operations of the protocol to which an encoded command or query belongs.
 func setOf(encoded []byte) *execution.Set {
-	if len(encoded) > 0 && encoded[0]&statemachine.DialectBit != 0 {
+	if isRedisCommand(encoded) {
 		return redis.Operations
 	}
 	if len(encoded) > 0 && execution.Kind(encoded[0]) == importer.Kind {
@@ -42,7 +46,7 @@ func OfKind(kind execution.Kind) *execution.Operation {
 	if o := WriteOf([]byte{byte(kind)}); o != nil {
 		return o
 	}
-	return redis.StepOf([]byte{byte(kind) | statemachine.DialectBit})
+	return redis.StepOf([]byte{byte(kind) | execution.RedisBit})
 }
 
 // Understands reports whether this version has the command, and all that a transaction does; one

@@ -5,7 +5,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -19,7 +19,7 @@ func (s *Store) Prefetch(requests []api.Request) (covered int) {
 	for ; covered < len(requests) && len(names) <= cap(names)/2; covered++ {
 		command := requests[covered].Command
 		d := codec.NewDecoder(command)
-		if d.Byte() != byte(redis.KindExec)|statemachine.DialectBit {
+		if d.Byte() != byte(redis.KindExec)|execution.RedisBit {
 			names = append(names, s.firstName(command))
 		} else if watched := d.Uvarint(); watched == 0 {
 			for range min(d.Count(1), cap(names)-len(names)) {

@@ -125,7 +125,7 @@ func TestQueuesStayWithinAPrefix(t *testing.T) {
 		"a": "a a.x a.y a.z", "a.": "a.dead a.x a.y a.z", "a.y.": "a.y.dead", "c": "",
 	} {
 		query, names := o.Narrow(native.EncodeQuery(nil, native.ListQueues{}), prefix), []string{}
-		for _, row := range decoded(t, s.Query(&s.ctx, query)).Page.Rows {
+		for _, row := range decoded(t, s.Query(&s.ctx, query).Reply).Page.Rows {
 			names = append(names, row.Name)
 		}
 		if got := strings.Join(names, " "); got != want || o.Names(query)[0] != prefix {

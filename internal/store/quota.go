@@ -9,9 +9,10 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// neverAdds reports whether the quota need not judge a command (keyspace/quota.go). A return only
-// undoes pops. Judging moves the low-water mark, so changing this list needs a cluster version.
-func neverAdds(a operation.Argument) bool {
+// neverAddsData reports whether a command skips the quota check (keyspace/quota.go). Putting a
+// popped item back only restores old data. The quota check updates replicated state, so a change of
+// this list needs a new cluster version.
+func neverAddsData(a operation.Argument) bool {
 	switch a.(type) {
 	case *native.Pop, *redis.PopAny, *native.Ack, *native.Cancel, *redis.DeleteMembers,
 		*redis.PopMembers, *redis.Return:

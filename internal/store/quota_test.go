@@ -45,14 +45,13 @@ func (s *redisStore) accepts(command []byte) bool {
 	s.t.Helper()
 	hash, size := s.Hash(), s.Bytes()
 	s.ctx.Op++
-	s.ctx.OverQuota = false
-	reply := decoded(s.t, s.Apply(&s.ctx, command))
-	if s.ctx.OverQuota && (s.Hash() != hash || s.Bytes() != size) {
+	reply := decoded(s.t, s.Apply(&s.ctx, command).Reply)
+	if s.wasOverQuota() && (s.Hash() != hash || s.Bytes() != size) {
 		s.t.Fatalf("the refused %s has changed the store", store.WriteOf(command).Name)
-	} else if !s.ctx.OverQuota && reply.Code != execution.OK {
+	} else if !s.wasOverQuota() && reply.Code != execution.OK {
 		s.t.Fatalf("%s has failed with code %d", store.WriteOf(command).Name, reply.Code)
 	}
-	return !s.ctx.OverQuota
+	return !s.wasOverQuota()
 }
 
 // moveUntilRefused uses up the reserve, and returns how many items it has moved.
@@ -209,7 +208,8 @@ func TestVersion4IsFixed(t *testing.T) {
 	for _, command := range mixedCommands(1, 4000) {
 		s.ctx.Op++
 		s.ctx.LogTime++
-		sum = digest(sum, s.Apply(&s.ctx, command), uint64(s.ctx.Cost), s.Hash(), s.BytesAt(4))
+		outcome := s.Apply(&s.ctx, command)
+		sum = digest(sum, outcome.Reply, uint64(outcome.Cost), s.Hash(), s.BytesAt(4))
 		if s.ExemptByKind(command) {
 			sum++
 		}

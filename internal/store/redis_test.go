@@ -19,22 +19,35 @@ import (
 // redisStore is a store of cluster version 4 with the default settings.
 type redisStore struct {
 	*store.Store
-	t   testing.TB
-	ctx statemachine.Context
+	t       testing.TB
+	ctx     statemachine.Context
+	outcome statemachine.Outcome // of the last command or query
 }
+
+func (s *redisStore) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
+	s.outcome = s.Store.Apply(ctx, command)
+	return s.outcome
+}
+
+func (s *redisStore) Query(ctx *statemachine.Context, query []byte) statemachine.Outcome {
+	s.outcome = s.Store.Query(ctx, query)
+	return s.outcome
+}
+
+func (s *redisStore) wasOverQuota() bool { return s.outcome.Refusal == statemachine.OverQuota }
 
 func newRedisStore(t testing.TB) *redisStore {
 	ctx := statemachine.Context{Version: api.RedisSince, Settings: api.DefaultSettings()}
-	return &redisStore{store.New(), t, ctx}
+	return &redisStore{Store: store.New(), t: t, ctx: ctx}
 }
 
 func (s *redisStore) do(argument any) execution.Reply {
 	encoded := redis.Operations.Encode(nil, argument)
-	if s.ctx.View = nil; redis.Operations.Of(argument).Read {
-		return decoded(s.t, bytes.Clone(s.Query(&s.ctx, encoded)))
+	if redis.Operations.Of(argument).Read {
+		return decoded(s.t, bytes.Clone(s.Query(&s.ctx, encoded).Reply))
 	}
 	s.ctx.Op++
-	return decoded(s.t, bytes.Clone(s.Apply(&s.ctx, encoded)))
+	return decoded(s.t, bytes.Clone(s.Apply(&s.ctx, encoded).Reply))
 }
 
 // fill pushes so many values of 1 MiB to the list "a".
@@ -57,7 +70,7 @@ func TestRedisLargeReadComesFromAView(t *testing.T) {
 	s, all := newRedisStore(t), redis.Range{Stack: "a", Stop: -1}
 	s.fill(20)
 	s.do(all)
-	view, ok := s.ctx.View.(*redis.View)
+	view, ok := s.outcome.View.(*redis.View)
 	if !ok {
 		t.Fatal("a read of 20 MiB has no view")
 	}

@@ -34,7 +34,7 @@ func TestRefusedStepsAreBounded(t *testing.T) {
 			redis.SetMembers{Typed: hash, Elements: [][]byte{field, long, long, nil}}))
 		exec := redis.Exec{Steps: append(steps(c.first), slices.Repeat(steps(c.repeated), 30_000)...)}
 		ctx.Op++
-		reply, err := execution.DecodeReply(s.Apply(ctx, redis.Operations.Encode(nil, exec)))
+		reply, err := execution.DecodeReply(s.Apply(ctx, redis.Operations.Encode(nil, exec)).Reply)
 		if err != nil || len(reply.Values) != len(exec.Steps) {
 			t.Fatalf("%T: %d replies, error %v", c.repeated, len(reply.Values), err)
 		}

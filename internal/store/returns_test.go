@@ -47,7 +47,7 @@ func TestReturnAfterOtherCommands(t *testing.T) {
 		pops := s.popUndelivered(c.pop)
 		s.call(c.between)
 		s.ctx.LogTime += 10
-		s.Expire(&s.ctx)
+		s.ctx.Op += s.Expire(&s.ctx).ExtraOps
 		s.Store = restored(t, s.Snapshot())
 		s.ctx.Settings.MaxDataBytes = 1
 		dropped := s.do(redis.Return{Pops: pops}).Size
@@ -152,7 +152,7 @@ func TestReturnKeepsTheDeadline(t *testing.T) {
 			pops := s.popUndelivered(kind.pop)
 			s.call(strings.ReplaceAll(c.between, "ADD", kind.add))
 			s.ctx.LogTime += c.elapsedMs
-			s.Expire(&s.ctx)
+			s.ctx.Op += s.Expire(&s.ctx).ExtraOps
 			dropped := s.do(redis.Return{Pops: pops}).Size
 			s.Store = restored(t, s.Snapshot())
 			if ttl := s.call("pttl q"); ttl != c.wantTTL || dropped != c.dropped {
@@ -192,7 +192,7 @@ func TestReturnKeepsJobs(t *testing.T) {
 				s.write(overHTTP(native.Nack{Stack: "q", Lease: r.Lease, Dead: true}))
 			}
 			list := native.EncodeQuery(nil, native.ListDead{Stack: "q", Limit: 10})
-			seen[i] = append(seen[i], decoded(t, bytes.Clone(s.Query(&s.ctx, list))))
+			seen[i] = append(seen[i], decoded(t, bytes.Clone(s.Query(&s.ctx, list).Reply)))
 		}
 		if dead := seen[1][4].Rows(); len(dead) != 6 || dead[0].Error != "error 4" {
 			t.Fatalf("without pops there are %d dead letters, or the first lacks its error", len(dead))

@@ -45,9 +45,9 @@ func TestScriptTextsAreBoundedAndRestored(t *testing.T) {
 		c := evalOf(text(i))
 		c.HasText, c.Text = false, nil
 		got := bytes.Join(restored.do(c).Values, nil)
-		if s.do(c); string(got) != want || s.ctx.Steps != restored.ctx.Steps {
-			t.Errorf("script %d: %q in %d steps, want %q in %d", i, got, restored.ctx.Steps, want,
-				s.ctx.Steps)
+		if s.do(c); string(got) != want || s.outcome.Steps != restored.outcome.Steps {
+			t.Errorf("script %d: %q in %d steps, want %q in %d", i, got, restored.outcome.Steps, want,
+				s.outcome.Steps)
 		}
 	}
 }
@@ -227,10 +227,11 @@ func BenchmarkScriptJob(b *testing.B) {
 			command := overRedis(redis.Exec{Steps: slices.Repeat([][]byte{job}, size), Pipelined: true})
 			b.ReportAllocs()
 			b.ResetTimer()
+			var steps int64
 			for i := 0; i < b.N; i += size {
-				s.Apply(&ctx, command)
+				steps = s.Apply(&ctx, command).Steps
 			}
-			b.ReportMetric(float64(ctx.Steps)/float64(size), "steps/op")
+			b.ReportMetric(float64(steps)/float64(size), "steps/op")
 		})
 	}
 }
@@ -245,7 +246,7 @@ func TestReadsOfOneStateDrawIndependently(t *testing.T) {
 	} {
 		replies := map[string]bool{}
 		for range 100 {
-			replies[string(s.Query(&ctx, overRedis(query)))] = true
+			replies[string(s.Query(&ctx, overRedis(query)).Reply)] = true
 		}
 		if len(replies) < 35 {
 			t.Errorf("%T: 100 draws gave %d different replies", query, len(replies))
@@ -261,7 +262,7 @@ func TestLongReplyIsDelivered(t *testing.T) {
 	got := l.apply(api.Entry{Raise: api.RefusalsSince},
 		api.Request{Kind: api.SettingsCommand, Command: change}, api.Request{Command: command})[1].Reply
 	want := store.New().Apply(&statemachine.Context{Version: api.RefusalsSince, Settings: settings},
-		command)
+		command).Reply
 	if len(got) < statemachine.MaxDeliveredBytes || !slices.Equal(got, want) {
 		t.Errorf("the reply has %d bytes, want %d", len(got), len(want))
 	}

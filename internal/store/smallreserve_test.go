@@ -116,7 +116,7 @@ func TestSmallReserveIsRefunded(t *testing.T) {
 				t.Fatalf("%s is refused in round %d", name, i)
 			}
 			s.ctx.LogTime += 10
-			s.Expire(&s.ctx)
+			s.ctx.Op += s.Expire(&s.ctx).ExtraOps
 		}
 	}
 }

@@ -23,12 +23,12 @@ var testContext = &statemachine.Context{Settings: api.Settings{MaxValueBytes: 8}
 // apply executes a command and returns a reply that lasts.
 func apply(t testing.TB, s *store.Store, c native.Command) execution.Reply {
 	t.Helper()
-	return decoded(t, s.Apply(testContext, native.EncodeCommand(nil, c)))
+	return decoded(t, s.Apply(testContext, native.EncodeCommand(nil, c)).Reply)
 }
 
 func query(t testing.TB, s *store.Store, q native.Query) execution.Reply {
 	t.Helper()
-	return decoded(t, s.Query(testContext, native.EncodeQuery(nil, q)))
+	return decoded(t, s.Query(testContext, native.EncodeQuery(nil, q)).Reply)
 }
 
 func decoded(t testing.TB, encoded []byte) execution.Reply {
@@ -112,7 +112,7 @@ func TestKeys(t *testing.T) {
 		var got execution.Reply
 		switch do := step.do.(type) {
 		case native.Command:
-			got = decoded(t, s.Apply(&ctx, native.EncodeCommand(nil, do)))
+			got = decoded(t, s.Apply(&ctx, native.EncodeCommand(nil, do)).Reply)
 			step.want.Kind = got.Kind
 		case native.Query:
 			got = query(t, s, do)
@@ -142,7 +142,7 @@ func TestKeysExpire(t *testing.T) {
 		{native.PutKey{Key: "e", TTL: 1 << 63}, 60, 60 + 1<<62, "ae"},
 	} {
 		ctx.LogTime = step.at
-		s.Expire(&ctx)
+		ctx.Op += s.Expire(&ctx).ExtraOps
 		ctx.Op++
 		s.Apply(&ctx, native.EncodeCommand(nil, step.do))
 		left := ""
@@ -295,11 +295,11 @@ func TestWhatCannotBeDecodedIsABadRequest(t *testing.T) {
 	hash := s.Hash()
 	cmd := native.EncodeCommand(nil, native.Push{Stack: "a", Values: values("2")})
 	for cut := range cmd {
-		if r := decoded(t, s.Apply(testContext, cmd[:cut])); r.Code != execution.BadRequest {
+		if r := decoded(t, s.Apply(testContext, cmd[:cut]).Reply); r.Code != execution.BadRequest {
 			t.Fatalf("cut to %d bytes it is answered %d", cut, r.Code)
 		}
 	}
-	if r := decoded(t, s.Query(testContext, []byte{99})); r.Code != execution.BadRequest {
+	if r := decoded(t, s.Query(testContext, []byte{99}).Reply); r.Code != execution.BadRequest {
 		t.Fatalf("the query is answered %d", r.Code)
 	}
 	if s.Hash() != hash {

@@ -154,12 +154,13 @@ func (u *undoRun) round() {
 		u.t.Fatalf("op %d: the hash or the next deadline differs", u.ctx.Op)
 	}
 	query := u.drawer().Draw(true)
-	u.same(store.ReadOf(query).Name, u.s.Query(new(u.ctx), query), u.twin.Query(new(u.ctx), query))
+	u.same(store.ReadOf(query).Name,
+		u.s.Query(new(u.ctx), query).Reply, u.twin.Query(new(u.ctx), query).Reply)
 	ms := uint64(10 + u.IntN(8)/7*300)
 	u.ctx.LogTime, u.ctx.Now = u.ctx.LogTime+ms, u.ctx.Now+ms
 	if u.IntN(3) == 0 {
 		u.twin.Expire(new(u.ctx))
-		u.s.Expire(&u.ctx)
+		u.ctx.Op += u.s.Expire(&u.ctx).ExtraOps
 	}
 }
 

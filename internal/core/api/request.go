@@ -64,10 +64,24 @@ type Request struct {
 	Try bool
 	// MaxReply refuses a MachineCommand with CodeLargeReply if its reply would be much longer than
 	// this many bytes; 0: there is no limit. Like Try, it is no part of the command. It needs cluster
-	// version MaxReplySince, and a machine that is Metered. It also limits scripts to a few steps.
+	// version MaxReplySince, and a machine with statemachine.Metering.
 	MaxReply uint64
 	Command  []byte // at most 1 GiB; the machine's own encoding
 }
+
+// IsTrial reports whether the request is a first attempt, which may take only a few steps. If it
+// needs more, it is refused with CodeLongScript, and its node resends it after EndTrial. The log
+// has no field for this: every request with a reply limit is a trial.
+func (r *Request) IsTrial() bool { return r.MaxReply > 0 }
+
+// BeginTrial makes the request a trial, without a practical limit on the length of its reply.
+func (r *Request) BeginTrial() { r.MaxReply = AnyReply }
+
+// EndTrial gives the request the full limit on steps, and removes the limit on its reply.
+func (r *Request) EndTrial() { r.MaxReply = 0 }
+
+// AnyReply is a reply limit in bytes that no reply reaches.
+const AnyReply = 1 << 30
 
 // SmallReply is the length in bytes up to which a reply needs no part of a node's byte budget.
 const SmallReply = 32 << 10
@@ -137,7 +151,7 @@ const (
 	CodeMustWait        Code = "must_wait"         // Try, and there is nothing to be had yet
 	CodeForbidden       Code = "forbidden"         // the request ID belongs to another scope
 	CodeLargeReply      Code = "large_reply"       // it would pass MaxReply; no client sees it
-	CodeLongScript      Code = "long_script"       // it must come without MaxReply; likewise
+	CodeLongScript      Code = "long_script"       // a trial ran out of steps; no client sees it
 )
 
 // Codes decided by a node.

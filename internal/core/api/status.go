@@ -214,7 +214,7 @@ type ReadResult struct {
 	Term    uint64
 	StaleMs uint64 // with Stale: since the node was up to date with a leader, or led a majority
 	LogTime uint64 // with Timed: the leader's log time when it confirmed the read; 0: not known
-	View    any    // see statemachine.Context.View
+	View    any    // see statemachine.Outcome.View
 
 	Calendar uint64 // with Timed: see ReadAnswer
 }

@@ -177,18 +177,18 @@ func (a *alone) wants(t replica.Ticket, want string) {
 // shelf is a machine of things that are put and taken: "put x", "take".
 type shelf struct{ things []string }
 
-func (s *shelf) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (s *shelf) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	if thing, put := strings.CutPrefix(string(command), "put "); put {
 		s.things = append(s.things, thing)
-		ctx.Offer("shelf", 1)
-		return []byte("put")
+		offers := []statemachine.Offer{{Name: "shelf", Count: 1}}
+		return statemachine.Outcome{Reply: []byte("put"), Offers: offers}
 	}
 	if len(s.things) == 0 {
-		return []byte("nothing")
+		return statemachine.Outcome{Reply: []byte("nothing")}
 	}
 	taken := s.things[0]
 	s.things = s.things[1:]
-	return []byte(taken)
+	return statemachine.Outcome{Reply: []byte(taken)}
 }
 
 func (s *shelf) MustWait(command []byte) bool {
@@ -199,7 +199,9 @@ func (s *shelf) Traits() statemachine.Traits {
 	return statemachine.Traits{MustWait: s.MustWait}
 }
 
-func (s *shelf) Query(*statemachine.Context, []byte) []byte { return nil }
+func (s *shelf) Query(*statemachine.Context, []byte) statemachine.Outcome {
+	return statemachine.Outcome{}
+}
 
 func (s *shelf) Snapshot() io.WriterTo { return bytes.NewReader(nil) }
 

@@ -103,13 +103,13 @@ func (a *Applier) Answer(q *replica.Query) api.ReadResult {
 		kind = api.MachineQuery
 	}
 	a.State.SetReadTime(q.LogTime, q.Calendar)
-	reply, ok := a.State.AnswerWithin(kind, q.Query, q.MaxReply)
-	if !ok {
+	outcome := a.State.AnswerWithin(kind, q.Query, q.MaxReply)
+	if outcome.Refusal != statemachine.NotRefused {
 		return api.ReadResult{Code: api.CodeLargeReply}
 	}
 	return api.ReadResult{
-		Reply: reply, Index: at.Index, Op: at.Op, Term: at.Term, StaleMs: q.StaleMs,
-		LogTime: q.LogTime, Calendar: q.Calendar, View: a.State.TakeView(),
+		Reply: outcome.Reply, Index: at.Index, Op: at.Op, Term: at.Term, StaleMs: q.StaleMs,
+		LogTime: q.LogTime, Calendar: q.Calendar, View: outcome.View,
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// The nodes of a machine with a running hash (Traits.Compared) compare their states without
+// The nodes of a machine with a running hash (Hashing.Compared) compare their states without
 // the log, so a comparison takes no op and leaves an idle cluster idle. Each node keeps the state
 // hashes of its recent entries. Periodically it asks the other voters for their hash at the index
 // that it has applied, and stops if a majority agrees on a hash that is not its own.

@@ -1,6 +1,6 @@
 package host
 
-// Gauge holds the size of a state that cannot count its own bytes (Traits.Measure), and
+// Gauge holds the size of a state that cannot count its own bytes (Quota.Measure), and
 // decides when to measure it again. A measurement takes time in proportion to the state, so the
 // pause after it is a multiple of that time. The pause is shorter when the quota is near.
 type Gauge struct {

@@ -28,20 +28,21 @@ func (b *bins) firstFilled(command []byte) string {
 	return ""
 }
 
-func (b *bins) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (b *bins) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	if names, put := strings.CutPrefix(string(command), "put "); put {
+		var offers []statemachine.Offer
 		for name := range strings.FieldsSeq(names) {
 			b.items[name]++
-			ctx.Offer(name, 1)
+			offers = append(offers, statemachine.Offer{Name: name, Count: 1})
 		}
-		return []byte("put")
+		return statemachine.Outcome{Reply: []byte("put"), Offers: offers}
 	}
 	name := b.firstFilled(command)
 	if name == "" {
-		return []byte("nothing")
+		return statemachine.Outcome{Reply: []byte("nothing")}
 	}
 	b.items[name]--
-	return []byte(name)
+	return statemachine.Outcome{Reply: []byte(name)}
 }
 
 func (b *bins) MustWait(command []byte) bool { return b.firstFilled(command) == "" }
@@ -50,8 +51,8 @@ func (b *bins) Traits() statemachine.Traits {
 	return statemachine.Traits{MustWait: b.MustWait}
 }
 
-func (b *bins) Query(_ *statemachine.Context, query []byte) []byte {
-	return []byte(b.firstFilled(query))
+func (b *bins) Query(_ *statemachine.Context, query []byte) statemachine.Outcome {
+	return statemachine.Outcome{Reply: []byte(b.firstFilled(query))}
 }
 
 func waitFor(names ...string) *api.Wait {

@@ -27,18 +27,20 @@ var restoreSeeds = flag.Uint64("restore.seeds", 40, "runs of TestRestoredBootstr
 // notes is a machine that lists its commands, each with the members at its time.
 type notes struct{ text []byte }
 
-func (n *notes) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (n *notes) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	n.text = fmt.Appendf(n.text, "%s%v;", command, ctx.Members)
-	return nil
+	return statemachine.Outcome{}
 }
 
-func (n *notes) Query(*statemachine.Context, []byte) []byte { return n.text }
-func (n *notes) Snapshot() io.WriterTo                      { return bytes.NewReader(n.text) }
+func (n *notes) Query(*statemachine.Context, []byte) statemachine.Outcome {
+	return statemachine.Outcome{Reply: n.text}
+}
+func (n *notes) Snapshot() io.WriterTo { return bytes.NewReader(n.text) }
 
 func (n *notes) Hash() uint64 { return statemachine.HashBytes(0, n.text) }
 
 func (n *notes) Traits() statemachine.Traits {
-	return statemachine.Traits{Hash: n.Hash}
+	return statemachine.Traits{Hashing: statemachine.Hashing{Hash: n.Hash}}
 }
 
 func (n *notes) Restore(r io.Reader) (err error) {

@@ -1,8 +1,6 @@
 package operation
 
-import "github.com/drystone-store/drystone/internal/core/statemachine"
-
-// An operation with Description.Dialect can run in any of the store's numbered databases. For a
+// Some operations can run in any of the store's numbered databases. For a
 // database other than 0, two bytes precede its encoding: databaseMark and the number. This package
 // skips them when it finds or decodes an operation, so no declaration needs to know of databases.
 
@@ -10,7 +8,7 @@ const (
 	// Databases is the number of databases, which count from 0.
 	Databases = 16
 
-	databaseMark = 105 | statemachine.DialectBit // no operation may have this kind
+	databaseMark = 233 // no operation may have this kind
 )
 
 // AppendDatabase appends the bytes that precede an operation in a database: none for database 0.

@@ -44,9 +44,16 @@ type Description struct {
 	// start with prefix. It is nil if the operation lists no names.
 	Narrow func(encoded []byte, prefix string) []byte
 
-	// Dialect marks a write whose first byte has statemachine.DialectBit.
-	Dialect bool
-	// WithoutGuard is that of statemachine.Traits, or nil if no command of this write has a guard.
+	// MayRunLong marks an operation whose work is counted in steps. Such a write begins as a trial
+	// (api.Request.IsTrial), and api.Settings.MaxReplyBytes bounds its reply.
+	MayRunLong bool
+	// Pipelined marks an operation of a protocol that queues many commands on one connection, and
+	// accounts for their memory itself.
+	Pipelined bool
+
+	// IgnoredBits and WithoutGuard are explained at statemachine.Deduplication. They are zero if they
+	// affect no command of this write.
+	IgnoredBits  byte
 	WithoutGuard func(command []byte) []byte
 
 	// Waits marks a blocking operation: its caller may wait until it is ready, as a pop waits until

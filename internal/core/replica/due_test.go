@@ -16,14 +16,14 @@ type timed struct {
 	done uint64 // so much was
 }
 
-func (m *timed) Apply(ctx *statemachine.Context, cmd []byte) []byte {
+func (m *timed) Apply(ctx *statemachine.Context, cmd []byte) statemachine.Outcome {
 	m.due = append(m.due, ctx.LogTime+m.ms)
 	return m.Store.Apply(ctx, cmd)
 }
 
 func (m *timed) Traits() statemachine.Traits {
 	t := m.Store.Traits()
-	t.Hash, t.Due, t.Expire = m.Hash, m.Due, m.Expire
+	t.Hashing.Hash, t.Expiry.Due, t.Expiry.Expire = m.Hash, m.Due, m.Expire
 	return t
 }
 
@@ -34,11 +34,12 @@ func (m *timed) Due() uint64 {
 	return m.due[0]
 }
 
-func (m *timed) Expire(ctx *statemachine.Context) {
+func (m *timed) Expire(ctx *statemachine.Context) (outcome statemachine.Outcome) {
 	for len(m.due) > 0 && m.due[0] <= ctx.LogTime {
-		ctx.NextOp()
+		outcome.ExtraOps++
 		m.due, m.done = m.due[1:], m.done+1
 	}
+	return outcome
 }
 
 func (m *timed) Hash() uint64 { return statemachine.Mix(m.Store.Hash(), m.done) }

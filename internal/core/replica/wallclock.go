@@ -29,7 +29,7 @@ type calendar struct {
 	start uint64 // of log time, as of the entry applied last, in ms since 1970; 0: not known
 	zero  int64  // of this node's clock
 	known bool
-	dated bool          // things may be due by it: see statemachine.Traits.Dated
+	dated bool          // things may be due by it: see statemachine.Expiry.UsesWallClock
 	skew  api.ClockSkew // as the current leader has measured it
 }
 

@@ -17,7 +17,7 @@ import (
 func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDone, error) {
 	assert(index == s.point.Index+1, "an entry is not the log's next")
 	assert(term >= s.point.Term, "the terms of a log never fall")
-	done := EntryDone{Index: index, Term: term, Dated: s.traits.Dated}
+	done := EntryDone{Index: index, Term: term, Dated: s.traits.Expiry.UsesWallClock}
 	calendar, version := s.point.Calendar, s.point.Version
 	var entry api.Entry
 	switch kind {
@@ -50,7 +50,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.steps = 0
 	s.SetReadTime(0, 0)
 	if s.point.Version > version && s.traits.Raised != nil {
-		s.traits.Raised(s.context.enter(s.point, &s.settings), version)
+		s.traits.Raised(s.newContext(), version)
 	}
 	s.succeed(&entry)
 	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)
@@ -60,7 +60,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.nodes.evict(s.point.LogTime, s.settings.RequestRetentionMs)
 	s.expireSessions()
 	if kind == EntryCommand {
-		s.expire(s.traits.Dated && s.point.Calendar != calendar)
+		s.expire(s.traits.Expiry.UsesWallClock && s.point.Calendar != calendar)
 		done.Batches, done.Skipped = s.runBatches()
 		s.scratch.release()
 		s.giveWay()
@@ -68,8 +68,8 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.point.Due = s.due()
 	done.LogTime, done.Version = s.point.LogTime, s.point.Version
 	done.Calendar, done.Due, done.Lineage = s.point.Calendar, s.point.Due, s.point.Lineage
-	done.Offers, done.Settled = s.context.offers, s.justSettled
-	s.context.offers, s.justSettled = nil, nil
+	done.Offers, done.Settled = s.offers, s.justSettled
+	s.offers, s.justSettled = nil, nil
 	done.Steps, done.Hash = s.steps, s.ComparedHash()
 	return done, nil
 }
@@ -77,7 +77,7 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 // setCalendar corrects the wall clock, and keeps Context.SteadyNow from going back with it.
 func (s *State) setCalendar(calendar uint64) {
 	p := &s.point
-	if calendar < p.Calendar && s.traits.Dated && p.Version >= api.ScriptsSince {
+	if calendar < p.Calendar && s.traits.Expiry.UsesWallClock && p.Version >= api.ScriptsSince {
 		p.ClockFloor = max(p.ClockFloor, p.Calendar+p.LogTime-p.LogTime/2)
 	}
 	p.Calendar = calendar
@@ -190,12 +190,12 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 	if !s.roomFor(r) {
 		return s.refuse(r, api.CodeTableFull)
 	}
-	reply, code := s.execute(r)
+	outcome, code := s.execute(r)
 	if code != "" {
 		return s.refuse(r, code)
 	}
-	held := s.hold(reply)
-	if r.Kind != api.MachineCommand || r.Identity.Key == "" || !s.context.Provisional {
+	held := s.hold(&outcome)
+	if r.Identity.Key == "" || !outcome.Provisional {
 		s.remember(r, print, held)
 	}
 	return api.Result{
@@ -208,8 +208,17 @@ func (s *State) refuse(r *api.Request, c api.Code) api.Result {
 	return api.Result{Outcome: api.NotApplied, Code: c, Index: s.point.Index, Serial: r.Serial}
 }
 
-// execute runs the request as the next op, unless its command can't be one.
-func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
+// execute runs the request as the next op, or returns the code with which it is refused.
+func (s *State) execute(r *api.Request) (Outcome, api.Code) {
+	if r.Kind == api.MachineCommand {
+		return s.executeCommand(r)
+	}
+	reply, code := s.executeBuiltin(r)
+	return Outcome{Reply: reply}, code
+}
+
+// executeBuiltin runs a request whose command the State decodes itself.
+func (s *State) executeBuiltin(r *api.Request) (reply []byte, code api.Code) {
 	switch r.Kind {
 	case api.SettingsCommand:
 		change, err := api.DecodeSettings(r.Command)
@@ -231,33 +240,44 @@ func (s *State) execute(r *api.Request) (reply []byte, code api.Code) {
 	case api.CommandList:
 		return s.executeList(r.Command)
 	}
+	panic("statemachine: the decoder has accepted an unknown request kind")
+}
+
+// executeCommand passes a command to the machine, and charges its work to the batch and the entry.
+func (s *State) executeCommand(r *api.Request) (Outcome, api.Code) {
+	allowance, overAllowanceCode := s.allowance(r)
 	s.point.Op++
-	ctx := s.context.enter(s.point, &s.settings)
-	ctx.Allowance, code = s.allowance(r)
-	ctx.Trial, ctx.EntryFull = s.meters() && r.MaxReply > 0, s.steps >= entrySteps
-	if !ctx.Trial && s.options.BeforeLong != nil && s.traits.Bilingual &&
-		ctx.Version >= api.RefusalsSince && len(r.Command) > 0 && r.Command[0]&DialectBit != 0 {
+	ctx := s.newContext()
+	ctx.Allowance = allowance
+	ctx.Trial = s.meters() && r.IsTrial()
+	ctx.EntryFull = s.steps >= entrySteps
+	ctx.PrefersRope = true
+	if !ctx.Trial && s.options.BeforeLong != nil && s.mayRunLong(r.Command) {
 		s.options.BeforeLong()
 	}
-	s.inMachine, ctx.PrefersRope = true, true
-	reply = s.machine.Apply(ctx, r.Command)
+
+	s.inMachine = true
+	outcome := s.machine.Apply(ctx, r.Command)
 	assert(ctx.Op == s.point.Op, "a request keeps its op")
 	s.inMachine = false
-	if s.steps += ctx.Steps; ctx.OutOfSteps && ctx.EntryFull {
-		code = api.CodeOverload
-	} else if ctx.OutOfSteps {
-		code = api.CodeLongScript
+
+	s.charge(&outcome)
+	s.collectOffers(outcome.Offers)
+	if outcome.Refusal == NotRefused {
+		s.point.Op += outcome.ExtraOps
+		return outcome, ""
 	}
-	if ctx.Overdrawn() {
-		s.point.Op--
-		return nil, code
+	s.point.Op-- // a refused command uses no op
+	switch {
+	case outcome.Refusal == OverAllowance:
+		return Outcome{}, overAllowanceCode
+	case outcome.Refusal == OverQuota:
+		return Outcome{}, api.CodeNoSpace
+	case ctx.EntryFull:
+		return Outcome{}, api.CodeOverload
+	default: // a trial has run out of steps
+		return Outcome{}, api.CodeLongScript
 	}
-	if s.spent += ctx.Cost; ctx.OverQuota {
-		s.point.Op--
-		return nil, api.CodeNoSpace
-	}
-	s.point.Op += ctx.ExtraOps
-	return reply, ""
 }
 
 // namePanic adds to a panic of the machine where it happened.

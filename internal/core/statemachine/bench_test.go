@@ -13,11 +13,15 @@ import (
 // idle is a machine that does nothing, so that a benchmark measures the State alone.
 type idle struct{ reply [8]byte }
 
-func (m *idle) Apply(*statemachine.Context, []byte) []byte { return m.reply[:] }
-func (m *idle) Query(*statemachine.Context, []byte) []byte { return nil }
-func (m *idle) Snapshot() io.WriterTo                      { return &bytes.Buffer{} }
-func (m *idle) Restore(io.Reader) error                    { return nil }
-func (m *idle) Traits() statemachine.Traits                { return statemachine.Traits{} }
+func (m *idle) Apply(*statemachine.Context, []byte) statemachine.Outcome {
+	return statemachine.Outcome{Reply: m.reply[:]}
+}
+func (m *idle) Query(*statemachine.Context, []byte) statemachine.Outcome {
+	return statemachine.Outcome{}
+}
+func (m *idle) Snapshot() io.WriterTo       { return &bytes.Buffer{} }
+func (m *idle) Restore(io.Reader) error     { return nil }
+func (m *idle) Traits() statemachine.Traits { return statemachine.Traits{} }
 
 // BenchmarkApplyBatch applies entries of 1,000 commands of 136 bytes each. With keys, the table has
 // 500,000 rows, and each entry evicts as many as it stores.

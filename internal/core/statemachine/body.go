@@ -12,7 +12,7 @@ const (
 	longReply = 64 << 10
 
 	// MaxDeliveredBytes bounds the reply of a Metered machine that is handed to a caller. A
-	// longer one is delivered only if Traits.Withheld allows it.
+	// longer one is delivered only if Metering.WithheldReply allows it.
 	MaxDeliveredBytes = 32 << 20
 )
 
@@ -57,12 +57,12 @@ func (b body) outlasting() body {
 }
 
 // hold copies the reply that the machine has just returned.
-func (s *State) hold(reply []byte) body {
-	if rope := s.context.LongReply; rope != nil {
-		s.context.LongReply = nil
-		return body{rope: rope}
+func (s *State) hold(outcome *Outcome) body {
+	if outcome.LongReply != nil {
+		return body{rope: outcome.LongReply}
 	}
-	if !s.traits.Metered || len(reply) <= longReply {
+	reply := outcome.Reply
+	if !s.traits.Metering.isEnabled() || len(reply) <= longReply {
 		return body{flat: s.replies.keep(reply)}
 	}
 	var b api.RopeBuilder
@@ -77,7 +77,7 @@ type delivery struct {
 	copies   map[*api.Rope][]byte
 }
 
-func (s *State) delivery() delivery { return delivery{withheld: s.traits.Withheld} }
+func (s *State) delivery() delivery { return delivery{withheld: s.traits.Metering.WithheldReply} }
 
 func (d *delivery) result(r api.Result) api.Result {
 	switch rope := r.Rope; {

@@ -55,7 +55,7 @@
 //
 // The wall clock (Context.Now) is only for timestamps and dates. The leader writes a majority's
 // time to the log when the time derived from the log is more than a second off. If the state
-// machine is Dated, its Traits.Expire runs at that entry.
+// machine is Dated, its Expiry.Expire runs at that entry.
 //
 // # What one entry may cost
 //

@@ -32,7 +32,7 @@ type EntryDone struct {
 	Calendar    uint64      // likewise
 	Due         uint64      // likewise
 	Lineage     uint64      // see Point
-	Dated       bool        // see Traits.Dated
+	Dated       bool        // see Expiry.UsesWallClock
 	Batches     []BatchDone // of this node's own boot only
 	Config      []byte      // the encoded membership, if the entry changed it
 	// Skipped lists the requests that were not executed: duplicates, and those that were refused.
@@ -41,17 +41,9 @@ type EntryDone struct {
 
 	// For requests that wait at a node (MustWait), from the first WaitQuery on. Nothing replicated
 	// depends on it.
-	Offers  []Offer         // what the machine offers now (Context.Offer)
+	Offers  []Offer         // what the machine offers now (Outcome.Offers)
 	Settled []api.RequestID // whose answer is known now, by key or number
 
 	Steps int64  // that its scripts took
 	Hash  uint64 // State.ComparedHash after the entry
-}
-
-// Offer is something that requests wait for (MustWait).
-type Offer struct {
-	Name   string // under which they wait
-	Count  int    // of requests that it may do for
-	Class  uint8  // see api.Wait.Class
-	Paused bool   // it is not for requests with api.Wait.Pausable
 }

@@ -7,14 +7,14 @@ import "github.com/drystone-store/drystone/internal/core/api"
 
 // EncodeDuplicateQuery returns the api.DuplicateQuery for a request: a batch that holds the
 // request, with a fingerprint in place of its command, and its shortPrint in place of its serial.
-// dialect is true if the command has DialectBit.
-func EncodeDuplicateQuery(r api.Request, dialect bool) []byte {
+// ignoredBits is explained at Deduplication.
+func EncodeDuplicateQuery(r api.Request, ignoredBits byte) []byte {
 	var print fingerprint
 	if r.Identity.Key != "" || r.Identity.Session != 0 {
-		print = fingerprintOf(&r, dialect)
+		print = fingerprintOf(&r, ignoredBits)
 	}
 	if _, _, _, isRetry := api.ParseNodeID(r.Identity.Key); isRetry {
-		r.Serial = uint64(shortPrintOf(r.Kind, r.Command, dialect))
+		r.Serial = uint64(shortPrintOf(r.Kind, r.Command, ignoredBits))
 	}
 	r.Command = print[:]
 	return api.EncodeBatch(nil, api.Batch{Requests: []api.Request{r}})

@@ -53,7 +53,9 @@ type idler struct{ *journal }
 
 func (i idler) Traits() statemachine.Traits {
 	t := i.journal.Traits()
-	t.Expire = func(*statemachine.Context) {}
+	t.Expiry.Expire = func(*statemachine.Context) statemachine.Outcome {
+		return statemachine.Outcome{}
+	}
 	return t
 }
 

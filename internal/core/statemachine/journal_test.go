@@ -27,11 +27,13 @@ const alarmMs = 30
 
 func (j *journal) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		Hash: j.Hash, Understands: j.Understands, MustWait: j.MustWait, Due: j.Due, Expire: j.Expire,
+		Understands: j.Understands, MustWait: j.MustWait,
+		Hashing: statemachine.Hashing{Hash: j.Hash},
+		Expiry:  statemachine.Expiry{Due: j.Due, Expire: j.Expire},
 	}
 }
 
-func (j *journal) Apply(ctx *statemachine.Context, cmd []byte) []byte {
+func (j *journal) Apply(ctx *statemachine.Context, cmd []byte) statemachine.Outcome {
 	if bytes.HasPrefix(cmd, []byte("panic")) {
 		panic(fmt.Errorf("asked to %s", cmd))
 	}
@@ -46,25 +48,26 @@ func (j *journal) Apply(ctx *statemachine.Context, cmd []byte) []byte {
 	if string(cmd) == "a" && j.due == 0 {
 		j.due = ctx.LogTime + alarmMs
 	}
-	ctx.Offer(string(cmd), len(cmd))
+	offers := []statemachine.Offer{{Name: string(cmd), Count: len(cmd)}}
 	// The same buffer every time: a State that kept it would answer nonsense.
 	j.buffer = append(j.buffer[:0], line...)
 	var length int
 	if n, _ := fmt.Sscanf(string(cmd), "long %d", &length); n == 1 {
 		j.buffer = append(j.buffer, make([]byte, max(0, min(length, large)-len(line)))...)
 	}
-	return j.buffer
+	return statemachine.Outcome{Reply: j.buffer, Offers: offers}
 }
 
 func (j *journal) Due() uint64 { return j.due }
 
-func (j *journal) Expire(ctx *statemachine.Context) {
+func (j *journal) Expire(ctx *statemachine.Context) statemachine.Outcome {
 	for range 2 {
-		op := ctx.NextOp()
-		j.note(fmt.Sprintf("%d/%d@%d was due %d %d", ctx.Index, op, ctx.LogTime, j.due,
+		ctx = ctx.WithOp(ctx.Op + 1)
+		j.note(fmt.Sprintf("%d/%d@%d was due %d %d", ctx.Index, ctx.Op, ctx.LogTime, j.due,
 			ctx.Rand().Uint64()))
 	}
 	j.due = 0
+	return statemachine.Outcome{ExtraOps: 2}
 }
 
 func (j *journal) note(line string) {
@@ -72,10 +75,10 @@ func (j *journal) note(line string) {
 	j.hash = statemachine.HashString(j.hash, line)
 }
 
-func (j *journal) Query(ctx *statemachine.Context, q []byte) []byte {
+func (j *journal) Query(ctx *statemachine.Context, q []byte) statemachine.Outcome {
 	j.buffer = fmt.Appendf(j.buffer[:0], "%d/%d@%d %s %d", ctx.Index, ctx.Op, ctx.LogTime, q,
 		deque.Len(&j.lines))
-	return j.buffer
+	return statemachine.Outcome{Reply: j.buffer}
 }
 
 func (j *journal) Understands(cmd []byte) bool { return !bytes.HasPrefix(cmd, []byte("later")) }

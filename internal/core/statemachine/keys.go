@@ -15,10 +15,10 @@ func (id keyID) bytes() uint64 { return uint64(len(id.scope) + len(id.key)) }
 // fingerprint tells whether two commands under one identity are the same.
 type fingerprint [16]byte
 
-func fingerprintOf(r *api.Request, bilingual bool) fingerprint {
+func fingerprintOf(r *api.Request, ignoredBits byte) fingerprint {
 	h := sha256.New()
-	if bilingual && r.Kind == api.MachineCommand && len(r.Command) > 0 {
-		h.Write([]byte{byte(r.Kind), r.Command[0] &^ DialectBit})
+	if r.Kind == api.MachineCommand && len(r.Command) > 0 {
+		h.Write([]byte{byte(r.Kind), r.Command[0] &^ ignoredBits})
 		h.Write(r.Command[1:])
 	} else {
 		h.Write([]byte{byte(r.Kind)})
@@ -30,19 +30,19 @@ func fingerprintOf(r *api.Request, bilingual bool) fingerprint {
 
 // fingerprint returns the fingerprint under which a request is looked up and stored.
 func (s *State) fingerprint(r *api.Request) fingerprint {
-	whole := fingerprintOf(r, s.traits.Bilingual)
-	if s.traits.WithoutGuard == nil || s.point.Version < api.GuardsSince ||
+	whole := fingerprintOf(r, s.traits.Deduplication.IgnoredBits)
+	if s.traits.Deduplication.WithoutGuard == nil || s.point.Version < api.GuardsSince ||
 		r.Kind != api.MachineCommand {
 		return whole
 	}
-	bare := api.Request{Kind: r.Kind, Command: s.traits.WithoutGuard(r.Command)}
+	bare := api.Request{Kind: r.Kind, Command: s.traits.Deduplication.WithoutGuard(r.Command)}
 	if bare.Command == nil {
 		return whole
 	}
 	if earlier, _ := s.recall(r, whole); earlier.Outcome == api.Applied { // before api.GuardsSince
 		return whole
 	}
-	return fingerprintOf(&bare, s.traits.Bilingual)
+	return fingerprintOf(&bare, s.traits.Deduplication.IgnoredBits)
 }
 
 // keyRow returns the stored reply of a request with a key, or the fence of that key.

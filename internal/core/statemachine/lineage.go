@@ -30,8 +30,9 @@ func (s *State) succeed(entry *api.Entry) {
 	if s.traits.Succeed != nil {
 		defer s.namePanic()
 		s.inMachine = true
-		s.traits.Succeed(s.context.enter(s.point, &s.settings))
+		offers := s.traits.Succeed(s.newContext())
 		s.inMachine = false
+		s.collectOffers(offers)
 	}
 }
 

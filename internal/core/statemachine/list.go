@@ -18,13 +18,13 @@ func (s *State) executeList(list []byte) (replies []byte, code api.Code) {
 	s.inMachine = true
 	for command := range api.ListItems(list) {
 		s.point.Op++
-		ctx := s.context.enter(s.point, &s.settings)
-		ctx.PrefersRope = false
-		reply := s.machine.Apply(ctx, command)
-		assert(!ctx.Overdrawn() && !ctx.OverQuota, "a machine refuses no command of a list")
-		s.point.Op += ctx.ExtraOps
+		ctx := s.newContext()
+		outcome := s.machine.Apply(ctx, command)
+		assert(outcome.Refusal == NotRefused, "a machine refuses no command of a list")
+		s.point.Op += outcome.ExtraOps
+		s.collectOffers(outcome.Offers)
 		if !withheld {
-			replies = codec.AppendBytes(replies, reply)
+			replies = codec.AppendBytes(replies, outcome.Reply)
 			withheld = len(replies) > api.MaxListReplyBytes
 		}
 	}

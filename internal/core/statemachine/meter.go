@@ -14,7 +14,7 @@ import (
 //
 // These constants decide what an entry does: changing one needs a cluster version.
 const (
-	// batchBudget is spent by Context.Cost, and by the long replies of the node's earlier batches
+	// batchBudget is spent by Outcome.Cost, and by the long replies of the node's earlier batches
 	// that it has not acknowledged.
 	batchBudget = 32 << 20
 
@@ -29,7 +29,9 @@ const (
 )
 
 // meters reports whether the costs of the machine's commands are bounded as of this entry.
-func (s *State) meters() bool { return s.traits.Metered && s.point.Version >= api.MeteredSince }
+func (s *State) meters() bool {
+	return s.traits.Metering.isEnabled() && s.point.Version >= api.MeteredSince
+}
 
 // allowance returns Context.Allowance for the next request of the batch, and the code with which
 // the request is refused if it costs more.
@@ -42,6 +44,21 @@ func (s *State) allowance(r *api.Request) (int, api.Code) {
 		return int(r.MaxReply) + own, api.CodeLargeReply
 	}
 	return 0, ""
+}
+
+// charge adds a command's steps to the entry, and its cost to the batch. The cost of a command that
+// one of these two budgets has stopped does not count.
+func (s *State) charge(outcome *Outcome) {
+	s.steps += outcome.Steps
+	if outcome.Refusal == NotRefused || outcome.Refusal == OverQuota {
+		s.spent += outcome.Cost
+	}
+}
+
+// mayRunLong reports whether a command can take many steps when it is not a trial.
+func (s *State) mayRunLong(command []byte) bool {
+	mayRunLong := s.traits.Metering.MayRunLong
+	return mayRunLong != nil && s.point.Version >= api.RefusalsSince && mayRunLong(command)
 }
 
 // Shorten returns a request with a part of its command. The part keeps the allowance of the whole,

@@ -2,12 +2,12 @@ package statemachine
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// DataBytes returns the size of the machine's data, and false if it has no Traits.Bytes.
+// DataBytes returns the size of the machine's data, and false if it has no Quota.Bytes.
 func (s *State) DataBytes() (uint64, bool) {
-	if s.traits.Bytes == nil {
+	if s.traits.Quota.Bytes == nil {
 		return 0, false
 	}
-	return s.traits.Bytes(s.point.Version), true
+	return s.traits.Quota.Bytes(s.point.Version), true
 }
 
 // Queues returns the result of Traits.Queues, or the zero value.
@@ -23,7 +23,7 @@ func (s *State) Queues() api.QueueStats {
 func (s *State) overQuota(r *api.Request) bool {
 	bytes, _ := s.DataBytes()
 	return s.point.Version < api.JudgedSince && r.Kind == api.MachineCommand &&
-		s.settings.AtQuota(bytes) && !s.traits.ExemptByKind(r.Command)
+		s.settings.AtQuota(bytes) && !s.traits.Quota.ExemptByKind(r.Command)
 }
 
 // Frees reports whether a request is accepted while disk space or memory is short. Before
@@ -35,7 +35,7 @@ func Frees(t *Traits, r *api.Request, version uint64) bool {
 	if r.Kind != api.MachineCommand {
 		return r.Kind != api.OpenSession
 	}
-	if version < api.JudgedSince && t.ExemptByKind != nil && t.ExemptByKind(r.Command) {
+	if version < api.JudgedSince && t.Quota.ExemptByKind != nil && t.Quota.ExemptByKind(r.Command) {
 		return true
 	}
 	return t.Frees != nil && t.Frees(r.Command)
@@ -46,7 +46,7 @@ func (s *State) Discard() {
 	if s.traits.Discard != nil {
 		s.traits.Discard()
 	}
-	watched := s.context.watched
+	watched := s.reportsWakeUps
 	*s = *New(s.machine, s.options)
-	s.context.watched = watched
+	s.reportsWakeUps = watched
 }

@@ -43,7 +43,7 @@ func (s *State) Restore(r io.Reader) error {
 		return fmt.Errorf("the restored state machine's hash differs from the hash in the snapshot: %w",
 			errContradiction)
 	}
-	fresh.context.watched = s.context.watched // who waited still does
+	fresh.reportsWakeUps = s.reportsWakeUps // who waited still does
 	*s = *fresh
 	s.point.Due = s.due()
 	return nil
@@ -58,7 +58,7 @@ func ReadPoint(r io.Reader) (Point, error) {
 
 // readTables reads everything but the machine's part into a new state.
 func (s *State) readTables(from *codec.Reader) (*header, error) {
-	r := &replyReader{Reader: from, ropes: s.traits.Metered}
+	r := &replyReader{Reader: from, ropes: s.traits.Metering.isEnabled()}
 	var magic [len(snapshotMagic)]byte
 	r.Full(magic[:])
 	if r.Err() == nil && string(magic[:]) != snapshotMagic {

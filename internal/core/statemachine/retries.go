@@ -20,12 +20,12 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // before api.RetryByIDSince.
 type shortPrint uint64
 
-func shortPrintOf(kind api.RequestKind, command []byte, bilingual bool) shortPrint {
+func shortPrintOf(kind api.RequestKind, command []byte, ignoredBits byte) shortPrint {
 	seed := uint64(kind) << 16
 	if len(command) > 0 {
 		first := command[0]
-		if bilingual && kind == api.MachineCommand {
-			first &^= DialectBit
+		if kind == api.MachineCommand {
+			first &^= ignoredBits
 		}
 		seed, command = seed|1<<8|uint64(first), command[1:]
 	}
@@ -35,12 +35,12 @@ func shortPrintOf(kind api.RequestKind, command []byte, bilingual bool) shortPri
 // shortPrint returns the fingerprint by which a retry is compared with its original.
 func (s *State) shortPrint(r *api.Request) shortPrint {
 	command := r.Command
-	if s.traits.WithoutGuard != nil && r.Kind == api.MachineCommand {
-		if bare := s.traits.WithoutGuard(command); bare != nil {
+	if s.traits.Deduplication.WithoutGuard != nil && r.Kind == api.MachineCommand {
+		if bare := s.traits.Deduplication.WithoutGuard(command); bare != nil {
 			command = bare
 		}
 	}
-	return shortPrintOf(r.Kind, command, s.traits.Bilingual)
+	return shortPrintOf(r.Kind, command, s.traits.Deduplication.IgnoredBits)
 }
 
 func (s *State) retriesByID() bool { return s.point.Version >= api.RetryByIDSince }
@@ -80,7 +80,7 @@ func (s *State) recordOriginal(position int) {
 
 // settledOriginal is State.settled for the retries of a request.
 func (s *State) settledOriginal(id nodeRequest) {
-	if s.context.watched {
+	if s.reportsWakeUps {
 		s.settled(api.RequestID{Scope: id.scope, Key: id.key().key})
 	}
 }

@@ -140,7 +140,7 @@ func TestRetryByID(t *testing.T) {
 				step(c)
 			}
 			status := fmt.Sprint(c.status(firstID.Alias()), " ", c.status(firstID))
-			query := statemachine.EncodeDuplicateQuery(retryOf("x"), false)
+			query := statemachine.EncodeDuplicateQuery(retryOf("x"), 0)
 			foreseen, _ := api.DecodeFate(c.Answer(api.DuplicateQuery, query))
 			result := c.send(2, nil, retryOf("x"))
 			if got := status + " " + describe(result); got != x.want {

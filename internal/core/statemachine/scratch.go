@@ -80,7 +80,7 @@ func Understands(t *Traits, b *api.Batch) bool {
 // Foresee shows the machine what it must know of an entry of kind Command before its turn comes.
 func (s *State) Foresee(data []byte) {
 	t := &s.traits
-	if t.Foresee == nil || !bytes.Contains(data, []byte(t.ForeseePrefix)) {
+	if t.Prescan.Visit == nil || !bytes.Contains(data, []byte(t.Prescan.Prefix)) {
 		return
 	}
 	entry, err := api.DecodeEntryInto(data, nil)
@@ -94,8 +94,8 @@ func (s *State) Foresee(data []byte) {
 		}
 		for i := range b.Requests {
 			r := &b.Requests[i]
-			if r.Kind == api.MachineCommand && bytes.HasPrefix(r.Command, []byte(t.ForeseePrefix)) {
-				t.Foresee(r.Command)
+			if r.Kind == api.MachineCommand && bytes.HasPrefix(r.Command, []byte(t.Prescan.Prefix)) {
+				t.Prescan.Visit(r.Command)
 			}
 		}
 	}

@@ -32,7 +32,8 @@ func (s *State) settingsHash() uint64 {
 // Version 6 raised the prices of Redis commands, so scripts that ran within the former default of
 // MaxScriptSteps need a higher limit.
 func (s *State) raiseSettings(from uint64) {
-	if from >= api.HigherStepsSince || s.point.Version < api.HigherStepsSince || !s.traits.Bilingual {
+	if from >= api.HigherStepsSince || s.point.Version < api.HigherStepsSince ||
+		!s.traits.UsesScriptLimits {
 		return
 	}
 	// Before api.ScriptsSince only a new cluster has the setting, and its operator has chosen that.

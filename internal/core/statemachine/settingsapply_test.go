@@ -26,7 +26,7 @@ func TestUpgradeRaisesTheFormerDefaultSteps(t *testing.T) {
 	} {
 		j := &journal{}
 		traits := j.Traits()
-		traits.Bilingual = !c.isService
+		traits.UsesScriptLimits = !c.isService
 		options := statemachine.Options{Node: thisNode, Boot: thisBoot}
 		r := &replica{t, j, statemachine.New(withTraits{j, traits}, options)}
 		settings := api.DefaultSettings()

@@ -44,7 +44,7 @@ type header struct {
 	settingsSet bool
 	settings    api.Settings
 	config      []byte
-	machineHash uint64 // 0 without Traits.Hash
+	machineHash uint64 // 0 without Hashing.Hash
 	hash        uint64 // State.Hash
 	isReference bool   // set when it is read
 }

@@ -219,14 +219,14 @@ type unhashed struct{ journal *journal }
 
 func (unhashed) Traits() statemachine.Traits { return statemachine.Traits{} }
 
-func (u unhashed) Apply(ctx *statemachine.Context, cmd []byte) []byte {
+func (u unhashed) Apply(ctx *statemachine.Context, cmd []byte) statemachine.Outcome {
 	return u.journal.Apply(ctx, cmd)
 }
 
 func (u unhashed) Query(
 	ctx *statemachine.Context,
 	q []byte,
-) []byte {
+) statemachine.Outcome {
 	return u.journal.Query(ctx, q)
 }
 func (u unhashed) Snapshot() io.WriterTo { return u.journal.Snapshot() }

@@ -78,7 +78,11 @@ type State struct {
 	scratch   scratch
 	replies   replyArena
 
-	justSettled []api.RequestID // by the entry that is being applied
+	// The wake-ups of blocked requests that the current entry has caused. They are collected only
+	// after the first api.WaitQuery has set reportsWakeUps.
+	reportsWakeUps bool
+	offers         []Offer
+	justSettled    []api.RequestID
 }
 
 // New returns the state of a cluster that has applied nothing. m must be in its initial state.
@@ -99,31 +103,67 @@ func newState(o Options) *State {
 	return s
 }
 
-// AnswerWithin is Answer, but returns false if the reply would be longer than maxReply bytes,
-// unless that is 0. It does not build such a reply if the machine is Metered.
-func (s *State) AnswerWithin(kind api.QueryKind, q []byte, maxReply uint64) ([]byte, bool) {
-	switch {
-	case maxReply == 0:
-	case kind == api.MachineQuery:
-		ctx := s.context.enter(s.point, &s.settings)
-		ctx.Allowance = int(maxReply)
-		reply := s.machine.Query(ctx, q)
-		if ctx.Overdrawn() || uint64(len(reply)) > maxReply {
-			return nil, false
-		}
-		return clone(reply), true
-	case kind == api.DuplicateQuery:
-		if fate := s.duplicate(q); uint64(bodyOf(&fate.Result).len()) > maxReply {
-			return nil, false
-		}
-	case kind == api.RequestQuery, kind == api.PendingQuery:
-		if id, err := api.DecodeRequestID(q); err == nil {
-			if fate := s.fate(id); uint64(bodyOf(&fate.Result).len()) > maxReply {
-				return nil, false
-			}
-		}
+// AnswerWithin answers a query of any kind, as of Point. If the reply would be longer than maxReply
+// bytes, the outcome has the refusal OverAllowance; 0 means no limit. The caller owns the reply.
+func (s *State) AnswerWithin(kind api.QueryKind, query []byte, maxReply uint64) Outcome {
+	switch kind {
+	case api.MachineQuery:
+		return s.queryMachine(query, maxReply)
+	case api.WaitQuery:
+		s.reportsWakeUps = true
+		return Outcome{Reply: codec.AppendBool(nil, s.mustWait(query))}
+	case api.SettingsQuery:
+		return Outcome{Reply: s.encodedSettings()}
+	case api.ViewQuery:
+		return Outcome{View: s.View()}
+	case api.DuplicateQuery:
+		return s.encodeRequestStatus(s.duplicate(query), maxReply)
 	}
-	return s.Answer(kind, q), true
+	id, err := api.DecodeRequestID(query)
+	if err != nil {
+		return Outcome{}
+	}
+	status := s.fate(id)
+	if kind == api.PendingQuery && status.State == api.FateAbsent {
+		status.State = api.FatePending
+	}
+	return s.encodeRequestStatus(status, maxReply)
+}
+
+// Answer returns the reply to a query of any kind, without a limit on its length.
+func (s *State) Answer(kind api.QueryKind, query []byte) []byte {
+	return s.AnswerWithin(kind, query, 0).Reply
+}
+
+// Query returns the machine's reply to a query, without a limit on its length.
+func (s *State) Query(query []byte) []byte { return s.Answer(api.MachineQuery, query) }
+
+// queryMachine passes a query to the machine. A machine with Metering stops before it has built a
+// reply that is too long.
+func (s *State) queryMachine(query []byte, maxReply uint64) Outcome {
+	ctx := s.newContext()
+	ctx.Allowance = int(maxReply)
+	outcome := s.machine.Query(ctx, query)
+	if outcome.Refusal != NotRefused || exceedsLimit(len(outcome.Reply), maxReply) {
+		return Outcome{Refusal: OverAllowance}
+	}
+	outcome.Reply = clone(outcome.Reply)
+	return outcome
+}
+
+// encodeRequestStatus returns the status of a request, with its stored reply, as a query's outcome.
+func (s *State) encodeRequestStatus(status api.Fate, maxReply uint64) Outcome {
+	if exceedsLimit(bodyOf(&status.Result).len(), maxReply) {
+		return Outcome{Refusal: OverAllowance}
+	}
+	deliver := s.delivery()
+	status.Result = deliver.result(status.Result)
+	return Outcome{Reply: api.EncodeFate(nil, status)}
+}
+
+// exceedsLimit reports whether a reply is longer than maxReply bytes; 0 means no limit.
+func exceedsLimit(replyBytes int, maxReply uint64) bool {
+	return maxReply > 0 && uint64(replyBytes) > maxReply
 }
 
 // SetReadTime sets Context.ReadTime and Context.ReadCalendar for the queries until the next entry.
@@ -140,60 +180,16 @@ func (s *State) View() any {
 	return s.traits.View(s.point)
 }
 
-// TakeView returns the Context.View of the last query, or nil.
-func (s *State) TakeView() (view any) {
-	view, s.context.View = s.context.View, nil
-	return view
-}
-
-// Answer answers a query of any kind, as of Point.
-func (s *State) Answer(kind api.QueryKind, q []byte) []byte {
-	switch kind {
-	case api.MachineQuery:
-		return s.Query(q)
-	case api.WaitQuery:
-		s.context.watched = true
-		return codec.AppendBool(nil, s.mustWait(q))
-	case api.SettingsQuery:
-		return s.encodedSettings()
-	case api.DuplicateQuery:
-		return s.encodeFate(s.duplicate(q))
-	case api.ViewQuery:
-		s.context.View = s.View()
-		return nil
-	}
-	id, err := api.DecodeRequestID(q)
-	if err != nil {
-		return nil
-	}
-	fate := s.fate(id)
-	if kind == api.PendingQuery && fate.State == api.FateAbsent {
-		fate.State = api.FatePending
-	}
-	return s.encodeFate(fate)
-}
-
-func (s *State) encodeFate(fate api.Fate) []byte {
-	deliver := s.delivery()
-	fate.Result = deliver.result(fate.Result)
-	return api.EncodeFate(nil, fate)
-}
-
 // settled notes that the answer to a request is known from now on, by its key or number, because it
 // was executed or fenced. With Seq 0, a whole session is gone.
 func (s *State) settled(id api.RequestID) {
-	if s.context.watched {
+	if s.reportsWakeUps {
 		s.justSettled = append(s.justSettled, id)
 	}
 }
 
 func (s *State) mustWait(command []byte) bool {
 	return s.traits.MustWait != nil && s.traits.MustWait(command)
-}
-
-// Query asks the machine, as of Point.
-func (s *State) Query(q []byte) []byte {
-	return clone(s.machine.Query(s.context.enter(s.point, &s.settings), q))
 }
 
 // Point returns how far the state has come.
@@ -263,14 +259,14 @@ func (s *State) LookupKey(scope, key string) (api.Result, bool) {
 }
 
 // Hash returns the hash of everything replicated, in constant time. Equal states have equal
-// hashes; the machine's own part is covered if it has Traits.Hash.
+// hashes; the machine's own part is covered if it has Hashing.Hash.
 func (s *State) Hash() uint64 {
 	return s.tablesHash(s.machineHash())
 }
 
 // ComparedHash returns Hash if the machine is Compared, and otherwise 0.
 func (s *State) ComparedHash() uint64 {
-	if !s.traits.Compared {
+	if !s.traits.Hashing.Compared {
 		return 0
 	}
 	return s.Hash()
@@ -293,10 +289,10 @@ func (s *State) StackTop() api.StackTop {
 }
 
 func (s *State) machineHash() uint64 {
-	if s.traits.Hash == nil {
+	if s.traits.Hashing.Hash == nil {
 		return 0
 	}
-	return s.traits.Hash()
+	return s.traits.Hashing.Hash()
 }
 
 // tablesHash hashes everything but the machine onto the hash of the machine.
@@ -363,5 +359,5 @@ func (s *State) version() byte {
 
 // Diverged reports whether the machine has found that no majority of replicas has the same state.
 func (s *State) Diverged() bool {
-	return s.traits.Diverged != nil && s.traits.Diverged()
+	return s.traits.Hashing.Diverged != nil && s.traits.Hashing.Diverged()
 }

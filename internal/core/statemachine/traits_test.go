@@ -21,11 +21,11 @@ func (w withTraits) Traits() statemachine.Traits { return w.traits }
 func TestTraitsMustBeComplete(t *testing.T) {
 	j := &journal{}
 	for want, traits := range map[string]statemachine.Traits{
-		"Compared needs Hash":    {Compared: true},
-		"Due and Expire":         {Expire: j.Expire},
-		"Dated needs Due":        {Dated: true},
-		"Metered and Withheld":   {Metered: true},
-		"Bytes and ExemptByKind": {Bytes: func(uint64) uint64 { return j.Hash() }},
+		"Compared needs Hash":     {Hashing: statemachine.Hashing{Compared: true}},
+		"Due and Expire":          {Expiry: statemachine.Expiry{Expire: j.Expire}},
+		"UsesWallClock needs Due": {Expiry: statemachine.Expiry{UsesWallClock: true}},
+		"needs WithheldReply":     {Metering: statemachine.Metering{MayRunLong: j.MustWait}},
+		"Bytes and ExemptByKind":  {Quota: statemachine.Quota{Bytes: func(uint64) uint64 { return 0 }}},
 	} {
 		t.Run(want, func(t *testing.T) {
 			defer func() {
@@ -40,7 +40,8 @@ func TestTraitsMustBeComplete(t *testing.T) {
 
 // With a full disk or heap, version 4 accepts all that it accepts at the quota, as release 0.3 did.
 func TestFreesByVersion(t *testing.T) {
-	traits := statemachine.Traits{ExemptByKind: func(c []byte) bool { return string(c) == "move" }}
+	var traits statemachine.Traits
+	traits.Quota.ExemptByKind = func(c []byte) bool { return string(c) == "move" }
 	frees := func(command string, version uint64) bool {
 		return statemachine.Frees(&traits, &api.Request{Command: []byte(command)}, version)
 	}

@@ -78,11 +78,12 @@ func applyLog(t *testing.T, entries, restoreAt uint64) (lines []string) {
 		if i > max(goldenEntries, entries/2) {
 			ctx.Version = api.ClusterVersion
 		}
-		reply, err := execution.DecodeReply(s.Apply(&ctx, drawScript(i)))
+		outcome := s.Apply(&ctx, drawScript(i))
+		reply, err := execution.DecodeReply(outcome.Reply)
 		if err != nil || len(reply.Values) != 1 || reply.Values[0][0] == '-' {
 			t.Fatalf("entry %d fails: code %d, %q, %v", i, reply.Code, reply.Values, err)
 		}
-		lines = append(lines, fmt.Sprintf("%016x %d %+q", s.Hash(), ctx.Steps, reply.Values[0]))
+		lines = append(lines, fmt.Sprintf("%016x %d %+q", s.Hash(), outcome.Steps, reply.Values[0]))
 	}
 	return lines
 }

@@ -58,16 +58,18 @@ func (p *player) apply(e *entry) string {
 		ctx.Settings.MaxDataBytes = p.store.Bytes()
 	}
 	s, before := p.store, p.store.Hash()
-	s.Expire(ctx)
+	ctx.Op += s.Expire(ctx).ExtraOps
 	run := s.Apply
 	if e.Read {
 		run = s.Query
 	}
-	reply := formatReply(run(ctx, e.Encoded))
-	result := fmt.Sprintf("%s cost=%d steps=%d refused=%t ops=%d bytes=%d hash=%016x", reply, ctx.Cost,
-		ctx.Steps, ctx.Overdrawn() || ctx.OverQuota, ctx.Op+ctx.ExtraOps-p.op, s.Bytes(), s.Hash())
+	outcome := run(ctx, e.Encoded)
+	lastOp := ctx.Op + outcome.ExtraOps
+	result := fmt.Sprintf("%s cost=%d steps=%d refused=%t ops=%d bytes=%d hash=%016x",
+		formatReply(outcome.Reply), outcome.Cost, outcome.Steps,
+		outcome.Refusal != statemachine.NotRefused, lastOp-p.op, s.Bytes(), s.Hash())
 	if e.Setup {
-		p.op = ctx.Op + ctx.ExtraOps
+		p.op = lastOp
 		p.setup.Reset()
 		must(s.Snapshot().WriteTo(&p.setup))
 	} else if s.Hash() != before {

@@ -33,12 +33,12 @@ type Log struct {
 
 	lastCalendar uint64 // as of the entry before
 	steps        int64  // of the scripts of the last entry
-	provisional  bool   // see statemachine.Context; of the last command
+	provisional  bool   // see statemachine.Outcome; of the last command
 }
 
 // Machine executes commands. A statemachine.Machine with Traits.MustWait is one.
 type Machine interface {
-	Apply(ctx *statemachine.Context, command []byte) []byte
+	Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome
 	Traits() statemachine.Traits
 }
 
@@ -144,7 +144,7 @@ func (l *Log) next(stamp, raise uint64) {
 	l.Index, l.steps = l.Index+1, 0
 	from := l.Version
 	l.LogTime, l.Version = max(l.LogTime, stamp), max(l.Version, raise)
-	if l.traits.Bilingual && from < api.HigherStepsSince && l.Version >= api.HigherStepsSince {
+	if l.traits.UsesScriptLimits && from < api.HigherStepsSince && l.Version >= api.HigherStepsSince {
 		isChosen := from < api.ScriptsSince && l.Settings.MaxScriptSteps != 0 // for a new cluster
 		if !isChosen && l.Settings.WithScriptLimits().MaxScriptSteps == 20_000_000 {
 			l.Settings.MaxScriptSteps = 200_000_000
@@ -160,10 +160,8 @@ func (l *Log) finish(batches []api.Batch) (all []Done) {
 	l.expire()
 	corrected := l.Calendar != l.lastCalendar
 	l.lastCalendar = l.Calendar
-	if due := l.Due(); due > 0 && (due <= l.LogTime || l.traits.Dated && corrected) {
-		ctx := l.Context()
-		l.traits.Expire(ctx)
-		l.Op = ctx.Op
+	if due := l.Due(); due > 0 && (due <= l.LogTime || l.traits.Expiry.UsesWallClock && corrected) {
+		l.Op += l.traits.Expiry.Expire(l.Context()).ExtraOps
 	}
 	for i := range batches {
 		all = append(all, l.batch(&batches[i]))
@@ -176,10 +174,10 @@ func (l *Log) finish(batches []api.Batch) (all []Done) {
 
 // Due returns the log time at which something is due next in the machine; 0: nothing is.
 func (l *Log) Due() uint64 {
-	if l.traits.Due == nil || l.Version < api.ExpirySince {
+	if l.traits.Expiry.Due == nil || l.Version < api.ExpirySince {
 		return 0
 	}
-	return l.traits.Due()
+	return l.traits.Expiry.Due()
 }
 
 // Context is where a command runs now, or a query.

@@ -82,9 +82,9 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 		return result, api.CodeExpired
 	case r.Try && l.traits.MustWait(r.Command):
 		return result, api.CodeMustWait
-	case r.Kind == api.MachineCommand && l.traits.Bytes != nil && l.Settings.MaxDataBytes > 0 &&
-		l.Version < api.JudgedSince && l.traits.Bytes(l.Version) >= l.Settings.MaxDataBytes &&
-		!l.traits.ExemptByKind(r.Command):
+	case r.Kind == api.MachineCommand && l.traits.Quota.Bytes != nil && l.Settings.MaxDataBytes > 0 &&
+		l.Version < api.JudgedSince && l.traits.Quota.Bytes(l.Version) >= l.Settings.MaxDataBytes &&
+		!l.traits.Quota.ExemptByKind(r.Command):
 		return result, api.CodeNoSpace
 	case !l.roomFor(r):
 		return result, api.CodeTableFull
@@ -102,16 +102,16 @@ func (l *Log) decide(b *api.Batch, r *api.Request) (result api.Result, code api.
 
 // same reports whether a request is a retry of another.
 func (l *Log) same(a, b *api.Request) bool {
-	if l.traits.Bilingual && a.Kind == api.MachineCommand {
-		return a.Kind == b.Kind &&
-			(SameCommand(a.Command, b.Command) || SameCommand(a.Command, l.unguarded(b).Command))
+	if a.Kind == api.MachineCommand {
+		return a.Kind == b.Kind && (l.SameCommand(a.Command, b.Command) ||
+			l.SameCommand(a.Command, l.unguarded(b).Command))
 	}
 	return a.Kind == b.Kind && bytes.Equal(a.Command, b.Command)
 }
 
-// unguarded returns a request as the table stores it; see statemachine.Traits.WithoutGuard.
+// unguarded returns a request as the table stores it; see statemachine.Deduplication.WithoutGuard.
 func (l *Log) unguarded(r *api.Request) *api.Request {
-	withoutGuard := l.traits.WithoutGuard
+	withoutGuard := l.traits.Deduplication.WithoutGuard
 	if withoutGuard == nil || l.Version < api.GuardsSince || r.Kind != api.MachineCommand {
 		return r
 	}
@@ -122,10 +122,11 @@ func (l *Log) unguarded(r *api.Request) *api.Request {
 	return &bare
 }
 
-// SameCommand reports whether two commands of the store differ at most in their protocol.
-func SameCommand(a, b []byte) bool {
+// SameCommand reports whether two commands differ at most in bits that deduplication ignores.
+func (l *Log) SameCommand(a, b []byte) bool {
+	ignoredBits := l.traits.Deduplication.IgnoredBits
 	n := min(len(a), len(b), 1)
-	return bytes.Equal(a[n:], b[n:]) && (n == 0 || (a[0]^b[0])&^statemachine.DialectBit == 0)
+	return bytes.Equal(a[n:], b[n:]) && (n == 0 || (a[0]^b[0])&^ignoredBits == 0)
 }
 
 // execute executes a request as the next op, unless its command can't be one.
@@ -193,18 +194,21 @@ const entrySteps = 10_000_000
 // command executes a command of the machine, which may refuse it.
 func (l *Log) command(r *api.Request) (reply []byte, code api.Code) {
 	ctx := l.Context()
-	ctx.Op, ctx.Trial, ctx.EntryFull = l.Op+1, r.MaxReply > 0, l.steps >= entrySteps
-	reply = bytes.Clone(l.machine.Apply(ctx, r.Command))
-	switch l.steps += ctx.Steps; {
-	case ctx.OutOfSteps && ctx.EntryFull:
+	ctx.Op = l.Op + 1
+	ctx.Trial = r.MaxReply > 0
+	ctx.EntryFull = l.steps >= entrySteps
+	outcome := l.machine.Apply(ctx, r.Command)
+	l.steps += outcome.Steps
+	switch {
+	case outcome.Refusal == statemachine.OutOfSteps && ctx.EntryFull:
 		return nil, api.CodeOverload
-	case ctx.OutOfSteps:
+	case outcome.Refusal == statemachine.OutOfSteps:
 		return nil, api.CodeLongScript
-	case ctx.OverQuota:
+	case outcome.Refusal == statemachine.OverQuota:
 		return nil, api.CodeNoSpace
 	}
-	l.Op, l.provisional = ctx.Op+ctx.ExtraOps, ctx.Provisional
-	return reply, ""
+	l.Op, l.provisional = ctx.Op+outcome.ExtraOps, outcome.Provisional
+	return bytes.Clone(outcome.Reply), ""
 }
 
 // list executes all commands of a list, one after the other, or none if the list is malformed.

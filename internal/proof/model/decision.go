@@ -1,7 +1,6 @@
 package model
 
 import (
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
@@ -14,7 +13,7 @@ type Decision struct {
 
 // Do does the operation that has this argument. It returns what is decided afterwards, and the
 // answer.
-func (d *Decision) Do(argument any, ctx *statemachine.Context) (*Decision, execution.Reply) {
+func (d *Decision) Do(argument any, ctx *Context) (*Decision, execution.Reply) {
 	c, proposes := argument.(native.Decide)
 	switch {
 	case proposes && uint64(len(c.Value)) > ctx.Settings.MaxValueBytes:

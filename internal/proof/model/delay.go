@@ -19,7 +19,7 @@ type Delayed struct {
 }
 
 // calendarOf returns the Unix time of log time 0.
-func calendarOf(ctx *statemachine.Context) uint64 { return ctx.Now - min(ctx.Now, ctx.LogTime) }
+func calendarOf(ctx *Context) uint64 { return ctx.Now - min(ctx.Now, ctx.LogTime) }
 
 func (d *Delayed) logTime(calendar uint64) int64 {
 	if d.Clock == keyspace.WallClock {
@@ -39,7 +39,7 @@ func (s *Stack) byTime(calendar uint64) []Delayed {
 }
 
 // pushLater is push for a command that may have a delay.
-func (s *Stack) pushLater(c native.Push, ctx *statemachine.Context) (*Stack, execution.Reply) {
+func (s *Stack) pushLater(c native.Push, ctx *Context) (*Stack, execution.Reply) {
 	now, r := s.push(c, ctx)
 	if r.Code != execution.OK || c.DelayMs == 0 && c.At <= ctx.Now {
 		return now, r
@@ -50,7 +50,7 @@ func (s *Stack) pushLater(c native.Push, ctx *statemachine.Context) (*Stack, exe
 	}
 	now, r.Size = s.clone(), s.Size()
 	for _, value := range c.Values {
-		d.Item, d.ID = Item{Value: value, End: c.End}, ctx.NewID()
+		d.Item, d.ID = Item{Value: value, End: c.End}, ctx.newID()
 		now.Delayed = append(now.Delayed, d)
 		r.FirstID, r.Delayed = cmp.Or(r.FirstID, d.ID), r.Delayed+1
 	}
@@ -63,7 +63,7 @@ func (s *Stack) cancel(id uint64) (*Stack, execution.Reply) {
 	return now, execution.Reply{Delayed: uint64(len(s.Delayed) - len(now.Delayed))}
 }
 
-func (s *Stack) listDelayed(ctx *statemachine.Context, q native.ListDelayed) execution.Reply {
+func (s *Stack) listDelayed(ctx *Context, q native.ListDelayed) execution.Reply {
 	cursor, ok := q.Cursor()
 	if !ok {
 		return refuse(execution.BadRequest)
@@ -88,7 +88,7 @@ func (s *Stack) listDelayed(ctx *statemachine.Context, q native.ListDelayed) exe
 }
 
 // Deliver returns the stack after its delayed item with an ID has fallen due.
-func (s *Stack) Deliver(ctx *statemachine.Context, name string, id uint64) *Stack {
+func (s *Stack) Deliver(ctx *Context, name string, id uint64) *Stack {
 	d := s.Delayed[slices.IndexFunc(s.Delayed, func(d Delayed) bool { return d.ID == id })]
 	now, _ := s.cancel(id)
 	if d.Returns {
@@ -101,11 +101,11 @@ func (s *Stack) Deliver(ctx *statemachine.Context, name string, id uint64) *Stac
 
 // deliver moves all items that are due into their stacks, under one op. No history that it is
 // compared with has more than keyspace.MaxDelivered of them in one entry.
-func (s *Store) deliver(ctx *statemachine.Context) {
+func (s *Store) deliver(ctx *Context) {
 	if s.calendar = calendarOf(ctx); s.Due() == 0 || s.Due() > ctx.LogTime {
 		return
 	}
-	ctx.NextOp()
+	ctx.Op++
 	for name, stack := range named[*Stack](s, ctx.Index, native.ListStacks{}) {
 		for _, d := range stack.byTime(s.calendar) {
 			if d.dueAt(s.calendar) <= ctx.LogTime {

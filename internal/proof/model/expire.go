@@ -27,7 +27,8 @@ func (s *Store) Due() uint64 {
 
 // Expire deletes the keys whose time is over, and ends such leases. It does all at once: no
 // history that it is compared with has more than keyspace.MaxExpired of them in one entry.
-func (s *Store) Expire(ctx *statemachine.Context) {
+func (s *Store) Expire(inputs *statemachine.Context) statemachine.Outcome {
+	ctx := NewContext(inputs)
 	all := s.dueAnywhere()
 	if ctx.Version >= api.BoundedSince {
 		// By deadline and database; then stacks and keys by name, and leases by stack and number.
@@ -44,14 +45,15 @@ func (s *Store) Expire(ctx *statemachine.Context) {
 		case d.at > ctx.LogTime:
 		case d.lease > 0 && !s.Stack(ctx.Index, d.name).hasLease(d.lease): // its stack has expired
 		case d.lease > 0:
-			ctx.NextOp()
+			ctx.Op++
 			s.giveBack(ctx, native.Nack{Stack: d.name, Lease: d.lease, Error: "lease expired"})
 		default:
-			ctx.NextOp()
+			ctx.Op++
 			s.In(d.database).change(ctx, d.name, nil)
 		}
 	}
 	s.deliver(ctx)
+	return statemachine.Outcome{ExtraOps: ctx.Op - inputs.Op}
 }
 
 // due is a stack, a key or a lease that ends.

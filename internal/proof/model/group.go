@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
@@ -57,7 +56,7 @@ func (s *Store) StreamIDs(index uint64, stream, group string) (ids []string) {
 }
 
 // groupRows returns the rows of a stream in the list of queues.
-func (d *Dict) groupRows(ctx *statemachine.Context, database int, name string) []execution.Row {
+func (d *Dict) groupRows(ctx *Context, database int, name string) []execution.Row {
 	var rows []execution.Row
 	for _, group := range slices.Sorted(maps.Keys(d.Groups)) {
 		waiting := d.undelivered(d.Groups[group])

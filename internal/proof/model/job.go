@@ -6,14 +6,13 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // jobID returns the ID of the item's job, which is that of its first lease or delay.
-func (i Item) jobID(ctx *statemachine.Context, leaseOrDelay uint64) uint64 {
+func (i Item) jobID(ctx *Context, leaseOrDelay uint64) uint64 {
 	if ctx.Version < api.QueuesSince {
 		return 0
 	}
@@ -21,7 +20,7 @@ func (i Item) jobID(ctx *statemachine.Context, leaseOrDelay uint64) uint64 {
 }
 
 // arriving returns the item as it begins to wait, after a lease or a delay unless that ID is 0.
-func (i Item) arriving(ctx *statemachine.Context, leaseOrDelay uint64) Item {
+func (i Item) arriving(ctx *Context, leaseOrDelay uint64) Item {
 	i.Job.ID, i.Since = i.jobID(ctx, leaseOrDelay), ctx.LogTime
 	i.Detailed = i.Job.ID > 0
 	return i
@@ -34,7 +33,7 @@ func (s *Stack) add(name string, item Item, end keyspace.End) {
 
 // Unpop returns the stack of that name after the items of an undelivered Redis pop have returned to
 // its top, with their jobs and deliveries. The last item becomes the top. s may be nil.
-func (s *Stack) Unpop(ctx *statemachine.Context, name string, items []Item) *Stack {
+func (s *Stack) Unpop(ctx *Context, name string, items []Item) *Stack {
 	now := s.clone()
 	now.Transient = now.Transient || s == nil
 	for _, was := range items {
@@ -83,7 +82,7 @@ func (s *Store) findQueue(index uint64, name string) execution.Code {
 }
 
 // takeDead takes a job out of the dead letters of a stack.
-func (s *Store) takeDead(ctx *statemachine.Context, name string, job uint64) (Item, bool) {
+func (s *Store) takeDead(ctx *Context, name string, job uint64) (Item, bool) {
 	dead := s.Stack(ctx.Index, name+".dead").clone()
 	for i, item := range dead.Items {
 		if item.InSlot && item.Job.ID == job {
@@ -110,11 +109,11 @@ func (s *Stack) delayOf(job uint64) uint64 {
 }
 
 // requeued returns a dead letter as it begins to wait again.
-func (i Item) requeued(ctx *statemachine.Context) Item {
+func (i Item) requeued(ctx *Context) Item {
 	return Item{Value: i.Value}.arriving(ctx, i.Job.ID)
 }
 
-func (s *Store) requeueJob(ctx *statemachine.Context, name string, job uint64) execution.Reply {
+func (s *Store) requeueJob(ctx *Context, name string, job uint64) execution.Reply {
 	now := s.Stack(ctx.Index, name).clone()
 	if code := s.findQueue(ctx.Index, name); code != execution.OK {
 		return refuse(code)
@@ -129,7 +128,7 @@ func (s *Store) requeueJob(ctx *statemachine.Context, name string, job uint64) e
 	return execution.Reply{Moved: 1, Size: now.Size()}
 }
 
-func (s *Store) cancelJob(ctx *statemachine.Context, name string, job uint64) execution.Reply {
+func (s *Store) cancelJob(ctx *Context, name string, job uint64) execution.Reply {
 	if code := s.findQueue(ctx.Index, name); code != execution.OK {
 		return refuse(code)
 	} else if _, found := s.takeDead(ctx, name, job); found {
@@ -144,7 +143,7 @@ func (s *Store) cancelJob(ctx *statemachine.Context, name string, job uint64) ex
 }
 
 // listDead has no bound on the bytes of its reply.
-func (s *Store) listDead(ctx *statemachine.Context, q native.ListDead) execution.Reply {
+func (s *Store) listDead(ctx *Context, q native.ListDead) execution.Reply {
 	last, ok := q.Cursor()
 	dead := s.Stack(ctx.Index, q.Stack+".dead")
 	if !ok {

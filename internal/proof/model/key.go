@@ -4,7 +4,6 @@ import (
 	"math/big"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
@@ -18,7 +17,7 @@ type Key struct {
 
 // Do does the operation that has this argument. It returns the key as it is afterwards, and the
 // answer. It takes this key for the one that the argument names.
-func (k *Key) Do(argument any, ctx *statemachine.Context) (*Key, execution.Reply) {
+func (k *Key) Do(argument any, ctx *Context) (*Key, execution.Reply) {
 	revision := uint64(0)
 	if k != nil {
 		revision = k.Revision
@@ -53,7 +52,7 @@ func (k *Key) Do(argument any, ctx *statemachine.Context) (*Key, execution.Reply
 	}
 }
 
-func (k *Key) incr(c native.IncrKey, ctx *statemachine.Context) (*Key, execution.Reply) {
+func (k *Key) incr(c native.IncrKey, ctx *Context) (*Key, execution.Reply) {
 	sum, now := new(big.Int), Key{Revision: ctx.Op}
 	if k != nil {
 		now.Expires = k.Expires

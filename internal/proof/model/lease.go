@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -21,20 +20,20 @@ type Lease struct {
 	Backoff keyspace.Backoff
 }
 
-func (s *Stack) reserve(c native.Reserve, ctx *statemachine.Context) (*Stack, execution.Reply) {
+func (s *Stack) reserve(c native.Reserve, ctx *Context) (*Stack, execution.Reply) {
 	switch _, again := s.find(ctx.Op); {
 	case again, slices.ContainsFunc(s.Delayed, func(d Delayed) bool { return d.ID == ctx.Op }):
 		return s, execution.Reply{Code: execution.BadRequest}
 	case s.Reservable() == 0:
 		return s, execution.Reply{}
-	case ctx.ExtraOps > 0:
-		return s.reserveAs(ctx.NewID(), c, ctx)
+	case ctx.extraOps > 0:
+		return s.reserveAs(ctx.newID(), c, ctx)
 	}
 	return s.reserveAs(ctx.Op, c, ctx)
 }
 
 // reserveMany has no bound on the bytes of its reply.
-func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) execution.Reply {
+func (s *Store) reserveMany(ctx *Context, c native.ReserveMany) execution.Reply {
 	for _, name := range c.Stacks {
 		if s.Stack(ctx.Index, name) == nil && s.things.At(ctx.Index, name) != nil {
 			return execution.Reply{Code: execution.WrongType, Name: name}
@@ -44,7 +43,7 @@ func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) exe
 	for _, name := range c.Stacks {
 		stack, r := s.Stack(ctx.Index, name), execution.Reply{}
 		for stack.Reservable() > 0 && uint64(len(p.Rows)) < min(c.Count, native.MaxReserved) {
-			stack, r = stack.reserveAs(ctx.NewID(), c.Each, ctx)
+			stack, r = stack.reserveAs(ctx.newID(), c.Each, ctx)
 			p.Rows = append(p.Rows, execution.Row{
 				Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries, Job: r.Job,
 			})
@@ -56,7 +55,7 @@ func (s *Store) reserveMany(ctx *statemachine.Context, c native.ReserveMany) exe
 
 // reserveAs gives out an item of a stack that has some, under a lease ID.
 func (s *Stack) reserveAs(
-	id uint64, c native.Reserve, ctx *statemachine.Context,
+	id uint64, c native.Reserve, ctx *Context,
 ) (*Stack, execution.Reply) {
 	now, place := s.clone(), s.position(c.End)
 	now.markNative(ctx)
@@ -109,7 +108,7 @@ func ackKey(c native.Ack) string { return fmt.Sprint(c.Lease, " ", c.Stack) }
 
 // explainLoss changes the code of a lost lease that was acknowledged.
 func (s *Store) explainLoss(
-	ctx *statemachine.Context, c native.Ack, r execution.Reply,
+	ctx *Context, c native.Ack, r execution.Reply,
 ) execution.Reply {
 	if r.Code == execution.LeaseLost && s.acked.At(ctx.Index, ackKey(c)) {
 		r.Code = execution.LeaseAcked
@@ -118,7 +117,7 @@ func (s *Store) explainLoss(
 }
 
 // nack ends a lease, unless there is none.
-func (s *Store) nack(ctx *statemachine.Context, c native.Nack) execution.Reply {
+func (s *Store) nack(ctx *Context, c native.Nack) execution.Reply {
 	_, r := Do(s.things.At(ctx.Index, c.Stack), native.Ack{Stack: c.Stack, Lease: c.Lease}, ctx)
 	if r.Code == execution.OK {
 		if c.Error = native.CutError(c.Error); s.AtQuota {
@@ -132,7 +131,7 @@ func (s *Store) nack(ctx *statemachine.Context, c native.Nack) execution.Reply {
 }
 
 // giveBack ends a lease: its item returns, or goes to the dead ones.
-func (s *Store) giveBack(ctx *statemachine.Context, c native.Nack) (deadBlocked bool) {
+func (s *Store) giveBack(ctx *Context, c native.Nack) (deadBlocked bool) {
 	name, lease := c.Stack, c.Lease
 	now, _ := s.Stack(ctx.Index, name).settle(native.Ack{Lease: lease}, func(now *Stack, l Lease) {
 		dead := name + ".dead"

@@ -6,14 +6,13 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // page returns a reply with the first rows. It has no bound on their bytes.
-func page(ctx *statemachine.Context, rows []execution.Row, q native.ListStacks) execution.Reply {
+func page(ctx *Context, rows []execution.Row, q native.ListStacks) execution.Reply {
 	r := execution.Reply{Page: &execution.Page{LogTime: ctx.LogTime, Rows: first(rows, limit(q))}}
 	if len(rows) > len(r.Page.Rows) {
 		r.Next = rows[limit(q)-1].Name
@@ -21,7 +20,7 @@ func page(ctx *statemachine.Context, rows []execution.Row, q native.ListStacks) 
 	return r
 }
 
-func (s *Store) listDecisions(ctx *statemachine.Context, q native.ListStacks) execution.Reply {
+func (s *Store) listDecisions(ctx *Context, q native.ListStacks) execution.Reply {
 	var rows []execution.Row
 	for name, d := range named[*Decision](s, ctx.Index, q) {
 		rows = append(rows, execution.Row{Name: name, Value: d.Value, Number: d.Index})
@@ -30,7 +29,7 @@ func (s *Store) listDecisions(ctx *statemachine.Context, q native.ListStacks) ex
 }
 
 // browse is right only for values in ASCII, and up to native.MaxCounted names.
-func (s *Store) browse(ctx *statemachine.Context, q native.Browse) execution.Reply {
+func (s *Store) browse(ctx *Context, q native.Browse) execution.Reply {
 	var rows []execution.Row
 	counts := map[keyspace.Type]uint64{}
 	for name, thing := range s.All(ctx.Index) {
@@ -66,7 +65,7 @@ func (s *Store) browse(ctx *statemachine.Context, q native.Browse) execution.Rep
 	return r
 }
 
-func (s *Stack) listLeases(ctx *statemachine.Context, q native.ListLeases) execution.Reply {
+func (s *Stack) listLeases(ctx *Context, q native.ListLeases) execution.Reply {
 	var rows []execution.Row
 	after, err := strconv.ParseUint(cmp.Or(q.After, "0"), 10, 63)
 	if err != nil {
@@ -86,7 +85,7 @@ func (s *Stack) listLeases(ctx *statemachine.Context, q native.ListLeases) execu
 }
 
 // requeue has no bound on the bytes that it moves.
-func (s *Store) requeue(ctx *statemachine.Context, c native.Requeue) execution.Reply {
+func (s *Store) requeue(ctx *Context, c native.Requeue) execution.Reply {
 	was, dead := s.Stack(ctx.Index, c.Stack), s.Stack(ctx.Index, c.Stack+".dead").clone()
 	switch {
 	case c.Job > 0:

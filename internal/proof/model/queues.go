@@ -21,7 +21,7 @@ func (s *Store) Raised(ctx *statemachine.Context, from uint64) {
 			for i := range now.Items {
 				now.Items[i].Since = ctx.LogTime
 			}
-			database.update(ctx, name, now)
+			database.update(NewContext(ctx), name, now)
 		}
 	}
 }
@@ -41,13 +41,13 @@ func (s *Stack) setPaused(paused bool) (*Stack, execution.Reply) {
 }
 
 // markNative records that an operation of HTTP has pushed or taken items.
-func (s *Stack) markNative(ctx *statemachine.Context) {
+func (s *Stack) markNative(ctx *Context) {
 	s.Native = s.Transient && ctx.Version >= api.QueuesSince
 }
 
 // listQueues has no bound on its bytes, or on the stacks that it passes. A list with groups must
 // fit on one page.
-func (s *Store) listQueues(ctx *statemachine.Context, q native.ListQueues) execution.Reply {
+func (s *Store) listQueues(ctx *Context, q native.ListQueues) execution.Reply {
 	p, next := &execution.Page{LogTime: ctx.LogTime}, ""
 	from, after := q.Cursor()
 	for n, database := range s.Databases() {
@@ -75,7 +75,7 @@ func (s *Store) listQueues(ctx *statemachine.Context, q native.ListQueues) execu
 	return execution.Reply{Page: p}
 }
 
-func (s *Store) queueRow(ctx *statemachine.Context, database int, name string) execution.Row {
+func (s *Store) queueRow(ctx *Context, database int, name string) execution.Row {
 	k := s.Stack(ctx.Index, name).clone()
 	row := execution.Row{
 		Name: name, Database: uint64(database), Size: k.Size(), Paused: k.Paused,

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -19,7 +18,7 @@ import (
 // on the size of replies, and takes all names for valid.
 type redisRules struct {
 	*Store
-	ctx   *statemachine.Context
+	ctx   *Context
 	draws *uint64 // the random pops of the request so far
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -145,9 +144,9 @@ func (r redisRules) eval(c redis.Eval, readOnly bool) execution.Reply {
 }
 
 func (r redisRules) limitReply(end ending) execution.Reply {
-	limits, isShared := r.ctx.Settings.WithScriptLimits(), r.ctx.Steps > 0
+	limits, isShared := r.ctx.Settings.WithScriptLimits(), r.ctx.steps > 0
 	if end == exceedsSteps {
-		r.ctx.Steps = int64(limits.MaxScriptSteps)
+		r.ctx.steps = int64(limits.MaxScriptSteps)
 	}
 	switch {
 	case r.ctx.Version >= api.RefusalsSince:
@@ -206,7 +205,7 @@ func (r *redisRules) commandInScript(words [][]byte, access redis.Access, readOn
 }
 
 // asTrial returns a context in which scripts may take only a few steps.
-func asTrial(ctx *statemachine.Context) *statemachine.Context {
+func asTrial(ctx *Context) *Context {
 	trial := *ctx
 	trial.Trial = true
 	return &trial

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -58,7 +57,7 @@ func (s *Stack) Size() uint64 {
 
 // Do does the operation that has this argument. It returns the stack as it is afterwards, and the
 // answer. It takes this stack for the one that the argument names.
-func (s *Stack) Do(argument any, ctx *statemachine.Context) (*Stack, execution.Reply) {
+func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 	switch c := argument.(type) {
 	case native.CreateStack:
 		if s == nil {
@@ -139,7 +138,7 @@ func (s *Stack) pop(c native.Pop) (*Stack, execution.Reply) {
 	return now, r
 }
 
-func (s *Stack) push(c native.Push, ctx *statemachine.Context) (*Stack, execution.Reply) {
+func (s *Stack) push(c native.Push, ctx *Context) (*Stack, execution.Reply) {
 	tooLarge := func(v []byte) bool { return uint64(len(v)) > ctx.Settings.MaxValueBytes }
 	switch {
 	case slices.ContainsFunc(c.Values, tooLarge):

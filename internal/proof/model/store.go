@@ -47,14 +47,14 @@ func NewStore() *Store {
 }
 
 // change makes a name stand for something else.
-func (s *Store) change(ctx *statemachine.Context, name string, now Thing) {
+func (s *Store) change(ctx *Context, name string, now Thing) {
 	if s.things.Set(ctx.Index, name, now); ctx.Version >= api.RedisSince {
 		s.changed.Set(ctx.Index, name, ctx.Op)
 	}
 }
 
 // update is change for an operation of HTTP, which may have changed nothing, or only leases.
-func (s *Store) update(ctx *statemachine.Context, name string, now Thing) {
+func (s *Store) update(ctx *Context, name string, now Thing) {
 	was := s.things.At(ctx.Index, name)
 	a, wasStack := was.(*Stack)
 	b, isStack := now.(*Stack)
@@ -89,24 +89,29 @@ func (s *Store) All(index uint64) iter.Seq2[string, Thing] {
 
 // Apply carries out an encoded write in entry ctx.Index, which is the last one, and returns the
 // encoded reply.
-func (s *Store) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (s *Store) Apply(inputs *statemachine.Context, command []byte) statemachine.Outcome {
+	ctx := NewContext(inputs)
 	o := store.WriteOf(command)
-	s.calendar, ctx.ExtraOps, ctx.Steps = calendarOf(ctx), 0, 0
-	if ctx.OutOfSteps = ctx.EntryFull && hasScripts(command); ctx.OutOfSteps {
-		return nil
+	s.calendar = calendarOf(ctx)
+	if ctx.EntryFull && hasScripts(command) {
+		return statemachine.Outcome{Refusal: statemachine.OutOfSteps}
 	}
 	reply := s.write(ctx, o, command)
+	outcome := statemachine.Outcome{ExtraOps: ctx.extraOps, Steps: ctx.steps}
 	if a, err := o.Decode(command); err == nil {
 		_, isEval := a.(*redis.Eval)
-		ctx.OutOfSteps = isEval && reply.Code == execution.TooCostly
-		ctx.Provisional = isEval && reply.Code == execution.NoSuchKey
+		if isEval && reply.Code == execution.TooCostly {
+			outcome.Refusal = statemachine.OutOfSteps
+		}
+		outcome.Provisional = isEval && reply.Code == execution.NoSuchKey
 		reply.Kind = execution.KindOf(o)
 	}
-	return execution.EncodeReply(nil, reply)
+	outcome.Reply = execution.EncodeReply(nil, reply)
+	return outcome
 }
 
 func (s *Store) write(
-	ctx *statemachine.Context, o *execution.Operation, command []byte,
+	ctx *Context, o *execution.Operation, command []byte,
 ) execution.Reply {
 	if a, err := o.Decode(command); err == nil {
 		switch c := o.Value(a).(type) {
@@ -137,7 +142,7 @@ func (s *Store) write(
 
 // writeOne executes a write that changes at most the thing that it names.
 func (s *Store) writeOne(
-	ctx *statemachine.Context, o *execution.Operation, command []byte,
+	ctx *Context, o *execution.Operation, command []byte,
 ) execution.Reply {
 	name, now, reply := s.do(ctx, o, command)
 	s.update(ctx, name, now)
@@ -145,9 +150,9 @@ func (s *Store) writeOne(
 }
 
 // Query answers an encoded read as of entry ctx.Index.
-func (s *Store) Query(ctx *statemachine.Context, query []byte) []byte {
-	_, _, reply := s.do(asTrial(ctx), store.ReadOf(query), query)
-	return execution.EncodeReply(nil, reply)
+func (s *Store) Query(inputs *statemachine.Context, query []byte) statemachine.Outcome {
+	_, _, reply := s.do(asTrial(NewContext(inputs)), store.ReadOf(query), query)
+	return statemachine.Outcome{Reply: execution.EncodeReply(nil, reply)}
 }
 
 // MustWait says whether an encoded write is one that may wait, and would find nothing now.
@@ -155,11 +160,11 @@ func (s *Store) MustWait(command []byte) bool { return s.MustWaitAt(math.MaxUint
 
 // MustWaitAt says the same as of an entry.
 func (s *Store) MustWaitAt(index uint64, command []byte) bool {
-	o, ctx := store.WriteOf(command), &statemachine.Context{Index: index}
+	o, ctx := store.WriteOf(command), NewContext(&statemachine.Context{Index: index})
 	if o == nil || !o.MayWait() {
 		return false
 	}
-	if a, err := o.Decode(command); err == nil && o.Dialect {
+	if a, err := o.Decode(command); err == nil && execution.IsRedis(o) {
 		return redisRules{s.of(command), ctx, new(uint64)}.mustWait(o.Value(a))
 	} else if many, ok := a.(*native.ReserveMany); ok {
 		return !slices.ContainsFunc(many.Stacks, func(name string) bool {
@@ -173,14 +178,14 @@ func (s *Store) MustWaitAt(index uint64, command []byte) bool {
 
 // do returns what an operation makes of what it names, and its reply. An operation of Redis changes
 // the store by itself.
-func (s *Store) do(ctx *statemachine.Context, o *execution.Operation, encoded []byte) (
+func (s *Store) do(ctx *Context, o *execution.Operation, encoded []byte) (
 	name string, now Thing, reply execution.Reply,
 ) {
 	a, err := o.Decode(encoded)
 	if err != nil {
 		return "", nil, execution.Reply{Code: execution.BadRequest}
 	}
-	if o.Dialect {
+	if execution.IsRedis(o) {
 		return "", nil, redisRules{s.of(encoded), ctx, new(uint64)}.do(o.Value(a))
 	}
 	switch q := o.Value(a).(type) {
@@ -204,7 +209,7 @@ func (s *Store) do(ctx *statemachine.Context, o *execution.Operation, encoded []
 
 // Do does the operation that has this argument to what its name stands for. It returns what that is
 // afterwards, and the answer.
-func Do(was Thing, argument any, ctx *statemachine.Context) (now Thing, reply execution.Reply) {
+func Do(was Thing, argument any, ctx *Context) (now Thing, reply execution.Reply) {
 	switch argument.(type) {
 	case native.PutKey, native.GetKey, native.DeleteKey, native.IncrKey:
 		return doTo[*Key](was, func(k *Key) (*Key, execution.Reply) { return k.Do(argument, ctx) })
@@ -298,7 +303,10 @@ func (s *Store) WithoutGuard(command []byte) []byte {
 // Traits implements Machine.
 func (s *Store) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		MustWait: s.MustWait, Due: s.Due, Expire: s.Expire, Dated: true, Raised: s.Raised,
-		Bilingual: true, WithoutGuard: s.WithoutGuard,
+		MustWait: s.MustWait, Raised: s.Raised, UsesScriptLimits: true,
+		Expiry: statemachine.Expiry{Due: s.Due, Expire: s.Expire, UsesWallClock: true},
+		Deduplication: statemachine.Deduplication{
+			IgnoredBits: execution.RedisBit, WithoutGuard: s.WithoutGuard,
+		},
 	}
 }

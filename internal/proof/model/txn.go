@@ -4,14 +4,13 @@ import (
 	"bytes"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // txn does a transaction, and puts everything back if a step of it cannot be done.
-func (s *Store) txn(ctx *statemachine.Context, c native.Txn) execution.Reply {
+func (s *Store) txn(ctx *Context, c native.Txn) execution.Reply {
 	reply := execution.TxnReply{Held: true}
 	for _, condition := range c.If {
 		reply.Held = reply.Held && holds(s.things.At(ctx.Index, condition.Name), condition)

@@ -25,21 +25,21 @@ func (j *jobs) MustWait(c []byte) bool {
 
 func jobsWait(c []byte) bool { return len(c) == 2 && (c[0] == 't' || c[0] == 'p') }
 
-func (j *jobs) Apply(ctx *statemachine.Context, c []byte) []byte {
+func (j *jobs) Apply(ctx *statemachine.Context, c []byte) statemachine.Outcome {
 	if c[0] == 'a' {
 		j.Added[c[1]] += 1 + int(ctx.Op%3)
-		return nil
+		return statemachine.Outcome{}
 	}
-	job := j.Query(ctx, c)
+	job := j.Query(ctx, c).Reply
 	j.Taken[c[1]]++
-	return job
+	return statemachine.Outcome{Reply: job}
 }
 
-func (j *jobs) Query(_ *statemachine.Context, c []byte) []byte {
+func (j *jobs) Query(_ *statemachine.Context, c []byte) statemachine.Outcome {
 	if len(c) != 2 || j.MustWait(c) { // a node that lists the members reads with an empty query
-		return []byte("none")
+		return statemachine.Outcome{Reply: []byte("none")}
 	}
-	return strconv.AppendInt([]byte{'A' + c[1]}, int64(j.Taken[c[1]]), 10)
+	return statemachine.Outcome{Reply: strconv.AppendInt([]byte{'A' + c[1]}, int64(j.Taken[c[1]]), 10)}
 }
 
 func (j *jobs) Snapshot() io.WriterTo {

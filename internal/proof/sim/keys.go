@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/logmodel"
 )
 
 // slot is a place for one write at a time, as package client has them: the next write in one has a
@@ -100,8 +99,8 @@ func (c *clients) reuse(op *operation) bool {
 	}
 	x := &c.ops[a.op]
 	if !x.identified() || x.kind != api.MachineCommand ||
-		logmodel.SameCommand(x.command, op.command) || x.freed || x.shared || x.moved || x.seq > 0 &&
-		x.outcome != api.Applied ||
+		c.world.truth.SameCommand(x.command, op.command) ||
+		x.freed || x.shared || x.moved || x.seq > 0 && x.outcome != api.Applied ||
 		x.seq == 0 && c.promised[api.RequestID{Scope: x.scope, Key: x.key}] > 0 {
 		return false
 	}

@@ -32,7 +32,7 @@ var stackModel = porcupine.Model{
 	Init: func() any { return (*model.Stack)(nil) },
 	Step: func(state, input, output any) (bool, any) {
 		o := output.(told)
-		next, reply := state.(*model.Stack).Do(input, unlimited)
+		next, reply := state.(*model.Stack).Do(input, model.NewContext(unlimited))
 		return o.unknown || sameReply(&reply, &o.reply), next
 	},
 	Equal: func(a, b any) bool {

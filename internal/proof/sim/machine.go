@@ -18,7 +18,7 @@ type machine struct {
 }
 
 // Apply implements statemachine.Machine.
-func (m *machine) Apply(ctx *statemachine.Context, cmd []byte) []byte {
+func (m *machine) Apply(ctx *statemachine.Context, cmd []byte) statemachine.Outcome {
 	m.draws.drew(ctx.Op, ctx.Rand().Uint64())
 	return m.Machine.Apply(ctx, cmd)
 }

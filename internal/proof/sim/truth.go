@@ -170,7 +170,7 @@ func (t *truth) answer(query []byte, index uint64) []byte {
 	switch {
 	case t.application == nil:
 	case index == t.Index:
-		return t.application.Query(t.Context(), query)
+		return t.application.Query(t.Context(), query).Reply
 	default:
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 
 // routeFields returns the fields of an operation's route: those of its argument, and the database.
 func routeFields(o *execution.Operation, a operation.Argument, database *uint64) []operation.Field {
-	if !o.Dialect {
+	if !execution.IsRedis(o) {
 		return a.Fields()
 	}
 	return append(a.Fields(), operation.Field{

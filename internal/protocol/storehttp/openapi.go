@@ -68,7 +68,7 @@ func signature(o *execution.Operation) openapi.Signature {
 	case !o.Read:
 		s.Body = requestBody(fields)
 		s.Problems["409"] = openapi.ResponseRef("Conflict")
-	case takesName(o) && !o.Dialect:
+	case takesName(o) && !execution.IsRedis(o):
 		s.Problems["409"] = openapi.ResponseRef("WrongType")
 	}
 	if isTransaction(o) {
@@ -104,7 +104,8 @@ func responseHeaders(o *execution.Operation) map[string]openapi.Header {
 	if o.RawIfAsked {
 		set("Vary", "Vary")
 	}
-	if o.Type == "key" && takesName(o) && !o.Frees && !o.Dialect { // a deleted key has no revision
+	// A deleted key has no revision.
+	if o.Type == "key" && takesName(o) && !o.Frees && !execution.IsRedis(o) {
 		set("ETag", "Revision")
 	}
 	return headers

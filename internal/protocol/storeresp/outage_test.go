@@ -25,7 +25,7 @@ type stallingStore struct {
 	stalled atomic.Bool // a command waits at the gate
 }
 
-func (s *stallingStore) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (s *stallingStore) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	s.stalled.Store(true)
 	s.gate.Lock()
 	defer s.gate.Unlock()

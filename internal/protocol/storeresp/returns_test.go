@@ -67,10 +67,9 @@ type refusingStore struct {
 	refuses atomic.Bool
 }
 
-func (s *refusingStore) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (s *refusingStore) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	if s.refuses.Load() && len(command) > 1<<20 && bytes.Contains(command[:64], []byte("stuck")) {
-		ctx.OverQuota = true
-		return nil
+		return statemachine.Outcome{Refusal: statemachine.OverQuota}
 	}
 	return s.Store.Apply(ctx, command)
 }

@@ -104,7 +104,7 @@ var txnScenes = []scene{
 		return f.json("POST", "/v1/txn", `{"then":[`+strings.Repeat(get+",", 16)+get+`]}`)
 	}},
 	{"results_withheld", func(s *local) {
-		s.Reply = store.New().Withheld(byte(native.KindTxn))
+		s.Reply = store.New().WithheldReply(byte(native.KindTxn))
 	}, func(f *front) answer {
 		return f.json("POST", "/v1/txn", `{"then":[{"do":"listKeys"}]}`)
 	}},

@@ -63,7 +63,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	c.Told[report.Node] = report.Hash
 	votes := map[uint64]int{}
 	var commonest uint64
-	judges := ctx.Judges()
+	judges := ctx.ComparedMembers()
 	missing := len(judges)
 	for _, node := range judges {
 		if hash, ok := c.Told[node]; ok {

@@ -37,7 +37,7 @@ func shopAt(version uint64) (*Machine, func(operation string) []byte, *statemach
 	}
 	return m, func(operation string) []byte {
 		ctx.Op++
-		return m.Apply(ctx, app.Operation(operation).Encode(new(none)))
+		return m.Apply(ctx, app.Operation(operation).Encode(new(none))).Reply
 	}, ctx
 }
 

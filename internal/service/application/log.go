@@ -29,7 +29,7 @@ type LogMachine struct {
 	Views func() *Views
 
 	results    uint64        // running hash of all commands and their results
-	savedBytes atomic.Uint64 // see statemachine.Traits.SavedBytes
+	savedBytes atomic.Uint64 // see statemachine.Quota.SavedBytes
 }
 
 // LogLoop is the user's loop over Log.Committed.
@@ -109,15 +109,17 @@ var Sync = operation.Description{
 
 // Apply passes the command to the user's loop over Log.Committed, and returns the loop's reply. The
 // loop gets a copy of the command, which it may keep.
-func (m *LogMachine) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (m *LogMachine) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	reply := m.Loop.Deliver(LogTask{Index: ctx.Index, Command: bytes.Clone(command)})
 	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
-	return reply
+	return statemachine.Outcome{Reply: reply}
 }
 
 // Query executes the Sync operation, which only waits for earlier commands. The node calls Query
 // after it has applied them, so there is nothing left to do.
-func (m *LogMachine) Query(*statemachine.Context, []byte) []byte { return nil }
+func (m *LogMachine) Query(*statemachine.Context, []byte) statemachine.Outcome {
+	return statemachine.Outcome{}
+}
 
 // Hash returns the hash of all commands and their results.
 func (m *LogMachine) Hash() uint64 { return m.results }
@@ -125,8 +127,9 @@ func (m *LogMachine) Hash() uint64 { return m.results }
 // Traits implements statemachine.Machine.
 func (m *LogMachine) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		Hash: m.Hash, Compared: true, Measure: m.Measure, SavedBytes: m.savedBytes.Load,
-		Frees: m.Frees, Run: m.Run, Lists: true,
+		Hashing: statemachine.Hashing{Hash: m.Hash, Compared: true},
+		Quota:   statemachine.Quota{Measure: m.Measure, SavedBytes: m.savedBytes.Load},
+		Frees:   m.Frees, Run: m.Run, Lists: true,
 	}
 }
 

@@ -64,18 +64,21 @@ const timerBackoff = time.Minute
 // Traits implements statemachine.Machine.
 func (m *Machine) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		Hash: m.Hash, Diverged: m.Diverged, Warnings: m.Warnings,
-		Understands: m.Understands, Lacks: m.Lacks, Foresee: m.Foresee, ForeseePrefix: panicPrefix,
-		Succeed: m.Succeed, Recognizes: m.Recognizes,
-		MustWait: m.MustWait, Due: m.Due, Expire: m.Expire,
-		Dated:   true, // the application's timer may compare dates with Context.Now
-		Measure: m.Measure, Frees: m.Frees, SetHeapTight: m.SetHeapTight, Discard: m.Discard,
+		Hashing: statemachine.Hashing{Hash: m.Hash, Diverged: m.Diverged},
+		// The application's timer may compare dates with Context.Now.
+		Expiry:  statemachine.Expiry{Due: m.Due, Expire: m.Expire, UsesWallClock: true},
+		Quota:   statemachine.Quota{Measure: m.Measure},
+		Prescan: statemachine.Prescan{Prefix: panicPrefix, Visit: m.Foresee},
+
+		MustWait: m.MustWait, Warnings: m.Warnings,
+		Understands: m.Understands, Lacks: m.Lacks, Succeed: m.Succeed, Recognizes: m.Recognizes,
+		Frees: m.Frees, SetHeapTight: m.SetHeapTight, Discard: m.Discard,
 	}
 }
 
 // Apply executes a command, then any upgrades that have become possible, then the timer. It panics,
 // which stops the node, if this node cannot stay consistent with the others.
-func (m *Machine) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (m *Machine) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	reply, ok := m.tryStep(ctx, stepCommand, command)
 	if !ok {
 		reply = m.app.panicReply(command)
@@ -89,12 +92,12 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) []byte {
 	if _, isReport := decodePanicReport(command); isReport {
 		// Do not run the timer after a panic report. If the timer always panics, each report would
 		// cause another one.
-		return reply
+		return statemachine.Outcome{Reply: reply}
 	}
 	m.updateVersion(ctx)
 	m.tryTimer(ctx)
 	m.publishStatus()
-	return reply
+	return statemachine.Outcome{Reply: reply}
 }
 
 // runStep executes one change of the state, such as a command or a timer run, and does not recover
@@ -129,7 +132,7 @@ func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply [
 	switch {
 	case isReport:
 		delete(m.prescanned, report)
-		m.fatal = m.Panics.record(report, ctx.Judges())
+		m.fatal = m.Panics.record(report, ctx.ComparedMembers())
 	case !isControl(command):
 		m.Compared.Writes++
 		reply = m.runOperation(ctx, command)
@@ -192,7 +195,11 @@ func (m *Machine) context(ctx *statemachine.Context) Context {
 func (m *Machine) version() int { return max(1, m.app.Since, m.Members.Version) }
 
 // Query executes a read operation, or one of the internal queries that command.go lists.
-func (m *Machine) Query(ctx *statemachine.Context, query []byte) []byte {
+func (m *Machine) Query(ctx *statemachine.Context, query []byte) statemachine.Outcome {
+	return statemachine.Outcome{Reply: m.answerQuery(ctx, query)}
+}
+
+func (m *Machine) answerQuery(ctx *statemachine.Context, query []byte) []byte {
 	if report, ok := decodePanicReport(query); ok {
 		return codec.AppendBool(nil, m.Panics.has(report))
 	}
@@ -236,11 +243,10 @@ func (m *Machine) MustWait(encoded []byte) (wait bool) {
 // Due returns the log time, in milliseconds, at which the timer runs next, or 0 if it is not set.
 func (m *Machine) Due() uint64 { return uint64(m.due.Milliseconds()) }
 
-// Expire runs the application's timer when it is due. Like a command, the timer run increments
-// statemachine.Context.Op.
-func (m *Machine) Expire(ctx *statemachine.Context) {
-	ctx.NextOp()
-	m.tryTimer(ctx)
+// Expire runs the application's timer when it is due. Like a command, the timer run uses an op.
+func (m *Machine) Expire(ctx *statemachine.Context) statemachine.Outcome {
+	m.tryTimer(ctx.WithOp(ctx.Op + 1))
+	return statemachine.Outcome{ExtraOps: 1}
 }
 
 // tryTimer runs the application's timer, and rolls back its changes if it panics. It does nothing

@@ -51,7 +51,8 @@ func FuzzCommand(f *testing.F) {
 		}
 		command = bytes.Clone(command)
 		ctx := &statemachine.Context{Op: 2, Members: []uint64{1}}
-		if x, y := a.Apply(ctx, command), b.Apply(ctx, command); !bytes.Equal(x, y) || len(x) == 0 {
+		x, y := a.Apply(ctx, command).Reply, b.Apply(ctx, command).Reply
+		if !bytes.Equal(x, y) || len(x) == 0 {
 			t.Fatalf("%q and %q", x, y)
 		}
 		var saved bytes.Buffer
@@ -78,11 +79,11 @@ func TestReplyWithoutJSONEncoding(t *testing.T) {
 	write(app, "mean", mean)
 	read(app, "ask", mean)
 	m, ctx := app.NewMachine(), &statemachine.Context{Op: 1}
-	reply := m.Apply(ctx, app.Operation("mean").Encode(new(float64)))
+	reply := m.Apply(ctx, app.Operation("mean").Encode(new(float64))).Reply
 	if !strings.Contains(string(reply), `"panicked"`) || len(rows(m)) > 0 {
 		t.Errorf("0/0 returns %s, and leaves %v", reply, rows(m))
 	}
-	reply = m.Query(ctx, app.Operation("ask").Encode(new(float64)))
+	reply = m.Query(ctx, app.Operation("ask").Encode(new(float64))).Reply
 	if !strings.Contains(string(reply), "the result of ask cannot be sent") {
 		t.Errorf("a read of 0/0 returns %s", reply)
 	}
@@ -140,7 +141,7 @@ func TestReplyBytesAreStable(t *testing.T) {
 		{nil, `{"Status":400,"Code":"bad_command","Title":"The operation cannot be read","Detail":"` +
 			codec.ErrMalformed.Error() + `"}`},
 	} {
-		got := app.NewMachine().Apply(&statemachine.Context{Op: 1}, c.command)
+		got := app.NewMachine().Apply(&statemachine.Context{Op: 1}, c.command).Reply
 		if string(got) != "\x01"+c.want {
 			t.Errorf("got %s, want %s", got, c.want)
 		}

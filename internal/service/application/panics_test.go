@@ -64,7 +64,7 @@ func (h *history) step(n *replayer) {
 	if due := n.Due(); due > 0 && due <= e.at.LogTime {
 		before := e.at
 		before.Op -= 2 // Expire takes the next op number
-		n.Expire(&before)
+		before.Op += n.Expire(&before).ExtraOps
 	}
 	n.Apply(&e.at, e.command)
 	n.applied++
@@ -168,7 +168,7 @@ func TestPanicInReadOrReady(t *testing.T) {
 		t.Error("a call must block if ready returns false, and must not if ready panics")
 	}
 	for _, reply := range [][]byte{
-		m.Query(ctx, query.Encode(&[]string{})), m.Apply(ctx, take.Encode(&[]string{})),
+		m.Query(ctx, query.Encode(&[]string{})).Reply, m.Apply(ctx, take.Encode(&[]string{})).Reply,
 	} {
 		if !strings.Contains(string(reply), `"panicked"`) {
 			t.Errorf("%s", reply)

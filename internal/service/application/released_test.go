@@ -70,7 +70,7 @@ func replay(commands [][]byte) (m *application.Machine, replies []string) {
 		n := uint64(i + 1)
 		replies = append(replies, string(m.Apply(&statemachine.Context{
 			Index: n, Op: n, LogTime: 1000 * n, Now: 1_800_000_000_000 + 1000*n, Members: []uint64{1},
-		}, command)))
+		}, command).Reply))
 	}
 	return m, replies
 }

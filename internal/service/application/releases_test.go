@@ -27,7 +27,7 @@ func newRollout(t *testing.T) *rollout {
 	o := r.next.Operation("new")
 	admit := r.m.instance.admitFunc(o)
 	r.refusal = func() string {
-		ask := func(query []byte) []byte { return r.m.Query(&r.ctx, query) }
+		ask := func(query []byte) []byte { return r.m.Query(&r.ctx, query).Reply }
 		if refused := admit(o.Encode(&pair{}), ask); refused != nil {
 			return refused.Detail
 		}
@@ -78,7 +78,7 @@ func TestRolloutIgnoresOutdatedReply(t *testing.T) {
 	r.start(r.next, 1, 2, 3)
 	o := r.next.Operation("new")
 	admit, command := r.m.instance.admitFunc(o), o.Encode(&pair{})
-	ask := func(query []byte) []byte { return r.m.Query(&r.ctx, query) }
+	ask := func(query []byte) []byte { return r.m.Query(&r.ctx, query).Reply }
 	outdated := ask(append([]byte{kindSupport}, command...))
 	r.start(r.old, 2, 3)
 	admit(command, func([]byte) []byte { return outdated })

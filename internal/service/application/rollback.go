@@ -80,7 +80,7 @@ func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []by
 	id := stepID{ctx.Op, kind, m.Members.Version}
 	start := time.Now()
 	s := step{at: positionOf(ctx), kind: kind, command: bytes.Clone(command)}
-	if m.mustSkip(id, ctx.Judges()) {
+	if m.mustSkip(id, ctx.ComparedMembers()) {
 		m.skip(s.at, id)
 		return nil, false
 	}

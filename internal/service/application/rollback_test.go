@@ -38,7 +38,7 @@ func TestRollbackOfWriteAndTimer(t *testing.T) {
 		if op%100 == 99 {
 			command, want = first.Encode(&[]string{}), `"panicked"`
 		}
-		x, y := a.Apply(ctx, command), b.Apply(ctx, command)
+		x, y := a.Apply(ctx, command).Reply, b.Apply(ctx, command).Reply
 		if !bytes.Equal(x, y) || !strings.Contains(string(x), want) {
 			t.Fatalf("op %d: %s and %s", op, x, y)
 		}

@@ -5,7 +5,7 @@ import "github.com/drystone-store/drystone/internal/core/statemachine"
 // Succeed continues the state in a restored cluster. It raises Context.Op as the cluster's op was
 // raised, so that fencing tokens made from it stay above those of the old cluster. It also drops
 // what the old members reported, because the new ones may have their IDs and other releases.
-func (m *Machine) Succeed(ctx *statemachine.Context) {
+func (m *Machine) Succeed(ctx *statemachine.Context) []statemachine.Offer {
 	if m.fatal = m.checkSince(); m.fatal != nil { // it needs the old members' releases
 		panic(m.fatal)
 	}
@@ -15,6 +15,7 @@ func (m *Machine) Succeed(ctx *statemachine.Context) {
 	m.undo = undoLog{} // a rollback must not go back to before this
 	m.instance.epoch.Add(1)
 	m.publishStatus()
+	return nil
 }
 
 // Recognizes reports whether a command is one that this application could have written.

@@ -57,8 +57,9 @@ func (m *Machine) Open(dir disk.Dir, cluster, incarnation string) (err error) {
 }
 
 // Apply passes a command to the loop, unless the application has applied it before this start.
-func (m *Machine) Apply(ctx *statemachine.Context, command []byte) (reply []byte) {
+func (m *Machine) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	m.begin()
+	var reply []byte
 	if ctx.Op > m.at.op {
 		m.replayed = nil
 		reply = m.deliver(ctx, bytes.Clone(command))
@@ -70,7 +71,7 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) (reply []byte
 	}
 	m.applied = ctx.Op
 	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
-	return reply
+	return statemachine.Outcome{Reply: reply}
 }
 
 func (m *Machine) deliver(ctx *statemachine.Context, command []byte) []byte {
@@ -124,11 +125,11 @@ func (m *Machine) store(task application.LogTask) {
 }
 
 // Query executes the Sync operation, after which the program may read its state.
-func (m *Machine) Query(*statemachine.Context, []byte) []byte {
+func (m *Machine) Query(*statemachine.Context, []byte) statemachine.Outcome {
 	if !m.begun {
 		m.Run(m.begin)
 	}
-	return nil
+	return statemachine.Outcome{}
 }
 
 // Hash returns the hash of all commands and their results.
@@ -137,7 +138,8 @@ func (m *Machine) Hash() uint64 { return m.results }
 // Traits implements statemachine.Machine.
 func (m *Machine) Traits() statemachine.Traits {
 	return statemachine.Traits{
-		Hash: m.Hash, Compared: true, Frees: m.Frees, Run: m.Run, Lists: true, External: m,
+		Hashing: statemachine.Hashing{Hash: m.Hash, Compared: true},
+		Frees:   m.Frees, Run: m.Run, Lists: true, External: m,
 	}
 }
 

@@ -117,7 +117,7 @@ func TestPowerCuts(t *testing.T) {
 			})
 			for i := saved; i < commands; i++ {
 				op := 2 * uint64(i+1) // others are no commands
-				if reply := m.Apply(&statemachine.Context{Op: op}, log[i:i+1]); !bytes.Equal(reply,
+				if reply := m.Apply(&statemachine.Context{Op: op}, log[i:i+1]).Reply; !bytes.Equal(reply,
 					replyTo(log[:i+1])) {
 					t.Fatalf("seed %d: command %d has a wrong reply", seed, i)
 				}

@@ -4,6 +4,7 @@ package execution
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -21,6 +22,9 @@ type Execution struct {
 	Strings     codec.Strings // for names and members on their way to the keyspace, which copies them
 	Interpreter any           // of scripts; nil until one runs
 	Stopwatch   Stopwatch
+
+	// LongReply replaces the reply to a transaction whose results are too long for one piece.
+	LongReply *api.Rope
 }
 
 // Operation is the declaration of one of the store's operations.
@@ -32,8 +36,15 @@ type Set = operation.Set[Execution, Reply]
 // Decoder decodes the arguments of one Set. Clone a name from it before you store it.
 type Decoder = operation.Decoder[Execution, Reply]
 
+// RedisBit is set in the first byte of an encoded operation that follows the rules of Redis.
+// Deduplication ignores it, so a write over one protocol can be retried over the other.
+const RedisBit = 0x80
+
+// IsRedis reports whether an operation follows the rules of Redis.
+func IsRedis(o *Operation) bool { return o.Kind&RedisBit != 0 }
+
 // KindOf returns the Reply.Kind of an operation, which is the same for both protocols.
-func KindOf(o *Operation) Kind { return Kind(o.Kind &^ statemachine.DialectBit) }
+func KindOf(o *Operation) Kind { return Kind(o.Kind &^ RedisBit) }
 
 // Begin prepares for a command or a query.
 func (x *Execution) Begin(ctx *statemachine.Context) {
@@ -46,6 +57,7 @@ func (x *Execution) Begin(ctx *statemachine.Context) {
 func (x *Execution) End() {
 	x.Values.Reset()
 	x.StepReplies.Reset()
+	x.LongReply = nil
 }
 
 // Missing returns the code for a name under which an operation does not find its type: WrongType if

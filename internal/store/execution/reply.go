@@ -6,12 +6,11 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 // Kind identifies an operation, and is the first byte of its encoding, apart from
-// statemachine.DialectBit. The encoding of a kind never changes, because logs store it: a new
+// RedisBit. The encoding of a kind never changes, because logs store it: a new
 // format needs a new kind.
 type Kind uint8
 
@@ -349,7 +348,7 @@ func DecodeReply(encoded []byte) (Reply, error) {
 		d.Fail(err)
 	}
 	// Equal replies have equal encodings.
-	if fields != r.has() || r.Kind >= statemachine.DialectBit || r.Code >= nextCode {
+	if fields != r.has() || r.Kind >= RedisBit || r.Code >= nextCode {
 		d.Fail(codec.ErrMalformed)
 	}
 	if err := d.End(); err != nil {

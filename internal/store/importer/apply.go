@@ -204,7 +204,7 @@ func (p *part) storeItems(x *execution.Execution, ctx *statemachine.Context, nam
 		} else if i.delayMs > 0 {
 			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.LogClock, x.Now+i.delayMs, i.job)
 		} else {
-			x.ImportItem(ctx, l, value, i.deliveries, i.job)
+			x.ImportItem(l, value, i.deliveries, i.job)
 			x.Offer(name, 1)
 		}
 	}

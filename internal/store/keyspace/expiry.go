@@ -100,11 +100,11 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 // Each takes an op. Delayed items come last. What passes the bounds is left to later entries.
 func (e *Editor) Expire(ctx *statemachine.Context) {
 	if e.Begin(ctx); ctx.Version < api.BoundedSince {
-		e.expireAll(ctx)
+		e.expireAll()
 		return
 	}
 	for n := 0; n < MaxExpired && e.Cost < maxExpiryCost && e.selectOverdue(); n++ {
-		e.Op = ctx.NextOp()
+		e.Op++
 		e.expireFirst()
 	}
 	e.Select(0)
@@ -150,7 +150,7 @@ func (e *Editor) vacate(name string) {
 
 // expireAll is Expire before cluster version 4, which has no bound. Keys come in the order of their
 // ends, and then leases, the one that was given out last first: so its item is put behind no other.
-func (e *Editor) expireAll(ctx *statemachine.Context) {
+func (e *Editor) expireAll() {
 	var keys, leases []string
 	for due := range e.due.All() {
 		if at, of, name := splitDue(due); at > e.Now {
@@ -162,7 +162,7 @@ func (e *Editor) expireAll(ctx *statemachine.Context) {
 		}
 	}
 	for _, name := range keys {
-		e.Op = ctx.NextOp()
+		e.Op++
 		e.vacate(name)
 	}
 	slices.SortFunc(leases, func(a, b string) int {
@@ -171,7 +171,7 @@ func (e *Editor) expireAll(ctx *statemachine.Context) {
 		return cmp.Or(cmp.Compare(second, first), cmp.Compare(a, b))
 	})
 	for _, name := range leases {
-		e.Op = ctx.NextOp()
+		e.Op++
 		e.endLease(name)
 	}
 }

@@ -193,7 +193,7 @@ func (e *Editor) takeDelayed(d *delays, clock Clock, at Schedule) Item {
 }
 
 // PushLater delays copies of values until a clock is past at, and then pushes them onto an end.
-// Each gets an ID from ctx.
+// Each gets an ID from NewID.
 func (e *Editor) PushLater(
 	ctx *statemachine.Context, l *List, end End, values [][]byte, clock Clock, at uint64,
 ) {
@@ -202,7 +202,7 @@ func (e *Editor) PushLater(
 	e.stacks.editDelays(l, func() {
 		item := &Delayed{Clock: clock, history: history{end: end}}
 		for _, value := range values {
-			item.Schedule, item.Value = Schedule{at, ctx.NewID()}, value
+			item.Schedule, item.Value = Schedule{at, e.NewID()}, value
 			e.addDelayed(l.delays, item)
 		}
 	})

@@ -38,7 +38,8 @@ func (c *stacks) moveTimers(name string, from, to timers) {
 }
 
 // setCalendar notes the Unix time of log time 0. While there are delayed items, Expire runs at each
-// correction of it (statemachine.Traits.Dated). Without them it is not used, and may be outdated.
+// correction of it (statemachine.Expiry.UsesWallClock). Without them it is not used, and may be
+// outdated.
 func (c *stacks) setCalendar(ctx *statemachine.Context) {
 	c.calendar = ctx.Now - min(ctx.Now, ctx.LogTime)
 }
@@ -83,7 +84,8 @@ func (e *Editor) deliverDue(ctx *statemachine.Context) {
 	if e.stacks.setCalendar(ctx); !e.Expired(e.stacks.nextDelivery()) {
 		return
 	}
-	e.Op, e.Cost = ctx.NextOp(), 0
+	e.Op++
+	e.Cost = 0
 	for left := MaxDelivered; e.Expired(e.stacks.nextDelivery()); {
 		names := e.dueStacks()
 		count, cost := max(1, left/len(names)), maxExpiryCost/len(names)

@@ -6,13 +6,11 @@ import (
 )
 
 // ImportItem puts a copy of an item below all others of a list that Change has returned. A dead
-// letter, or an item that has failed, gets a job ID from ctx.
-func (e *Editor) ImportItem(
-	ctx *statemachine.Context, l *List, value []byte, deliveries uint64, job Job,
-) {
+// letter, or an item that has failed, gets a job ID from NewID.
+func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64, job Job) {
 	isDead := l.isDead() && !l.Transient() && e.Database() == 0
 	if e.Version >= api.QueuesSince && (isDead || job != Job{}) {
-		job.ID = ctx.NewID()
+		job.ID = e.NewID()
 	}
 	if deliveries == 0 {
 		e.Put(l, Bottom, string(value), job)
@@ -26,14 +24,14 @@ func (e *Editor) ImportItem(
 }
 
 // ImportDelayed adds a copy of a delayed item to a list that Change has returned. It is due
-// when the clock is past at, and gets an ID from ctx.
+// when the clock is past at, and gets an ID from NewID.
 func (e *Editor) ImportDelayed(
 	ctx *statemachine.Context, l *List, value []byte, deliveries uint64, end End, clock Clock,
 	at uint64, job Job,
 ) {
 	e.stacks.setCalendar(ctx)
 	item := &Delayed{
-		clock, Schedule{at, ctx.NewID()}, value, job,
+		clock, Schedule{at, e.NewID()}, value, job,
 		history{deliveries, end, l.gapAt(end)}, deliveries > 0,
 	}
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })

@@ -76,7 +76,7 @@ func push(x *Execution, ctx *statemachine.Context, c Push) Reply {
 	k = x.MarkNative(k)
 	if clock, at := c.schedule(ctx); at > 0 && len(c.Values) > 0 {
 		r := Reply{Created: !found, Size: k.Size(), Delayed: uint64(len(c.Values))}
-		r.FirstID = ctx.Op + ctx.ExtraOps + 1
+		r.FirstID = ctx.Op + x.ExtraOps + 1
 		x.PushLater(ctx, k, c.End, c.Values, clock, at)
 		return r
 	}

@@ -78,8 +78,8 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	}
 	k = x.Change(x.MarkNative(k))
 	id := ctx.Op
-	if ctx.ExtraOps > 0 { // an earlier step has given out higher IDs
-		id = ctx.NewID()
+	if x.ExtraOps > 0 { // an earlier step has given out higher IDs
+		id = x.NewID()
 	}
 	lease := c.lease(x, k, id)
 	return Reply{

@@ -82,7 +82,7 @@ func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
 				return Reply{Page: p}
 			}
 			k = x.Change(x.MarkNative(k))
-			id := ctx.NewID()
+			id := x.NewID()
 			lease := c.Each.lease(x, k, id)
 			p.Rows = append(p.Rows, execution.Row{
 				Name: name, Number: id, Value: lease.Value, Deliveries: lease.Deliveries,

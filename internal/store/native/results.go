@@ -38,10 +38,10 @@ func (t *results) add(do string, r Reply) {
 }
 
 // reply returns the reply to the transaction, after its last step.
-func (t *results) reply(ctx *statemachine.Context) Reply {
+func (t *results) reply(x *Execution) Reply {
 	if t.rope == nil {
 		return Reply{Txn: &t.TxnReply}
 	}
-	ctx.LongReply = t.rope.Rope()
+	x.LongReply = t.rope.Rope()
 	return Reply{Code: execution.ResultsWithheld}
 }

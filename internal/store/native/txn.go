@@ -94,7 +94,7 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 		}
 		t.add(step.Do, r)
 	}
-	return t.reply(ctx)
+	return t.reply(x)
 }
 
 // doStep does one operation. None is a transaction.

@@ -22,29 +22,29 @@ const (
 // Routed has the operations that have an HTTP route and no command. With them the page shows every
 // type in every database, as Redis clients see it.
 var Routed = since(api.DatabasesSince,
-	operation.Read(byte(kindListObjects)|statemachine.DialectBit, listObjects,
-		ListObjects{native.ListStacks{Limit: PageRows}}, operation.Description{
-			Name: "listObjects", Route: "GET /v1/objects", Type: "key", Dialect: true,
+	operation.Read(byte(kindListObjects)|execution.RedisBit, listObjects,
+		ListObjects{native.ListStacks{Limit: PageRows}}, withRedisTraits(operation.Description{
+			Name: "listObjects", Route: "GET /v1/objects", Type: "key",
 			Summary: "List the names of all types in a Redis database",
 			Doc200:  "One page, sorted bytewise by name.",
 			Reply:   []string{"objects", "databases", "next"},
-		}),
-	operation.Read(byte(kindReadObject)|statemachine.DialectBit, readObject,
-		ReadObject{Limit: PageRows}, operation.Description{
-			Name: "readObject", Route: "GET /v1/objects/{name}", Type: "key", Dialect: true,
+		})),
+	operation.Read(byte(kindReadObject)|execution.RedisBit, readObject,
+		ReadObject{Limit: PageRows}, withRedisTraits(operation.Description{
+			Name: "readObject", Route: "GET /v1/objects/{name}", Type: "key",
 			Summary: "Preview the content of a name of any type",
 			Doc200:  "Its type, its size and one page of its members.",
 			Reply:   []string{"type", "size", "members"},
-		}),
-	operation.Write(byte(kindDeleteObject)|statemachine.DialectBit, deleteObject,
-		DeleteObject{}, operation.Description{
-			Name: "deleteObject", Route: "DELETE /v1/objects/{name}", Type: "key", Dialect: true,
+		})),
+	operation.Write(byte(kindDeleteObject)|execution.RedisBit, deleteObject,
+		DeleteObject{}, withRedisTraits(operation.Description{
+			Name: "deleteObject", Route: "DELETE /v1/objects/{name}", Type: "key",
 			Summary:     "Delete a name of any type but a decision",
 			Doc200:      "The name was deleted.",
 			Reply:       []string{"deleted"},
 			LookupReply: []string{"deleted", "index"},
 			Frees:       true,
-		}),
+		})),
 )
 
 // Bounds of ListObjects and ReadObject.

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 const (
@@ -80,7 +78,7 @@ func TestShrunkObjectsFreeTheirMemory(t *testing.T) {
 				end`, objects, members, c.add, members-left, c.remove), []byte(prefix)); got != "_" {
 					t.Fatal(got)
 				}
-				x.SendOffers(&statemachine.Context{}, false)
+				x.AppendOffers(nil, false)
 				var m runtime.MemStats
 				runtime.GC()
 				runtime.ReadMemStats(&m)

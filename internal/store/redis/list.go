@@ -191,10 +191,10 @@ func probe(of keyspace.Type) func([]string) ([]byte, func([]byte) bool) {
 func probeNames(of keyspace.Type, names []string) (query []byte, ready func(reply []byte) bool) {
 	var q ReadExec
 	for _, name := range names {
-		kind := []byte{byte(kindDescribe) | statemachine.DialectBit}
+		kind := []byte{byte(kindDescribe) | execution.RedisBit}
 		q.Steps = append(q.Steps, codec.Encode(kind, &Describe{name}))
 	}
-	query = codec.Encode([]byte{byte(kindReadExec) | statemachine.DialectBit}, &q)
+	query = codec.Encode([]byte{byte(kindReadExec) | execution.RedisBit}, &q)
 	return query, func(encoded []byte) bool {
 		reply, err := execution.DecodeReply(encoded)
 		for _, step := range reply.Values {

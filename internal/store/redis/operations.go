@@ -16,7 +16,7 @@ type (
 )
 
 // The kinds that only Redis has, of writes and reads. Logs store them, with
-// statemachine.DialectBit. Package native has 40 and 41.
+// execution.RedisBit. Package native has 40 and 41.
 const (
 	kindSetKey    execution.Kind = 15
 	kindSetKeys   execution.Kind = 16
@@ -48,7 +48,7 @@ const (
 // Operations declares the operations of the Redis protocol. They follow Redis's rules where those
 // differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
 //
-// Their first byte has statemachine.DialectBit. The shared ones are otherwise encoded like their
+// Their first byte has execution.RedisBit. The shared ones are otherwise encoded like their
 // counterparts in native.Operations, and have the same replies, so a retry may use either protocol.
 //
 // Each is atomic by itself: it checks everything, its limits too, before it changes anything.
@@ -87,13 +87,21 @@ type argument[In any] interface {
 
 func description(name string, traits trait) operation.Description {
 	d := operation.Description{
-		Name: name, Dialect: true, MinVersion: api.RedisSince, Reply: []string{"size", "values", "index"},
+		Name: name, MinVersion: api.RedisSince, Reply: []string{"size", "values", "index"},
 		Frees: traits&frees != 0, ReturnsValues: traits&returnsValues != 0,
 		Scripted: traits&scripted != 0,
 	}
 	if traits&adminOnly != 0 {
 		d.Role = operation.Admin
 	}
+	return withRedisTraits(d)
+}
+
+// withRedisTraits returns a description with the fields that all Redis operations share.
+func withRedisTraits(d operation.Description) operation.Description {
+	d.MayRunLong = true
+	d.Pipelined = true
+	d.IgnoredBits = execution.RedisBit
 	return d
 }
 
@@ -103,7 +111,7 @@ func declareWrite[In any, P argument[In]](
 ) *execution.Operation {
 	var zero In
 	return operation.Write[Execution, In, Reply, P](
-		byte(kind)|statemachine.DialectBit, do, zero, description(name, traits))
+		byte(kind)|execution.RedisBit, do, zero, description(name, traits))
 }
 
 func declareRead[In any, P argument[In]](
@@ -123,7 +131,7 @@ func declareWait[In any, P argument[In]](
 	d := description(name, frees|returnsValues)
 	d.Probe = probe(keyspace.Stack)
 	return operation.WriteWhen[Execution, In, Reply, P](
-		byte(kind)|statemachine.DialectBit, ready, do, zero, d)
+		byte(kind)|execution.RedisBit, ready, do, zero, d)
 }
 
 // declared is Operations. Its declaration refers to exec, which therefore cannot name it.

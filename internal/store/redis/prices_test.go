@@ -51,7 +51,7 @@ func (s *testStore) do(request any) Reply {
 	s.x.Begin(&s.ctx)
 	r := s.execute(request)
 	s.x.Commit()
-	s.x.SendOffers(&statemachine.Context{}, false)
+	s.x.AppendOffers(nil, false)
 	return r
 }
 

@@ -5,8 +5,6 @@ import (
 	"reflect"
 	"runtime"
 	"testing"
-
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // These tests are not parallel, because some read the allocations of the whole process.
@@ -73,7 +71,7 @@ func TestStoredDataPinsNoChunk(t *testing.T) {
 			end`, writes, command, reads)); got != "_" {
 				t.Fatalf("%s: %s", command, got)
 			}
-			x.SendOffers(&statemachine.Context{}, false)
+			x.AppendOffers(nil, false)
 			defer runtime.KeepAlive(x)
 			return heap() - before
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -32,7 +31,7 @@ var streamOperations = since(api.TypesSince,
 func declareReadStreams() *execution.Operation {
 	d := description("readStreams", 0)
 	d.Read, d.Empty, d.WaitClass = true, foundNoEntries, keyspace.Stream.WaitClass()
-	kind := byte(kindReadStreams) | statemachine.DialectBit
+	kind := byte(kindReadStreams) | execution.RedisBit
 	return operation.WriteWhen(kind, canReadStreams, readStreams, ReadStreams{}, d)
 }
 

@@ -67,7 +67,7 @@ func (t things) delivered(name string, s *model.Stack, by, version uint64) (all 
 			return !x.Returns && x.At == d.At && x.ID+1 == d.ID
 		})) {
 			next := maps.Clone(t)
-			next[name] = s.Deliver(&statemachine.Context{Version: version}, name, d.ID)
+			next[name] = s.Deliver(model.NewContext(&statemachine.Context{Version: version}), name, d.ID)
 			all = append(all, next)
 		}
 	}

@@ -71,9 +71,9 @@ func (t things) step(r *request) (ok bool, next things) {
 	s, ctx := model.StoreOf(maps.All(t)), r.context
 	var encoded []byte
 	if r.op.Writes() {
-		encoded = s.Apply(&ctx, r.encoded)
+		encoded = s.Apply(&ctx, r.encoded).Reply
 	} else {
-		encoded = s.Query(&ctx, r.encoded)
+		encoded = s.Query(&ctx, r.encoded).Reply
 	}
 	next = maps.Collect(s.All(ctx.Index))
 	if next.removeJitter(t, r); r.answer == nil {

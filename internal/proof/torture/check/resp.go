@@ -57,7 +57,7 @@ func (t things) stepRESP(r *request) (ok bool, next things) {
 	if !held {
 		encoded = encodeRESP(r.op, false)
 	}
-	replies := decoded(s.Apply(&ctx, encoded)).Values
+	replies := decoded(s.Apply(&ctx, encoded).Reply).Values
 	next = maps.Collect(s.All(ctx.Index))
 	if last, _ := t[pipelineOf(r.op)].(position); r.op.Position > 0 && r.op.CallNs >= last.call {
 		next[pipelineOf(r.op)] = position{r.op.CallNs, r.op.Position}
@@ -86,7 +86,8 @@ func (t things) stepRESP(r *request) (ok bool, next things) {
 
 func conditionsHold(s *model.Store, r *request) bool {
 	ctx, conditions := r.context, history.Args{If: r.op.Args.If}
-	return conditions.If == nil || decoded(s.Apply(&ctx, encode(history.Txn, &conditions))).Txn.Held
+	return conditions.If == nil ||
+		decoded(s.Apply(&ctx, encode(history.Txn, &conditions)).Reply).Txn.Held
 }
 
 // position is the last command of a client's latest pipeline that has taken effect.

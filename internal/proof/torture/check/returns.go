@@ -59,7 +59,7 @@ func (u *undelivered) putBack(t things, ctx statemachine.Context) things {
 	if u.items != nil {
 		next := maps.Clone(t)
 		s, _ := t[u.from].(*model.Stack)
-		next[u.from] = s.Unpop(&ctx, u.from, u.items)
+		next[u.from] = s.Unpop(model.NewContext(&ctx), u.from, u.items)
 		return next
 	}
 	if !u.sorted {

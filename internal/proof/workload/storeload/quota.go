@@ -16,27 +16,28 @@ type sizedStore struct {
 	counter *store.Store
 }
 
-func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) []byte {
+func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	counted := *ctx
 	s.AtQuota = ctx.Settings.AtQuota(s.counter.BytesAt(ctx.Version))
 	if ctx.Trial { // a node gives every trial an allowance, so that the store can undo it
 		counted.Allowance = math.MaxInt32
 	}
-	if s.counter.Apply(&counted, command); counted.OverQuota {
-		ctx.OverQuota, ctx.Steps = true, counted.Steps
-		return nil
+	outcome := s.counter.Apply(&counted, command)
+	if outcome.Refusal == statemachine.OverQuota {
+		return statemachine.Outcome{Refusal: statemachine.OverQuota, Steps: outcome.Steps}
 	}
 	return s.Store.Apply(ctx, command)
 }
 
-func (s sizedStore) Expire(ctx *statemachine.Context) {
-	s.counter.Expire(new(*ctx))
-	s.Store.Expire(ctx)
+func (s sizedStore) Expire(ctx *statemachine.Context) statemachine.Outcome {
+	s.counter.Expire(ctx)
+	return s.Store.Expire(ctx)
 }
 
 func (s sizedStore) Traits() statemachine.Traits {
 	t := s.Store.Traits()
-	t.Expire, t.Bytes, t.ExemptByKind = s.Expire, s.counter.BytesAt, s.counter.ExemptByKind
+	t.Expiry.Expire = s.Expire
+	t.Quota = s.counter.Traits().Quota
 	t.Raised = func(ctx *statemachine.Context, from uint64) {
 		s.counter.Traits().Raised(ctx, from)
 		s.Raised(ctx, from)

@@ -85,7 +85,7 @@ func (*Store) Awaited(command []byte) api.Wait {
 }
 
 func (s *Store) Answer(index uint64, query []byte) []byte {
-	reply := s.Model.Query(s.log.ContextAt(index), query)
+	reply := s.Model.Query(s.log.ContextAt(index), query).Reply
 	s.markRows(reply)
 	return reply
 }

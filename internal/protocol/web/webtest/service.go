@@ -231,11 +231,12 @@ func (s *Service) read(q []byte, o api.ReadOptions) api.ReadResult {
 	if o.MinIndex > s.Index {
 		return api.ReadResult{Code: api.CodeNoLeader}
 	}
-	reply, ok := s.state.AnswerWithin(o.Kind, q, o.MaxReply)
+	outcome := s.state.AnswerWithin(o.Kind, q, o.MaxReply)
+	reply := outcome.Reply
 	switch {
 	case o.Kind == api.MachineQuery && s.Reply != nil:
 		reply = s.Reply
-	case !ok:
+	case outcome.Refusal != statemachine.NotRefused:
 		return api.ReadResult{Code: api.CodeLargeReply}
 	case o.Kind == api.RequestQuery:
 		if f, err := api.DecodeFate(reply); s.Pending && err == nil && f.State == api.FateAbsent {
@@ -244,7 +245,7 @@ func (s *Service) read(q []byte, o api.ReadOptions) api.ReadResult {
 	}
 	result := api.ReadResult{
 		Reply: reply, Index: s.Index, Op: s.state.Point().Op, Term: 3, StaleMs: 7,
-		View: s.state.TakeView(),
+		View: outcome.View,
 	}
 	if o.Timed && o.Consistency == api.Linearizable {
 		result.LogTime = s.ReadTime
