@@ -29,5 +29,5 @@ func (a *App[S]) Main() {
 			return a.runWorkers(ctx, n, instance)
 		},
 	}
-	os.Exit(program.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(command.Run(&program, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

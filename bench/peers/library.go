@@ -48,7 +48,7 @@ func runIfNode() {
 			Machine: func(*slog.Logger) statemachine.Machine { return store.New() },
 			API:     storeapi.Application, Routes: storehttp.Routes, RESP: storeresp.New,
 		}
-		os.Exit(app.Run(args, os.Stdin, os.Stdout, os.Stderr))
+		os.Exit(command.Run(&app, args, os.Stdin, os.Stdout, os.Stderr))
 	}
 }
 

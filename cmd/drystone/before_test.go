@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -162,7 +163,7 @@ func runOffline(t *testing.T, wantStatus int, args ...string) (stdout, stderr st
 	t.Helper()
 	t.Setenv("GOGC", "100") // otherwise a replay would slow down the later tests
 	var out, errs strings.Builder
-	if status := app.Run(args, strings.NewReader(""), &out, &errs); status != wantStatus {
+	if status := command.Run(app, args, strings.NewReader(""), &out, &errs); status != wantStatus {
 		t.Fatalf("%q exits with %d: %s", args, status, &errs)
 	}
 	return out.String(), errs.String()

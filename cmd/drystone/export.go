@@ -95,7 +95,7 @@ func withExport(
 			"Give a backup to read. To export the cluster to a file, use `drystone export > %s`.\n"+
 				"To select names, use --prefix or --name.", words.ShellPath(args[0]))
 	}
-	view, err := g.ViewSource(c, args[0])
+	view, err := command.ViewSource(g, c, args[0])
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/drystone-store/drystone/internal/command"
 )
 
 // Values go through a pipe and come out as they were, also with newlines in them. The shell can ask
@@ -26,7 +28,7 @@ func TestStreamsOfValues(t *testing.T) {
 	} {
 		var out, errs bytes.Buffer
 		args := strings.Split(c.command, " ")
-		if app.Run(args, strings.NewReader(c.stdin), &out, &errs) != 0 {
+		if command.Run(app, args, strings.NewReader(c.stdin), &out, &errs) != 0 {
 			out = errs
 		}
 		if out.String() != c.stdout {
@@ -38,14 +40,14 @@ func TestStreamsOfValues(t *testing.T) {
 // A text on standard input means the same, however an editor has saved it.
 func TestTextsAsSaved(t *testing.T) {
 	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
-	run := func(command, stdin, want string) {
+	run := func(line, stdin, want string) {
 		t.Helper()
 		var out, errs bytes.Buffer
-		if app.Run(strings.Fields(command), strings.NewReader(stdin), &out, &errs) != 0 {
+		if command.Run(app, strings.Fields(line), strings.NewReader(stdin), &out, &errs) != 0 {
 			out = errs
 		}
 		if !strings.HasPrefix(out.String(), want) {
-			t.Errorf("%s < %q: %q, not %q", command, stdin, out.String(), want)
+			t.Errorf("%s < %q: %q, not %q", line, stdin, out.String(), want)
 		}
 	}
 	in16 := func(order binary.AppendByteOrder, text string) string {

@@ -65,7 +65,7 @@ these commands, from Go, or with any Redis client.`,
 	},
 }
 
-func main() { os.Exit(app.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
+func main() { os.Exit(command.Run(app, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 
 // commands returns the store's own commands; package command adds the shared ones.
 func commands(g *command.Globals) (all []*cobra.Command) {

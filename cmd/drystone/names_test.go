@@ -20,7 +20,7 @@ func TestAnyNameFromTheCommandLine(t *testing.T) {
 	t.Setenv("DRYSTONE_ENDPOINTS", node.URL)
 	drystone := func(args ...string) (string, int) {
 		var out, errs bytes.Buffer
-		status := app.Run(args, strings.NewReader(""), &out, &errs)
+		status := command.Run(app, args, strings.NewReader(""), &out, &errs)
 		return out.String() + errs.String(), status
 	}
 	names := map[string]string{

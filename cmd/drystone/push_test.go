@@ -42,8 +42,8 @@ func TestTooLargeFromStandardInput(t *testing.T) {
 	pipe := &endless{}
 	var out, errs bytes.Buffer
 	for size, status := range map[string]int{
-		"more than 100 bytes": app.Run([]string{"push", "s", "-"}, pipe, &out, &errs),
-		"1099511627776 bytes": app.Run([]string{"--json", "push", "s", "-"}, file, &out, &errs),
+		"more than 100 bytes": command.Run(app, []string{"push", "s", "-"}, pipe, &out, &errs),
+		"1099511627776 bytes": command.Run(app, []string{"--json", "push", "s", "-"}, file, &out, &errs),
 	} {
 		if status != command.ExitFailed || !strings.Contains(errs.String(), "too large: "+size+
 			", and max_value_bytes is 100") {
@@ -53,7 +53,7 @@ func TestTooLargeFromStandardInput(t *testing.T) {
 	if pipe.read > 1<<20 || !strings.Contains(errs.String(), `{"code":"value_too_large",`) {
 		t.Errorf("%d bytes were read; %s", pipe.read, errs.String())
 	}
-	status := app.Run([]string{"push", "s", "-"}, strings.NewReader("fits"), &out, &errs)
+	status := command.Run(app, []string{"push", "s", "-"}, strings.NewReader("fits"), &out, &errs)
 	if status != command.ExitOK {
 		t.Errorf("exit %d, %s", status, errs.String())
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/command"
 )
 
 // TestCommandReference checks that the manual's reference has the commands and flags of this tree.
@@ -21,7 +23,7 @@ func TestCommandReference(t *testing.T) {
 		t.Fatalf("%s lacks the line %s", path, marker)
 	}
 	var want, stderr strings.Builder
-	if status := app.Run([]string{"__manual", "--markdown"}, nil, &want, &stderr); status != 0 {
+	if status := command.Run(app, []string{"__manual", "--markdown"}, nil, &want, &stderr); status != 0 {
 		t.Fatalf("exit status %d: %s", status, &stderr)
 	}
 	if *update {

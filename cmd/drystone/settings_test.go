@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/command"
 )
 
 // The setting that makes room for replies can be changed when there is none.
@@ -18,7 +20,7 @@ func TestSettingsInAFullTable(t *testing.T) {
 		{"settings set max-requests-bytes 1MiB", true}, {"push jobs 1", true},
 	} {
 		var said bytes.Buffer
-		if status := app.Run(strings.Fields(c.command), nil, &said, &said); (status == 0) != c.done {
+		if status := command.Run(app, strings.Fields(c.command), nil, &said, &said); (status == 0) != c.done {
 			t.Errorf("%s: exit status %d: %s", c.command, status, said.String())
 		}
 	}

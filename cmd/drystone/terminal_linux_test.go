@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -51,7 +52,7 @@ func openTerminal(t *testing.T) (screen, tty *os.File) {
 func onTerminal(t *testing.T, args ...string) string {
 	t.Helper()
 	screen, tty := openTerminal(t)
-	app.Run(args, strings.NewReader(""), tty, tty)
+	command.Run(app, args, strings.NewReader(""), tty, tty)
 	tty.Close()
 	shown, _ := io.ReadAll(screen) // it ends with EIO
 	return strings.ReplaceAll(string(shown), "\r\n", "\n")
@@ -90,7 +91,7 @@ func TestTerminalGetsNoControls(t *testing.T) {
 		t.Errorf("a value of two lines is shown as %q", shown)
 	}
 	var piped bytes.Buffer
-	app.Run([]string{"kv", "list"}, nil, &piped, &piped)
+	command.Run(app, []string{"kv", "list"}, nil, &piped, &piped)
 	if want := "k" + evil + "\ntwo\nlines\n"; piped.String() != want {
 		t.Errorf("a pipe gets %q, want %q", piped.String(), want)
 	}

@@ -16,7 +16,7 @@ import (
 
 // advise returns the steps that fix the cluster's problems, or "" if it has none. command is the
 // command line up to the subcommand. dev is true for the dev cluster of the current directory.
-func (o *clusterView) advise(command string, dev bool) string {
+func (o *ClusterView) advise(command string, dev bool) string {
 	var unreachable, quarantined []uint64
 	var full, stalled, loading []string
 	for _, n := range o.Nodes {
@@ -66,7 +66,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 				"steps to recover.")
 		}
 		if o.missing > 0 {
-			steps = append(steps, "If too many data directories are lost for good, "+recoverSteps())
+			steps = append(steps, "If too many data directories are lost for good, "+RecoverSteps())
 		}
 	case o.Verdict == "no_leader" && len(full)+len(stalled)+len(quarantined)+len(loading) == 0:
 		steps = append(steps, "An election may be in progress: check again in a moment. If there is "+
@@ -90,7 +90,7 @@ func (o *clusterView) advise(command string, dev bool) string {
 
 // unreachableError returns the error for a cluster in which no node responded, with each node's
 // cause. explicit is true if the user gave the endpoints.
-func (o *clusterView) unreachableError(explicit bool) error {
+func (o *ClusterView) unreachableError(explicit bool) error {
 	var causes []string
 	for _, n := range o.Nodes {
 		if n.Error == httpclient.ErrUnauthenticated.Error() {
@@ -131,19 +131,19 @@ func adviseRestart(unreachable []uint64, missing int, dev bool) string {
 	}
 	var commands []string
 	for _, id := range unreachable {
-		commands = append(commands, fmt.Sprintf("`%s dev start %d`", program(), id))
+		commands = append(commands, fmt.Sprintf("`%s dev start %d`", Program(), id))
 	}
-	return "Run " + words.List(commands) + "." + enough + " If a node exits again, `" + program() +
+	return "Run " + words.List(commands) + "." + enough + " If a node exits again, `" + Program() +
 		" dev status` shows why."
 }
 
 // isDev reports whether all nodes belong to the dev cluster of the current directory.
-func (o *clusterView) isDev(a *App) bool {
-	r, err := dev.ReadLayout(a.dir())
+func (o *ClusterView) isDev(a *App) bool {
+	r, err := dev.ReadLayout(a.DevProgram().DefaultDir())
 	if err != nil || r == nil || r.PID == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+	return !slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 		return !slices.ContainsFunc(r.Nodes, func(s dev.NodeSpec) bool { return s.HTTP == n.HTTP })
 	})
 }
@@ -151,24 +151,24 @@ func (o *clusterView) isDev(a *App) bool {
 // fullyHealthy reports whether status --check succeeds: the verdict is ok, any warning is only
 // advisory, and no node is still joining or a learner. It is strict because a rolling restart stops
 // the next node as soon as the check passes. It ignores non-voters.
-func (o *clusterView) fullyHealthy() bool {
-	isUrgent := func(n nodeView) bool {
+func (o *ClusterView) fullyHealthy() bool {
+	isUrgent := func(n NodeView) bool {
 		return !n.NonVoter && n.Status != nil && n.Status.Warning != "" && !n.Status.WarningAdvisory
 	}
 	if o.Verdict != "ok" || o.bestStatus() == nil || slices.ContainsFunc(o.Nodes, isUrgent) {
 		return false
 	}
-	if slices.ContainsFunc(o.Nodes, nodeView.isOutsider) {
+	if slices.ContainsFunc(o.Nodes, NodeView.isOutsider) {
 		return false
 	}
-	hasLearner := slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+	hasLearner := slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 		return n.Learner && !n.NonVoter
 	})
 	return !hasLearner && len(o.Expected) == 0 && !o.expectedUnknown
 }
 
 // printWarnings prints each different warning once. It names the nodes, unless all have it.
-func (o *clusterView) printWarnings(w io.Writer) {
+func (o *ClusterView) printWarnings(w io.Writer) {
 	var warnings []string
 	nodes, answered := map[string][]uint64{}, 0
 	for _, n := range o.Nodes {

@@ -5,16 +5,16 @@
 package command
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
-	"runtime/debug"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/dev"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -68,49 +68,13 @@ type App struct {
 // Engines are the consensus engines that --engine chooses from; the first is the default.
 type Engines = nodeconfig.Engines
 
-// withDefaults returns a copy of a with the version, the examples and Shows filled in.
-func (a App) withDefaults() *App {
-	if a.Version == "" {
-		a.Version = "dev"
-		if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") {
-			a.Version = info.Main.Version
-		}
-	}
-	server.CheckApplication(a.API)
-	var write, read *operationCommand // the first operation of each kind
-	for _, call := range a.API.Operations {
-		o := describeCommand(*call)
-		switch {
-		case !o.Read:
-			write = cmp.Or(write, o)
-			continue
-		case a.Shows == "" && o.inputIsOptional():
-			a.Shows = "/v1/" + o.Name
-		}
-		read = cmp.Or(read, o)
-	}
-	if write != nil {
-		a.Example += "  " + write.example(a.Name) + "\n"
-		a.Try = append(a.Try, [2]string{write.Name, "curl -d " + words.Shell(string(write.in.Example())) +
-			" URL/v1/" + write.Name})
-	}
-	if read != nil {
-		a.Example += "  " + read.example(a.Name) + "\n"
-		a.Try = append(a.Try, [2]string{read.Name, read.example(a.Name)})
-	}
-	return &a
-}
+// IsService reports whether the application was declared with package drystone.
+func (a *App) IsService() bool { return a.API.IsService() }
 
-// isService reports whether the application was declared with package drystone.
-func (a *App) isService() bool { return a.API.IsService() }
-
-// env returns the name of the environment variable for a flag, such as DRYSTONE_LOG_LEVEL.
-func (a *App) env(setting string) string {
+// Env returns the name of the environment variable for a flag, such as DRYSTONE_LOG_LEVEL.
+func (a *App) Env(setting string) string {
 	return strings.ToUpper(strings.ReplaceAll(a.Name+"_"+setting, "-", "_"))
 }
-
-// dir returns the default directory of the dev cluster.
-func (a *App) dir() string { return a.devProgram().DefaultDir() }
 
 func (a *App) port() int {
 	if a.Port == 0 {
@@ -119,12 +83,13 @@ func (a *App) port() int {
 	return a.Port
 }
 
-func (a *App) engines() Engines {
+// EngineChoices returns Engines, or the native engine if there are none.
+func (a *App) EngineChoices() Engines {
 	return a.Engines.OrNative()
 }
 
-// newInput returns the settings of a node, with their flags declared in fs.
-func (a *App) newInput(fs *pflag.FlagSet) *nodeconfig.Input {
+// NodeFlags returns the settings of a node, with their flags declared in fs.
+func (a *App) NodeFlags(fs *pflag.FlagSet) *nodeconfig.Input {
 	in := &nodeconfig.Input{Program: nodeconfig.Program{
 		Name: a.Name, Version: a.Version, API: a.API, Engines: a.Engines, DefaultPort: a.port(),
 		HasRESP: a.RESP != nil, Queues: a.Queues,
@@ -133,7 +98,33 @@ func (a *App) newInput(fs *pflag.FlagSet) *nodeconfig.Input {
 	return in
 }
 
-// named replaces "drystone" with the application's name in the commands that text mentions.
-func (a *App) named(text string) string {
+// Rebrand replaces "drystone" with the application's name in the commands that text mentions.
+func (a *App) Rebrand(text string) string {
 	return words.OfProgram(a.Name, text, a.API.OperationNames()...)
+}
+
+// StopTimeout is how long a graceful stop waits for the requests in progress.
+const StopTimeout = 10 * time.Second
+
+// DevProgram returns the description of the application that package dev needs.
+func (a *App) DevProgram() dev.Program {
+	return dev.Program{
+		Name: a.Name, BasePort: a.port() - 1, StopTimeout: StopTimeout, Examples: a.Try,
+		RESP: a.RESP != nil, ContainerDir: a.containerDevDir(),
+	}
+}
+
+// Pipelines takes apart the commands that hold several independent steps.
+type Pipelines struct {
+	Steps    func(command []byte) [][]byte          // nil for another command
+	Cut      func(command []byte, steps int) []byte // keeps the first steps
+	Executed func(reply []byte) int                 // how many steps ran; the node resends the others
+}
+
+// DescribeSettings rewrites the usage of settings that have another meaning for a service.
+func (a *App) DescribeSettings(flags *pflag.FlagSet) {
+	if a.IsService() {
+		flags.Lookup("max-value-bytes").Usage = "cluster setting: limits an operation's input to 6 " +
+			"times this size plus 64 KiB"
+	}
 }

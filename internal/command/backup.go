@@ -39,11 +39,11 @@ replaced only then; a symbolic link is followed, and stays. The backup is not en
 --timeout limits the wait for a node to start the backup, and not the transfer.
 To back up every write as it happens, see drystone serve --backup-to.`,
 		Example: strings.ReplaceAll(`  NAME backup today.backup
-  NAME backup - | gzip > today.backup.gz`, "NAME", g.app.Name),
+  NAME backup - | gzip > today.backup.gz`, "NAME", g.App.Name),
 		Args: ExactArgs("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			g.warnOfEmptyVariables(c)
-			ctx, stop := interruptible()
+			g.WarnOfEmptyVariables(c)
+			ctx, stop := Interruptible()
 			defer stop()
 			credentials, err := g.Credentials()
 			if err != nil {
@@ -111,7 +111,7 @@ func (d *download) run(ctx context.Context) error {
 		}{d.path, h.Origin, h.Position, d.written})
 	}
 	d.command.PrintErrf("saved cluster %s up to %s to %s (%s)\n", h.Cluster,
-		formatPosition(h.Position), d.destination(), formatSize(uint64(d.written)))
+		formatPosition(h.Position), d.destination(), words.Size(uint64(d.written)))
 	return nil
 }
 
@@ -136,7 +136,7 @@ func (d *download) open() (closeOut func(), err error) {
 		d.out = d.command.OutOrStdout()
 	case missing == nil && info.IsDir() || strings.HasSuffix(d.path, "/"):
 		return nil, Errorf("%s is a directory", d.path).WithNext("Give the name of a file, such as %s.",
-			words.ShellPath(filepath.Join(d.path, d.app.Name+".backup")))
+			words.ShellPath(filepath.Join(d.path, d.App.Name+".backup")))
 	case missing == nil && !info.Mode().IsRegular():
 		var stream *os.File
 		stream, err = os.OpenFile(d.path, os.O_WRONLY, 0)
@@ -220,7 +220,7 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 				failure = e // a node's own error says more than that another is down
 			}
 			if d.isPermanent(e) || d.file == nil && d.written > 0 {
-				return h, d.callFailure(e)
+				return h, d.CallFailure(e)
 			}
 			if d.written > 0 {
 				if err := d.createFile(); err != nil {
@@ -231,7 +231,7 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 		// A node whose state has failed may have copied its database, and would do so again.
 		if time.Until(deadline) < backupBackoff || failure.Status == http.StatusNotFound ||
 			failure.Status == http.StatusInternalServerError {
-			return backup.Header{}, d.callFailure(failure)
+			return backup.Header{}, d.CallFailure(failure)
 		}
 		select {
 		case <-time.After(backupBackoff):
@@ -243,7 +243,7 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 // isPermanent reports whether neither a retry nor another node can help. A node of an older release
 // responds with 404, so that is not permanent.
 func (d *download) isPermanent(e *client.Error) bool {
-	return d.adviseTLS(e) != "" || e.Status/100 == 4 && e.Status != http.StatusNotFound &&
+	return d.AdviseTLS(e) != "" || e.Status/100 == 4 && e.Status != http.StatusNotFound &&
 		e.Status != http.StatusTooManyRequests
 }
 
@@ -275,14 +275,14 @@ func (d *download) fetchFrom(ctx context.Context, node string) (backup.Header, *
 	damage, damaged := errors.AsType[*backup.DamageError](err)
 	if damaged && damage.Failed {
 		e := backupError(node, string(gateway.CodeInternal), "The backup from %s failed after %s: %s",
-			node, formatSize(uint64(d.written)), damage.Detail)
+			node, words.Size(uint64(d.written)), damage.Detail)
 		e.Status, e.Next = http.StatusInternalServerError, "Fix that, or use another node."
 		return h, e
 	} else if damaged {
 		cause = err.Error()
 	}
 	e := backupError(node, client.CodeNoAnswer, "The backup from %s failed after %s: %s", node,
-		formatSize(uint64(d.written)), cause)
+		words.Size(uint64(d.written)), cause)
 	if errors.Is(err, backup.ErrNewerFormat) {
 		e.Next = "Use the release that the node runs."
 	}

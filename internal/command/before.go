@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node/backup"
@@ -42,23 +41,6 @@ func parseBefore(text string) (cutoff, error) {
 	return cutoff{Before: backup.Before{Time: t}}, err
 }
 
-// ParseTime parses the value of a flag that takes a time with a zone. If the flag has other forms,
-// otherForms names them for the error, and ends with "or ".
-func ParseTime(flag, text, otherForms string) (time.Time, error) {
-	if t, ok := jsonvalue.ParseTime(text, nil); ok {
-		return t, nil
-	}
-	f := Usagef("invalid --%s %s: must be %sa date and time with a zone (RFC 3339), such as "+
-		"2030-01-31T09:00Z or '2030-01-31 09:00:00 +0100'", flag, words.Shell(text), otherForms)
-	if local, ok := jsonvalue.ParseTime(text, time.Local); ok {
-		f.Next = fmt.Sprintf("The time needs a zone. In this machine's zone it is %s.",
-			local.Format(time.RFC3339Nano))
-	} else if t, ok := jsonvalue.ParseTime(time.Now().Format("2006-01-02 ")+text, time.Local); ok {
-		f.Next = fmt.Sprintf("The time needs a date. Today it is %s.", t.Format(time.RFC3339Nano))
-	}
-	return time.Time{}, f
-}
-
 // selectBefore returns the part of a source before a cutoff, and may add to r.warnings.
 func (r *restoration) selectBefore(source *backup.Source, at cutoff) (*backup.Selection, error) {
 	selection, err := source.Select(at.Before)
@@ -87,7 +69,7 @@ func (r *restoration) selectBefore(source *backup.Source, at cutoff) (*backup.Se
 // extend adds to a selection the part of the next entry that precedes one of its writes. The later
 // requests are removed with their identities, so a restored cluster executes their retries.
 func (r *restoration) extend(selection *backup.Selection, e *backup.Entry, number int) error {
-	writes := r.app.writesOf(selection.Service, e)
+	writes := writesOf(r.App, selection.Service, e)
 	if number >= len(writes) {
 		return Errorf("%s has no write %s: entry %d has %s", r.source, r.before, e.Index,
 			words.Plural(len(writes), "write")).
@@ -97,7 +79,7 @@ func (r *restoration) extend(selection *backup.Selection, e *backup.Entry, numbe
 	kept := requests[:w.request]
 	if writes[number-1].request == w.request && !e.IsSkipped(w.request) {
 		pipeline := requests[w.request]
-		kept = append(kept, statemachine.Shorten(pipeline, r.app.Pipelines.Cut(pipeline.Command, w.step)))
+		kept = append(kept, statemachine.Shorten(pipeline, r.App.Pipelines.Cut(pipeline.Command, w.step)))
 	}
 	selection.Extend(e, kept, len(writes)-number)
 	return nil
@@ -106,8 +88,8 @@ func (r *restoration) extend(selection *backup.Selection, e *backup.Entry, numbe
 // warnOfSharedTime lists the writes of the entry that a time has selected, if it has several.
 func (r *restoration) warnOfSharedTime(source *backup.Source, e *backup.Entry) {
 	const maxListed = 1000
-	lister := writeLister{app: r.app, source: source, warnings: &r.warnings}
-	if len(r.app.writesOf(source.Service, e)) < 2 { // saves a replay
+	lister := writeLister{app: r.App, source: source, warnings: &r.warnings}
+	if len(writesOf(r.App, source.Service, e)) < 2 { // saves a replay
 		return
 	}
 	writes := lister.executed(e)

@@ -31,14 +31,14 @@ func TestRetryCommand(t *testing.T) {
 		"drystone --key K --endpoints --key pop s":   {"--endpoints", "--key", "pop", "s"},
 		"drystone --json --key K push s v":           {"--json", "--key", "K", "push", "s", "v"},
 	} {
-		root := newRoot(&Globals{app: app})
+		root := newRoot(&Globals{App: app})
 		leaf, _, err := root.Find(args)
 		if err != nil {
 			t.Fatal(err)
 		}
 		leaf.InheritedFlags() // parsing does this, too
 		l := commandLineOf(leaf, append([]string{"drystone"}, args...))
-		command, with := l.retryCommand("K", false, app.env("token"))
+		command, with := l.retryCommand("K", false, app.Env("token"))
 		if command+with != want {
 			t.Errorf("%q is resolved by %s%s, want %s", args, command, with, want)
 		}
@@ -53,7 +53,7 @@ func TestRetryCommand(t *testing.T) {
 func TestFenceCommand(t *testing.T) {
 	defer func(name string) { os.Args[0] = name }(os.Args[0])
 	os.Args[0] = "drystone"
-	g := &Globals{app: app}
+	g := &Globals{App: app}
 	for id, want := range map[string]string{
 		"K": "drystone request --fence K", "-x": "drystone request --fence -- -x",
 		"it's": `drystone request --fence 'it'\''s'`,
@@ -62,7 +62,7 @@ func TestFenceCommand(t *testing.T) {
 			t.Errorf("%s is resolved by %s, want %s", id, got, want)
 		}
 	}
-	g.endpoints = []string{"http://a:1", "http://b:2"}
+	g.Endpoints = []string{"http://a:1", "http://b:2"}
 	if got := g.fenceCommand("K"); got !=
 		"drystone --endpoints http://a:1,http://b:2 request --fence K" {
 		t.Error(got)
@@ -78,7 +78,7 @@ func TestOutcomeExitStatus(t *testing.T) {
 		client.OutcomeAbsent: ExitNothing,
 	} {
 		for _, inJSON := range []bool{false, true} {
-			err := (&Globals{app: app, JSON: inJSON}).outcomeError("K", outcome, 10*time.Minute)
+			err := (&Globals{App: app, JSON: inJSON}).outcomeError("K", outcome, 10*time.Minute)
 			var f *Failure
 			switch {
 			case want == ExitOK && err == nil:
@@ -97,7 +97,7 @@ func TestFenceOfAnOldKey(t *testing.T) {
 		"1.2.3":    "request 1.2.3 was not applied, and never will be",
 		"1/2":      "request 1/2 was not applied, and never will be",
 	} {
-		err := (&Globals{app: app}).outcomeError(id, client.OutcomeFenced, 10*time.Minute)
+		err := (&Globals{App: app}).outcomeError(id, client.OutcomeFenced, 10*time.Minute)
 		if err == nil || err.Error() != want {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -112,10 +112,10 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 			RequestID: "K", RetrySafe: true, RepeatWithin: 599 * time.Second,
 		}
 	}
-	g := &Globals{app: app, key: "K", keyed: true}
+	g := &Globals{App: app, key: "K", keyed: true}
 	g.cmdline.args = []string{"drystone", "push"}
 	var f *Failure
-	if !errors.As(g.callFailure(unknown()), &f) || f.Status != ExitUnknown ||
+	if !errors.As(g.CallFailure(unknown()), &f) || f.Status != ExitUnknown ||
 		!strings.Contains(f.Text, "outcome of request K is unknown") ||
 		!strings.Contains(f.Next, "within 9 minutes") ||
 		!strings.Contains(f.Next, "--key K ") || !strings.Contains(f.Next, "request --fence K") {
@@ -123,21 +123,21 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 	}
 	g.JSON = true
 	var body struct{ Next, Outcome, RequestID string }
-	if errors.As(g.callFailure(unknown()), &f); json.Unmarshal([]byte(f.JSON), &body) != nil ||
+	if errors.As(g.CallFailure(unknown()), &f); json.Unmarshal([]byte(f.JSON), &body) != nil ||
 		body.Outcome != "unknown" || !strings.Contains(body.Next, "request --fence K") ||
 		!strings.Contains(f.JSON, `"request_id":"K"`) {
 		t.Errorf("%s", f.JSON)
 	}
 	// Once the cluster may have forgotten the key, no command is printed that would execute it again.
-	g = &Globals{app: app, key: "K", keyed: true}
+	g = &Globals{App: app, key: "K", keyed: true}
 	late := &client.Error{
 		Outcome: client.OutcomeUnknown, Detail: "No answer came.", RequestID: "K", Next: "Look first.",
 	}
-	if errors.As(g.callFailure(late), &f); f.Status != ExitUnknown || f.Next != late.Next {
+	if errors.As(g.CallFailure(late), &f); f.Status != ExitUnknown || f.Next != late.Next {
 		t.Errorf("%+v", f)
 	}
-	g = &Globals{app: app, queriedID: "K"}
-	if errors.As(g.callFailure(unknown()), &f); f.Status != ExitUnknown ||
+	g = &Globals{App: app, queriedID: "K"}
+	if errors.As(g.CallFailure(unknown()), &f); f.Status != ExitUnknown ||
 		strings.Contains(f.Next, "--key") || !strings.Contains(f.Next, "request --fence K") {
 		t.Errorf("%+v", f)
 	}
@@ -147,32 +147,32 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 func TestNoClusterHere(t *testing.T) {
 	t.Chdir(t.TempDir())
 	refused := func(g *Globals, code string) string {
-		return g.callFailure(&client.Error{
+		return g.CallFailure(&client.Error{
 			Code: code, Detail: "Nothing listens there.", Outcome: client.OutcomeNotApplied,
 		}).Error()
 	}
 	here := "no dev cluster is running in this directory; Nothing listens there"
 	for _, code := range []string{client.CodeUnreachable, "not_found"} {
-		if got := refused(&Globals{app: app}, code); got != here {
+		if got := refused(&Globals{App: app}, code); got != here {
 			t.Errorf("%s: %s", code, got)
 		}
 	}
-	for _, g := range []*Globals{{app: app, endpoints: []string{"http://a:1"}}, {app: app}} {
+	for _, g := range []*Globals{{App: app, Endpoints: []string{"http://a:1"}}, {App: app}} {
 		code := client.CodeUnreachable
-		if g.endpoints == nil {
+		if g.Endpoints == nil {
 			code = client.CodeNoAnswer
 		}
 		if got := refused(g, code); got != "Nothing listens there" {
-			t.Errorf("%q, %s: %s", g.endpoints, code, got)
+			t.Errorf("%q, %s: %s", g.Endpoints, code, got)
 		}
 	}
-	if err := os.Mkdir(app.dir(), 0o700); err != nil {
+	if err := os.Mkdir(app.DevProgram().DefaultDir(), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := (&dev.Layout{}).Write(app.dir()); err != nil {
+	if err := (&dev.Layout{}).Write(app.DevProgram().DefaultDir()); err != nil {
 		t.Fatal(err)
 	}
-	got := refused(&Globals{app: app}, client.CodeUnreachable)
+	got := refused(&Globals{App: app}, client.CodeUnreachable)
 	if !strings.Contains(got, "is down; ") {
 		t.Error(got)
 	}
@@ -203,10 +203,10 @@ func TestCancelledWaitNeedsNewKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	g := &Globals{app: app, key: "K"}
+	g := &Globals{App: app, key: "K"}
 	_, err = cl.Pop(ctx, "jobs", client.PopOptions{WriteOptions: g.Write(), Wait: time.Minute})
 	var f *Failure
-	if !errors.As(g.callFailure(err), &f) || f.Status != ExitFailed ||
+	if !errors.As(g.CallFailure(err), &f) || f.Status != ExitFailed ||
 		!strings.Contains(f.Next, "use a new --key") {
 		t.Errorf("%v: %+v", err, f)
 	}

@@ -37,14 +37,14 @@ machine, and start every node with --certs DIR.`,
   drystone serve --certs certs
   drystone --ca certs/ca.pem --token "$(cat admin.token)" status`,
 		Args: ExactArgs("DIR"),
-		RunE: func(c *cobra.Command, args []string) error { return g.initCerts(c, args[0]) },
+		RunE: func(c *cobra.Command, args []string) error { return initCerts(g, c, args[0]) },
 	})
 	return c
 }
 
 // initCerts fills a certificate directory and prints its token. After a failure, also one to print
 // the token, it removes the files that it has created, so that the command can be run again.
-func (g *Globals) initCerts(c *cobra.Command, dir string) (err error) {
+func initCerts(g *Globals, c *cobra.Command, dir string) (err error) {
 	if err := makeEmptyDir(dir); err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (g *Globals) initCerts(c *cobra.Command, dir string) (err error) {
 			"Clients need --ca %s and a token in --token or %s.\n"+
 			"To rotate the CA of a cluster that has one, follow the steps in "+
 			"drystone's docs/operate/tls.md instead.\n",
-			words.ShellPath(dir), words.ShellPath(dir), words.ShellPath(ca), g.app.env("token"))
+			words.ShellPath(dir), words.ShellPath(dir), words.ShellPath(ca), g.App.Env("token"))
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func makeEmptyDir(dir string) error {
 			"was not changed. For a new CA, choose a new or empty directory.\nIf the admin token is "+
 			"lost, as when the shell has just emptied its file, create another one, and\ncopy the "+
 			"tokens file to every node:\n  %s token add admin --role admin --tokens %s > admin.token",
-			program(), words.ShellPath(filepath.Join(dir, certs.TokensFile)))
+			Program(), words.ShellPath(filepath.Join(dir, certs.TokensFile)))
 	case len(entries) > 0:
 		return Errorf("%s is not empty: it contains %s", dir, words.Quote(entries[0].Name())).
 			WithNext("Nothing was changed. Choose a new or empty directory.")

@@ -14,8 +14,8 @@ import (
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// clientOptions returns the options for every client that the command line creates.
-func clientOptions(
+// ClientOptions returns the options for every client that the command line creates.
+func ClientOptions(
 	endpoints []string, c httpclient.Credentials, timeout time.Duration,
 ) client.Options {
 	return client.Options{
@@ -29,7 +29,7 @@ func (g *Globals) newClient(timeout time.Duration) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := clientOptions(g.Servers(), credentials, timeout)
+	options := ClientOptions(g.Servers(), credentials, timeout)
 	options.KeepReplies = true
 	cl, err := client.New(options)
 	if err != nil {
@@ -38,10 +38,10 @@ func (g *Globals) newClient(timeout time.Duration) (*client.Client, error) {
 	return cl, nil
 }
 
-// describeProxy reports the proxy for the first of the nodes that is reached through one, and how
+// DescribeProxy reports the proxy for the first of the nodes that is reached through one, and how
 // to bypass it for all of them. It returns "" if no proxy applies. A machine-wide proxy variable
 // is rarely meant for a cluster.
-func describeProxy(nodes []string) (hint, next string) {
+func DescribeProxy(nodes []string) (hint, next string) {
 	var hosts []string
 	for _, node := range nodes {
 		r, err := http.NewRequest(http.MethodGet, node, nil)
@@ -89,11 +89,11 @@ func (g *Globals) addProxyHint(e *client.Error, f *Failure) {
 	if e.Endpoint != "" {
 		endpoints = []string{e.Endpoint}
 	}
-	hint, _ := describeProxy(endpoints)
+	hint, _ := DescribeProxy(endpoints)
 	if hint == "" {
 		return
 	}
-	_, next := describeProxy(slices.Concat(endpoints, g.Servers()))
+	_, next := DescribeProxy(slices.Concat(endpoints, g.Servers()))
 	f.Text = strings.TrimSuffix(f.Text, ".") + "; " + hint
 	e.Detail = strings.TrimSuffix(e.Detail, ".") + "; " + hint + "."
 	f.Next = strings.TrimPrefix(f.Next+"\n"+next, "\n")

@@ -11,7 +11,7 @@ import (
 
 // compareNodes returns the warnings that this command derives from the nodes' statuses.
 // They do not fail status --check.
-func (o *clusterView) compareNodes() []string {
+func (o *ClusterView) compareNodes() []string {
 	warnings := []string{o.tokensWarning(), o.oldClusterWarning()}
 	warnings = append(warnings, o.nonVoterWarnings()...)
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
@@ -19,7 +19,7 @@ func (o *clusterView) compareNodes() []string {
 
 // tokensWarning returns a warning if the nodes have different tokens in force. Only an admin gets
 // the digests. If one node sends a digest, a node that sends none or rejects the token differs too.
-func (o *clusterView) tokensWarning() string {
+func (o *ClusterView) tokensWarning() string {
 	var kinds []string
 	nodes, isAdmin := map[string][]uint64{}, false
 	for _, n := range o.Nodes {
@@ -51,7 +51,7 @@ func (o *clusterView) tokensWarning() string {
 // oldClusterWarning returns a warning if a node with restored data waits for nodes that still run
 // in another cluster. Only its reason shows this; see members.CheckOrigin. The operator may have
 // meant to fix one node, or to restore the cluster, so the way that loses no write comes first.
-func (o *clusterView) oldClusterWarning() string {
+func (o *ClusterView) oldClusterWarning() string {
 	var restored []uint64
 	var commands []string
 	for _, n := range o.Nodes {
@@ -74,7 +74,7 @@ func (o *clusterView) oldClusterWarning() string {
 
 // diverged describes two nodes, other than non-voters, whose states differ. It returns "" if there
 // are none.
-func (o *clusterView) diverged() string {
+func (o *ClusterView) diverged() string {
 	for i, a := range o.Nodes {
 		for _, b := range o.Nodes[i+1:] {
 			if difference := compareStates(a, b); difference != "" && !a.NonVoter && !b.NonVoter {
@@ -87,7 +87,7 @@ func (o *clusterView) diverged() string {
 
 // compareStates describes two nodes with the same applied index but different state hashes, and
 // otherwise returns "".
-func compareStates(a, b nodeView) string {
+func compareStates(a, b NodeView) string {
 	if a.Status == nil || b.Status == nil || a.Status.Applied != b.Status.Applied ||
 		a.Status.StateHash == b.Status.StateHash || a.Status.Applied == 0 {
 		return ""

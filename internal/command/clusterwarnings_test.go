@@ -11,28 +11,28 @@ import (
 )
 
 func TestTokensWarning(t *testing.T) {
-	node := func(id uint64, role, digest string) nodeView {
+	node := func(id uint64, role, digest string) NodeView {
 		n := upVoter(id, role, api.HealthOK, 9, "aa")
 		n.Status.TokensDigest = digest
 		return n
 	}
 	leader := node(1, "leader", "d1")
-	rejects := nodeView{ID: 2, Voter: true, Reported: true}
+	rejects := NodeView{ID: 2, Voter: true, Reported: true}
 	hidden := rejects
 	rejects.Error = httpclient.ErrUnauthenticated.Error()
 	for _, c := range []struct {
 		want  string
-		nodes []nodeView
+		nodes []NodeView
 	}{
-		{"", []nodeView{leader, node(2, "follower", "d1")}},
-		{"", []nodeView{leader, hidden}},
-		{"", []nodeView{node(1, "leader", ""), node(2, "follower", "")}},
+		{"", []NodeView{leader, node(2, "follower", "d1")}},
+		{"", []NodeView{leader, hidden}},
+		{"", []NodeView{node(1, "leader", ""), node(2, "follower", "")}},
 		{"(nodes 1 and 3: digest d1; node 2: digest d2)",
-			[]nodeView{leader, node(2, "follower", "d2"), node(3, "follower", "d1")}},
-		{"node 2: no tokens file", []nodeView{leader, node(2, "follower", "")}},
-		{"node 2: your token is unknown", []nodeView{leader, rejects}},
+			[]NodeView{leader, node(2, "follower", "d2"), node(3, "follower", "d1")}},
+		{"node 2: no tokens file", []NodeView{leader, node(2, "follower", "")}},
+		{"node 2: your token is unknown", []NodeView{leader, rejects}},
 	} {
-		o := &clusterView{Nodes: c.nodes}
+		o := &ClusterView{Nodes: c.nodes}
 		o.judge()
 		o.Warnings = o.compareNodes()
 		var out strings.Builder
@@ -57,8 +57,8 @@ func TestOldClusterWarning(t *testing.T) {
 			t.Errorf("the reason is %q", restored.Status.Reason)
 		}
 		leader := upVoter(2, "leader", api.HealthOK, 9, "aa")
-		for _, other := range []nodeView{leader, downVoter(2)} {
-			o := &clusterView{Nodes: []nodeView{restored, other}}
+		for _, other := range []NodeView{leader, downVoter(2)} {
+			o := &ClusterView{Nodes: []NodeView{restored, other}}
 			o.judge()
 			got, next := o.oldClusterWarning(), o.advise("drystone", false)
 			if !strings.Contains(got, "will be lost") || next != "" {

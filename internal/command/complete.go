@@ -20,26 +20,26 @@ import (
 
 // Cobra's completion scripts pass the command line and the candidates through eval, so they would
 // execute a command embedded in a key's name. For bash, zsh and fish we ship our own scripts, which
-// call candidatesCommand. Cobra's hidden __complete command still serves PowerShell and scripts
+// call CandidatesCommand. Cobra's hidden __complete command still serves PowerShell and scripts
 // saved from older releases, but offers them only names that need no quoting.
 
 //go:embed completion
 var completionScripts embed.FS
 
-// candidatesCommand is the hidden command that the scripts call: see printCandidates.
-const candidatesCommand = "__candidates"
+// CandidatesCommand is the hidden command that the scripts call: see PrintCandidates.
+const CandidatesCommand = "__candidates"
 
 // completionTimeout is how long the tab key waits for a cluster.
 const completionTimeout = time.Second
 
-// completion is the state of one run of candidatesCommand.
+// completion is the state of one run of CandidatesCommand.
 type completion struct {
 	afterDashes bool     // the word follows --, so it may begin with a dash
 	names       []string // kept apart from cobra's output, which trims spaces
 }
 
-// addCompletion adds the help and completion commands. Set the root command's output first.
-func addCompletion(root *cobra.Command) {
+// AddCompletion adds the help and completion commands. Set the root command's output first.
+func AddCompletion(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	family, _, _ := root.Find([]string{"completion"})
@@ -57,8 +57,8 @@ func addCompletion(root *cobra.Command) {
 		c.RunE = func(c *cobra.Command, _ []string) error {
 			text := fill.Replace(string(script))
 			if plain, _ := c.Flags().GetBool("no-descriptions"); plain {
-				text = strings.Replace(text, candidatesCommand+" "+c.Name(),
-					candidatesCommand+" "+c.Name()+"-plain", 1)
+				text = strings.Replace(text, CandidatesCommand+" "+c.Name(),
+					CandidatesCommand+" "+c.Name()+"-plain", 1)
 			}
 			_, err := io.WriteString(c.OutOrStdout(), text)
 			return err
@@ -66,7 +66,7 @@ func addCompletion(root *cobra.Command) {
 	}
 }
 
-// printCandidates prints a line that is "files" if the shell may complete file names, and then the
+// PrintCandidates prints a line that is "files" if the shell may complete file names, and then the
 // candidates for the last word, one a line. The arguments are one of
 //
 //	bash LINE WORD   the line up to the cursor, and its end that readline replaces
@@ -75,7 +75,7 @@ func addCompletion(root *cobra.Command) {
 //
 // For bash a candidate is the quoted replacement of WORD. For the others it is a whole word without
 // quotes, and may have a description after a tab, unless the shell's name ends with -plain.
-func (g *Globals) printCandidates(root *cobra.Command, args []string, w io.Writer) {
+func (g *Globals) PrintCandidates(root *cobra.Command, args []string, w io.Writer) {
 	if len(args) < 2 {
 		return
 	}

@@ -1,16 +1,22 @@
 package command
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/BurntSushi/toml"
 	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 )
 
 // source is where a setting came from. Flags win over the environment over the file.
@@ -46,36 +52,36 @@ func ofService(name, value string) bool {
 		strings.HasSuffix("_"+name, "_PORT") && serviceAddress.MatchString(value)
 }
 
-// fill completes a parsed command line from the environment, then from the TOML file that
+// fillFlags completes a parsed command line from the environment, then from the TOML file that
 // --config names. It returns where each setting came from, and variables that look like settings
 // but are none.
-func (a *App) fill(flags *pflag.FlagSet, environ []string) (
+func fillFlags(a *App, flags *pflag.FlagSet, environ []string) (
 	from sources, strange []string, err error,
 ) {
 	from = sources{}
 	env := map[string]string{}
 	for _, kv := range environ {
 		name, value, _ := strings.Cut(kv, "=")
-		if rest, ours := strings.CutPrefix(name, a.env("")); ours && !ofService(rest, value) {
+		if rest, ours := strings.CutPrefix(name, a.Env("")); ours && !ofService(rest, value) {
 			env[name] = value
 		}
 	}
-	known := map[string]bool{a.env(containerSetting): true}
+	known := map[string]bool{a.Env(ContainerSetting): true}
 	for _, setting := range clientSettings {
-		known[a.env(setting)] = true
+		known[a.Env(setting)] = true
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
-		known[a.env(f.Name)] = true
+		known[a.Env(f.Name)] = true
 		if f.Changed {
 			from[f.Name] = fromFlag
 			return
 		}
-		value := env[a.env(f.Name)]
+		value := env[a.Env(f.Name)]
 		if value == "" || err != nil { // an empty variable is one that is not set
 			return
 		}
 		if setErr := f.Value.Set(value); setErr != nil {
-			err = Usagef("%s=%q in the environment: %s", a.env(f.Name), value, formatValueError(f, setErr))
+			err = Usagef("%s=%q in the environment: %s", a.Env(f.Name), value, FormatValueError(f, setErr))
 		}
 		from[f.Name] = fromEnvironment
 	})
@@ -119,7 +125,7 @@ func fillFromFile(flags *pflag.FlagSet, from sources, path string) error {
 			continue
 		}
 		if err := setFromTOML(f.Value, keys[key]); err != nil {
-			return Usagef("%s: %s = %s: %s", path, key, value, formatValueError(f, err))
+			return Usagef("%s: %s = %s: %s", path, key, value, FormatValueError(f, err))
 		}
 		from[f.Name] = fromFile
 	}
@@ -164,26 +170,6 @@ func tomlText(v any) (string, error) {
 	return "", fmt.Errorf("must be a string, an integer, a boolean, or an array of these")
 }
 
-// formatValueError describes the values that a flag accepts, in place of the parser's error.
-func formatValueError(f *pflag.Flag, err error) string {
-	switch f.Value.Type() {
-	case "bool":
-		return "must be true or false"
-	case "duration":
-		return "must be a duration, such as 50ms, 2s or 10m"
-	case "float64":
-		return "must be a number"
-	case "uint16":
-		return "must be an integer from 0 to 65535"
-	case "uint64", "int", "int64":
-		if errors.Is(err, strconv.ErrRange) {
-			return "the number is out of range"
-		}
-		return "must be a whole number"
-	}
-	return err.Error()
-}
-
 // shown is what the status says of the flags: those given, with their values.
 func shown(fs *pflag.FlagSet, from sources) map[string]string {
 	values := map[string]string{}
@@ -193,4 +179,48 @@ func shown(fs *pflag.FlagSet, from sources) map[string]string {
 		}
 	}
 	return values
+}
+
+// defaultWarnings returns a warning for each setting of a node that was given without effect.
+func defaultWarnings(a *App, flags *pflag.FlagSet, from sources) (warnings []string) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if from[f.Name] != fromFlag && IsEmptyVariable(a.Env(f.Name)) {
+			warnings = append(warnings, EmptyVariableWarning(a.Env(f.Name)))
+		}
+		warning := nodeconfig.ZeroWarning(f)
+		switch {
+		case warning == "" || from[f.Name] == fromDefault:
+			return
+		case from[f.Name] == fromEnvironment:
+			warning = a.Env(f.Name) + " in the environment: " + warning
+		case from[f.Name] == fromFile:
+			warning = flags.Lookup("config").Value.String() + ": " + warning
+		}
+		warnings = append(warnings, warning)
+	})
+	return warnings
+}
+
+// readText reads a configuration file, and converts it to UTF-8 if it was saved as UTF-16, as
+// Windows tools do.
+func readText(path string) (string, error) {
+	raw, err := os.ReadFile(path)
+	if err != nil {
+		return "", errors.New(words.File(err))
+	}
+	if raw, err = words.ToUTF8(raw); err != nil {
+		return "", err
+	}
+	if !utf8.Valid(raw) {
+		line := 1
+		for text := range bytes.Lines(raw) {
+			if !utf8.Valid(text) {
+				break
+			}
+			line++
+		}
+		return "", fmt.Errorf("line %d is not valid UTF-8 (it may be Latin-1): save the file as UTF-8",
+			line)
+	}
+	return string(raw), nil
 }

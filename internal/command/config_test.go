@@ -3,7 +3,10 @@ package command
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
+	"unicode/utf16"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
@@ -21,11 +24,11 @@ func TestFillPrecedence(t *testing.T) {
 		t.Fatal(err)
 	}
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	app.newInput(flags)
+	app.NodeFlags(flags)
 	if err := flags.Parse([]string{"--heartbeat", "30ms", "--config", file}); err != nil {
 		t.Fatal(err)
 	}
-	from, strange, err := app.fill(flags, []string{
+	from, strange, err := fillFlags(app, flags, []string{
 		"DRYSTONE_HEARTBEAT=20ms", "DRYSTONE_ELECTION=200ms", "DRYSTONE_PORT=", "HOME=/x",
 		"DRYSTONE_ELECTON=1s", "DRYSTONE_ENDPOINTS=h:1",
 	})
@@ -60,8 +63,8 @@ func TestFillPrecedence(t *testing.T) {
 func TestServiceVariables(t *testing.T) {
 	fillFrom := func(environ ...string) (*nodeconfig.Input, []string, error) {
 		flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-		f := app.newInput(flags)
-		_, strange, err := app.fill(flags, environ)
+		f := app.NodeFlags(flags)
+		_, strange, err := fillFlags(app, flags, environ)
 		return f, strange, err
 	}
 	var environ []string
@@ -73,7 +76,7 @@ func TestServiceVariables(t *testing.T) {
 			service+"_PORT_53_UDP=udp://[fd00::7]:53", service+"_PORT_53_UDP_PROTO=udp")
 	}
 	f, strange, err := fillFrom(append(environ, "DRYSTONE_PROT=7", "DRYSTONE_HTTP_PORT=8")...)
-	if err != nil || f.Port != uint16(app.port()) {
+	if err != nil || f.Port != 12380 {
 		t.Errorf("port %d, %v", f.Port, err)
 	}
 	if diff := cmp.Diff([]string{"DRYSTONE_HTTP_PORT", "DRYSTONE_PROT"}, strange); diff != "" {
@@ -93,5 +96,61 @@ func TestTOMLArrayRepeatsAFlag(t *testing.T) {
 	err := setFromTOML(flags.Lookup("prefix").Value, []any{"a,b", ""})
 	if err != nil || !cmp.Equal(*got, []string{"a,b", ""}) {
 		t.Errorf("%q, %v", *got, err)
+	}
+}
+
+// A settings file works however an editor or a shell has saved it.
+func TestConfigFileEncodings(t *testing.T) {
+	const byteOrderMark = "\ufeff"
+	const text = "id = 7\n\n# é\nlog-level = \"WARN\"\nheartbeat = \"20 ms\"\n"
+	windows := strings.ReplaceAll(text, "\n", "\r\n")
+	wide := func(s string, low int) string {
+		var b []byte
+		for _, u := range utf16.Encode([]rune(s)) {
+			pair := [2]byte{}
+			pair[low], pair[1-low] = byte(u), byte(u>>8)
+			b = append(b, pair[:]...)
+		}
+		return string(b)
+	}
+	file := filepath.Join(t.TempDir(), "node.toml")
+	type settings struct {
+		logLevel  string
+		heartbeat time.Duration
+	}
+	given := func(saved string) (f settings, err error) {
+		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		serve := newServeCommand(&Globals{App: app})
+		RelaxFlags(serve)
+		flags := serve.LocalNonPersistentFlags()
+		if err := flags.Set("config", file); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err = fillFlags(app, flags, nil); err != nil {
+			return f, err
+		}
+		f.logLevel = flags.Lookup("log-level").Value.String()
+		f.heartbeat, err = time.ParseDuration(flags.Lookup("heartbeat").Value.String())
+		return f, err
+	}
+	for what, saved := range map[string]string{
+		"as it is": text, "lines of Windows": windows, "a mark": byteOrderMark + windows,
+		"UTF-16": wide(byteOrderMark+windows, 0), "UTF-16 without a mark": wide(text, 0),
+		"UTF-16BE": wide(byteOrderMark+text, 1), "empty lines": "\n\n" + text + "\n \n",
+	} {
+		f, err := given(saved)
+		if err != nil || f.logLevel != "WARN" || f.heartbeat != 20*time.Millisecond {
+			t.Errorf("%s: %v, %s, %v", what, err, f.logLevel, f.heartbeat)
+		}
+	}
+	for saved, want := range map[string]string{
+		strings.ReplaceAll(text, "é", "\xe9"): "line 3 is not valid UTF-8 (it may be Latin-1)",
+		"i\x00\x00\x00":                       "unsupported encoding UTF-32LE: save it as UTF-8",
+	} {
+		if _, err := given(saved); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %s", saved, err, want)
+		}
 	}
 }

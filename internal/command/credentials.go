@@ -17,29 +17,29 @@ import (
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// clientTLS holds the global flags for TLS.
-type clientTLS struct {
-	ca, cert string
+// ClientTLS holds the global flags for TLS.
+type ClientTLS struct {
+	CA, Cert string
 	flags    string // those given on the command line, to repeat in a suggested command
 }
 
-func (t *clientTLS) register(fs *pflag.FlagSet) {
-	fs.StringVar(&t.ca, "ca", "", "PEM file of the CAs to trust, such as certs/ca.pem; host:port "+
+func (t *ClientTLS) register(fs *pflag.FlagSet) {
+	fs.StringVar(&t.CA, "ca", "", "PEM file of the CAs to trust, such as certs/ca.pem; host:port "+
 		"then means https")
-	fs.StringVar(&t.cert, "client-cert", "", "PEM file with a client certificate and its key, for "+
+	fs.StringVar(&t.Cert, "client-cert", "", "PEM file with a client certificate and its key, for "+
 		"nodes with --client-ca")
 }
 
 // fill takes the settings that are not on the command line from the environment.
-func (t *clientTLS) fill(a *App, given func(flag string) bool) error {
+func (t *ClientTLS) fill(a *App, given func(flag string) bool) error {
 	t.flags = ""
 	for _, s := range []struct {
 		flag  string
 		value *string
-	}{{"ca", &t.ca}, {"client-cert", &t.cert}} {
+	}{{"ca", &t.CA}, {"client-cert", &t.Cert}} {
 		switch {
 		case !given(s.flag):
-			*s.value = os.Getenv(a.env(s.flag))
+			*s.value = os.Getenv(a.Env(s.flag))
 		case *s.value == "": // probably an unset variable; without TLS, the token would be exposed
 			return Usagef("--%s is empty: give a PEM file, or omit the flag", s.flag)
 		default:
@@ -49,11 +49,12 @@ func (t *clientTLS) fill(a *App, given func(flag string) bool) error {
 	return nil
 }
 
-func (t *clientTLS) enabled() bool { return t.ca != "" || t.cert != "" }
+// Enabled reports whether the user gave a CA or a client certificate.
+func (t *ClientTLS) Enabled() bool { return t.CA != "" || t.Cert != "" }
 
 // withScheme returns an endpoint with https:// before it, if TLS is enabled and it has no scheme.
-func (t *clientTLS) withScheme(endpoint string) string {
-	if t.enabled() && !strings.Contains(endpoint, "://") {
+func (t *ClientTLS) withScheme(endpoint string) string {
+	if t.Enabled() && !strings.Contains(endpoint, "://") {
 		return "https://" + endpoint
 	}
 	return endpoint
@@ -62,21 +63,21 @@ func (t *clientTLS) withScheme(endpoint string) string {
 // Credentials returns the token and the TLS configuration for requests to Servers. The files are
 // read only here, so that they need not exist for a command that calls no node.
 func (g *Globals) Credentials() (httpclient.Credentials, error) {
-	if !g.tls.enabled() {
+	if !g.TLS.Enabled() {
 		return httpclient.Credentials{Token: g.Token}, nil
 	}
 	for _, url := range g.Servers() {
 		if g.Token != "" && !strings.HasPrefix(url, "https://") {
 			return httpclient.Credentials{}, Usagef("the endpoint %s has no TLS, but the token is meant "+
 				"for TLS because --ca or --client-cert is set", url).WithNext("Use https:// or host:port. "+
-				"To send the token without TLS, omit these flags and unset %s.", g.app.env("ca"))
+				"To send the token without TLS, omit these flags and unset %s.", g.App.Env("ca"))
 		}
 	}
 	if g.tlsConfig == nil { // a pipe can be read only once
 		var err error
-		if g.tlsConfig, err = certs.ClientConfig(g.tls.ca, g.tls.cert); err != nil {
+		if g.tlsConfig, err = certs.ClientConfig(g.TLS.CA, g.TLS.Cert); err != nil {
 			return httpclient.Credentials{}, Errorf("%v", err).WithNext("Check --ca and --client-cert, "+
-				"or %s and %s in the environment.", g.app.env("ca"), g.app.env("client-cert"))
+				"or %s and %s in the environment.", g.App.Env("ca"), g.App.Env("client-cert"))
 		}
 	}
 	return httpclient.Credentials{Token: g.Token, TLS: g.tlsConfig}, nil
@@ -88,21 +89,21 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 // If the caller's environment names other nodes than --endpoints, the caller means the child to use
 // those. Environment then returns no variables, and a warning for the user.
 func (g *Globals) Environment() (env []string, warning string) {
-	variable := g.app.env("endpoints")
+	variable := g.App.Env("endpoints")
 	if inherited := nodeconfig.SplitAddresses(os.Getenv(variable)); len(inherited) > 0 &&
 		!sharesNode(inherited, g.Servers()) {
 		return nil, fmt.Sprintf("warning: %s names other nodes than --endpoints, and the command "+
 			"inherits it with your token and TLS variables, so its own `%s ack` or other request goes "+
-			"to those nodes too; unset the variable to use only --endpoints", variable, g.app.Name)
+			"to those nodes too; unset the variable to use only --endpoints", variable, g.App.Name)
 	}
 	set := func(flag, value string) {
-		if name := g.app.env(flag); value != os.Getenv(name) {
+		if name := g.App.Env(flag); value != os.Getenv(name) {
 			env = append(env, name+"="+value)
 		}
 	}
 	set("endpoints", strings.Join(g.Servers(), ","))
 	set("token", g.Token)
-	for flag, path := range map[string]string{"ca": g.tls.ca, "client-cert": g.tls.cert} {
+	for flag, path := range map[string]string{"ca": g.TLS.CA, "client-cert": g.TLS.Cert} {
 		if dir, err := os.Getwd(); err == nil && path != "" && !filepath.IsAbs(path) {
 			path = dir + "/" + path // filepath.Join would resolve .. wrongly below a symbolic link
 		}
@@ -140,22 +141,22 @@ func (g *Globals) CheckTLS(ctx context.Context, c httpclient.Credentials) error 
 		return nil
 	}
 	cause := httpclient.FormatError(err)
-	if advice := g.adviseTLS(&client.Error{Detail: cause}); advice != "" {
+	if advice := g.AdviseTLS(&client.Error{Detail: cause}); advice != "" {
 		return Errorf("cannot use %s: %s", url, cause).WithNext("%s", advice)
 	}
 	return nil
 }
 
-// adviseTLS returns the advice for an error whose detail shows a failure of TLS, or "".
-func (g *Globals) adviseTLS(e *client.Error) string {
+// AdviseTLS returns the advice for an error whose detail shows a failure of TLS, or "".
+func (g *Globals) AdviseTLS(e *client.Error) string {
 	has := func(text string) bool { return e.Status == 0 && strings.Contains(e.Detail, text) }
-	switch ca := "--ca FILE or " + g.app.env("ca"); {
-	case e.Code == "tls_required" && g.tls.enabled(), has("requires TLS") && g.tls.enabled():
+	switch ca := "--ca FILE or " + g.App.Env("ca"); {
+	case e.Code == "tls_required" && g.TLS.Enabled(), has("requires TLS") && g.TLS.Enabled():
 		return "Use https:// or host:port in --endpoints."
 	case e.Code == "tls_required", has("requires TLS"):
 		return "Give the cluster's ca.pem in " + ca + ", and write the endpoints as host:port."
-	case has("unknown authority") && g.tls.ca != "":
-		return "The node's CA is not in " + g.tls.ca + ". Use the ca.pem that the nodes have now."
+	case has("unknown authority") && g.TLS.CA != "":
+		return "The node's CA is not in " + g.TLS.CA + ". Use the ca.pem that the nodes have now."
 	case has("unknown authority"):
 		return "Give the cluster's ca.pem in " + ca + "."
 	case has("certificate is valid for"), has("IP SANs"), has("not valid for any names"):
@@ -166,11 +167,26 @@ func (g *Globals) adviseTLS(e *client.Error) string {
 		return "The endpoint may be a peer port: use the node's HTTP port, which is usually the peer " +
 			"port + 1.\nIf the node runs with --client-ca, give a certificate of that CA, with its key, " +
 			"in --client-cert FILE."
-	case has("does not speak TLS") && g.tls.enabled():
+	case has("does not speak TLS") && g.TLS.Enabled():
 		return "Start the node with --certs. Or, to call it without TLS, omit --ca and unset " +
-			g.app.env("ca") + "."
+			g.App.Env("ca") + "."
 	case has("does not speak TLS"):
 		return "Start the node with --certs, or use http:// in --endpoints."
 	}
 	return ""
+}
+
+// adviseToken returns the advice for a request that was refused with 401 or 403 because of its
+// token, and "" for any other error.
+func (g *Globals) adviseToken(e *client.Error) string {
+	where := "--token or " + g.App.Env("token")
+	switch {
+	case e.Is(client.ErrForbidden):
+		return "Give a token that allows this command in " + where + "."
+	case !e.Is(client.ErrUnauthenticated):
+		return ""
+	case g.Token == "":
+		return "Give a token in " + where + "."
+	}
+	return "Check the token in " + where + ". Each node's tokens file needs its line."
 }

@@ -1,16 +1,16 @@
 package command
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/gateway"
 )
 
 // formatData returns the line of `status` about the size of the data and its quota, or "" if the
 // nodes report neither.
-func (o *clusterView) formatData() string {
+func (o *ClusterView) formatData() string {
 	s := o.bestStatus()
 	switch {
 	case s == nil || s.Health == api.HealthBootstrapping:
@@ -24,11 +24,12 @@ func (o *clusterView) formatData() string {
 	return ""
 }
 
-// formatQuotaWarning returns a line that warns of a quota well above its share of the memory of
-// the smallest node, or "".
-func (o *clusterView) formatQuotaWarning(quota uint64, share gateway.QuotaShare) string {
+// QuotaWarning fetches the status of every node. It returns a line that warns of a quota well above
+// its share of the memory of the smallest node, or "".
+func QuotaWarning(ctx context.Context, g *Globals, quota uint64) string {
+	share := g.App.API.QuotaShare()
 	var smallest *api.Status
-	for _, n := range o.Nodes {
+	for _, n := range observe(ctx, g).Nodes {
 		if s := n.Status; s != nil && s.MemoryBytes > 0 &&
 			(smallest == nil || s.MemoryBytes < smallest.MemoryBytes) {
 			smallest = s
@@ -43,7 +44,7 @@ func (o *clusterView) formatQuotaWarning(quota uint64, share gateway.QuotaShare)
 }
 
 // adviseMemory returns the steps for voters whose health is memory_full.
-func (o *clusterView) adviseMemory(command string) (steps []string) {
+func (o *ClusterView) adviseMemory(command string) (steps []string) {
 	var fullHeaps []uint64
 	atQuota := false
 	for _, n := range o.Nodes {

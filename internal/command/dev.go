@@ -13,20 +13,12 @@ import (
 	"github.com/drystone-store/drystone/internal/command/dev"
 )
 
-// devProgram returns the description of the application that package dev needs.
-func (a *App) devProgram() dev.Program {
-	return dev.Program{
-		Name: a.Name, BasePort: a.port() - 1, StopTimeout: stopTimeout, Examples: a.Try,
-		RESP: a.RESP != nil, ContainerDir: a.containerDevDir(),
-	}
-}
-
 // devNodeFlags returns the user's flags for the nodes of a dev cluster, with --resp-wait 20s added
 // so that a stall ends no worker of a job library. A flag would override the environment and a
 // configuration file, so it is added only if neither can have the setting.
-func (a *App) devNodeFlags(given []string) []string {
+func devNodeFlags(a *App, given []string) []string {
 	isSet := func(name string) bool {
-		return os.Getenv(a.env(name)) != "" || slices.ContainsFunc(given, func(arg string) bool {
+		return os.Getenv(a.Env(name)) != "" || slices.ContainsFunc(given, func(arg string) bool {
 			return arg == "--"+name || strings.HasPrefix(arg, "--"+name+"=")
 		})
 	}
@@ -44,8 +36,8 @@ type devCommands struct {
 }
 
 func newDevCommand(g *Globals) *cobra.Command {
-	d := &devCommands{Globals: g, program: g.app.devProgram()}
-	o, engines := &d.options, g.app.engines()
+	d := &devCommands{Globals: g, program: g.App.DevProgram()}
+	o, engines := &d.options, g.App.EngineChoices()
 	var detach bool
 	var readyFD int
 	c := &cobra.Command{
@@ -78,8 +70,8 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 			if _, err := engines.Named(o.Engine); err != nil && o.Engine != "" {
 				return err
 			}
-			o.NodeFlags = g.app.devNodeFlags(args)
-			if warning := g.app.devBindWarning(o.InsecureBind); warning != "" {
+			o.NodeFlags = devNodeFlags(g.App, args)
+			if warning := devBindWarning(g.App, o.InsecureBind); warning != "" {
 				c.PrintErrln("warning:", warning)
 			}
 			switch {
@@ -132,7 +124,7 @@ func (d *devCommands) newActionCommand(action, short string) *cobra.Command {
 		Long:  short + `. N is a node ID, or "leader".`,
 		Args:  ExactArgs("N"),
 		RunE: func(c *cobra.Command, args []string) error {
-			node := keyword(args[0])
+			node := Keyword(args[0])
 			if _, err := devNodeIDs(args[0]); err != nil && node != "leader" {
 				return err
 			}
@@ -213,4 +205,18 @@ func devNodeIDs(args ...string) (ids []uint64, err error) {
 		ids = append(ids, id)
 	}
 	return ids, nil
+}
+
+// devBindWarning returns the warning about who can reach a dev cluster, or "" if none is due.
+func devBindWarning(a *App, insecureBind bool) string {
+	switch {
+	case insecureBind:
+		return "--insecure-bind: the client ports listen on all interfaces, and anyone who can reach " +
+			"them can read, write and kill nodes. Publish a container's ports on loopback only, with " +
+			"-p 127.0.0.1:PORT:PORT"
+	case a.InContainer():
+		return "listening on loopback only, which a container's published ports do not reach. Run " +
+			"`dev --insecure-bind`, and publish each port with -p 127.0.0.1:PORT:PORT"
+	}
+	return ""
 }

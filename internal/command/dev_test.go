@@ -22,7 +22,7 @@ func TestDevNodeFlags(t *testing.T) {
 		{&App{Name: "counter"}, "", "", ""},
 	} {
 		t.Setenv("DRYSTONE_RESP_WAIT", c.variable)
-		if got := strings.Join(c.app.devNodeFlags(strings.Fields(c.given)), " "); got != c.want {
+		if got := strings.Join(devNodeFlags(c.app, strings.Fields(c.given)), " "); got != c.want {
 			t.Errorf("%s with %q and the variable %q: got %q, want %q", c.app.Name, c.given, c.variable,
 				got, c.want)
 		}

@@ -162,7 +162,7 @@ func (d *devCommands) requestFaults(c *cobra.Command, r dev.FaultRequest) error 
 		return err
 	}
 	r.Timeout = d.Timeout
-	if !d.tls.enabled() { // the token is meant for TLS, which a dev cluster does not have
+	if !d.TLS.Enabled() { // the token is meant for TLS, which a dev cluster does not have
 		r.Token = d.Token
 	}
 	response, err := cluster.Faults(c.Context(), r)

@@ -30,18 +30,18 @@ func newEvictCommand(g *Globals, e *eviction, short, long string) *cobra.Command
 		Long: strings.TrimSpace(long + "\n\nOn a terminal, this command asks for confirmation if the " +
 			"node is up and healthy."),
 		RunE: func(c *cobra.Command, args []string) error {
-			id, err := g.nodeID(c, args[0])
+			id, err := resolveNodeID(g, c, args[0])
 			if err != nil {
 				return err
 			}
 			was := ""
-			if g.isHealthy(c.Context(), id) {
+			if isHealthy(c.Context(), g, id) {
 				if err := e.confirm(c, id); err != nil {
 					return err
 				}
 				was = ", though it was up and healthy"
 			}
-			return g.members(c, fmt.Sprintf(e.done, id, was), func(ctx context.Context,
+			return changeMembership(g, c, fmt.Sprintf(e.done, id, was), func(ctx context.Context,
 				cl *client.Client,
 			) (client.Members, error) {
 				return e.do(cl, ctx, id)
@@ -58,7 +58,7 @@ func newEvictCommand(g *Globals, e *eviction, short, long string) *cobra.Command
 
 // isHealthy says whether a node is a member that answers and takes part. A degraded node does:
 // other nodes are missing.
-func (g *Globals) isHealthy(ctx context.Context, id uint64) bool {
+func isHealthy(ctx context.Context, g *Globals, id uint64) bool {
 	for _, n := range observe(ctx, g).Nodes {
 		if n.ID == id && (n.Voter || n.Learner) && n.Status != nil {
 			return n.Status.Health == api.HealthOK || n.Status.Health == api.HealthDegraded

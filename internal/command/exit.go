@@ -34,9 +34,9 @@ func Errorf(format string, args ...any) *Failure { return failure.New(format, ar
 // Usagef returns a Failure with exit status 2: the command line, environment or file is invalid.
 func Usagef(format string, args ...any) *Failure { return failure.Usage(format, args...) }
 
-// report prints err to stderr, and returns the exit status. An error that is not a Failure comes
+// Report prints err to stderr, and returns the exit status. An error that is not a Failure comes
 // from the command-line parser, so it is a usage error.
-func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
+func (a *App) Report(err error, c *cobra.Command, stderr io.Writer) int {
 	if err == nil {
 		return ExitOK
 	}
@@ -44,7 +44,7 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 	if !errors.As(err, &f) {
 		f = Usagef("%s", formatParserError(err.Error(), c))
 	}
-	named := a.named
+	named := a.Rebrand
 	if f.QuotesUser {
 		named = func(text string) string { return text }
 	}
@@ -53,7 +53,7 @@ func (a *App) report(err error, c *cobra.Command, stderr io.Writer) int {
 		return f.Status
 	}
 	if f.Text != "" {
-		fmt.Fprintf(stderr, "%s: %s\n", a.Name, a.named(f.Text))
+		fmt.Fprintf(stderr, "%s: %s\n", a.Name, a.Rebrand(f.Text))
 	}
 	if f.Next != "" {
 		fmt.Fprintf(stderr, "  %s\n", strings.ReplaceAll(named(f.Next), "\n", "\n  "))
@@ -105,3 +105,6 @@ func formatParserError(s string, c *cobra.Command) string {
 	}
 	return head
 }
+
+// NotFound returns a Failure with exit status 4: the requested item is empty or does not exist.
+func NotFound(text string) error { return &Failure{Status: ExitNothing, Text: text} }

@@ -28,14 +28,14 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 				return listCodes(c, g)
 			}
 			code := strings.ReplaceAll(strings.ToLower(strings.TrimSpace(args[0])), "-", "_")
-			e, ok := g.app.API.Explain(code)
+			e, ok := g.App.API.Explain(code)
 			if !ok {
-				return unknownCodeError(g.app.API.ErrorTable(), args[0], code)
+				return unknownCodeError(g.App.API.ErrorTable(), args[0], code)
 			}
 			if g.JSON {
 				return PrintJSON(c.OutOrStdout(), explanationJSON(e))
 			}
-			_, err := fmt.Fprint(c.OutOrStdout(), g.app.named(e.Markdown()))
+			_, err := fmt.Fprint(c.OutOrStdout(), g.App.Rebrand(e.Markdown()))
 			return err
 		},
 	}
@@ -43,7 +43,7 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 		[]string, cobra.ShellCompDirective,
 	) {
 		var codes []string
-		for _, e := range g.app.API.ErrorTable() {
+		for _, e := range g.App.API.ErrorTable() {
 			if len(args) == 0 && strings.HasPrefix(string(e.Code), start) {
 				codes = append(codes, string(e.Code)+"\t"+e.Title)
 			}
@@ -71,7 +71,7 @@ func unknownCodeError(table gateway.Table, arg, code string) error {
 
 func listCodes(c *cobra.Command, g *Globals) error {
 	if g.JSON {
-		for _, e := range g.app.API.ErrorTable() {
+		for _, e := range g.App.API.ErrorTable() {
 			if err := PrintJSON(c.OutOrStdout(), explanationJSON(e)); err != nil {
 				return err
 			}
@@ -79,7 +79,7 @@ func listCodes(c *cobra.Command, g *Globals) error {
 		return nil
 	}
 	t := Table{Header: []string{"CODE", "STATUS", "OUTCOME", "TITLE"}}
-	for _, e := range g.app.API.ErrorTable() {
+	for _, e := range g.App.API.ErrorTable() {
 		t.Add(string(e.Code), strings.Trim(fmt.Sprint(e.Statuses), "[]"), e.FormatOutcomes(", "), e.Title)
 	}
 	t.Print(c.OutOrStdout())

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -18,9 +17,9 @@ import (
 // serving reads the settings of a node and checks them.
 func serving(config string, environ []string) (*nodeconfig.Plan, map[string]string, error) {
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	in := app.newInput(flags)
+	in := app.NodeFlags(flags)
 	in.ConfigFile = config
-	from, _, err := app.fill(flags, environ)
+	from, _, err := fillFlags(app, flags, environ)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -68,56 +67,11 @@ func FuzzConfig(f *testing.F) {
 			if value == "" || strings.Contains(value, "\x00") {
 				return // an environment variable can't have this value
 			}
-			environ = append(environ, app.env(name)+"="+value)
+			environ = append(environ, app.Env(name)+"="+value)
 		}
 		q, _, err := serving("", environ)
 		if err != nil || fmt.Sprint(p.Config, p.RESP) != fmt.Sprint(q.Config, q.RESP) {
 			t.Errorf("%q: %+v, and of %q: %+v %v", text, p, environ, q, err)
-		}
-	})
-}
-
-// FuzzBefore checks that an accepted --before never stands for "leave out nothing".
-func FuzzBefore(f *testing.F) {
-	for _, text := range []string{
-		"0", " 17\n", "2026-05-04 09:30:00.000001z", "0001-01-01T00:00:00Z", "2026-05-04T09:30:00", "",
-		"17.3", "0.1", "17.",
-	} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		if before, err := parseBefore(text); err == nil && (before.Index == 0) == before.Time.IsZero() {
-			t.Fatalf("%q is read as %+v", text, before)
-		}
-	})
-}
-
-// An argument is a node ID or a name, never both, and an error never has a control character.
-func FuzzNodeArgument(f *testing.F) {
-	for _, seed := range []string{"", "0", "4", "paris", "a b", "\x1b[2J", "18446744073709551616"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		id, name, err := parseNode(text)
-		if err != nil && strings.ContainsFunc(err.Error(), unicode.IsControl) {
-			t.Fatalf("%q: %q", text, err)
-		}
-		if err == nil && ((id == 0) == (name == "") || name != "" && name != text) {
-			t.Fatalf("%q is the ID %d and the name %q", text, id, name)
-		}
-	})
-}
-
-// The health check reads the command lines of other processes, which may be anything.
-func FuzzServeArgs(f *testing.F) {
-	for _, line := range []string{"", "serve --port 1", "--http :1", "dev -- --http", "--join serve"} {
-		f.Add(line)
-	}
-	app := (&App{Name: "drystone"}).withDefaults()
-	f.Fuzz(func(t *testing.T, line string) {
-		flags := app.parseServeArgs(strings.Fields(line))
-		if flags != nil && flags.Lookup("http") == nil {
-			t.Errorf("%q gives the flags of another command than serve", line)
 		}
 	})
 }

@@ -16,8 +16,8 @@ const holdUpgrades = "hold-upgrades"
 
 // upgradesHeld returns the value of holdUpgrades at the given log index or later. It returns nil if
 // the application is not a service.
-func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64) (*bool, error) {
-	if !a.isService() {
+func upgradesHeld(ctx context.Context, a *App, cl *client.Client, index uint64) (*bool, error) {
+	if !a.IsService() {
 		return nil, nil
 	}
 	s, err := cl.Status(ctx, client.StatusOptions{Applied: index})
@@ -25,8 +25,8 @@ func (a *App) upgradesHeld(ctx context.Context, cl *client.Client, index uint64)
 }
 
 // setHoldUpgrades parses value as a boolean, and sets holdUpgrades to it.
-func (g *Globals) setHoldUpgrades(c *cobra.Command, value string) error {
-	hold, err := strconv.ParseBool(keyword(value))
+func setHoldUpgrades(g *Globals, c *cobra.Command, value string) error {
+	hold, err := strconv.ParseBool(Keyword(value))
 	if err != nil {
 		return Usagef("invalid %s %s: must be true or false", holdUpgrades, words.Shell(value))
 	}

@@ -22,7 +22,7 @@ const recentContact = time.Second
 // observeWithRetries is like observe, but retries while no node answers and the attempts fail
 // quickly. A load balancer may pass a request to a node that is down, and the next to one that is
 // up. The number of attempts covers a cluster of seven with three nodes down.
-func observeWithRetries(ctx context.Context, g *Globals) (o *clusterView) {
+func observeWithRetries(ctx context.Context, g *Globals) (o *ClusterView) {
 	const maxAttempts = 4
 	deadline := time.Now().Add(min(time.Second, g.Timeout/2))
 	for range maxAttempts {
@@ -35,12 +35,12 @@ func observeWithRetries(ctx context.Context, g *Globals) (o *clusterView) {
 
 // dropDuplicates leaves out the unreachable addresses of a member that is already listed. A node
 // that answers through a proxy is also asked, in vain, at the address that it advertises.
-func (o *clusterView) dropDuplicates() {
+func (o *ClusterView) dropDuplicates() {
 	listed := map[uint64]bool{}
 	for _, n := range o.Nodes {
 		listed[n.ID] = listed[n.ID] || n.Status != nil
 	}
-	o.Nodes = slices.DeleteFunc(o.Nodes, func(n nodeView) bool {
+	o.Nodes = slices.DeleteFunc(o.Nodes, func(n NodeView) bool {
 		duplicate := n.ID != 0 && n.Status == nil && listed[n.ID]
 		listed[n.ID] = true
 		return duplicate
@@ -48,15 +48,15 @@ func (o *clusterView) dropDuplicates() {
 }
 
 // hasUnreachedMembers reports whether some node has answered, and some member has not.
-func (o *clusterView) hasUnreachedMembers() bool {
-	return o.anyReachable() && slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+func (o *ClusterView) hasUnreachedMembers() bool {
+	return o.anyReachable() && slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 		return n.Status == nil
 	})
 }
 
 // askIndirectly fills in the members that did not answer: with their own status if a proxy passes a
 // request on to them, and otherwise with what the leader, or else any node, reports about them.
-func (o *clusterView) askIndirectly(ctx context.Context, g *Globals) {
+func (o *ClusterView) askIndirectly(ctx context.Context, g *Globals) {
 	if !o.hasUnreachedMembers() {
 		return
 	}
@@ -78,7 +78,7 @@ func (o *clusterView) askIndirectly(ctx context.Context, g *Globals) {
 
 // askAgain refreshes the status of each node that has answered. An address that no member
 // advertises may be a load balancer, so it is asked until each member has had its turn.
-func (o *clusterView) askAgain(ctx context.Context, g *Globals) {
+func (o *ClusterView) askAgain(ctx context.Context, g *Globals) {
 	credentials, _ := g.Credentials() // a node has answered, so they are valid
 	for _, answered := range slices.Clone(o.Nodes) {
 		if answered.Status == nil {
@@ -90,7 +90,7 @@ func (o *clusterView) askAgain(ctx context.Context, g *Globals) {
 		}
 		for ; attempts > 0 && o.hasUnreachedMembers(); attempts-- {
 			v := fetchNode(ctx, answered.baseURL(), credentials)
-			at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.ID == v.ID })
+			at := slices.IndexFunc(o.Nodes, func(n NodeView) bool { return n.ID == v.ID })
 			if v.Status == nil || at < 0 {
 				break
 			}
@@ -104,7 +104,7 @@ func (o *clusterView) askAgain(ctx context.Context, g *Globals) {
 
 // fetchReports returns the members as the leader sees them. Only the leader notices a follower that
 // is connected but hangs. Without a leader, it returns the reports of all nodes that answered.
-func (o *clusterView) fetchReports(ctx context.Context, g *Globals) (reports []api.MemberStatus) {
+func (o *ClusterView) fetchReports(ctx context.Context, g *Globals) (reports []api.MemberStatus) {
 	best := o.bestStatus()
 	if best.Role == "leader" || !o.hasUnreachedMembers() {
 		return withResponding(best.Members, best.NodeID)
@@ -143,9 +143,9 @@ func withResponding(members []api.MemberStatus, reporter uint64) []api.MemberSta
 
 // reportedLeader returns the ID and term of the leader if it did not answer itself, but is reported
 // as responding. Otherwise it returns zeros.
-func (o *clusterView) reportedLeader() (id, term uint64) {
+func (o *ClusterView) reportedLeader() (id, term uint64) {
 	best := o.bestStatus()
-	if slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+	if slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 		return n.Reported && n.ID == best.LeaderID
 	}) {
 		return best.LeaderID, best.Term

@@ -1,13 +1,11 @@
 package command
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"os"
+	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -45,20 +43,20 @@ func (t lenientScalar) Set(text string) error {
 	return t.Value.Set(nodeconfig.TrimNumber(text))
 }
 
-// relaxFlags makes the duration, number and boolean flags of c and its subcommands lenient. A
+// RelaxFlags makes the duration, number and boolean flags of c and its subcommands lenient. A
 // duration without a unit is in seconds, except under serve: its timeouts are short, so the user
 // might mean milliseconds, and a missing unit is an error.
-func relaxFlags(c *cobra.Command) {
-	each := func(f *pflag.Flag) { relaxFlag(f, c.Name() != "serve") }
+func RelaxFlags(c *cobra.Command) {
+	each := func(f *pflag.Flag) { RelaxFlag(f, c.Name() != "serve") }
 	c.PersistentFlags().VisitAll(each)
 	c.Flags().VisitAll(each)
 	for _, sub := range c.Commands() {
-		relaxFlags(sub)
+		RelaxFlags(sub)
 	}
 }
 
-// relaxFlag makes one flag lenient. If bare is true, a duration may omit its unit.
-func relaxFlag(f *pflag.Flag, bare bool) {
+// RelaxFlag makes one flag lenient. If bare is true, a duration may omit its unit.
+func RelaxFlag(f *pflag.Flag, bare bool) {
 	switch f.Value.(type) {
 	case lenientDuration, lenientScalar:
 		return
@@ -93,46 +91,8 @@ func (l *addressList) Set(text string) error {
 func (l *addressList) String() string { return strings.Join(*l.all, ",") }
 func (l *addressList) Type() string   { return "strings" }
 
-// readText reads a configuration file, and converts it to UTF-8 if it was saved as UTF-16, as
-// Windows tools do.
-func readText(path string) (string, error) {
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		return "", errors.New(words.File(err))
-	}
-	if raw, err = words.ToUTF8(raw); err != nil {
-		return "", err
-	}
-	if !utf8.Valid(raw) {
-		line := 1
-		for text := range bytes.Lines(raw) {
-			if !utf8.Valid(text) {
-				break
-			}
-			line++
-		}
-		return "", fmt.Errorf("line %d is not valid UTF-8 (it may be Latin-1): save the file as UTF-8",
-			line)
-	}
-	return string(raw), nil
-}
-
-// Text is like Value for an argument that is text rather than raw bytes. It converts UTF-16 to
-// UTF-8, and removes a byte-order mark.
-func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
-	raw, err := g.Value(c, arg)
-	if err != nil {
-		return nil, err
-	}
-	text, err := words.ToUTF8(raw)
-	if err != nil {
-		return nil, Usagef("standard input: %v", err)
-	}
-	return text, nil
-}
-
-// keyword normalizes a case-insensitive argument.
-func keyword(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
+// Keyword normalizes a case-insensitive argument.
+func Keyword(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
 
 // cleanToken trims the whitespace that a file or the clipboard adds to a token, and validates the
 // rest.
@@ -142,4 +102,41 @@ func cleanToken(text string) (string, error) {
 		return "", Usagef("invalid token: must be printable ASCII without spaces or line breaks")
 	}
 	return text, nil
+}
+
+// FormatValueError describes the values that a flag accepts, in place of the parser's error.
+func FormatValueError(f *pflag.Flag, err error) string {
+	switch f.Value.Type() {
+	case "bool":
+		return "must be true or false"
+	case "duration":
+		return "must be a duration, such as 50ms, 2s or 10m"
+	case "float64":
+		return "must be a number"
+	case "uint16":
+		return "must be an integer from 0 to 65535"
+	case "uint64", "int", "int64":
+		if errors.Is(err, strconv.ErrRange) {
+			return "the number is out of range"
+		}
+		return "must be a whole number"
+	}
+	return err.Error()
+}
+
+// ParseTime parses the value of a flag that takes a time with a zone. If the flag has other forms,
+// otherForms names them for the error, and ends with "or ".
+func ParseTime(flag, text, otherForms string) (time.Time, error) {
+	if t, ok := jsonvalue.ParseTime(text, nil); ok {
+		return t, nil
+	}
+	f := Usagef("invalid --%s %s: must be %sa date and time with a zone (RFC 3339), such as "+
+		"2030-01-31T09:00Z or '2030-01-31 09:00:00 +0100'", flag, words.Shell(text), otherForms)
+	if local, ok := jsonvalue.ParseTime(text, time.Local); ok {
+		f.Next = fmt.Sprintf("The time needs a zone. In this machine's zone it is %s.",
+			local.Format(time.RFC3339Nano))
+	} else if t, ok := jsonvalue.ParseTime(time.Now().Format("2006-01-02 ")+text, time.Local); ok {
+		f.Next = fmt.Sprintf("The time needs a date. Today it is %s.", t.Format(time.RFC3339Nano))
+	}
+	return time.Time{}, f
 }

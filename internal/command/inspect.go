@@ -39,11 +39,11 @@ next start truncates it); 5 corrupt (the output names the first bad file and off
 		Example: strings.ReplaceAll(`  NAME inspect NAME-1
   NAME inspect NAME-1 --json    one line per record
   NAME inspect today.backup
-  NAME inspect backups/CLUSTERID-1 --writes --who | tail`, "NAME", g.app.Name),
+  NAME inspect backups/CLUSTERID-1 --writes --who | tail`, "NAME", g.App.Name),
 		Args: ExactArgs("PATH"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if writes = writes || who; writes || isBackup(args[0]) {
-				return g.inspectBackup(c, args[0], writes, who)
+				return inspectBackup(g, c, args[0], writes, who)
 			}
 			dir, err := datadir.Find(args[0])
 			if err != nil {
@@ -157,7 +157,7 @@ func (i *inspection) print() {
 	v := i.report.Verdict
 	if id := i.report.Identity; !i.report.Nameless {
 		fmt.Fprintf(i.out, "node %d of cluster %s, engine %s, started %s\n\n", id.Node,
-			dash(id.Cluster), id.Engine, words.Plural(int(id.Boot), "time"))
+			Dash(id.Cluster), id.Engine, words.Plural(int(id.Boot), "time"))
 	}
 	if origin := i.report.Identity.Origin; !origin.IsZero() {
 		fmt.Fprintf(i.out, "restored from %s\n\n", origin)

@@ -25,7 +25,7 @@ func isBackup(path string) bool {
 }
 
 // inspectBackup verifies a source, and prints what it can restore, or else its writes.
-func (g *Globals) inspectBackup(c *cobra.Command, path string, writes, who bool) error {
+func inspectBackup(g *Globals, c *cobra.Command, path string, writes, who bool) error {
 	p := StartProgress(c, "verifying")
 	var source *backup.Source
 	var err error
@@ -44,7 +44,7 @@ func (g *Globals) inspectBackup(c *cobra.Command, path string, writes, who bool)
 	case writes && source.Kind == backup.SourceFile:
 		c.PrintErrf("%s lists no writes: it has only %s\n", path, formatRange(&source.Ranges[0]))
 	case writes:
-		if err := g.printWrites(c, source, who); err != nil {
+		if err := printWrites(g, c, source, who); err != nil {
 			return datadir.SourceError(path, err)
 		}
 	case g.JSON:
@@ -86,10 +86,10 @@ func printSource(out io.Writer, s *backup.Source) {
 
 // printWrites prints a line for each write. With who, the line has the name of the writer's token,
 // which every request carries as its scope. It leaves output errors to Globals.checkOutput.
-func (g *Globals) printWrites(c *cobra.Command, s *backup.Source, who bool) error {
+func printWrites(g *Globals, c *cobra.Command, s *backup.Source, who bool) error {
 	lines := bufio.NewWriter(c.OutOrStdout())
 	defer lines.Flush()
-	lister := writeLister{app: g.app, source: s, warnings: c.ErrOrStderr()}
+	lister := writeLister{app: g.App, source: s, warnings: c.ErrOrStderr()}
 	return s.Entries(0, s.Last().Index, func(e *backup.Entry) bool {
 		var err error
 		for _, w := range lister.executed(e) {
@@ -113,7 +113,7 @@ func (w *write) formatTime() string {
 func (w *write) format(who bool) string {
 	fields := []string{formatWriteID(w.index, w.number), w.formatTime()}
 	if who {
-		fields = append(fields, dash(formatName(w.who, false)))
+		fields = append(fields, Dash(formatName(w.who, false)))
 	}
 	return strings.Join(append(fields, formatName(w.operation, false), formatNames(w.names)), " ")
 }
@@ -142,7 +142,7 @@ func (w *write) printJSON(out io.Writer, who bool) error {
 // describeWrite returns the operation of a request, and the names that it changes. service is
 // backup.Origin.Service. The operation is "" for a request that changes no user's data, such as a
 // keepalive, or what nodes exchange among themselves.
-func (a *App) describeWrite(service string, r *api.Request) (operation string, names []string) {
+func describeWrite(a *App, service string, r *api.Request) (operation string, names []string) {
 	if r.Kind == api.SettingsCommand {
 		if change, err := api.DecodeSettings(r.Command); err == nil && !change.IfUnset {
 			return "changeSettings", nil
@@ -173,7 +173,7 @@ func formatNames(names []string) string {
 	for _, name := range names {
 		fields = append(fields, formatName(name, len(names) == 1))
 	}
-	return dash(strings.Join(fields, " "))
+	return Dash(strings.Join(fields, " "))
 }
 
 // formatName quotes a name with Go syntax if it could be mistaken for something else. Spaces within

@@ -14,17 +14,17 @@ import (
 // it. The status command still reports it, because the cluster is incomplete without it.
 
 // fetchMembers reads the membership through the node that has the best status.
-func (o *clusterView) fetchMembers(ctx context.Context, g *Globals, read client.ReadOptions) (
+func (o *ClusterView) fetchMembers(ctx context.Context, g *Globals, read client.ReadOptions) (
 	client.Members, error,
 ) {
 	best := o.bestStatus()
-	at := slices.IndexFunc(o.Nodes, func(n nodeView) bool { return n.Status == best })
+	at := slices.IndexFunc(o.Nodes, func(n NodeView) bool { return n.Status == best })
 	credentials, err := g.Credentials()
 	if err != nil {
 		return client.Members{}, err
 	}
-	url := memberURL(o.Nodes[at].HTTP, "http")
-	options := clientOptions([]string{url}, credentials, httpclient.StatusTimeout)
+	url := MemberURL(o.Nodes[at].HTTP, "http")
+	options := ClientOptions([]string{url}, credentials, httpclient.StatusTimeout)
 	options.Fixed = true
 	cl, err := client.New(options)
 	if err != nil {
@@ -35,11 +35,11 @@ func (o *clusterView) fetchMembers(ctx context.Context, g *Globals, read client.
 }
 
 // fetchExpected sets o.Expected to the nodes that have yet to join.
-func (o *clusterView) fetchExpected(ctx context.Context, g *Globals) {
+func (o *ClusterView) fetchExpected(ctx context.Context, g *Globals) {
 	m, err := o.fetchMembers(ctx, g, client.ReadOptions{Stale: true})
 	o.Expected, o.expectedUnknown = m.Invited, err != nil
 	for _, member := range m.Members { // a node may have joined since the statuses were fetched
-		if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+		if !slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 			return n.ID == member.ID && (n.Voter || n.Learner)
 		}) {
 			o.Expected = append(o.Expected, member.ID)
@@ -48,7 +48,7 @@ func (o *clusterView) fetchExpected(ctx context.Context, g *Globals) {
 }
 
 // adviseExpected returns the advice for nodes that have yet to join, or "" if there are none.
-func (o *clusterView) adviseExpected(command string) string {
+func (o *ClusterView) adviseExpected(command string) string {
 	switch {
 	case o.expectedUnknown:
 		return "The list of nodes that are waiting to join could not be read. Run this command again."

@@ -42,7 +42,7 @@ func TestJournalPriorities(t *testing.T) {
 			journal:    `^<7>.*one.*\n<6>.*two.*\n<4>.*three.*peer.*\n<3>.*four.*\n$`,
 			redirected: `^([^<].*\n){4}$`,
 		} {
-			log, queue, err := app.newLogger(file, format, "debug")
+			log, queue, err := newLogger(app, file, format, "debug")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -58,6 +58,10 @@ func TestJournalPriorities(t *testing.T) {
 
 func TestJournalExitMessage(t *testing.T) {
 	journal := newJournal(t)
-	app.Run([]string{"serve", "--id=0"}, nil, io.Discard, journal)
+	g := &Globals{App: app}
+	root := NewRoot(g)
+	root.AddCommand(newServeCommand(g))
+	defer g.SetStreams(root, nil, io.Discard, journal)()
+	g.Execute(root, []string{"serve", "--id=0"})
 	expectFileMatches(t, journal, `^(<3>.*\n){2,}$`)
 }

@@ -20,11 +20,11 @@ import (
 
 // newLogger writes to w: text for people, in colour on a terminal, or a line of JSON for each. It
 // never waits for w. Whoever ends the program closes the queue first, or the last lines are lost.
-func (a *App) newLogger(w io.Writer, format, level string) (
+func newLogger(a *App, w io.Writer, format, level string) (
 	*slog.Logger, *logqueue.Queue, error,
 ) {
 	var least slog.Level
-	switch keyword(level) {
+	switch Keyword(level) {
 	case "debug":
 		least = slog.LevelDebug
 	case "info":
@@ -37,7 +37,7 @@ func (a *App) newLogger(w io.Writer, format, level string) (
 		return nil, nil, Usagef("--log-level %s: must be debug, info, warn or error", level)
 	}
 	var handler func(io.Writer) slog.Handler
-	switch keyword(format) {
+	switch Keyword(format) {
 	case "json":
 		handler = func(w io.Writer) slog.Handler {
 			return slog.NewJSONHandler(escaping{w}, &slog.HandlerOptions{Level: least})

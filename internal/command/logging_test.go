@@ -27,7 +27,7 @@ func TestLogReaderStalls(t *testing.T) {
 		{"json", `"level":"WARN","msg":"dropped log lines: `, `,"line":`},
 	} {
 		g := &gate{open: make(chan struct{})}
-		log, queue, err := app.newLogger(g, c.format, "error")
+		log, queue, err := newLogger(app, g, c.format, "error")
 		if err != nil {
 			t.Fatal(err)
 		}

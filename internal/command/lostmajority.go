@@ -10,14 +10,14 @@ import (
 // Replacing a member is a membership change, and needs a majority of voters that have their data.
 // Without one, only recover helps.
 
-// isWithoutData reports whether a voter responds, but with an empty or damaged directory.
-func (n *nodeView) isWithoutData() bool {
+// IsWithoutData reports whether a voter responds, but with an empty or damaged directory.
+func (n *NodeView) IsWithoutData() bool {
 	return n.Voter && n.Status != nil && n.Status.Health == api.HealthQuarantined
 }
 
 // lacksMajority reports whether too few voters are running with their data. If lost is true,
 // starting the unreachable ones would not be enough.
-func (o *clusterView) lacksMajority() (lacks, lost bool) {
+func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 	var voters, down, withoutData int
 	for _, n := range o.Nodes {
 		switch {
@@ -25,7 +25,7 @@ func (o *clusterView) lacksMajority() (lacks, lost bool) {
 			continue
 		case n.isDown():
 			down++
-		case n.isWithoutData():
+		case n.IsWithoutData():
 			withoutData++
 		}
 		voters++
@@ -38,7 +38,7 @@ func (o *clusterView) lacksMajority() (lacks, lost bool) {
 var replaceAdvice = regexp.MustCompile("\\. [^.]*`[^`]*member replace[^`]*`[^.]*")
 
 // dropReplaceAdvice removes that advice from the reasons that the nodes report.
-func (o *clusterView) dropReplaceAdvice() {
+func (o *ClusterView) dropReplaceAdvice() {
 	for _, n := range o.Nodes {
 		if n.Status != nil {
 			n.Status.Reason = replaceAdvice.ReplaceAllString(n.Status.Reason, "")
@@ -47,19 +47,19 @@ func (o *clusterView) dropReplaceAdvice() {
 }
 
 // adviseRecover returns the advice for a cluster in which too few voters have their data.
-func (o *clusterView) adviseRecover() string {
+func (o *ClusterView) adviseRecover() string {
 	var ids []uint64
 	for _, n := range o.Nodes {
-		if n.isWithoutData() {
+		if n.IsWithoutData() {
 			ids = append(ids, n.ID)
 		}
 	}
 	return "Too few voters have their data: the directory is empty or damaged on " + words.Nodes(ids) +
-		". If an intact directory still exists, start its node with it. Otherwise " + recoverSteps()
+		". If an intact directory still exists, start its node with it. Otherwise " + RecoverSteps()
 }
 
-// recoverSteps returns the end of a sentence, with the first steps of a recovery.
-func recoverSteps() string {
-	return "stop all nodes, and run `" + program() + " recover DIR` on each data directory that is " +
+// RecoverSteps returns the end of a sentence, with the first steps of a recovery.
+func RecoverSteps() string {
+	return "stop all nodes, and run `" + Program() + " recover DIR` on each data directory that is " +
 		"left: it changes nothing, and prints the next steps."
 }

@@ -22,7 +22,7 @@ func newManualCommand(g *Globals) *cobra.Command {
 				_, err := io.WriteString(c.OutOrStdout(), manual.Markdown(c.Root()))
 				return err
 			}
-			return PrintJSON(c.OutOrStdout(), manual.Pages(c.Root(), g.app.Version))
+			return PrintJSON(c.OutOrStdout(), manual.Pages(c.Root(), g.App.Version))
 		},
 	}
 	c.Flags().BoolVar(&markdown, "markdown", false, "print a reference in Markdown instead")

@@ -28,10 +28,10 @@ log entries by which a member is behind the leader.
 If no leader responds within half of --timeout, the list comes from another node
 and may be stale. A note on standard error then names that node.`,
 			RunE: func(c *cobra.Command, _ []string) error {
-				return g.members(c, "", func(ctx context.Context, cl *client.Client) (
+				return changeMembership(g, c, "", func(ctx context.Context, cl *client.Client) (
 					client.Members, error,
 				) {
-					return g.listMembers(ctx, c, cl)
+					return listMembers(ctx, g, c, cl)
 				})
 			},
 		},
@@ -47,7 +47,7 @@ with both flags asks to join by itself, and needs no command.`,
 			Example: "  drystone member add 4 10.0.0.4:12379\n  drystone member add paris 10.0.0.4:12379",
 			Args:    ExactArgs("N", "ADDRESS"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return g.addMember(c, args[0], args[1])
+				return addMember(g, c, args[0], args[1])
 			},
 		},
 		&cobra.Command{
@@ -58,7 +58,7 @@ it has caught up, and never promotes a non-voter. A promoted node stays a voter,
 even if it is restarted with --non-voter.`,
 			Args: ExactArgs("N"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return g.changeMember(c, args[0], "node %d is now a voter", func(ctx context.Context,
+				return changeMember(g, c, args[0], "node %d is now a voter", func(ctx context.Context,
 					cl *client.Client, id uint64,
 				) (client.Members, error) {
 					return cl.PromoteMember(ctx, id)
@@ -91,7 +91,7 @@ the cluster has one voter fewer.`),
 
 // listMembers reads the membership from the leader. If there is no leader, it falls back to a stale
 // read from any node.
-func (g *Globals) listMembers(ctx context.Context, c *cobra.Command, cl *client.Client) (
+func listMembers(ctx context.Context, g *Globals, c *cobra.Command, cl *client.Client) (
 	client.Members, error,
 ) {
 	half, cancel := context.WithTimeout(ctx, g.Timeout/2)
@@ -126,11 +126,11 @@ chooses the most up-to-date of the other voters.`,
 			var to uint64
 			if len(args) == 1 {
 				var err error
-				if to, err = g.nodeID(c, args[0]); err != nil {
+				if to, err = resolveNodeID(g, c, args[0]); err != nil {
 					return err
 				}
 			}
-			return g.members(c, "leadership was transferred", func(ctx context.Context,
+			return changeMembership(g, c, "leadership was transferred", func(ctx context.Context,
 				cl *client.Client,
 			) (client.Members, error) {
 				return cl.TransferLeadership(ctx, to)
@@ -140,23 +140,23 @@ chooses the most up-to-date of the other voters.`,
 	return c
 }
 
-func (g *Globals) changeMember(c *cobra.Command, text, done string,
+func changeMember(g *Globals, c *cobra.Command, text, done string,
 	do func(context.Context, *client.Client, uint64) (client.Members, error),
 ) error {
-	id, err := g.nodeID(c, text)
+	id, err := resolveNodeID(g, c, text)
 	if err != nil {
 		return err
 	}
-	return g.members(c, fmt.Sprintf(done, id), func(ctx context.Context, cl *client.Client) (
+	return changeMembership(g, c, fmt.Sprintf(done, id), func(ctx context.Context, cl *client.Client) (
 		client.Members, error,
 	) {
 		return do(ctx, cl, id)
 	})
 }
 
-// members runs a membership request. It prints the message done, or the member list if done is
+// changeMembership runs a membership request. It prints the message done, or the member list if done is
 // empty. With --json it always prints the resulting membership.
-func (g *Globals) members(c *cobra.Command, done string,
+func changeMembership(g *Globals, c *cobra.Command, done string,
 	do func(context.Context, *client.Client) (client.Members, error),
 ) error {
 	return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -207,7 +207,7 @@ func printMembers(c *cobra.Command, m client.Members) error {
 		if x.Lag != nil && x.ID != m.Leader {
 			lag = strconv.FormatUint(*x.Lag, 10)
 		}
-		t.Add(strconv.FormatUint(x.ID, 10), dash(x.Name), role, x.Peer, x.HTTP, lag)
+		t.Add(strconv.FormatUint(x.ID, 10), Dash(x.Name), role, x.Peer, x.HTTP, lag)
 	}
 	var text strings.Builder
 	t.Print(&text)

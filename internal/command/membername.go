@@ -26,8 +26,8 @@ func parseNode(text string) (id uint64, name string, err error) {
 	return id, "", nil
 }
 
-// nodeID returns the node ID that an argument stands for. It asks the leader for the ID of a name.
-func (g *Globals) nodeID(c *cobra.Command, text string) (uint64, error) {
+// resolveNodeID returns the node ID that an argument stands for. It asks the leader for the ID of a name.
+func resolveNodeID(g *Globals, c *cobra.Command, text string) (uint64, error) {
 	id, name, err := parseNode(text)
 	if name == "" {
 		return id, err
@@ -51,7 +51,7 @@ func (g *Globals) nodeID(c *cobra.Command, text string) (uint64, error) {
 }
 
 // addMember runs `member add`. node is an ID, a name, or 0 for whichever node waits at the address.
-func (g *Globals) addMember(c *cobra.Command, node, address string) error {
+func addMember(g *Globals, c *cobra.Command, node, address string) error {
 	id, name, err := parseNode(node)
 	if err != nil && node != "0" {
 		return err

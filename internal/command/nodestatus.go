@@ -21,8 +21,12 @@ import (
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// withNodeFlag adds --node to the status command.
-func withNodeFlag(g *Globals, status *cobra.Command) *cobra.Command {
+// ArgsParser returns the flags of a command line that runs a node, and nil for any other.
+type ArgsParser func(args []string) *pflag.FlagSet
+
+// AddHealthCheck adds --node to the status command. The check finds the local node by reading the
+// settings of serve.
+func AddHealthCheck(g *Globals, status *cobra.Command, parse ArgsParser) {
 	status.Long += `
 
 With --node, the command asks one node's /readyz, sends no token, and exits with
@@ -35,9 +39,8 @@ then needs no --ca. This is the health check of the container image.`
 		if !*oneNode {
 			return showCluster(c, args)
 		}
-		return g.showReadiness(c)
+		return showReadiness(g, c, parse)
 	}
-	return status
 }
 
 // readiness is the result of `status --node`.
@@ -48,11 +51,11 @@ type readiness struct {
 	Reason   string `json:"reason,omitempty"`
 }
 
-func (g *Globals) showReadiness(c *cobra.Command) error {
+func showReadiness(g *Globals, c *cobra.Command, parse ArgsParser) error {
 	ctx, cancel := context.WithTimeout(c.Context(), g.Timeout)
 	defer cancel()
 	g.Token = "" // /readyz is public, so the rules for sending a token do not apply
-	r, err := g.probeNode(ctx, c.Flags().Changed("endpoints"))
+	r, err := probeNode(ctx, g, parse, c.Flags().Changed("endpoints"))
 	if err != nil {
 		return err
 	}
@@ -67,11 +70,11 @@ func (g *Globals) showReadiness(c *cobra.Command) error {
 		return nil
 	}
 	return Errorf("%s is not ready: %s", r.Endpoint, r.Reason).
-		WithNext("%s", g.adviseUnready(r))
+		WithNext("%s", adviseUnready(g, r))
 }
 
-func (g *Globals) adviseUnready(r readiness) string {
-	if advice := g.adviseTLS(&client.Error{Code: r.Code, Detail: r.Reason}); advice != "" {
+func adviseUnready(g *Globals, r readiness) string {
+	if advice := g.AdviseTLS(&client.Error{Code: r.Code, Detail: r.Reason}); advice != "" {
 		return advice
 	}
 	return "See the node's log, or run `drystone status` for the whole cluster."
@@ -79,47 +82,37 @@ func (g *Globals) adviseUnready(r readiness) string {
 
 // probeNode chooses the node, and asks it. The node of a container wins over endpoints from the
 // environment, which are there for other commands.
-func (g *Globals) probeNode(ctx context.Context, hasEndpointsFlag bool) (readiness, error) {
-	if g.app.inContainer() && !hasEndpointsFlag {
+func probeNode(ctx context.Context, g *Globals, parse ArgsParser, hasEndpointsFlag bool) (readiness, error) {
+	if g.App.InContainer() && !hasEndpointsFlag {
 		for _, instance := range process.Instances() {
-			if flags := g.app.parseServeArgs(instance.Args); flags != nil {
-				g.tls.ca = "" // a certificate from another PKI need not name the listen address
-				return g.probeLocalNode(ctx, flags)
+			if flags := parse(instance.Args); flags != nil {
+				g.TLS.CA = "" // a certificate from another PKI need not name the listen address
+				return probeLocalNode(ctx, g, flags)
 			}
 		}
 	}
-	if len(g.endpoints) == 0 {
-		return g.probeLocalNode(ctx, g.app.parseServeArgs([]string{"serve"}))
+	if len(g.Endpoints) == 0 {
+		return probeLocalNode(ctx, g, parse([]string{"serve"}))
 	}
-	if len(g.endpoints) > 1 {
-		return readiness{}, Usagef("--node judges one node, but %d endpoints are set", len(g.endpoints)).
-			WithNext("Choose one, as in --endpoints %s", g.endpoints[0])
+	if len(g.Endpoints) > 1 {
+		return readiness{}, Usagef("--node judges one node, but %d endpoints are set", len(g.Endpoints)).
+			WithNext("Choose one, as in --endpoints %s", g.Endpoints[0])
 	}
 	credentials, err := g.Credentials()
 	if err != nil {
 		return readiness{}, err
 	}
-	return askReadiness(ctx, g.endpoints[0], credentials), nil
-}
-
-// parseServeArgs returns the flags of a command line that runs a node, and nil for any other.
-func (a *App) parseServeArgs(args []string) *pflag.FlagSet {
-	root := newRoot(&Globals{app: a})
-	c, rest, err := root.Find(reorderArguments(root, impliedServe(root, args)))
-	if err != nil || c.Name() != "serve" || c.ParseFlags(rest) != nil {
-		return nil
-	}
-	return c.LocalNonPersistentFlags()
+	return askReadiness(ctx, g.Endpoints[0], credentials), nil
 }
 
 // probeLocalNode asks the node that serve runs with these flags in this environment.
-func (g *Globals) probeLocalNode(ctx context.Context, flags *pflag.FlagSet) (readiness, error) {
-	from, _, err := g.app.fill(flags, os.Environ())
+func probeLocalNode(ctx context.Context, g *Globals, flags *pflag.FlagSet) (readiness, error) {
+	from, _, err := fillFlags(g.App, flags, os.Environ())
 	if err != nil {
 		return readiness{}, err
 	}
 	setting := func(name string) string { return flags.Lookup(name).Value.String() }
-	endpoint := g.app.devProgram().Endpoints()[0]
+	endpoint := g.App.DevProgram().Endpoints()[0]
 	if from.rank("http") > from.rank("port") {
 		endpoint = setting("http")
 	} else if from.rank("port") > 0 {
@@ -135,12 +128,12 @@ func (g *Globals) probeLocalNode(ctx context.Context, flags *pflag.FlagSet) (rea
 		Peer: certs.Pair{Cert: setting("peer-cert"), Key: setting("peer-key")},
 	}
 	direct := httpclient.Credentials{NoProxy: true}
-	if !files.SecuresHTTP() && !g.tls.enabled() {
+	if !files.SecuresHTTP() && !g.TLS.Enabled() {
 		if r := askReadiness(ctx, "http://"+address, direct); r.Code != "tls_required" {
 			return r, nil
 		}
 	}
-	if direct.TLS, err = g.localProbeTLS(files); err != nil {
+	if direct.TLS, err = localProbeTLS(g, files); err != nil {
 		return readiness{}, err
 	}
 	return askReadiness(ctx, "https://"+address, direct), nil
@@ -162,18 +155,18 @@ func dialAddress(listen string) (string, error) {
 // localProbeTLS returns the TLS configuration for a probe of the local node. Without --ca it does
 // not verify the certificate, like a probe of the kubelet: the request has no secret, and stays on
 // this machine. If the node requires a client certificate, its peer certificate serves as one.
-func (g *Globals) localProbeTLS(files certs.Files) (*tls.Config, error) {
-	if files.ClientCA != "" && g.tls.cert == "" {
+func localProbeTLS(g *Globals, files certs.Files) (*tls.Config, error) {
+	if files.ClientCA != "" && g.TLS.Cert == "" {
 		node := nodeTLS{files: files}
 		if _, credentials := node.nodeCredentials(0); credentials.TLS != nil {
 			return credentials.TLS, nil
 		}
 	}
-	config, err := certs.ClientConfig(g.tls.ca, g.tls.cert)
+	config, err := certs.ClientConfig(g.TLS.CA, g.TLS.Cert)
 	if err != nil {
 		return nil, Errorf("%v", err).WithNext("Check --ca and --client-cert.")
 	}
-	config.InsecureSkipVerify = g.tls.ca == ""
+	config.InsecureSkipVerify = g.TLS.CA == ""
 	return config, nil
 }
 

@@ -12,7 +12,7 @@ import (
 const nonVoterRole = "non-voter"
 
 // learnerRole returns the role to print for a member without a vote.
-func (n *nodeView) learnerRole() string {
+func (n *NodeView) learnerRole() string {
 	if n.NonVoter {
 		return nonVoterRole
 	}
@@ -20,7 +20,7 @@ func (n *nodeView) learnerRole() string {
 }
 
 // countNonVoters returns a clause for the verdict, or "" if the cluster has no non-voter.
-func (o *clusterView) countNonVoters() string {
+func (o *ClusterView) countNonVoters() string {
 	var all, up int
 	for _, n := range o.Nodes {
 		if !n.NonVoter {
@@ -38,7 +38,7 @@ func (o *clusterView) countNonVoters() string {
 }
 
 // nonVoterWarnings returns the problems of non-voters that the nodes do not report themselves.
-func (o *clusterView) nonVoterWarnings() (warnings []string) {
+func (o *ClusterView) nonVoterWarnings() (warnings []string) {
 	best := o.bestStatus()
 	for _, n := range o.Nodes {
 		switch {

@@ -22,7 +22,7 @@ func TestProblemsOfANonVoterOnlyWarn(t *testing.T) {
 	} {
 		leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
 		leader.Status.Application = api.Application{State: 1, Program: 2}
-		o := &clusterView{Nodes: []nodeView{leader, {ID: 4, Learner: true, NonVoter: true, Status: s}}}
+		o := &ClusterView{Nodes: []NodeView{leader, {ID: 4, Learner: true, NonVoter: true, Status: s}}}
 		o.judge()
 		o.Warnings = o.compareNodes()
 		var text strings.Builder

@@ -49,7 +49,7 @@ func NewOperationCommand(g *Globals, d operation.Description) *cobra.Command {
 		c.Use, c.Short, c.Args = o.Command.Use, o.Command.Short, ExactArgs(strings.ToUpper(o.Type))
 	} else {
 		o.addInput(g, c)
-		o.addHelp(g.app.Name, c)
+		o.addHelp(g.App.Name, c)
 	}
 	return c
 }
@@ -61,11 +61,11 @@ var yieldingCommands = []string{"backup", "restore", "recover", "cert", "token"}
 
 // qualifyCommands gives each yielding command its qualified name: as an alias, or as its only name
 // if an operation has the plain one.
-func (g *Globals) qualifyCommands(root *cobra.Command) {
+func qualifyCommands(g *Globals, root *cobra.Command) {
 	for _, c := range root.Commands() {
 		switch name := c.Name(); {
 		case !slices.Contains(yieldingCommands, name):
-		case g.app.API.Operation(name) != nil:
+		case g.App.API.Operation(name) != nil:
 			c.Use = "drystone." + c.Use
 		default:
 			c.Aliases = append(c.Aliases, "drystone."+name)
@@ -75,9 +75,9 @@ func (g *Globals) qualifyCommands(root *cobra.Command) {
 
 // addOperations adds a subcommand for each operation of a service. It panics if an operation has
 // the name of another command, which is a programming error.
-func (g *Globals) addOperations(root *cobra.Command) {
-	g.qualifyCommands(root)
-	for _, d := range g.app.API.Operations {
+func addOperations(g *Globals, root *cobra.Command) {
+	qualifyCommands(g, root)
+	for _, d := range g.App.API.Operations {
 		for _, c := range root.Commands() {
 			if c.Name() == d.Name || c.HasAlias(d.Name) {
 				panic("drystone: the operation " + d.Name + " needs another name: there is a command " +

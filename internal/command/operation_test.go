@@ -5,12 +5,14 @@ import (
 	"errors"
 	"io"
 	"net/http/httptest"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -127,7 +129,7 @@ func TestOperation(t *testing.T) {
 			"--key sets the idempotency key of a write; it is not an input field"},
 	} {
 		var out, errs bytes.Buffer
-		status := counter.Run(strings.Split(c.args, "|"), strings.NewReader(c.in), &out, &errs)
+		status := Run(counter, strings.Split(c.args, "|"), strings.NewReader(c.in), &out, &errs)
 		got := out.String()
 		if status != ExitOK || strings.HasSuffix(c.want, `"`) {
 			if got += errs.String(); strings.Contains(got, c.want) {
@@ -167,7 +169,7 @@ func TestOperationOnNamedObject(t *testing.T) {
 		{"--key K --json pop a/b", `{"size":1,"index":4,"request_id":"K","replayed":false}`},
 	} {
 		var out bytes.Buffer
-		status := app.Run(strings.Fields("--endpoints "+node.URL+" "+c.args), nil, &out, &out)
+		status := Run(app, strings.Fields("--endpoints "+node.URL+" "+c.args), nil, &out, &out)
 		if status != ExitOK || out.String() != c.want+"\n" {
 			t.Errorf("%s: exit status %d: %s, want %s", c.args, status, &out, c.want)
 		}
@@ -199,7 +201,7 @@ func TestOperationHelp(t *testing.T) {
 		"no-job":      {"No job\n  Nothing was changed. Add one.\n"},
 	} {
 		var out bytes.Buffer
-		app.Run(strings.Fields(line), nil, &out, &out)
+		Run(app, strings.Fields(line), nil, &out, &out)
 		for _, text := range want {
 			if !strings.Contains(out.String(), text) {
 				t.Errorf("%s lacks %q:\n%s", line, text, out.String())
@@ -217,25 +219,32 @@ func TestOperationUnknownOutcome(t *testing.T) {
 	defer node.Close()
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)
 	var out, errs bytes.Buffer
-	status := counter.Run([]string{"--timeout", "100ms", "put", "--key", "a"}, nil, &out, &errs)
+	status := Run(counter, []string{"--timeout", "100ms", "put", "--key", "a"}, nil, &out, &errs)
 	if status != ExitUnknown || !strings.Contains(errs.String(), "request --fence ") {
 		t.Errorf("exit status %d: %s", status, errs.String())
 	}
-	root := newRoot(&Globals{app: counter.withDefaults()})
-	(&Globals{app: counter}).addOperations(root)
+	g := &Globals{App: withDefaults(*counter)}
+	root := newRoot(g)
+	addOperations(g, root)
 	put, _, err := root.Find([]string{"put"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	put.InheritedFlags()
+	defer func(args []string) { os.Args = args }(os.Args)
 	for line, want := range map[string]string{
 		"counter put --key a":           "counter --key K put --key a",
 		"counter --key K put --key a":   "counter --key K put --key a",
 		"counter --json put --key=a":    "counter --key K --json put --key=a",
 		"counter --token t put --key a": "counter --key K put --key a",
 	} {
-		l := commandLineOf(put, strings.Fields(line))
-		if command, _ := l.retryCommand("K", false, ""); command != want {
+		os.Args = strings.Fields(line)
+		if err := root.PersistentPreRunE(put, nil); err != nil { // records the command line
+			t.Fatal(err)
+		}
+		unknown := &client.Error{Outcome: client.OutcomeUnknown, RetrySafe: true, RequestID: "K"}
+		advice := g.CallFailure(unknown).(*Failure).Next
+		if _, command, _ := strings.Cut(advice, ":\n  "); command != want {
 			t.Errorf("%s is retried as %s, want %s", line, command, want)
 		}
 	}
@@ -252,7 +261,7 @@ func TestOperationNamedLikeACommand(t *testing.T) {
 			})}
 			panicked := func() (value any) {
 				defer func() { value = recover() }()
-				return a.Run([]string{"version"}, nil, io.Discard, io.Discard)
+				return Run(a, []string{"version"}, nil, io.Discard, io.Discard)
 			}()
 			want := "drystone: the operation " + name + " needs another name: there is a "
 			if text, ok := panicked.(string); !ok || !strings.HasPrefix(text, want) {
@@ -267,7 +276,7 @@ func TestOperationNamedLikeACommand(t *testing.T) {
 func TestOperationKeepsTheNameOfALaterCommand(t *testing.T) {
 	help := func(a *App, command string) string {
 		var out strings.Builder
-		if status := a.Run([]string{command, "--help"}, nil, &out, &out); status != ExitOK {
+		if status := Run(a, []string{command, "--help"}, nil, &out, &out); status != ExitOK {
 			t.Errorf("%s --help: exit status %d:\n%s", command, status, &out)
 		}
 		return out.String()
@@ -288,7 +297,7 @@ func TestOperationKeepsTheNameOfALaterCommand(t *testing.T) {
 		if strings.HasPrefix(help(same, name), builtIn) {
 			t.Errorf("the built-in command %s hides the operation", name)
 		}
-		if got := same.named("Run `drystone " + name + "`."); got != "Run `counter drystone."+name+"`." {
+		if got := same.Rebrand("Run `drystone " + name + "`."); got != "Run `counter drystone."+name+"`." {
 			t.Errorf("the advice is %q", got)
 		}
 	}
@@ -296,7 +305,7 @@ func TestOperationKeepsTheNameOfALaterCommand(t *testing.T) {
 
 // TestOperationExamples checks the commands that the help and the banner of dev suggest.
 func TestOperationExamples(t *testing.T) {
-	a := App{Name: "kv", API: service(func(add func(operation.Description)) {
+	a := &App{Name: "kv", API: service(func(add func(operation.Description)) {
 		get := echo("get", `{"type": "string"}`)
 		get.Read = true
 		add(get)
@@ -306,7 +315,7 @@ func TestOperationExamples(t *testing.T) {
 		list.Read = true
 		add(list)
 	})}
-	got := a.withDefaults()
+	got := withDefaults(*a)
 	if want := "  kv put --key hello --value 5 --ttl 30s\n  kv get hello\n"; got.Example != want {
 		t.Errorf("got %q, want %q", got.Example, want)
 	}
@@ -325,7 +334,7 @@ func TestNamed(t *testing.T) {
 		"process 7 (drystone dev)\ndrystone status": "process 7 (drystone dev)\ncounter status",
 		"drystone push":                             "drystone push",
 	} {
-		if got := counter.named(text); got != want {
+		if got := counter.Rebrand(text); got != want {
 			t.Errorf("%s: got %s", text, got)
 		}
 	}
@@ -350,7 +359,7 @@ func TestOperationOlderNodes(t *testing.T) {
 	node := httptest.NewServer(webtest.NewAPI(webtest.New(), &old))
 	defer node.Close()
 	var out bytes.Buffer
-	status := counter.Run([]string{"--endpoints", node.URL, "put", "--urgent"}, nil, &out, &out)
+	status := Run(counter, []string{"--endpoints", node.URL, "put", "--urgent"}, nil, &out, &out)
 	if status != ExitFailed || !strings.Contains(out.String(), "running a different release") {
 		t.Errorf("exit status %d: %s", status, out.String())
 	}

@@ -38,7 +38,7 @@ func (o *operationCommand) addInput(g *Globals, c *cobra.Command) {
 		case len(args) == 0 && o.inputIsOptional():
 			return nil
 		case len(args) > 1 && len(o.flags) > 0:
-			return Usagef("%s takes its fields as flags, as in: %s", o.Name, o.example(g.app.Name))
+			return Usagef("%s takes its fields as flags, as in: %s", o.Name, o.example(g.App.Name))
 		}
 		return ExactArgs(o.in.Name())(c, args)
 	}
@@ -159,7 +159,7 @@ func reorderArguments(root *cobra.Command, args []string) []string {
 	}
 	at := 0
 	for at < len(args) && strings.HasPrefix(args[at], "-") {
-		_, n := flagAt(root.PersistentFlags(), args[at:])
+		_, n := FlagAt(root.PersistentFlags(), args[at:])
 		at += n
 	}
 	if at >= len(args) || args[at] != c.Name() || root.ParseFlags(args[:at]) != nil {
@@ -179,7 +179,7 @@ func reorderArguments(root *cobra.Command, args []string) []string {
 			if name, _, _ := strings.Cut(word[1:], "="); c.Flags().Lookup(name) != nil {
 				rest = append([]string{"-" + word}, rest[1:]...) // accept one dash, as package flag does
 			}
-			flag, n = flagAt(c.Flags(), rest)
+			flag, n = FlagAt(c.Flags(), rest)
 			if flag != nil && flag.NoOptDefVal == "" && n == 1 && !strings.Contains(word, "=") {
 				return args // the flag lacks its value, and would consume the added "--"
 			}

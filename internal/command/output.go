@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -46,8 +47,8 @@ func (t *Table) Print(w io.Writer) {
 	}
 }
 
-// dash returns s, or "-" for an empty table cell.
-func dash(s string) string {
+// Dash returns s, or "-" for an empty table cell.
+func Dash(s string) string {
 	if s == "" {
 		return "-"
 	}
@@ -114,7 +115,7 @@ func (g *Globals) checkOutput(o *output, err error) error {
 	if !g.applied {
 		return Errorf("cannot write to standard output: %s", why)
 	}
-	command, with := g.cmdline.retryCommand(g.key, g.stdin, g.app.env("token"))
+	command, with := g.cmdline.retryCommand(g.key, g.stdin, g.App.Env("token"))
 	return &Failure{
 		Status: ExitUnknown, QuotesUser: true,
 		Text: fmt.Sprintf("request %s was applied, but writing its reply to standard output failed: %s",
@@ -122,4 +123,23 @@ func (g *Globals) checkOutput(o *output, err error) error {
 		Next: "To print the reply without applying the request twice, run this " +
 			formatRetryWindow(0) + with + ":\n  " + command,
 	}
+}
+
+// JSONStrings encodes values as JSON strings. If any value is not valid UTF-8, all are
+// base64-encoded and encoding is "base64".
+func JSONStrings(values [][]byte) (texts []string, encoding string) {
+	for _, v := range values {
+		if !utf8.Valid(v) {
+			encoding = "base64"
+		}
+	}
+	texts = []string{}
+	for _, v := range values {
+		if encoding == "" {
+			texts = append(texts, string(v))
+		} else {
+			texts = append(texts, base64.StdEncoding.EncodeToString(v))
+		}
+	}
+	return texts, encoding
 }

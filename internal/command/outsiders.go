@@ -13,15 +13,15 @@ const outsiderAdvice = "If the missing nodes belong in the cluster, restart them
 
 // isOutsider reports whether a node has responded, but has never been admitted to a cluster. A
 // removed node is not an outsider: it may run on until its operator stops it.
-func (n nodeView) isOutsider() bool {
+func (n NodeView) isOutsider() bool {
 	return n.Status != nil && n.Status.ClusterID == "" && !n.Voter && !n.Learner
 }
 
 // hasFormedPartly reports whether the cluster lacks nodes that are configured as its founders.
 // Either such a node has responded, or the only member reports that it is alone.
-func (o *clusterView) hasFormedPartly() bool {
+func (o *ClusterView) hasFormedPartly() bool {
 	isAlone := func(w warning.Warning) bool { return w.Kind == warning.NodeAlone }
-	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 		if n.isOutsider() {
 			return len(n.Status.Members) > 1 && !slices.Contains(o.Expected, n.ID)
 		}

@@ -12,23 +12,23 @@ func TestCheckNeedsOneCluster(t *testing.T) {
 	leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
 	alone := upVoter(1, "leader", api.HealthOK, 9, "aa")
 	alone.Status.Warn(warning.NodeAlone, "alone")
-	waiting := nodeView{ID: 2, Status: &api.Status{Health: api.HealthBootstrapping}}
-	removed := nodeView{ID: 2, Status: &api.Status{Health: api.HealthQuarantined, ClusterID: "c1"}}
-	rejected := nodeView{ID: 2, Status: &api.Status{
+	waiting := NodeView{ID: 2, Status: &api.Status{Health: api.HealthBootstrapping}}
+	removed := NodeView{ID: 2, Status: &api.Status{Health: api.HealthQuarantined, ClusterID: "c1"}}
+	rejected := NodeView{ID: 2, Status: &api.Status{
 		Health: api.HealthBootstrapping, Members: []api.MemberStatus{{ID: 1}, {ID: 2}, {ID: 3}},
 	}}
 	for _, c := range []struct {
 		name    string
-		nodes   []nodeView
+		nodes   []NodeView
 		verdict string
 		passes  bool
 	}{
-		{"a rejected founder", []nodeView{leader, rejected}, "degraded", false},
-		{"only the lone node responds", []nodeView{alone}, "degraded", false},
-		{"a node that waits to be added", []nodeView{leader, waiting}, "ok", false},
-		{"a removed node", []nodeView{leader, removed}, "ok", true},
+		{"a rejected founder", []NodeView{leader, rejected}, "degraded", false},
+		{"only the lone node responds", []NodeView{alone}, "degraded", false},
+		{"a node that waits to be added", []NodeView{leader, waiting}, "ok", false},
+		{"a removed node", []NodeView{leader, removed}, "ok", true},
 	} {
-		o := &clusterView{Nodes: c.nodes}
+		o := &ClusterView{Nodes: c.nodes}
 		o.judge()
 		if o.Verdict != c.verdict || o.fullyHealthy() != c.passes {
 			t.Errorf("%s: the verdict is %s, and the check passes: %t", c.name, o.Verdict, o.fullyHealthy())

@@ -49,8 +49,8 @@ func StartProgress(c *cobra.Command, activity string) *Progress {
 			bytes, elapsed := uint64(p.bytes.Load()), time.Since(began)
 			line := fmt.Sprintf("%s: %v", activity, elapsed.Truncate(time.Second))
 			if bytes > 0 {
-				line += fmt.Sprintf(", %s, %s/s", formatSize(bytes),
-					formatSize(uint64(float64(bytes)/elapsed.Seconds())))
+				line += fmt.Sprintf(", %s, %s/s", words.Size(bytes),
+					words.Size(uint64(float64(bytes)/elapsed.Seconds())))
 			}
 			if percent := p.percent.Load(); percent > 0 {
 				line += fmt.Sprintf(", %d %%", percent)
@@ -66,5 +66,3 @@ func (p *Progress) SetPercent(percent uint64) { p.percent.Store(percent) }
 
 // Add counts bytes. It is safe for concurrent use.
 func (p *Progress) Add(bytes int) { p.bytes.Add(int64(bytes)) }
-
-func formatSize(n uint64) string { return words.Size(n) }

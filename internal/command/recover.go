@@ -35,7 +35,7 @@ directories: they form a cluster with a new ID.
 Acknowledged writes that only the lost nodes had are lost. The command cannot
 stop a majority of the old cluster that still runs elsewhere.`,
 		Example: strings.ReplaceAll(`  NAME recover NAME-1
-  NAME recover NAME-1 --confirm CLUSTER_ID`, "NAME", g.app.Name),
+  NAME recover NAME-1 --confirm CLUSTER_ID`, "NAME", g.App.Name),
 		Args: ExactArgs("DIR"),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := datadir.Find(args[0])
@@ -67,7 +67,7 @@ stop a majority of the old cluster that still runs elsewhere.`,
 				fmt.Fprintln(c.OutOrStdout(), "database not checked: it is outside this directory")
 				next = uncheckedDatabaseAdvice + "\n\n" + next
 			}
-			fmt.Fprintln(c.ErrOrStderr(), "\n"+g.app.named(next))
+			fmt.Fprintln(c.ErrOrStderr(), "\n"+g.App.Rebrand(next))
 			return nil
 		},
 	}
@@ -105,7 +105,7 @@ func printSurvivor(w io.Writer, s recovery.Survivor) {
 		damaged = "yes: its database is unusable: " + s.Database.Cause
 	}
 	fmt.Fprintf(w, "cluster  %s\nnode     %d\nterm     %d\nindex    %d\ndamaged  %s\n",
-		dash(s.Origin.Cluster), s.Node, s.Origin.Term, s.Origin.Index, damaged)
+		Dash(s.Origin.Cluster), s.Node, s.Origin.Term, s.Origin.Index, damaged)
 	if s.Source == nil {
 		return
 	}
@@ -117,7 +117,7 @@ func printSurvivor(w io.Writer, s recovery.Survivor) {
 // formatNextStep returns what to do with a directory that recover has only examined. name is the
 // name of that command.
 func formatNextStep(dir, name string, s recovery.Survivor) string {
-	command := fmt.Sprintf("  %s %s %s --confirm %s", program(), name, words.ShellPath(dir),
+	command := fmt.Sprintf("  %s %s %s --confirm %s", Program(), name, words.ShellPath(dir),
 		s.Origin.Cluster)
 	switch {
 	case s.Unfinished:

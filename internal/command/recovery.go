@@ -33,7 +33,7 @@ type recoveryPlan struct {
 	dir      string       // absolute
 	aside    string       // new name for the damaged directory; "": it cannot be renamed
 	hasPeers bool         // the directory or --cluster names other nodes
-	view     *clusterView // the cluster as the other nodes report it; nil: none responds
+	view     *ClusterView // the cluster as the other nodes report it; nil: none responds
 }
 
 // planRecovery queries the other nodes, so that the instructions fit the current state of the
@@ -71,11 +71,8 @@ func planRecovery(p *servePlan) *recoveryPlan {
 	if len(urls) == 0 {
 		return r
 	}
-	own := memberURL(p.advertiseHTTP, p.tls.scheme())
-	if o := observeFrom(ctx, urls, credentials, own); o.anyReachable() {
-		o.judge()
-		r.view = o
-	}
+	own := MemberURL(p.advertiseHTTP, p.tls.scheme())
+	r.view = ObservePeers(ctx, urls, credentials, own)
 	return r
 }
 
@@ -97,7 +94,7 @@ func discoverURLs(
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			urls = append(urls, memberURL(h.HTTP, "http"))
+			urls = append(urls, MemberURL(h.HTTP, "http"))
 		})
 	}
 	wg.Wait()
@@ -145,7 +142,7 @@ func (r *recoveryPlan) instructions() string {
 	if len(voters) > 0 && up+len(down) < needed {
 		return fmt.Sprintf("Node %d cannot be replaced: that needs %d of the %d voters, and too few "+
 			"have their data.\nKeep all data directories, this one too. To rebuild the cluster from the "+
-			"best of them, %s", r.id, needed, len(voters), recoverSteps()) + r.formatStaleRead()
+			"best of them, %s", r.id, needed, len(voters), RecoverSteps()) + r.formatStaleRead()
 	}
 	// Count the voters here, because a leader may not have noticed yet that it lost its quorum.
 	if up >= needed && r.view.Leader != 0 {
@@ -161,7 +158,7 @@ func (r *recoveryPlan) instructions() string {
 			"elected."
 	}
 	return "The other nodes have the data. " + condition + "\n" + steps +
-		"\nIf you cannot restart enough nodes, keep all data directories, " + recoverSteps() +
+		"\nIf you cannot restart enough nodes, keep all data directories, " + RecoverSteps() +
 		r.formatStaleRead()
 }
 
@@ -177,7 +174,7 @@ func (r *recoveryPlan) countVoters() (voters []uint64, up int, down []uint64) {
 		}
 		voters = append(voters, n.ID)
 		switch {
-		case n.ID == r.id, n.isWithoutData():
+		case n.ID == r.id, n.IsWithoutData():
 		case n.Answers:
 			up++
 		default:
@@ -205,9 +202,9 @@ func (r *recoveryPlan) formatMove() string {
 func (r *recoveryPlan) program() string {
 	urls := r.urls()
 	if len(urls) == 0 {
-		return program() + r.plan.caFlag("--ca") + " --endpoints HOST:PORT"
+		return Program() + r.plan.caFlag("--ca") + " --endpoints HOST:PORT"
 	}
-	return program() + r.plan.caFlag("--ca") + " --endpoints " + words.Shell(strings.Join(urls, ","))
+	return Program() + r.plan.caFlag("--ca") + " --endpoints " + words.Shell(strings.Join(urls, ","))
 }
 
 func (r *recoveryPlan) urls() (urls []string) {
@@ -245,5 +242,5 @@ func (r *recoveryPlan) formatSingleNode() string {
 		"If other nodes have joined this node, they have the data. In that case, first run:\n"+
 		"  %s member replace %d\n"+
 		"and start node %d with --join, and with the peer address of one of them in --cluster.",
-		program(), words.ShellPath(r.dir), program(), r.formatMove(), r.id, r.program(), r.id, r.id)
+		Program(), words.ShellPath(r.dir), Program(), r.formatMove(), r.id, r.program(), r.id, r.id)
 }

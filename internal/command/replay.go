@@ -22,13 +22,13 @@ const backupDelay = "A write takes up to 5 s to reach a continuous backup."
 
 // ViewSource builds in memory the state that restore would give for a source and the command's flag
 // --before, and returns its statemachine.Traits.View. It writes no file. The error is a *Failure.
-func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) {
+func ViewSource(g *Globals, c *cobra.Command, path string) (view any, _ error) {
 	r := &restoration{Globals: g, source: path, before: c.Flag("before").Value.String()}
 	before, err := r.readBefore(c)
 	if err != nil {
 		return nil, err
 	}
-	state := g.app.newState(nil)
+	state := newState(g.App, nil)
 	p := StartProgress(c, "reading")
 	var selection *backup.Selection
 	source, err := r.open(c, p)
@@ -52,7 +52,7 @@ func (g *Globals) ViewSource(c *cobra.Command, path string) (view any, _ error) 
 }
 
 // newState returns an empty state for a replay. See statemachine.Options for onExecuted.
-func (a *App) newState(onExecuted func(int, api.Result)) *statemachine.State {
+func newState(a *App, onExecuted func(int, api.Result)) *statemachine.State {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(replayGCPercent)
 	}
@@ -63,7 +63,7 @@ func (a *App) newState(onExecuted func(int, api.Result)) *statemachine.State {
 func (r *restoration) replay(
 	source *backup.Source, before cutoff, state *statemachine.State,
 ) (*backup.Selection, error) {
-	if source.Service != "" && source.Service != r.app.API.DataName() {
+	if source.Service != "" && source.Service != r.App.API.DataName() {
 		return nil, Errorf("%s has the data of the service %s, not of the store", r.source,
 			words.Quote(source.Service)).WithNext("Only that service can read its state. Use " +
 			"`drystone restore`, and start the service with the result.")

@@ -14,7 +14,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-func newRequestCommand(g *Globals) *cobra.Command {
+// NewRequestCommand returns the command request, which resolves the unknown outcome of a Call.
+func NewRequestCommand(g *Globals) *cobra.Command {
 	var fence, forget bool
 	c := &cobra.Command{
 		Use:   "request ID",

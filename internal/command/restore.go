@@ -32,7 +32,7 @@ Nothing is written if DIR holds data, if SOURCE is damaged or cut short, if it d
 back to --before, or if that time is in the future.`,
 		Example: strings.ReplaceAll(`  NAME restore today.backup --dir NAME-1
   NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 4711.2
-  NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 2026-05-04T09:30:00Z`, "NAME", g.app.Name),
+  NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 2026-05-04T09:30:00Z`, "NAME", g.App.Name),
 		Args: ExactArgs("SOURCE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.source = args[0]
@@ -97,7 +97,7 @@ func (r *restoration) run(c *cobra.Command) error {
 	if source.Torn != nil && selection.LeftOut == 0 {
 		c.PrintErrln(formatTornTail(source))
 	}
-	c.PrintErrln(r.app.named(restoredAdvice(r.dir, origin) + "\nA single broken node of a working " +
+	c.PrintErrln(r.App.Rebrand(restoredAdvice(r.dir, origin) + "\nA single broken node of a working " +
 		"cluster needs no restore: see `drystone member replace --help`."))
 	if r.needsDatabase {
 		c.PrintErrln(databaseAdvice)

@@ -19,8 +19,8 @@ type commandLine struct {
 	hasToken bool     // --token was given; it is not printed, because output may end up in logs
 }
 
-// program returns the name by which the executable was invoked, quoted for a shell.
-func program() string { return words.Shell(os.Args[0]) }
+// Program returns the name by which the executable was invoked, quoted for a shell.
+func Program() string { return words.Shell(os.Args[0]) }
 
 // commandLineOf records args for the command c. It tells flags from values as the parser does:
 // nothing after -- is a flag, and a flag that takes a value consumes the next argument.
@@ -29,7 +29,7 @@ func commandLineOf(c *cobra.Command, args []string) (l commandLine) {
 	before := true // before the subcommand, all flags are global
 	for len(rest) > 0 && rest[0] != "--" {
 		before = before && strings.HasPrefix(rest[0], "-")
-		flag, n := flagAt(c.Flags(), rest)
+		flag, n := FlagAt(c.Flags(), rest)
 		if flag != nil && before {
 			flag = cmp.Or(global.Lookup(flag.Name), flag)
 		}
@@ -46,9 +46,9 @@ func commandLineOf(c *cobra.Command, args []string) (l commandLine) {
 	return l
 }
 
-// flagAt returns the long flag at the start of line, or nil if there is no known one, and the
+// FlagAt returns the long flag at the start of line, or nil if there is no known one, and the
 // number of arguments that it occupies: 2 if its value is the next argument, otherwise 1.
-func flagAt(known *pflag.FlagSet, line []string) (flag *pflag.Flag, n int) {
+func FlagAt(known *pflag.FlagSet, line []string) (flag *pflag.Flag, n int) {
 	name, long := strings.CutPrefix(line[0], "--")
 	name, _, whole := strings.Cut(name, "=")
 	if long {

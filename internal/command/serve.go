@@ -23,14 +23,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
-// stopTimeout is how long a graceful stop waits for the requests in progress.
-const stopTimeout = 10 * time.Second
-
-// signalDebounce is how long after a signal another one counts as the same signal. timeout(1) and
-// other tools signal the process and then its group.
-const signalDebounce = 100 * time.Millisecond
-
-// loadStopTimeout replaces stopTimeout while the node is loading its data. No request is in
+// loadStopTimeout replaces StopTimeout while the node is loading its data. No request is in
 // progress then, and the directory is consistent at any moment.
 const loadStopTimeout = time.Second
 
@@ -42,7 +35,7 @@ func newServeCommand(g *Globals) *cobra.Command {
 		Long: `Run one node of a cluster until SIGTERM or Ctrl-C. A second signal stops it immediately.
 SIGHUP is ignored: the node reloads its certificate and tokens files by itself.
 
-Every flag is also an environment variable (--log-level is ` + g.app.env("log-level") + `) and a key in
+Every flag is also an environment variable (--log-level is ` + g.App.Env("log-level") + `) and a key in
 the TOML file given with --config (log-level = "debug"). Flags override the environment, which
 overrides the file. If any of these flags is given, the word serve may be omitted.`,
 		Example: `  drystone serve
@@ -51,7 +44,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
     --http 10.0.0.2:12380 --certs certs`,
 		Args: NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			from, strange, err := g.app.fill(c.LocalNonPersistentFlags(), os.Environ())
+			from, strange, err := fillFlags(g.App, c.LocalNonPersistentFlags(), os.Environ())
 			if err != nil {
 				return err
 			}
@@ -60,7 +53,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 				return err
 			}
 			defer logqueue.IgnoreSIGPIPE()()
-			logger, lines, err := g.app.newLogger(c.ErrOrStderr(), in.LogFormat, in.LogLevel)
+			logger, lines, err := newLogger(g.App, c.ErrOrStderr(), in.LogFormat, in.LogLevel)
 			if err != nil {
 				return err
 			}
@@ -68,25 +61,25 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 			defer ignoreHangUp(logger)()
 			for _, name := range strange {
 				logger.Warn("ignoring an environment variable that is "+
-					"not a setting of "+g.app.Name, "name", name)
+					"not a setting of "+g.App.Name, "name", name)
 			}
-			for _, warning := range g.app.defaultWarnings(c.LocalNonPersistentFlags(), from) {
+			for _, warning := range defaultWarnings(g.App, c.LocalNonPersistentFlags(), from) {
 				logger.Warn(warning)
 			}
-			s := &running{app: g.app, plan: plan, dev: in.Dev, log: logger}
+			s := &running{app: g.App, plan: plan, dev: in.Dev, log: logger}
 			if err := s.run(); err != nil {
 				// Write it through the log's queue, because standard error may hang.
 				var stderr io.Writer = escaping{lines}
 				if systemd.IsJournal(c.ErrOrStderr()) {
 					stderr = systemd.WithPriority(stderr, slog.LevelError)
 				}
-				return &Failure{Status: g.app.report(err, c, stderr)}
+				return &Failure{Status: g.App.Report(err, c, stderr)}
 			}
 			return nil
 		},
 	}
-	in = g.app.newInput(c.Flags())
-	g.app.describeSettings(c.Flags())
+	in = g.App.NodeFlags(c.Flags())
+	g.App.DescribeSettings(c.Flags())
 	return c
 }
 
@@ -206,21 +199,21 @@ func (s *running) waits(why string) { s.log.Warn(why) }
 // because a disk may hang.
 func (s *running) stop(signals <-chan os.Signal, why ...any) error {
 	what, limit := "rejecting new requests, and finishing those in progress",
-		stopTimeout+server.Grace
+		StopTimeout+server.Grace
 	select {
 	case <-s.Loaded():
 	default:
 		what, limit = "the node was still loading its data; the data is unchanged", loadStopTimeout
 	}
 	s.log.Info("stopping: "+what, why...)
-	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), StopTimeout)
 	defer cancel()
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		s.endWork()
 		if err := s.Close(ctx); err != nil {
-			s.log.Warn(err.Error(), "bound", stopTimeout)
+			s.log.Warn(err.Error(), "bound", StopTimeout)
 		}
 	}()
 	if sig := another(signals, time.Now(), earlier(stopped, limit)); sig != nil {
@@ -254,7 +247,7 @@ func another(signals <-chan os.Signal, first time.Time, stopped <-chan struct{})
 		case <-stopped:
 			return nil
 		case sig := <-signals:
-			if time.Since(first) > signalDebounce {
+			if time.Since(first) > SignalDebounce {
 				return sig
 			}
 		}
@@ -269,7 +262,7 @@ func (s *running) config() server.Config {
 	c.Routes = s.app.Routes
 	c.FitCollector = true
 	if s.dev != "" {
-		c.Process = s.app.devProgram().ProcessFunc(s.dev)
+		c.Process = s.app.DevProgram().ProcessFunc(s.dev)
 	}
 	return c
 }

@@ -1,7 +1,10 @@
 package command
 
 import (
+	"fmt"
+	"io/fs"
 	"os"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -20,5 +23,15 @@ func TestSecondSignal(t *testing.T) {
 	go func() { signals <- os.Interrupt }()
 	if sig := another(signals, time.Now().Add(-time.Hour), nil); sig != os.Interrupt {
 		t.Errorf("got %v", sig)
+	}
+}
+
+// The error names the file that this user can't open, not its directory.
+func TestPermissionErrorNamesFile(t *testing.T) {
+	denied := fmt.Errorf("open the log: %w",
+		&fs.PathError{Op: "open", Path: "d/spare", Err: syscall.EACCES})
+	err := startError(&servePlan{dir: "d"}, denied)
+	if got := err.Error(); got != "d/spare: permission denied" {
+		t.Error(got)
 	}
 }

@@ -102,7 +102,7 @@ func damageError(p *servePlan, d *wal.DamageError) error {
 	return Errorf("%s is damaged: file %s, offset %d: %s", p.dir, d.File, d.Offset, d.Detail).
 		WithNext("Acknowledged data may be missing, so node %d cannot rejoin the cluster with this "+
 			"directory. `%s inspect %s` shows what is left.\n%s",
-			p.id, program(), words.ShellPath(r.dir), r.instructions())
+			p.id, Program(), words.ShellPath(r.dir), r.instructions())
 }
 
 // exitError converts the error that stopped a running node into a message with advice.

@@ -89,9 +89,9 @@ func (p *servePlan) caFlag(flag string) string {
 func (p *servePlan) showCommand(address string) string {
 	command := "  curl" + p.caFlag("--cacert")
 	if p.tls.scheme() == "https" {
-		command += ` -H "Authorization: Bearer $` + p.app.env("token") + `"`
+		command += ` -H "Authorization: Bearer $` + p.app.Env("token") + `"`
 	}
-	return command + " '" + memberURL(address, p.tls.scheme()) + p.app.Shows + "?consistency=stale'"
+	return command + " '" + MemberURL(address, p.tls.scheme()) + p.app.Shows + "?consistency=stale'"
 }
 
 // nodeCredentials returns the TLS settings with which a node that has stopped calls the peer ports

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"net"
+	"strconv"
 
 	"github.com/drystone-store/drystone/internal/command/bind"
 	"github.com/drystone-store/drystone/internal/protocol/server"
@@ -76,4 +77,17 @@ func (s *running) listenForRESP(ctx context.Context) (net.Listener, error) {
 		return nil, nil
 	}
 	return l, nil
+}
+
+// hintAtLoopback logs how to open the HTTP port of a node in a container, if that is on loopback.
+// The engine accepts connections at a published port and then resets them, which explains nothing.
+func (s *running) hintAtLoopback(http net.Addr) {
+	tcp, ok := http.(*net.TCPAddr)
+	if !ok || !tcp.IP.IsLoopback() || !s.app.InContainer() || s.dev != "" {
+		return
+	}
+	s.log.Warn("listening on loopback only, which a container's published ports do not reach; to "+
+		"open the port, add --http 0.0.0.0:"+strconv.Itoa(tcp.Port)+" with --certs DIR, or with "+
+		"--insecure-bind if you trust the network; for a trial cluster, run the image with "+
+		"`dev --insecure-bind`", "http", tcp.String())
 }

@@ -28,7 +28,7 @@ effect, and only "drystone settings set" changes a setting.`,
   drystone settings set max-value-bytes 4MiB`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return unknownCommand(c, args[0])
+				return UnknownCommand(c, args[0])
 			}
 			return nil
 		},
@@ -38,7 +38,7 @@ effect, and only "drystone settings set" changes a setting.`,
 				if err != nil {
 					return err
 				}
-				held, err := g.app.upgradesHeld(ctx, cl, meta.Index)
+				held, err := upgradesHeld(ctx, g.App, cl, meta.Index)
 				if err != nil {
 					return err
 				}
@@ -51,8 +51,8 @@ effect, and only "drystone settings set" changes a setting.`,
 				}
 				t := Table{Header: []string{"SETTING", "VALUE", ""}}
 				flags := settingsAsFlags(all)
-				g.app.describeSettings(flags)
-				for _, name := range g.app.settingFlags() {
+				g.App.DescribeSettings(flags)
+				for _, name := range settingFlags(g.App) {
 					f := flags.Lookup(name)
 					meaning, _, _ := strings.Cut(f.Usage, " (default ")
 					t.Add(name, f.Value.String(), strings.TrimPrefix(meaning, "cluster setting: "))
@@ -72,11 +72,11 @@ effect, and only "drystone settings set" changes a setting.`,
   drystone settings set request-retention 1h`,
 		Args: ExactArgs("NAME", "VALUE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			name := strings.ReplaceAll(keyword(args[0]), "_", "-")
-			if name == holdUpgrades && g.app.isService() {
-				return g.setHoldUpgrades(c, args[1])
+			name := strings.ReplaceAll(Keyword(args[0]), "_", "-")
+			if name == holdUpgrades && g.App.IsService() {
+				return setHoldUpgrades(g, c, args[1])
 			}
-			change, err := g.app.settingChange(name, args[1])
+			change, err := settingChange(g.App, name, args[1])
 			if err != nil {
 				return err
 			}
@@ -96,7 +96,7 @@ effect, and only "drystone settings set" changes a setting.`,
 				if quota := change["max_data_bytes"]; quota > 0 {
 					ctx, cancel := context.WithTimeout(ctx, time.Second) // a node may hang
 					defer cancel()
-					c.PrintErr(observe(ctx, g).formatQuotaWarning(quota, g.app.API.QuotaShare()))
+					c.PrintErr(QuotaWarning(ctx, g, quota))
 				}
 				return nil
 			})
@@ -104,7 +104,7 @@ effect, and only "drystone settings set" changes a setting.`,
 		ValidArgsFunction: func(_ *cobra.Command, args []string, start string) (
 			[]string, cobra.ShellCompDirective,
 		) {
-			names := slices.DeleteFunc(g.app.settings(), func(name string) bool {
+			names := slices.DeleteFunc(allSettings(g.App), func(name string) bool {
 				return len(args) > 0 || !strings.HasPrefix(name, start)
 			})
 			return names, cobra.ShellCompDirectiveNoFileComp
@@ -113,18 +113,18 @@ effect, and only "drystone settings set" changes a setting.`,
 	return c
 }
 
-// settings returns the names of the application's settings, as the command line spells them.
-func (a *App) settings() []string {
-	names := slices.Clone(a.settingFlags())
-	if a.isService() {
+// allSettings returns the names of the application's settings, as the command line spells them.
+func allSettings(a *App) []string {
+	names := slices.Clone(settingFlags(a))
+	if a.IsService() {
 		names = append(names, holdUpgrades)
 	}
 	return names
 }
 
 // settingFlags returns those of nodeconfig.SettingFlags that the application has.
-func (a *App) settingFlags() []string {
-	if a.isService() {
+func settingFlags(a *App) []string {
+	if a.IsService() {
 		return nodeconfig.SettingFlags[:api.ServiceSettings]
 	}
 	return nodeconfig.SettingFlags
@@ -138,15 +138,7 @@ var settingNames = []string{"max_value_bytes", "max_sessions", "session_ttl_ms",
 // newSettingFlags returns a new set of the flags of serve, which include the cluster settings.
 func newSettingFlags() (*nodeconfig.Input, *pflag.FlagSet) {
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	return new(App).newInput(flags), flags
-}
-
-// describeSettings rewrites the usage of settings that have another meaning for a service.
-func (a *App) describeSettings(flags *pflag.FlagSet) {
-	if a.isService() {
-		flags.Lookup("max-value-bytes").Usage = "cluster setting: limits an operation's input to 6 " +
-			"times this size plus 64 KiB"
-	}
+	return new(App).NodeFlags(flags), flags
 }
 
 // settingsAsFlags returns the flags of serve with the given settings as their values.
@@ -161,16 +153,16 @@ func settingsAsFlags(all client.Settings) *pflag.FlagSet {
 }
 
 // settingChange parses and validates a setting's value in the same way as its flag of serve.
-func (a *App) settingChange(name, value string) (client.Settings, error) {
-	at := slices.Index(a.settingFlags(), name)
+func settingChange(a *App, name, value string) (client.Settings, error) {
+	at := slices.Index(settingFlags(a), name)
 	if at < 0 {
-		return nil, Usagef("unknown setting %q; the settings are %s", name, words.List(a.settings()))
+		return nil, Usagef("unknown setting %q; the settings are %s", name, words.List(allSettings(a)))
 	}
 	f, flags := newSettingFlags()
 	flag := flags.Lookup(name)
-	relaxFlag(flag, false)
+	RelaxFlag(flag, false)
 	if err := flag.Value.Set(value); err != nil {
-		return nil, Usagef("invalid %s %s: %s", name, words.Shell(value), formatValueError(flag, err))
+		return nil, Usagef("invalid %s %s: %s", name, words.Shell(value), FormatValueError(flag, err))
 	}
 	if err := f.CheckBounds(); err != nil {
 		return nil, Usagef("%s", strings.TrimPrefix(err.Error(), "--"))

@@ -9,19 +9,19 @@ import (
 )
 
 // upVoter returns the view of a reachable voter.
-func upVoter(id uint64, role string, health api.Health, applied uint64, hash string) nodeView {
-	return nodeView{ID: id, Answers: true, Voter: true, HTTP: "h", Status: &api.Status{
+func upVoter(id uint64, role string, health api.Health, applied uint64, hash string) NodeView {
+	return NodeView{ID: id, Answers: true, Voter: true, HTTP: "h", Status: &api.Status{
 		NodeID: id, Role: role, Term: 4, Health: health, Reason: "its reason", Applied: applied,
 		StateHash: hash, ClusterID: "c1",
 	}}
 }
 
-func learner(id uint64, s *api.Status) nodeView {
+func learner(id uint64, s *api.Status) NodeView {
 	lag := uint64(7)
-	return nodeView{ID: id, Learner: true, Lag: &lag, Status: s}
+	return NodeView{ID: id, Learner: true, Lag: &lag, Status: s}
 }
 
-func downVoter(id uint64) nodeView { return nodeView{ID: id, Voter: true} }
+func downVoter(id uint64) NodeView { return NodeView{ID: id, Voter: true} }
 
 func TestVerdict(t *testing.T) {
 	leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
@@ -32,46 +32,46 @@ func TestVerdict(t *testing.T) {
 	forming.Status.ClusterID = ""
 	for _, c := range []struct {
 		name    string
-		nodes   []nodeView
+		nodes   []NodeView
 		verdict string
 		words   string
 	}{
-		{"a learner", []nodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa"),
+		{"a learner", []NodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa"),
 			learner(4, &api.Status{NodeID: 4, Role: "learner", Health: api.HealthDegraded})}, "ok",
 			"3 of 3 voters available, can tolerate 1 failure; node 4 is a learner with a lag of 7"},
-		{"a silent learner", []nodeView{leader, learner(4, nil)}, "ok",
+		{"a silent learner", []NodeView{leader, learner(4, nil)}, "ok",
 			"node 4 is an unreachable learner with a lag of 7"},
-		{"one removed", []nodeView{leader, {ID: 5, Status: &api.Status{NodeID: 5,
+		{"one removed", []NodeView{leader, {ID: 5, Status: &api.Status{NodeID: 5,
 			Health: api.HealthQuarantined, Reason: "node 5 was removed"}}}, "ok",
 			"node 5 is not a member: node 5 was removed"},
-		{"one that asks to join", []nodeView{leader, {ID: 6, Status: &api.Status{NodeID: 6,
+		{"one that asks to join", []NodeView{leader, {ID: 6, Status: &api.Status{NodeID: 6,
 			Health: api.HealthBootstrapping, Reason: "this node asks to join"}}}, "ok",
 			"node 6 is not a member: this node asks to join"},
-		{"whole", []nodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa")}, "ok",
+		{"whole", []NodeView{leader, follower, upVoter(3, "follower", api.HealthOK, 9, "aa")}, "ok",
 			"node 1 is the leader; 3 of 3 voters available, can tolerate 1 failure"},
-		{"one away", []nodeView{leader, follower, downVoter(3)}, "degraded",
+		{"one away", []NodeView{leader, follower, downVoter(3)}, "degraded",
 			"node 3 unreachable; 2 of 3 voters available, cannot tolerate a failure"},
-		{"minority", []nodeView{leader, downVoter(2), downVoter(3)}, "no_leader",
+		{"minority", []NodeView{leader, downVoter(2), downVoter(3)}, "no_leader",
 			"1 of 3 voters available, but a majority needs 2"},
-		{"nobody leads", []nodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
+		{"nobody leads", []NodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
 			"no_leader", "no leader is elected: node 1 is no_leader: its reason"},
-		{"forming", []nodeView{forming, downVoter(2)}, "bootstrapping", "node 1: its reason"},
-		{"one that loads its data", []nodeView{leader,
+		{"forming", []NodeView{forming, downVoter(2)}, "bootstrapping", "node 1: its reason"},
+		{"one that loads its data", []NodeView{leader,
 			upVoter(2, "follower", api.HealthBootstrapping, 0, "")}, "degraded",
 			"node 2 is bootstrapping: its reason"},
-		{"slow disk", []nodeView{leader, upVoter(2, "follower", api.HealthDiskStalled, 8, "bb")},
+		{"slow disk", []NodeView{leader, upVoter(2, "follower", api.HealthDiskStalled, 8, "bb")},
 			"degraded", "node 2 is disk_stalled: its reason"},
-		{"one wiped", []nodeView{leader, follower, upVoter(3, "follower", api.HealthQuarantined, 0, "")},
+		{"one wiped", []NodeView{leader, follower, upVoter(3, "follower", api.HealthQuarantined, 0, "")},
 			"degraded", "node 1 is the leader; 2 of 3 voters available, cannot tolerate a failure; node " +
 				"3 is quarantined: its reason"},
-		{"one wiped, one away", []nodeView{leader, downVoter(2),
+		{"one wiped, one away", []NodeView{leader, downVoter(2),
 			upVoter(3, "follower", api.HealthQuarantined, 0, "")}, "no_leader",
 			"1 of 3 voters available, but a majority needs 2"},
-		{"another state", []nodeView{leader, upVoter(2, "follower", api.HealthOK, 9, "bb")}, "diverged",
+		{"another state", []NodeView{leader, upVoter(2, "follower", api.HealthOK, 9, "bb")}, "diverged",
 			"nodes 1 and 2 have both applied entry 9"},
-		{"another cluster", []nodeView{leader, follower, stranger}, "diverged", "h is in cluster c2"},
+		{"another cluster", []NodeView{leader, follower, stranger}, "diverged", "h is in cluster c2"},
 	} {
-		o := &clusterView{Nodes: c.nodes}
+		o := &ClusterView{Nodes: c.nodes}
 		o.judge()
 		if o.Verdict != c.verdict || !strings.Contains(o.Reason, c.words) {
 			t.Errorf("%s: %s: %s; want %s with %q", c.name, o.Verdict, o.Reason, c.verdict, c.words)
@@ -92,31 +92,31 @@ func TestAdvice(t *testing.T) {
 	advised.Status.Warn(warning.CertificateExpiring, "soon")
 	for _, c := range []struct {
 		name  string
-		nodes []nodeView
+		nodes []NodeView
 		dev   bool
 		well  bool
 		words string
 	}{
-		{"whole", []nodeView{leader, follower}, false, true, ""},
-		{"a silent learner", []nodeView{leader, learner(4, nil)}, false, false, ""},
-		{"a learner", []nodeView{leader, learner(4, follower.Status)}, false, false, ""},
-		{"a warning", []nodeView{warns, follower}, false, false, ""},
-		{"an urgent warning of a follower", []nodeView{leader, cannotRestart}, false, false, ""},
-		{"an advisory warning", []nodeView{leader, advised}, false, true, ""},
-		{"one away", []nodeView{leader, follower, downVoter(3)}, false, false,
+		{"whole", []NodeView{leader, follower}, false, true, ""},
+		{"a silent learner", []NodeView{leader, learner(4, nil)}, false, false, ""},
+		{"a learner", []NodeView{leader, learner(4, follower.Status)}, false, false, ""},
+		{"a warning", []NodeView{warns, follower}, false, false, ""},
+		{"an urgent warning of a follower", []NodeView{leader, cannotRestart}, false, false, ""},
+		{"an advisory warning", []NodeView{leader, advised}, false, true, ""},
+		{"one away", []NodeView{leader, follower, downVoter(3)}, false, false,
 			"Restart node 3 with the same flags"},
-		{"one away of dev", []nodeView{leader, follower, downVoter(3)}, true, false, "dev start 3`."},
-		{"two away", []nodeView{leader, downVoter(2), downVoter(3)}, false, false,
+		{"one away of dev", []NodeView{leader, follower, downVoter(3)}, true, false, "dev start 3`."},
+		{"two away", []NodeView{leader, downVoter(2), downVoter(3)}, false, false,
 			"Restart nodes 2 and 3 with the same flags and data directory. " +
 				"Starting any one of them restores a majority."},
-		{"a full disk", []nodeView{leader, upVoter(2, "follower", api.HealthDiskFull, 9, "aa")}, false,
+		{"a full disk", []NodeView{leader, upVoter(2, "follower", api.HealthDiskFull, 9, "aa")}, false,
 			false, "Free disk space on node 2"},
-		{"one that loads its data", []nodeView{upVoter(1, "follower", api.HealthBootstrapping, 0, "")},
+		{"one that loads its data", []NodeView{upVoter(1, "follower", api.HealthBootstrapping, 0, "")},
 			false, false, "Wait for node 1 to finish loading"},
-		{"nobody leads", []nodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
+		{"nobody leads", []NodeView{upVoter(1, "candidate", api.HealthNoLeader, 9, "aa"), follower},
 			false, false, "check again"},
 	} {
-		o := &clusterView{Nodes: c.nodes}
+		o := &ClusterView{Nodes: c.nodes}
 		o.judge()
 		next := o.advise("drystone", c.dev)
 		if !strings.Contains(next, c.words) || (c.words == "") != (next == "") ||
@@ -132,8 +132,8 @@ func TestJustReplaced(t *testing.T) {
 	for cluster, want := range map[string]string{"": "about to rejoin\n", "c1": "its reason\n"} {
 		replaced := upVoter(2, "follower", api.HealthQuarantined, 0, "")
 		replaced.Voter, replaced.Status.ClusterID, replaced.Status.Engine = false, cluster, "native"
-		o := &clusterView{
-			Nodes: []nodeView{upVoter(1, "leader", api.HealthOK, 9, "aa"), replaced}, Expected: []uint64{2},
+		o := &ClusterView{
+			Nodes: []NodeView{upVoter(1, "leader", api.HealthOK, 9, "aa"), replaced}, Expected: []uint64{2},
 		}
 		o.judge()
 		var b strings.Builder
@@ -154,7 +154,7 @@ func TestMergeMembership(t *testing.T) {
 	removed.Voter, removed.Status.Members = false, []api.MemberStatus{
 		{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}, {ID: 9, Voter: true},
 	}
-	o := &clusterView{Nodes: []nodeView{removed, leader, {HTTP: "h2", Error: "no answer"}}}
+	o := &ClusterView{Nodes: []NodeView{removed, leader, {HTTP: "h2", Error: "no answer"}}}
 	o.mergeMembership()
 	for _, n := range o.Nodes {
 		voter, learner := n.ID <= 2, n.ID == 4

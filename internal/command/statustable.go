@@ -13,14 +13,14 @@ import (
 )
 
 // print writes the table of nodes, followed by the verdict, the advice and the warnings.
-func (o *clusterView) print(w io.Writer) {
+func (o *ClusterView) print(w io.Writer) {
 	t := Table{Header: []string{
 		"NODE", "NAME", "HTTP", "ROLE", "TERM", "APPLIED", "COMMIT", "LOG", "HEALTH", "VERSION", "",
 	}}
 	if !o.hasVersions() {
 		t.Without = append(t.Without, "VERSION")
 	}
-	if !slices.ContainsFunc(o.Nodes, func(n nodeView) bool { return n.Name != "" }) {
+	if !slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.Name != "" }) {
 		t.Without = append(t.Without, "NAME")
 	}
 	mixed := o.mixedBinaries()
@@ -44,7 +44,7 @@ func (o *clusterView) print(w io.Writer) {
 					role = "follower"
 				}
 			}
-			t.Add(id, dash(n.Name), dash(n.HTTP), role, "-", "-", "-", "-", health, "-", note)
+			t.Add(id, Dash(n.Name), Dash(n.HTTP), role, "-", "-", "-", "-", health, "-", note)
 			continue
 		}
 		var notes []string
@@ -59,15 +59,15 @@ func (o *clusterView) print(w io.Writer) {
 			notes = append(notes, "engine "+s.Engine)
 		}
 		if mixed {
-			notes = append(notes, "release "+dash(s.Version))
+			notes = append(notes, "release "+Dash(s.Version))
 		}
 		number := func(v uint64) string { return strconv.FormatUint(v, 10) }
 		role := s.Role
 		if n.NonVoter {
 			role = n.learnerRole()
 		}
-		t.Add(id, dash(n.Name), n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
-			formatSize(s.WALBytes), string(s.Health), formatVersion(s.Application),
+		t.Add(id, Dash(n.Name), n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
+			words.Size(s.WALBytes), string(s.Health), formatVersion(s.Application),
 			strings.Join(notes, "; "))
 	}
 	t.Print(w)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
@@ -37,7 +36,7 @@ with the same NAME, move the clients to it, and delete the old line.`,
 		Args:    ExactArgs("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			grant := auth.Grant{Name: args[0], Role: auth.RoleNamed(role), Prefix: prefix}
-			path = cmp.Or(path, os.Getenv(g.app.env("tokens")))
+			path = cmp.Or(path, os.Getenv(g.App.Env("tokens")))
 			switch err := grant.Validate(); {
 			case role == "":
 				return Usagef("missing --role: must be metrics, backup, read, write or admin")
@@ -52,7 +51,7 @@ with the same NAME, move the clients to it, and delete the old line.`,
 				return Usagef("invalid --prefix: must be at most %d bytes, like a name",
 					gateway.MaxNameBytes)
 			}
-			return g.addToken(c, path, grant)
+			return addToken(g, c, path, grant)
 		},
 	}
 	f := add.Flags()
@@ -65,7 +64,7 @@ with the same NAME, move the clients to it, and delete the old line.`,
 	return c
 }
 
-func (g *Globals) addToken(c *cobra.Command, path string, grant auth.Grant) error {
+func addToken(g *Globals, c *cobra.Command, path string, grant auth.Grant) error {
 	signal.Ignore(syscall.SIGPIPE) // so that the line is removed if the token cannot be printed
 	var printErr error
 	err := auth.AddToken(path, grant, func(token string) error {
@@ -94,19 +93,4 @@ func (g *Globals) addToken(c *cobra.Command, path string, grant auth.Grant) erro
 			grant.Name, words.ShellPath(path))
 	}
 	return nil
-}
-
-// adviseToken returns the advice for a request that was refused with 401 or 403 because of its
-// token, and "" for any other error.
-func (g *Globals) adviseToken(e *client.Error) string {
-	where := "--token or " + g.app.env("token")
-	switch {
-	case e.Is(client.ErrForbidden):
-		return "Give a token that allows this command in " + where + "."
-	case !e.Is(client.ErrUnauthenticated):
-		return ""
-	case g.Token == "":
-		return "Give a token in " + where + "."
-	}
-	return "Check the token in " + where + ". Each node's tokens file needs its line."
 }

@@ -20,8 +20,8 @@ func newVersionCommand(g *Globals) *cobra.Command {
 				Go       string   `json:"go"`
 				Platform string   `json:"platform"`
 				Engines  []string `json:"engines"`
-			}{g.app.Version, revision(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH,
-				g.app.engines().Names()}
+			}{g.App.Version, revision(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH,
+				g.App.EngineChoices().Names()}
 			if g.JSON {
 				return PrintJSON(c.OutOrStdout(), v)
 			}
@@ -29,8 +29,8 @@ func newVersionCommand(g *Globals) *cobra.Command {
 			if v.Revision != "" {
 				built = v.Revision + ", " + built
 			}
-			fmt.Fprintf(c.OutOrStdout(), "%s %s (%s; engine %s)\n", g.app.Name, v.Version,
-				built, g.app.engines())
+			fmt.Fprintf(c.OutOrStdout(), "%s %s (%s; engine %s)\n", g.App.Name, v.Version,
+				built, g.App.EngineChoices())
 			return nil
 		},
 	}

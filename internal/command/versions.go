@@ -25,16 +25,16 @@ func formatVersion(a api.Application) string {
 }
 
 // hasVersions reports whether the application declares versions, as a service does.
-func (o *clusterView) hasVersions() bool {
-	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+func (o *ClusterView) hasVersions() bool {
+	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 		return n.Status != nil && n.Status.Program > 0
 	})
 }
 
 // mixedBinaries reports whether the nodes run different releases.
-func (o *clusterView) mixedBinaries() bool {
+func (o *ClusterView) mixedBinaries() bool {
 	first := ""
-	return slices.ContainsFunc(o.Nodes, func(n nodeView) bool {
+	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 		if n.Status == nil {
 			return false
 		}
@@ -46,7 +46,7 @@ func (o *clusterView) mixedBinaries() bool {
 }
 
 // formatUpgrade returns one line for each thing that blocks a service's upgrade, or "".
-func (o *clusterView) formatUpgrade() string {
+func (o *ClusterView) formatUpgrade() string {
 	lines := o.formatOutdated()
 	if best := o.bestStatus(); best != nil && best.Held {
 		lines += "\nupgrade: on hold, so nodes can be rolled back to the previous release; run " +
@@ -56,7 +56,7 @@ func (o *clusterView) formatUpgrade() string {
 }
 
 // formatOutdated returns a line that names the nodes with an older release, or "".
-func (o *clusterView) formatOutdated() string {
+func (o *ClusterView) formatOutdated() string {
 	newest, old := 0, []uint64(nil)
 	for _, n := range o.Nodes {
 		if n.Status != nil {

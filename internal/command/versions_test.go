@@ -10,7 +10,7 @@ import (
 // While nodes get a new release, status shows which node has which.
 func TestVersionsInStatus(t *testing.T) {
 	shown := func(program string, versions ...api.Application) string {
-		o := &clusterView{}
+		o := &ClusterView{}
 		for i, v := range versions {
 			n := upVoter(uint64(i+1), "follower", api.HealthOK, 9, "aa")
 			n.Status.Engine, n.Status.Version, n.Status.Application = "native", "v1", v

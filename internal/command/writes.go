@@ -12,13 +12,6 @@ import (
 	"github.com/drystone-store/drystone/internal/node/backup"
 )
 
-// Pipelines takes apart the commands that hold several independent steps.
-type Pipelines struct {
-	Steps    func(command []byte) [][]byte          // nil for another command
-	Cut      func(command []byte, steps int) []byte // keeps the first steps
-	Executed func(reply []byte) int                 // how many steps ran; the node resends the others
-}
-
 // write is a request in a log entry, or a step of a pipeline, that may change a user's data.
 type write struct {
 	index uint64
@@ -42,7 +35,7 @@ func formatWriteID(index uint64, number int) string {
 }
 
 // writesOf returns the writes of an entry, whether or not they were executed.
-func (a *App) writesOf(service string, e *backup.Entry) (writes []write) {
+func writesOf(a *App, service string, e *backup.Entry) (writes []write) {
 	for i, r := range e.Requests() {
 		var steps [][]byte
 		if a.Pipelines != nil && r.Kind == api.MachineCommand && service == a.API.DataName() {
@@ -54,7 +47,7 @@ func (a *App) writesOf(service string, e *backup.Entry) (writes []write) {
 		}
 		for step, command := range steps {
 			w.number, w.step, r.Command = len(writes), step, command
-			if w.operation, w.names = a.describeWrite(service, &r); w.operation != "" {
+			if w.operation, w.names = describeWrite(a, service, &r); w.operation != "" {
 				writes = append(writes, w)
 			}
 		}
@@ -79,7 +72,7 @@ type writeLister struct {
 
 // executed returns the executed writes of an entry. Call it in log order.
 func (l *writeLister) executed(e *backup.Entry) []write {
-	writes := l.app.writesOf(l.source.Service, e)
+	writes := writesOf(l.app, l.source.Service, e)
 	if !l.failed && (l.state != nil || slices.ContainsFunc(writes, l.needsReplay)) {
 		// The list must go on: it is how an operator finds an entry that cannot be applied.
 		if err := l.replay(e); err != nil {
@@ -136,7 +129,7 @@ func (l *writeLister) replay(e *backup.Entry) (err error) {
 			return err
 		}
 		l.results = map[int]api.Result{}
-		l.state = l.app.newState(func(request int, r api.Result) { l.results[request] = r })
+		l.state = newState(l.app, func(request int, r api.Result) { l.results[request] = r })
 		if err := host.ApplySource(earlier.Source, l.state); err != nil {
 			return err
 		}

@@ -1,0 +1,58 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// impliedServe prepends "serve" to args if they have a flag of serve but no command. An argument
+// that is not a flag's value is treated as a mistyped command.
+func impliedServe(root *cobra.Command, args []string) []string {
+	if c, _, err := root.Find(args); err != nil || c != root {
+		return args
+	}
+	serve, _, _ := root.Find([]string{"serve"})
+	implied, unknownFlag, stray := false, false, []string(nil)
+	for rest := args; len(rest) > 0; {
+		flag, n := FlagAt(serve.Flags(), rest)
+		implied = implied || flag != nil && !flag.Hidden
+		if flag == nil {
+			flag, n = FlagAt(root.PersistentFlags(), rest)
+		}
+		switch {
+		case flag != nil:
+		case strings.HasPrefix(rest[0], "-"):
+			unknownFlag = true // the next word may be its value
+		case !unknownFlag:
+			stray = append(stray, rest[0])
+		}
+		rest = rest[n:]
+	}
+	if !implied {
+		return args
+	}
+	if len(stray) == 0 {
+		return append([]string{"serve"}, args...)
+	}
+	switch c, _, _ := root.Find(stray[:1]); c {
+	case root:
+		return stray[:1]
+	case serve: // as in --join serve, where the parser took serve for the flag's value
+		at := slices.Index(args, "serve")
+		return slices.Concat(args[at:at+1], args[:at], args[at+1:])
+	}
+	return args
+}
+
+// parseServeArgs returns the flags of a command line that runs a node, and nil for any other.
+func parseServeArgs(a *App, args []string) *pflag.FlagSet {
+	root := newRoot(&Globals{App: a})
+	c, rest, err := root.Find(reorderArguments(root, impliedServe(root, args)))
+	if err != nil || c.Name() != "serve" || c.ParseFlags(rest) != nil {
+		return nil
+	}
+	return c.LocalNonPersistentFlags()
+}
