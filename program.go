@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -19,7 +20,7 @@ import (
 func (a *App[S]) Main() {
 	app := application.Of(a)
 	instance := app.NewInstance()
-	program := command.App{
+	program := cli.App{
 		Name: app.Name, Long: app.Help, API: describe(instance), Machine: instance.NewMachine,
 		Work: func(ctx context.Context, s *server.Server) error {
 			n, err := newNode(s)

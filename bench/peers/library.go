@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/bench/library"
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
@@ -43,8 +44,8 @@ func runIfNode() {
 		log.Fatal(n.Serve(control))
 	case storeMode:
 		go func() { log.Fatal(new(library.Node).Serve(control)) }()
-		app := command.App{
-			Name: "drystone", Version: "bench", Engines: command.Engines{replica.Native},
+		app := cli.App{
+			Name: "drystone", Version: "bench", Engines: cli.Engines{replica.Native},
 			Machine: func(*slog.Logger) statemachine.Machine { return store.New() },
 			API:     storeapi.Application, Routes: storehttp.Routes, RESP: storeresp.New,
 		}

@@ -19,11 +19,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/command/bench"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newBenchCommand(g *command.Globals) *cobra.Command {
+func newBenchCommand(g *cli.Globals) *cobra.Command {
 	var o bench.Options
 	var mix string
 	var pops bool
@@ -46,15 +46,15 @@ If bench runs on the same machine as the nodes, it competes with them for CPU.`,
   drystone bench --connections 256 --keyed --pops   with idempotency keys, and a pop for each push
   drystone bench --mix put=1,get=9 --rate 5000 --percentiles 50,99,99.9
   drystone --json bench --for 1m --size 1024`,
-		Args: command.NoArgs,
+		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if pops && c.Flags().Changed("mix") {
-				return command.Usagef("--pops cannot be combined with --mix: it is short for --mix push,pop")
+				return cli.Usagef("--pops cannot be combined with --mix: it is short for --mix push,pop")
 			} else if pops {
 				mix = "push,pop"
 			}
 			if o.Mix, err = bench.ParseMix(mix); err != nil {
-				return command.Usagef("--mix: %v", err)
+				return cli.Usagef("--mix: %v", err)
 			}
 			if o.Percentiles, err = checkPercentiles(percentiles); err != nil {
 				return err
@@ -70,7 +70,7 @@ If bench runs on the same machine as the nodes, it competes with them for CPU.`,
 			for _, url := range g.Servers() {
 				address, ok := strings.CutPrefix(url, scheme+"://")
 				if !ok || strings.Contains(address, "/") {
-					return command.Usagef("--endpoints %s: bench connects directly to nodes, so use host:port",
+					return cli.Usagef("--endpoints %s: bench connects directly to nodes, so use host:port",
 						url)
 				}
 				o.Endpoints = append(o.Endpoints, address)
@@ -106,17 +106,17 @@ func checkBenchOptions(o bench.Options) error {
 	const maxConnections, maxKeys, maxRate = 10_000, 1_000_000, 10_000_000
 	switch {
 	case o.Connections < 1 || o.Connections > maxConnections:
-		return command.Usagef("--connections %d: must be from 1 to %d", o.Connections, maxConnections)
+		return cli.Usagef("--connections %d: must be from 1 to %d", o.Connections, maxConnections)
 	case o.ValueBytes < 0 || o.ValueBytes > 1<<30:
-		return command.Usagef("--size %d: must be from 0 to 1 GiB", o.ValueBytes)
+		return cli.Usagef("--size %d: must be from 0 to 1 GiB", o.ValueBytes)
 	case o.For < 100*time.Millisecond || o.For > 24*time.Hour:
-		return command.Usagef("--for %v: must be from 100ms to 24h", o.For)
+		return cli.Usagef("--for %v: must be from 100ms to 24h", o.For)
 	case o.WarmUp < 0 || o.WarmUp > time.Hour:
-		return command.Usagef("--warm-up %v: must be from 0s to 1h", o.WarmUp)
+		return cli.Usagef("--warm-up %v: must be from 0s to 1h", o.WarmUp)
 	case o.Keys < 1 || o.Keys > maxKeys:
-		return command.Usagef("--keys %d: must be from 1 to %d", o.Keys, maxKeys)
+		return cli.Usagef("--keys %d: must be from 1 to %d", o.Keys, maxKeys)
 	case o.Rate < 0 || o.Rate > maxRate:
-		return command.Usagef("--rate %d: must be from 1 to %d, or 0 for no limit", o.Rate, maxRate)
+		return cli.Usagef("--rate %d: must be from 1 to %d, or 0 for no limit", o.Rate, maxRate)
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func checkPercentiles(list []string) (percents []float64, _ error) {
 	for _, item := range list {
 		percent, err := strconv.ParseFloat(strings.TrimSpace(item), 64)
 		if err != nil || !(percent > 0 && percent <= 100) {
-			return nil, command.Usagef("--percentiles: %q must be a number above 0 and at most 100, "+
+			return nil, cli.Usagef("--percentiles: %q must be a number above 0 and at most 100, "+
 				"such as 99.9", item)
 		}
 		percents = append(percents, percent)
@@ -135,11 +135,11 @@ func checkPercentiles(list []string) (percents []float64, _ error) {
 	return slices.Compact(percents), nil
 }
 
-func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) error {
+func runBench(g *cli.Globals, o bench.Options, stdout, stderr io.Writer) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	defer context.AfterFunc(ctx, stop)() // a second signal ends at once
-	terminal := command.Terminal(stderr)
+	terminal := cli.Terminal(stderr)
 	if terminal != nil {
 		o.Progress = func(p bench.Progress) { fmt.Fprint(terminal, clearLine, formatProgress(p, o.For)) }
 	}
@@ -152,23 +152,23 @@ func runBench(g *command.Globals, o bench.Options, stdout, stderr io.Writer) err
 	switch {
 	case r == nil && (refusal == "unauthenticated" || refusal == "forbidden"),
 		r != nil && r.Count() == 0 && r.Errors["unauthenticated"]+r.Errors["forbidden"] > 0:
-		return command.Errorf("the nodes refused the token, so no request was applied").
+		return cli.Errorf("the nodes refused the token, so no request was applied").
 			WithNext("Give a token with the role write and no prefix in --token or DRYSTONE_TOKEN.")
 	case r == nil && refusal != "":
-		return command.Errorf("cannot run the benchmark: %v", err).
+		return cli.Errorf("cannot run the benchmark: %v", err).
 			WithNext("Lower --size or --keys, or run `drystone status` to check the cluster's health.")
 	case r == nil:
-		return command.Errorf("cannot run the benchmark against %s: %s", o.Endpoints[0], words.Cause(err))
+		return cli.Errorf("cannot run the benchmark against %s: %s", o.Endpoints[0], words.Cause(err))
 	case err != nil:
 		fmt.Fprintf(stderr, "drystone: %v\n", err)
 	}
 	if g.JSON {
-		err = command.PrintJSON(stdout, r)
+		err = cli.PrintJSON(stdout, r)
 	} else {
 		printBench(stdout, o, r)
 	}
 	if err == nil && r.Count() == 0 {
-		return command.Errorf("no request was applied").
+		return cli.Errorf("no request was applied").
 			WithNext("Run `drystone status` to check the cluster's health.")
 	}
 	return err
@@ -197,7 +197,7 @@ func printBench(w io.Writer, o bench.Options, r *bench.Result) {
 			percentiles = append(percentiles, "P"+bench.FormatPercent(percent)+" MS")
 		}
 	}
-	t := command.Table{
+	t := cli.Table{
 		Header: slices.Concat([]string{"", "PER SECOND"}, percentiles, []string{"MAX MS", "COUNT"}),
 	}
 	for op, c := range r.All() {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
@@ -31,10 +31,10 @@ FILE.html.
 Exit status: 0 all properties hold; 1 a property is violated; 3 the search timed out without a
 verdict; 5 the file is damaged or is not a history.`,
 		Example: "  drystone check torture-7.jsonl",
-		Args:    command.ExactArgs("FILE"),
+		Args:    cli.ExactArgs("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if limit < time.Millisecond {
-				return command.Usagef("--limit %v is too short: the minimum is 1ms", limit)
+				return cli.Usagef("--limit %v is too short: the minimum is 1ms", limit)
 			}
 			h, err := readHistory(args[0])
 			if err != nil {
@@ -52,19 +52,19 @@ verdict; 5 the file is damaged or is not a history.`,
 func readHistory(path string) (*history.History, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, command.Errorf("%s: %s", path, words.File(err))
+		return nil, cli.Errorf("%s: %s", path, words.File(err))
 	}
 	defer f.Close()
 	h, err := history.Read(f)
 	var bad *history.Error
 	switch {
 	case errors.As(err, &bad):
-		return nil, &command.Failure{
-			Status: command.ExitCorrupt, Text: fmt.Sprintf("%s is not a complete history: %s", path, bad),
+		return nil, &cli.Failure{
+			Status: cli.ExitCorrupt, Text: fmt.Sprintf("%s is not a complete history: %s", path, bad),
 			Next: "Nothing was checked. Pass a file that `drystone torture` has finished writing.",
 		}
 	case err != nil:
-		return nil, command.Errorf("cannot read %s: %s", path, words.File(err))
+		return nil, cli.Errorf("cannot read %s: %s", path, words.File(err))
 	}
 	return h, nil
 }
@@ -87,7 +87,7 @@ func printVerdict(out io.Writer, h *history.History, r *check.Report) {
 	for _, p := range r.Problems {
 		broken[p.Property] = append(broken[p.Property], p.Text)
 	}
-	t := command.Table{Header: []string{"  PROPERTY", "VERDICT", ""}}
+	t := cli.Table{Header: []string{"  PROPERTY", "VERDICT", ""}}
 	for _, x := range []struct{ property, holds string }{
 		{check.Once, fmt.Sprintf("%s acknowledged, each still present or popped exactly once",
 			words.Plural(r.Pushes, "value"))},
@@ -145,7 +145,7 @@ func searched(r *check.Report) string {
 // judged is the verdict as an exit status, with a picture of what broke.
 func judged(path string, r *check.Report, limit time.Duration) error {
 	if len(r.Problems) > 0 {
-		f := command.Errorf("the history violates a guarantee: %s", r.Problems[0])
+		f := cli.Errorf("the history violates a guarantee: %s", r.Problems[0])
 		picture := path + ".html"
 		var page bytes.Buffer
 		stacks, err := r.Picture(&page)
@@ -160,8 +160,8 @@ func judged(path string, r *check.Report, limit time.Duration) error {
 		return f.WithNext("Open %s in a browser to see the timeline of %s.", picture, words.List(stacks))
 	}
 	if len(r.Undecided) > 0 {
-		return &command.Failure{
-			Status: command.ExitUnknown,
+		return &cli.Failure{
+			Status: cli.ExitUnknown,
 			Text: fmt.Sprintf("not decided: the linearizability search timed out after %v on %s", limit,
 				words.List(r.Undecided)),
 			Next: "This is neither a pass nor a failure. Raise --limit to search longer. Many unknown " +

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
@@ -55,7 +55,7 @@ func drystoneReads(t *testing.T, in io.Reader, args ...string) (stdout, stderr s
 func wantOK(t *testing.T, args ...string) string {
 	t.Helper()
 	out, errs, status := drystone(t, args...)
-	if status != command.ExitOK {
+	if status != cli.ExitOK {
 		t.Fatalf("%v: exit status %d: %s", args, status, errs)
 	}
 	return out
@@ -93,13 +93,13 @@ func TestUnknownOutcomeIsSettledByItsKey(t *testing.T) {
 		_, errs, status := drystoneReads(t, io.MultiReader(bytes.NewReader(value), pauses),
 			"--endpoints", leader.URL(), "--timeout", "5s", "push", stack, "-")
 		switch status {
-		case command.ExitUnknown:
+		case cli.ExitUnknown:
 			said = errs
-		case command.ExitFailed: // it had noticed before the write came
+		case cli.ExitFailed: // it had noticed before the write came
 			if !strings.Contains(errs, "no leader") {
 				t.Fatal(errs)
 			}
-		case command.ExitOK: // a follower had it before it stood still
+		case cli.ExitOK: // a follower had it before it stood still
 		default:
 			t.Fatalf("exit status %d: %s", status, errs)
 		}
@@ -144,7 +144,7 @@ func TestCheckDuringAReplacement(t *testing.T) {
 	wantOK(t, "--endpoints", all, "--timeout", "1m", "member", "replace", "2")
 	for end := time.Now().Add(proc.Timeout); ; { // a busy machine may have an election meanwhile
 		out, errs, status := drystone(t, "--endpoints", all, "status", "--check")
-		if status != command.ExitFailed || time.Now().After(end) {
+		if status != cli.ExitFailed || time.Now().After(end) {
 			t.Fatalf("exit status %d: %s%s", status, out, errs)
 		}
 		if strings.Contains(out, "node 2 has not joined yet\nStart node 2 with an empty") {
@@ -163,7 +163,7 @@ func TestNoQuorum(t *testing.T) {
 	left.WaitStatus("no leader", func(s api.Status) bool { return s.Role == "pre_candidate" })
 	all := strings.Join(c.URLs(), ",")
 	out, errs, status := drystone(t, "--json", "--endpoints", all, "--timeout", "1s", "push", "s", "x")
-	if status != command.ExitFailed || out != "" || !strings.Contains(errs, `"outcome":"not_applied"`) {
+	if status != cli.ExitFailed || out != "" || !strings.Contains(errs, `"outcome":"not_applied"`) {
 		t.Errorf("exit status %d: %s%s", status, out, errs)
 	}
 	out = wantOK(t, "--endpoints", all, "status")
@@ -173,7 +173,7 @@ func TestNoQuorum(t *testing.T) {
 		t.Error(out)
 	}
 	checked, errs, status := drystone(t, "--endpoints", all, "status", "--check")
-	if status != command.ExitFailed || !strings.Contains(checked, "\nRestart nodes 1 and 3") {
+	if status != cli.ExitFailed || !strings.Contains(checked, "\nRestart nodes 1 and 3") {
 		t.Errorf("with --check: exit status %d: %s%s", status, checked, errs)
 	}
 	// One running node is enough to get the status of the whole cluster.
@@ -200,7 +200,7 @@ func TestInspectTellsTornFromCorrupt(t *testing.T) {
 		at     int // entry, from the end
 		status int
 		class  string
-	}{{1, command.ExitTorn, "torn_tail"}, {3, command.ExitCorrupt, "corrupt"}} {
+	}{{1, cli.ExitTorn, "torn_tail"}, {3, cli.ExitCorrupt, "corrupt"}} {
 		e := entries[len(entries)-way.at]
 		flip(t, n.Dir, e)
 		out, errs, status := drystone(t, "inspect", n.Dir)
@@ -212,14 +212,14 @@ func TestInspectTellsTornFromCorrupt(t *testing.T) {
 			t.Errorf("%+v: exit status %d with --json", way, status)
 		}
 		flip(t, n.Dir, e) // back
-		if out, errs, status := drystone(t, "inspect", n.Dir); status != command.ExitOK {
+		if out, errs, status := drystone(t, "inspect", n.Dir); status != cli.ExitOK {
 			t.Errorf("after mending: exit status %d\n%s%s", status, out, errs)
 		}
 	}
 	// A node with a damaged log does not start, and says where the damage is.
 	flip(t, n.Dir, entries[len(entries)-3])
 	n.Start()
-	if status := n.Exited(); status != command.ExitFailed {
+	if status := n.Exited(); status != cli.ExitFailed {
 		t.Errorf("exit status %d\n%s", status, n.Log())
 	}
 	if !strings.Contains(n.Log(), "is damaged: file wal-") ||

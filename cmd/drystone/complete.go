@@ -6,11 +6,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // completeNames enables shell completion for each command whose first argument is STACK or KEY.
-func completeNames(g *command.Globals, c *cobra.Command) {
+func completeNames(g *cli.Globals, c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		completeNames(g, sub)
 	}

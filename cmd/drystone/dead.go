@@ -13,10 +13,10 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newDeadCommand(g *command.Globals) *cobra.Command {
+func newDeadCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "dead STACK",
 		Short: "List the dead letters of a stack, and why each failed",
@@ -27,7 +27,7 @@ and the value, separated by tabs. An error with control characters is quoted.
 A value that was pushed there, or failed before cluster version 6, has the ID 0.`,
 		Example: `  drystone dead jobs
   drystone requeue jobs --job 12`,
-		Args: command.ExactArgs("STACK"),
+		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for o := (client.ListDeadOptions{Limit: itemsPage}); ; {
@@ -55,8 +55,8 @@ func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
 			errorCell(d.Error), cell(c, string(d.Value)))
 		return err
 	}
-	texts, encoding := command.JSONStrings([][]byte{d.Value})
-	return command.PrintJSON(c.OutOrStdout(), struct {
+	texts, encoding := cli.JSONStrings([][]byte{d.Value})
+	return cli.PrintJSON(c.OutOrStdout(), struct {
 		Job        uint64  `json:"job"`
 		Value      string  `json:"value"`
 		Encoding   string  `json:"encoding,omitempty"`
@@ -67,22 +67,22 @@ func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
 }
 
 // errorCell formats a job's error as one field of a line, also in a pipe.
-func errorCell(text string) string { return command.QuoteCell(cmp.Or(text, "-")) }
+func errorCell(text string) string { return cli.QuoteCell(cmp.Or(text, "-")) }
 
 // checkJobFlag rejects --job 0, which must not be taken for all jobs.
 func checkJobFlag(c *cobra.Command, job uint64) error {
 	if c.Flags().Changed("job") && job == 0 {
-		return command.Usagef("invalid --job 0: must be at least 1; a value listed with 0 has no job ID")
+		return cli.Usagef("invalid --job 0: must be at least 1; a value listed with 0 has no job ID")
 	}
 	return nil
 }
 
 func noSuchJob(stack string, job uint64) error {
-	return command.NotFound(fmt.Sprintf("stack %q has no dead or delayed job %d: it may be waiting, "+
+	return cli.NotFound(fmt.Sprintf("stack %q has no dead or delayed job %d: it may be waiting, "+
 		"running or finished", stack, job))
 }
 
-func newRequeueCommand(g *command.Globals) *cobra.Command {
+func newRequeueCommand(g *cli.Globals) *cobra.Command {
 	var o client.RequeueOptions
 	var job uint64
 	c := &cobra.Command{
@@ -99,10 +99,10 @@ is no such job.`,
 		Example: `  drystone requeue jobs
   drystone requeue jobs --count 10
   drystone requeue jobs --job 12`,
-		Args: command.ExactArgs("STACK"),
+		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if c.Flags().Changed("count") && o.Count == 0 {
-				return command.Usagef("invalid --count 0: must be at least 1")
+				return cli.Usagef("invalid --count 0: must be at least 1")
 			}
 			if err := checkJobFlag(c, job); err != nil {
 				return err
@@ -122,11 +122,11 @@ is no such job.`,
 					return err
 				}
 				if w := g.RecordWrite(c, r.Meta); g.JSON {
-					err = command.PrintJSON(c.OutOrStdout(), struct {
+					err = cli.PrintJSON(c.OutOrStdout(), struct {
 						Moved uint64 `json:"moved"`
 						Size  uint64 `json:"size"`
 						Left  uint64 `json:"left,omitempty"`
-						command.WriteMeta
+						cli.WriteMeta
 					}{r.Moved, r.Size, r.Left, w})
 				}
 				switch {
@@ -159,8 +159,8 @@ func printDeadLeft(c *cobra.Command, stack string, left uint64) {
 // incompleteRequeue explains the failure of a request after the first. The usual advice, to retry
 // the command with that request's idempotency key, does not apply.
 func incompleteRequeue(e *client.Error, r client.Requeued, asJSON bool) error {
-	f := command.Errorf("%s", strings.TrimSuffix(e.Detail, "."))
-	f.Status = command.ExitUnknown
+	f := cli.Errorf("%s", strings.TrimSuffix(e.Detail, "."))
+	f.Status = cli.ExitUnknown
 	f.Next = fmt.Sprintf("The requeue is incomplete: it has moved at least %d of %d dead letters. "+
 		"Run it again, without --key, for the rest.", r.Moved, r.Moved+r.Left)
 	if asJSON {

@@ -6,10 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newDecideCommand(g *command.Globals) *cobra.Command {
+func newDecideCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "decide NAME [VALUE]",
 		Short: "Propose a write-once value and print the winner",
@@ -21,7 +21,7 @@ been decided yet.`,
 		Example: `  drystone decide leader node-7
   drystone decide leader`,
 		Args: func(_ *cobra.Command, args []string) error {
-			return command.ExactArgs([]string{"NAME", "VALUE"}[:max(1, min(len(args), 2))]...)(nil, args)
+			return cli.ExactArgs([]string{"NAME", "VALUE"}[:max(1, min(len(args), 2))]...)(nil, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			values, err := g.Values(c, args[1:])
@@ -47,7 +47,7 @@ been decided yet.`,
 	}
 }
 
-func newDecisionsCommand(g *command.Globals) *cobra.Command {
+func newDecisionsCommand(g *cli.Globals) *cobra.Command {
 	var values bool
 	c := &cobra.Command{
 		Use: "decisions", Short: "List decisions, sorted by name",
@@ -59,7 +59,7 @@ func newDecisionsCommand(g *command.Globals) *cobra.Command {
 		) {
 			r, err := cl.ListDecisions(ctx, o)
 			for _, d := range r.Decisions {
-				texts, encoding := command.JSONStrings([][]byte{[]byte(d.Name), d.Value})
+				texts, encoding := cli.JSONStrings([][]byte{[]byte(d.Name), d.Value})
 				lines = append(lines, listEntry{d.Name, cell(c, string(d.Value)), struct {
 					Name     string `json:"name"`
 					Value    string `json:"value"`
@@ -72,17 +72,17 @@ func newDecisionsCommand(g *command.Globals) *cobra.Command {
 }
 
 func printDecision(
-	c *cobra.Command, g *command.Globals, d client.Decision, w *command.WriteMeta,
+	c *cobra.Command, g *cli.Globals, d client.Decision, w *cli.WriteMeta,
 ) error {
 	if !g.JSON {
-		return command.PrintValues(c.OutOrStdout(), [][]byte{d.Value})
+		return cli.PrintValues(c.OutOrStdout(), [][]byte{d.Value})
 	}
-	texts, encoding := command.JSONStrings([][]byte{d.Value})
-	return command.PrintJSON(c.OutOrStdout(), struct {
+	texts, encoding := cli.JSONStrings([][]byte{d.Value})
+	return cli.PrintJSON(c.OutOrStdout(), struct {
 		Value    string `json:"value"`
 		Encoding string `json:"encoding,omitempty"`
 		Won      bool   `json:"won"`
 		Index    uint64 `json:"index"`
-		*command.WriteMeta
+		*cli.WriteMeta
 	}{texts[0], encoding, d.Won, d.At, w})
 }

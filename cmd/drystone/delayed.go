@@ -11,20 +11,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // checkNotNegative validates flags that are numbers or durations.
 func checkNotNegative(c *cobra.Command, flags ...string) error {
 	for _, name := range flags {
 		if value := c.Flags().Lookup(name).Value.String(); strings.HasPrefix(value, "-") {
-			return command.Usagef("invalid --%s %s: must not be negative", name, value)
+			return cli.Usagef("invalid --%s %s: must not be negative", name, value)
 		}
 	}
 	return nil
 }
 
-func newDelayedCommand(g *command.Globals) *cobra.Command {
+func newDelayedCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delayed STACK",
 		Short: "List the delayed values of a stack",
@@ -33,7 +33,7 @@ from push --delay or --at, and from retries with backoff. Each line has the ID,
 the number of deliveries, the time until it is due, and the value, separated by
 tabs.`,
 		Example: "  drystone delayed jobs",
-		Args:    command.ExactArgs("STACK"),
+		Args:    cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for o := (client.ListDelayedOptions{Limit: itemsPage}); ; {
@@ -61,8 +61,8 @@ func printDelayed(c *cobra.Command, asJSON bool, d *client.DelayedItem) error {
 			d.DueIn.Round(100*time.Millisecond), details, cell(c, string(d.Value)))
 		return err
 	}
-	texts, encoding := command.JSONStrings([][]byte{d.Value})
-	return command.PrintJSON(c.OutOrStdout(), struct {
+	texts, encoding := cli.JSONStrings([][]byte{d.Value})
+	return cli.PrintJSON(c.OutOrStdout(), struct {
 		ID         uint64 `json:"id"`
 		Value      string `json:"value"`
 		Encoding   string `json:"encoding,omitempty"`
@@ -80,7 +80,7 @@ func formatIDs(ids []uint64) (lines [][]byte) {
 	return lines
 }
 
-func newCancelCommand(g *command.Globals) *cobra.Command {
+func newCancelCommand(g *cli.Globals) *cobra.Command {
 	var job uint64
 	c := &cobra.Command{
 		Use:   "cancel STACK [ID]",
@@ -92,21 +92,21 @@ no such value.`,
   drystone cancel jobs --job 7`,
 		Args: func(c *cobra.Command, args []string) error {
 			if c.Flags().Changed("job") {
-				return cmp.Or(command.ExactArgs("STACK")(c, args), checkJobFlag(c, job))
+				return cmp.Or(cli.ExactArgs("STACK")(c, args), checkJobFlag(c, job))
 			}
-			return command.ExactArgs("STACK", "ID")(c, args)
+			return cli.ExactArgs("STACK", "ID")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			id, noun, cancel, missing := job, "job", (*client.Client).CancelJob, noSuchJob(args[0], job)
 			if job == 0 {
 				if id, err = strconv.ParseUint(args[1], 10, 64); err != nil {
-					return command.Usagef("invalid ID %q: must be an ID that push or delayed printed", args[1])
+					return cli.Usagef("invalid ID %q: must be an ID that push or delayed printed", args[1])
 				} else if id == 0 {
-					return command.NotFound("no delayed value has the ID 0: push prints it for values that " +
+					return cli.NotFound("no delayed value has the ID 0: push prints it for values that " +
 						"were due at once")
 				}
 				noun, cancel = "delayed value", (*client.Client).Cancel
-				missing = command.NotFound(fmt.Sprintf("stack %q has no delayed value %d: it may have "+
+				missing = cli.NotFound(fmt.Sprintf("stack %q has no delayed value %d: it may have "+
 					"become due, or been cancelled", args[0], id))
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -115,9 +115,9 @@ no such value.`,
 					return err
 				}
 				if w := g.RecordWrite(c, r.Meta); g.JSON {
-					err = command.PrintJSON(c.OutOrStdout(), struct {
+					err = cli.PrintJSON(c.OutOrStdout(), struct {
 						Cancelled bool `json:"cancelled"`
-						command.WriteMeta
+						cli.WriteMeta
 					}{r.Cancelled, w})
 				} else if r.Cancelled {
 					c.PrintErrf("%s %d of stack %q was cancelled\n", noun, id, args[0])

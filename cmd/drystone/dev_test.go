@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/process"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -74,7 +74,7 @@ func (d *devRun) dev(status int, args ...string) (out, errs string) {
 
 func (d *devRun) states() (states string, pids []int) {
 	d.t.Helper()
-	out, _ := d.dev(command.ExitOK, "--json", "status")
+	out, _ := d.dev(cli.ExitOK, "--json", "status")
 	type cluster struct {
 		Nodes []struct {
 			State string
@@ -162,37 +162,37 @@ func TestDev(t *testing.T) {
 	wantOK(t, on, "push", "s", "one")
 
 	// From another terminal.
-	_, errs := d.dev(command.ExitFailed)
+	_, errs := d.dev(cli.ExitFailed)
 	if !strings.Contains(errs, "already running in "+dir+" (process ") {
 		t.Errorf("a second supervisor: %s", errs)
 	}
-	d.dev(command.ExitOK, "kill", "2")
+	d.dev(cli.ExitOK, "kill", "2")
 	if states, _ := d.states(); states != "running killed running" {
 		t.Errorf("after kill: %s", states)
 	}
 	wantOK(t, on, "push", "s", "two")
-	if out, _ := d.dev(command.ExitOK, "status"); !strings.Contains(out, "killed") {
+	if out, _ := d.dev(cli.ExitOK, "status"); !strings.Contains(out, "killed") {
 		t.Error(out)
 	}
-	_, errs = d.dev(command.ExitFailed, "kill", "2")
+	_, errs = d.dev(cli.ExitFailed, "kill", "2")
 	if !strings.Contains(errs, "node 2 is not running") {
 		t.Error(errs)
 	}
-	_, errs = d.dev(command.ExitFailed, "pause", "9")
+	_, errs = d.dev(cli.ExitFailed, "pause", "9")
 	if !strings.Contains(errs, "there is no node 9") {
 		t.Error(errs)
 	}
-	d.dev(command.ExitOK, "start", "2")
-	d.dev(command.ExitFailed, "start", "2")
-	d.dev(command.ExitOK, "pause", "3")
+	d.dev(cli.ExitOK, "start", "2")
+	d.dev(cli.ExitFailed, "start", "2")
+	d.dev(cli.ExitOK, "pause", "3")
 	if states, _ := d.states(); states != "running running paused" {
 		t.Errorf("after pause: %s", states)
 	}
 	wantOK(t, on, "push", "s", "three")
-	d.dev(command.ExitOK, "resume", "3")
-	d.dev(command.ExitFailed, "resume", "3")
-	d.dev(command.ExitOK, "restart", "1")
-	d.dev(command.ExitOK, "stop", "2")
+	d.dev(cli.ExitOK, "resume", "3")
+	d.dev(cli.ExitFailed, "resume", "3")
+	d.dev(cli.ExitOK, "restart", "1")
+	d.dev(cli.ExitOK, "stop", "2")
 	if states, _ := d.states(); states != "running stopped running" {
 		t.Errorf("after stop: %s", states)
 	}
@@ -203,14 +203,14 @@ func TestDev(t *testing.T) {
 		t.Fatal(err)
 	}
 	gone(t, pids[1:2])
-	d.dev(command.ExitOK, "start", "2")
-	d.dev(command.ExitOK, "start", "3")
+	d.dev(cli.ExitOK, "start", "2")
+	d.dev(cli.ExitOK, "start", "3")
 	if !strings.Contains(d.Errors(), "node 3 exited unexpectedly (signal: killed)") {
 		t.Errorf("dev says: %s", d.Errors())
 	}
 
 	_, pids = d.states()
-	d.dev(command.ExitOK, "down")
+	d.dev(cli.ExitOK, "down")
 	if how := d.wait(); how != "exit status 0" {
 		t.Errorf("%s: %s", how, d.Errors())
 	}
@@ -223,19 +223,19 @@ func TestDev(t *testing.T) {
 		t.Errorf("the data is %q", out)
 	}
 	_, _, status := drystone(t, "inspect", filepath.Join(dir, "node-1"))
-	if status != command.ExitOK && status != command.ExitTorn { // the last write may be unfinished
+	if status != cli.ExitOK && status != cli.ExitTorn { // the last write may be unfinished
 		t.Errorf("inspect: exit status %d", status)
 	}
 	_, pids = d.states()
-	d.dev(command.ExitOK, "pause", "1")
+	d.dev(cli.ExitOK, "pause", "1")
 	if err := d.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	gone(t, pids)
-	d.dev(command.ExitFailed, "status")
+	d.dev(cli.ExitFailed, "status")
 
 	// Another number of nodes than the data has is refused, unless the data may be deleted.
-	_, errs = d.dev(command.ExitFailed, "--nodes", "1")
+	_, errs = d.dev(cli.ExitFailed, "--nodes", "1")
 	if !strings.Contains(errs, "contains a cluster of 3") {
 		t.Error(errs)
 	}
@@ -265,22 +265,22 @@ func TestDevDetached(t *testing.T) {
 	if banner := wantOK(t, start...); !strings.Contains(banner, "1 node up") {
 		t.Error(banner)
 	}
-	if _, errs, status := drystone(t, start...); status != command.ExitFailed ||
+	if _, errs, status := drystone(t, start...); status != cli.ExitFailed ||
 		!strings.Contains(errs, "already") {
 		t.Errorf("once more: exit status %d: %s", status, errs)
 	}
 	d := &devRun{t: t, dir: dir}
 	_, pids := d.states()
-	d.dev(command.ExitOK, "down")
+	d.dev(cli.ExitOK, "down")
 	gone(t, pids)
-	d.dev(command.ExitFailed, "status")
+	d.dev(cli.ExitFailed, "status")
 
 	// After a reset it has the same directory and ports.
-	d.dev(command.ExitOK, "--reset", "--detach")
+	d.dev(cli.ExitOK, "--reset", "--detach")
 	if r := readDevRecord(t, dir); strconv.Itoa(r.Base) != base || len(r.Nodes) != 1 {
 		t.Errorf("%+v", r)
 	}
-	d.dev(command.ExitOK, "down")
+	d.dev(cli.ExitOK, "down")
 }
 
 // If all nodes end at their start, dev ends too, and prints their errors.
@@ -289,11 +289,11 @@ func TestDevWithoutNodes(t *testing.T) {
 	base := strconv.Itoa(proc.FreeBase(t, 3))
 	for _, detach := range []string{"--detach", "--detach=false"} {
 		d := &devRun{t: t, dir: t.TempDir()}
-		_, errs := d.dev(command.ExitFailed, "--base-port", base, detach, "--", "--bogus")
+		_, errs := d.dev(cli.ExitFailed, "--base-port", base, detach, "--", "--bogus")
 		if !strings.Contains(errs, "drystone: all nodes exited during startup") ||
 			!strings.Contains(errs, "unknown flag: --bogus") {
 			t.Errorf("%s: %s", detach, errs)
 		}
-		d.dev(command.ExitFailed, "down") // nothing runs on
+		d.dev(cli.ExitFailed, "down") // nothing runs on
 	}
 }

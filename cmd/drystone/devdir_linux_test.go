@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -15,7 +15,7 @@ func TestDevNamesRunningCluster(t *testing.T) {
 	d := startDev(t, t.TempDir(), "--nodes", "1", "--base-port", strconv.Itoa(proc.FreeBase(t, 1)))
 	for _, line := range []string{"kill 1", "start 1", "status", "fault list", "down"} {
 		_, errs, status := drystone(t, strings.Fields("dev "+line)...)
-		if status != command.ExitFailed || !strings.Contains(errs, "--dir "+d.dir) {
+		if status != cli.ExitFailed || !strings.Contains(errs, "--dir "+d.dir) {
 			t.Errorf("dev %s: exit status %d: %s", line, status, errs)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -52,32 +52,32 @@ func TestDevFaults(t *testing.T) {
 		}
 		d.until(c.states)
 	}
-	d.dev(command.ExitOK, "start", "3")
+	d.dev(cli.ExitOK, "start", "3")
 
-	_, errs := d.dev(command.ExitOK, "fault", "link", "1", "2", "--delay", "10ms", "--loss", "0.1")
+	_, errs := d.dev(cli.ExitOK, "fault", "link", "1", "2", "--delay", "10ms", "--loss", "0.1")
 	by := `curl -d '{"link":[1,2],"loss":0.1,"delay_ms":10}' ` + nodes[0].HTTP + "/v1/faults\n"
 	if !strings.Contains(errs, "10 % are lost, all are delayed by 10 ms") ||
 		!strings.Contains(errs, by) {
 		t.Error(errs)
 	}
-	out, _ := d.dev(command.ExitOK, "fault", "list")
+	out, _ := d.dev(cli.ExitOK, "fault", "list")
 	id, text, _ := strings.Cut(strings.TrimSpace(out), "  ")
 	if !strings.HasPrefix(text, "Messages from node 1 to node 2") {
 		t.Error(out)
 	}
-	d.dev(command.ExitOK, "fault", "heal", id)
-	d.dev(command.ExitFailed, "fault", "heal", id)
-	if out, errs := d.dev(command.ExitOK, "fault", "list"); out != "" ||
+	d.dev(cli.ExitOK, "fault", "heal", id)
+	d.dev(cli.ExitFailed, "fault", "heal", id)
+	if out, errs := d.dev(cli.ExitOK, "fault", "list"); out != "" ||
 		!strings.Contains(errs, "no active faults") {
 		t.Error(out, errs)
 	}
 	for _, misused := range []string{"link 1", "link 1 1 --loss 1", "link 1 2", "cut 1,x", "disk 1",
 		"disk 1 --stall 5s --fail-sync", "fire 0", "explode"} {
-		d.dev(command.ExitUsage, append([]string{"fault"}, strings.Fields(misused)...)...)
+		d.dev(cli.ExitUsage, append([]string{"fault"}, strings.Fields(misused)...)...)
 	}
 
 	// A failed fsync ends its node.
-	d.dev(command.ExitOK, "fault", "disk", "2", "--fail-sync")
+	d.dev(cli.ExitOK, "fault", "disk", "2", "--fail-sync")
 	wantOK(t, "--endpoints="+nodes[0].HTTP, "push", "s", "one")
 	d.until("running ended running")
 }
@@ -107,7 +107,7 @@ func TestDevFaultKeys(t *testing.T) {
 		t.Fatalf("the first kill: %d, replayed %t", status, replayed)
 	}
 	d.until("killed")
-	d.dev(command.ExitOK, "start", "1")
+	d.dev(cli.ExitOK, "start", "1")
 	if status, _ := order("pause"); status != 422 {
 		t.Errorf("another action under the key: %d", status)
 	}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -15,7 +15,7 @@ func TestDevTwice(t *testing.T) {
 	base := strconv.Itoa(proc.FreeBase(t, 3))
 	startDev(t, t.TempDir(), "--base-port", base)
 	second := &devRun{t: t, dir: t.TempDir()}
-	_, errs := second.dev(command.ExitFailed, "--base-port", base)
+	_, errs := second.dev(cli.ExitFailed, "--base-port", base)
 	named := regexp.MustCompile(`With --base-port (\d+) `).FindStringSubmatch(errs)
 	if named == nil {
 		t.Fatalf("it names no base port: %s", errs)

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -70,7 +70,7 @@ func TestEvictionAsks(t *testing.T) {
 	for _, verb := range []string{"replace", "remove"} {
 		for _, answer := range []string{"\n", "n\n", "\x04"} {
 			said, status := atTerminal(t, answer, "--endpoints", all, "member", verb, "3")
-			if status != command.ExitFailed || !strings.Contains(said, question) ||
+			if status != cli.ExitFailed || !strings.Contains(said, question) ||
 				!strings.Contains(said, "was not changed") {
 				t.Errorf("%s, answered with %q: exit status %d: %s", verb, answer, status, said)
 			}
@@ -80,11 +80,11 @@ func TestEvictionAsks(t *testing.T) {
 		t.Fatalf("%d voters are left", n)
 	}
 	said, status := atTerminal(t, "y\n", "--endpoints", all, "member", "replace", "3")
-	if status != command.ExitOK || !strings.Contains(said, question) {
+	if status != cli.ExitOK || !strings.Contains(said, question) {
 		t.Errorf("exit status %d: %s", status, said)
 	}
 	said, status = atTerminal(t, "", "--endpoints", all, "member", "remove", "4", "--yes")
-	if status != command.ExitOK || strings.Contains(said, "[y/N]") {
+	if status != cli.ExitOK || strings.Contains(said, "[y/N]") {
 		t.Errorf("exit status %d: %s", status, said)
 	}
 	if n := voters(); n != 2 {
@@ -95,14 +95,14 @@ func TestEvictionAsks(t *testing.T) {
 	all = strings.Join(c.URLs(), ",")
 	c.Node(3).Kill()
 	said, status = atTerminal(t, "", "--endpoints", all, "member", "replace", "3")
-	if status != command.ExitOK || strings.Contains(said, "[y/N]") {
+	if status != cli.ExitOK || strings.Contains(said, "[y/N]") {
 		t.Errorf("exit status %d: %s", status, said)
 	}
 	c.Node(3).Wipe()
 	c.Node(3).Start()
 	c.Node(3).WaitReady()
 	_, errs, status := drystone(t, "--endpoints", all, "member", "replace", "3")
-	if status != command.ExitOK || !strings.Contains(errs, "though it was up and healthy") {
+	if status != cli.ExitOK || !strings.Contains(errs, "though it was up and healthy") {
 		t.Errorf("exit status %d: %s", status, errs)
 	}
 }

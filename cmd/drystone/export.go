@@ -13,11 +13,12 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/recoverycmd"
 	"github.com/drystone-store/drystone/internal/store/export"
 )
 
-func newExportCommand(g *command.Globals) *cobra.Command {
+func newExportCommand(g *cli.Globals) *cobra.Command {
 	var format exportFormat
 	c := &cobra.Command{
 		Use:   "export [SOURCE]",
@@ -44,11 +45,11 @@ The exit status is 0 only if the export is complete.`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 1:
-				return command.ExactArgs("SOURCE")(c, args)
+				return cli.ExactArgs("SOURCE")(c, args)
 			case len(args) == 1 && args[0] == "":
-				return command.Usagef("SOURCE is empty: give a backup, or omit it for the running cluster")
+				return cli.Usagef("SOURCE is empty: give a backup, or omit it for the running cluster")
 			case len(args) == 0 && c.Flags().Changed("before"):
-				return command.Usagef("--before needs a SOURCE: a running cluster has only its latest " +
+				return cli.Usagef("--before needs a SOURCE: a running cluster has only its latest " +
 					"state").WithNext("Give a subfolder of --backup-to, or a stopped node's data directory.")
 			}
 			return nil
@@ -80,7 +81,7 @@ type exportFunc func(io.Writer, export.Filter) error
 
 // withExport opens the SOURCE in args, or else the running cluster, and calls do.
 func withExport(
-	c *cobra.Command, args []string, g *command.Globals, do func(exportFunc) error,
+	c *cobra.Command, args []string, g *cli.Globals, do func(exportFunc) error,
 ) error {
 	if len(args) == 0 {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -91,11 +92,11 @@ func withExport(
 		})
 	}
 	if _, err := os.Stat(args[0]); args[0] != "-" && errors.Is(err, os.ErrNotExist) {
-		return command.Errorf("the SOURCE %s does not exist", words.ShellPath(args[0])).WithNext(
+		return cli.Errorf("the SOURCE %s does not exist", words.ShellPath(args[0])).WithNext(
 			"Give a backup to read. To export the cluster to a file, use `drystone export > %s`.\n"+
 				"To select names, use --prefix or --name.", words.ShellPath(args[0]))
 	}
-	view, err := command.ViewSource(g, c, args[0])
+	view, err := recoverycmd.ViewSource(g, c, args[0])
 	if err != nil {
 		return err
 	}
@@ -133,8 +134,8 @@ func formatOmittedDetails(counts export.DetailCounts) string {
 
 // writeExport calls write. It shows the progress, unless the lines themselves go to a terminal.
 func writeExport(c *cobra.Command, to io.Writer, filter export.Filter, write exportFunc) error {
-	out := &exportOutput{to: to, progress: command.StartProgress(c, "exporting")}
-	if command.Terminal(out.to) != nil {
+	out := &exportOutput{to: to, progress: cli.StartProgress(c, "exporting")}
+	if cli.Terminal(out.to) != nil {
 		out.progress.Stop()
 	}
 	err := write(out, filter)
@@ -149,7 +150,7 @@ func writeExport(c *cobra.Command, to io.Writer, filter export.Filter, write exp
 // exportOutput counts the bytes and lines of an export.
 type exportOutput struct {
 	to       io.Writer
-	progress *command.Progress
+	progress *cli.Progress
 	lines    int
 }
 

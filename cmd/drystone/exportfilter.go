@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/export"
 )
@@ -35,23 +35,23 @@ func readExportFilter(c *cobra.Command) (f export.Filter, _ error) {
 		if len(values) == 0 {
 			continue
 		} else if len(values) > 1 {
-			return f, command.Usagef("--%s is given twice: run one export for each value", flag)
+			return f, cli.Usagef("--%s is given twice: run one export for each value", flag)
 		}
 		switch value := values[0]; flag {
 		case "prefix":
 			f.Prefix = value
 		case "name":
 			if f.Name = value; value == "" {
-				return f, command.Usagef("--name is empty")
+				return f, cli.Usagef("--name is empty")
 			}
 		case "type":
 			if f.Type = words.Keyword(value); !slices.Contains(export.TypeNames(), f.Type) {
-				return f, command.Usagef("--type must be one of %s", strings.Join(export.TypeNames(), ", "))
+				return f, cli.Usagef("--type must be one of %s", strings.Join(export.TypeNames(), ", "))
 			}
 		case "db":
 			n, err := strconv.Atoi(value)
 			if f.Database = &n; err != nil || n < 0 || n >= operation.Databases {
-				return f, command.Usagef("--db must be a number from 0 to %d", operation.Databases-1)
+				return f, cli.Usagef("--db must be a number from 0 to %d", operation.Databases-1)
 			}
 		}
 	}

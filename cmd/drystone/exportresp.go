@@ -11,7 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/respexport"
 	"github.com/drystone-store/drystone/internal/store/export"
 )
@@ -30,21 +30,21 @@ func (f *exportFormat) validate(c *cobra.Command, filter export.Filter) error {
 	f.name, f.delayed = words.Keyword(f.name), words.Keyword(f.delayed)
 	switch {
 	case f.name != "json" && f.name != "resp":
-		return command.Usagef("--format must be json or resp")
+		return cli.Usagef("--format must be json or resp")
 	case f.name == "resp" && filter.Details:
-		return command.Usagef("--details needs --format json: Redis has no errors of jobs or pauses")
+		return cli.Usagef("--details needs --format json: Redis has no errors of jobs or pauses")
 	case !c.Flags().Changed("delayed"):
 	case f.name != "resp":
-		return command.Usagef("--delayed needs --format resp: JSON lines keep the delays")
+		return cli.Usagef("--delayed needs --format resp: JSON lines keep the delays")
 	case f.delayed != "now" && f.delayed != "skip":
-		return command.Usagef("--delayed must be now or skip")
+		return cli.Usagef("--delayed must be now or skip")
 	}
 	return nil
 }
 
 // printRESP saves the JSON lines in a temporary file, and then prints them as Redis commands. So it
 // prints nothing for an export that is cut, which redis-cli could not tell from a complete one.
-func printRESP(c *cobra.Command, args []string, g *command.Globals, filter export.Filter,
+func printRESP(c *cobra.Command, args []string, g *cli.Globals, filter export.Filter,
 	delayed string,
 ) error {
 	file, err := os.CreateTemp("", "drystone-export-")
@@ -77,14 +77,14 @@ func convertExport(c *cobra.Command, lines io.ReadSeeker, delayed string) error 
 	e, err := respexport.Scan(lines)
 	switch items := words.Plural(e.Delayed, "delayed item"); {
 	case err != nil:
-		return command.Errorf("cannot convert the export: %s", words.Cause(err))
+		return cli.Errorf("cannot convert the export: %s", words.Cause(err))
 	case e.Delayed == 0:
 	case delayed == "now":
 		c.PrintErrf("warning: the export pushes %s without the delay\n", items)
 	case delayed == "skip":
 		c.PrintErrf("warning: the export leaves out %s\n", items)
 	default:
-		return command.Errorf("Redis has no delayed items, and the export has %d, the first in the "+
+		return cli.Errorf("Redis has no delayed items, and the export has %d, the first in the "+
 			"stack %q", e.Delayed, e.FirstDelayed).WithNext("Nothing was written. Add --delayed now " +
 			"to push them at once, or --delayed skip to leave them out.")
 	}
@@ -92,6 +92,6 @@ func convertExport(c *cobra.Command, lines io.ReadSeeker, delayed string) error 
 }
 
 func temporaryFileError(err error) error {
-	return command.Errorf("cannot keep a copy of the export in %s: %s", os.TempDir(),
+	return cli.Errorf("cannot keep a copy of the export in %s: %s", os.TempDir(),
 		words.Cause(err)).WithNext("Set TMPDIR to a directory with enough space.")
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/generals"
 )
 
@@ -42,7 +42,7 @@ docs/start/generals.md explains more.`,
 		Example: `  drystone generals
   drystone generals --loss 0.5 --capture 2
   drystone generals --serve               then: curl -X POST localhost:10000/attack -d midnight`,
-		Args: command.NoArgs,
+		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			o, err := g.options(c.Flags().Changed)
 			if err != nil {
@@ -56,7 +56,7 @@ docs/start/generals.md explains more.`,
 				return serveGenerals(ctx, o)
 			}
 			if _, err := generals.Run(ctx, o); err != nil {
-				return command.Errorf("%v", err)
+				return cli.Errorf("%v", err)
 			}
 			return nil
 		},
@@ -81,12 +81,12 @@ docs/start/generals.md explains more.`,
 func (g *generalsFlags) options(given func(flag string) bool) (o generals.Options, err error) {
 	switch {
 	case !(g.loss >= 0 && g.loss <= 1): // NaN is neither
-		return o, command.Usagef("--loss %v: must be a number from 0 to 1, such as 0.3", g.loss)
+		return o, cli.Usagef("--loss %v: must be a number from 0 to 1, such as 0.3", g.loss)
 	case g.delay < 0:
-		return o, command.Usagef("--delay %v: must be from 0s to %v", g.delay,
+		return o, cli.Usagef("--delay %v: must be from 0s to %v", g.delay,
 			generals.MaxDelay)
 	case g.delay > generals.MaxDelay:
-		return o, command.Usagef("--delay %v: must be from 0s to %v; with a longer delay, a "+
+		return o, cli.Usagef("--delay %v: must be from 0s to %v; with a longer delay, a "+
 			"handshake exceeds the nodes' 5s connection timeout", g.delay, generals.MaxDelay)
 	}
 	if err := g.conflict(given); err != nil {
@@ -97,17 +97,17 @@ func (g *generalsFlags) options(given func(flag string) bool) (o generals.Option
 	}
 	for _, n := range g.captured {
 		if n < 1 || n > generals.Count {
-			return o, command.Usagef("--capture %d: the generals are 1, 2 and 3", n)
+			return o, cli.Usagef("--capture %d: the generals are 1, 2 and 3", n)
 		}
 		o.Captured[n-1] = true
 	}
 	hours := strings.Split(g.hours, ",")
 	if len(hours) != generals.Count {
-		return o, command.Usagef("--hours must list three hours, such as dawn,noon,midnight")
+		return o, cli.Usagef("--hours must list three hours, such as dawn,noon,midnight")
 	}
 	for i, hour := range hours {
 		if o.Hours[i], err = generals.ParseHour(hour); err != nil {
-			return o, command.Usagef("--hours: invalid hour for general %d: it %v", i+1, err)
+			return o, cli.Usagef("--hours: invalid hour for general %d: it %v", i+1, err)
 		}
 	}
 	return o, nil
@@ -116,7 +116,7 @@ func (g *generalsFlags) options(given func(flag string) bool) (o generals.Option
 // conflict refuses two flags of which one would have to be ignored.
 func (g *generalsFlags) conflict(given func(flag string) bool) error {
 	exclude := func(flag, other, why string) error {
-		return command.Usagef("%s cannot be combined with %s: %s", flag, other, why)
+		return cli.Usagef("%s cannot be combined with %s: %s", flag, other, why)
 	}
 	loss, delay := fmt.Sprint("--loss ", g.loss), fmt.Sprint("--delay ", g.delay)
 	switch {
@@ -158,7 +158,7 @@ General 1 is at port 10000, 2 at 10001, 3 at 10002:
 `)
 	})
 	if err != nil {
-		return command.Errorf("%v", err)
+		return cli.Errorf("%v", err)
 	}
 	return nil
 }

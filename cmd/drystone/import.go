@@ -15,10 +15,10 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newImportCommand(g *command.Globals) *cobra.Command {
+func newImportCommand(g *cli.Globals) *cobra.Command {
 	var o client.ImportOptions
 	c := &cobra.Command{
 		Use:   "import [FILE]",
@@ -43,7 +43,7 @@ time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
   echo '{"type":"key","name":"color","value":"red"}' | drystone import`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return command.Usagef("import takes one FILE: join several with cat, or import them in turn")
+				return cli.Usagef("import takes one FILE: join several with cat, or import them in turn")
 			}
 			return nil
 		},
@@ -71,11 +71,11 @@ time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 		}
 		file, err := os.Open(args[0])
 		if err != nil {
-			return command.Errorf("cannot read %s: %s", args[0], words.File(err))
+			return cli.Errorf("cannot read %s: %s", args[0], words.File(err))
 		}
 		defer file.Close()
 		if info, err := file.Stat(); err == nil && info.IsDir() {
-			return command.Errorf("%s is a directory, not an export", args[0]).WithNext(
+			return cli.Errorf("%s is a directory, not an export", args[0]).WithNext(
 				"To import a backup or a data directory, run `drystone export %s | drystone import`.",
 				words.ShellPath(args[0]))
 		}
@@ -84,7 +84,7 @@ time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 	return c
 }
 
-func runImport(g *command.Globals, c *cobra.Command, in io.Reader, o client.ImportOptions) error {
+func runImport(g *cli.Globals, c *cobra.Command, in io.Reader, o client.ImportOptions) error {
 	if cache, err := os.UserCacheDir(); err == nil {
 		o.ReceiptDir = filepath.Join(cache, "drystone", "imports")
 	}
@@ -109,7 +109,7 @@ func runImport(g *command.Globals, c *cobra.Command, in io.Reader, o client.Impo
 		return err
 	}
 	if g.JSON {
-		err = command.PrintJSON(c.OutOrStdout(), struct {
+		err = cli.PrintJSON(c.OutOrStdout(), struct {
 			client.ImportResult
 			DryRun bool `json:"dry_run"`
 		}{result, o.DryRun})
@@ -144,7 +144,7 @@ type importProgress struct {
 	// showsReading is false while the terminal may be in use by the user, or by export in a pipe.
 	showsReading bool
 	phase        string
-	line         *command.Progress
+	line         *cli.Progress
 	read         uint64 // bytes
 }
 
@@ -154,7 +154,7 @@ func (p *importProgress) update(phase string, done, total uint64) {
 	}
 	if phase != p.phase {
 		p.stop()
-		p.phase, p.line = phase, command.StartProgress(p.command, phase)
+		p.phase, p.line = phase, cli.StartProgress(p.command, phase)
 	}
 	if total == 0 {
 		p.line.Add(int(done - p.read))
@@ -173,7 +173,7 @@ func (p *importProgress) stop() {
 // importFailure adds to an error what was imported, and how to go on.
 // explained is the error as Globals.Call returns it.
 func importFailure(err, explained error, partial, piped, asJSON bool) error {
-	f, code, line := command.Errorf("%v", err), "bad_request", uint64(0)
+	f, code, line := cli.Errorf("%v", err), "bad_request", uint64(0)
 	request, isRequest := errors.AsType[*client.Error](err)
 	if input, ok := errors.AsType[*client.ImportError](err); ok {
 		line = input.Line
@@ -194,7 +194,7 @@ func importFailure(err, explained error, partial, piped, asJSON bool) error {
 	}
 	outcome, effect := client.OutcomeNotApplied, "Nothing was imported."
 	if partial {
-		f.Status, outcome = command.ExitUnknown, client.OutcomeUnknown
+		f.Status, outcome = cli.ExitUnknown, client.OutcomeUnknown
 		effect = "The import is incomplete. Run it again with the same input: it resumes, and writes " +
 			"nothing twice."
 		if piped {

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newStackItems(g *command.Globals) *cobra.Command {
+func newStackItems(g *cli.Globals) *cobra.Command {
 	var r itemRange
 	var end delimiter
 	c := &cobra.Command{
@@ -23,7 +23,7 @@ A long stack is read in pages. If it changes between pages, a note on standard
 error warns that values may be missing or duplicated.`,
 		Example: `  drystone stack items jobs --limit 10
   drystone stack items jobs -0 | drystone push copy -0 --bottom`,
-		Args: command.ExactArgs("STACK"),
+		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.stack = args[0]
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
@@ -40,7 +40,7 @@ error warns that values may be missing or duplicated.`,
 	end.add(c, "end each value with NUL instead of a newline, for push -0 or xargs -0")
 	c.Flags().Uint64Var(&r.offset, "offset", 0, "skip the top `N` values")
 	c.Flags().Uint64Var(&r.limit, "limit", 0, "print at most `N` values (default all)")
-	command.ZeroMeansDefault(c.Flags(), "limit")
+	cli.ZeroMeansDefault(c.Flags(), "limit")
 	return c
 }
 
@@ -102,12 +102,12 @@ func (r itemRange) changed(ctx context.Context, cl *client.Client, shown itemPas
 	return err != nil || again.digest != shown.digest
 }
 
-func printItems(c *cobra.Command, g *command.Globals, r client.ListedItems, end byte) error {
+func printItems(c *cobra.Command, g *cli.Globals, r client.ListedItems, end byte) error {
 	if !g.JSON {
-		return command.PrintEnded(c.OutOrStdout(), r.Values, end)
+		return cli.PrintEnded(c.OutOrStdout(), r.Values, end)
 	}
-	texts, encoding := command.JSONStrings(r.Values)
-	return command.PrintJSON(c.OutOrStdout(), struct {
+	texts, encoding := cli.JSONStrings(r.Values)
+	return cli.PrintJSON(c.OutOrStdout(), struct {
 		Values   []string `json:"values"`
 		Encoding string   `json:"encoding,omitempty"`
 		Size     uint64   `json:"size"`

@@ -10,17 +10,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newKVCommand(g *command.Globals) *cobra.Command {
-	c := command.Parent(&cobra.Command{Use: "kv", Short: "Read, write and watch keys"})
+func newKVCommand(g *cli.Globals) *cobra.Command {
+	c := cli.Parent(&cobra.Command{Use: "kv", Short: "Read, write and watch keys"})
 	c.AddCommand(newKVPut(g), newKVGet(g), newKVIncr(g), newKVList(g), newKVDelete(g),
 		newKVWatch(g))
 	return c
 }
 
-func newKVPut(g *command.Globals) *cobra.Command {
+func newKVPut(g *cli.Globals) *cobra.Command {
 	var o client.PutOptions
 	c := &cobra.Command{
 		Use:   "put KEY VALUE",
@@ -30,10 +30,10 @@ revision. If VALUE is "-", the value is all of standard input, byte for byte.`,
 		Example: `  drystone kv put color red
   drystone kv put color blue --if-revision r12
   drystone kv put lock me --if-missing --ttl 30s`,
-		Args: command.ExactArgs("KEY", "VALUE"),
+		Args: cli.ExactArgs("KEY", "VALUE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.TTL < 0 || c.Flags().Changed("ttl") && o.TTL == 0 {
-				return command.Usagef("invalid --ttl %s: must be greater than 0", o.TTL)
+				return cli.Usagef("invalid --ttl %s: must be greater than 0", o.TTL)
 			}
 			value, err := g.Value(c, args[1])
 			if err != nil {
@@ -63,7 +63,7 @@ func addCondition(c *cobra.Command, is *client.Condition) {
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
 		is.Revision = strings.Trim(is.Revision, "\" \t\r\n")
 		if c.Flags().Changed("if-revision") && !revisionForm.MatchString(is.Revision) {
-			return command.Usagef("invalid --if-revision %q: must be a revision, such as r12", is.Revision)
+			return cli.Usagef("invalid --if-revision %q: must be a revision, such as r12", is.Revision)
 		}
 		return nil
 	}
@@ -77,9 +77,9 @@ func addCondition(c *cobra.Command, is *client.Condition) {
 }
 
 // printResult prints the single result of a write. With --json it prints an object that has the
-// result in the field name, followed by the fields of command.WriteMeta.
+// result in the field name, followed by the fields of cli.WriteMeta.
 func printResult(
-	c *cobra.Command, g *command.Globals, meta client.Meta, name string, result any,
+	c *cobra.Command, g *cli.Globals, meta client.Meta, name string, result any,
 ) error {
 	w := g.RecordWrite(c, meta)
 	if !g.JSON {
@@ -98,12 +98,12 @@ func printResult(
 	return err
 }
 
-func newKVGet(g *command.Globals) *cobra.Command {
+func newKVGet(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
 		Long:  `Print the value of a key. The exit status is 4 if the key does not exist.`,
-		Args:  command.ExactArgs("KEY"),
+		Args:  cli.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Get(ctx, args[0], client.ReadOptions{})
@@ -111,10 +111,10 @@ func newKVGet(g *command.Globals) *cobra.Command {
 				case err != nil:
 					return err
 				case !g.JSON:
-					return command.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
+					return cli.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
 				}
-				texts, encoding := command.JSONStrings([][]byte{r.Value})
-				return command.PrintJSON(c.OutOrStdout(), struct {
+				texts, encoding := cli.JSONStrings([][]byte{r.Value})
+				return cli.PrintJSON(c.OutOrStdout(), struct {
 					Value    string `json:"value"`
 					Encoding string `json:"encoding,omitempty"`
 					Revision string `json:"revision"`
@@ -125,7 +125,7 @@ func newKVGet(g *command.Globals) *cobra.Command {
 	}
 }
 
-func newKVIncr(g *command.Globals) *cobra.Command {
+func newKVIncr(g *cli.Globals) *cobra.Command {
 	var by int64
 	c := &cobra.Command{
 		Use:   "incr KEY",
@@ -134,7 +134,7 @@ func newKVIncr(g *command.Globals) *cobra.Command {
 integer. A key that does not exist counts as 0.`,
 		Example: `  drystone kv incr visits
   drystone kv incr stock --by -3`,
-		Args: command.ExactArgs("KEY"),
+		Args: cli.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Incr(ctx, args[0], by, g.Write())
@@ -149,7 +149,7 @@ integer. A key that does not exist counts as 0.`,
 	return c
 }
 
-func newKVList(g *command.Globals) *cobra.Command {
+func newKVList(g *cli.Globals) *cobra.Command {
 	var revisions bool
 	c := &cobra.Command{Use: "list", Short: "List keys, sorted by name"}
 	return listCommand(g, c, "revisions", &revisions,
@@ -169,12 +169,12 @@ func newKVList(g *command.Globals) *cobra.Command {
 		})
 }
 
-func newKVDelete(g *command.Globals) *cobra.Command {
+func newKVDelete(g *cli.Globals) *cobra.Command {
 	var o client.DeleteOptions
 	c := &cobra.Command{
 		Use:   "delete KEY",
 		Short: "Delete a key",
-		Args:  command.ExactArgs("KEY"),
+		Args:  cli.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			o.WriteOptions = g.Write()
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {

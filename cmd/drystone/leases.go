@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newLeasesCommand(g *command.Globals) *cobra.Command {
+func newLeasesCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "leases STACK",
 		Short: "List the reserved values of a stack",
@@ -19,7 +19,7 @@ func newLeasesCommand(g *command.Globals) *cobra.Command {
 the number of deliveries, the time until the lease expires, and the value,
 separated by tabs.`,
 		Example: "  drystone leases jobs",
-		Args:    command.ExactArgs("STACK"),
+		Args:    cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for o := (client.LeasesOptions{Limit: itemsPage}); ; {
@@ -37,7 +37,7 @@ separated by tabs.`,
 	return withDetailsFlag(c, "the job ID, before the value")
 }
 
-func printListedLease(c *cobra.Command, g *command.Globals, l *client.Lease) error {
+func printListedLease(c *cobra.Command, g *cli.Globals, l *client.Lease) error {
 	out := c.OutOrStdout()
 	if !g.JSON {
 		details := ""
@@ -48,8 +48,8 @@ func printListedLease(c *cobra.Command, g *command.Globals, l *client.Lease) err
 			l.ExpiresIn.Round(100*time.Millisecond), details, cell(c, string(l.Value)))
 		return err
 	}
-	texts, encoding := command.JSONStrings([][]byte{l.Value})
-	return command.PrintJSON(out, struct {
+	texts, encoding := cli.JSONStrings([][]byte{l.Value})
+	return cli.PrintJSON(out, struct {
 		Lease       uint64 `json:"lease"`
 		Value       string `json:"value"`
 		Encoding    string `json:"encoding,omitempty"`
@@ -67,7 +67,7 @@ func withDetailsFlag(c *cobra.Command, what string) *cobra.Command {
 
 func showsDetails(c *cobra.Command) bool {
 	if !c.Flags().Changed("details") {
-		return command.Terminal(c.OutOrStdout()) != nil
+		return cli.Terminal(c.OutOrStdout()) != nil
 	}
 	details, _ := c.Flags().GetBool("details")
 	return details

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // delimiter is the byte that separates values in a stream: a newline, or NUL with the flag -0.
@@ -24,7 +24,7 @@ func (e *delimiter) byte() byte {
 }
 
 // values reads delimited values from standard input. The final delimiter is optional.
-func (e *delimiter) values(g *command.Globals, c *cobra.Command) ([][]byte, error) {
+func (e *delimiter) values(g *cli.Globals, c *cobra.Command) ([][]byte, error) {
 	read := readTextLines
 	if e.null {
 		read = readNulTerminated
@@ -34,13 +34,13 @@ func (e *delimiter) values(g *command.Globals, c *cobra.Command) ([][]byte, erro
 		return nil, err
 	}
 	if len(values) == 0 {
-		return nil, command.Errorf("standard input is empty: there is nothing to push")
+		return nil, cli.Errorf("standard input is empty: there is nothing to push")
 	}
 	return values, nil
 }
 
 // readNulTerminated splits standard input at NUL bytes, and leaves the values unchanged.
-func readNulTerminated(g *command.Globals, c *cobra.Command) ([][]byte, error) {
+func readNulTerminated(g *cli.Globals, c *cobra.Command) ([][]byte, error) {
 	stream, err := g.Value(c, "-")
 	if len(stream) == 0 {
 		return nil, err
@@ -50,7 +50,7 @@ func readNulTerminated(g *command.Globals, c *cobra.Command) ([][]byte, error) {
 
 // readTextLines splits standard input at LF, CRLF or CR, and skips blank lines. It accepts UTF-16
 // and a byte-order mark.
-func readTextLines(g *command.Globals, c *cobra.Command) (lines [][]byte, err error) {
+func readTextLines(g *cli.Globals, c *cobra.Command) (lines [][]byte, err error) {
 	text, err := g.Text(c, "-")
 	if !bytes.Contains(text, []byte("\n")) {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))

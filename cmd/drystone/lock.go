@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/command/child"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // The exit statuses of a shell for a command that it cannot start.
@@ -24,7 +24,7 @@ const (
 	exitNoSuchCommand = 127
 )
 
-func newLockCommand(g *command.Globals) *cobra.Command {
+func newLockCommand(g *cli.Globals) *cobra.Command {
 	var o client.LockOptions
 	var grace time.Duration
 	c := &cobra.Command{
@@ -70,7 +70,7 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 					errorLine(fmt.Errorf("still trying to get the lock: %w", err)).print(c, g)
 				}
 			}
-			if command.Terminal(c.ErrOrStderr()) != nil {
+			if cli.Terminal(c.ErrOrStderr()) != nil {
 				o.OnWait = func() {
 					logLine{Message: fmt.Sprintf("waiting for lock %q", args[0]), isRoutine: true}.print(c, g)
 				}
@@ -141,14 +141,14 @@ func formatUnlockError(name string, err error) string {
 func acquireFailure(name string, err error) error {
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case errors.Is(err, client.ErrLocked):
-		return command.Errorf("lock %q is held by another process", name).WithNext(
+		return cli.Errorf("lock %q is held by another process", name).WithNext(
 			"The command did not run. Retry later, or use a longer --wait. `drystone kv get NAME` " +
 				"shows the holder's host and process.")
 	case errors.Is(err, context.Canceled):
-		return command.Errorf("interrupted while waiting for lock %q", name).WithNext(
+		return cli.Errorf("interrupted while waiting for lock %q", name).WithNext(
 			"The command did not run.")
 	case errors.Is(err, client.ErrUnknown):
-		return command.Errorf("lock %q was not acquired: %s", name, strings.TrimSuffix(e.Detail, ".")).
+		return cli.Errorf("lock %q was not acquired: %s", name, strings.TrimSuffix(e.Detail, ".")).
 			WithNext("The command did not run. Retry when the cluster is available.")
 	}
 	return err
@@ -156,10 +156,10 @@ func acquireFailure(name string, err error) error {
 
 func lockedCommandFailure(name string, err error) error {
 	if e, ok := errors.AsType[*child.ExitError](err); ok {
-		return &command.Failure{Status: e.Status()}
+		return &cli.Failure{Status: e.Status()}
 	}
 	if e, ok := errors.AsType[*child.StartError](err); ok {
-		f := &command.Failure{Status: exitCannotExecute, Text: e.Error(), Next: startAdvice}
+		f := &cli.Failure{Status: exitCannotExecute, Text: e.Error(), Next: startAdvice}
 		if e.NotFound() {
 			f.Status = exitNoSuchCommand
 		}
@@ -168,8 +168,8 @@ func lockedCommandFailure(name string, err error) error {
 	if err == nil || err == context.Canceled {
 		return acquireFailure(name, err)
 	}
-	return &command.Failure{
-		Status: command.ExitUnknown, Text: fmt.Sprintf("lock %q: %v", name, err),
+	return &cli.Failure{
+		Status: cli.ExitUnknown, Text: fmt.Sprintf("lock %q: %v", name, err),
 		Next: "The command was stopped, and may have done part of its work. Check that before you " +
 			"run it again. A longer --ttl outlasts longer outages.",
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/etcdraft"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -31,7 +32,7 @@ import (
 var version = "dev"
 
 // engines are the Raft implementations that --engine accepts.
-var engines = command.Engines{
+var engines = cli.Engines{
 	replica.Native,
 	{
 		Name: etcdraft.Name,
@@ -40,7 +41,7 @@ var engines = command.Engines{
 }
 
 // app is the built-in store.
-var app = &command.App{
+var app = &cli.App{
 	Name: "drystone", Version: version,
 	Short: "A replicated store for jobs and locks",
 	Long: `drystone is a replicated store for jobs and locks that loses nothing it has
@@ -60,7 +61,7 @@ these commands, from Go, or with any Redis client.`,
 		{"push", "curl -d 10 URL/v1/stacks/jobs/push"}, {"pop", "drystone pop jobs"},
 	},
 	Shows: "/v1/stacks/STACK/items", Engines: engines, DescribeWrite: store.DescribeWrite,
-	Pipelines: &command.Pipelines{
+	Pipelines: &cli.Pipelines{
 		Steps: redis.PipelineSteps, Cut: redis.CutPipeline, Executed: redis.ExecutedSteps,
 	},
 }
@@ -68,7 +69,7 @@ these commands, from Go, or with any Redis client.`,
 func main() { os.Exit(command.Run(app, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 
 // commands returns the store's own commands; package command adds the shared ones.
-func commands(g *command.Globals) (all []*cobra.Command) {
+func commands(g *cli.Globals) (all []*cobra.Command) {
 	group := func(id string, commands ...*cobra.Command) {
 		for _, c := range commands {
 			c.GroupID = id

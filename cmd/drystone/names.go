@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // A name may be any bytes, but an argument cannot contain NUL, and a line cannot contain a newline.
@@ -69,14 +69,14 @@ func addQuotedFlag(c *cobra.Command) {
 	}
 }
 
-// unquoteName reverses command.QuoteCell.
+// unquoteName reverses cli.QuoteCell.
 func unquoteName(text string) (string, error) {
 	if !strings.HasPrefix(text, `"`) {
 		return text, nil
 	}
 	name, err := strconv.Unquote(text)
 	if err != nil || !utf8.ValidString(text) { // Unquote would replace the invalid bytes
-		return "", command.Usagef(`invalid name %q: with --quoted, a name that starts with " must `+
+		return "", cli.Usagef(`invalid name %q: with --quoted, a name that starts with " must `+
 			`be a Go string, such as "id:\xff"`, text)
 	}
 	return name, nil
@@ -85,13 +85,13 @@ func unquoteName(text string) (string, error) {
 // cell formats a name or value as one field of a line.
 func cell(c *cobra.Command, s string) string {
 	if quoted, _ := c.Flags().GetBool(quotedFlag); quoted {
-		return command.QuoteCell(s)
+		return cli.QuoteCell(s)
 	}
-	return command.Cell(c.OutOrStdout(), s)
+	return cli.Cell(c.OutOrStdout(), s)
 }
 
 // jsonName returns a name as a JSON string, in base64 if it is not valid UTF-8.
 func jsonName(name string) (text, encoding string) {
-	texts, encoding := command.JSONStrings([][]byte{[]byte(name)})
+	texts, encoding := cli.JSONStrings([][]byte{[]byte(name)})
 	return texts[0], encoding
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
@@ -40,12 +41,12 @@ func TestAnyNameFromTheCommandLine(t *testing.T) {
 	for name := range names {
 		names[name] = fmt.Sprintf("%x", name)
 		said, status := drystone("push", "--", name, names[name])
-		if status != command.ExitOK || said != "1\n" {
+		if status != cli.ExitOK || said != "1\n" {
 			t.Errorf("seed %d: push to %q: %d %s", seed, name, status, said)
 		}
 	}
 	for name, value := range names {
-		if said, status := drystone("pop", "--", name); status != command.ExitOK || said != value+"\n" {
+		if said, status := drystone("pop", "--", name); status != cli.ExitOK || said != value+"\n" {
 			t.Errorf("seed %d: pop from %q: %d %s, want %s", seed, name, status, said, value)
 		}
 	}

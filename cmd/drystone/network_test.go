@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -80,7 +80,7 @@ func TestProxyKeepsWrites(t *testing.T) {
 		"--endpoints", "node.example:12380")
 	c.Env = append(c.Environ(), "HTTP_PROXY=", "no_proxy=", "NO_PROXY=", "http_proxy="+proxy.URL)
 	out, _ := c.CombinedOutput()
-	if status := c.ProcessState.ExitCode(); status != command.ExitUnknown ||
+	if status := c.ProcessState.ExitCode(); status != cli.ExitUnknown ||
 		!strings.Contains(string(out), "applied later; requests to http://node.example:12380 use") {
 		t.Errorf("exit status %d: %s", status, out)
 	}

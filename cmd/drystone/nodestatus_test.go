@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -31,12 +31,12 @@ func TestStatusNode(t *testing.T) {
 	}
 	first, ca := c.Node(1).URL(), "--ca="+certs.Dir
 	c.Node(3).Kill()
-	await(command.ExitOK, first+" is ready", first, ca)
-	await(command.ExitFailed, "nothing is listening", c.Node(3).URL(), ca)
-	await(command.ExitFailed, "Give the cluster's ca.pem", first)
-	await(command.ExitUsage, "judges one node", strings.Join(c.URLs(), ","), ca)
+	await(cli.ExitOK, first+" is ready", first, ca)
+	await(cli.ExitFailed, "nothing is listening", c.Node(3).URL(), ca)
+	await(cli.ExitFailed, "Give the cluster's ca.pem", first)
+	await(cli.ExitUsage, "judges one node", strings.Join(c.URLs(), ","), ca)
 	c.Node(2).Kill()
-	await(command.ExitFailed, `"code"`, first, ca, "--json")
+	await(cli.ExitFailed, `"code"`, first, ca, "--json")
 
 	other := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "" {
@@ -44,5 +44,5 @@ func TestStatusNode(t *testing.T) {
 		}
 	}))
 	defer other.Close()
-	await(command.ExitFailed, "is not from a node", other.URL, "--token", certs.Token)
+	await(cli.ExitFailed, "is not from a node", other.URL, "--token", certs.Token)
 }

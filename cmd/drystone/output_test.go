@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
@@ -71,7 +71,7 @@ func TestAnswerThatCannotBePrinted(t *testing.T) {
 		"explain", "explain no_leader", "version", "completion bash"} {
 		errs, status := to(t, full, append([]string{"--endpoints", node},
 			strings.Fields(line)...)...)
-		if status != command.ExitFailed ||
+		if status != cli.ExitFailed ||
 			errs != "drystone: cannot write to standard output: no space left on device\n" {
 			t.Errorf("%s: exit status %d: %s", line, status, errs)
 		}
@@ -79,7 +79,7 @@ func TestAnswerThatCannotBePrinted(t *testing.T) {
 	for name, stdout := range map[string]*os.File{"full": full, "closed": closed} {
 		errs, status := to(t, stdout, "--endpoints", node, "pop", "jobs")
 		_, again, found := strings.Cut(errs, "\n    drystone ")
-		if status != command.ExitUnknown || !found || !strings.Contains(errs, " was applied, but ") {
+		if status != cli.ExitUnknown || !found || !strings.Contains(errs, " was applied, but ") {
 			t.Fatalf("%s: exit status %d: %s", name, status, errs)
 		}
 		want := map[string]int{"7\n": 0, "8\n": 0}
@@ -90,7 +90,7 @@ func TestAnswerThatCannotBePrinted(t *testing.T) {
 			}
 		}
 		errs, status = to(t, stdout, "--endpoints", node, "--key", name, "push", "jobs", "x")
-		if status != command.ExitUnknown || !strings.Contains(errs, "request "+name+" was applied") {
+		if status != cli.ExitUnknown || !strings.Contains(errs, "request "+name+" was applied") {
 			t.Errorf("%s: exit status %d: %s", name, status, errs)
 		}
 		wantOK(t, "--endpoints", node, "--key", name, "push", "jobs", "x")
@@ -121,7 +121,7 @@ func TestStatusAsksAllAtOnce(t *testing.T) {
 // to a cluster that happens to run on this machine.
 func TestNoEndpoints(t *testing.T) {
 	_, errs, status := drystone(t, "--endpoints", "", "push", "jobs", "1")
-	if status != command.ExitUsage || !strings.Contains(errs, "--endpoints is empty") {
+	if status != cli.ExitUsage || !strings.Contains(errs, "--endpoints is empty") {
 		t.Errorf("exit status %d: %s", status, errs)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -17,12 +17,12 @@ const maxWait = 24 * time.Hour
 
 func checkWait(wait time.Duration) error {
 	if wait < 0 || wait > maxWait {
-		return command.Usagef("invalid --wait %s: must be between 0 and %s", wait, maxWait)
+		return cli.Usagef("invalid --wait %s: must be between 0 and %s", wait, maxWait)
 	}
 	return nil
 }
 
-func newPopCommand(g *command.Globals) *cobra.Command {
+func newPopCommand(g *cli.Globals) *cobra.Command {
 	var (
 		count  uint64
 		bottom bool
@@ -44,10 +44,10 @@ setting request-retention, 10 minutes by default).`,
   drystone pop jobs --bottom
   drystone pop jobs --wait 30s
   drystone pop files --count 10 -0 | xargs -0 rm`,
-		Args: command.ExactArgs("STACK"),
+		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if count == 0 || count > native.MaxListed {
-				return command.Usagef("invalid --count %d: must be between 1 and %d", count,
+				return cli.Usagef("invalid --count %d: must be between 1 and %d", count,
 					uint64(native.MaxListed))
 			}
 			if err := checkWait(wait); err != nil {
@@ -66,7 +66,7 @@ setting request-retention, 10 minutes by default).`,
 					return err
 				}
 				if r.Empty {
-					return command.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
+					return cli.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
 				}
 				return nil
 			})
@@ -79,17 +79,17 @@ setting request-retention, 10 minutes by default).`,
 	return c
 }
 
-func printPopped(c *cobra.Command, g *command.Globals, r client.Popped, end byte) error {
+func printPopped(c *cobra.Command, g *cli.Globals, r client.Popped, end byte) error {
 	w := g.RecordWrite(c, r.Meta)
 	if !g.JSON {
-		return command.PrintEnded(c.OutOrStdout(), r.Values, end)
+		return cli.PrintEnded(c.OutOrStdout(), r.Values, end)
 	}
-	texts, encoding := command.JSONStrings(r.Values)
-	return command.PrintJSON(c.OutOrStdout(), struct {
+	texts, encoding := cli.JSONStrings(r.Values)
+	return cli.PrintJSON(c.OutOrStdout(), struct {
 		Values   []string `json:"values"`
 		Encoding string   `json:"encoding,omitempty"`
 		Empty    bool     `json:"empty"`
 		Size     uint64   `json:"size"`
-		command.WriteMeta
+		cli.WriteMeta
 	}{texts, encoding, r.Empty, r.Size, w})
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newPushCommand(g *command.Globals) *cobra.Command {
+func newPushCommand(g *cli.Globals) *cobra.Command {
 	var bottom, mustExist, lines bool
 	var end delimiter
 	var o client.DelayOptions
@@ -38,16 +38,16 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 		Args: func(c *cobra.Command, args []string) error {
 			if lines || end.null {
 				if len(args) > 1 {
-					return command.Usagef("unexpected argument %q: --lines and -0 read the values from "+
+					return cli.Usagef("unexpected argument %q: --lines and -0 read the values from "+
 						"standard input", args[1])
 				}
-				return command.ExactArgs("STACK")(c, args)
+				return cli.ExactArgs("STACK")(c, args)
 			}
 			switch len(args) {
 			case 0:
-				return command.Usagef("missing STACK and VALUE")
+				return cli.Usagef("missing STACK and VALUE")
 			case 1:
-				return command.Usagef(`missing VALUE; use "-" to read it from standard input`)
+				return cli.Usagef(`missing VALUE; use "-" to read it from standard input`)
 			}
 			return nil
 		},
@@ -57,7 +57,7 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 			}
 			if c.Flags().Changed("at") {
 				var err error
-				if o.At, err = command.ParseTime("at", at, ""); err != nil {
+				if o.At, err = cli.ParseTime("at", at, ""); err != nil {
 					return err
 				}
 			}
@@ -80,14 +80,14 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 				}
 				w := g.RecordWrite(c, r.Meta)
 				if g.JSON {
-					return command.PrintJSON(c.OutOrStdout(), struct {
+					return cli.PrintJSON(c.OutOrStdout(), struct {
 						Size    uint64   `json:"size"`
 						Delayed []uint64 `json:"delayed,omitempty"`
-						command.WriteMeta
+						cli.WriteMeta
 					}{r.Size, r.IDs, w})
 				}
 				if len(r.IDs) > 0 {
-					return command.PrintValues(c.OutOrStdout(), formatIDs(r.IDs))
+					return cli.PrintValues(c.OutOrStdout(), formatIDs(r.IDs))
 				}
 				if c.Flags().Changed("at") && len(values) > 0 {
 					c.PrintErrln("warning: the time of --at has passed, so the values were pushed at once")

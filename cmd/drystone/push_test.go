@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
@@ -45,7 +46,7 @@ func TestTooLargeFromStandardInput(t *testing.T) {
 		"more than 100 bytes": command.Run(app, []string{"push", "s", "-"}, pipe, &out, &errs),
 		"1099511627776 bytes": command.Run(app, []string{"--json", "push", "s", "-"}, file, &out, &errs),
 	} {
-		if status != command.ExitFailed || !strings.Contains(errs.String(), "too large: "+size+
+		if status != cli.ExitFailed || !strings.Contains(errs.String(), "too large: "+size+
 			", and max_value_bytes is 100") {
 			t.Errorf("exit %d, %s", status, errs.String())
 		}
@@ -54,7 +55,7 @@ func TestTooLargeFromStandardInput(t *testing.T) {
 		t.Errorf("%d bytes were read; %s", pipe.read, errs.String())
 	}
 	status := command.Run(app, []string{"push", "s", "-"}, strings.NewReader("fits"), &out, &errs)
-	if status != command.ExitOK {
+	if status != cli.ExitOK {
 		t.Errorf("exit %d, %s", status, errs.String())
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newQueuesCommand(g *command.Globals) *cobra.Command {
+func newQueuesCommand(g *cli.Globals) *cobra.Command {
 	o := client.ListOptions{Limit: itemsPage}
 	c := &cobra.Command{
 		Use:   "queues",
@@ -28,7 +28,7 @@ DEAD: its job library stores those jobs elsewhere.
 Each consumer group of a stream has a line too, with its name under GROUP. Its
 lag is WAITING, and its pending entries are RESERVED.`,
 		Example: "  drystone queues --prefix shop/",
-		Args:    command.NoArgs,
+		Args:    cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				var all []client.Queue
@@ -59,18 +59,18 @@ func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) (err erro
 	if slices.ContainsFunc(queues, func(q client.Queue) bool { return q.IsGroup }) {
 		header = append(header, "GROUP")
 	}
-	table := command.Table{Header: append(header, "")}
+	table := cli.Table{Header: append(header, "")}
 	for _, q := range queues {
 		reserved, delayed, dead, group, paused := "-", "-", "-", "-", ""
 		if q.IsGroup {
-			reserved, group = fmt.Sprint(q.Reserved), command.QuoteCell(q.Group)
+			reserved, group = fmt.Sprint(q.Reserved), cli.QuoteCell(q.Group)
 		} else if !q.RedisOnly {
 			reserved, delayed, dead = fmt.Sprint(q.Reserved), fmt.Sprint(q.Delayed), fmt.Sprint(q.Dead)
 		}
 		if q.Paused {
 			paused = "paused"
 		}
-		cells := []string{command.QuoteCell(q.Name), fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved,
+		cells := []string{cli.QuoteCell(q.Name), fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved,
 			delayed, dead, q.Oldest.Truncate(time.Second).String(), group}
 		table.Add(append(cells[:len(header)], paused)...)
 	}
@@ -101,11 +101,11 @@ func printQueueJSON(c *cobra.Command, q client.Queue) error {
 			row.Encoding = "base64"
 		}
 	}
-	return command.PrintJSON(c.OutOrStdout(), row)
+	return cli.PrintJSON(c.OutOrStdout(), row)
 }
 
 // newPauseCommands returns the commands pause and resume.
-func newPauseCommands(g *command.Globals) []*cobra.Command {
+func newPauseCommands(g *cli.Globals) []*cobra.Command {
 	run := func(c *cobra.Command, args []string) error {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 			set, paused := cl.Resume, c.Name() == "pause"
@@ -117,9 +117,9 @@ func newPauseCommands(g *command.Globals) []*cobra.Command {
 				return err
 			}
 			if w := g.RecordWrite(c, meta); g.JSON {
-				return command.PrintJSON(c.OutOrStdout(), struct {
+				return cli.PrintJSON(c.OutOrStdout(), struct {
 					Paused bool `json:"paused"`
-					command.WriteMeta
+					cli.WriteMeta
 				}{paused, w})
 			}
 			c.PrintErrf("stack %q was %sd\n", args[0], c.Name())
@@ -130,9 +130,9 @@ func newPauseCommands(g *command.Globals) []*cobra.Command {
 		Use: "pause STACK", Short: "Stop the delivery of a stack's jobs to workers",
 		Long: `Make reserve and work treat a stack as empty, until "drystone resume". Pushes,
 pops, Redis commands and open leases go on, and work --until-empty keeps waiting.`,
-		Example: "  drystone pause jobs", Args: command.ExactArgs("STACK"), RunE: run,
+		Example: "  drystone pause jobs", Args: cli.ExactArgs("STACK"), RunE: run,
 	}, {
 		Use: "resume STACK", Short: "Deliver the jobs of a paused stack again",
-		Example: "  drystone resume jobs", Args: command.ExactArgs("STACK"), RunE: run,
+		Example: "  drystone resume jobs", Args: cli.ExactArgs("STACK"), RunE: run,
 	}}
 }

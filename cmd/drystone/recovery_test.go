@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
@@ -84,7 +84,7 @@ func TestRecoveryCommandsRepairDamage(t *testing.T) {
 		c.WaitLeader() // without one, the advice is longer
 		damage(t, n)
 		n.Start()
-		if status := n.Exited(); status != command.ExitFailed {
+		if status := n.Exited(); status != cli.ExitFailed {
 			t.Fatalf("%s: exit status %d\n%s", name, status, n.Log())
 		}
 		commands := lastCommands(t, n.Log())

@@ -23,7 +23,8 @@ func TestCommandReference(t *testing.T) {
 		t.Fatalf("%s lacks the line %s", path, marker)
 	}
 	var want, stderr strings.Builder
-	if status := command.Run(app, []string{"__manual", "--markdown"}, nil, &want, &stderr); status != 0 {
+	status := command.Run(app, []string{"__manual", "--markdown"}, nil, &want, &stderr)
+	if status != 0 {
 		t.Fatalf("exit status %d: %s", status, &stderr)
 	}
 	if *update {

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newReserveCommand(g *command.Globals) *cobra.Command {
+func newReserveCommand(g *cli.Globals) *cobra.Command {
 	o := client.ReserveOptions{Lease: 30 * time.Second}
 	var bottom, top bool
 	var count uint64
@@ -38,16 +38,16 @@ The exit status is 4 if the stack is empty or does not exist.`,
   drystone ack jobs 12`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > client.MaxReserveStacks {
-				return command.Usagef("too many stacks: at most %d", client.MaxReserveStacks)
+				return cli.Usagef("too many stacks: at most %d", client.MaxReserveStacks)
 			}
-			return command.ExactArgs("STACK")(c, args[:min(1, len(args))])
+			return cli.ExactArgs("STACK")(c, args[:min(1, len(args))])
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.Lease <= 0 {
-				return command.Usagef("invalid --lease %s: must be greater than 0", o.Lease)
+				return cli.Usagef("invalid --lease %s: must be greater than 0", o.Lease)
 			}
 			if count == 0 || count > client.MaxReserveCount {
-				return command.Usagef("invalid --count %d: must be between 1 and %d", count,
+				return cli.Usagef("invalid --count %d: must be between 1 and %d", count,
 					client.MaxReserveCount)
 			}
 			if err := cmp.Or(checkWait(o.Wait), checkNotNegative(c, "backoff", "max-backoff")); err != nil {
@@ -71,7 +71,7 @@ The exit status is 4 if the stack is empty or does not exist.`,
 					err = printReserved(c, g, args[0], r)
 				}
 				if err == nil && r.Empty {
-					return command.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
+					return cli.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
 				}
 				return err
 			})
@@ -90,29 +90,29 @@ The exit status is 4 if the stack is empty or does not exist.`,
 	c.Flags().DurationVar(&o.Backoff, "backoff", 0,
 		"longest delay after a value's first nack or expiry, doubled after each further one")
 	c.Flags().DurationVar(&o.MaxBackoff, "max-backoff", 0, "upper limit of the backoff (default 1h)")
-	command.ZeroMeansDefault(c.Flags(), "max-backoff")
+	cli.ZeroMeansDefault(c.Flags(), "max-backoff")
 	return withDetailsFlag(c, "the job ID, after the lease")
 }
 
-func printReserved(c *cobra.Command, g *command.Globals, stack string, r client.Reserved) error {
+func printReserved(c *cobra.Command, g *cli.Globals, stack string, r client.Reserved) error {
 	w := g.RecordWrite(c, r.Meta)
 	switch {
 	case g.JSON:
-		texts, encoding := command.JSONStrings([][]byte{r.Value})
-		return command.PrintJSON(c.OutOrStdout(), struct {
+		texts, encoding := cli.JSONStrings([][]byte{r.Value})
+		return cli.PrintJSON(c.OutOrStdout(), struct {
 			Lease      uint64 `json:"lease"`
 			Value      string `json:"value"`
 			Encoding   string `json:"encoding,omitempty"`
 			Deliveries uint64 `json:"deliveries"`
 			Empty      bool   `json:"empty"`
 			Job        uint64 `json:"job,omitempty"`
-			command.WriteMeta
+			cli.WriteMeta
 		}{r.Lease, texts[0], encoding, r.Deliveries, r.Empty, r.Job, w})
 	case r.Empty:
 		return nil
 	}
 	printLease(c, stack, r.Lease, r.Deliveries, r.Job)
-	return command.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
+	return cli.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
 }
 
 func printLease(c *cobra.Command, stack string, lease, deliveries, job uint64) {
@@ -127,14 +127,14 @@ func printLease(c *cobra.Command, stack string, lease, deliveries, job uint64) {
 }
 
 // newLeaseCommands returns the commands ack, nack and extend.
-func newLeaseCommands(g *command.Globals) []*cobra.Command {
+func newLeaseCommands(g *cli.Globals) []*cobra.Command {
 	later := 30 * time.Second
 	extend := leaseCommand(g, "extend", "Extend the lease on a reserved value", "was extended",
 		func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 			return c.Extend(ctx, stack, lease, later, g.Write())
 		})
 	extend.Flags().DurationVar(&later, "lease", later, "time from now until the lease expires")
-	command.ZeroMeansDefault(extend.Flags(), "lease")
+	cli.ZeroMeansDefault(extend.Flags(), "lease")
 	return []*cobra.Command{
 		leaseCommand(g, "ack", "Acknowledge a reserved value, which deletes it", "was acknowledged",
 			func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
@@ -145,7 +145,7 @@ func newLeaseCommands(g *command.Globals) []*cobra.Command {
 	}
 }
 
-func newNackCommand(g *command.Globals) *cobra.Command {
+func newNackCommand(g *cli.Globals) *cobra.Command {
 	var o client.NackOptions
 	var deadErr error
 	c := leaseCommand(g, "nack", "Return a reserved value to its stack", "was released",
@@ -165,7 +165,7 @@ func newNackCommand(g *command.Globals) *cobra.Command {
 	c.PreRunE = func(c *cobra.Command, _ []string) error { return checkNotNegative(c, "delay") }
 	c.Flags().DurationVar(&o.Delay, "delay", 0,
 		"return the value after this time (default the --backoff of reserve, or at once)")
-	command.ZeroMeansDefault(c.Flags(), "delay")
+	cli.ZeroMeansDefault(c.Flags(), "delay")
 	c.Flags().BoolVar(&o.Uncounted, "uncounted", false,
 		"return the value at once, and do not count this delivery")
 	c.Flags().StringVar(&o.Error, "error", "", "record this `TEXT` as the cause, cut to 1 KiB")
@@ -175,18 +175,18 @@ func newNackCommand(g *command.Globals) *cobra.Command {
 }
 
 func leaseCommand(
-	g *command.Globals, name, short, done string,
+	g *cli.Globals, name, short, done string,
 	do func(context.Context, *client.Client, string, uint64) (client.Meta, error),
 ) *cobra.Command {
 	return &cobra.Command{
 		Use:     name + " STACK LEASE",
 		Short:   short,
 		Example: "  drystone " + name + " jobs 12",
-		Args:    command.ExactArgs("STACK", "LEASE"),
+		Args:    cli.ExactArgs("STACK", "LEASE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			lease, err := strconv.ParseUint(args[1], 10, 64)
 			if err != nil || lease == 0 {
-				return command.Usagef("invalid LEASE %q: must be the lease ID that reserve printed", args[1])
+				return cli.Usagef("invalid LEASE %q: must be the lease ID that reserve printed", args[1])
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				meta, err := do(ctx, cl, args[0], lease)

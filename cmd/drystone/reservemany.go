@@ -8,13 +8,13 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // printBatch prints the result of a reserve with --count or several stacks. It returns a failure
 // with exit status 4 if there was no item.
 func printBatch(
-	c *cobra.Command, g *command.Globals, stacks []string, r client.ReservedBatch,
+	c *cobra.Command, g *cli.Globals, stacks []string, r client.ReservedBatch,
 ) (err error) {
 	if w := g.RecordWrite(c, r.Meta); g.JSON {
 		err = printBatchJSON(c, r.Items, w)
@@ -28,20 +28,20 @@ func printBatch(
 	for _, s := range stacks {
 		quoted = append(quoted, strconv.Quote(s))
 	}
-	return command.NotFound(fmt.Sprintf("no value is waiting in %s", words.List(quoted)))
+	return cli.NotFound(fmt.Sprintf("no value is waiting in %s", words.List(quoted)))
 }
 
 func printReservedItems(c *cobra.Command, items []client.ReservedItem) error {
 	for _, item := range items {
 		printLease(c, item.Stack, item.Lease, item.Deliveries, item.Job)
-		if err := command.PrintValues(c.OutOrStdout(), [][]byte{item.Value}); err != nil {
+		if err := cli.PrintValues(c.OutOrStdout(), [][]byte{item.Value}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func printBatchJSON(c *cobra.Command, items []client.ReservedItem, w command.WriteMeta) error {
+func printBatchJSON(c *cobra.Command, items []client.ReservedItem, w cli.WriteMeta) error {
 	type row struct {
 		Stack        string `json:"stack"`
 		NameEncoding string `json:"name_encoding,omitempty"`
@@ -54,12 +54,12 @@ func printBatchJSON(c *cobra.Command, items []client.ReservedItem, w command.Wri
 	rows := make([]row, len(items))
 	for i, item := range items {
 		name, nameEncoding := jsonName(item.Stack)
-		texts, encoding := command.JSONStrings([][]byte{item.Value})
+		texts, encoding := cli.JSONStrings([][]byte{item.Value})
 		rows[i] = row{name, nameEncoding, item.Lease, texts[0], encoding, item.Deliveries, item.Job}
 	}
-	return command.PrintJSON(c.OutOrStdout(), struct {
+	return cli.PrintJSON(c.OutOrStdout(), struct {
 		Items []row `json:"items"`
 		Empty bool  `json:"empty"`
-		command.WriteMeta
+		cli.WriteMeta
 	}{rows, len(rows) == 0, w})
 }

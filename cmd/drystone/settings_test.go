@@ -20,7 +20,8 @@ func TestSettingsInAFullTable(t *testing.T) {
 		{"settings set max-requests-bytes 1MiB", true}, {"push jobs 1", true},
 	} {
 		var said bytes.Buffer
-		if status := command.Run(app, strings.Fields(c.command), nil, &said, &said); (status == 0) != c.done {
+		status := command.Run(app, strings.Fields(c.command), nil, &said, &said)
+		if (status == 0) != c.done {
 			t.Errorf("%s: exit status %d: %s", c.command, status, said.String())
 		}
 	}

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/seeds"
 )
 
@@ -26,10 +26,10 @@ removes faults and clients as long as the same property is violated. The exit st
   drystone sim --seed 7 --trace      run one seed, and print every event
   drystone sim --story 7             summarize its elections, crashes and partitions
   drystone sim --scenario figure8    run a scripted scenario; --scenario list names them all`,
-		Args: command.NoArgs,
+		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("seeds") && run.Runs < 1 {
-				return command.Usagef("--seeds %d: must be at least 1", run.Runs)
+				return cli.Usagef("--seeds %d: must be at least 1", run.Runs)
 			}
 			var err error
 			if run.Engine, err = engines.Named(engine); err != nil {
@@ -39,20 +39,20 @@ removes faults and clients as long as the same property is violated. The exit st
 				run.Story, run.Seed = true, story
 			}
 			if run.JSON = format == "json"; !run.JSON && format != "text" {
-				return command.Usagef("--trace-format %s: must be text or json", format)
+				return cli.Usagef("--trace-format %s: must be text or json", format)
 			}
 			if !noShrink {
 				run.Shrink = seeds.ShrinkTime
 			}
-			if w := command.Terminal(c.ErrOrStderr()); w != nil {
+			if w := cli.Terminal(c.ErrOrStderr()); w != nil {
 				run.Progress = w
 			}
 			ok, err := run.Run(c.OutOrStdout())
 			if err != nil {
-				return command.Usagef("%v", err)
+				return cli.Usagef("%v", err)
 			}
 			if !ok {
-				return command.Errorf("a property was violated; the command that replays the run is above")
+				return cli.Errorf("a property was violated; the command that replays the run is above")
 			}
 			return nil
 		},
@@ -89,7 +89,7 @@ removes faults and clients as long as the same property is violated. The exit st
 	f.BoolVar(&run.Events, "trace", false, "print every event to standard output")
 	f.StringVar(&format, "trace-format", "text", "trace format: text, or json for a recording that "+
 		"a node's web page can play")
-	command.ZeroMeansDefault(f, "for", "nodes", "time", "ops", "workers", "clients")
+	cli.ZeroMeansDefault(f, "for", "nodes", "time", "ops", "workers", "clients")
 	f.BoolVar(&run.KeepOn, "keep-going", false, "continue after a seed fails")
 	return c
 }

@@ -7,23 +7,23 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // itemsPage is the number of names or values that one request fetches.
 const itemsPage = 1000
 
-func newStackCommand(g *command.Globals) *cobra.Command {
-	c := command.Parent(&cobra.Command{Use: "stack", Short: "Create, delete, list and read stacks"})
+func newStackCommand(g *cli.Globals) *cobra.Command {
+	c := cli.Parent(&cobra.Command{Use: "stack", Short: "Create, delete, list and read stacks"})
 	c.AddCommand(newStackCreate(g), newStackDelete(g), newStackList(g), newStackItems(g))
 	return c
 }
 
-func newStackCreate(g *command.Globals) *cobra.Command {
+func newStackCreate(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "create STACK",
 		Short: "Create a stack if it does not exist",
-		Args:  command.ExactArgs("STACK"),
+		Args:  cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.CreateStack(ctx, args[0], g.Write())
@@ -33,12 +33,12 @@ func newStackCreate(g *command.Globals) *cobra.Command {
 				w := g.RecordWrite(c, r.Meta)
 				if g.JSON {
 					name, encoding := jsonName(args[0])
-					return command.PrintJSON(c.OutOrStdout(), struct {
+					return cli.PrintJSON(c.OutOrStdout(), struct {
 						Name     string `json:"name"`
 						Encoding string `json:"encoding,omitempty"`
 						Size     uint64 `json:"size"`
 						Created  bool   `json:"created"`
-						command.WriteMeta
+						cli.WriteMeta
 					}{name, encoding, r.Size, r.Created, w})
 				}
 				if r.Created {
@@ -53,11 +53,11 @@ func newStackCreate(g *command.Globals) *cobra.Command {
 	}
 }
 
-func newStackDelete(g *command.Globals) *cobra.Command {
+func newStackDelete(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete STACK",
 		Short: "Delete a stack and all its values",
-		Args:  command.ExactArgs("STACK"),
+		Args:  cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				meta, err := cl.DeleteStack(ctx, args[0], g.Write())
@@ -66,9 +66,9 @@ func newStackDelete(g *command.Globals) *cobra.Command {
 				}
 				w := g.RecordWrite(c, meta)
 				if g.JSON {
-					return command.PrintJSON(c.OutOrStdout(), struct {
+					return cli.PrintJSON(c.OutOrStdout(), struct {
 						Deleted bool `json:"deleted"`
-						command.WriteMeta
+						cli.WriteMeta
 					}{true, w})
 				}
 				c.PrintErrf("stack %q was deleted\n", args[0])
@@ -78,7 +78,7 @@ func newStackDelete(g *command.Globals) *cobra.Command {
 	}
 }
 
-func newStackList(g *command.Globals) *cobra.Command {
+func newStackList(g *cli.Globals) *cobra.Command {
 	var sizes bool
 	return listCommand(g, &cobra.Command{Use: "list", Short: "List stacks, sorted by name"}, "sizes",
 		&sizes,

@@ -13,7 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
@@ -24,14 +24,14 @@ func namesAndCommand(maxNames int) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		switch names := c.ArgsLenAtDash(); {
 		case len(args) == 0 || names == 0:
-			return command.Usagef("missing %s", firstArgument(c))
+			return cli.Usagef("missing %s", firstArgument(c))
 		case names < 0 || names == len(args):
-			return command.Usagef("missing COMMAND: put it after --, as in `drystone %s`", c.Use)
+			return cli.Usagef("missing COMMAND: put it after --, as in `drystone %s`", c.Use)
 		case names > maxNames:
-			return command.Usagef("unexpected argument %q: this command takes at most %s before --",
+			return cli.Usagef("unexpected argument %q: this command takes at most %s before --",
 				args[maxNames], words.Plural(maxNames, "name"))
 		case c.Flags().Changed("key"):
-			return command.Usagef("--key cannot be used with %s, which makes many writes", c.Name())
+			return cli.Usagef("--key cannot be used with %s, which makes many writes", c.Name())
 		}
 		return nil
 	}
@@ -39,7 +39,7 @@ func namesAndCommand(maxNames int) cobra.PositionalArgs {
 
 func checkTTL(flag string, ttl time.Duration) error {
 	if ttl < client.MinTTL {
-		return command.Usagef("invalid --%s %v: must be at least %v", flag, ttl, client.MinTTL)
+		return cli.Usagef("invalid --%s %v: must be at least %v", flag, ttl, client.MinTTL)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ type logLine struct {
 	isRoutine bool // in the journal, the line is not a warning
 }
 
-func (l logLine) print(c *cobra.Command, g *command.Globals) {
+func (l logLine) print(c *cobra.Command, g *cli.Globals) {
 	level := slog.LevelWarn
 	if l.isRoutine {
 		level = slog.LevelInfo
@@ -89,7 +89,7 @@ func (l logLine) print(c *cobra.Command, g *command.Globals) {
 	stderr := systemd.AtLevel(c.ErrOrStderr(), level)
 	l.Time = time.Now().Format(time.RFC3339)
 	if g.JSON {
-		_ = command.PrintJSON(stderr, l)
+		_ = cli.PrintJSON(stderr, l)
 		return
 	}
 	fmt.Fprintln(stderr, l.Time, strings.ReplaceAll(words.Escape(l.Message), "\n", `\n`))

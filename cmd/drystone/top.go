@@ -7,16 +7,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newTopCommand(g *command.Globals) *cobra.Command {
+func newTopCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "top STACK",
 		Short: "Print the top value of a stack without removing it",
 		Long: `Print the top value of a stack without removing it. The exit status is 4 if the
 stack is empty or does not exist.`,
-		Args: command.ExactArgs("STACK"),
+		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Top(ctx, args[0], client.ReadOptions{})
@@ -27,7 +27,7 @@ stack is empty or does not exist.`,
 					return err
 				}
 				if r.Empty {
-					return command.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
+					return cli.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
 				}
 				return nil
 			})
@@ -35,11 +35,11 @@ stack is empty or does not exist.`,
 	}
 }
 
-func printTop(c *cobra.Command, g *command.Globals, r client.Topmost) error {
+func printTop(c *cobra.Command, g *cli.Globals, r client.Topmost) error {
 	switch {
 	case g.JSON:
-		texts, encoding := command.JSONStrings([][]byte{r.Value})
-		return command.PrintJSON(c.OutOrStdout(), struct {
+		texts, encoding := cli.JSONStrings([][]byte{r.Value})
+		return cli.PrintJSON(c.OutOrStdout(), struct {
 			Value    string `json:"value"`
 			Encoding string `json:"encoding,omitempty"`
 			Empty    bool   `json:"empty"`
@@ -49,5 +49,5 @@ func printTop(c *cobra.Command, g *command.Globals, r client.Topmost) error {
 	case r.Empty:
 		return nil
 	}
-	return command.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
+	return cli.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
 }

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/torture"
 )
 
@@ -43,7 +43,7 @@ The exit status is 1 if a check fails. The nodes' directories and logs are then 
 		Example: `  drystone torture                                   one minute, five nodes, all faults
   drystone torture --for 10m --faults kill,partition
   drystone torture --seed 7 --out seven.jsonl && drystone check seven.jsonl`,
-		Args: command.NoArgs,
+		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("seed") {
 				o.Seed = rand.Uint64() >> 32
@@ -66,7 +66,7 @@ The exit status is 1 if a check fails. The nodes' directories and logs are then 
 	f.StringVar(&o.File, "out", "", "write the history to this file (default torture-SEED.jsonl)")
 	f.StringVar(&o.Record, "record", "", "record the nodes' events to this file, for playback on a "+
 		"node's web page")
-	command.ZeroMeansDefault(f, "out", "record")
+	cli.ZeroMeansDefault(f, "out", "record")
 	f.IntVar(&o.Clients, "clients", 12, "number of concurrent clients, 1 to 200")
 	f.Float64Var(&o.Rate, "rate", 300, "operations per second, for all clients together")
 	return c
@@ -76,16 +76,16 @@ The exit status is 1 if a check fails. The nodes' directories and logs are then 
 func completeTorture(o *torture.Options, faults string, given map[string]string) error {
 	switch {
 	case o.Nodes < 1 || o.Nodes > torture.NodesMax:
-		return command.Usagef("--nodes %d: must be from 1 to %d", o.Nodes, torture.NodesMax)
+		return cli.Usagef("--nodes %d: must be from 1 to %d", o.Nodes, torture.NodesMax)
 	case o.NonVoters < 0 || o.NonVoters >= o.Nodes:
-		return command.Usagef("--non-voters %d: must be from 0 to %d, so that one of the nodes votes",
+		return cli.Usagef("--non-voters %d: must be from 0 to %d, so that one of the nodes votes",
 			o.NonVoters, o.Nodes-1)
 	case o.For < time.Second || o.For > 24*time.Hour:
-		return command.Usagef("--for %v: must be from 1s to 24h", o.For)
+		return cli.Usagef("--for %v: must be from 1s to 24h", o.For)
 	case o.Clients < 1 || o.Clients > 200:
-		return command.Usagef("--clients %d: must be from 1 to 200", o.Clients)
+		return cli.Usagef("--clients %d: must be from 1 to 200", o.Clients)
 	case !(o.Rate > 0 && o.Rate <= 100_000):
-		return command.Usagef("--rate %v: must be above 0 and at most 100000", o.Rate)
+		return cli.Usagef("--rate %v: must be above 0 and at most 100000", o.Rate)
 	}
 	switch faults {
 	case "all":
@@ -95,7 +95,7 @@ func completeTorture(o *torture.Options, faults string, given map[string]string)
 		o.Faults = strings.Split(faults, ",")
 		for _, name := range o.Faults {
 			if !slices.Contains(torture.FaultNames(), name) {
-				return command.Usagef("--faults %s: unknown fault class %q; use all, none, or some of %s",
+				return cli.Usagef("--faults %s: unknown fault class %q; use all, none, or some of %s",
 					faults, name, strings.Join(torture.FaultNames(), ", "))
 			}
 		}
@@ -105,7 +105,7 @@ func completeTorture(o *torture.Options, faults string, given map[string]string)
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return command.Errorf("cannot find the path of this executable: %s", words.Cause(err))
+		return cli.Errorf("cannot find the path of this executable: %s", words.Cause(err))
 	}
 	o.Binary, o.Flags = self, given
 	return nil
@@ -130,7 +130,7 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	line.clear()
 	switch {
 	case ctx.Err() != nil && err != nil:
-		return command.Errorf("interrupted before the cluster had formed")
+		return cli.Errorf("interrupted before the cluster had formed")
 	case err != nil:
 		return cannotBegin(err)
 	}
@@ -151,10 +151,10 @@ func runTorture(o torture.Options, stdout, stderr io.Writer) error {
 	fmt.Fprintln(stdout, r)
 	switch {
 	case r.Kept != "":
-		return command.Errorf("a check failed (see above); the nodes' directories and logs are in %s",
+		return cli.Errorf("a check failed (see above); the nodes' directories and logs are in %s",
 			r.Kept).WithNext("For more details, check the history: drystone check %s", o.File)
 	case r.Interrupted:
-		return command.Errorf("interrupted; all nodes were stopped, and the history so far is in %s",
+		return cli.Errorf("interrupted; all nodes were stopped, and the history so far is in %s",
 			o.File)
 	}
 	fmt.Fprintf(stderr, "next: drystone check %s\n", words.ShellPath(o.File))
@@ -168,7 +168,7 @@ func cannotBegin(err error) error {
 	if errors.As(err, &path) {
 		text = path.Path + ": " + words.File(err)
 	}
-	return command.Errorf("cannot start the run: %s", text)
+	return cli.Errorf("cannot start the run: %s", text)
 }
 
 // tortureWords is a run's progress in a line.
@@ -190,7 +190,7 @@ func tortureWords(whole time.Duration, p torture.Progress) string {
 type progressLine struct{ terminal *os.File }
 
 func newProgressLine(w io.Writer) *progressLine {
-	return &progressLine{command.Terminal(w)}
+	return &progressLine{cli.Terminal(w)}
 }
 
 func (l *progressLine) show(words string) {

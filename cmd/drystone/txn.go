@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newTxnCommand(g *command.Globals) *cobra.Command {
+func newTxnCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "txn TRANSACTION",
 		Short: "Run several operations as one atomic transaction",
@@ -33,7 +33,7 @@ For bytes that are not UTF-8, write a step's values in base64 with
     "if":   [{"key":"lock","exists":false}],
     "then": [{"do":"put","key":"lock","value":"me"}, {"do":"pop","stack":"jobs"}]
   }'`,
-		Args: command.ExactArgs("TRANSACTION"),
+		Args: cli.ExactArgs("TRANSACTION"),
 		RunE: func(c *cobra.Command, args []string) error {
 			text, branches, err := readTxn(g, c, args[0])
 			if err != nil {
@@ -51,10 +51,10 @@ For bytes that are not UTF-8, write a step's values in base64 with
 				}
 				w := g.RecordWrite(c, meta)
 				if g.JSON {
-					return command.PrintJSON(c.OutOrStdout(), struct {
+					return cli.PrintJSON(c.OutOrStdout(), struct {
 						Succeeded bool              `json:"succeeded"`
 						Results   []json.RawMessage `json:"results"`
-						command.WriteMeta
+						cli.WriteMeta
 					}{out.Succeeded, out.Results, w})
 				}
 				steps := branches.Then
@@ -82,7 +82,7 @@ type txnStep struct {
 }
 
 // readTxn reads a transaction, and checks that it is valid JSON. The cluster validates the rest.
-func readTxn(g *command.Globals, c *cobra.Command, arg string) (
+func readTxn(g *cli.Globals, c *cobra.Command, arg string) (
 	text json.RawMessage, steps txnSteps, err error,
 ) {
 	if text, err = g.Text(c, arg); err != nil {
@@ -92,9 +92,9 @@ func readTxn(g *command.Globals, c *cobra.Command, arg string) (
 	switch {
 	case !errors.As(json.Unmarshal(text, &steps), &syntax):
 	case len(bytes.TrimSpace(text)) == 0:
-		err = command.Usagef("the transaction is empty")
+		err = cli.Usagef("the transaction is empty")
 	default:
-		f := command.Usagef("the transaction is not valid JSON: %v, at byte %d", syntax, syntax.Offset)
+		f := cli.Usagef("the transaction is not valid JSON: %v, at byte %d", syntax, syntax.Offset)
 		if arg != "-" {
 			f.Next = "In a shell, put the transaction in single quotes."
 		}
@@ -163,5 +163,5 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	for _, k := range r.Stacks {
 		lines = append(lines, []byte(cell(c, k.Name)))
 	}
-	return command.PrintValues(c.OutOrStdout(), lines)
+	return cli.PrintValues(c.OutOrStdout(), lines)
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 var afterForm = regexp.MustCompile(`^(r[0-9]+|[0-9]+(\.[1-9][0-9]*)?)$`)
 
-func newKVWatch(g *command.Globals) *cobra.Command {
+func newKVWatch(g *cli.Globals) *cobra.Command {
 	var o client.WatchOptions
 	c := &cobra.Command{
 		Use:   "watch",
@@ -28,14 +28,14 @@ on standard error, or with --json by the event "listed".`,
 		Example: `  drystone kv watch --prefix config/
   drystone kv watch --prefix config/ --list
   drystone --json kv watch --after 17`,
-		Args: command.NoArgs,
+		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("after") && !afterForm.MatchString(o.After) {
-				return command.Usagef("invalid --after %q: must be an event ID or a revision, such as 17 "+
+				return cli.Usagef("invalid --after %q: must be an event ID or a revision, such as 17 "+
 					"or r17", o.After)
 			}
 			if o.List && o.After != "" {
-				return command.Usagef("--list and --after cannot be used together")
+				return cli.Usagef("--list and --after cannot be used together")
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for e, err := range cl.Watch(ctx, o) {
@@ -59,10 +59,10 @@ on standard error, or with --json by the event "listed".`,
 	return c
 }
 
-func printEvent(c *cobra.Command, g *command.Globals, e client.Event) error {
+func printEvent(c *cobra.Command, g *cli.Globals, e client.Event) error {
 	switch {
 	case e.Type == client.EventListed && g.JSON:
-		return command.PrintJSON(c.OutOrStdout(), struct {
+		return cli.PrintJSON(c.OutOrStdout(), struct {
 			ID    string `json:"id"`
 			Event string `json:"event"`
 		}{e.ID, e.Type})
@@ -79,12 +79,12 @@ func printEvent(c *cobra.Command, g *command.Globals, e client.Event) error {
 	}
 	key, keyEncoding := jsonName(e.Key)
 	// As in a node's event, the value of a binary key is in base64 too.
-	texts, encoding := command.JSONStrings([][]byte{e.Value, []byte(e.Key)})
+	texts, encoding := cli.JSONStrings([][]byte{e.Value, []byte(e.Key)})
 	value := &texts[0]
 	if e.Type != client.EventPut {
 		value = nil
 	}
-	return command.PrintJSON(c.OutOrStdout(), struct {
+	return cli.PrintJSON(c.OutOrStdout(), struct {
 		ID           string  `json:"id"`
 		Event        string  `json:"event"`
 		Key          string  `json:"key"`

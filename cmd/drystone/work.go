@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/command/child"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newWorkCommand(g *command.Globals) *cobra.Command {
+func newWorkCommand(g *cli.Globals) *cobra.Command {
 	var o client.WorkOptions
 	var r jobRunner
 	c := &cobra.Command{
@@ -84,7 +84,7 @@ returns their jobs uncounted.`,
 				})
 			}
 			if e, ok := errors.AsType[*child.StartError](err); ok {
-				return command.Errorf("%v", e).WithNext("No delivery was counted for this. %s", startAdvice)
+				return cli.Errorf("%v", e).WithNext("No delivery was counted for this. %s", startAdvice)
 			}
 			return err
 		},
@@ -114,7 +114,7 @@ returns their jobs uncounted.`,
 
 // commandEnvironment returns the variables that direct a supervised command to a cluster. It prints
 // a warning if that is not the supervisor's cluster.
-func commandEnvironment(c *cobra.Command, g *command.Globals) []string {
+func commandEnvironment(c *cobra.Command, g *cli.Globals) []string {
 	env, warning := g.Environment()
 	if warning != "" {
 		logLine{Message: warning}.print(c, g)
@@ -125,15 +125,15 @@ func commandEnvironment(c *cobra.Command, g *command.Globals) []string {
 func checkWorkFlags(c *cobra.Command, o *client.WorkOptions, deadStatuses []int) error {
 	for _, status := range deadStatuses {
 		if status < 1 || status > 255 {
-			return command.Usagef("invalid --dead-status %d: must be between 1 and 255", status)
+			return cli.Usagef("invalid --dead-status %d: must be between 1 and 255", status)
 		}
 	}
 	switch {
 	case o.Concurrency < 1 || o.Concurrency > client.MaxConcurrency:
-		return command.Usagef("invalid --concurrency %d: must be between 1 and %d", o.Concurrency,
+		return cli.Usagef("invalid --concurrency %d: must be between 1 and %d", o.Concurrency,
 			client.MaxConcurrency)
 	case o.MaxBackoff <= 0:
-		return command.Usagef("invalid --max-backoff %v: must be greater than 0", o.MaxBackoff)
+		return cli.Usagef("invalid --max-backoff %v: must be greater than 0", o.MaxBackoff)
 	}
 	return cmp.Or(checkTTL("lease", o.Lease),
 		checkNotNegative(c, "backoff", "max-deliveries", "job-timeout", "drain-timeout", "grace"))
@@ -154,7 +154,7 @@ func maxJobs(recordStderr bool) int {
 }
 
 // untilSecondSignal returns a context that the second SIGINT, SIGTERM or SIGHUP cancels.
-func untilSecondSignal(c *cobra.Command, g *command.Globals) (context.Context, func()) {
+func untilSecondSignal(c *cobra.Command, g *cli.Globals) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := notify(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	go func() {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/command/child"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 const (
@@ -118,7 +118,7 @@ func (r *jobRunner) stopWithoutOutput() error {
 		return client.ErrReturnJob
 	}
 	return errors.Join(client.ErrStopWorker,
-		command.Errorf("the reader of the worker's standard output or error is gone").WithNext(
+		cli.Errorf("the reader of the worker's standard output or error is gone").WithNext(
 			"No delivery was counted for this. Restart the worker, or send its output to a file."))
 }
 

@@ -6,10 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-func newExplainCommand(g *Globals) *cobra.Command {
+func newExplainCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explain [CODE]",
 		Short: "Explain an error code, or list all codes",
@@ -21,7 +22,7 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 			if len(args) == 0 {
 				return nil
 			}
-			return ExactArgs("CODE")(c, args)
+			return cli.ExactArgs("CODE")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -33,7 +34,7 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 				return unknownCodeError(g.App.API.ErrorTable(), args[0], code)
 			}
 			if g.JSON {
-				return PrintJSON(c.OutOrStdout(), explanationJSON(e))
+				return cli.PrintJSON(c.OutOrStdout(), explanationJSON(e))
 			}
 			_, err := fmt.Fprint(c.OutOrStdout(), g.App.Rebrand(e.Markdown()))
 			return err
@@ -62,23 +63,23 @@ func unknownCodeError(table gateway.Table, arg, code string) error {
 			near = append(near, known)
 		}
 	}
-	f := &Failure{Status: ExitNothing, Text: fmt.Sprintf("unknown error code %q", arg)}
+	f := &cli.Failure{Status: cli.ExitNothing, Text: fmt.Sprintf("unknown error code %q", arg)}
 	if len(near) > 0 {
 		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}
 	return f.WithNext("Run `drystone explain` to list all codes.")
 }
 
-func listCodes(c *cobra.Command, g *Globals) error {
+func listCodes(c *cobra.Command, g *cli.Globals) error {
 	if g.JSON {
 		for _, e := range g.App.API.ErrorTable() {
-			if err := PrintJSON(c.OutOrStdout(), explanationJSON(e)); err != nil {
+			if err := cli.PrintJSON(c.OutOrStdout(), explanationJSON(e)); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	t := Table{Header: []string{"CODE", "STATUS", "OUTCOME", "TITLE"}}
+	t := cli.Table{Header: []string{"CODE", "STATUS", "OUTCOME", "TITLE"}}
 	for _, e := range g.App.API.ErrorTable() {
 		t.Add(string(e.Code), strings.Trim(fmt.Sprint(e.Statuses), "[]"), e.FormatOutcomes(", "), e.Title)
 	}

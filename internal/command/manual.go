@@ -5,24 +5,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/manual"
 )
 
 // newManualCommand returns the hidden command from which packages get their man pages, and the
 // manual its reference of commands.
-func newManualCommand(g *Globals) *cobra.Command {
+func newManualCommand(g *cli.Globals) *cobra.Command {
 	var markdown bool
 	c := &cobra.Command{
 		Use:    "__manual",
 		Short:  "Print the man pages as a JSON object, by file name",
 		Hidden: true,
-		Args:   NoArgs,
+		Args:   cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if markdown {
 				_, err := io.WriteString(c.OutOrStdout(), manual.Markdown(c.Root()))
 				return err
 			}
-			return PrintJSON(c.OutOrStdout(), manual.Pages(c.Root(), g.App.Version))
+			return cli.PrintJSON(c.OutOrStdout(), manual.Pages(c.Root(), g.App.Version))
 		},
 	}
 	c.Flags().BoolVar(&markdown, "markdown", false, "print a reference in Markdown instead")

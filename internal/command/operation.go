@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
@@ -39,14 +40,14 @@ func (o *operationCommand) takesName() bool { return o.Type != "" }
 
 // NewOperationCommand returns the subcommand for an operation of a service, or for an operation of
 // the store that declares a Command.
-func NewOperationCommand(g *Globals, d operation.Description) *cobra.Command {
+func NewOperationCommand(g *cli.Globals, d operation.Description) *cobra.Command {
 	o := describeCommand(d)
 	c := &cobra.Command{
 		GroupID: "use",
 		RunE:    func(c *cobra.Command, args []string) error { return o.run(g, c, args) },
 	}
 	if o.takesName() {
-		c.Use, c.Short, c.Args = o.Command.Use, o.Command.Short, ExactArgs(strings.ToUpper(o.Type))
+		c.Use, c.Short, c.Args = o.Command.Use, o.Command.Short, cli.ExactArgs(strings.ToUpper(o.Type))
 	} else {
 		o.addInput(g, c)
 		o.addHelp(g.App.Name, c)
@@ -61,7 +62,7 @@ var yieldingCommands = []string{"backup", "restore", "recover", "cert", "token"}
 
 // qualifyCommands gives each yielding command its qualified name: as an alias, or as its only name
 // if an operation has the plain one.
-func qualifyCommands(g *Globals, root *cobra.Command) {
+func qualifyCommands(g *cli.Globals, root *cobra.Command) {
 	for _, c := range root.Commands() {
 		switch name := c.Name(); {
 		case !slices.Contains(yieldingCommands, name):
@@ -75,7 +76,7 @@ func qualifyCommands(g *Globals, root *cobra.Command) {
 
 // addOperations adds a subcommand for each operation of a service. It panics if an operation has
 // the name of another command, which is a programming error.
-func addOperations(g *Globals, root *cobra.Command) {
+func addOperations(g *cli.Globals, root *cobra.Command) {
 	qualifyCommands(g, root)
 	for _, d := range g.App.API.Operations {
 		for _, c := range root.Commands() {
@@ -91,7 +92,7 @@ func addOperations(g *Globals, root *cobra.Command) {
 }
 
 // run calls the operation with the command's arguments, and prints the result.
-func (o *operationCommand) run(g *Globals, c *cobra.Command, args []string) error {
+func (o *operationCommand) run(g *cli.Globals, c *cobra.Command, args []string) error {
 	if o.takesName() {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 			return o.call(ctx, g, c, cl, o.RelativePath(args[0]), nil)
@@ -108,7 +109,7 @@ func (o *operationCommand) run(g *Globals, c *cobra.Command, args []string) erro
 
 // call sends the input to /v1/path, and prints the result.
 func (o *operationCommand) call(
-	ctx context.Context, g *Globals, c *cobra.Command, cl *client.Client, path string, input any,
+	ctx context.Context, g *cli.Globals, c *cobra.Command, cl *client.Client, path string, input any,
 ) error {
 	var meta client.Meta
 	options, send := client.CallOptions{Meta: &meta}, client.Caller.Read
@@ -151,7 +152,7 @@ func printJoinedJSON(w io.Writer, objects ...any) error {
 		members = append(members, string(text[1:len(text)-1]))
 	}
 	members = slices.DeleteFunc(members, func(m string) bool { return m == "" })
-	return PrintJSON(w, json.RawMessage("{"+strings.Join(members, ",")+"}"))
+	return cli.PrintJSON(w, json.RawMessage("{"+strings.Join(members, ",")+"}"))
 }
 
 // printResult prints a string without quotes, bytes raw, and any other result as JSON. It prints

@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
@@ -50,7 +51,7 @@ func service(declare func(add func(operation.Description))) (app gateway.Applica
 }
 
 // counter is a service with an operation for every kind of input.
-var counter = &App{Name: "counter", API: service(func(add func(operation.Description)) {
+var counter = &cli.App{Name: "counter", API: service(func(add func(operation.Description)) {
 	for name, kind := range map[string]string{
 		"add": "integer", "scale": "number", "greet": "string", "set": "boolean", "reset": "null",
 	} {
@@ -84,11 +85,11 @@ func TestOperation(t *testing.T) {
 		{"--timeout|9s|add|-5|--timeout|8s", "", 0, "-5\n"},
 		{"add|--|-5", "", 0, "-5\n"},
 		{"add|-", " 7\n", 0, "7\n"},
-		{"add|five", "", ExitUsage, `add "five": expected an integer, such as 5`},
-		{"add|\"5\"", "", ExitUsage, "expected an integer"},
-		{"add", "", ExitUsage, "missing NUMBER"},
-		{"add|1|2", "", ExitUsage, `unexpected argument "2"`},
-		{"add|1.5", "", ExitUsage, "expected an integer"},
+		{"add|five", "", cli.ExitUsage, `add "five": expected an integer, such as 5`},
+		{"add|\"5\"", "", cli.ExitUsage, "expected an integer"},
+		{"add", "", cli.ExitUsage, "missing NUMBER"},
+		{"add|1|2", "", cli.ExitUsage, `unexpected argument "2"`},
+		{"add|1.5", "", cli.ExitUsage, "expected an integer"},
 		{"scale|-1.5", "", 0, "-1.5\n"},
 		{"set|true", "", 0, "true\n"},
 		{"greet|it's <me>", "", 0, "it's <me>\n"},
@@ -96,26 +97,26 @@ func TestOperation(t *testing.T) {
 		{"greet|null", "", 0, "null\n"},
 		{"greet|", "", 0, "\n"},
 		{"greet|-", "two\nlines", 0, "two\nlines\n"},
-		{"greet|\xff", "", ExitUsage, "UTF-8"},
+		{"greet|\xff", "", cli.ExitUsage, "UTF-8"},
 		{"save|-", "\x00\xff", 0, "\x00\xff\n"},
 		{"reset", "", 0, ""},
-		{"reset|1", "", ExitUsage, "takes no arguments"},
+		{"reset|1", "", cli.ExitUsage, "takes no arguments"},
 		{"sum|[1,2]", "", 0, "[1,2]\n"},
 		{"sum", "", 0, "null\n"},
 		{"sum|1, 2", "", 0, "[1,2]\n"},
-		{"sum|a", "", ExitUsage, "expected an integer"},
+		{"sum|a", "", cli.ExitUsage, "expected an integer"},
 		{"put|--key|a|--max-items|3|--urgent", "", 0, `{"Key":"a","MaxItems":3,"urgent":true}` + "\n"},
 		{`put|--tags|["a"]`, "", 0, `{"tags":["a"]}` + "\n"},
 		{"put|--tags|a,b|--tags|[]|--tags|c", "", 0, `{"tags":["a","b","c"]}` + "\n"},
 		{"put|--max_items|3", "", 0, `{"MaxItems":3}` + "\n"},
-		{"put|--max|3", "", ExitUsage, "unknown flag: --max; did you mean --max-items?"},
-		{"put|--urgent|--key", "", ExitUsage, "--key"},
-		{"put|--max-items|a", "", ExitUsage, "--max-items a: expected an integer"},
+		{"put|--max|3", "", cli.ExitUsage, "unknown flag: --max; did you mean --max-items?"},
+		{"put|--urgent|--key", "", cli.ExitUsage, "--key"},
+		{"put|--max-items|a", "", cli.ExitUsage, "--max-items a: expected an integer"},
 		{`put|{"Key":"b"}`, "", 0, `{"Key":"b"}` + "\n"},
-		{`put|{"Key":"b"}|--key|c`, "", ExitUsage, "or as flags, not both"},
-		{"no-such-thing", "", ExitNothing, "counter: It is no_such_thing"},
-		{"too-late", "", ExitFailed, "counter: It is too_late"},
-		{"ad|5", "", ExitUsage, "did you mean add"},
+		{`put|{"Key":"b"}|--key|c`, "", cli.ExitUsage, "or as flags, not both"},
+		{"no-such-thing", "", cli.ExitNothing, "counter: It is no_such_thing"},
+		{"too-late", "", cli.ExitFailed, "counter: It is too_late"},
+		{"ad|5", "", cli.ExitUsage, "did you mean add"},
 		{"--json|--key|K1|add|6", "", 0,
 			`{"result":6,"index":26,"request_id":"K1","replayed":false}` + "\n"},
 		// --key before the command is the idempotency key.
@@ -123,15 +124,15 @@ func TestOperation(t *testing.T) {
 		{"put|-max-items|3|-key=a&b", "", 0, `{"Key":"a&b","MaxItems":3}` + "\n"},
 		{`all|{"a":1,"b":2}`, "", 0, `[{"a":1,"b":2}]` + "\n"},
 		{`all|{"a":1},{"a":2}`, "", 0, `[{"a":1},{"a":2}]` + "\n"},
-		{"put|--urgent|false", "", ExitUsage, "after an equals sign"},
-		{"put|a|3", "", ExitUsage, "as flags, as in: counter put --key hello"},
-		{"greet|--key|a", "", ExitUsage,
+		{"put|--urgent|false", "", cli.ExitUsage, "after an equals sign"},
+		{"put|a|3", "", cli.ExitUsage, "as flags, as in: counter put --key hello"},
+		{"greet|--key|a", "", cli.ExitUsage,
 			"--key sets the idempotency key of a write; it is not an input field"},
 	} {
 		var out, errs bytes.Buffer
 		status := Run(counter, strings.Split(c.args, "|"), strings.NewReader(c.in), &out, &errs)
 		got := out.String()
-		if status != ExitOK || strings.HasSuffix(c.want, `"`) {
+		if status != cli.ExitOK || strings.HasSuffix(c.want, `"`) {
 			if got += errs.String(); strings.Contains(got, c.want) {
 				got = c.want
 			}
@@ -156,7 +157,7 @@ func TestOperationOnNamedObject(t *testing.T) {
 	pushed.Body.Close()
 	pop := native.Operations.Named("pop").Description
 	pop.Command, pop.Reply = operation.Command{Use: "pop STACK"}, []string{"size"}
-	app := &App{Name: "store", Commands: func(g *Globals) []*cobra.Command {
+	app := &cli.App{Name: "store", Commands: func(g *cli.Globals) []*cobra.Command {
 		return []*cobra.Command{
 			NewOperationCommand(g, native.Operations.Named("size").Description),
 			NewOperationCommand(g, pop),
@@ -170,7 +171,7 @@ func TestOperationOnNamedObject(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		status := Run(app, strings.Fields("--endpoints "+node.URL+" "+c.args), nil, &out, &out)
-		if status != ExitOK || out.String() != c.want+"\n" {
+		if status != cli.ExitOK || out.String() != c.want+"\n" {
 			t.Errorf("%s: exit status %d: %s, want %s", c.args, status, &out, c.want)
 		}
 	}
@@ -179,7 +180,7 @@ func TestOperationOnNamedObject(t *testing.T) {
 // TestOperationHelp checks that the help includes the descriptions of an operation and its fields,
 // and that an error includes the service's advice.
 func TestOperationHelp(t *testing.T) {
-	app := &App{Name: "counter", API: service(func(add func(operation.Description)) {
+	app := &cli.App{Name: "counter", API: service(func(add func(operation.Description)) {
 		c := echo("take", `{"type": "object", "properties": {"count":
 			{"description": "how many jobs", "type": "integer"}}}`)
 		c.Summary = "Takes jobs away."
@@ -220,10 +221,10 @@ func TestOperationUnknownOutcome(t *testing.T) {
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)
 	var out, errs bytes.Buffer
 	status := Run(counter, []string{"--timeout", "100ms", "put", "--key", "a"}, nil, &out, &errs)
-	if status != ExitUnknown || !strings.Contains(errs.String(), "request --fence ") {
+	if status != cli.ExitUnknown || !strings.Contains(errs.String(), "request --fence ") {
 		t.Errorf("exit status %d: %s", status, errs.String())
 	}
-	g := &Globals{App: withDefaults(*counter)}
+	g := &cli.Globals{App: withDefaults(*counter)}
 	root := newRoot(g)
 	addOperations(g, root)
 	put, _, err := root.Find([]string{"put"})
@@ -243,7 +244,7 @@ func TestOperationUnknownOutcome(t *testing.T) {
 			t.Fatal(err)
 		}
 		unknown := &client.Error{Outcome: client.OutcomeUnknown, RetrySafe: true, RequestID: "K"}
-		advice := g.CallFailure(unknown).(*Failure).Next
+		advice := g.CallFailure(unknown).(*cli.Failure).Next
 		if _, command, _ := strings.Cut(advice, ":\n  "); command != want {
 			t.Errorf("%s is retried as %s, want %s", line, command, want)
 		}
@@ -254,7 +255,7 @@ func TestOperationUnknownOutcome(t *testing.T) {
 func TestOperationNamedLikeACommand(t *testing.T) {
 	for _, name := range []string{"status", "dev", "help", "completion", "events", "faults"} {
 		for _, read := range []bool{false, true} {
-			a := &App{Name: "counter", API: service(func(add func(operation.Description)) {
+			a := &cli.App{Name: "counter", API: service(func(add func(operation.Description)) {
 				c := echo(name, "")
 				c.Read = read
 				add(c)
@@ -274,22 +275,22 @@ func TestOperationNamedLikeACommand(t *testing.T) {
 // TestOperationKeepsTheNameOfALaterCommand checks that a service written for release 0.2 still has
 // its operation, and that the built-in command of that name remains available.
 func TestOperationKeepsTheNameOfALaterCommand(t *testing.T) {
-	help := func(a *App, command string) string {
+	help := func(a *cli.App, command string) string {
 		var out strings.Builder
-		if status := Run(a, []string{command, "--help"}, nil, &out, &out); status != ExitOK {
+		if status := Run(a, []string{command, "--help"}, nil, &out, &out); status != cli.ExitOK {
 			t.Errorf("%s --help: exit status %d:\n%s", command, status, &out)
 		}
 		return out.String()
 	}
-	withOperation := func(name string) *App {
-		return &App{Name: "counter", API: service(func(add func(operation.Description)) {
+	withOperation := func(name string) *cli.App {
+		return &cli.App{Name: "counter", API: service(func(add func(operation.Description)) {
 			add(echo(name, ""))
 		})}
 	}
 	for _, name := range yieldingCommands {
 		other, same := withOperation("add"), withOperation(name)
 		builtIn, _, _ := strings.Cut(help(other, name), "\n")
-		for _, a := range []*App{other, same} {
+		for _, a := range []*cli.App{other, same} {
 			if got := help(a, "drystone."+name); !strings.HasPrefix(got, builtIn) {
 				t.Errorf("drystone.%s is not the built-in command:\n%s", name, got)
 			}
@@ -305,7 +306,7 @@ func TestOperationKeepsTheNameOfALaterCommand(t *testing.T) {
 
 // TestOperationExamples checks the commands that the help and the banner of dev suggest.
 func TestOperationExamples(t *testing.T) {
-	a := &App{Name: "kv", API: service(func(add func(operation.Description)) {
+	a := &cli.App{Name: "kv", API: service(func(add func(operation.Description)) {
 		get := echo("get", `{"type": "string"}`)
 		get.Read = true
 		add(get)
@@ -328,7 +329,7 @@ func TestOperationExamples(t *testing.T) {
 }
 
 // TestNamed: messages have the commands of this program, and others as they are.
-func TestNamed(t *testing.T) {
+func TestRebrand(t *testing.T) {
 	for text, want := range map[string]string{
 		"Run `drystone dev start 1`.":               "Run `counter dev start 1`.",
 		"process 7 (drystone dev)\ndrystone status": "process 7 (drystone dev)\ncounter status",
@@ -360,7 +361,7 @@ func TestOperationOlderNodes(t *testing.T) {
 	defer node.Close()
 	var out bytes.Buffer
 	status := Run(counter, []string{"--endpoints", node.URL, "put", "--urgent"}, nil, &out, &out)
-	if status != ExitFailed || !strings.Contains(out.String(), "running a different release") {
+	if status != cli.ExitFailed || !strings.Contains(out.String(), "running a different release") {
 		t.Errorf("exit status %d: %s", status, out.String())
 	}
 }

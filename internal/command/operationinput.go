@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // A service's operation takes its input as one argument, from standard input, or, if the input is
@@ -23,24 +24,24 @@ const inputAnnotation = "input"
 const helpFlag = "help"
 
 // addInput adds the flags for the input to the command, and the check of its arguments.
-func (o *operationCommand) addInput(g *Globals, c *cobra.Command) {
+func (o *operationCommand) addInput(g *cli.Globals, c *cobra.Command) {
 	o.addFieldFlags(c)
 	c.Annotations = map[string]string{inputAnnotation: "yes"}
 	c.Args = func(c *cobra.Command, args []string) error {
 		missing := len(args) == 0 && !o.inputIsOptional()
-		if g.key != "" && (o.Read || missing) && !g.JSON {
+		if g.HasKey() && (o.Read || missing) && !g.JSON {
 			c.PrintErrf("--key sets the idempotency key of a write; it is not an input field of %s\n",
 				o.Name)
 		}
 		switch {
 		case o.in.Kind == "null":
-			return NoArgs(c, args)
+			return cli.NoArgs(c, args)
 		case len(args) == 0 && o.inputIsOptional():
 			return nil
 		case len(args) > 1 && len(o.flags) > 0:
-			return Usagef("%s takes its fields as flags, as in: %s", o.Name, o.example(g.App.Name))
+			return cli.Usagef("%s takes its fields as flags, as in: %s", o.Name, o.example(g.App.Name))
 		}
-		return ExactArgs(o.in.Name())(c, args)
+		return cli.ExactArgs(o.in.Name())(c, args)
 	}
 }
 
@@ -109,7 +110,7 @@ func (o *operationCommand) addFieldFlags(c *cobra.Command) {
 // readInput returns the input as JSON. It comes from the flags, from the argument, or from standard
 // input if the argument is "-".
 func (o *operationCommand) readInput(
-	g *Globals, c *cobra.Command, args []string,
+	g *cli.Globals, c *cobra.Command, args []string,
 ) (json.RawMessage, error) {
 	fields := map[string]json.RawMessage{}
 	for name, f := range o.flags {
@@ -123,12 +124,11 @@ func (o *operationCommand) readInput(
 	case len(args) == 0:
 		return jsonvalue.Plain(fields)
 	case len(fields) > 0 && (args[0] == "true" || args[0] == "false"):
-		return nil, Usagef("a boolean flag takes its value after an equals sign, as in --name=%s",
+		return nil, cli.Usagef("a boolean flag takes its value after an equals sign, as in --name=%s",
 			args[0])
 	case len(fields) > 0:
-		return nil, Usagef("unexpected argument %q: give the input either as one argument or as flags, "+
-			"not both",
-			args[0])
+		return nil, cli.Usagef("unexpected argument %q: give the input either as one argument or as "+
+			"flags, not both", args[0])
 	}
 	read := g.Text
 	if o.in.Encoding == "base64" {
@@ -140,7 +140,7 @@ func (o *operationCommand) readInput(
 	}
 	input, err := o.in.Read(string(value))
 	if err != nil {
-		return nil, Usagef("%s %q: %v", o.Name, args[0], err)
+		return nil, cli.Usagef("%s %q: %v", o.Name, args[0], err)
 	}
 	return input, nil
 }
@@ -159,7 +159,7 @@ func reorderArguments(root *cobra.Command, args []string) []string {
 	}
 	at := 0
 	for at < len(args) && strings.HasPrefix(args[at], "-") {
-		_, n := FlagAt(root.PersistentFlags(), args[at:])
+		_, n := cli.FlagAt(root.PersistentFlags(), args[at:])
 		at += n
 	}
 	if at >= len(args) || args[at] != c.Name() || root.ParseFlags(args[:at]) != nil {
@@ -179,7 +179,7 @@ func reorderArguments(root *cobra.Command, args []string) []string {
 			if name, _, _ := strings.Cut(word[1:], "="); c.Flags().Lookup(name) != nil {
 				rest = append([]string{"-" + word}, rest[1:]...) // accept one dash, as package flag does
 			}
-			flag, n = FlagAt(c.Flags(), rest)
+			flag, n = cli.FlagAt(c.Flags(), rest)
 			if flag != nil && flag.NoOptDefVal == "" && n == 1 && !strings.Contains(word, "=") {
 				return args // the flag lacks its value, and would consume the added "--"
 			}

@@ -11,28 +11,35 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/authcmd"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/devcmd"
+	"github.com/drystone-store/drystone/internal/command/recoverycmd"
+	"github.com/drystone-store/drystone/internal/command/servecmd"
+	"github.com/drystone-store/drystone/internal/command/settingscmd"
+	"github.com/drystone-store/drystone/internal/command/statuscmd"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
 // Run executes the command in args, which excludes the program's name, and returns the exit status.
-func Run(a *App, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	g := &Globals{App: withDefaults(*a)}
+func Run(a *cli.App, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	g := &cli.Globals{App: withDefaults(*a)}
 	root := newRoot(g)
 	flush := g.SetStreams(root, stdin, stdout, stderr)
 	defer flush()
-	AddCompletion(root)
+	cli.AddCompletion(root)
 	addOperations(g, root)
-	if len(args) > 0 && args[0] == CandidatesCommand {
+	if len(args) > 0 && args[0] == cli.CandidatesCommand {
 		g.PrintCandidates(root, args[1:], root.OutOrStdout())
-		return ExitOK
+		return cli.ExitOK
 	}
 	return g.Execute(root, reorderArguments(root, impliedServe(root, args)))
 }
 
 // newRoot returns the root command with the shared commands and those of App.Commands.
-func newRoot(g *Globals) *cobra.Command {
+func newRoot(g *cli.Globals) *cobra.Command {
 	a := g.App
-	root := NewRoot(g)
+	root := cli.NewRoot(g)
 	root.AddGroup(
 		&cobra.Group{ID: "run", Title: "Everyday commands:"},
 		&cobra.Group{ID: "use", Title: "Read and write data:"},
@@ -45,17 +52,17 @@ func newRoot(g *Globals) *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	group("run", newDevCommand(g), newServeCommand(g))
-	group("use", NewRequestCommand(g))
-	group("change", newMemberCommand(g), newLeaderCommand(g), newSettingsCommand(g))
-	group("change", newBackupCommand(g), newRestoreCommand(g))
-	group("change", newRecoverCommand(g))
-	status := newStatusCommand(g)
-	AddHealthCheck(g, status, func(args []string) *pflag.FlagSet {
+	group("run", devcmd.New(g), servecmd.New(g))
+	group("use", cli.NewRequestCommand(g))
+	group("change", statuscmd.NewMember(g), statuscmd.NewLeader(g), settingscmd.New(g))
+	group("change", recoverycmd.NewBackup(g), recoverycmd.NewRestore(g))
+	group("change", recoverycmd.NewRecover(g))
+	status := statuscmd.NewStatus(g)
+	servecmd.AddHealthCheck(g, status, func(args []string) *pflag.FlagSet {
 		return parseServeArgs(a, args)
 	})
-	group("look", status, newInspectCommand(g), newExplainCommand(g))
-	group("change", newCertCommand(g), newTokenCommand(g))
+	group("look", status, recoverycmd.NewInspect(g), newExplainCommand(g))
+	group("change", authcmd.NewCert(g), authcmd.NewToken(g))
 	root.AddCommand(newVersionCommand(g), newManualCommand(g))
 	if a.Commands != nil {
 		root.AddCommand(a.Commands(g)...)
@@ -65,14 +72,14 @@ func newRoot(g *Globals) *cobra.Command {
 			c.GroupID = "run"
 		}
 	}
-	RelaxFlags(root)
+	cli.RelaxFlags(root)
 	renameInHelp(a, root)
 	return root
 }
 
 // renameInHelp replaces "drystone" with the application's name in the help of c and its
 // subcommands.
-func renameInHelp(a *App, c *cobra.Command) {
+func renameInHelp(a *cli.App, c *cobra.Command) {
 	c.Long, c.Example = a.Rebrand(c.Long), a.Rebrand(c.Example)
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) { f.Usage = a.Rebrand(f.Usage) })
 	for _, sub := range c.Commands() {
@@ -81,7 +88,7 @@ func renameInHelp(a *App, c *cobra.Command) {
 }
 
 // withDefaults returns a copy of a with the version, the examples and Shows filled in.
-func withDefaults(a App) *App {
+func withDefaults(a cli.App) *cli.App {
 	if a.Version == "" {
 		a.Version = "dev"
 		if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") {

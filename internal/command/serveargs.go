@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // impliedServe prepends "serve" to args if they have a flag of serve but no command. An argument
@@ -17,10 +19,10 @@ func impliedServe(root *cobra.Command, args []string) []string {
 	serve, _, _ := root.Find([]string{"serve"})
 	implied, unknownFlag, stray := false, false, []string(nil)
 	for rest := args; len(rest) > 0; {
-		flag, n := FlagAt(serve.Flags(), rest)
+		flag, n := cli.FlagAt(serve.Flags(), rest)
 		implied = implied || flag != nil && !flag.Hidden
 		if flag == nil {
-			flag, n = FlagAt(root.PersistentFlags(), rest)
+			flag, n = cli.FlagAt(root.PersistentFlags(), rest)
 		}
 		switch {
 		case flag != nil:
@@ -48,8 +50,8 @@ func impliedServe(root *cobra.Command, args []string) []string {
 }
 
 // parseServeArgs returns the flags of a command line that runs a node, and nil for any other.
-func parseServeArgs(a *App, args []string) *pflag.FlagSet {
-	root := newRoot(&Globals{App: a})
+func parseServeArgs(a *cli.App, args []string) *pflag.FlagSet {
+	root := newRoot(&cli.Globals{App: a})
 	c, rest, err := root.Find(reorderArguments(root, impliedServe(root, args)))
 	if err != nil || c.Name() != "serve" || c.ParseFlags(rest) != nil {
 		return nil

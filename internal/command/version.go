@@ -6,13 +6,15 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-func newVersionCommand(g *Globals) *cobra.Command {
+func newVersionCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Args:  NoArgs,
+		Args:  cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			v := struct {
 				Version  string   `json:"version"`
@@ -23,7 +25,7 @@ func newVersionCommand(g *Globals) *cobra.Command {
 			}{g.App.Version, revision(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH,
 				g.App.EngineChoices().Names()}
 			if g.JSON {
-				return PrintJSON(c.OutOrStdout(), v)
+				return cli.PrintJSON(c.OutOrStdout(), v)
 			}
 			built := v.Go + ", " + v.Platform
 			if v.Revision != "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -111,7 +111,7 @@ func TestMainCommands(t *testing.T) {
 		if status == 4 && strings.Contains(output, "With --timeout 1m it waits up to a minute") {
 			break
 		}
-		late := status == command.ExitUnknown || status == command.ExitFailed // if it was never sent
+		late := status == cli.ExitUnknown || status == cli.ExitFailed // if it was never sent
 		if !late || timeout > 10*time.Second {
 			t.Fatalf("jobs take, with %v: exit status %d: %s", timeout, status, output)
 		}

@@ -3,7 +3,6 @@ package tidy
 import (
 	"go/ast"
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -17,6 +16,9 @@ var mayDial = regexp.MustCompile(
 	`^(internal/node/transport/dialer\.go|internal/command/systemd/notify\.go|` +
 		`(bench|client|examples|` +
 		`internal/(node/httpclient|node/proxy|proof|command/bench))/.*)$`)
+
+// commandPackages matches the packages that implement commands.
+var commandPackages = regexp.MustCompile(`^(command(/(cli|dev|\w+cmd))?|cmd/.*)$`)
 
 // TestOneDialer checks that connections are opened in one place for peers and in one for HTTP, so
 // that a setting such as TLS cannot miss a caller.
@@ -35,10 +37,9 @@ func TestOneDialer(t *testing.T) {
 					t.Errorf("%s: %s: use package httpclient, or the dialer of package transport",
 						fset.Position(n.Pos()), name)
 				}
-				commandLine := s.room == "command" || s.room == "command/dev" ||
-					strings.HasPrefix(s.room, "cmd/")
-				if name == "client.Options" && commandLine && s.path != "internal/command/client.go" {
-					t.Errorf("%s: client.Options: use clientOptions", fset.Position(n.Pos()))
+				commandLine := commandPackages.MatchString(s.room)
+				if name == "client.Options" && commandLine && s.path != "internal/command/cli/client.go" {
+					t.Errorf("%s: client.Options: use cli.ClientOptions", fset.Position(n.Pos()))
 				}
 			}
 			return true

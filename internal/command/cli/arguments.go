@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// UnknownCommand returns the usage error for a subcommand that c lacks, with similar names.
+func UnknownCommand(c *cobra.Command, name string) error {
+	f := Usagef("unknown command %q", name)
+	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
+	var near []string
+	for _, parent := range c.Commands() { // "get" is more likely "kv get" than a typo
+		if sub, _, _ := parent.Find([]string{name}); sub != nil && sub != parent {
+			near = append(near, parent.Name()+" "+sub.Name())
+		}
+	}
+	if near == nil {
+		near = c.SuggestionsFor(name)
+	}
+	if len(near) > 0 {
+		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
+	}
+	return f
+}
+
+// NoArgs rejects all positional arguments.
+func NoArgs(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	f := Usagef("unexpected argument %q: this command takes no arguments", args[0])
+	if c.Flags().Lookup("prefix") != nil {
+		f.Next = "To select names by prefix, use --prefix."
+	}
+	return f
+}
+
+// ExactArgs returns a validator that requires one positional argument for each name.
+func ExactArgs(names ...string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) < len(names) {
+			return Usagef("missing %s", strings.Join(names[len(args):], " and "))
+		}
+		if len(args) > len(names) {
+			return Usagef("unexpected argument %q: this command takes only %s", args[len(names)],
+				strings.Join(names, " "))
+		}
+		return nil
+	}
+}
+
+// Parent turns c into a parent command, which fails with a usage error unless it is given a
+// subcommand.
+func Parent(c *cobra.Command) *cobra.Command {
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return UnknownCommand(c, args[0])
+		}
+		return nil
+	}
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		var names []string
+		for _, sub := range c.Commands() {
+			names = append(names, sub.Name())
+		}
+		return Usagef("%s requires a subcommand: %s", c.Name(), strings.Join(names, ", "))
+	}
+	return c
+}

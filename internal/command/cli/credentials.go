@@ -1,0 +1,192 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+)
+
+// ClientTLS holds the global flags for TLS.
+type ClientTLS struct {
+	CA, Cert string
+	flags    string // those given on the command line, to repeat in a suggested command
+}
+
+func (t *ClientTLS) register(fs *pflag.FlagSet) {
+	fs.StringVar(&t.CA, "ca", "", "PEM file of the CAs to trust, such as certs/ca.pem; host:port "+
+		"then means https")
+	fs.StringVar(&t.Cert, "client-cert", "", "PEM file with a client certificate and its key, for "+
+		"nodes with --client-ca")
+}
+
+// fill takes the settings that are not on the command line from the environment.
+func (t *ClientTLS) fill(a *App, given func(flag string) bool) error {
+	t.flags = ""
+	for _, s := range []struct {
+		flag  string
+		value *string
+	}{{"ca", &t.CA}, {"client-cert", &t.Cert}} {
+		switch {
+		case !given(s.flag):
+			*s.value = os.Getenv(a.Env(s.flag))
+		case *s.value == "": // probably an unset variable; without TLS, the token would be exposed
+			return Usagef("--%s is empty: give a PEM file, or omit the flag", s.flag)
+		default:
+			t.flags += " --" + s.flag + " " + words.Shell(*s.value)
+		}
+	}
+	return nil
+}
+
+// Enabled reports whether the user gave a CA or a client certificate.
+func (t *ClientTLS) Enabled() bool { return t.CA != "" || t.Cert != "" }
+
+// withScheme returns an endpoint with https:// before it, if TLS is enabled and it has no scheme.
+func (t *ClientTLS) withScheme(endpoint string) string {
+	if t.Enabled() && !strings.Contains(endpoint, "://") {
+		return "https://" + endpoint
+	}
+	return endpoint
+}
+
+// Credentials returns the token and the TLS configuration for requests to Servers. The files are
+// read only here, so that they need not exist for a command that calls no node.
+func (g *Globals) Credentials() (httpclient.Credentials, error) {
+	if !g.TLS.Enabled() {
+		return httpclient.Credentials{Token: g.Token}, nil
+	}
+	for _, url := range g.Servers() {
+		if g.Token != "" && !strings.HasPrefix(url, "https://") {
+			return httpclient.Credentials{}, Usagef("the endpoint %s has no TLS, but the token is meant "+
+				"for TLS because --ca or --client-cert is set", url).WithNext("Use https:// or host:port. "+
+				"To send the token without TLS, omit these flags and unset %s.", g.App.Env("ca"))
+		}
+	}
+	if g.tlsConfig == nil { // a pipe can be read only once
+		var err error
+		if g.tlsConfig, err = certs.ClientConfig(g.TLS.CA, g.TLS.Cert); err != nil {
+			return httpclient.Credentials{}, Errorf("%v", err).WithNext("Check --ca and --client-cert, "+
+				"or %s and %s in the environment.", g.App.Env("ca"), g.App.Env("client-cert"))
+		}
+	}
+	return httpclient.Credentials{Token: g.Token, TLS: g.tlsConfig}, nil
+}
+
+// Environment returns the variables with which a child process reaches the same cluster with the
+// same credentials, from any directory.
+//
+// If the caller's environment names other nodes than --endpoints, the caller means the child to use
+// those. Environment then returns no variables, and a warning for the user.
+func (g *Globals) Environment() (env []string, warning string) {
+	variable := g.App.Env("endpoints")
+	if inherited := nodeconfig.SplitAddresses(os.Getenv(variable)); len(inherited) > 0 &&
+		!sharesNode(inherited, g.Servers()) {
+		return nil, fmt.Sprintf("warning: %s names other nodes than --endpoints, and the command "+
+			"inherits it with your token and TLS variables, so its own `%s ack` or other request goes "+
+			"to those nodes too; unset the variable to use only --endpoints", variable, g.App.Name)
+	}
+	set := func(flag, value string) {
+		if name := g.App.Env(flag); value != os.Getenv(name) {
+			env = append(env, name+"="+value)
+		}
+	}
+	set("endpoints", strings.Join(g.Servers(), ","))
+	set("token", g.Token)
+	for flag, path := range map[string]string{"ca": g.TLS.CA, "client-cert": g.TLS.Cert} {
+		if dir, err := os.Getwd(); err == nil && path != "" && !filepath.IsAbs(path) {
+			path = dir + "/" + path // filepath.Join would resolve .. wrongly below a symbolic link
+		}
+		set(flag, path)
+	}
+	return env, ""
+}
+
+// sharesNode reports whether two lists of endpoints have a node in common, and so one cluster.
+func sharesNode(a, b []string) bool {
+	return slices.ContainsFunc(a, func(x string) bool {
+		return slices.ContainsFunc(b, func(y string) bool { return nodeName(x) == nodeName(y) })
+	})
+}
+
+// nodeName returns one spelling of an endpoint: its host, port and path, without the scheme.
+func nodeName(endpoint string) string {
+	if url, err := nodeconfig.NodeURL(endpoint); err == nil {
+		_, endpoint, _ = strings.Cut(url, "://")
+	}
+	host, path, _ := strings.Cut(endpoint, "/")
+	host = strings.ToLower(host)
+	if port, isLocal := strings.CutPrefix(host, "localhost:"); isLocal {
+		host = "127.0.0.1:" + port
+	}
+	return host + "/" + path
+}
+
+// CheckTLS returns an error with advice if the TLS settings keep the client from the first node. It
+// ignores all other failures. A command that opens its own connections calls it first.
+func (g *Globals) CheckTLS(ctx context.Context, c httpclient.Credentials) error {
+	url := g.Servers()[0]
+	_, err := httpclient.Status(ctx, url, c)
+	if err == nil {
+		return nil
+	}
+	cause := httpclient.FormatError(err)
+	if advice := g.AdviseTLS(&client.Error{Detail: cause}); advice != "" {
+		return Errorf("cannot use %s: %s", url, cause).WithNext("%s", advice)
+	}
+	return nil
+}
+
+// AdviseTLS returns the advice for an error whose detail shows a failure of TLS, or "".
+func (g *Globals) AdviseTLS(e *client.Error) string {
+	has := func(text string) bool { return e.Status == 0 && strings.Contains(e.Detail, text) }
+	switch ca := "--ca FILE or " + g.App.Env("ca"); {
+	case e.Code == "tls_required" && g.TLS.Enabled(), has("requires TLS") && g.TLS.Enabled():
+		return "Use https:// or host:port in --endpoints."
+	case e.Code == "tls_required", has("requires TLS"):
+		return "Give the cluster's ca.pem in " + ca + ", and write the endpoints as host:port."
+	case has("unknown authority") && g.TLS.CA != "":
+		return "The node's CA is not in " + g.TLS.CA + ". Use the ca.pem that the nodes have now."
+	case has("unknown authority"):
+		return "Give the cluster's ca.pem in " + ca + "."
+	case has("certificate is valid for"), has("IP SANs"), has("not valid for any names"):
+		return "Use a name that the certificate has, or restart the node with --hostname NAME."
+	case has("certificate has expired"):
+		return "Check this machine's clock, and the node's certificate."
+	case has("client certificate"):
+		return "The endpoint may be a peer port: use the node's HTTP port, which is usually the peer " +
+			"port + 1.\nIf the node runs with --client-ca, give a certificate of that CA, with its key, " +
+			"in --client-cert FILE."
+	case has("does not speak TLS") && g.TLS.Enabled():
+		return "Start the node with --certs. Or, to call it without TLS, omit --ca and unset " +
+			g.App.Env("ca") + "."
+	case has("does not speak TLS"):
+		return "Start the node with --certs, or use http:// in --endpoints."
+	}
+	return ""
+}
+
+// adviseToken returns the advice for a request that was refused with 401 or 403 because of its
+// token, and "" for any other error.
+func (g *Globals) adviseToken(e *client.Error) string {
+	where := "--token or " + g.App.Env("token")
+	switch {
+	case e.Is(client.ErrForbidden):
+		return "Give a token that allows this command in " + where + "."
+	case !e.Is(client.ErrUnauthenticated):
+		return ""
+	case g.Token == "":
+		return "Give a token in " + where + "."
+	}
+	return "Check the token in " + where + ". Each node's tokens file needs its line."
+}

@@ -1,0 +1,73 @@
+package recoverycmd
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/node/backup"
+)
+
+// This file has what restore and inspect share: opening a source, and describing it.
+
+// openSource verifies a backup file, a subfolder or a data directory. Its errors are for
+// datadir.SourceError.
+func openSource(path string, p *cli.Progress) (*backup.Source, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() && !backup.IsSubfolder(path) {
+		if found := findSubfolders(path); len(found) > 0 {
+			return nil, cli.Errorf("%s is a folder of continuous backups, with a subfolder for each node",
+				path).WithNext("Give one of them:\n  %s", strings.Join(found, "\n  "))
+		}
+		nested := filepath.Join(path, "data")
+		if !nodeconfig.IsDataDir(path) && nodeconfig.IsDataDir(nested) {
+			path = nested // a node of a dev cluster
+		}
+	}
+	return backup.Open(path, p.Add)
+}
+
+// findSubfolders returns the subfolders of continuous backups in a folder, unless that is a data
+// directory.
+func findSubfolders(folder string) (paths []string) {
+	entries, _ := os.ReadDir(folder)
+	for _, e := range entries {
+		if path := filepath.Join(folder, e.Name()); e.IsDir() && backup.IsSubfolder(path) {
+			paths = append(paths, words.ShellPath(path))
+		}
+	}
+	if nodeconfig.IsDataDir(folder) {
+		return nil
+	}
+	return paths
+}
+
+// formatPosition formats a log index with its time, if that is known.
+func formatPosition(p backup.Position) string {
+	if p.Time.IsZero() {
+		return fmt.Sprintf("index %d", p.Index)
+	}
+	return fmt.Sprintf("index %d (%s)", p.Index, p.Time.UTC().Format(backup.TimeFormat))
+}
+
+// formatRange formats the states that a range restores.
+func formatRange(r *backup.Range) string {
+	if r.First.Index == r.Last.Index {
+		return "the state at " + formatPosition(r.Last)
+	}
+	first := formatPosition(r.First)
+	if r.First.Index == 0 {
+		first = strings.Replace(first, "index 0", "the cluster's start", 1)
+	}
+	return "any state from " + first + " to " + formatPosition(r.Last)
+}
+
+// formatTornTail describes the incomplete last record of a subfolder.
+func formatTornTail(s *backup.Source) string {
+	return fmt.Sprintf("%s ends within a record, at offset %d. That is normal in a copy that was "+
+		"made while the node was writing. Any write after %s is missing.", s.Torn.File, s.Torn.Offset,
+		formatPosition(s.Last()))
+}

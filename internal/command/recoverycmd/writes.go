@@ -1,0 +1,141 @@
+package recoverycmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/node/backup"
+)
+
+// write is a request in a log entry, or a step of a pipeline, that may change a user's data.
+type write struct {
+	index uint64
+	time  time.Time
+	// number counts the earlier writes in the entry. It includes those that were not executed, so
+	// it depends on the entry alone, and is the same in every source.
+	number        int
+	request, step int // its place in the entry, and in its pipeline
+	pipelined     bool
+
+	who, operation string
+	names          []string
+}
+
+// formatWriteID returns INDEX for the first write of an entry, and INDEX.N for the others.
+func formatWriteID(index uint64, number int) string {
+	if number == 0 {
+		return fmt.Sprint(index)
+	}
+	return fmt.Sprintf("%d.%d", index, number)
+}
+
+// writesOf returns the writes of an entry, whether or not they were executed.
+func writesOf(a *cli.App, service string, e *backup.Entry) (writes []write) {
+	for i, r := range e.Requests() {
+		var steps [][]byte
+		if a.Pipelines != nil && r.Kind == api.MachineCommand && service == a.API.DataName() {
+			steps = a.Pipelines.Steps(r.Command)
+		}
+		w := write{index: uint64(e.Index), time: e.Time, request: i, who: r.Identity.Scope}
+		if w.pipelined = steps != nil; !w.pipelined {
+			steps = [][]byte{r.Command}
+		}
+		for step, command := range steps {
+			w.number, w.step, r.Command = len(writes), step, command
+			if w.operation, w.names = describeWrite(a, service, &r); w.operation != "" {
+				writes = append(writes, w)
+			}
+		}
+	}
+	return writes
+}
+
+// writeLister finds the writes that were executed. An undo before an attempt that was not would
+// lose the writes between that and its retry.
+//
+// No source records where a pipeline stopped, and a data directory does not record refusals. So
+// from the first entry for which that matters, the lister replays the store's log.
+type writeLister struct {
+	app      *cli.App
+	source   *backup.Source
+	warnings io.Writer
+
+	state   *statemachine.State // nil until it is needed
+	results map[int]api.Result  // of the executed requests in the last replayed entry
+	failed  bool
+}
+
+// executed returns the executed writes of an entry. Call it in log order.
+func (l *writeLister) executed(e *backup.Entry) []write {
+	writes := writesOf(l.app, l.source.Service, e)
+	if !l.failed && (l.state != nil || slices.ContainsFunc(writes, l.needsReplay)) {
+		// The list must go on: it is how an operator finds an entry that cannot be applied.
+		if err := l.replay(e); err != nil {
+			l.state, l.failed = nil, true
+			fmt.Fprintf(l.warnings, "warning: from index %d on, writes that were not executed may be "+
+				"listed too, because the log cannot be replayed: %v\n", e.Index, err)
+		}
+	}
+	steps := map[int]int{} // executed, by request
+	writes = slices.DeleteFunc(writes, func(w write) bool {
+		if l.state == nil {
+			return e.IsSkipped(w.request)
+		}
+		if _, known := steps[w.request]; !known {
+			steps[w.request] = l.executedSteps(w)
+		}
+		return w.step >= steps[w.request]
+	})
+	if len(writes) > 0 {
+		writes[0].number = 0 // the writes before it had no effect
+	}
+	return writes
+}
+
+func (l *writeLister) needsReplay(w write) bool {
+	return w.pipelined || l.source.Kind == backup.SourceDataDir && l.app.Pipelines != nil &&
+		l.source.Service == l.app.API.DataName()
+}
+
+// executedSteps returns how many steps of a write's request the replay has executed.
+func (l *writeLister) executedSteps(w write) int {
+	switch result, executed := l.results[w.request]; {
+	case !executed:
+		return 0
+	case !w.pipelined:
+		return 1
+	case result.Rope != nil:
+		return l.app.Pipelines.Executed(result.Rope.Bytes())
+	default:
+		return l.app.Pipelines.Executed(result.Reply)
+	}
+}
+
+// replay applies an entry, and sets l.results. At first and after a gap it loads the state.
+func (l *writeLister) replay(e *backup.Entry) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = statemachine.Recovered(p)
+		}
+	}()
+	if l.state == nil || l.state.Point().Index+1 != uint64(e.Index) {
+		earlier, err := l.source.Select(backup.Before{Index: uint64(e.Index)})
+		if err != nil {
+			return err
+		}
+		l.results = map[int]api.Result{}
+		l.state = newState(l.app, func(request int, r api.Result) { l.results[request] = r })
+		if err := host.ApplySource(earlier.Source, l.state); err != nil {
+			return err
+		}
+	}
+	clear(l.results)
+	_, err = l.state.Apply(uint64(e.Index), uint64(e.Term), statemachine.EntryKind(e.Kind), e.Data)
+	return err
+}

@@ -1,0 +1,157 @@
+package statuscmd
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Behind a proxy, or outside the cluster's network, the status command cannot reach each node. It
+// then relies on what the nodes that do answer report about the others.
+
+// reportDelay gives the nodes time to notice that a peer has just exited.
+const reportDelay = 150 * time.Millisecond
+
+// recentContact is how recently a node of release 0.2 must have heard from a member for that member
+// to count as responding. It is shorter than the time for which this command waits for a node.
+const recentContact = time.Second
+
+// observeWithRetries is like observe, but retries while no node answers and the attempts fail
+// quickly. A load balancer may pass a request to a node that is down, and the next to one that is
+// up. The number of attempts covers a cluster of seven with three nodes down.
+func observeWithRetries(ctx context.Context, g *cli.Globals) (o *ClusterView) {
+	const maxAttempts = 4
+	deadline := time.Now().Add(min(time.Second, g.Timeout/2))
+	for range maxAttempts {
+		if o = observe(ctx, g); o.anyReachable() || time.Now().After(deadline) {
+			break
+		}
+	}
+	return o
+}
+
+// dropDuplicates leaves out the unreachable addresses of a member that is already listed. A node
+// that answers through a proxy is also asked, in vain, at the address that it advertises.
+func (o *ClusterView) dropDuplicates() {
+	listed := map[uint64]bool{}
+	for _, n := range o.Nodes {
+		listed[n.ID] = listed[n.ID] || n.Status != nil
+	}
+	o.Nodes = slices.DeleteFunc(o.Nodes, func(n NodeView) bool {
+		duplicate := n.ID != 0 && n.Status == nil && listed[n.ID]
+		listed[n.ID] = true
+		return duplicate
+	})
+}
+
+// hasUnreachedMembers reports whether some node has answered, and some member has not.
+func (o *ClusterView) hasUnreachedMembers() bool {
+	return o.anyReachable() && slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
+		return n.Status == nil
+	})
+}
+
+// askIndirectly fills in the members that did not answer: with their own status if a proxy passes a
+// request on to them, and otherwise with what the leader, or else any node, reports about them.
+func (o *ClusterView) askIndirectly(ctx context.Context, g *cli.Globals) {
+	if !o.hasUnreachedMembers() {
+		return
+	}
+	time.Sleep(reportDelay)
+	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
+	defer cancel()
+	o.askAgain(ctx, g)
+	reports := o.fetchReports(ctx, g)
+	for i := range o.Nodes {
+		n := &o.Nodes[i]
+		at := slices.IndexFunc(reports, func(m api.MemberStatus) bool {
+			return m.ID == n.ID && m.Responding
+		})
+		if n.Reported = n.Status == nil && at >= 0; n.Reported {
+			n.Lag = reports[at].Lag
+		}
+	}
+}
+
+// askAgain refreshes the status of each node that has answered. An address that no member
+// advertises may be a load balancer, so it is asked until each member has had its turn.
+func (o *ClusterView) askAgain(ctx context.Context, g *cli.Globals) {
+	credentials, _ := g.Credentials() // a node has answered, so they are valid
+	for _, answered := range slices.Clone(o.Nodes) {
+		if answered.Status == nil {
+			continue
+		}
+		attempts := 2 * len(o.Nodes)
+		if slices.Contains(answered.memberURLs(), answered.baseURL()) {
+			attempts = 1
+		}
+		for ; attempts > 0 && o.hasUnreachedMembers(); attempts-- {
+			v := fetchNode(ctx, answered.baseURL(), credentials)
+			at := slices.IndexFunc(o.Nodes, func(n NodeView) bool { return n.ID == v.ID })
+			if v.Status == nil || at < 0 {
+				break
+			}
+			n := &o.Nodes[at]
+			if n.Status == nil || n.Status.Incarnation == v.Status.Incarnation {
+				n.HTTP, n.Answers, n.Error, n.Status = v.HTTP, true, "", v.Status
+			}
+		}
+	}
+}
+
+// fetchReports returns the members as the leader sees them. Only the leader notices a follower that
+// is connected but hangs. Without a leader, it returns the reports of all nodes that answered.
+func (o *ClusterView) fetchReports(ctx context.Context, g *cli.Globals) (
+	reports []api.MemberStatus,
+) {
+	best := o.bestStatus()
+	if best.Role == "leader" || !o.hasUnreachedMembers() {
+		return withResponding(best.Members, best.NodeID)
+	}
+	if best.LeaderID != 0 {
+		if m, err := o.fetchMembers(ctx, g, client.ReadOptions{}); err == nil {
+			for _, m := range m.Members {
+				reports = append(reports, api.MemberStatus{
+					ID: m.ID, Lag: m.Lag, ContactMs: m.ContactMs, Responding: m.Responding,
+				})
+			}
+			return withResponding(reports, m.Leader)
+		}
+	}
+	for _, n := range o.Nodes {
+		if n.Status != nil {
+			reports = append(reports, withResponding(n.Status.Members, n.ID)...)
+		}
+	}
+	return reports
+}
+
+// withResponding returns the members that a node has reported. Release 0.2 never sets Responding,
+// so for such a node it is derived from the time of the last contact.
+func withResponding(members []api.MemberStatus, reporter uint64) []api.MemberStatus {
+	if slices.ContainsFunc(members, func(m api.MemberStatus) bool { return m.Responding }) {
+		return members
+	}
+	members = slices.Clone(members)
+	for i, m := range members {
+		members[i].Responding = m.ID == reporter ||
+			m.ContactMs != nil && time.Duration(*m.ContactMs)*time.Millisecond < recentContact
+	}
+	return members
+}
+
+// reportedLeader returns the ID and term of the leader if it did not answer itself, but is reported
+// as responding. Otherwise it returns zeros.
+func (o *ClusterView) reportedLeader() (id, term uint64) {
+	best := o.bestStatus()
+	if slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
+		return n.Reported && n.ID == best.LeaderID
+	}) {
+		return best.LeaderID, best.Term
+	}
+	return 0, 0
+}

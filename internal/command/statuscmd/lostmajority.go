@@ -1,0 +1,66 @@
+package statuscmd
+
+import (
+	"regexp"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Replacing a member is a membership change, and needs a majority of voters that have their data.
+// Without one, only recover helps.
+
+// IsWithoutData reports whether a voter responds, but with an empty or damaged directory.
+func (n *NodeView) IsWithoutData() bool {
+	return n.Voter && n.Status != nil && n.Status.Health == api.HealthQuarantined
+}
+
+// lacksMajority reports whether too few voters are running with their data. If lost is true,
+// starting the unreachable ones would not be enough.
+func (o *ClusterView) lacksMajority() (lacks, lost bool) {
+	var voters, down, withoutData int
+	for _, n := range o.Nodes {
+		switch {
+		case !n.Voter:
+			continue
+		case n.isDown():
+			down++
+		case n.IsWithoutData():
+			withoutData++
+		}
+		voters++
+	}
+	spare := (voters - 1) / 2 // the voters that a majority can do without
+	return withoutData+down > spare, withoutData > spare
+}
+
+// replaceAdvice matches a sentence that advises member replace.
+var replaceAdvice = regexp.MustCompile("\\. [^.]*`[^`]*member replace[^`]*`[^.]*")
+
+// dropReplaceAdvice removes that advice from the reasons that the nodes report.
+func (o *ClusterView) dropReplaceAdvice() {
+	for _, n := range o.Nodes {
+		if n.Status != nil {
+			n.Status.Reason = replaceAdvice.ReplaceAllString(n.Status.Reason, "")
+		}
+	}
+}
+
+// adviseRecover returns the advice for a cluster in which too few voters have their data.
+func (o *ClusterView) adviseRecover() string {
+	var ids []uint64
+	for _, n := range o.Nodes {
+		if n.IsWithoutData() {
+			ids = append(ids, n.ID)
+		}
+	}
+	return "Too few voters have their data: the directory is empty or damaged on " + words.Nodes(ids) +
+		". If an intact directory still exists, start its node with it. Otherwise " + RecoverSteps()
+}
+
+// RecoverSteps returns the end of a sentence, with the first steps of a recovery.
+func RecoverSteps() string {
+	return "stop all nodes, and run `" + cli.Program() + " recover DIR` on each data directory " +
+		"that is left: it changes nothing, and prints the next steps."
+}

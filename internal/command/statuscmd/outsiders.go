@@ -1,0 +1,30 @@
+package statuscmd
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+)
+
+// outsiderAdvice is the advice for a cluster that has formed without some of its nodes.
+const outsiderAdvice = "If the missing nodes belong in the cluster, restart them with --join " +
+	"(in a configuration file: join = true), each with its own --id. The cluster keeps its data. " +
+	"Otherwise, correct --endpoints and --cluster."
+
+// isOutsider reports whether a node has responded, but has never been admitted to a cluster. A
+// removed node is not an outsider: it may run on until its operator stops it.
+func (n NodeView) isOutsider() bool {
+	return n.Status != nil && n.Status.ClusterID == "" && !n.Voter && !n.Learner
+}
+
+// hasFormedPartly reports whether the cluster lacks nodes that are configured as its founders.
+// Either such a node has responded, or the only member reports that it is alone.
+func (o *ClusterView) hasFormedPartly() bool {
+	isAlone := func(w warning.Warning) bool { return w.Kind == warning.NodeAlone }
+	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
+		if n.isOutsider() {
+			return len(n.Status.Members) > 1 && !slices.Contains(o.Expected, n.ID)
+		}
+		return n.Status != nil && slices.ContainsFunc(n.Status.Warnings, isAlone)
+	})
+}

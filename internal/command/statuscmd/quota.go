@@ -1,0 +1,69 @@
+package statuscmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// formatData returns the line of `status` about the size of the data and its quota, or "" if the
+// nodes report neither.
+func (o *ClusterView) formatData() string {
+	s := o.bestStatus()
+	switch {
+	case s == nil || s.Health == api.HealthBootstrapping:
+		return ""
+	case s.Settings.MaxDataBytes > 0:
+		return fmt.Sprintf("data: %s of %s (max-data-bytes)\n", words.Size(s.DataBytes),
+			words.Size(s.Settings.MaxDataBytes))
+	case s.DataBytes > 0:
+		return fmt.Sprintf("data: %s, with no limit (max-data-bytes is 0)\n", words.Size(s.DataBytes))
+	}
+	return ""
+}
+
+// QuotaWarning fetches the status of every node. It returns a line that warns of a quota well above
+// its share of the memory of the smallest node, or "".
+func QuotaWarning(ctx context.Context, g *cli.Globals, quota uint64) string {
+	share := g.App.API.QuotaShare()
+	var smallest *api.Status
+	for _, n := range observe(ctx, g).Nodes {
+		if s := n.Status; s != nil && s.MemoryBytes > 0 &&
+			(smallest == nil || s.MemoryBytes < smallest.MemoryBytes) {
+			smallest = s
+		}
+	}
+	if smallest == nil || !share.Exceeded(quota, smallest.MemoryBytes) {
+		return ""
+	}
+	return fmt.Sprintf("warning: that is more than %s of the memory of node %d (%s), which "+
+		"may be full before the data reaches the quota. Set at most %s, or add memory\n", share.Name,
+		smallest.NodeID, words.Size(smallest.MemoryBytes), words.Size(share.Of(smallest.MemoryBytes)))
+}
+
+// adviseMemory returns the steps for voters whose health is memory_full.
+func (o *ClusterView) adviseMemory(command string) (steps []string) {
+	var fullHeaps []uint64
+	atQuota := false
+	for _, n := range o.Nodes {
+		switch s := n.Status; {
+		case !n.Voter || s == nil || s.Health != api.HealthMemoryFull:
+		case s.Settings.AtQuota(s.DataBytes):
+			atQuota = true
+		default:
+			fullHeaps = append(fullHeaps, n.ID)
+		}
+	}
+	if atQuota {
+		steps = append(steps, "Remove data; writes resume automatically. If every node has enough "+
+			"memory, raise the limit with `"+command+" settings set max-data-bytes SIZE`.")
+	}
+	if len(fullHeaps) > 0 {
+		steps = append(steps, "Remove data, or restart "+words.Nodes(fullHeaps)+" with more memory; "+
+			"writes resume automatically.")
+	}
+	return steps
+}

@@ -1,0 +1,97 @@
+package statuscmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+)
+
+// compareNodes returns the warnings that this command derives from the nodes' statuses.
+// They do not fail status --check.
+func (o *ClusterView) compareNodes() []string {
+	warnings := []string{o.tokensWarning(), o.oldClusterWarning()}
+	warnings = append(warnings, o.nonVoterWarnings()...)
+	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
+}
+
+// tokensWarning returns a warning if the nodes have different tokens in force. Only an admin gets
+// the digests. If one node sends a digest, a node that sends none or rejects the token differs too.
+func (o *ClusterView) tokensWarning() string {
+	var kinds []string
+	nodes, isAdmin := map[string][]uint64{}, false
+	for _, n := range o.Nodes {
+		var kind string
+		switch {
+		case n.Status != nil && n.Status.TokensDigest != "":
+			kind, isAdmin = "digest "+n.Status.TokensDigest, true
+		case n.Status != nil:
+			kind = "no tokens file, or a lower role for your token"
+		case n.Error == httpclient.ErrUnauthenticated.Error():
+			kind = "your token is unknown"
+		default:
+			continue
+		}
+		if nodes[kind] = append(nodes[kind], n.ID); len(nodes[kind]) == 1 {
+			kinds = append(kinds, kind)
+		}
+	}
+	if !isAdmin || len(kinds) == 1 {
+		return ""
+	}
+	for i, kind := range kinds {
+		kinds[i] = words.Nodes(nodes[kind]) + ": " + kind
+	}
+	return "the nodes have different tokens in force (" + strings.Join(kinds, "; ") + "), so a " +
+		"revoked token may still work on some of them. Copy the same tokens file to every node"
+}
+
+// oldClusterWarning returns a warning if a node with restored data waits for nodes that still run
+// in another cluster. Only its reason shows this; see members.CheckOrigin. The operator may have
+// meant to fix one node, or to restore the cluster, so the way that loses no write comes first.
+func (o *ClusterView) oldClusterWarning() string {
+	var restored []uint64
+	var commands []string
+	for _, n := range o.Nodes {
+		if s := n.Status; s != nil && s.ClusterID == "" &&
+			strings.Contains(s.Reason, "to the restored cluster") {
+			restored = append(restored, n.ID)
+			commands = append(commands, fmt.Sprintf("`drystone member replace %d`", n.ID))
+		}
+	}
+	if restored == nil {
+		return ""
+	}
+	return "nodes of the old cluster are still running, and accept writes while they have a " +
+		"majority. Their writes since the backup are not in the restored data. To keep them, stop " +
+		words.Nodes(restored) + ", move the restored data away, run " + words.List(commands) +
+		", and start again with an empty directory; without a majority, see `drystone recover " +
+		"--help`. To complete the restore instead, stop the old nodes, move their directories away, " +
+		"and start them again: those writes will be lost"
+}
+
+// diverged describes two nodes, other than non-voters, whose states differ. It returns "" if there
+// are none.
+func (o *ClusterView) diverged() string {
+	for i, a := range o.Nodes {
+		for _, b := range o.Nodes[i+1:] {
+			if difference := compareStates(a, b); difference != "" && !a.NonVoter && !b.NonVoter {
+				return difference
+			}
+		}
+	}
+	return ""
+}
+
+// compareStates describes two nodes with the same applied index but different state hashes, and
+// otherwise returns "".
+func compareStates(a, b NodeView) string {
+	if a.Status == nil || b.Status == nil || a.Status.Applied != b.Status.Applied ||
+		a.Status.StateHash == b.Status.StateHash || a.Status.Applied == 0 {
+		return ""
+	}
+	return fmt.Sprintf("nodes %d and %d have both applied entry %d but have different state hashes "+
+		"(%s, %s)", a.ID, b.ID, a.Status.Applied, a.Status.StateHash, b.Status.StateHash)
+}
