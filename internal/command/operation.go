@@ -47,7 +47,9 @@ func NewOperationCommand(g *cli.Globals, d operation.Description) *cobra.Command
 		RunE:    func(c *cobra.Command, args []string) error { return o.run(g, c, args) },
 	}
 	if o.takesName() {
-		c.Use, c.Short, c.Args = o.Command.Use, o.Command.Short, cli.ExactArgs(strings.ToUpper(o.Type))
+		c.Use = o.Command.Use
+		c.Short = o.Command.Short
+		c.Args = cli.ExactArgs(strings.ToUpper(o.Type))
 	} else {
 		o.addInput(g, c)
 		o.addHelp(g.App.Name, c)
@@ -114,7 +116,9 @@ func (o *operationCommand) call(
 	var meta client.Meta
 	options, send := client.CallOptions{Meta: &meta}, client.Caller.Read
 	if !o.Read {
-		options.WriteOptions, options.Waits, send = g.Write(), o.Waits, client.Caller.Write
+		options.WriteOptions = g.Write()
+		options.Waits = o.Waits
+		send = client.Caller.Write
 	}
 	var result json.RawMessage
 	if err := send(cl.With(options), ctx, path, input, &result); err != nil {

@@ -133,7 +133,8 @@ func TestOperation(t *testing.T) {
 		status := Run(counter, strings.Split(c.args, "|"), strings.NewReader(c.in), &out, &errs)
 		got := out.String()
 		if status != cli.ExitOK || strings.HasSuffix(c.want, `"`) {
-			if got += errs.String(); strings.Contains(got, c.want) {
+			got += errs.String()
+			if strings.Contains(got, c.want) {
 				got = c.want
 			}
 		}

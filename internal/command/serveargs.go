@@ -17,7 +17,8 @@ func impliedServe(root *cobra.Command, args []string) []string {
 		return args
 	}
 	serve, _, _ := root.Find([]string{"serve"})
-	implied, unknownFlag, stray := false, false, []string(nil)
+	var implied, unknownFlag bool
+	var stray []string
 	for rest := args; len(rest) > 0; {
 		flag, n := cli.FlagAt(serve.Flags(), rest)
 		implied = implied || flag != nil && !flag.Hidden

@@ -123,7 +123,8 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 	}
 	g.JSON = true
 	var body struct{ Next, Outcome, RequestID string }
-	if errors.As(g.CallFailure(unknown()), &f); json.Unmarshal([]byte(f.JSON), &body) != nil ||
+	errors.As(g.CallFailure(unknown()), &f)
+	if json.Unmarshal([]byte(f.JSON), &body) != nil ||
 		body.Outcome != "unknown" || !strings.Contains(body.Next, "request --fence K") ||
 		!strings.Contains(f.JSON, `"request_id":"K"`) {
 		t.Errorf("%s", f.JSON)
@@ -133,11 +134,13 @@ func TestUnknownOutcomeMessage(t *testing.T) {
 	late := &client.Error{
 		Outcome: client.OutcomeUnknown, Detail: "No answer came.", RequestID: "K", Next: "Look first.",
 	}
-	if errors.As(g.CallFailure(late), &f); f.Status != ExitUnknown || f.Next != late.Next {
+	errors.As(g.CallFailure(late), &f)
+	if f.Status != ExitUnknown || f.Next != late.Next {
 		t.Errorf("%+v", f)
 	}
 	g = &Globals{App: app, queriedID: "K"}
-	if errors.As(g.CallFailure(unknown()), &f); f.Status != ExitUnknown ||
+	errors.As(g.CallFailure(unknown()), &f)
+	if f.Status != ExitUnknown ||
 		strings.Contains(f.Next, "--key") || !strings.Contains(f.Next, "request --fence K") {
 		t.Errorf("%+v", f)
 	}

@@ -34,8 +34,10 @@ func TestGlobalFlagForms(t *testing.T) {
 			args := []string{"--timeout", "2 Seconds", "--token", " t\r\n"}
 			if fromFlag {
 				args = append(args, "--endpoints", c.endpoints)
-			} else if t.Setenv("DRYSTONE_ENDPOINTS", c.endpoints); c.endpoints == "" {
+			} else if c.endpoints == "" {
 				continue // an empty variable counts as not set
+			} else {
+				t.Setenv("DRYSTONE_ENDPOINTS", c.endpoints)
 			}
 			if err := status.ParseFlags(args); err != nil {
 				t.Fatal(err)

@@ -171,7 +171,9 @@ func (d *download) createFile() error {
 	if d.file != nil {
 		d.file.Close()
 	}
-	d.out, d.file, d.written = file, file, 0
+	d.out = file
+	d.file = file
+	d.written = 0
 	return nil
 }
 

@@ -37,7 +37,8 @@ func ViewSource(g *cli.Globals, c *cobra.Command, path string) (view any, _ erro
 		defer r.close(source)
 		selection, err = r.replay(source, before, state)
 	}
-	if p.Stop(); err != nil {
+	p.Stop()
+	if err != nil {
 		f := r.explain(source, err)
 		f.Status, f.Text = cli.ExitFailed, f.Text+"; nothing was written"
 		return nil, f

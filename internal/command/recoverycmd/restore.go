@@ -161,7 +161,8 @@ func (r *restoration) open(c *cobra.Command, p *cli.Progress) (source *backup.So
 }
 
 func (r *restoration) close(source *backup.Source) {
-	if source.Close(); r.pipe != nil {
+	source.Close()
+	if r.pipe != nil {
 		r.pipe.Close()
 	}
 }

@@ -47,7 +47,9 @@ func writesOf(a *cli.App, service string, e *backup.Entry) (writes []write) {
 			steps = [][]byte{r.Command}
 		}
 		for step, command := range steps {
-			w.number, w.step, r.Command = len(writes), step, command
+			w.number = len(writes)
+			w.step = step
+			r.Command = command
 			if w.operation, w.names = describeWrite(a, service, &r); w.operation != "" {
 				writes = append(writes, w)
 			}

@@ -134,7 +134,9 @@ func fetchNode(ctx context.Context, url string, c httpclient.Credentials) NodeVi
 		}
 		return v
 	}
-	v.ID, v.Answers, v.Status = s.NodeID, true, s
+	v.ID = s.NodeID
+	v.Answers = true
+	v.Status = s
 	v.Name = s.Name
 	return v
 }
@@ -203,7 +205,9 @@ func (o *ClusterView) mergeMembership() {
 			}
 			n := &o.Nodes[at]
 			n.Name = m.Name
-			n.Voter, n.Learner, n.Lag = m.Voter, !m.Voter, m.Lag
+			n.Voter = m.Voter
+			n.Learner = !m.Voter
+			n.Lag = m.Lag
 			n.NonVoter = m.NonVoter
 		}
 	}

@@ -97,7 +97,10 @@ func (o *ClusterView) askAgain(ctx context.Context, g *cli.Globals) {
 			}
 			n := &o.Nodes[at]
 			if n.Status == nil || n.Status.Incarnation == v.Status.Incarnation {
-				n.HTTP, n.Answers, n.Error, n.Status = v.HTTP, true, "", v.Status
+				n.HTTP = v.HTTP
+				n.Answers = true
+				n.Error = ""
+				n.Status = v.Status
 			}
 		}
 	}

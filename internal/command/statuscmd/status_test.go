@@ -131,13 +131,16 @@ func TestAdvice(t *testing.T) {
 func TestJustReplaced(t *testing.T) {
 	for cluster, want := range map[string]string{"": "about to rejoin\n", "c1": "its reason\n"} {
 		replaced := upVoter(2, "follower", api.HealthQuarantined, 0, "")
-		replaced.Voter, replaced.Status.ClusterID, replaced.Status.Engine = false, cluster, "native"
+		replaced.Voter = false
+		replaced.Status.ClusterID = cluster
+		replaced.Status.Engine = "native"
 		o := &ClusterView{
 			Nodes: []NodeView{upVoter(1, "leader", api.HealthOK, 9, "aa"), replaced}, Expected: []uint64{2},
 		}
 		o.judge()
 		var b strings.Builder
-		if o.print(&b); !strings.Contains(b.String(), want) || o.fullyHealthy() {
+		o.print(&b)
+		if !strings.Contains(b.String(), want) || o.fullyHealthy() {
 			t.Errorf("there is no %q, or all is well, in\n%s", want, b.String())
 		}
 	}

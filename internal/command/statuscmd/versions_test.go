@@ -13,7 +13,9 @@ func TestVersionsInStatus(t *testing.T) {
 		o := &ClusterView{}
 		for i, v := range versions {
 			n := upVoter(uint64(i+1), "follower", api.HealthOK, 9, "aa")
-			n.Status.Engine, n.Status.Version, n.Status.Application = "native", "v1", v
+			n.Status.Engine = "native"
+			n.Status.Version = "v1"
+			n.Status.Application = v
 			o.Nodes = append(o.Nodes, n)
 		}
 		o.Nodes[0].Status.Version = program
