@@ -96,9 +96,8 @@ func restoredDataError(p *servePlan, e *storage.RestoredDataError) error {
 // outdatedError returns the error for a binary that is too old for its data or its cluster.
 func outdatedError(p *servePlan, err error) error {
 	return cli.Errorf("node %d has stopped: %v", p.id, err).
-		WithNext("Start the newer release with the " +
-			"same flags and data directory. No data is lost, and the other nodes keep running without this " +
-			"node.")
+		WithNext("Start the newer release with the same flags and data directory. No data is lost, " +
+			"and the other nodes keep running without this node.")
 }
 
 // damageError returns the error for a damaged data directory, with instructions for recovery.
