@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
@@ -43,13 +44,13 @@ func (c *Call) readAcknowledged(ctx context.Context, kind api.QueryKind) (
 ) {
 	o := api.ReadOptions{Kind: api.SettingsQuery, Timed: kind == api.ViewQuery}
 	for range 2 {
-		s := api.Call{Read: true, Options: o, TimeoutMs: c.remainingMs()}
-		if c.gateway.node.Submit(c.cancellation(ctx), &s); s.Code() != "" {
-			return api.ReadResult{}, c.readError(s.Code(), o)
+		r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), nil, o)
+		if r.Code != "" {
+			return api.ReadResult{}, c.readError(r.Code, o)
 		}
-		s.ReadResult.LogTime = max(s.ReadResult.LogTime, result.LogTime)
-		s.ReadResult.Calendar = max(s.ReadResult.Calendar, result.Calendar)
-		result = s.ReadResult
+		r.LogTime = max(r.LogTime, result.LogTime)
+		r.Calendar = max(r.Calendar, result.Calendar)
+		result = r
 		o = api.ReadOptions{Kind: kind, Consistency: api.Stale, MinIndex: result.Index}
 	}
 	return result, nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // The byte budget limits the memory of the bodies and replies at a node. A call reserves ("claims")
@@ -25,9 +26,8 @@ const MaxReplyBytes = 16 << 20
 const FreeBodyBytes = 32 << 10
 
 const (
-	bodyCopies       = 3            // a body is in memory as received, as a command, and in a batch
-	smallReplyCopies = 2            // from the store, and in the protocol's encoding
-	anyReply         = api.AnyReply // as a reply size limit (MaxReply), this means no limit
+	bodyCopies       = 3 // a body is in memory as received, as a command, and in a batch
+	smallReplyCopies = 2 // a reply is in memory in the store's and in the protocol's encoding
 )
 
 func claimOfBody(size int64) int64 {
@@ -37,21 +37,18 @@ func claimOfBody(size int64) int64 {
 	return bodyCopies * size
 }
 
-// ShareClaim makes the call use the claim with which the protocol has read its request. With a
-// second claim, a request could wait for memory that it holds itself. Finish leaves the claim at
-// its present size, except after a blocking wait, which releases it.
-func (c *Call) ShareClaim(claim *budget.Claim) { c.shared, c.bodyClaim = claim, claim.Bytes() }
-
+// claim returns the call's reservation in the byte budget.
 func (c *Call) claim() *budget.Claim {
-	if c.shared != nil {
-		return c.shared
+	if c.protocol.SharedClaim != nil {
+		return c.protocol.SharedClaim
 	}
 	return &c.ownClaim
 }
 
 func (c *Call) releaseMemory() {
-	if c.ownClaim.Release(); c.shared != nil {
-		c.shared.Set(c.bodyClaim)
+	c.ownClaim.Release()
+	if c.protocol.SharedClaim != nil {
+		c.protocol.SharedClaim.Set(c.bodyClaim)
 	}
 	if conn := c.caller.Conn; conn != nil {
 		conn.holdPayload(0)
@@ -64,7 +61,8 @@ func (c *Call) releaseMemory() {
 // the whole body, because partial uploads could fill the budget and block each other forever.
 func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 	if size <= FreeBodyBytes {
-		if c.smallBody = size; total <= FreeBodyBytes {
+		c.smallBody = size
+		if total <= FreeBodyBytes {
 			c.smallBody *= bodyCopies
 		}
 		if conn := c.caller.Conn; conn != nil && !conn.reservePayload(c.smallBody, c.deadline) {
@@ -78,7 +76,8 @@ func (c *Call) ClaimBody(ctx context.Context, size, total int64) *Error {
 			return c.Refusal(code)
 		}
 	}
-	if c.smallBody = 0; c.caller.Conn != nil {
+	c.smallBody = 0
+	if c.caller.Conn != nil {
 		c.caller.Conn.holdPayload(0)
 	}
 	return nil
@@ -97,7 +96,8 @@ func (c *Call) HoldBody(size int) {
 func (c *Call) holdReply(bytes int) {
 	small := c.smallBody
 	if bytes <= api.SmallReply {
-		small, bytes = small+smallReplyCopies*int64(bytes), 0
+		small += smallReplyCopies * int64(bytes)
+		bytes = 0
 	}
 	if conn := c.caller.Conn; conn != nil {
 		conn.holdPayload(small)
@@ -109,7 +109,8 @@ func (c *Call) holdReply(bytes int) {
 // fails, it returns the code with which to refuse the call. It waits for at most half of the call's
 // remaining time, so that a call which gets the memory still has time to finish.
 func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code) {
-	if began := time.Now(); c.WaitsItsTurn {
+	if c.protocol.QueuesForMemory {
+		began := time.Now()
 		defer func() { c.deadline = c.deadline.Add(time.Since(began)) }()
 		return c.gateway.AwaitTurn(c.claim(), total, 0)
 	}
@@ -143,13 +144,13 @@ func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64, minWait time.Durat
 	return api.CodeOverload
 }
 
-// raiseReplyLimit prepares the retry of a call whose reply exceeded its limit.
-func (c *Call) raiseReplyLimit(ctx context.Context, s *api.Call) (refusal api.Code) {
-	limit := &s.Request.MaxReply
-	if s.Read {
-		limit = &s.Options.MaxReply
+// raiseReplyLimit prepares the next attempt of a call whose reply exceeded its limit.
+func (c *Call) raiseReplyLimit(ctx context.Context, a *node.Attempt) (refusal api.Code) {
+	limit := &a.Request.MaxReply
+	if a.Read {
+		limit = &a.Options.MaxReply
 	}
-	if *limit >= anyReply {
+	if *limit >= api.AnyReply {
 		return api.CodeLargeReply
 	}
 	*limit, refusal = c.claimLargerReply(ctx, *limit)
@@ -163,7 +164,7 @@ func (c *Call) claimLargerReply(ctx context.Context, limit uint64) (uint64, api.
 	oneValue := min(c.gateway.cachedValueLimit(), api.MaxRequestBytes) + api.SmallReply
 	larger, bytes := oneValue, oneValue
 	if limit >= oneValue {
-		larger, bytes = anyReply, max(oneValue, c.largestReply())
+		larger, bytes = api.AnyReply, max(oneValue, c.largestReply())
 	}
 	c.holdReply(0) // release the memory for the smaller reply before waiting for more
 	return larger, c.waitForBudget(ctx, c.bodyClaim+int64(bytes))

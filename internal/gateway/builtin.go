@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // The operations that every node has, whatever its application. api.RequestKind and api.QueryKind
@@ -54,14 +55,15 @@ var (
 // the reply, which may be large. index is the fence's log index. StoredReply returns false if the
 // reply has been freed since, or if no memory can be reserved for it.
 func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (api.Fate, bool) {
-	s := api.Call{Read: true, Query: c.Encoded, TimeoutMs: c.remainingMs(), Options: api.ReadOptions{
+	a := node.NewRead(c.Encoded, api.ReadOptions{
 		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
-	}}
-	c.gateway.node.Submit(c.cancellation(ctx), &s)
-	c.retry(ctx, &s)
-	c.holdReply(len(s.ReadResult.Reply))
-	stored, err := api.DecodeFate(s.ReadResult.Reply)
-	return stored, s.ReadResult.Code == "" && err == nil && stored.Result.Op == fence.Result.Op
+	}, c.remainingMs())
+	defer a.Release()
+	c.submit(ctx, a)
+	c.escalate(ctx, a)
+	c.holdReply(len(a.ReadResult.Reply))
+	stored, err := api.DecodeFate(a.ReadResult.Reply)
+	return stored, a.ReadResult.Code == "" && err == nil && stored.Result.Op == fence.Result.Op
 }
 
 // Administer forwards a membership request or a leadership transfer to the leader.

@@ -30,8 +30,8 @@
 //     The token's name is the scope of the call's identity (scope.go).
 //  2. The version gate rejects commands that an older member could not execute (version.go).
 //  3. Memory for the reply is reserved from the byte budget (budget.go).
-//  4. The call is submitted to the node, and resent if its reply or script needs a higher limit
-//     (execute.go). A blocking call joins the node's wait queue (wait.go).
+//  4. The call submits a [node.Attempt] (execute.go), and submits it again if its reply or script
+//     needs a higher limit (escalation.go). A blocking call joins the node's wait queue (wait.go).
 //  5. The node's result becomes a [Result] or an [Error] (outcome.go).
 //
 // The protocol encodes the result or error, and calls [Call.Finish].
@@ -39,7 +39,7 @@
 // Do runs on the connection's goroutine, and blocks until the node has the result. The node
 // enforces deadlines, so a call needs no goroutine, timer or context of its own. Only slow paths,
 // such as waiting for the byte budget, create a timer. A protocol with pipelines packs the commands
-// that have arrived into one call: see [Call.Parts].
+// that have arrived into one call: see [ProtocolOptions].
 //
 // [Connections] limits the number of client connections, so that the node does not run out of file
 // descriptors. Every protocol accepts its connections through it.

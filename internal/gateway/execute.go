@@ -1,11 +1,10 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // Do executes the call on the calling goroutine, sets its Result or Err, and returns Err. Cancel
@@ -25,42 +24,17 @@ func (c *Call) execute(ctx context.Context) {
 	if !c.passesChecks(ctx) {
 		return
 	}
-	s := c.nodeCall()
-	c.gateway.node.Submit(c.cancellation(ctx), s)
-	c.retry(ctx, s)
-	c.recoverDuplicate(ctx, s)
-	c.resolve(s)
+	a := c.newAttempt()
+	defer a.Release()
+	c.submit(ctx, a)
+	c.escalate(ctx, a)
+	c.recoverDuplicate(ctx, a)
+	c.resolve(a)
 }
 
-// retry resends a submitted call for as long as the node refuses it for a limit that the gateway
-// can lift: the size of its reply (budget.go), or its steps (turns.go). Such an
-// attempt has no effect. If retry gives up, it leaves the reason in s as a refusal.
-func (c *Call) retry(ctx context.Context, s *api.Call) {
-	for {
-		refusal := api.CodeLongScript // unless a case below prepares another attempt
-		switch code := s.Code(); {
-		case code == api.CodeLargeReply:
-			refusal = c.raiseReplyLimit(ctx, s)
-		case code == api.CodeLongScript:
-			if c.awaitLongTurn(ctx) {
-				defer c.gateway.turns.end(time.Now()) // once: without MaxReply, it is not a trial
-				s.Request.EndTrial()
-				refusal = cmp.Or(c.claimLongReply(ctx), c.restartScript())
-			}
-		case c.foundEntryFull(&s.Result):
-			if c.turnWaitLeft() >= 0 {
-				refusal = c.restartScript()
-			}
-		default:
-			return
-		}
-		if refusal != "" {
-			s.Refuse(refusal)
-			return
-		}
-		s.TimeoutMs = c.remainingMs()
-		c.gateway.node.Submit(c.cancellation(ctx), s)
-	}
+// submit passes a non-blocking attempt to the node, and returns when the attempt has its result.
+func (c *Call) submit(ctx context.Context, a *node.Attempt) {
+	c.gateway.node.Submit(c.cancellation(ctx), a)
 }
 
 // passesChecks checks the caller's permission, the cluster version and the quota, and reserves
@@ -85,27 +59,27 @@ func (c *Call) passesChecks(ctx context.Context) bool {
 	return e == nil
 }
 
-// nodeCall converts the call to the api.Call that Node.Submit takes, which is valid until the next
-// nodeCall. For a write it also sets c.submitted, because the write may take effect from then on.
-func (c *Call) nodeCall() *api.Call {
-	op, s := c.Operation, &c.submission
-	*s = api.Call{}
-	s.Read, s.TimeoutMs = op.Read, c.remainingMs()
+// newAttempt returns the call's first attempt, which has low limits; see escalate. The caller must
+// release it. For a write it also sets c.submitted, because the write may take effect from then on.
+func (c *Call) newAttempt() *node.Attempt {
+	op := c.Operation
 	if op.Read {
-		s.Query, s.Options = c.Encoded, c.Options
-		s.Options.Kind, s.Options.MaxReply = op.QueryKind, api.SmallReply
-		return s
+		a := node.NewRead(c.Encoded, c.Options, c.remainingMs())
+		a.Options.Kind = op.QueryKind
+		a.Options.MaxReply = api.SmallReply
+		return a
 	}
 	c.submitted = true
-	s.Request, s.LateResult = c.request(), c.LateResult
-	s.PutsBack = c.PutsBack
+	a := node.NewWrite(c.request(), c.remainingMs())
+	a.LateResult = c.protocol.LateResult
+	a.PutsBack = c.protocol.PutsBack
 	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
-		s.Request.MaxReply = api.SmallReply
+		a.Request.MaxReply = api.SmallReply
 	} else if op.MayRunLong && c.gateway.clusterVersion.Load() >= api.RefusalsSince {
-		// This makes it a trial. In a held cluster, hasVersion would read the status for each write.
-		s.Request.BeginTrial()
+		// Use the cached version, because hasVersion reloads it while an upgrade is on hold.
+		a.Request.BeginTrial()
 	}
-	return s
+	return a
 }
 
 // request returns the call's write as the log holds it.
@@ -114,12 +88,12 @@ func (c *Call) request() api.Request {
 }
 
 // resolve converts the node's result into the call's Result and Err.
-func (c *Call) resolve(s *api.Call) {
+func (c *Call) resolve(a *node.Attempt) {
 	var e *Error
-	if s.Read {
-		e = c.resolveRead(&s.ReadResult)
+	if a.Read {
+		e = c.resolveRead(&a.ReadResult)
 	} else {
-		e = c.resolveWrite(&s.Result, s.ID)
+		e = c.resolveWrite(&a.Result, a.ID)
 	}
 	if e == nil && c.Operation.FormatResult != nil {
 		e = c.formatResult()
@@ -141,9 +115,10 @@ func (c *Call) resolveRead(r *api.ReadResult) *Error {
 	return nil
 }
 
-func (c *Call) resolveWrite(r *api.Result, id api.RequestID) *Error {
-	if !c.hasIdentity() && id != (api.RequestID{}) {
-		c.id, c.assigned = "", id
+func (c *Call) resolveWrite(r *api.Result, id node.WriteID) *Error {
+	if !c.hasIdentity() && id != (node.WriteID{}) {
+		c.assignedID = id
+		c.formattedID = ""
 	}
 	c.Result = Result{Reply: r.Reply, Index: r.Index, Op: r.Op, Logged: true, Replayed: r.Replayed}
 	if r.Outcome != api.Applied {
@@ -165,8 +140,8 @@ func (c *Call) writeError(r *api.Result) *Error {
 	if r.Outcome == api.NotApplied {
 		return c.Refusal(r.Code)
 	}
-	if c.RetriedByID && !c.hasIdentity() && c.assigned.Node != 0 {
-		c.SetIdempotencyKey(c.assigned.String()) // it fails only in a session
+	if c.RetriedByID && !c.hasIdentity() && c.assignedID.Node != 0 {
+		c.SetIdempotencyKey(c.assignedID.String()) // this cannot fail, because there is no session
 	}
 	return c.UnknownOutcome(c.explainUnknown())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -33,7 +35,7 @@ func TestWaitEndsWithAValue(t *testing.T) {
 	peers := startCluster(t, 3)
 	p, other := peers[0], peers[1]
 	submitted, replies := make(chan struct{}), make(chan []string)
-	p.node.before = func(call *api.Call) {
+	p.node.before = func(call *node.Attempt) {
 		if call.Wait != nil {
 			close(submitted)
 		}
@@ -59,7 +61,7 @@ func TestWaitTimesOut(t *testing.T) {
 func TestWaitEndsWithItsCaller(t *testing.T) {
 	p := startCluster(t, 1)[0]
 	ctx, leave := context.WithCancel(t.Context())
-	p.node.before = func(*api.Call) { leave() }
+	p.node.before = func(*node.Attempt) { leave() }
 	if e := p.waitingPop("s", time.Hour).Do(ctx); e == nil || e.Outcome != gateway.NotApplied {
 		t.Errorf("the wait ends with %+v", e)
 	}
@@ -72,7 +74,7 @@ func TestLargeReply(t *testing.T) {
 	p := startCluster(t, 1)[0]
 	p.run(p.push("s", "small"), p.push("s", large("a")))
 	var raised []bool
-	p.node.before = func(call *api.Call) {
+	p.node.before = func(call *node.Attempt) {
 		raised = append(raised, max(call.Options.MaxReply, call.Request.MaxReply) > api.SmallReply)
 	}
 	got := p.run(p.top("s"), p.pop("s"), p.top("s"))
@@ -146,4 +148,14 @@ func TestRandomCalls(t *testing.T) {
 		})
 	}
 	clients.Wait()
+}
+
+// Every waiting client holds a Call, and every request clears one.
+func TestCallIsSmall(t *testing.T) {
+	const maxBytes = 512
+	size := reflect.TypeFor[gateway.Call]().Size()
+	t.Logf("a Call has %d bytes, and an Attempt %d", size, reflect.TypeFor[node.Attempt]().Size())
+	if size > maxBytes {
+		t.Errorf("a Call exceeds %d bytes; move rarely used fields to ProtocolOptions", maxBytes)
+	}
 }

@@ -27,10 +27,10 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // spy is a real node that shows each call to a test before it is submitted.
 type spy struct {
 	*node.Node
-	before func(*api.Call) // may be nil
+	before func(*node.Attempt) // may be nil
 }
 
-func (s *spy) Submit(ctx context.Context, call *api.Call) {
+func (s *spy) Submit(ctx context.Context, call *node.Attempt) {
 	if s.before != nil {
 		s.before(call)
 	}

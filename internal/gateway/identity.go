@@ -34,7 +34,7 @@ func (c *Call) SetSession(session, seq, ack uint64) *Error {
 			"acknowledge its own reply.", ack, seq)
 	}
 	c.identity = api.Identity{Scope: c.identity.Scope, Session: session, Seq: seq, Ack: ack}
-	c.id = c.identity.RequestID().String()
+	c.formattedID = c.identity.RequestID().String()
 	return nil
 }
 
@@ -44,7 +44,7 @@ func (c *Call) SetIdempotencyKey(key string) *Error {
 		return NewError(CodeBadRequest, "The request has both an Idempotency-Key and a "+
 			"Drystone-Session. Send only one of them.")
 	}
-	c.identity.Key, c.id = key, FormatRequestID(api.RequestID{Key: key})
+	c.identity.Key, c.formattedID = key, FormatRequestID(api.RequestID{Key: key})
 	return nil
 }
 
@@ -69,17 +69,17 @@ func (c *Call) unguarded() api.Request {
 // write or, if the request never reached the log, a random ID from NewLocalID.
 func (c *Call) ID() string {
 	if c.knownID() == "" {
-		c.id = NewLocalID()
+		c.formattedID = NewLocalID()
 	}
-	return c.id
+	return c.formattedID
 }
 
 // knownID is like ID, but returns "" in place of a random ID.
 func (c *Call) knownID() string {
-	if c.id == "" && c.assigned.Node != 0 {
-		c.id = c.assigned.String()
+	if c.formattedID == "" && c.assignedID.Node != 0 {
+		c.formattedID = c.assignedID.String()
 	}
-	return c.id
+	return c.formattedID
 }
 
 // RetriesByID reports whether the request ID of a write without identity can serve as the

@@ -48,7 +48,8 @@ func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte
 }
 
 func (c *Call) authorize() (e *Error) {
-	for _, part := range c.Parts { // the role may have been lowered since the protocol packed them
+	// The role may have been lowered since the protocol packed the parts.
+	for _, part := range c.protocol.Parts {
 		if needs := part.RequiredRole(); !c.caller.Principal.Role.Includes(needs) {
 			return c.caller.Principal.CheckRole(needs)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // refusingNode refuses writes in the log with its codes, one for each attempt, and then applies.
@@ -18,7 +19,7 @@ type refusingNode struct {
 	limits []uint64 // the MaxReply of each attempt
 }
 
-func (n *refusingNode) Submit(_ context.Context, call *api.Call) {
+func (n *refusingNode) Submit(_ context.Context, call *node.Attempt) {
 	n.limits = append(n.limits, call.Request.MaxReply)
 	call.Result = api.Result{Outcome: api.Applied, Index: 1}
 	if len(n.codes) > 0 {
@@ -35,7 +36,9 @@ func TestRetryLiftsEachLimit(t *testing.T) {
 		c := g.NewCall(gateway.Caller{Principal: gateway.Trusted})
 		defer c.Finish()
 		c.Operation = &operation.Description{Scripted: true, ReturnsValues: true}
-		c.Abandoned = func(time.Duration) bool { return abandoned }
+		c.SetProtocolOptions(&gateway.ProtocolOptions{
+			ClientGaveUp: func(time.Duration) bool { return abandoned },
+		})
 		return c.Do(t.Context())
 	}
 	oneValue := api.DefaultSettings().MaxValueBytes + api.SmallReply

@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // Idempotency keys, sessions and request IDs belong to a scope: the name of the caller's token.
@@ -151,9 +152,10 @@ func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 
 // submitUnscoped submits a write that prepares the call, within the call's deadline.
 func (c *Call) submitUnscoped(ctx context.Context, r api.Request) api.Result {
-	s := api.Call{Request: r, TimeoutMs: c.remainingMs()}
-	c.gateway.node.Submit(c.cancellation(ctx), &s)
-	return s.Result
+	a := node.NewWrite(r, c.remainingMs())
+	defer a.Release()
+	c.submit(ctx, a)
+	return a.Result
 }
 
 // statusIn returns the status in a reply that the state machine has just encoded.

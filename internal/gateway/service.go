@@ -63,7 +63,7 @@ func (c *Call) AcceptEncoded(ctx context.Context, command []byte) *Error {
 	if e := c.reserveInput(ctx, base64.StdEncoding.EncodedLen(len(command))+len(`""`)); e != nil {
 		return e
 	}
-	c.Encoded, c.binary = command, true
+	c.Encoded, c.skipsJSON = command, true
 	return nil
 }
 
@@ -89,7 +89,7 @@ func (c *Call) reserveInput(ctx context.Context, size int) *Error {
 // formatResult converts a service's reply to Result.JSON. If the reply encodes an error, it returns
 // that error instead.
 func (c *Call) formatResult() *Error {
-	if c.binary {
+	if c.skipsJSON {
 		return nil
 	}
 	result, refused := c.Operation.FormatResult(c.Result.Reply)

@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // Three things make a write fail with no_space: data at the quota (max_data_bytes), a full heap and
@@ -21,12 +22,13 @@ import (
 // checkQuota returns the error for a call that is refusedAtQuota, or nil if it may go on after all.
 func (c *Call) checkQuota(ctx context.Context) *Error {
 	// The read also brings this node up to date: an acknowledged write may have made room.
-	s := c.lookUpDuplicate(ctx)
-	switch _, found := duplicateResult(&s); {
-	case found, s.Code() == api.CodeLargeReply, !c.refusedAtQuota():
+	a := c.lookUpDuplicate(ctx)
+	defer a.Release()
+	switch _, found := duplicateResult(a); {
+	case found, a.Code() == api.CodeLargeReply, !c.refusedAtQuota():
 		return nil
-	case s.Code() != "":
-		return c.readError(s.Code(), s.Options)
+	case a.Code() != "":
+		return c.readError(a.Code(), a.Options)
 	}
 	return c.quotaError()
 }
@@ -39,37 +41,36 @@ func (c *Call) refusedAtQuota() bool {
 
 // recoverDuplicate replaces the refusal of a write for lack of space by the stored reply, if the
 // write is the retry of an applied one.
-func (c *Call) recoverDuplicate(ctx context.Context, write *api.Call) {
+func (c *Call) recoverDuplicate(ctx context.Context, write *node.Attempt) {
 	if write.Result.Code != api.CodeNoSpace || refusedInLog(&write.Result) || !c.hasIdentity() {
 		return
 	}
-	s := c.lookUpDuplicate(ctx)
-	c.retry(ctx, &s)
-	if result, found := duplicateResult(&s); found {
+	a := c.lookUpDuplicate(ctx)
+	defer a.Release()
+	c.escalate(ctx, a)
+	if result, found := duplicateResult(a); found {
 		write.Result = result
-	} else if s.Code() != "" {
-		write.Result.Code = s.Code()
+	} else if a.Code() != "" {
+		write.Result.Code = a.Code()
 	}
 }
 
 func refusedInLog(r *api.Result) bool { return r.Index != 0 }
 
 // lookUpDuplicate runs a linearizable api.DuplicateQuery for the call's write. It leaves half of
-// the time to the write.
-func (c *Call) lookUpDuplicate(ctx context.Context) api.Call {
-	s := api.Call{
-		Read: true, Query: statemachine.EncodeDuplicateQuery(c.unguarded(), c.Operation.IgnoredBits),
-		Options:   api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply},
-		TimeoutMs: milliseconds(time.Until(c.deadline) / 2),
-	}
-	c.gateway.node.Submit(c.cancellation(ctx), &s)
-	return s
+// the time to the write. The caller must release the finished attempt.
+func (c *Call) lookUpDuplicate(ctx context.Context) *node.Attempt {
+	query := statemachine.EncodeDuplicateQuery(c.unguarded(), c.Operation.IgnoredBits)
+	options := api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply}
+	a := node.NewRead(query, options, milliseconds(time.Until(c.deadline)/2))
+	c.submit(ctx, a)
+	return a
 }
 
 // duplicateResult returns the result that an api.DuplicateQuery has found.
-func duplicateResult(s *api.Call) (result api.Result, found bool) {
-	fate, err := api.DecodeFate(s.ReadResult.Reply)
-	return fate.Result, s.Code() == "" && err == nil && fate.State != api.FateAbsent
+func duplicateResult(a *node.Attempt) (result api.Result, found bool) {
+	fate, err := api.DecodeFate(a.ReadResult.Reply)
+	return fate.Result, a.Code() == "" && err == nil && fate.State != api.FateAbsent
 }
 
 // quotaError returns the error for a write that was refused because of the quota.

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -32,7 +32,7 @@ func TestRevocationEndsBlockedCall(t *testing.T) {
 		p.SetTokens(only(worker), true)
 		principal, submitted := p.Authenticate("secret"), make(chan struct{})
 		signal := sync.OnceFunc(func() { close(submitted) })
-		p.node.before = func(*api.Call) { signal() }
+		p.node.before = func(*node.Attempt) { signal() }
 		pop := p.callAs(principal, native.Pop{Stack: "jobs", Count: 1})
 		pop.Wait = time.Hour
 		done := make(chan *gateway.Error)

@@ -35,11 +35,12 @@ type turns struct {
 
 // IsScripted reports whether the call runs or compiles a script.
 func (c *Call) IsScripted() bool {
-	return c.Operation.Scripted ||
-		slices.ContainsFunc(c.Parts, func(part *operation.Description) bool { return part.Scripted })
+	isScripted := func(op *operation.Description) bool { return op.Scripted }
+	return isScripted(c.Operation) || slices.ContainsFunc(c.protocol.Parts, isScripted)
 }
 
-// foundEntryFull reports whether a Redis write was refused for the work of those before it.
+// foundEntryFull reports whether a Redis write was refused because the earlier requests in its log
+// entry had used up the entry's steps.
 func (c *Call) foundEntryFull(r *api.Result) bool {
 	return r.Code == api.CodeOverload && refusedInLog(r) && (c.isRedisWrite() || c.IsScripted())
 }
@@ -48,12 +49,12 @@ func (c *Call) turnWaitLeft() time.Duration {
 	if !c.IsScripted() {
 		return time.Until(c.deadline) - min(minTurnTime, c.timeout/2)
 	}
-	return max(maxScriptWait, c.timeout) - time.Since(c.arrived)
+	return max(maxScriptWait, c.timeout) - time.Since(c.arrivedAt)
 }
 
 // restartScript gives a script that has waited a new timeout, unless its client has given up.
 func (c *Call) restartScript() (refusal api.Code) {
-	if c.Abandoned != nil && c.Abandoned(time.Since(c.arrived)) {
+	if c.protocol.ClientGaveUp != nil && c.protocol.ClientGaveUp(time.Since(c.arrivedAt)) {
 		return api.CodeLongScript
 	}
 	if c.IsScripted() {
@@ -97,7 +98,8 @@ func (c *Call) claimLongReply(ctx context.Context) (refusal api.Code) {
 		}
 		briefly, cancel := context.WithTimeout(ctx, checkEvery)
 		err := c.claim().Wait(briefly, c.bodyClaim+int64(c.largestReply()))
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			break
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // checkVersion returns an error unless all members can execute the call's operation and parts.
 func (c *Call) checkVersion(ctx context.Context) *Error {
 	op, version := c.Operation, c.Operation.MinVersion
-	for _, part := range c.Parts {
+	for _, part := range c.protocol.Parts {
 		version = max(version, part.MinVersion)
 	}
 	if e := c.awaitVersion(ctx, version); e != nil || op.Admit == nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // A blocking call, such as a pop of an empty stack, waits in the node's wait queue (package host).
@@ -14,10 +15,10 @@ import (
 // MaxWait is the maximum of Call.Wait.
 const MaxWait = 24 * time.Hour
 
-// lastAttempt is a safety margin for a service's blocking write: with less time than this left
+// lastAttemptMargin applies to a service's blocking write: with less time than this left
 // before its deadline, the write is no longer proposed to the log. Otherwise the longest waiter,
 // which is often about to time out, could dequeue an item and never receive the reply.
-const lastAttempt = 200 * time.Millisecond
+const lastAttemptMargin = 200 * time.Millisecond
 
 // blocks reports whether the call may wait until its operation is ready.
 func (c *Call) blocks() bool {
@@ -55,9 +56,9 @@ func (c *Call) wait(ctx context.Context) {
 // chargeNames charges the connection for the names on which a call of the store waits, because the
 // wait releases the claim on its body. The Redis protocol has its own budget for that.
 func (c *Call) chargeNames() {
-	const waitQueueBytes = 256 // of each name
+	const waitQueueBytes = 256 // the memory that one name takes in the wait queue
 	if conn, op := c.caller.Conn, c.Operation; conn != nil && op.Probe != nil && !op.Pipelined {
-		names := inputCopies*len(c.Encoded) + waitQueueBytes*len(c.awaited())
+		names := inputCopies*len(c.Encoded) + waitQueueBytes*len(c.awaitedNames())
 		c.smallBody = max(c.smallBody, int64(names))
 		conn.holdPayload(c.smallBody)
 	}
@@ -68,72 +69,83 @@ func (c *Call) chargeNames() {
 func (c *Call) waitForValue(ctx context.Context) {
 	c.bodyClaim = 0 // the body held only options, and is no longer needed
 	until := time.Now().Add(c.Wait)
-	var s *api.Call
-	for {
-		c.claim().Release()
-		s = c.nodeCall()
-		if s.Wait = c.onNames(until); c.OnWake != nil {
-			s.Wait.Admit = func(operation.Ask) api.Code { return c.OnWake() }
-		}
-		c.gateway.node.Submit(ctx, s)
-		c.deadline = time.Now().Add(c.timeout)
-		if r := &s.Result; r.Code != api.CodeLargeReply && r.Code != api.CodeLongScript &&
-			!c.foundEntryFull(r) {
+	a := c.blockOnNames(ctx, until)
+	for c.needsEscalation(a) {
+		// A value was ready, so escalate without blocking. If another caller has taken the value
+		// meanwhile, go back to waiting.
+		a.Request.Try = true
+		c.escalate(ctx, a)
+		if a.Result.Code != api.CodeMustWait {
 			break
 		}
-		// The attempt has reached a limit that retry lifts, so try again without blocking. If another
-		// caller has taken the value meanwhile, go back to waiting.
-		s.Wait, s.Request.Try = nil, true
-		if c.retry(ctx, s); s.Result.Code != api.CodeMustWait {
-			break
-		}
+		a.Release()
+		a = c.blockOnNames(ctx, until)
 	}
+	defer a.Release()
 	switch {
-	case s.Result.Code == api.CodeExpired && ctx.Err() != nil:
-		c.Fail(c.cancelled())
-	case s.Result.Code == api.CodeMustWait:
+	case a.Result.Code == api.CodeExpired && ctx.Err() != nil:
+		c.Fail(c.cancelledError())
+	case a.Result.Code == api.CodeMustWait:
 		c.submitted = false
 		c.probe(ctx)
 	default:
-		c.recoverDuplicate(ctx, s)
-		c.resolve(s)
+		c.recoverDuplicate(ctx, a)
+		c.resolve(a)
 	}
 }
 
-// waitForEntries runs a blocking read of the store, such as that of a stream. It waits for up to
+// waitForEntries runs a blocking read of the store, such as XREAD on a stream. It waits for up to
 // Call.Wait until the read finds something.
 func (c *Call) waitForEntries(ctx context.Context) {
 	c.bodyClaim = 0
-	for until := time.Now().Add(c.Wait); ; c.Result = (Result{}) {
-		c.claim().Release()
-		s := c.nodeCall()
-		s.Wait = c.onNames(until)
-		c.gateway.node.Submit(ctx, s)
-		c.deadline, s.Wait = time.Now().Add(c.timeout), nil
+	until := time.Now().Add(c.Wait)
+	for {
+		a := c.blockOnNames(ctx, until)
+		foundNothing := false
 		switch {
-		case s.ReadResult.Code == api.CodeExpired && ctx.Err() != nil:
-			c.Fail(c.cancelled())
-			return
-		case s.ReadResult.Code == api.CodeMustWait: // the time is over, but this node may be stale
-			c.execute(ctx)
+		case a.Code() == api.CodeExpired && ctx.Err() != nil:
+			c.Fail(c.cancelledError())
+		case a.Code() == api.CodeMustWait:
+			c.execute(ctx) // the wait has timed out; read once more, because this node may be stale
+		default:
+			// A large reply is read again, and its entries may have been deleted by then.
+			c.escalate(ctx, a)
+			c.resolve(a)
+			foundNothing = c.Err == nil && c.Operation.Empty(c.Result.Reply)
+		}
+		a.Release()
+		if !foundNothing {
 			return
 		}
-		// A large reply is read again, and its entries may have been deleted by then.
-		c.retry(ctx, s)
-		if c.resolve(s); c.Err != nil || !c.Operation.Empty(c.Result.Reply) {
-			return
-		}
+		c.Result = Result{}
 	}
 }
 
-// onNames returns the options for blocking on the call's names until a time.
-func (c *Call) onNames(until time.Time) *api.Wait {
-	queues := operation.QueueNames(operation.DatabaseOf(c.Encoded), c.awaited())
+// blockOnNames submits an attempt that blocks on the call's names until a time, and then restarts
+// the call's timeout. It returns the finished attempt, which does not block if it is resubmitted.
+// The caller must release the attempt.
+func (c *Call) blockOnNames(ctx context.Context, until time.Time) *node.Attempt {
+	c.claim().Release()
+	a := c.newAttempt()
+	a.Wait = c.waitOptionsForNames(until)
+	if onWake := c.protocol.OnWake; onWake != nil && !a.Read {
+		a.Wait.Admit = func(operation.Ask) api.Code { return onWake() }
+	}
+	c.gateway.node.Submit(ctx, a)
+	a.Wait = nil
+	c.deadline = time.Now().Add(c.timeout)
+	return a
+}
+
+// waitOptionsForNames returns the options for blocking on the call's names until a time.
+func (c *Call) waitOptionsForNames(until time.Time) *api.Wait {
+	queues := operation.QueueNames(operation.DatabaseOf(c.Encoded), c.awaitedNames())
 	w := &api.Wait{
 		Names: queues, Class: c.Operation.WaitClass, AtMostMs: milliseconds(time.Until(until)),
 		TimeoutMs: max(1, milliseconds(c.timeout)), EndIfCutOff: !c.caller.InProcess,
-		CutOffMs: milliseconds(c.OutlastsOutage), GraceMs: milliseconds(c.WithdrawAfter),
-		Pausable: c.Operation.Pausable, OnSleep: c.OnSleep,
+		CutOffMs: milliseconds(c.protocol.OutageTolerance),
+		GraceMs:  milliseconds(c.protocol.WithdrawAfter),
+		Pausable: c.Operation.Pausable, OnSleep: c.protocol.OnSleep,
 	}
 	if c.Operation.WaitGroup != nil {
 		w.Group = c.Operation.WaitGroup(c.Encoded)
@@ -141,8 +153,8 @@ func (c *Call) onNames(until time.Time) *api.Wait {
 	return w
 }
 
-// awaited returns the names on which the call waits.
-func (c *Call) awaited() []string {
+// awaitedNames returns the names on which the call waits.
+func (c *Call) awaitedNames() []string {
 	if c.Operation.Awaited != nil {
 		return c.Operation.Awaited(c.Encoded)
 	}
@@ -153,20 +165,21 @@ func (c *Call) awaited() []string {
 // stack looked empty on this node, whose state may be stale, so probe checks with a linearizable
 // read. If the stack has a value after all, probe runs the pop or reserve.
 func (c *Call) probe(ctx context.Context) {
-	names := c.awaited()
+	names := c.awaitedNames()
 	if c.Operation.WaitGroup != nil {
 		names = append(names, c.Operation.WaitGroup(c.Encoded))
 	}
 	query, found := c.Operation.Probe(names)
 	query = append(operation.AppendDatabase(nil, operation.DatabaseOf(c.Encoded)), query...)
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), query, api.ReadOptions{})
-	switch e := c.resolveRead(&r); {
+	e := c.resolveRead(&r)
+	switch {
 	case e != nil:
 		c.Fail(e)
 	case found(r.Reply): // a value has arrived after all
 		c.Result = Result{}
-		if c.OnWake != nil {
-			if refusal := c.OnWake(); refusal != "" {
+		if c.protocol.OnWake != nil {
+			if refusal := c.protocol.OnWake(); refusal != "" {
 				c.Fail(c.Refusal(refusal))
 				return
 			}
@@ -180,7 +193,8 @@ func (c *Call) waitToWrite(ctx context.Context) {
 	var refused *operation.Refusal
 	admit := func(ask operation.Ask) api.Code { // runs in the node's loop, before each attempt
 		if op := c.Operation; op.Admit != nil { // a member may have been downgraded during the wait
-			if refused = op.Admit(c.Encoded, ask); refused != nil {
+			refused = op.Admit(c.Encoded, ask)
+			if refused != nil {
 				return api.CodeNeedsUpgrade
 			}
 		}
@@ -189,21 +203,24 @@ func (c *Call) waitToWrite(ctx context.Context) {
 		}
 		return ""
 	}
-	s := c.nodeCall()
-	s.Request.Try = true
+	a := c.newAttempt()
+	defer a.Release()
+	a.Request.Try = true
 	for {
 		if c.predictedClaim() > 0 {
 			// Memory for a large reply is already reserved. Try without blocking first, because waiting
 			// releases that memory.
-			s.Wait, s.TimeoutMs = nil, c.remainingMs()
-			if c.gateway.node.Submit(c.cancellation(ctx), s); s.Result.Code != api.CodeMustWait {
+			a.Wait = nil
+			c.resubmit(ctx, a)
+			if a.Result.Code != api.CodeMustWait {
 				break
 			}
 		}
 		c.holdReply(0)
-		s.Wait = c.untilDeadline(min(lastAttempt, c.timeout/3))
-		s.Wait.Admit = admit
-		if c.gateway.node.Submit(ctx, s); s.Result.Code != api.CodeLargeReply {
+		a.Wait = c.strictWaitOptions(min(lastAttemptMargin, c.timeout/3))
+		a.Wait.Admit = admit
+		c.gateway.node.Submit(ctx, a)
+		if a.Result.Code != api.CodeLargeReply {
 			break
 		}
 		if e := c.claimPredictedReply(ctx); e != nil {
@@ -211,34 +228,37 @@ func (c *Call) waitToWrite(ctx context.Context) {
 			return
 		}
 	}
-	c.recoverDuplicate(ctx, s)
+	c.recoverDuplicate(ctx, a)
 	switch {
-	case s.Result.Code == api.CodeNeedsUpgrade && refused != nil:
+	case a.Result.Code == api.CodeNeedsUpgrade && refused != nil:
 		c.submitted = false
 		c.Fail(refusalError(refused, false))
-	case s.Result.Outcome == api.NotApplied && s.ID == (api.RequestID{}):
+	case a.Result.Outcome == api.NotApplied && a.ID == (node.WriteID{}):
 		c.submitted = false
-		c.Fail(c.waitError(ctx, s.Result.Code))
+		c.Fail(c.waitError(ctx, a.Result.Code))
 	default:
-		c.resolve(s)
+		c.resolve(a)
 	}
 }
 
 // waitToRead runs a blocking read of a service.
 func (c *Call) waitToRead(ctx context.Context) {
 	for {
-		s := c.nodeCall()
-		s.Wait = c.untilDeadline(0)
-		c.gateway.node.Submit(ctx, s)
-		if code := s.ReadResult.Code; code != "" && code != api.CodeLargeReply {
+		a := c.newAttempt()
+		a.Wait = c.strictWaitOptions(0)
+		c.gateway.node.Submit(ctx, a)
+		if code := a.ReadResult.Code; code != "" && code != api.CodeLargeReply {
+			a.Release()
 			c.Fail(c.waitError(ctx, code))
 			return
 		}
-		s.Wait = nil
-		c.retry(ctx, s)
+		a.Wait = nil
+		c.escalate(ctx, a)
+		c.resolve(a)
+		a.Release()
 		// The read was ready when its wait ended, but it may have run later, on a changed state: after
 		// a retry with a higher reply limit, or at the leader. If it is no longer ready, wait again.
-		if c.resolve(s); c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
+		if c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
 			return
 		}
 		c.Result, c.Err = Result{}, nil
@@ -246,9 +266,9 @@ func (c *Call) waitToRead(ctx context.Context) {
 	}
 }
 
-// untilDeadline returns the options for blocking until the call's deadline. The node does not start
-// to execute the call if less than margin remains before the deadline.
-func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
+// strictWaitOptions returns the options for blocking until the call's deadline. The node does not
+// start to execute the call if less than margin remains before the deadline.
+func (c *Call) strictWaitOptions(margin time.Duration) *api.Wait {
 	return &api.Wait{
 		AtMostMs: milliseconds(time.Until(c.deadline) - margin), TimeoutMs: max(1, c.remainingMs()),
 		Strict: true, AbortOnCancel: c.caller.InProcess,
@@ -259,11 +279,12 @@ func (c *Call) untilDeadline(margin time.Duration) *api.Wait {
 // waitError returns the error for a service's blocking call that ended without being executed. code
 // is the reason that the node gave.
 func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
-	switch waited := code == api.CodeExpired || code == api.CodeMustWait; {
+	waited := code == api.CodeExpired || code == api.CodeMustWait
+	switch {
 	case waited && ctx.Err() == context.DeadlineExceeded:
 		// The timer of an in-process caller has fired before the node's.
 	case ctx.Err() != nil:
-		return c.cancelled()
+		return c.cancelledError()
 	case code != api.CodeMustWait:
 		return c.Refusal(code)
 	}
@@ -274,8 +295,8 @@ func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
 		c.Operation.Name)
 }
 
-// cancelled returns the error for a blocking call whose context ended before it was executed.
-func (c *Call) cancelled() *Error {
+// cancelledError returns the error for a blocking call whose context ended before its execution.
+func (c *Call) cancelledError() *Error {
 	if c.Revoked() {
 		return revoked()
 	}

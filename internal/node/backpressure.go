@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 )
 
@@ -30,15 +29,15 @@ func (b *backpressure) update(s *host.Snapshots) {
 	}
 }
 
-// wait returns when a call may go on.
-func (b *backpressure) wait(ctx context.Context, c *api.Call) {
+// wait returns when an attempt may go on.
+func (b *backpressure) wait(ctx context.Context, a *Attempt) {
 	released := b.released.Load()
-	if released == nil || c.Read || c.Wait != nil || !c.Request.Kind.IsForMachine() {
+	if released == nil || a.Read || a.Wait != nil || !a.Request.Kind.IsForMachine() {
 		return
 	}
 	select {
 	case <-*released:
 	case <-ctx.Done():
-	case <-time.After(time.Duration(min(ms(maxWriteDelay), c.TimeoutMs/4)) * time.Millisecond):
+	case <-time.After(time.Duration(min(ms(maxWriteDelay), a.TimeoutMs/4)) * time.Millisecond):
 	}
 }

@@ -9,76 +9,63 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
-// submission is the state of one Node.Submit.
-type submission struct {
-	call   *api.Call
-	ticket replica.Ticket // matches a result to the call
-	began  uint64         // when the call was submitted, in ms on the node's clock
-	done   bell           // rings when the call has its result
-
-	next *submission // in the list pending.finished
-}
-
-var submissions = sync.Pool{New: func() any { return &submission{done: make(bell, 1)} }}
-
-// pending holds the calls that have no result yet. The event loop and the applier (the role that
+// pending holds the attempts that have no result yet. The event loop and the applier (the role that
 // runs the state machine) deliver results to it.
 //
-// The event loop enforces the timeouts of writes and blocking calls. It cannot time out a read that
+// The event loop enforces the timeouts of writes and blocking reads. It cannot time out a read that
 // is already queued for the applier, perhaps behind a slow entry. So pending times out non-blocking
 // reads itself, with one shared timer.
 type pending struct {
 	now func() uint64 // the node's clock
 
 	mu       sync.Mutex
-	open     tickets
-	finished *submission // the submissions that unlock will wake
+	open     ticketTable
+	finished *Attempt    // the attempts that unlock will wake
 	timer    *time.Timer // runs expireReads
 	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 
-	followed map[uint64]func(api.Result) // api.Call.LateResult, by the serial of its write
+	lateCallbacks map[uint64]func(api.Result) // Attempt.LateResult, by the write's serial
 }
 
-// add assigns a ticket to s, and adds its call to e, the next input of the node's event loop.
-func (p *pending) add(s *submission, e *host.Events) {
-	c := s.call
-	until := s.began + c.TimeoutMs
+// add assigns a ticket to an attempt, and adds its request to e, the next input of the event loop.
+func (p *pending) add(a *Attempt, e *host.Events) {
 	p.mu.Lock()
-	if p.open.add(s); c.Read && c.Wait == nil {
-		p.expireBy(until, s.began)
+	p.open.add(a)
+	if a.Read && a.Wait == nil {
+		submittedAt := a.deadline - a.TimeoutMs
+		p.expireBy(a.deadline, submittedAt)
 	}
-	if c.Read {
+	if a.Read {
 		e.Reads = append(e.Reads, host.Read{
-			Ticket: s.ticket, Query: c.Query, Options: c.Options, Until: until, Wait: c.Wait,
+			Ticket: a.ticket, Query: a.Query, Options: a.Options, Until: a.deadline, Wait: a.Wait,
 		})
 	} else {
 		e.Submits = append(e.Submits, host.Submit{
-			Ticket: s.ticket, Request: c.Request, Until: until, Wait: c.Wait,
+			Ticket: a.ticket, Request: a.Request, Until: a.deadline, Wait: a.Wait,
 		})
 	}
 	p.mu.Unlock()
 }
 
-// leave is called when the context of a Submit has ended. It fails an unfinished read, and reports
-// whether the event loop must cancel the call: any unfinished call if the context was cancelled,
-// and only a blocking call if it timed out. The event loop times out non-blocking calls itself.
-func (p *pending) leave(s *submission, cancelled bool) (mustCancel bool) {
+// abandon is called when the context of a Submit has ended. It fails an unfinished read, and
+// reports whether the event loop must cancel the attempt. If the context has only timed out, that
+// is needed only for a blocking attempt, because the event loop times out the others itself.
+func (p *pending) abandon(a *Attempt, cancelled bool) (mustCancel bool) {
 	p.mu.Lock()
 	defer p.unlock()
-	c := s.call
 	switch {
-	case p.open.find(s.ticket) == nil:
+	case p.open.find(a.ticket) == nil:
 		return false
-	case c.Read && c.Wait != nil:
-		p.refuse(s, api.CodeExpired)
-	case c.Read:
-		p.refuse(s, api.CodeNoLeader)
+	case a.Read && a.Wait != nil:
+		p.refuse(a, api.CodeExpired)
+	case a.Read:
+		p.refuse(a, api.CodeNoLeader)
 	}
-	return cancelled || c.Wait != nil
+	return cancelled || a.Wait != nil
 }
 
-// answer stores the results of writes and reads in their calls. It ignores a result whose call has
-// already ended, for example by a timeout.
+// answer stores the results of writes and reads in their attempts. It ignores a result whose
+// attempt has already ended, for example by a timeout.
 func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	if len(writes)+len(reads) == 0 {
 		return
@@ -86,46 +73,48 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	p.mu.Lock()
 	defer p.unlock()
 	for i := range writes {
-		if s := p.open.find(writes[i].Ticket); s != nil {
-			s.call.Result = writes[i].Result
-			if s.call.Result.Outcome == api.Unknown && s.call.LateResult != nil {
-				p.follow(s.call)
+		if a := p.open.find(writes[i].Ticket); a != nil {
+			a.Result = writes[i].Result
+			if a.Result.Outcome == api.Unknown && a.LateResult != nil {
+				p.keepLateCallback(a)
 			}
-			p.finish(s)
+			p.finish(a)
 		}
 	}
 	for i := range reads {
-		if s := p.open.find(reads[i].Ticket); s != nil {
-			s.call.ReadResult = reads[i].Result
-			p.finish(s)
+		if a := p.open.find(reads[i].Ticket); a != nil {
+			a.ReadResult = reads[i].Result
+			p.finish(a)
 		}
 	}
 }
 
-// deliverLate passes results to the calls that have ended without them. Call it after answer.
+// deliverLate passes the results of writes that have ended with an unknown outcome to their
+// LateResult callbacks. Call it after answer.
 func (p *pending) deliverLate(results []api.Result) {
 	for _, r := range results {
 		p.mu.Lock()
-		deliver := p.followed[r.Serial]
-		delete(p.followed, r.Serial)
-		if p.mu.Unlock(); deliver != nil {
+		deliver := p.lateCallbacks[r.Serial]
+		delete(p.lateCallbacks, r.Serial)
+		p.mu.Unlock()
+		if deliver != nil {
 			deliver(r)
 		}
 	}
 }
 
-// close is called after the applier has stopped, and ends all unfinished calls. It refuses the
+// close is called after the applier has stopped, and ends all unfinished attempts. It refuses the
 // reads that were still queued for the applier. A write that the event loop has received but not
 // answered may be in the log, so it gets an unknown outcome.
 func (p *pending) close() {
 	p.mu.Lock()
 	defer p.unlock()
-	for s := range p.open.all() {
-		if s.call.Read {
-			p.refuse(s, api.CodeDraining)
+	for a := range p.open.all() {
+		if a.Read {
+			p.refuse(a, api.CodeDraining)
 		} else {
-			s.call.Result = api.Result{Outcome: api.Unknown}
-			p.finish(s)
+			a.Result = api.Result{Outcome: api.Unknown}
+			p.finish(a)
 		}
 	}
 	if p.timer != nil {
@@ -134,7 +123,7 @@ func (p *pending) close() {
 	}
 }
 
-// empty reports whether every call has its result.
+// empty reports whether every attempt has its result.
 func (p *pending) empty() bool {
 	p.mu.Lock()
 	defer p.unlock()
@@ -156,13 +145,14 @@ func (p *pending) expireReads() {
 	defer p.unlock()
 	now := p.now()
 	p.expireAt = 0
-	for s := range p.open.all() {
-		switch c := s.call; {
-		case !c.Read || c.Wait != nil:
-		case s.began+c.TimeoutMs <= now:
-			p.refuse(s, api.CodeNoLeader)
-		default:
-			p.expireBy(s.began+c.TimeoutMs, now)
+	for a := range p.open.all() {
+		if !a.Read || a.Wait != nil {
+			continue
+		}
+		if a.deadline <= now {
+			p.refuse(a, api.CodeNoLeader)
+		} else {
+			p.expireBy(a.deadline, now)
 		}
 	}
 }
@@ -171,43 +161,47 @@ func (p *pending) expireReads() {
 
 // expireBy makes sure that the timer fires no later than deadline.
 func (p *pending) expireBy(deadline, now uint64) {
-	if deadline = max(deadline, now+1); p.expireAt != 0 && p.expireAt <= deadline {
+	deadline = max(deadline, now+1)
+	if p.expireAt != 0 && p.expireAt <= deadline {
 		return
 	}
 	p.expireAt = deadline
-	if after := time.Duration(deadline-now) * time.Millisecond; p.timer == nil {
+	after := time.Duration(deadline-now) * time.Millisecond
+	if p.timer == nil {
 		p.timer = time.AfterFunc(after, p.expireReads)
 	} else {
 		p.timer.Reset(after)
 	}
 }
 
-func (p *pending) follow(c *api.Call) {
-	if p.followed == nil {
-		p.followed = map[uint64]func(api.Result){}
+// keepLateCallback stores the LateResult of a write with an unknown outcome, for deliverLate.
+func (p *pending) keepLateCallback(a *Attempt) {
+	if p.lateCallbacks == nil {
+		p.lateCallbacks = map[uint64]func(api.Result){}
 	}
-	p.followed[c.Result.Serial] = c.LateResult
+	p.lateCallbacks[a.Result.Serial] = a.LateResult
 }
 
-func (p *pending) refuse(s *submission, code api.Code) {
-	s.call.Refuse(code)
-	p.finish(s)
+func (p *pending) refuse(a *Attempt, code api.Code) {
+	a.Refuse(code)
+	p.finish(a)
 }
 
-// finish ends a call that has its result. unlock wakes its Submit.
-func (p *pending) finish(s *submission) {
-	p.open.remove(s)
-	s.next, p.finished = p.finished, s
+// finish ends an attempt that has its result. unlock wakes its Submit.
+func (p *pending) finish(a *Attempt) {
+	p.open.remove(a)
+	a.nextFinished = p.finished
+	p.finished = a
 }
 
-// unlock releases mu, and then wakes the finished submissions. Their callers soon need mu again.
+// unlock releases mu, and then wakes the finished attempts. Their callers soon need mu again.
 func (p *pending) unlock() {
-	s := p.finished
+	a := p.finished
 	p.finished = nil
 	p.mu.Unlock()
-	for s != nil {
-		done := s.done
-		s = s.next // before the wake-up, after which s is reused
+	for a != nil {
+		done := a.done
+		a = a.nextFinished // read the link first, because the woken caller reuses its attempt
 		done.ring()
 	}
 }

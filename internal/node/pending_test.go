@@ -107,23 +107,23 @@ func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 // When the node stops, a write that the loop has taken may be in the log.
 func TestCloseLeavesOutcomeUnknown(t *testing.T) {
 	p := pending{now: func() uint64 { return 0 }}
-	write := &submission{call: new(api.Call), done: make(bell, 1)}
-	read := &submission{call: &api.Call{Read: true, TimeoutMs: 60_000}, done: make(bell, 1)}
+	write := &Attempt{done: make(bell, 1)}
+	read := &Attempt{Read: true, TimeoutMs: 60_000, done: make(bell, 1)}
 	p.add(write, new(host.Events))
 	p.add(read, new(host.Events))
 	p.close()
-	if r := write.call.Result; r.Outcome != api.Unknown {
+	if r := write.Result; r.Outcome != api.Unknown {
 		t.Errorf("the write has the result %+v", r)
 	}
-	if r := read.call.ReadResult; r.Code != api.CodeDraining {
+	if r := read.ReadResult; r.Code != api.CodeDraining {
 		t.Errorf("the read has the result %+v", r)
 	}
 }
 
 // Calls that stay open, as blocked ones do, keep their places while others come and go.
 func TestTicketsAscendAndAreFound(t *testing.T) {
-	var table tickets
-	var open []*submission
+	var table ticketTable
+	var open []*Attempt
 	var ended []replica.Ticket
 	last, random := replica.Ticket(0), rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
@@ -132,7 +132,7 @@ func TestTicketsAscendAndAreFound(t *testing.T) {
 			ended, open = append(ended, open[i].ticket), slices.Delete(open, i, i+1)
 			continue
 		}
-		s := new(submission)
+		s := new(Attempt)
 		if table.add(s); s.ticket <= last {
 			t.Fatalf("ticket %d follows %d", s.ticket, last)
 		}
@@ -149,6 +149,6 @@ func TestTicketsAscendAndAreFound(t *testing.T) {
 		}
 	}
 	if n := len(slices.Collect(table.all())); n != len(open) {
-		t.Errorf("%d submissions are listed, and %d are open", n, len(open))
+		t.Errorf("%d attempts are listed, and %d are open", n, len(open))
 	}
 }

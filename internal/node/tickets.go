@@ -6,57 +6,63 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
-// tickets assigns ascending tickets to submissions, and finds a submission by its ticket. The low
-// bits of a ticket are its place in a table, and tickets whose place is taken are skipped. So the
-// calls of one round lie side by side, and need no hashing. The zero value is empty.
-type tickets struct {
-	places []*submission // the length is a power of two, and at most half are taken
-	count  int
-	last   replica.Ticket
+// ticketTable assigns ascending tickets to attempts, and finds an attempt by its ticket. The low
+// bits of a ticket are its slot in the table, and a ticket whose slot is occupied is skipped. So
+// the attempts of one batch lie side by side, and need no hashing. The zero value is empty.
+type ticketTable struct {
+	slots      []*Attempt // the length is a power of two, and at most half are occupied
+	count      int
+	lastTicket replica.Ticket
 }
 
-const minPlaces = 64
+const minSlots = 64
 
-func (t *tickets) place(of replica.Ticket) **submission {
-	return &t.places[int(of)&(len(t.places)-1)]
-}
+func (t *ticketTable) slotOf(ticket replica.Ticket) int { return int(ticket) & (len(t.slots) - 1) }
 
-// add sets the ticket of s.
-func (t *tickets) add(s *submission) {
-	if t.count++; 2*t.count > len(t.places) {
-		old := *t
-		t.places = make([]*submission, max(minPlaces, 2*len(t.places)))
-		for moved := range old.all() {
-			*t.place(moved.ticket) = moved
-		}
+// add stores an attempt, and sets its ticket.
+func (t *ticketTable) add(a *Attempt) {
+	t.count++
+	if 2*t.count > len(t.slots) {
+		t.grow()
 	}
-	for t.last++; *t.place(t.last) != nil; {
-		t.last++
+	t.lastTicket++
+	for t.slots[t.slotOf(t.lastTicket)] != nil {
+		t.lastTicket++
 	}
-	s.ticket, *t.place(t.last) = t.last, s
+	a.ticket = t.lastTicket
+	t.slots[t.slotOf(a.ticket)] = a
 }
 
-// find returns the submission with a ticket, or nil.
-func (t *tickets) find(of replica.Ticket) *submission {
+// grow doubles the number of slots.
+func (t *ticketTable) grow() {
+	old := *t
+	t.slots = make([]*Attempt, max(minSlots, 2*len(t.slots)))
+	for a := range old.all() {
+		t.slots[t.slotOf(a.ticket)] = a
+	}
+}
+
+// find returns the attempt with a ticket, or nil.
+func (t *ticketTable) find(ticket replica.Ticket) *Attempt {
 	if t.count == 0 {
 		return nil
 	}
-	if s := *t.place(of); s != nil && s.ticket == of {
-		return s
+	if a := t.slots[t.slotOf(ticket)]; a != nil && a.ticket == ticket {
+		return a
 	}
 	return nil
 }
 
-func (t *tickets) remove(s *submission) {
-	*t.place(s.ticket) = nil
+func (t *ticketTable) remove(a *Attempt) {
+	t.slots[t.slotOf(a.ticket)] = nil
 	t.count--
 }
 
-// all yields the submissions. The caller may remove them meanwhile.
-func (t *tickets) all() iter.Seq[*submission] {
-	return func(yield func(*submission) bool) {
-		for _, s := range t.places {
-			if s != nil && !yield(s) {
+// all yields the attempts. The caller may remove them meanwhile.
+func (t *ticketTable) all() iter.Seq[*Attempt] {
+	return func(yield func(*Attempt) bool) {
+		for _, a := range t.slots {
+			if a != nil && !yield(a) {
 				return
 			}
 		}

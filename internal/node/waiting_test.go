@@ -304,10 +304,8 @@ func TestWhatStandsBehindATryIsNotMissed(t *testing.T) {
 
 // doWhenReady submits one write that may block.
 func (n *Node) doWhenReady(ctx context.Context, r api.Request, w api.Wait) (api.Result, string) {
-	call := api.Call{Request: r, Wait: &w}
+	a := Attempt{Request: r, Wait: &w}
 	w.TimeoutMs = max(1, w.TimeoutMs)
-	if n.Submit(ctx, &call); call.ID == (api.RequestID{}) {
-		return call.Result, ""
-	}
-	return call.Result, call.ID.String()
+	n.Submit(ctx, &a)
+	return a.Result, a.ID.String()
 }

@@ -14,7 +14,7 @@ const (
 // MaxRequestBytes is the most that a request may have.
 const MaxRequestBytes = 24 << 20
 
-// PutBackSlack is enough for the name and the details of one item; see Call.PutsBack.
+// PutBackSlack is enough for the name and the details of one item; see node.Attempt.PutsBack.
 const PutBackSlack = 4 << 10
 
 // spaceSlack is what the log adds to a request, at most.

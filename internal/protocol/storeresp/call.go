@@ -20,12 +20,12 @@ func (c *conn) do(call *gateway.Call, p policy) *gateway.Error {
 		return errHangUp
 	}
 	// A client that times out resends its command, which is harmless only for a read.
-	call.WaitsItsTurn = call.Operation.Read
+	c.callOptions.QueuesForMemory = call.Operation.Read
 	if p.follows {
-		call.LateResult = s.returns.follow(call.Encoded)
+		c.callOptions.LateResult = s.returns.follow(call.Encoded)
 	}
 	if withdraws {
-		call.WithdrawAfter = stalledClient
+		c.callOptions.WithdrawAfter = stalledClient
 	}
 	var e *gateway.Error
 	woken := false
@@ -89,10 +89,10 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	if c.subscribed.feed != nil {
 		stopDelivery = c.deliverWhileBlocked(leave)
 	}
-	call.OutlastsOutage = c.server.Wait
+	c.callOptions.OutageTolerance = c.server.Wait
 	var holder *handover // it has kept the woken write from the log
-	call.OnSleep = func() { c.inFlight.Store(false) }
-	call.OnWake = func() (refusal api.Code) {
+	c.callOptions.OnSleep = func() { c.inFlight.Store(false) }
+	c.callOptions.OnWake = func() (refusal api.Code) {
 		woken = true
 		if c.server.stopping.Load() || c.socket.killed.Load() {
 			return api.CodeDraining

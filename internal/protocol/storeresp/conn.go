@@ -72,12 +72,13 @@ type conn struct {
 
 	hasDatabases bool // requireDatabases has succeeded
 
-	pipeline batch // the commands that have arrived, and have no reply yet
-	multi    transaction
-	command  *commandStats // the current one
-	plan     plan          // of the current command
-	call     *gateway.Call // reused
-	format   formatter     // reused
+	pipeline    batch // the commands that have arrived, and have no reply yet
+	multi       transaction
+	command     *commandStats           // the current one
+	plan        plan                    // of the current command
+	call        *gateway.Call           // the current call; its memory is reused
+	callOptions gateway.ProtocolOptions // the options of the current call
+	format      formatter               // reused
 	refusals
 	departure departure
 	inOnce    bool // the current command is ONCE

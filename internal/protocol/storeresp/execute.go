@@ -175,7 +175,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	call := c.newCall(r, p.timeout)
 	defer c.finish(call, r)
 	if call.IsScripted() {
-		call.Abandoned = c.hasAbandoned
+		c.callOptions.ClientGaveUp = c.hasAbandoned
 	}
 	slowID := c.server.slow.nextID.Load()
 	e := c.do(call, p)
@@ -183,7 +183,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	case e == nil:
 	case e.Outcome != gateway.Unknown:
 		return 0, e
-	case p.follows || call.Parts != nil && !r.atomic:
+	case p.follows || c.callOptions.Parts != nil && !r.atomic:
 		return 0, unknownInPipeline(e.Detail)
 	default:
 		e.Detail = "request " + call.ID() + " " + e.Detail
@@ -204,7 +204,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 	switch {
 	case call.Result.Queried && !call.Operation.Read: // its wait has ended
 		f.replies = [][]byte{timedOut}
-	case call.Parts == nil:
+	case c.callOptions.Parts == nil:
 		if r.atomic && !call.Operation.Read && f.refused(r, storeapi.MustDecode(call.Result.Reply)) {
 			r.undone = true
 			return r.to - r.from, nil
@@ -244,7 +244,8 @@ func (c *conn) newCall(r *request, timeout time.Duration) *gateway.Call {
 		call.SetIdempotencyKey(r.key) // it fails only in a session
 	}
 	call.Options.Timed, call.Wait = true, r.wait
-	call.ShareClaim(&c.claim)
+	c.callOptions.SharedClaim = &c.claim
+	call.SetProtocolOptions(&c.callOptions)
 	if first, end := r.stepRange(); end == first+1 && len(r.watched) == 0 {
 		call.Operation, call.Encoded = &r.steps[first].operation.Description, bytes.Clone(r.step(first))
 		return call
@@ -256,7 +257,7 @@ func (c *conn) newCall(r *request, timeout time.Duration) *gateway.Call {
 		o = readExecOperation
 		call.SetAnyTimeout(timeout + min(time.Duration(len(steps))*readStepTimeout, gateway.MaxTimeout))
 	}
-	call.Operation, call.Parts = &o.Description, parts
+	call.Operation, c.callOptions.Parts = &o.Description, parts
 	if writes && r.atomic && returnsValues {
 		call.Operation = &largeExec
 	}
@@ -266,10 +267,10 @@ func (c *conn) newCall(r *request, timeout time.Duration) *gateway.Call {
 
 // finish releases a call, after its replies have been written.
 func (c *conn) finish(call *gateway.Call, r *request) {
-	if call.Parts != nil {
+	if c.callOptions.Parts != nil {
 		first, _ := r.stepRange()
 		if done := c.format.step - first; call.Err == nil && !r.atomic && done > 0 {
-			call.Parts = call.Parts[:done] // the others are sent again
+			c.callOptions.Parts = c.callOptions.Parts[:done] // the others are sent again
 		}
 	}
 	if c.format.tracksPops && len(call.Result.Reply) > resp.FreeBytes {
@@ -277,10 +278,13 @@ func (c *conn) finish(call *gateway.Call, r *request) {
 	}
 	c.outbox.release()
 	call.Publish("")
-	if call.Finish(); r.wait == 0 {
-		r.addTime(call.Elapsed())
+	elapsed := call.Finish()
+	if r.wait == 0 {
+		r.addTime(elapsed)
 	}
-	if c.format = (formatter{}); call.Reusable() {
+	c.format = formatter{}
+	c.callOptions = gateway.ProtocolOptions{}
+	if call.Reusable() {
 		*call = gateway.Call{}
 	} else {
 		c.call = nil

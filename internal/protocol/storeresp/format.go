@@ -76,7 +76,7 @@ func (f *formatter) record(r *request, command int) {
 	if c.countError() {
 		if stats.failed.Add(1); f.limit != "" {
 			first, _ := r.stepRange()
-			c.call.MarkAtLimit(start-first, f.end-first)
+			c.callOptions.MarkAtLimit(start-first, f.end-first)
 			c.recordRefusal(f.limit, stats.Name, func() redis.Subject { return r.subjectOf(f.limitStep) })
 		}
 	}
@@ -112,7 +112,7 @@ func (f *formatter) refused(r *request, reply execution.Reply) bool {
 			step += int(min(reply.Refusal.Step, uint64(end-first-1)))
 		}
 		culprit := slices.IndexFunc(r.commands, func(cmd planned) bool { return cmd.stepsEnd > step })
-		c.call.MarkAtLimit(0, end-first)
+		c.callOptions.MarkAtLimit(0, end-first)
 		c.recordRefusal(limit, r.commands[culprit].stats.Name,
 			func() redis.Subject { return r.subjectOf(step) })
 	}

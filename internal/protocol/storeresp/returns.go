@@ -74,7 +74,7 @@ func (r *returns) isFull() bool {
 	return r.bytes.Load()-min(r.refusedBytes.Load(), maxRefusedBytes) >= maxOwedBytes
 }
 
-// follow returns the gateway.Call.LateResult of a command with pops.
+// follow returns the gateway.ProtocolOptions.LateResult of a command with pops.
 func (r *returns) follow(command []byte) func(api.Result) {
 	return func(result api.Result) {
 		if result.Outcome == api.Applied {

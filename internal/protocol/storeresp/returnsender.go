@@ -144,8 +144,9 @@ func (s *Server) writeOnce(ctx context.Context, command []byte) (reply []byte, _
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted})
 	defer call.Finish()
 	call.Operation, call.Encoded = &redis.WriteOf(command).Description, command
-	call.LateResult = func(r api.Result) { late <- r }
-	call.PutsBack = true
+	call.SetProtocolOptions(&gateway.ProtocolOptions{
+		PutsBack: true, LateResult: func(r api.Result) { late <- r },
+	})
 	e := call.Do(ctx)
 	if e == nil || e.Outcome != gateway.Unknown {
 		return call.Result.Reply, e

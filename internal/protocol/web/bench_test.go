@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/node/sockets"
 	"github.com/drystone-store/drystone/internal/proof/rafttest"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
@@ -20,16 +20,17 @@ import (
 // repeater is a node that, once frozen, repeats its last result without an allocation.
 type repeater struct {
 	*webtest.Service
-	last   api.Call
+	last   node.Attempt
 	frozen bool
 }
 
-func (r *repeater) Submit(ctx context.Context, call *api.Call) {
+func (r *repeater) Submit(ctx context.Context, call *node.Attempt) {
 	if !r.frozen {
 		r.Service.Submit(ctx, call)
 		r.last = *call
 	}
-	*call = r.last
+	call.Result, call.ID = r.last.Result, r.last.ID
+	call.ReadResult = r.last.ReadResult
 }
 
 const curlHead = " HTTP/1.1\r\nHost: 127.0.0.1:12380\r\nUser-Agent: curl/8.14.1\r\nAccept: */*\r\n"

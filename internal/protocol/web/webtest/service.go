@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/store"
 )
 
@@ -125,7 +126,7 @@ func (s *Service) execute(r api.Request) api.Result {
 }
 
 // Submit runs a call.
-func (s *Service) Submit(ctx context.Context, c *api.Call) {
+func (s *Service) Submit(ctx context.Context, c *node.Attempt) {
 	if c.Wait == nil {
 		s.With(func(*Service) { s.noteTimeout(time.Duration(c.TimeoutMs) * time.Millisecond) })
 	}
@@ -142,14 +143,14 @@ func (s *Service) Submit(ctx context.Context, c *api.Call) {
 }
 
 // write applies a request, unless a failure is configured.
-func (s *Service) write(r api.Request) (api.Result, api.RequestID) {
+func (s *Service) write(r api.Request) (api.Result, node.WriteID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.Refuse != "" {
-		return api.Result{Outcome: api.NotApplied, Code: s.Refuse}, api.RequestID{}
+		return api.Result{Outcome: api.NotApplied, Code: s.Refuse}, node.WriteID{}
 	}
 	res := s.execute(r)
-	id := api.RequestID{Node: 1, Boot: 1, Serial: res.Serial}
+	id := node.WriteID{Node: 1, Boot: 1, Serial: res.Serial}
 	if s.Lose {
 		s.orphans = append(s.orphans, res.Serial)
 		return api.Result{Outcome: api.Unknown, Code: api.CodeOutcomeUnknown}, id
@@ -164,7 +165,7 @@ func (s *Service) write(r api.Request) (api.Result, api.RequestID) {
 // proceed or times out.
 func (s *Service) writeWhenReady(
 	ctx context.Context, r api.Request, w api.Wait,
-) (api.Result, api.RequestID) {
+) (api.Result, node.WriteID) {
 	slept, code := s.await(ctx, r, w)
 	if code == api.CodeMustWait && !w.Strict && r.Identity != (api.Identity{}) {
 		code = ""
@@ -173,7 +174,7 @@ func (s *Service) writeWhenReady(
 		code = w.Admit(func(q []byte) []byte { return s.read(q, api.ReadOptions{}).Reply })
 	}
 	if code != "" {
-		return api.Result{Outcome: api.NotApplied, Code: code}, api.RequestID{}
+		return api.Result{Outcome: api.NotApplied, Code: code}, node.WriteID{}
 	}
 	r.Try = r.Try || w.Strict
 	res, id := s.write(r)

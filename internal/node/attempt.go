@@ -1,0 +1,118 @@
+package node
+
+import (
+	"sync"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
+)
+
+// Attempt is one trip of a write or a read through the node. The caller fills in the request, and
+// Node.Submit stores the result. After a refusal, the caller may change the attempt and submit it
+// again.
+type Attempt struct {
+	// Submit sets these fields, to match the result to the caller and wake it.
+	ticket       replica.Ticket
+	deadline     uint64   // in ms on the node's clock
+	done         bell     // rings when the attempt has its result
+	nextFinished *Attempt // links the list pending.finished
+
+	TimeoutMs uint64    // counted from Submit; a blocking attempt uses Wait.TimeoutMs instead
+	Wait      *api.Wait // nil if the attempt does not block
+	Read      bool      // the attempt is a read; otherwise it is a write
+
+	// PutsBack marks a write that returns an undelivered item to the store. The item alone may have
+	// api.MaxRequestBytes, so the write may be larger than that by api.PutBackSlack.
+	PutsBack bool
+	// LateResult, if not nil, receives the result of a write that Submit has returned with an unknown
+	// outcome. It runs in the node's event loop when the write is applied, and must not block.
+	LateResult func(api.Result)
+
+	// These fields belong to a write.
+	Request api.Request
+	Result  api.Result
+	ID      WriteID // zero if the write was refused before the node assigned an ID
+
+	// These fields belong to a read.
+	Query      []byte
+	Options    api.ReadOptions
+	ReadResult api.ReadResult
+}
+
+// WriteID is the request ID that a node assigns to a write. Boot counts the starts of the node, and
+// Serial counts the writes since that start.
+type WriteID struct{ Node, Boot, Serial uint64 }
+
+// String returns the ID as clients see it, or "" for the zero ID.
+func (id WriteID) String() string {
+	if id == (WriteID{}) {
+		return ""
+	}
+	return api.RequestID{Node: id.Node, Boot: id.Boot, Serial: id.Serial}.String()
+}
+
+var attemptPool = sync.Pool{New: func() any { return new(Attempt) }}
+
+// NewWrite returns an attempt at a write. The caller should Release it after use.
+func NewWrite(r api.Request, timeoutMs uint64) *Attempt {
+	a := attemptPool.Get().(*Attempt)
+	a.Request = r
+	a.TimeoutMs = timeoutMs
+	return a
+}
+
+// NewRead returns an attempt at a read. The caller should Release it after use.
+func NewRead(query []byte, o api.ReadOptions, timeoutMs uint64) *Attempt {
+	a := attemptPool.Get().(*Attempt)
+	a.Read = true
+	a.Query = query
+	a.Options = o
+	a.TimeoutMs = timeoutMs
+	return a
+}
+
+// Release makes the attempt's memory available for reuse. The bytes of its reply stay valid.
+func (a *Attempt) Release() {
+	if a.ticket != 0 { // Submit has panicked, and the node may still store a result here
+		return
+	}
+	done := a.done
+	*a = Attempt{}
+	a.done = done
+	attemptPool.Put(a)
+}
+
+// Refuse sets the attempt's result to a failure with code. A write gets the outcome NotApplied.
+func (a *Attempt) Refuse(code api.Code) {
+	if a.Read {
+		a.ReadResult = api.ReadResult{Code: code}
+		return
+	}
+	a.Result = api.Result{Outcome: api.NotApplied, Code: code}
+	a.ID = WriteID{}
+}
+
+// Code returns the error code in the attempt's result, or "" if the attempt has not failed.
+func (a *Attempt) Code() api.Code {
+	if a.Read {
+		return a.ReadResult.Code
+	}
+	return a.Result.Code
+}
+
+// isTooLarge reports whether a write exceeds the size of a message between nodes.
+func (a *Attempt) isTooLarge() bool {
+	maxBytes := api.MaxRequestBytes
+	if a.PutsBack {
+		maxBytes += api.PutBackSlack
+	}
+	r := &a.Request
+	return len(r.Command)+len(r.Identity.Scope)+len(r.Identity.Key) > maxBytes
+}
+
+// isUrgent reports whether the attempt must reach the event loop at once. Only non-blocking writes
+// and linearizable reads can wait in the inbox for a larger batch, which may take maxDelayMs.
+func (a *Attempt) isUrgent(maxDelayMs uint64) bool {
+	return a.Wait != nil || a.TimeoutMs <= maxDelayMs ||
+		a.Read && a.Options.Consistency != api.Linearizable
+}
