@@ -87,39 +87,3 @@ func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	}
 	return execution.OK
 }
-
-// removeRanksV5 removes a part of an object at the prices of cluster version 5.
-func removeRanksV5(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
-	pay := func(member, _ string) bool { return x.Spend(len(member)) }
-	switch {
-	case s.len() > MaxMembers/touches(d):
-		return rebuildWithout(x, d, s)
-	case !x.MayTouch(touches(d) * s.len()):
-		return execution.TooManyMembers
-	case !walk(d, s, false, pay):
-		return execution.TooCostly
-	}
-	d.DeleteRange(s.from, s.len())
-	return execution.OK
-}
-
-// rebuildWithout is removeRanksV5 at the cost of the members that stay, so that one command can cut
-// a huge object down to a few.
-func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
-	if !x.MayTouch(touches(d) * (d.Len() - s.len())) {
-		return execution.TooManyMembers
-	}
-	var kept [][2]string
-	keep := func(member, value string) bool {
-		kept = append(kept, [2]string{member, value})
-		return x.MayCopy(len(member) + len(value))
-	}
-	if !walk(d, ranks{0, s.from}, false, keep) || !walk(d, ranks{s.to, d.Len()}, false, keep) {
-		return execution.TooCostly
-	}
-	d.DeleteRange(0, d.Len())
-	for _, pair := range kept {
-		d.Set(pair[0], pair[1])
-	}
-	return execution.OK
-}

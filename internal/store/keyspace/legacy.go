@@ -1,0 +1,37 @@
+package keyspace
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file has the code that only entries of older cluster versions run. Skip it unless you work on
+// upgrades. The golden logs pin its results.
+
+// expireAll is Expire before cluster version 4, which has no bound. Keys come in the order of their
+// ends, and then leases, the one that was given out last first: so its item is put behind no other.
+func (e *Editor) expireAll() {
+	var keys, leases []string
+	for due := range e.due.All() {
+		if at, of, name := splitDue(due); at > e.Now {
+			break
+		} else if of == leaseRow {
+			leases = append(leases, name)
+		} else {
+			keys = append(keys, name)
+		}
+	}
+	for _, name := range keys {
+		e.Op++
+		e.vacate(name)
+	}
+	slices.SortFunc(leases, func(a, b string) int {
+		_, first, _ := splitNumbered(a)
+		_, second, _ := splitNumbered(b)
+		return cmp.Or(cmp.Compare(second, first), cmp.Compare(a, b))
+	})
+	for _, name := range leases {
+		e.Op++
+		e.endLease(name)
+	}
+}

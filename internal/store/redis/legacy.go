@@ -1,0 +1,65 @@
+package redis
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/lua"
+)
+
+// This file has the code that only entries of older cluster versions run. Skip it unless you work on
+// upgrades. The golden logs pin its results.
+
+// removeRanksV5 removes a part of an object at the prices of cluster version 5.
+func removeRanksV5(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
+	pay := func(member, _ string) bool { return x.Spend(len(member)) }
+	switch {
+	case s.len() > MaxMembers/touches(d):
+		return rebuildWithout(x, d, s)
+	case !x.MayTouch(touches(d) * s.len()):
+		return execution.TooManyMembers
+	case !walk(d, s, false, pay):
+		return execution.TooCostly
+	}
+	d.DeleteRange(s.from, s.len())
+	return execution.OK
+}
+
+// rebuildWithout is removeRanksV5 at the cost of the members that stay, so that one command can cut
+// a huge object down to a few.
+func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
+	if !x.MayTouch(touches(d) * (d.Len() - s.len())) {
+		return execution.TooManyMembers
+	}
+	var kept [][2]string
+	keep := func(member, value string) bool {
+		kept = append(kept, [2]string{member, value})
+		return x.MayCopy(len(member) + len(value))
+	}
+	if !walk(d, ranks{0, s.from}, false, keep) || !walk(d, ranks{s.to, d.Len()}, false, keep) {
+		return execution.TooCostly
+	}
+	d.DeleteRange(0, d.Len())
+	for _, pair := range kept {
+		d.Set(pair[0], pair[1])
+	}
+	return execution.OK
+}
+
+// explainLimit returns the error for a run that has ended with err at one of its limits, before
+// cluster version api.RefusalsSince.
+func explainLimit(err error, limits lua.Cost, settings api.Settings) error {
+	const text = "ERR the script exceeded its limit of %d %s, and was undone; do less in each call, " +
+		"or raise the setting max-script-%[2]s"
+	switch {
+	case err == lua.ErrBytes:
+		return fmt.Errorf(text, limits.Bytes, "bytes")
+	case err != lua.ErrSteps:
+		return err
+	case uint64(limits.Steps) < settings.WithScriptLimits().MaxScriptSteps:
+		return errRequestSteps
+	}
+	return fmt.Errorf(text, limits.Steps, "steps")
+}
