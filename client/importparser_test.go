@@ -18,6 +18,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/importer"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 const (
@@ -45,7 +46,7 @@ func identifyAt(t *testing.T, r io.Reader, version uint64) (string, error) {
 	defer in.close()
 	return in.id, in.each(func(p *importPart) error {
 		b := importer.Batch{ID: in.id[:importer.IDBytes], From: 1, Parts: p.append(nil)}
-		if _, code := b.Validate(10, version); code != execution.OK {
+		if _, code := b.Validate(10, rules.Of(version)); code != execution.OK {
 			t.Errorf("the store refuses line %d with code %d", p.line, code)
 		}
 		return nil
@@ -189,7 +190,7 @@ func TestImportOfAHashValueWithinItsMargin(t *testing.T) {
 		}
 		in.each(func(p *importPart) error {
 			b := importer.Batch{ID: in.id[:importer.IDBytes], From: 1, Parts: p.append(nil)}
-			if _, code := b.Validate(32, c.version); (code == execution.OK) != c.accepted {
+			if _, code := b.Validate(32, rules.Of(c.version)); (code == execution.OK) != c.accepted {
 				t.Errorf("%+v: the store returns the code %d", c, code)
 			}
 			return nil

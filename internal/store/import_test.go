@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // importPart returns a part of the object "q" with one element.
@@ -121,7 +122,8 @@ func TestImportOfAGroupNeedsItsVersion(t *testing.T) {
 	b := importItem(0, 0, 0)
 	b.Parts = []byte(groupPart)
 	for _, version := range []uint64{api.GroupsSince - 1, api.GroupsSince} {
-		if _, code := b.Validate(1, version); (code == execution.OK) != (version == api.GroupsSince) {
+		_, code := b.Validate(1, rules.Of(version))
+		if (code == execution.OK) != (version == api.GroupsSince) {
 			t.Errorf("version %d: %v", version, code)
 		}
 	}
@@ -149,7 +151,7 @@ func TestImportOfABacklogIsValidated(t *testing.T) {
 	} {
 		b := importItem(0, 0, 0)
 		b.Parts = backlogPart(c.backlog, c.times)
-		if _, code := b.Validate(1, c.version); (code == execution.OK) != c.valid {
+		if _, code := b.Validate(1, rules.Of(c.version)); (code == execution.OK) != c.valid {
 			t.Errorf("%#v: code %d", c, code)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // appliedFiles matches the code that decides what an entry does, below internal/.
 var appliedFiles = strings.Fields(`store/execution/*.go store/keyspace/*.go store/native/*.go
 	store/importer/*.go store/redis/*.go store/lua/*.go store/lua/library/*.go
-	core/statemachine/meter.go`)
+	store/rules/*.go core/statemachine/meter.go`)
 
 // unpinned matches the constants that name a version or a format, or size only a node's buffers.
 var unpinned = regexp.MustCompile(`Since$|Format$|Kept|Prefetched|Shrunk|Chunked|[uU]ndo|` +

@@ -21,6 +21,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/importer"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // The names of importer's modes, actions and outcomes.
@@ -123,7 +124,7 @@ func readImportBatch(x *web.Exchange, o *execution.Operation) (b importer.Batch,
 	if b.Parts, ok = x.ReadBody(gateway.Binary); !ok {
 		return b, false
 	}
-	if _, code := b.Validate(math.MaxUint64, api.ClusterVersion); code != execution.OK {
+	if _, code := b.Validate(math.MaxUint64, rules.Of(api.ClusterVersion)); code != execution.OK {
 		return b, x.Fail(gateway.Errorf(gateway.CodeBadRequest, "The body is not a binary batch of at "+
 			"most %d elements.", importer.MaxElements).
 			Advise("To import JSON lines, use `drystone import` or the Go client."))

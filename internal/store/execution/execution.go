@@ -49,7 +49,7 @@ func KindOf(o *Operation) Kind { return Kind(o.Kind &^ RedisBit) }
 // Begin prepares for a command or a query.
 func (x *Execution) Begin(ctx *statemachine.Context) {
 	x.Editor.Begin(ctx)
-	x.Budget = Budget{allowance: ctx.Allowance, room: MaxReplyBytes}
+	x.Budget = Budget{allowance: ctx.Allowance, replyBytesLeft: MaxReplyBytes}
 	x.Scripts.Trial = ctx.Trial
 }
 

@@ -128,7 +128,7 @@ const (
 	OutOfRange // there is no item at the index
 	HasLeases  // a stack with reserved items cannot be renamed
 
-	TooManyMembers // see Execution.MayTouch
+	TooManyMembers // see Execution.ChargeWork
 	Refused        // a Redis request has reached a limit, and was undone whole
 	LeaseAcked     // like LeaseLost, and it is known that an ack has ended the lease
 

@@ -1,43 +1,54 @@
 package execution
 
-// Scripts is what the scripts of one request have used.
+// Scripts holds the state and the counters that the scripts of one request share.
 type Scripts struct {
-	// Trial gives the scripts only a few steps, so that they cannot delay other clients for long. One
-	// that reaches any limit sets Stopped, and is not undone by itself: a write is then refused whole,
-	// a pipeline ends before that script, and a read is answered from a view.
-	Trial, Stopped bool
-	Changed        bool // the last script has changed something
+	// Trial marks a first attempt with few steps, which cannot delay other clients for long.
+	Trial bool
+	// Stopped is set when a trial reaches a limit. The caller then undoes the script: it refuses a
+	// write as a whole, ends a pipeline before the script, or repeats a read on a frozen copy.
+	Stopped bool
+	// Changed is set if the last script has changed the store.
+	Changed bool
 
-	Steps       int64 // all, with those of compiling
-	SharedSteps int64 // those that count towards the limit which the scripts of a MULTI share
-	Written     int64 // bytes
+	Steps       int64 // the steps of all scripts, including their compilation
+	SharedSteps int64 // the steps that count towards the limit which the scripts of a MULTI share
+	Written     int64 // the bytes that the scripts have written
 
-	Draws uint64 // the request's random pops so far, also outside scripts
-	Nonce uint64 // differs for each query, so that it draws other numbers; 0 for a write
-
-	maxCopies int // of the current operation
-	maxBytes  int // the limit on the memory of the current script
+	Draws uint64 // the number of random commands so far, also outside scripts; it varies their seeds
+	Nonce uint64 // gives each query its own random seed; 0 for a write
 }
 
-// BeginInScript gives an operation of a script limits of its own, and a Cost of 0. bytes is as for
-// RaiseLimits. The caller must restore Budget and Cost after the script.
-func (x *Execution) BeginInScript(steps, maxCost, bytes, room int) {
+// BeginInScript resets the counters and sets the limits for one operation of a script. memoryBytes
+// is the script's memory limit, or 0 if the rules do not charge operations for memory. The caller
+// must restore Budget and Cost after the script.
+func (x *Execution) BeginInScript(steps, maxCost, memoryBytes, replyBytes int) {
 	x.Values.Reset()
-	x.Cost, x.allowance, x.returned, x.touched, x.extraSteps, x.Stream = 0, 0, 0, 0, 0, nil
-	x.maxCost, x.copies, x.room = maxCost, min(maxCost, 2*MaxReplyBytes), room
-	x.members, x.maxExtraSteps = steps/MemberSteps+2, steps
-	if x.InScript = true; bytes > 0 { // a lack of steps must not look like one of memory
-		x.copies = minMemory
+	x.InScript = true
+	x.Stream = nil
+	x.allowance = 0
+	x.limit = thresholds{
+		baseCost:     maxCost,
+		baseMembers:  steps/MemberSteps + 2,
+		baseSteps:    steps,
+		copiedBytes:  max(minMemory, memoryBytes/2),
+		scriptMemory: memoryBytes,
 	}
-	x.RaiseLimits(0, bytes)
-	x.Scripts.maxCopies = x.copies
-	x.Scripts.maxBytes = bytes
-	x.replyLimit = 0
-	x.largest = 0
+	if memoryBytes == 0 {
+		x.limit.copiedBytes = min(max(maxCost, 0), 2*MaxReplyBytes)
+	}
+
+	x.Cost = 0
+	x.steps = 0
+	x.touchedMembers = 0
+	x.CopiedBytes = 0
+	x.memoryLeft = max(minMemory, memoryBytes)
+	x.returnedBytes = 0
+	x.replyBytesLeft = replyBytes
+	x.largestElement = 0
 }
 
-// UsedInScript returns the steps of MayTouch and MayWork, and the bytes of MayCopy, since
-// BeginInScript.
-func (b *Budget) UsedInScript() (steps, copied int) {
-	return b.touched*MemberSteps + b.extraSteps, b.Scripts.maxCopies - b.copies
+// UsedInScript returns the steps and the copied bytes that were charged since BeginInScript. The
+// steps do not include Editor.Cost.
+func (b *Budget) UsedInScript() (steps, copiedBytes int) {
+	return b.touchedMembers*MemberSteps + b.steps, b.CopiedBytes
 }

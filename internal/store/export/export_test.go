@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 type testStore struct{ keyspace.Editor }
@@ -20,7 +21,7 @@ type testStore struct{ keyspace.Editor }
 func newStore() *testStore {
 	s := &testStore{}
 	s.Replace(keyspace.New(), false)
-	s.Op, s.Version = 1, 5
+	s.Op, s.Rules = 1, rules.Of(5)
 	return s
 }
 

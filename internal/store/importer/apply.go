@@ -5,7 +5,6 @@ import (
 	"cmp"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -26,7 +25,7 @@ func newResult(ctx *statemachine.Context, b *Batch, record *keyspace.ImportRecor
 // check counts the outcomes of the parts that are not applied yet. Only a decision needs its
 // element for that. The Forecast covers the elements that the batch has.
 func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution.Reply {
-	if _, code := b.Validate(ctx.Settings.MaxValueBytes, ctx.Version); code != execution.OK {
+	if _, code := b.Validate(ctx.Settings.MaxValueBytes, x.Rules); code != execution.OK {
 		return execution.Reply{Code: code}
 	}
 	record, _ := x.Import(b.ID)
@@ -85,7 +84,7 @@ func (m Mode) outcome(p *part, o *keyspace.Object) Outcome {
 }
 
 func write(x *execution.Execution, ctx *statemachine.Context, b Batch) execution.Reply {
-	elements, code := b.Validate(ctx.Settings.MaxValueBytes, ctx.Version)
+	elements, code := b.Validate(ctx.Settings.MaxValueBytes, x.Rules)
 	if x.Cost += elements*elementCost + len(b.Parts); code != execution.OK || x.Overdrawn(0) {
 		return execution.Reply{Code: code}
 	}
@@ -102,7 +101,7 @@ func write(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 		r.report = Report{}
 		x.SetImport(b.ID, record)
 	case b.Action == Advance:
-		if b.Mode == Merge && ctx.Version >= api.ImportDiffsSince {
+		if b.Mode == Merge && x.Rules.ImportDiffs {
 			f = b.forecast(x, ctx)
 		}
 		if r.advance(x, ctx, &b); r.Position > before {
@@ -110,7 +109,7 @@ func write(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 			x.SetImport(b.ID, record)
 		}
 	}
-	return r.reply(f, ctx.Version >= api.UndoSince)
+	return r.reply(f, x.Rules.ImportBacklogs)
 }
 
 // advance applies the parts from the position on.
@@ -142,7 +141,7 @@ func (t *Result) advance(x *execution.Execution, ctx *statemachine.Context, b *B
 		replace := outcome == Replaced && !p.continues
 		var backlogs []groupBacklog
 		// In any mode, workers may have created a group since the stream's first batch.
-		if ctx.Version >= api.UndoSince && outcome < Skipped {
+		if x.Rules.ImportBacklogs && outcome < Skipped {
 			t.report.checkPause(&p, &o, outcome)
 			if o.Type == keyspace.Stream && !replace {
 				backlogs = t.report.checkGroups(x, &p)

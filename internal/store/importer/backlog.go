@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // XREADGROUP never delivers an entry that is added at or below a group's position, and moving the
@@ -157,6 +157,6 @@ func storeBacklogs(x *execution.Execution, stream string, backlogs []groupBacklo
 }
 
 // isUnclaimed reports whether a pending entry is as storeBacklogs has left it.
-func isUnclaimed(p keyspace.Pending, version uint64) bool {
-	return version >= api.UndoSince && p.Consumer == importConsumer && p.Deliveries == 0
+func isUnclaimed(p keyspace.Pending, r *rules.Rules) bool {
+	return r.ImportBacklogs && p.Consumer == importConsumer && p.Deliveries == 0
 }

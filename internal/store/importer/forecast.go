@@ -50,7 +50,7 @@ func (p *part) differs(x *execution.Execution) bool {
 	case p.isString():
 		return !bytes.Equal(o.Value, p.value())
 	case p.mark == groupMark:
-		return p.groupDiffers(x.Dict(p.of, o.Name), x.Version)
+		return p.groupDiffers(x.Dict(p.of, o.Name), x.Rules)
 	case p.of.IsDict():
 		d := x.Dict(p.of, o.Name)
 		for member, value := range p.elements {

@@ -4,11 +4,11 @@ import (
 	"math"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // MaxElements bounds the elements of a batch. A part without any counts as one. Changing it needs
@@ -108,7 +108,7 @@ func readItem(member []byte) (i item, valid bool) {
 
 // Validate returns the number of elements, and BadRequest or TooLarge unless the batch is valid
 // at a cluster version.
-func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code execution.Code) {
+func (b *Batch) Validate(maxValueBytes uint64, r *rules.Rules) (elements int, code execution.Code) {
 	if len(b.ID) != IDBytes || b.Mode > Merge || b.Action > Restart || b.From > maxNumber {
 		return 0, execution.BadRequest
 	}
@@ -118,26 +118,26 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 		continuesNothing := p.continues && b.From == 0 && elements == 0
 		elements += int(max(p.count, 1))
 		if d.Err() != nil || elements > MaxElements || continuesNothing ||
-			p.mark == pausedMark && version < api.QueuesSince ||
-			len(p.head) > streamIDBytes && version < api.GroupsSince {
+			p.mark == pausedMark && !r.JobDetails ||
+			len(p.head) > streamIDBytes && !r.ImportGroups {
 			return 0, execution.BadRequest
 		}
 		if p.mark == backlogMark {
 			bits, valid := p.measureBacklogs()
 			backlogBits += bits
-			if !valid || backlogBits > maxBacklogBits || version < api.UndoSince {
+			if !valid || backlogBits > maxBacklogBits || !r.ImportBacklogs {
 				return 0, execution.BadRequest
 			}
 		}
 		e := codec.NewDecoder(p.encoded)
 		for range p.count {
 			member, value := e.Bytes(), e.Bytes()
-			longest, valid := p.measure(member, value, version)
+			longest, valid := p.measure(member, value, r)
 			if !valid {
 				return 0, execution.BadRequest
 			}
 			if uint64(longest) > maxValueBytes ||
-				p.of == keyspace.Hash && uint64(len(value)) > api.MaxHashValueBytes(maxValueBytes, version) {
+				p.of == keyspace.Hash && uint64(len(value)) > r.MaxHashValueBytes(maxValueBytes) {
 				return 0, execution.TooLarge
 			}
 		}
@@ -150,12 +150,12 @@ func (b *Batch) Validate(maxValueBytes, version uint64) (elements int, code exec
 
 // measure returns the length of the longest string in an element, and whether its type can hold it.
 // It leaves out the value of a hash, which has a limit of its own.
-func (p *part) measure(member, value []byte, version uint64) (longest int, valid bool) {
+func (p *part) measure(member, value []byte, r *rules.Rules) (longest int, valid bool) {
 	switch p.of {
 	case keyspace.Stack:
 		i, valid := readItem(member)
 		return len(value), valid && (i.delayMs == 0 || p.database == 0) &&
-			(i.at == 0 || version >= api.ImportTimesSince) && (!i.failed || version >= api.QueuesSince)
+			(i.at == 0 || r.ImportDueTimes) && (!i.failed || r.JobDetails)
 	case keyspace.Hash:
 		return len(member), true
 	case keyspace.Set:

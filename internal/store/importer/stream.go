@@ -5,6 +5,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // streamHead is what a part has of its stream besides the elements. An empty ID is 0-0. All but
@@ -61,7 +62,7 @@ func (p *part) storeStream(x *execution.Execution, name string) {
 	h, _ := p.streamHead()
 	d.Head, d.MaxDeleted = max(d.Head, h.lastID), max(d.MaxDeleted, h.maxDeleted)
 	if d.Added = max(d.Added, h.added); p.mark == groupMark {
-		p.storeGroup(&d, &h, int64(x.Now), x.Version)
+		p.storeGroup(&d, &h, int64(x.Now), x.Rules)
 		return
 	}
 	for member, value := range p.elements {
@@ -78,7 +79,7 @@ func (p *part) storeStream(x *execution.Execution, name string) {
 	}
 }
 
-func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64, version uint64) {
+func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64, r *rules.Rules) {
 	g, found := d.Group(h.group)
 	if !found {
 		g.LastID, g.Read = h.delivered, int64(h.readPlusOne)-1
@@ -87,7 +88,7 @@ func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64, version ui
 		v, _ := readDelivery(value)
 		kept, _ := g.Pending(string(id))
 		switch at := now - int64(v.idleMs); {
-		case isUnclaimed(kept, version): // it returns to its consumer, and can still be claimed at once
+		case isUnclaimed(kept, r): // it returns to its consumer, and can still be claimed at once
 			if _, found := g.Consumer(v.consumer); !found {
 				g.SetConsumer(v.consumer, at)
 			}
@@ -118,13 +119,13 @@ func groupHas(g *keyspace.Group, id, value []byte) (found bool) {
 
 // groupDiffers reports whether a stream has the part's group at another position, or one of its
 // pending entries with another consumer.
-func (p *part) groupDiffers(d keyspace.Dict, version uint64) bool {
+func (p *part) groupDiffers(d keyspace.Dict, r *rules.Rules) bool {
 	h, _ := p.streamHead()
 	g, found := d.Group(h.group)
 	for id, value := range p.elements {
 		v, _ := readDelivery(value)
 		kept, found := g.Pending(string(id))
-		if found && kept.Consumer != v.consumer && !isUnclaimed(kept, version) {
+		if found && kept.Consumer != v.consumer && !isUnclaimed(kept, r) {
 			return true
 		}
 	}

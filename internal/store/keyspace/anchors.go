@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -64,7 +63,7 @@ func (a *anchors) find(cursor uint64) string {
 func (e *Editor) NameOfCursor(cursor uint64, prefix string, spend func(cost int) bool) (
 	name string, ok bool,
 ) {
-	indexed, searched := e.Version >= api.IncrementalSince, 0
+	indexed, searched := e.Rules.ScanAnchors, 0
 	if indexed && isAnchor(cursor) {
 		for _, c := range e.all() {
 			name = max(name, c.shared().anchors.find(cursor))
@@ -91,5 +90,5 @@ func (e *Editor) NameOfCursor(cursor uint64, prefix string, spend func(cost int)
 // MayBeginPage reports whether every node can find a name by its cursor.
 func (e *Editor) MayBeginPage(name string) bool {
 	all, _ := e.Count()
-	return e.Version < api.IncrementalSince || isAnchor(CursorOf(name)) || all <= maxSmallScan
+	return !e.Rules.ScanAnchors || isAnchor(CursorOf(name)) || all <= maxSmallScan
 }

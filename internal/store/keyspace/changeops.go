@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -22,14 +21,14 @@ func bucketOf(name string) uint64 {
 
 // track sets an object's op of its last change to that of the command.
 func (e *Editor) track(changedAt *uint64) {
-	if e.Version >= api.BoundedSince {
+	if e.Rules.TracksChanges {
 		*changedAt, e.tracked = e.Op, true
 	}
 }
 
 // bury records that the command has deleted a name, or has made it permanent.
 func (e *Editor) bury(name string) {
-	if e.Version >= api.BoundedSince {
+	if e.Rules.TracksChanges {
 		e.setDeletion(bucketOf(name), e.Op)
 	}
 }

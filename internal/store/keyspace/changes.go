@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // Change is a put, a deletion or an expiry of a key in database 0. Its key and a short value share
@@ -112,6 +113,7 @@ func (e *Editor) Publish() {
 // Replace makes the editor work on other data. If it is restored, the observer learns that.
 func (e *Editor) Replace(d *Databases, restored bool) {
 	*e = Editor{Databases: d, Keyspace: d.byNumber[0], observer: e.observer, lateness: e.lateness}
+	e.Rules = rules.Of(0) // until Begin selects the rules of an entry
 	e.gap = restored
 	e.Publish()
 }

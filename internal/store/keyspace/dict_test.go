@@ -11,12 +11,13 @@ import (
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 func newTestEditor() *Editor {
 	e := &Editor{}
 	e.Replace(New(), false)
-	e.Op, e.Version = 1, api.IncrementalSince
+	e.Op, e.Rules = 1, rules.Of(api.IncrementalSince)
 	return e
 }
 
@@ -124,7 +125,7 @@ func TestDictRenameAndExpiryIgnoreTheSize(t *testing.T) {
 	if o := e.Find("e"); o.Size != 10_000 || o.Expires != 5 || e.Cost > 500 {
 		t.Errorf("%+v at a cost of %d", o, e.Cost)
 	}
-	e.Expire(&statemachine.Context{LogTime: 5, Version: e.Version})
+	e.Expire(&statemachine.Context{LogTime: 5, Version: api.IncrementalSince})
 	if e.Bytes() != 0 || e.Cost > 100 || btree.Len(&e.dicts[Set-Hash].trees.Map) > 0 {
 		t.Errorf("%d bytes are left, at a cost of %d", e.Bytes(), e.Cost)
 	}

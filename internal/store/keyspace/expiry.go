@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"iter"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -97,7 +96,8 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 // Expire deletes objects whose time is over, and ends such leases, in the order of their deadlines.
 // Each takes an op. Delayed items come last. What passes the bounds is left to later entries.
 func (e *Editor) Expire(ctx *statemachine.Context) {
-	if e.Begin(ctx); ctx.Version < api.BoundedSince {
+	e.Begin(ctx)
+	if !e.Rules.BoundedExpiry {
 		e.expireAll()
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
-	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Snapshots and watchers share a long value, so a change within it needs a copy. From cluster
@@ -33,7 +32,7 @@ type Patch struct {
 
 // CanPatch reports whether Patch accepts an object.
 func (e *Editor) CanPatch(o *Object) bool {
-	return e.Version >= api.DraftsSince && o.Type == Key && o.CopyBytes < len(o.Value)
+	return e.Rules.Drafts && o.Type == Key && o.CopyBytes < len(o.Value)
 }
 
 // PatchCopyBytes returns how many bytes Patch copies or adds for a value of a new length, besides

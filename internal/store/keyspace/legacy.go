@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// This file has the code that only entries of older cluster versions run. Skip it unless you work on
-// upgrades. The golden logs pin its results.
+// This file has the code that only entries of older cluster versions run. Skip it unless you work
+// on upgrades. The golden logs pin its results.
 
-// expireAll is Expire before cluster version 4, which has no bound. Keys come in the order of their
-// ends, and then leases, the one that was given out last first: so its item is put behind no other.
+// expireAll is Expire before cluster version 4, where an entry expires everything that is due. Keys
+// expire in the order of their deadlines. Leases then end from the newest to the oldest, so that no
+// returning item has to pass another.
 func (e *Editor) expireAll() {
 	var keys, leases []string
 	for due := range e.due.All() {

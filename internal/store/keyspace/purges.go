@@ -1,9 +1,6 @@
 package keyspace
 
-import (
-	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
-)
+import "github.com/drystone-store/drystone/internal/core/statemachine"
 
 // A popped item that reached no client is put back, unless its name was purged meanwhile: deleted,
 // flushed, replaced or expired. The buckets of WATCH cannot tell that, because a pop of the last
@@ -25,7 +22,7 @@ func purgeRow(name string) (row, hash uint64) {
 // NotePurge records that the command purges a name. Its type is 0 if it is absent, as it is after
 // the pop of its last item.
 func (e *Editor) NotePurge(name string, of Type) {
-	if e.Version >= api.ReturnsSince && (of == 0 || of == Stack || of == Set || of == SortedSet) {
+	if e.Rules.ReturnsPops && (of == 0 || of == Stack || of == Set || of == SortedSet) {
 		row, hash := purgeRow(name)
 		e.setDeletion(row, hash)
 		e.setDeletion(row+1, e.Op)
@@ -33,7 +30,7 @@ func (e *Editor) NotePurge(name string, of Type) {
 }
 
 func (e *Editor) noteFlush() {
-	if e.Version >= api.ReturnsSince && !e.pristine() {
+	if e.Rules.ReturnsPops && !e.pristine() {
 		e.setDeletion(lastFlushRow, e.Op)
 	}
 }

@@ -49,11 +49,11 @@ type Effect struct {
 
 // AtQuota reports whether a command that begins now must pass Admits. Call it before each command.
 func (e *Editor) AtQuota(settings *api.Settings) bool {
-	atQuota := e.Version >= api.JudgedSince && settings.AtQuota(e.Bytes())
+	atQuota := e.Rules.QuotaByEffect && settings.AtQuota(e.Bytes())
 	if !atQuota {
 		e.byNumber[0].lowWater, e.byNumber[0].small = 0, smallReserve{}
 	}
-	e.Effect.added.recorded = atQuota && e.Version >= api.SmallReserveSince
+	e.Effect.added.recorded = atQuota && e.Rules.SmallReserve
 	return atQuota
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -97,7 +96,7 @@ func (d *Databases) DroppedLoadedScripts() bool { return d.scripts.overflowed }
 // StoreScript stores the text of a SCRIPT LOAD or an EVAL, and drops the least recently used of
 // the same kind beyond their bound.
 func (e *Editor) StoreScript(script *Script, loaded bool) {
-	s, hasKinds := &e.scripts, e.Version >= api.ScriptUsesSince
+	s, hasKinds := &e.scripts, e.Rules.ScriptLRU
 	s.save(e.undo)
 	if old, found := btree.Get(&s.byDigest, script.Digest); found {
 		s.remove(old)
@@ -118,7 +117,7 @@ func (e *Editor) StoreScript(script *Script, loaded bool) {
 // UseScript makes a script the most recently used, if it is stored. It does nothing in a query.
 func (e *Editor) UseScript(digest string) {
 	s, u := &e.scripts, e.undo
-	if e.Version < api.ScriptUsesSince || !e.Logged {
+	if !e.Rules.ScriptLRU || !e.Logged {
 		return
 	}
 	script, found := btree.Get(&s.byDigest, digest)

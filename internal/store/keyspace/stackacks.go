@@ -1,9 +1,6 @@
 package keyspace
 
-import (
-	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
-)
+import "github.com/drystone-store/drystone/internal/core/statemachine"
 
 // A worker must stop a job whose lease has expired, but not a job that has acknowledged itself. So
 // the last rows of the table of deletions are a ring with a bit for each lease ID, which begins at
@@ -28,7 +25,8 @@ func (k *Keyspace) ackRow(stack string, id uint64) (row, value, bit uint64) {
 
 // Ack deletes a lease that exists, with its item.
 func (e *Editor) Ack(stack string, id uint64) {
-	if e.removeLease(numbered(stack, id)); e.Version >= api.AcksSince {
+	e.removeLease(numbered(stack, id))
+	if e.Rules.RecordsAcks {
 		row, value, bit := e.ackRow(stack, id)
 		e.setDeletion(row, value|bit)
 	}

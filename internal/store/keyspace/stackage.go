@@ -6,7 +6,6 @@ import (
 	"sort"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -173,7 +172,7 @@ func (c *stacks) resizeRuns(l *List, edit func(count func(position, items int64)
 
 // arrival returns the time since which an item waits that enters a list now.
 func (e *Editor) arrival() uint64 {
-	if e.Version < api.QueuesSince {
+	if !e.Rules.JobDetails {
 		return 0
 	}
 	return e.Now

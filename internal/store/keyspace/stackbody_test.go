@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // TestListBodyIsInvisible changes two equal stacks at random. One has a body after each step, and
@@ -27,7 +28,7 @@ func TestListBodyIsInvisible(t *testing.T) {
 			var seen [2][]any
 			for i, reshape := range []func(*List){(*List).expand, (*List).shrink} {
 				e := &editors[i]
-				e.Version, e.Op = api.SmallStacksSince, op+1
+				e.Rules, e.Op = rules.Of(api.SmallStacksSince), op+1
 				frozen := e.Freeze()
 				l, _ := e.Stack("a")
 				l = e.Change(l)

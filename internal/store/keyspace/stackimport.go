@@ -1,15 +1,12 @@
 package keyspace
 
-import (
-	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
-)
+import "github.com/drystone-store/drystone/internal/core/statemachine"
 
 // ImportItem puts a copy of an item below all others of a list that Change has returned. A dead
 // letter, or an item that has failed, gets a job ID from NewID.
 func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64, job Job) {
 	isDead := l.isDead() && !l.Transient() && e.Database() == 0
-	if e.Version >= api.QueuesSince && (isDead || job != Job{}) {
+	if e.Rules.JobDetails && (isDead || job != Job{}) {
 		job.ID = e.NewID()
 	}
 	if deliveries == 0 {
@@ -17,7 +14,7 @@ func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64, job Job) {
 		return
 	}
 	item := e.arriving(string(value), history{deliveries: deliveries}, job)
-	item.hasDetails = e.Version >= api.QueuesSince
+	item.hasDetails = e.Rules.JobDetails
 	e.stacks.edit(l)
 	l.insertOutermost(Bottom, item)
 	e.stacks.edited(l)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Item is an item that is not in its list. One with only a Value was never given out.
@@ -76,7 +75,7 @@ func (e *Editor) Unpop(l *List, end End, value string, job Job, deliveries uint6
 		e.put(l, end, item)
 		return
 	}
-	if e.Version >= api.OldestSince {
+	if e.Rules.ExactQueueAge {
 		item.hasDetails = true // a slot has no run, so even an item without a job needs its own time
 	}
 	e.stacks.edit(l)
@@ -187,7 +186,7 @@ func (e *Editor) putBack(l *List, item Item) {
 		}
 		passed = append(passed, e.Take(l, item.end))
 	}
-	if e.Version >= api.BoundedSince && len(passed) == 0 {
+	if e.Rules.StablePlaces && len(passed) == 0 {
 		e.stacks.edit(l)
 		l.insert(item)
 		e.stacks.edited(l)

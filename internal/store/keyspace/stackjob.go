@@ -7,7 +7,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -50,7 +49,7 @@ func (j *Job) recordWith(r *codec.Record, end *End) {
 
 // JobID returns the ID of the job of a lease or a delay, or 0 before api.QueuesSince.
 func (e *Editor) JobID(j Job, leaseOrDelay uint64) uint64 {
-	if e.Version < api.QueuesSince {
+	if !e.Rules.JobDetails {
 		return 0
 	}
 	return cmp.Or(j.ID, leaseOrDelay)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
-	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // Lease is an item that was given out, and returns unless it is acknowledged in time. Its ID is the
@@ -78,7 +77,7 @@ func (k *Keyspace) Reserved(stack string) uint64 {
 // DeliveryRows returns the number of leases and returned items of a stack. Deleting or renaming it
 // visits each. It returns 0 for a cluster version that does not charge for them.
 func (e *Editor) DeliveryRows(stack string) int {
-	if e.Version < api.RefusalsSince {
+	if !e.Rules.StepPrices {
 		return 0
 	}
 	return int(e.Reserved(stack)) + e.ReturnedItems(stack, math.MaxInt)
@@ -106,7 +105,7 @@ func (k *Keyspace) ReturnedItems(stack string, limit int) int {
 func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 	place := int64(l.outermost(end))
 	item := e.Take(l, end)
-	if e.Version >= api.BoundedSince {
+	if e.Rules.StablePlaces {
 		place = item.place // so it returns to the same place each time
 	}
 	lease.Deliveries, lease.Value = item.deliveries+1, []byte(item.Value)
@@ -149,7 +148,7 @@ func (e *Editor) fail(stack string, id uint64, f Failure) (deadBlocked bool) {
 	} else if f.DelayMs == 0 {
 		f.DelayMs = l.Backoff.delayMs(l.Deliveries, id)
 	}
-	if e.Version >= api.QueuesSince && (!f.Uncounted || f.Error != "") {
+	if e.Rules.JobDetails && (!f.Uncounted || f.Error != "") {
 		l.Job.Error = strings.Clone(f.Error)
 	}
 	isDead := e.returnItem(name, l, min(f.DelayMs, MaxDelayMs))

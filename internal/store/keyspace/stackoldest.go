@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-
-	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // The oldest item may lie anywhere in its list. A plain item has the time of its run, and an item
@@ -20,7 +18,7 @@ import (
 // api.OldestSince it considers only the items at the two ends. The list must not be empty.
 func (e *Editor) WaitingSince(l *List) uint64 {
 	var since uint64
-	if e.Version >= api.OldestSince {
+	if e.Rules.ExactQueueAge {
 		since = l.earliestArrival()
 	} else {
 		since = min(l.detailsAt(Top).since, l.detailsAt(Bottom).since)

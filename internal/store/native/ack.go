@@ -2,7 +2,6 @@ package native
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -119,7 +118,7 @@ func nack(x *Execution, _ *statemachine.Context, c Nack) Reply {
 		Error: CutError(c.Error),
 	})
 	k, _ := x.Stack(c.Stack)
-	return Reply{Size: k.Size(), DeadBlocked: blocked && x.Version >= api.DeadRepliesSince}
+	return Reply{Size: k.Size(), DeadBlocked: blocked && x.Rules.DeadLetterReplies}
 }
 
 // Extend gives a lease more time, counted from now.

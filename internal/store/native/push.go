@@ -2,31 +2,31 @@ package native
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // MaxValues bounds the values of one push.
-const MaxValues = 10_000
+const MaxValues = rules.MaxValues
 
-// Push pushes values in order onto an end: the last one becomes the outermost.
+// Push adds values to one end of a stack, in order, so the last value becomes the outermost item.
 type Push struct {
 	Stack     string
 	Values    [][]byte
 	End       keyspace.End
-	MustExist bool // false: creates the stack
+	MustExist bool // fail instead of creating a missing stack
 
-	// Either of these delays the values. Reply.Delayed and FirstID then give their IDs.
-	DelayMs uint64 // of log time
-	At      uint64 // Unix time, ms
+	// Either field delays the values. The reply then has their number and the first value's ID.
+	DelayMs uint64 // a duration, measured in log time
+	At      uint64 // a wall-clock time, in Unix milliseconds
 }
 
 func (Push) command() {}
 
-// Record is its encoding.
+// Record encodes or decodes the command.
 func (c *Push) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Byte((*byte)(&c.End))
@@ -35,7 +35,7 @@ func (c *Push) Record(r *codec.Record) {
 	r.Tail(&c.DelayMs, &c.At)
 }
 
-// Fields are what callers say.
+// Fields describes the parameters of a push, for HTTP and the command line.
 func (c *Push) Fields() []operation.Field {
 	return []operation.Field{
 		NameField(&c.Stack),
@@ -55,41 +55,45 @@ func (c *Push) Fields() []operation.Field {
 	}
 }
 
-// push checks everything before it changes anything: all values or none.
+// push adds all values or none: it validates the whole command before it changes the stack.
 func push(x *Execution, ctx *statemachine.Context, c Push) Reply {
 	if !keyspace.ValidName(c.Stack) || !c.End.Valid() {
 		return Reply{Code: execution.BadRequest}
 	}
-	if len(c.Values) > MaxValues && ctx.Version >= api.BoundedSince {
+	if len(c.Values) > x.Rules.MaxPushValues {
 		return Reply{Code: execution.TooManyValues}
 	}
 	if execution.TooLong(ctx, c.Values...) {
 		return Reply{Code: execution.TooLarge}
 	}
-	k, found := x.Stack(c.Stack)
+
+	stack, found := x.Stack(c.Stack)
 	if !found {
 		if c.MustExist || x.Taken(c.Stack) {
 			return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
 		}
-		k = x.CreateStack(c.Stack)
+		stack = x.CreateStack(c.Stack)
 	}
-	k = x.MarkNative(k)
-	if clock, at := c.schedule(ctx); at > 0 && len(c.Values) > 0 {
-		r := Reply{Created: !found, Size: k.Size(), Delayed: uint64(len(c.Values))}
+	stack = x.MarkNative(stack) // the stack no longer counts as used only through Redis
+
+	clock, due := c.dueTime(ctx)
+	if due > 0 && len(c.Values) > 0 {
+		r := Reply{Created: !found, Size: stack.Size(), Delayed: uint64(len(c.Values))}
 		r.FirstID = ctx.Op + x.ExtraOps + 1
-		x.PushLater(ctx, k, c.End, c.Values, clock, at)
+		x.PushLater(ctx, stack, c.End, c.Values, clock, due)
 		return r
 	}
 	if len(c.Values) > 0 {
-		k = x.Change(k)
-		x.Push(k, c.End, c.Values)
+		stack = x.Change(stack)
+		x.Push(stack, c.End, c.Values)
 	}
-	x.Offer(c.Stack, len(c.Values))
-	return Reply{Created: !found, Size: k.Size()}
+	x.Offer(c.Stack, len(c.Values)) // wake the requests that wait for this stack
+	return Reply{Created: !found, Size: stack.Size()}
 }
 
-// schedule returns the time until which the values are delayed, or 0 if they are not.
-func (c *Push) schedule(ctx *statemachine.Context) (clock keyspace.Clock, at uint64) {
+// dueTime returns the time at which delayed values become available, and the clock that measures
+// it. The time is 0 if the push has no delay.
+func (c *Push) dueTime(ctx *statemachine.Context) (clock keyspace.Clock, due uint64) {
 	switch {
 	case c.DelayMs > 0:
 		return keyspace.LogClock, ctx.LogTime + min(c.DelayMs, keyspace.MaxDelayMs)

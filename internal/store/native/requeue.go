@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -101,12 +100,13 @@ func requeue(x *Execution, _ *statemachine.Context, c Requeue) (r Reply) {
 	}
 	k, dead = x.Change(k), x.Change(dead)
 	for ; r.Moved < min(c.Count, MaxValues) && dead.Size() > 0 &&
-		x.Requeued < execution.MaxReplyBytes; r.Moved++ {
+		x.CopiedBytes < execution.MaxReplyBytes; r.Moved++ {
 		item := x.Take(dead, keyspace.Bottom)
 		x.Put(k, keyspace.Top, item.Value, keyspace.Job{ID: item.ID})
-		x.Requeued, x.Cost = x.Requeued+len(item.Value), x.Cost+keyspace.TouchCost+len(item.Value)
+		x.CopiedBytes += len(item.Value)
+		x.Cost += keyspace.TouchCost + len(item.Value)
 	}
-	if x.Version >= api.DeadRepliesSince && (r.Moved == MaxValues || r.Moved < c.Count) {
+	if x.Rules.DeadLetterReplies && (r.Moved == MaxValues || r.Moved < c.Count) {
 		r.Left = dead.Size()
 	}
 	x.Effect.Took = true

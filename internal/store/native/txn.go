@@ -2,7 +2,6 @@ package native
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -79,13 +78,13 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 	before, sum := x.Checkpoint(), 0
 	t.count = len(c.Steps(t.Held))
 	for i, step := range c.Steps(t.Held) {
-		if ctx.Version >= api.BoundedSince {
+		if x.Rules.BoundedTxnResults {
 			x.ResetRoom()
 		}
 		r := doStep(x, ctx, step)
 		x.Cost += r.Cost()
-		if sum += r.ResultBytes(); sum > execution.MaxReplyBytes &&
-			ctx.Version >= api.BoundedSince || x.Overdrawn(0) {
+		sum += r.ResultBytes()
+		if sum > execution.MaxReplyBytes && x.Rules.BoundedTxnResults || x.Overdrawn(0) {
 			r.Code = execution.ResultsTooLarge
 		}
 		if r.Code != execution.OK {

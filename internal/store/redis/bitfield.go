@@ -146,7 +146,7 @@ func (c *EditBits) length() (length uint64) {
 
 // run calls do for each action, and returns the results.
 func (c *EditBits) run(x *Execution, do func(BitField) string) (r Reply) {
-	if !x.MayTouch(len(c.Actions)) {
+	if !x.ChargeWork(execution.Members, len(c.Actions)) {
 		return Reply{Code: execution.TooManyMembers}
 	}
 	for _, f := range c.Actions {
@@ -196,7 +196,8 @@ func patchBits(x *Execution, o *keyspace.Object, c *EditBits, length int) Reply 
 	if r.Code != execution.OK || !changed {
 		return r
 	}
-	if !x.MayWork(nameSteps) || !x.MayCopy(x.PatchCopyBytes(o, length)) {
+	if !x.ChargeWork(execution.Steps, nameSteps) ||
+		!x.ChargeBytes(execution.Copied, x.PatchCopyBytes(o, length)) {
 		return Reply{Code: execution.TooCostly}
 	}
 	x.Patch(o, length, patches...)
@@ -214,7 +215,7 @@ func editBits(x *Execution, ctx *statemachine.Context, c EditBits) Reply {
 		return Reply{Code: execution.TooLarge}
 	case x.CanPatch(&o):
 		return patchBits(x, &o, &c, int(length))
-	case !x.MayCopy(int(length)):
+	case !x.ChargeBytes(execution.Copied, int(length)):
 		return Reply{Code: execution.TooCostly}
 	}
 	value := make([]byte, length)

@@ -4,6 +4,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // handler is the function of a command, for connections and scripts alike. It gets the arguments
@@ -85,9 +86,20 @@ func (c *call) expect(ok bool, err ReplyError) {
 	c.check(execution.OK)
 }
 
-func (c *call) paySteps(steps int) { c.require(c.unchecked.MayWork(steps), execution.TooCostly) }
-func (c *call) payBytes(read int)  { c.require(c.unchecked.Spend(read), execution.TooCostly) }
-func (c *call) payCopy(bytes int)  { c.require(c.unchecked.MayCopy(bytes), execution.TooCostly) }
+func (c *call) paySteps(steps int) {
+	c.require(c.unchecked.ChargeWork(execution.Steps, steps), execution.TooCostly)
+}
+
+func (c *call) payBytes(read int) {
+	c.require(c.unchecked.ChargeWork(execution.Cost, read), execution.TooCostly)
+}
+
+func (c *call) payCopy(bytes int) {
+	c.require(c.unchecked.ChargeBytes(execution.Copied, bytes), execution.TooCostly)
+}
+
+// rules returns the rules of the entry that the handler runs in.
+func (c *call) rules() *rules.Rules { return c.unchecked.Rules }
 
 // allowed returns a name if it is within the caller's prefix, whatever keys the row declares.
 func (c *call) allowed(name []byte) string {
@@ -135,7 +147,7 @@ func (c *call) replace(of keyspace.Type, name []byte, fill func(add func(m, v st
 
 // store pays for a member of a new object, and adds it.
 func (c *call) store(d *keyspace.Dict, member, value string) {
-	c.require(c.unchecked.MayTouch(touches(d)), execution.TooManyMembers)
+	c.require(c.unchecked.ChargeWork(execution.Members, touches(d)), execution.TooManyMembers)
 	c.require(mayStore(c.unchecked, d, len(member)+len(value)), execution.TooCostly)
 	d.Set(member, value)
 }

@@ -67,7 +67,8 @@ func (c *call) mayDeliver(consumer, entry string, others int, hasCount bool) boo
 	if others > 0 && hasCount && !c.hasSpareRoom(roomOfEntry(x, entry)) {
 		return false
 	}
-	paid := x.MayWork(pendingSteps+len(consumer)/costPerStep) && x.MayAllocate(keyspace.PendingBytes)
+	paid := x.ChargeWork(execution.Steps, pendingSteps+len(consumer)/costPerStep) &&
+		x.ChargeBytes(execution.Stored, keyspace.PendingBytes)
 	if others > 0 && !x.Whole && !x.InScript {
 		return paid && x.Room() > len(entry)+headerBytes
 	}
@@ -92,7 +93,7 @@ func (c *call) maxNewEntries() uint64 {
 // the limit, because it cannot be split, and each of the entries has cost more when it was added.
 func (c *call) payForDropping(entries int) {
 	x := c.unchecked
-	if !x.MayWork(entries * dropSteps) {
+	if !x.ChargeWork(execution.Steps, entries*dropSteps) {
 		c.require(!x.Whole && !x.InScript, execution.TooCostly)
 		x.Scripts.Steps += int64(entries * dropSteps)
 	}
@@ -106,7 +107,7 @@ func (c *call) replyID(member string) { c.replyBulk(StreamIDOf(member).Text()) }
 func (c *call) replyEntry(member, entry string) {
 	x := c.unchecked
 	c.require(!x.InScript || mayDecode(x, entry), execution.ResultsTooLarge)
-	c.require(x.MayReturn(len(member)+len(entry)), execution.ResultsTooLarge)
+	c.require(x.ChargeBytes(execution.Returned, len(member)+len(entry)), execution.ResultsTooLarge)
 	element := append(make([]byte, 0, 1+len(member)+len(entry)), 'e')
 	c.emit(append(append(element, member...), entry...))
 }

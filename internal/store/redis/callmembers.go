@@ -18,10 +18,11 @@ func (c *call) sample(d *keyspace.Dict, count int, distinct bool) iter.Seq2[stri
 	}
 	// A View has no limit of its own, and the data does not bound this count.
 	c.require(count <= max(MaxMembers, x.StepsLeft()/execution.MemberSteps), execution.TooManyMembers)
-	c.require(!distinct || x.HasMemory(count*drawBytes), execution.TooCostly)
+	c.require(!distinct || x.ChargeBytes(execution.Temporary, count*drawBytes), execution.TooCostly)
 	return func(yield func(string, string) bool) {
 		for rank := range drawRanks(c.seed(), d.Len(), count, distinct) {
-			if c.require(x.MayTouch(1), execution.TooManyMembers); !yield(d.At(rank)) {
+			c.require(x.ChargeWork(execution.Members, 1), execution.TooManyMembers)
+			if !yield(d.At(rank)) {
 				return
 			}
 		}
@@ -98,7 +99,9 @@ type scoredMember struct {
 func (r *scoredReply) admit(member string) bool {
 	x := r.call.unchecked
 	r.admitted++
-	return x.HasMemory(r.admitted*sortBytes) && x.MayWork(sortSteps) && x.Spend(len(member))
+	return x.ChargeBytes(execution.Temporary, r.admitted*sortBytes) &&
+		x.ChargeWork(execution.Steps, sortSteps) &&
+		x.ChargeWork(execution.Cost, len(member))
 }
 
 func (r *scoredReply) add(member string, score float64) {

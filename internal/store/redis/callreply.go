@@ -10,7 +10,8 @@ func (c *call) replyInteger(n int) { c.replyInt64(int64(n)) }
 
 // replyInt64 needs no room for a reply that is only this integer.
 func (c *call) replyInt64(n int64) {
-	c.require(len(c.reply.Values) == 0 || c.unchecked.MayReturn(0), execution.ResultsTooLarge)
+	fits := len(c.reply.Values) == 0 || c.unchecked.ChargeBytes(execution.Returned, 0)
+	c.require(fits, execution.ResultsTooLarge)
 	c.emit(strconv.AppendInt([]byte{':'}, n, 10))
 }
 
@@ -34,7 +35,7 @@ func (c *call) replyNestedMap(pairs int)  { replyElement(c, 'M', strconv.Itoa(pa
 func (c *call) replyNestedKey(key string) { replyElement(c, 'm', key) }
 
 func replyElement[T string | []byte](c *call, kind byte, content T) {
-	c.require(c.unchecked.MayReturn(len(content)), execution.ResultsTooLarge)
+	c.require(c.unchecked.ChargeBytes(execution.Returned, len(content)), execution.ResultsTooLarge)
 	c.emit(append(append(make([]byte, 0, 1+len(content)), kind), content...))
 }
 

@@ -42,7 +42,8 @@ type FlushAll struct{ Flush }
 const allDatabasesCost = operation.Databases << 11
 
 func flushAll(x *Execution, _ *statemachine.Context, _ FlushAll) Reply {
-	if !x.Spend(allDatabasesCost) || !x.MayWork(x.AllFlushedNames()*nameSteps) {
+	if !x.ChargeWork(execution.Cost, allDatabasesCost) ||
+		!x.ChargeWork(execution.Steps, x.AllFlushedNames()*nameSteps) {
 		return Reply{Code: execution.TooCostly}
 	}
 	x.FlushAll()

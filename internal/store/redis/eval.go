@@ -88,7 +88,7 @@ func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) R
 	if c.Role > operation.Admin {
 		return Reply{Code: execution.BadRequest}
 	} else if !mayBegin(x, ctx, runSteps) {
-		return stopped(x, ctx, errRequestSteps)
+		return stopScript(x, ctx, errRequestSteps)
 	}
 	script := x.Script(c.Digest)
 	if script == nil {
@@ -117,7 +117,7 @@ func newScript(x *Execution, ctx *statemachine.Context, text []byte) (
 	if keyspace.ScriptSize(text) > keyspace.MaxScriptBytes {
 		return nil, limitReply(x, ctx, errLongScript)
 	} else if !mayBegin(x, ctx, lua.CompileCost(len(text)).Steps) {
-		return nil, stopped(x, ctx, errRequestSteps)
+		return nil, stopScript(x, ctx, errRequestSteps)
 	}
 	script := &keyspace.Script{Digest: DigestOf(text), Text: string(text)}
 	if err := Compile(script); err != nil {
@@ -148,7 +148,7 @@ func (c *LoadScript) Record(r *codec.Record) { r.Bytes(&c.Text) }
 
 func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply) {
 	if !mayBegin(x, ctx, runSteps+int64(len(c.Text)/hashedPerStep)) {
-		return stopped(x, ctx, errRequestSteps)
+		return stopScript(x, ctx, errRequestSteps)
 	}
 	script := x.Script(DigestOf(c.Text))
 	if script == nil {
@@ -173,7 +173,7 @@ type FindScripts struct {
 func (c *FindScripts) Record(r *codec.Record) { r.Values(&c.Digests) }
 
 func findScripts(x *Execution, _ *statemachine.Context, q FindScripts) Reply {
-	if !x.MayWork(len(q.Digests) * lookUpSteps) {
+	if !x.ChargeWork(execution.Steps, len(q.Digests)*lookUpSteps) {
 		return Reply{Code: execution.TooCostly}
 	}
 	r := Reply{Size: uint64(x.ScriptCount())}

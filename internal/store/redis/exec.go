@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -125,10 +124,10 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 		return Reply{Code: execution.BadRequest}
 	}
 	if c.Pipelined {
-		x.SetLimits(costInEntry(ctx, maxPipelineCost), maxPipelineRoom)
+		x.SetLimits(pipelineLimits(x, ctx))
 		x.Effect.Pipeline, x.Scripts.Trial, x.Whole = true, true, true
 	}
-	if c.Pipelined || ctx.Version < api.RefusalsSince {
+	if c.Pipelined || !x.Rules.Refusals {
 		return steps(x, ctx, &c, false)
 	}
 	x.Whole, x.InTransaction = true, true
@@ -209,7 +208,8 @@ func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly boo
 	}
 	price, perStep := priceOf(o)
 	x.Walking = perStep != costPerStep
-	if x.Spend(keyspace.TouchCost) && x.MayWork(price+surchargeOf(o)) {
+	if x.ChargeWork(execution.Cost, keyspace.TouchCost) &&
+		x.ChargeWork(execution.Steps, price+surchargeOf(o)) {
 		lap := StartLap(x, o, step)
 		*r = o.Do(x, ctx, a)
 		x.Stopwatch.Stop(lap, o, step)

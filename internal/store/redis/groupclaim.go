@@ -4,7 +4,6 @@ import (
 	"iter"
 	"math"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -119,10 +118,6 @@ func xclaim(c *call, a [][]byte) {
 	k.end()
 }
 
-// maxDroppedIDs bounds the IDs of deleted entries in a reply to XAUTOCLAIM, so that they fit into
-// execution.Headroom whatever entries precede them.
-const maxDroppedIDs = 10_000
-
 // xautoclaim runs XAUTOCLAIM key group consumer min-idle start [COUNT count] [JUSTID].
 func xautoclaim(c *call, a [][]byte) {
 	const errCount, visitsPerCount, maxVisits = "ERR COUNT must be > 0", 10, 100_000
@@ -143,10 +138,7 @@ func xautoclaim(c *call, a [][]byte) {
 	c.replyID("") // the cursor, which is set below
 	setEntries := c.replyHeader(c.replyArray)
 	var dropped []string
-	maxDropped := maxVisits
-	if c.ctx.Version >= api.DeliverySince {
-		maxDropped = maxDroppedIDs
-	}
+	maxDropped := c.rules().MaxDroppedIDs
 	id, _ := firstPending(k.g.PendingFrom(start.Member()))
 	for left := min(count*visitsPerCount, maxVisits); left > 0 && id != ""; left-- {
 		if int64(k.entries+len(dropped)) == count || len(dropped) == maxDropped {

@@ -4,7 +4,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
@@ -64,7 +63,7 @@ func replyPosition(c *call, g *keyspace.Group, s *streamCounters) {
 	}
 	if c.field("lag"); read == keyspace.UnknownRead {
 		c.replyNull()
-	} else if c.ctx.Version >= api.GroupLagSince {
+	} else if c.rules().ExactGroupLag {
 		c.replyInteger(g.Waiting())
 	} else {
 		c.replyInt64(s.added - read)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -162,7 +161,7 @@ func (d *delivery) readNew(count uint64, noAck bool) {
 		}
 		return true
 	})
-	if d.changed && g.Read != keyspace.UnknownRead && d.c.ctx.Version >= api.GroupLagSince {
+	if d.changed && g.Read != keyspace.UnknownRead && d.c.rules().ExactGroupLag {
 		g.Read = counters.added - int64(g.Waiting()) // with the entries that were trimmed unread
 	}
 }

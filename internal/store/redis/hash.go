@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -29,17 +28,17 @@ func (c *SetMembers) Record(r *codec.Record) {
 func (c *SetMembers) isHashValue(index int) bool { return c.Type == keyspace.Hash && index%2 == 1 }
 
 // tooLong reports whether an element exceeds its limit.
-func (c *SetMembers) tooLong(ctx *statemachine.Context) bool {
+func (c *SetMembers) tooLong(x *Execution, ctx *statemachine.Context) bool {
 	for i, element := range c.Elements {
-		if execution.TooLong(ctx, element) && (!c.isHashValue(i) || tooLongForHash(ctx, element)) {
+		if execution.TooLong(ctx, element) && (!c.isHashValue(i) || tooLongForHash(x, ctx, element)) {
 			return true
 		}
 	}
 	return false
 }
 
-func tooLongForHash(ctx *statemachine.Context, value []byte) bool {
-	return uint64(len(value)) > api.MaxHashValueBytes(ctx.Settings.MaxValueBytes, ctx.Version)
+func tooLongForHash(x *Execution, ctx *statemachine.Context, value []byte) bool {
+	return uint64(len(value)) > x.Rules.MaxHashValueBytes(ctx.Settings.MaxValueBytes)
 }
 
 func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply) {
@@ -53,9 +52,9 @@ func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply)
 	switch {
 	case code != execution.OK:
 		return Reply{Code: code}
-	case c.tooLong(ctx):
+	case c.tooLong(x, ctx):
 		return Reply{Code: execution.TooLarge}
-	case !x.MayTouch(len(c.Elements) / width):
+	case !x.ChargeWork(execution.Members, len(c.Elements)/width):
 		return Reply{Code: execution.TooManyMembers}
 	case !mayAdd(x, &d, len(c.Elements)/width):
 		return Reply{Code: execution.TooCostly}
@@ -94,7 +93,7 @@ func listMembers(x *Execution, _ *statemachine.Context, q ListMembers) (r Reply)
 	d, code := q.dict(x)
 	if code != execution.OK || !q.Members && !q.Values {
 		return Reply{Code: code}
-	} else if !x.MayTouch(d.Len() / listedPerTouch) {
+	} else if !x.ChargeWork(execution.Members, d.Len()/listedPerTouch) {
 		return Reply{Code: execution.TooManyMembers}
 	}
 	for member, value := range d.From(0) {
@@ -131,7 +130,7 @@ func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
 	d, code := dictToChange(x, keyspace.Hash, c.Name)
 	if code != execution.OK {
 		return Reply{Code: code}
-	} else if !x.MayTouch(1) {
+	} else if !x.ChargeWork(execution.Members, 1) {
 		return Reply{Code: execution.TooManyMembers}
 	}
 	value, found := d.Get(c.Field)
@@ -145,14 +144,14 @@ func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
 	} else {
 		sum, code = appendSum(sum, []byte(value), c.By)
 	}
-	switch affordable := x.Spend(cost); {
+	switch affordable := x.ChargeWork(execution.Cost, cost); {
 	case code != execution.OK:
 		return Reply{Code: code}
-	case execution.TooLong(ctx, []byte(c.Field)), tooLongForHash(ctx, sum):
+	case execution.TooLong(ctx, []byte(c.Field)), tooLongForHash(x, ctx, sum):
 		return Reply{Code: execution.TooLarge}
 	case !affordable:
 		return Reply{Code: execution.TooCostly}
-	case !x.MayReturn(len(sum)):
+	case !x.ChargeBytes(execution.Returned, len(sum)):
 		return Reply{Code: execution.ResultsTooLarge}
 	}
 	value = x.Strings.Of(sum)

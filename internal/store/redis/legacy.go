@@ -9,16 +9,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
-// This file has the code that only entries of older cluster versions run. Skip it unless you work on
-// upgrades. The golden logs pin its results.
+// This file has the code that only entries of older cluster versions run. Skip it unless you work
+// on upgrades. The golden logs pin its results.
 
 // removeRanksV5 removes a part of an object at the prices of cluster version 5.
 func removeRanksV5(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
-	pay := func(member, _ string) bool { return x.Spend(len(member)) }
+	pay := func(member, _ string) bool { return x.ChargeWork(execution.Cost, len(member)) }
 	switch {
 	case s.len() > MaxMembers/touches(d):
 		return rebuildWithout(x, d, s)
-	case !x.MayTouch(touches(d) * s.len()):
+	case !x.ChargeWork(execution.Members, touches(d)*s.len()):
 		return execution.TooManyMembers
 	case !walk(d, s, false, pay):
 		return execution.TooCostly
@@ -30,13 +30,13 @@ func removeRanksV5(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 // rebuildWithout is removeRanksV5 at the cost of the members that stay, so that one command can cut
 // a huge object down to a few.
 func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
-	if !x.MayTouch(touches(d) * (d.Len() - s.len())) {
+	if !x.ChargeWork(execution.Members, touches(d)*(d.Len()-s.len())) {
 		return execution.TooManyMembers
 	}
 	var kept [][2]string
 	keep := func(member, value string) bool {
 		kept = append(kept, [2]string{member, value})
-		return x.MayCopy(len(member) + len(value))
+		return x.ChargeBytes(execution.Copied, len(member)+len(value))
 	}
 	if !walk(d, ranks{0, s.from}, false, keep) || !walk(d, ranks{s.to, d.Len()}, false, keep) {
 		return execution.TooCostly
@@ -48,8 +48,8 @@ func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	return execution.OK
 }
 
-// explainLimit returns the error for a run that has ended with err at one of its limits, before
-// cluster version api.RefusalsSince.
+// explainLimit returns the error message for a script that has reached a limit, in cluster version
+// 5.
 func explainLimit(err error, limits lua.Cost, settings api.Settings) error {
 	const text = "ERR the script exceeded its limit of %d %s, and was undone; do less in each call, " +
 		"or raise the setting max-script-%[2]s"
@@ -62,4 +62,31 @@ func explainLimit(err error, limits lua.Cost, settings api.Settings) error {
 		return errRequestSteps
 	}
 	return fmt.Errorf(text, limits.Steps, "steps")
+}
+
+// mayTakeV5 is mayTake up to cluster version 5, where only a script pays extra for moving an item.
+func mayTakeV5(x *Execution, k *keyspace.List, end keyspace.End, count uint64) bool {
+	itemCost := keyspace.TouchCost
+	if x.InScript {
+		itemCost += moveSteps * costPerStep
+	}
+	return chargeItems(x, k, end, count, itemCost)
+}
+
+// emitEntriesV5 is emitEntries up to cluster version 5, where a script does not pay for decoding an
+// entry, and every limit has the same code.
+func emitEntriesV5(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) execution.Code {
+	emit := func(id, entry string) bool {
+		return x.ChargeWork(execution.Cost, len(entry)) && x.EmitJoined(r, id, entry)
+	}
+	if !walk(d, s, reverse, emit) {
+		return execution.ResultsTooLarge
+	}
+	return execution.OK
+}
+
+// unionMembersV5 returns the members that a union of sorted sets pays for in advance, up to cluster
+// version 5.
+func unionMembersV5(sources []weighted) int {
+	return sortedTrees * min(totalLen(sources), MaxMembers+1)
 }

@@ -8,49 +8,67 @@ import (
 )
 
 // Some Redis commands take time in proportion to a list or to the keyspace. These limits on their
-// cost bound what one request does between two entries. Those of writes decide what an entry does,
-// so changing one needs a cluster version.
+// cost bound how long one request delays the next entry. The limits of writes decide an entry's
+// effect, so changing them needs a cluster version.
 const (
-	// MaxWriteCost is what a write may cost whatever the settings, summed over a MULTI.
+	// MaxWriteCost is the cost that a write or a whole MULTI may reach, however low the settings are.
 	MaxWriteCost = 256 << 20
-	// MaxMembers is how many members such a write may touch; see Execution.MayTouch.
+	// MaxMembers is the number of members that a write may touch, however low the settings are.
 	MaxMembers = MaxWriteCost / execution.CostPerMember
-	// maxReadCost is the limit of a read. Beyond it, the read is answered from a View.
+	// maxReadCost is the cost limit of a read. A costlier read is answered from a View.
 	maxReadCost = 32 << 20
 
-	// A pipeline ends before the step that exceeds one of these limits.
+	// A pipeline ends before the command that exceeds this cost or this reply size.
 	maxPipelineCost = 4 << 20
 	maxPipelineRoom = api.SmallReply
 )
 
-// SetLimits sets the limits of a request for an operation.
+// SetLimits sets the limits of a request that executes the operation o.
 func SetLimits(x *Execution, ctx *statemachine.Context, o *execution.Operation) {
-	if o.Read {
+	switch {
+	case o.Read:
 		x.Scripts.Trial = true
-		x.SetLimits(maxReadCost, max(execution.MaxReplyBytes, roomForOneValue(ctx)))
-	} else if x.SetLimits(MaxWriteCost, roomOfWrite(ctx)); ctx.Version >= api.RefusalsSince {
-		settings := ctx.Settings.WithScriptLimits()
-		x.RaiseLimits(int(settings.MaxScriptSteps), int(settings.MaxScriptBytes))
-		allowStretch(x, ctx)
+		x.SetLimits(execution.Limits{Cost: maxReadCost, ReplyBytes: baseReplyLimit(ctx)})
+	case x.Rules.StepPrices:
+		x.SetLimits(configuredLimits(x, ctx, MaxWriteCost))
+	default:
+		x.SetLimits(execution.Limits{Cost: MaxWriteCost, ReplyBytes: baseReplyLimit(ctx)})
 	}
 }
 
-// allowStretch lets a reply that is still empty hold one element of any size.
-func allowStretch(x *Execution, ctx *statemachine.Context) {
-	if ctx.Version >= api.DeliverySince {
-		x.AllowStretch(x.Room())
+// configuredLimits returns limits that allow baseCost, and beyond it the steps and the memory of
+// the cluster's settings.
+func configuredLimits(x *Execution, ctx *statemachine.Context, baseCost int) execution.Limits {
+	settings := ctx.Settings.WithScriptLimits()
+	return execution.Limits{
+		Cost:         baseCost,
+		Steps:        int(settings.MaxScriptSteps),
+		MemoryBytes:  int(settings.MaxScriptBytes),
+		ReplyBytes:   roomOfWrite(x, ctx),
+		StretchReply: x.Rules.StretchedReplies,
 	}
 }
 
-// roomOfWrite returns the bytes that the reply to a write or a script may have.
-func roomOfWrite(ctx *statemachine.Context) int {
-	room := max(execution.MaxReplyBytes, roomForOneValue(ctx))
-	if ctx.Version >= api.RefusalsSince {
-		return max(room, ctx.Settings.MaxReplyBytes())
-	}
-	return room
+// pipelineLimits returns the limits that the commands of a pipeline share.
+func pipelineLimits(x *Execution, ctx *statemachine.Context) execution.Limits {
+	maxCost := costLimitInEntry(x, ctx, maxPipelineCost)
+	return execution.Limits{Cost: maxCost, ReplyBytes: maxPipelineRoom}
 }
 
+// roomOfWrite returns the size limit of the reply to a write or a script.
+func roomOfWrite(x *Execution, ctx *statemachine.Context) int {
+	if !x.Rules.StepPrices {
+		return baseReplyLimit(ctx)
+	}
+	return max(baseReplyLimit(ctx), ctx.Settings.MaxReplyBytes())
+}
+
+// baseReplyLimit returns the size that any reply may have, however low max_script_bytes is.
+func baseReplyLimit(ctx *statemachine.Context) int {
+	return max(execution.MaxReplyBytes, roomForOneValue(ctx))
+}
+
+// roomForOneValue returns the bytes that the largest allowed value takes in a reply.
 func roomForOneValue(ctx *statemachine.Context) int {
 	return int(min(ctx.Settings.MaxValueBytes, api.MaxRequestBytes)) + keyspace.TouchCost
 }

@@ -93,7 +93,7 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 	}
 	wanted, count := min(c.Count, k.Size()), uint64(0)
 	for item := range k.Walk(c.End, 0) {
-		if !x.MayReturn(len(item)) {
+		if !x.ChargeBytes(execution.Returned, len(item)) {
 			break
 		}
 		if count++; count == wanted {
@@ -239,7 +239,7 @@ func move(x *Execution, _ *statemachine.Context, c Move) Reply {
 	case target == execution.WrongType:
 		x.Offer(from.Name(), 1) // this request may have been woken for the item that it leaves
 		return Reply{Code: execution.WrongType}
-	case !x.MayReturn(len(from.At(c.FromEnd))):
+	case !x.ChargeBytes(execution.Returned, len(from.At(c.FromEnd))):
 		return Reply{Code: execution.ResultsTooLarge}
 	case !mayRewriteJob(x, from), !mayBeginRuns(x, to, 1):
 		return Reply{Code: execution.TooCostly}
@@ -344,7 +344,7 @@ func find(x *Execution, _ *statemachine.Context, q Find) (r Reply) {
 // compare reports whether an item equals a value, and whether the command may go on.
 func compare(x *Execution, item string, value []byte) (equal, affordable bool) {
 	if len(item) != len(value) {
-		return false, x.Spend(keyspace.TouchCost)
+		return false, x.ChargeWork(execution.Cost, keyspace.TouchCost)
 	}
-	return item == string(value), x.Spend(keyspace.TouchCost + len(item))
+	return item == string(value), x.ChargeWork(execution.Cost, keyspace.TouchCost+len(item))
 }

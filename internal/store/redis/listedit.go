@@ -2,7 +2,6 @@ package redis
 
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -17,26 +16,33 @@ const (
 	maxUnpaidCost = 4096 // a search pays for many items at once
 )
 
-// mayTake reports whether the command can afford to move or remove so many items at an end.
+// mayTake charges for moving or removing count items at an end of a list, and reports whether the
+// command may go on.
 func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) bool {
-	if !mayTakeReturned(x, k, count) {
-		return false
+	if !x.Rules.StepPrices {
+		return mayTakeV5(x, k, end, count)
 	}
-	cost := keyspace.TouchCost + x.MoveCost
-	if x.Version >= api.RefusalsSince {
-		steps, runs := moveSteps, count
-		if cost = keyspace.TouchCost; x.EditsInBulk(k, count) {
-			steps, runs = bulkMoveSteps, 1
-		}
-		if !x.MayWork(steps*int(count)) || !mayBeginRuns(x, k, runs) {
-			return false
-		}
+	steps, runs := moveSteps, count
+	if x.EditsInBulk(k, count) {
+		steps, runs = bulkMoveSteps, 1
 	}
+	return mayTakeReturned(x, k, count) &&
+		x.ChargeWork(execution.Steps, steps*int(count)) &&
+		mayBeginRuns(x, k, runs) &&
+		chargeItems(x, k, end, count, keyspace.TouchCost)
+}
+
+// chargeItems charges the bytes of count items at an end of a list, plus itemCost for each item. It
+// reports whether the command may go on.
+func chargeItems(
+	x *Execution, k *keyspace.List, end keyspace.End, count uint64, itemCost int,
+) bool {
 	for item := range k.Walk(end, 0) {
 		if count == 0 {
 			break
 		}
-		if count--; !x.Spend(cost + len(item)) {
+		count--
+		if !x.ChargeWork(execution.Cost, itemCost+len(item)) {
 			return false
 		}
 	}
@@ -48,7 +54,8 @@ func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
 	if below := k.Size() - c.Skip - c.Count; below < c.Skip {
 		c.End, c.Skip = keyspace.Bottom, below
 	}
-	if !mayTake(x, k, c.End, c.Skip+c.Count) || !x.MayAllocate(k.DetailBytes(c.Skip+c.Count)) ||
+	if !mayTake(x, k, c.End, c.Skip+c.Count) ||
+		!x.ChargeBytes(execution.Stored, k.DetailBytes(c.Skip+c.Count)) ||
 		!mayBeginRuns(x, k, 1) {
 		return Reply{Code: execution.TooCostly}
 	}
@@ -120,16 +127,18 @@ func (c *Remove) Fields() []operation.Field { return onlyName(&c.Stack) }
 func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, count uint64) (
 	first, last, matches uint64, code execution.Code,
 ) {
-	offset, unpaid, price, maxUnpaid := uint64(0), 0, comparedCost, maxUnpaidCost
-	if x.Version < api.RefusalsSince || k.Slots() > 0 {
+	offset, unpaid := uint64(0), 0
+	price, maxUnpaid := comparedCost, maxUnpaidCost
+	if !x.Rules.StepPrices || k.Slots() > 0 {
 		price, maxUnpaid = keyspace.TouchCost, 0
 	}
 	for item := range k.Walk(end, 0) {
-		if unpaid += price; len(item) == len(value) {
+		unpaid += price
+		if len(item) == len(value) {
 			unpaid += len(item)
 		}
 		if unpaid > maxUnpaid {
-			if !x.Spend(unpaid) || !mayVisit(x, k) {
+			if !x.ChargeWork(execution.Cost, unpaid) || !mayVisit(x, k) {
 				return 0, 0, 0, execution.TooCostly
 			}
 			unpaid = 0
@@ -144,7 +153,7 @@ func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, coun
 		}
 		offset++
 	}
-	if unpaid > 0 && !x.Spend(unpaid) {
+	if unpaid > 0 && !x.ChargeWork(execution.Cost, unpaid) {
 		return 0, 0, 0, execution.TooCostly
 	}
 	return first, last, matches, execution.OK
@@ -199,7 +208,7 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 		return Reply{Code: execution.TooLarge}
 	case count == 0:
 		return Reply{Code: execution.OutOfRange}
-	case x.Version >= api.IncrementalSince && k.Slots() == 0:
+	case x.Rules.SetsItemInPlace && k.Slots() == 0:
 		return setInPlace(x, k, k.Size()-1-offset, string(c.Value))
 	}
 	return edit(x, k, keyspace.Edit{Skip: offset, Count: 1, Value: c.Value, Insert: true})
@@ -207,7 +216,8 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 
 // setInPlace replaces the item above so many others in a list without slots.
 func setInPlace(x *Execution, k *keyspace.List, height uint64, item string) Reply {
-	if !x.Spend(keyspace.TouchCost+len(k.Above(height))+len(item)) || !mayRewriteJob(x, k) {
+	if !x.ChargeWork(execution.Cost, keyspace.TouchCost+len(k.Above(height))+len(item)) ||
+		!mayRewriteJob(x, k) {
 		return Reply{Code: execution.TooCostly}
 	}
 	x.SetItem(x.Change(k), int(height), item)

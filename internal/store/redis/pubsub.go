@@ -58,16 +58,13 @@ func (c *Publish) Record(r *codec.Record) {
 func (c *Publish) Fields() []operation.Field { return onlyName(&c.Channel) }
 
 func publish(x *Execution, ctx *statemachine.Context, c Publish) Reply {
-	overhead := 2 * keyspace.TouchCost
-	if x.Version >= api.RefusalsSince {
-		overhead += messageBytes
-	}
+	overhead := 2*keyspace.TouchCost + x.Rules.MessageBytes
 	switch {
 	case checkPublishable(c.Channel) != nil:
 		return Reply{Code: execution.BadRequest}
 	case execution.TooLong(ctx, c.Payload):
 		return Reply{Code: execution.TooLarge}
-	case !x.MayCopy(len(c.Channel) + len(c.Payload) + overhead):
+	case !x.ChargeBytes(execution.Copied, len(c.Channel)+len(c.Payload)+overhead):
 		return Reply{Code: execution.TooCostly}
 	}
 	x.AddMessage(keyspace.Message{

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -24,7 +23,7 @@ func (s ranks) page(skip, count uint64, reverse bool) ranks {
 // dictToSearch is like dict, and pays for one search.
 func dictToSearch(x *Execution, of keyspace.Type, name string) (keyspace.Dict, execution.Code) {
 	d, code := dict(x, of, name)
-	if code == execution.OK && !x.MayTouch(1) {
+	if code == execution.OK && !x.ChargeWork(execution.Members, 1) {
 		code = execution.TooManyMembers
 	}
 	return d, code
@@ -32,7 +31,7 @@ func dictToSearch(x *Execution, of keyspace.Type, name string) (keyspace.Dict, e
 
 const sortedTrees = 2
 
-// touches returns what a change of one member counts for MayTouch. A sorted set has two trees.
+// touches returns how many execution.Members one change counts. A sorted set has two trees.
 func touches(d *keyspace.Dict) int {
 	if d.Type() == keyspace.SortedSet {
 		return sortedTrees
@@ -59,7 +58,7 @@ func walk(d *keyspace.Dict, s ranks, reverse bool, visit func(member, value stri
 // It rebuilds the object from the members that stay if that is cheaper. A removed member counts as
 // one search, also in a sorted set, because its neighbour has left the path by score in the cache.
 func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
-	pay := func(member, _ string) bool { return x.Spend(len(member)) }
+	pay := func(member, _ string) bool { return x.ChargeWork(execution.Cost, len(member)) }
 	searches := s.len()
 	if !d.Packed() {
 		searches = min(searches, touches(d)*(d.Len()-s.len()))
@@ -68,11 +67,11 @@ func removeRanks(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	case s.len() == 0:
 	case s.len() == d.Len():
 		d.DeleteRange(0, d.Len())
-	case x.Version < api.RefusalsSince:
+	case !x.Rules.StepPrices:
 		return removeRanksV5(x, d, s)
-	case !x.MayTouch(searches):
+	case !x.ChargeWork(execution.Members, searches):
 		return execution.TooManyMembers
-	case d.Len() > cachedMembers && !x.MayWork(searches*uncachedSteps):
+	case d.Len() > cachedMembers && !x.ChargeWork(execution.Steps, searches*uncachedSteps):
 		return execution.TooCostly
 	case searches == s.len():
 		if !walk(d, s, false, pay) {

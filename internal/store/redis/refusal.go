@@ -21,7 +21,7 @@ const (
 	StepsLimit     Limit = "max-script-steps"
 	BytesLimit     Limit = "max-script-bytes"
 	ValueLimit     Limit = "max-value-bytes"
-	NameLimit      Limit = "name" // of a key or a channel, or a pattern
+	NameLimit      Limit = "name" // the length of a key, a channel or a pattern
 	RequestLimit   Limit = "request-bytes"
 	TextLimit      Limit = "script-text"
 	ArgumentsLimit Limit = "arguments"
@@ -29,7 +29,7 @@ const (
 	BugLimit       Limit = "interpreter"
 )
 
-// limitsOfErrors has the errors whose text does not depend on a setting.
+// limitsOfErrors maps each error with a constant text to the limit that causes it.
 var limitsOfErrors = map[ReplyError]Limit{
 	ErrLongChannel: NameLimit, errLongPattern: NameLimit, errLongScript: TextLimit,
 	errManyFields: ArgumentsLimit, errManySets: ArgumentsLimit, errManyStreams: ArgumentsLimit,
@@ -124,19 +124,21 @@ func fixedRefusal(limit Limit, text string) Refusal {
 	return Refusal{limit, text + "; the whole request was undone, and no setting changes this limit"}
 }
 
-// Refuse returns the reply to a request in which an operation has reached a limit. outOfMemory is
-// that of execution.Budget.
+// Refuse returns the reply to a request in which an operation has reached a limit. Pass
+// Budget.OutOfMemory as outOfMemory.
 func Refuse(r Reply, settings api.Settings, outOfMemory bool) Reply {
 	return refusalOf(&r, settings, outOfMemory).reply()
 }
 
-// FinishWrite counts the steps of a request's commands, and explains a limit that it has reached.
+// FinishWrite adds the steps of a request's plain commands to its total. If the request has reached
+// a limit, it marks a trial for a retry, or else replaces the reply with a refusal.
 func FinishWrite(x *Execution, ctx *statemachine.Context, r *Reply) {
-	if ctx.Version < api.RefusalsSince {
+	if !x.Rules.Refusals {
 		return
 	}
 	endTrial(x, ctx, r)
-	if x.Scripts.Steps += int64(x.Steps()); r.Code.ExceedsLimits() && !x.Scripts.Stopped {
+	x.Scripts.Steps += int64(x.StepsUsed())
+	if r.Code.ExceedsLimits() && !x.Scripts.Stopped {
 		*r = Refuse(*r, ctx.Settings, x.OutOfMemory)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // A pop may take more than a request can carry, so the node puts it back in parts.
@@ -27,8 +28,9 @@ const (
 
 // maxUnits returns the most units that one request may have.
 func maxUnits(version uint64, settings api.Settings) int {
+	r := rules.Of(version)
 	switch {
-	case version < api.ReturnsSince, version >= api.ReturnDetailsSince:
+	case !r.ReturnsPops, r.ReturnsPopDetails:
 		return MaxMembers
 	case settings.WithScriptLimits().MaxScriptSteps < ampleSteps:
 		return minTrialUnits
@@ -93,7 +95,7 @@ func (p *Popped) Split(version uint64, settings api.Settings) (parts []Popped) {
 // PopsPerReturn returns how many of the first pops fit one request. That is at least one. The pops
 // come from Split.
 func PopsPerReturn(pops []Popped, version uint64, settings api.Settings) int {
-	if version < api.ReturnsSince {
+	if !rules.Of(version).ReturnsPops {
 		return 1
 	}
 	size, units := 0, 0

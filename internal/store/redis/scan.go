@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -65,7 +64,9 @@ func scanType(x *Execution, _ *statemachine.Context, q ScanType) Reply {
 }
 
 func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
-	visit := func(cost int) bool { return x.Spend(cost) && x.MayWork(visitSteps) }
+	visit := func(cost int) bool {
+		return x.ChargeWork(execution.Cost, cost) && x.ChargeWork(execution.Steps, visitSteps)
+	}
 	prefix := q.Prefix
 	if literal := literalPrefix(q.Pattern); strings.HasPrefix(literal, prefix) {
 		prefix = literal
@@ -112,12 +113,12 @@ func (c *Count) Narrow(prefix string) { c.Prefix = operation.Narrow(c.Prefix, pr
 func countNames(x *Execution, _ *statemachine.Context, q Count) (r Reply) {
 	if q.Prefix == "" {
 		r.Reserved = uint64(x.Volatile())
-		if !x.Expired(x.Due()) || x.Version >= api.IncrementalSince {
+		if !x.Expired(x.Due()) || x.Rules.CountsWithoutScan {
 			return countUnexpired(x, r)
 		}
 	}
 	for n := range x.Names(q.Prefix, "") {
-		if !x.Spend(keyspace.TouchCost + len(n.Name)) {
+		if !x.ChargeWork(execution.Cost, keyspace.TouchCost+len(n.Name)) {
 			return Reply{Code: execution.TooCostly}
 		}
 		if n.Type != 0 {
@@ -132,7 +133,7 @@ func countNames(x *Execution, _ *statemachine.Context, q Count) (r Reply) {
 func countUnexpired(x *Execution, r Reply) Reply {
 	_, count := x.Count()
 	for cost, filled := range x.Overdue() {
-		if !x.Spend(cost) {
+		if !x.ChargeWork(execution.Cost, cost) {
 			return Reply{Code: execution.TooCostly}
 		}
 		if filled {

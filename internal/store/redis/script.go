@@ -2,7 +2,6 @@ package redis
 
 import (
 	"github.com/drystone-store/drystone/internal/base/resp"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -57,7 +56,7 @@ func (in *interpreter) run(
 	}
 	in.scriptRun = scriptRun{
 		ctx: ctx, access: c.Access, readOnly: readOnly || p.noWrites, limits: limitsOfRun(x, ctx),
-		maxReply: x.Room(), maxRoom: roomOfWrite(ctx), refuses: ctx.Version >= api.RefusalsSince,
+		maxReply: x.Room(), maxRoom: roomOfWrite(x, ctx), refuses: x.Rules.Refusals,
 	}
 	if x.Effect.Pipeline {
 		in.maxReply = maxPipelineRoom
@@ -72,7 +71,7 @@ func (in *interpreter) run(
 	// The commands of a script count as steps, and not towards the limits of the request.
 	cost, database := x.Cost, x.Database()
 	in.request = x.Budget
-	x.MoveCost, x.Whole = moveSteps*costPerStep, x.Whole || in.refuses
+	x.Whole = x.Whole || in.refuses
 	limit := in.interpret(p, c)
 	in.request.Scripts = x.Scripts
 	x.Budget, x.Cost = in.request, cost
@@ -89,7 +88,7 @@ func (in *interpreter) run(
 		if !in.refuses {
 			limit = explainLimit(limit, in.limits, ctx.Settings)
 		}
-		return stopped(x, ctx, limit)
+		return stopScript(x, ctx, limit)
 	}
 	return encodedReply(x, in.out.Bytes())
 }

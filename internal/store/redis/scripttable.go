@@ -68,9 +68,9 @@ func (c *scriptCommand) lookUp() (*Command, error) {
 		cmd = cmd.subcommand(a[1])
 	}
 	switch {
-	case cmd == nil || cmd.since > c.ctx.Version:
+	case cmd == nil || !c.x.Rules.HasCommand(cmd.since):
 		return nil, errUnknownInScript
-	case !cmd.takes(len(a)), cmd.Flags&NotInScript != 0 && c.ctx.Version >= api.RefusalsSince &&
+	case !cmd.takes(len(a)), cmd.Flags&NotInScript != 0 && c.x.Rules.ChecksArityFirst &&
 		!(&Command{Arity: refusedArities[cmd.Name]}).takes(len(a)):
 		return nil, ReplyError("ERR Wrong number of args calling Redis command from script")
 	case cmd.Flags&NotInScript != 0:

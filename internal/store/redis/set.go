@@ -4,7 +4,6 @@ import (
 	"iter"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -39,7 +38,7 @@ func moveMember(x *Execution, _ *statemachine.Context, c MoveMember) Reply {
 		return Reply{Code: target}
 	case c.From == c.To:
 		return Reply{Size: 1}
-	case !x.MayTouch(2):
+	case !x.ChargeWork(execution.Members, 2):
 		return Reply{Code: execution.TooManyMembers}
 	}
 	from.Delete(c.Member)
@@ -96,20 +95,21 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 		return Reply{Code: execution.BadRequest}
 	case wanted == 0:
 		return Reply{Code: code}
-	case !x.MayTouch(wanted):
+	case !x.ChargeWork(execution.Members, wanted):
 		return Reply{Code: execution.TooManyMembers}
-	case !x.HasMemory(wanted * drawBytes), !x.MayWork(wanted * drawSteps):
+	case !x.ChargeBytes(execution.Temporary, wanted*drawBytes),
+		!x.ChargeWork(execution.Steps, wanted*drawSteps):
 		return Reply{Code: execution.TooCostly}
 	}
 	seed := ctx.Op
-	if x.Version >= api.RefusalsSince {
+	if x.Rules.FreshRandomSeeds {
 		seed = statemachine.Mix(seed, x.Scripts.Draws)
 		x.Scripts.Draws++
 	}
 	x.Values.Reset()
 	for rank := range drawRanks(seed, d.Len(), wanted, true) {
 		member, _ := d.At(rank)
-		if !x.MayReturn(len(member)) {
+		if !x.ChargeBytes(execution.Returned, len(member)) {
 			break
 		}
 		x.Values.Add(member)
@@ -152,9 +152,9 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 	case q.Distinct && q.Count >= uint64(d.Len()):
 		return listMembers(x, ctx, ListMembers{Typed: Typed{q.Name, keyspace.Set}, Members: true})
 	case q.Count > MaxMembers && // also in a View
-		(x.Version < api.RefusalsSince || q.Count > uint64(x.StepsLeft()/execution.MemberSteps)):
+		(!x.Rules.StepPrices || q.Count > uint64(x.StepsLeft()/execution.MemberSteps)):
 		return Reply{Code: execution.TooManyMembers}
-	case q.Distinct && !x.HasMemory(int(q.Count)*drawBytes):
+	case q.Distinct && !x.ChargeBytes(execution.Temporary, int(q.Count)*drawBytes):
 		return Reply{Code: execution.TooCostly}
 	}
 	seed := statemachine.Mix(ctx.Op, q.Seed)
@@ -163,7 +163,7 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 		seed = statemachine.Mix(seed, x.Scripts.Nonce)
 	}
 	for rank := range drawRanks(seed, d.Len(), int(q.Count), q.Distinct) {
-		if !x.MayTouch(1) {
+		if !x.ChargeWork(execution.Members, 1) {
 			return Reply{Code: execution.TooManyMembers}
 		}
 		if member, _ := d.At(rank); !x.Emit(&r, member) {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -93,9 +92,9 @@ func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
 func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code) execution.Code {
 	if len(c.Sets) == 0 || len(c.Sets) > maxCombinedSets || c.Operator > SetDifference {
 		return execution.BadRequest
-	} else if !x.MayTouch(len(c.Sets)) {
+	} else if !x.ChargeWork(execution.Members, len(c.Sets)) {
 		return execution.TooManyMembers
-	} else if !x.MayWork(len(c.Sets) * sourceSteps) {
+	} else if !x.ChargeWork(execution.Steps, len(c.Sets)*sourceSteps) {
 		return execution.TooCostly
 	}
 	sets := make([]*keyspace.Dict, len(c.Sets))
@@ -155,7 +154,7 @@ const maxSeenMembers = 1 << 18
 // mustMerge reports whether some sets are too large for f.seen. Entries of earlier versions search
 // each of the remaining sets instead, and pay for that.
 func (f *setFilter) mustMerge(sets []*keyspace.Dict) bool {
-	return totalLen(sets) > maxSeenMembers && (f.x.Version >= api.RefusalsSince || f.x.Stream != nil)
+	return totalLen(sets) > maxSeenMembers && (f.x.Rules.StepPrices || f.x.Stream != nil)
 }
 
 func totalLen[S interface{ Len() int }](sets []S) (members int) {
@@ -169,7 +168,7 @@ func totalLen[S interface{ Len() int }](sets []S) (members int) {
 func (f *setFilter) merge(
 	sets []*keyspace.Dict, onlyFirst bool, emit func(string) execution.Code,
 ) execution.Code {
-	if !f.x.MayTouch(totalLen(sets)) {
+	if !f.x.ChargeWork(execution.Members, totalLen(sets)) {
 		return execution.TooManyMembers
 	}
 	for _, d := range sets { // the merge begins by hashing a member of each
@@ -227,9 +226,9 @@ func (f *setFilter) maySearch(member string) bool {
 	const passes = 4 // over the member, which is hashed, copied and compared
 	switch {
 	case f.code != execution.OK:
-	case !f.x.MayTouch(1):
+	case !f.x.ChargeWork(execution.Members, 1):
 		f.code = execution.TooManyMembers
-	case !f.x.Spend(passes * len(member)):
+	case !f.x.ChargeWork(execution.Cost, passes*len(member)):
 		f.code = execution.TooCostly
 	}
 	return f.code == execution.OK

@@ -60,7 +60,7 @@ func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 		return Reply{Code: code}
 	case execution.TooLong(ctx, c.Members...):
 		return Reply{Code: execution.TooLarge}
-	case !x.MayTouch(touches(&d) * len(c.Members)):
+	case !x.ChargeWork(execution.Members, touches(&d)*len(c.Members)):
 		return Reply{Code: execution.TooManyMembers}
 	case !mayAdd(x, &d, len(c.Members)):
 		return Reply{Code: execution.TooCostly}
@@ -138,9 +138,10 @@ func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 	x.Values.Reset()
 	count := 0
 	walk(&d, ranks{0, d.Len()}.page(0, c.Count, c.Highest), c.Highest, func(m, score string) bool {
-		if !x.MayTouch(touches(&d)) {
+		if !x.ChargeWork(execution.Members, touches(&d)) {
 			code = execution.TooManyMembers
-		} else if !x.MayReturn(len(m)) || !x.MayReturn(len(score)) {
+		} else if !x.ChargeBytes(execution.Returned, len(m)) ||
+			!x.ChargeBytes(execution.Returned, len(score)) {
 			code = execution.ResultsTooLarge
 		} else {
 			x.Values.Add(m)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -86,7 +85,8 @@ func sourcesOf(x *Execution, names [][]byte) (all []weighted, _ execution.Code) 
 		d, code := dictToSearch(x, of, name)
 		if code != execution.OK {
 			return nil, code
-		} else if !x.MayCopy(o.CopyBytes) || !x.HasMemory(i*sourceBytes) {
+		} else if !x.ChargeBytes(execution.Copied, o.CopyBytes) ||
+			!x.ChargeBytes(execution.Temporary, i*sourceBytes) {
 			return nil, execution.TooCostly // d has a copy of a packed object
 		}
 		all = append(all, weighted{&d, 1})
@@ -146,11 +146,11 @@ func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply
 
 // unite sums the scores first, so that each member enters the result only once.
 func (a Aggregate) unite(x *Execution, result scoredResult, sources []weighted) execution.Code {
-	legacy, touched := x.Version < api.RefusalsSince, totalLen(sources)/2
+	legacy, touched := !x.Rules.StepPrices, totalLen(sources)/2
 	if legacy {
-		touched = sortedTrees * min(totalLen(sources), MaxMembers+1)
+		touched = unionMembersV5(sources)
 	}
-	if !x.MayTouch(touched) {
+	if !x.ChargeWork(execution.Members, touched) {
 		return execution.TooManyMembers
 	}
 	var members []string
@@ -161,9 +161,9 @@ func (a Aggregate) unite(x *Execution, result scoredResult, sources []weighted) 
 			score := zeroIfNaN(s.score(value))
 			i, found := indexes[member]
 			switch {
-			case !found && !legacy && !x.MayTouch(1):
+			case !found && !legacy && !x.ChargeWork(execution.Members, 1):
 				return execution.TooManyMembers
-			case (!found || legacy) && !result.admit(member), !x.Spend(0):
+			case (!found || legacy) && !result.admit(member), !x.ChargeWork(execution.Cost, 0):
 				return execution.TooCostly
 			case found:
 				totals[i] = a.of(totals[i], score)
@@ -185,16 +185,16 @@ func (a Aggregate) unite(x *Execution, result scoredResult, sources []weighted) 
 func (a Aggregate) intersect(
 	x *Execution, result scoredResult, sources []weighted,
 ) execution.Code {
-	if !x.MayTouch(sortedTrees * sources[0].Len()) {
+	if !x.ChargeWork(execution.Members, sortedTrees*sources[0].Len()) {
 		return execution.TooManyMembers
 	}
 members:
 	for member, value := range sources[0].From(0) {
 		total := zeroIfNaN(sources[0].score(value))
 		for _, s := range sources[1:] {
-			if !x.MayTouch(1) {
+			if !x.ChargeWork(execution.Members, 1) {
 				return execution.TooManyMembers
-			} else if !x.Spend(len(member)) {
+			} else if !x.ChargeWork(execution.Cost, len(member)) {
 				return execution.TooCostly
 			}
 			other, found := s.Get(member)

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -38,25 +37,30 @@ func (c *ReadEntries) Fields() []operation.Field { return onlyName(&c.Name) }
 // rankAfter returns the number of entries up to and including an ID.
 func rankAfter(d *keyspace.Dict, id StreamID) int { return d.Rank(id.Member()+"\x00", "") }
 
+// emitEntries adds a range of a stream's entries to a reply.
 func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) execution.Code {
-	code, current := execution.ResultsTooLarge, x.Version >= api.RefusalsSince
-	if walk(d, s, reverse, func(member, value string) bool {
-		paid := x.Spend(len(value))
-		if !paid && current {
-			code = execution.TooCostly
-		}
-		return paid && (!current || !x.InScript || mayDecode(x, value)) && x.EmitJoined(r, member, value)
-	}) {
-		return execution.OK
+	if !x.Rules.StepPrices {
+		return emitEntriesV5(x, r, d, s, reverse)
 	}
-	return code
+	failure := execution.ResultsTooLarge
+	emit := func(id, entry string) bool {
+		if !x.ChargeWork(execution.Cost, len(entry)) {
+			failure = execution.TooCostly
+			return false
+		}
+		return (!x.InScript || mayDecode(x, entry)) && x.EmitJoined(r, id, entry)
+	}
+	if !walk(d, s, reverse, emit) {
+		return failure
+	}
+	return execution.OK
 }
 
 // mayDecode takes room in the reply for each field and value of an entry, because a script gets
 // them all at once. A connection decodes an entry while it sends it.
 func mayDecode(x *Execution, entry string) bool {
 	x.Stretch(roomOfEntry(x, entry))
-	return x.MayReturn(roomOfFields(entry))
+	return x.ChargeBytes(execution.Returned, roomOfFields(entry))
 }
 
 func roomOfFields(entry string) int {
@@ -158,7 +162,7 @@ func canReadStreams(x *Execution, q ReadStreams) bool {
 }
 
 func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply) {
-	if !x.MayTouch(len(q.From)) {
+	if !x.ChargeWork(execution.Members, len(q.From)) {
 		return Reply{Code: execution.TooManyMembers}
 	}
 	var lastIDs []string

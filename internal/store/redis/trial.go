@@ -1,52 +1,50 @@
 package redis
 
 import (
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// From cluster version api.RefusalsSince on, a plain command can take as long as a script. So it
-// also has low limits in a trial, and in an entry that has spent its steps. If it reaches them, it
-// is undone, and its node sends it again. Changing these limits needs a cluster version.
+// A trial is a first attempt at a request, with low limits, so that a slow request cannot delay the
+// other requests of its entry. A write that reaches these limits is undone, and its node retries it
+// with the full limits. Once an entry has used up its steps, all its remaining writes are trials.
+// Changing these limits needs a cluster version.
 const (
 	maxTrialCost     = 8 << 20
-	maxFullEntryCost = 1 << 20
-	trialCostPerStep = 4
-	// Work in proportion to a request's length is bounded by the size of the entry.
+	maxFullEntryCost = 1 << 20 // replaces maxTrialCost once the entry has used up its steps
+	trialCostPerStep = 4       // converts a trial's cost limit into its step limit
+	// A trial gets extra steps for each byte of its request. The size of the entry bounds their sum.
 	trialStepsPerByte = 2
 )
 
-func isTrial(ctx *statemachine.Context) bool {
-	return (ctx.Trial || ctx.EntryFull) && ctx.Version >= api.RefusalsSince
+func isTrial(x *Execution, ctx *statemachine.Context) bool {
+	return x.Rules.CommandTrials && (ctx.Trial || ctx.EntryFull)
 }
 
-// costInEntry returns a limit on the cost, which is lowered if the entry has spent its steps.
-func costInEntry(ctx *statemachine.Context, maxCost int) int {
-	if ctx.EntryFull && isTrial(ctx) {
+// costLimitInEntry returns maxCost, or a lower limit if the entry has used up its steps.
+func costLimitInEntry(x *Execution, ctx *statemachine.Context, maxCost int) int {
+	if x.Rules.CommandTrials && ctx.EntryFull {
 		return maxFullEntryCost
 	}
 	return maxCost
 }
 
-// LimitTrial lowers the limits of SetLimits, if a write of this length is a trial.
-func LimitTrial(x *Execution, ctx *statemachine.Context, length int) {
-	if !isTrial(ctx) {
+// LimitTrial lowers the limits of a write if it is a trial. Call it after SetLimits.
+func LimitTrial(x *Execution, ctx *statemachine.Context, requestBytes int) {
+	if !isTrial(x, ctx) {
 		return
 	}
-	settings, maxCost := ctx.Settings.WithScriptLimits(), costInEntry(ctx, maxTrialCost)
-	steps := min(maxCost/trialCostPerStep+trialStepsPerByte*length, int(settings.MaxScriptSteps))
-	x.SetLimits(maxCost, x.Room())
-	x.RaiseLimits(steps, int(settings.MaxScriptBytes))
-	allowStretch(x, ctx)
+	limits := configuredLimits(x, ctx, costLimitInEntry(x, ctx, maxTrialCost))
+	limits.Steps = min(limits.Steps, limits.Cost/trialCostPerStep+trialStepsPerByte*requestBytes)
+	x.SetLimits(limits)
 	x.Whole = true
 }
 
-// endTrial stops a trial whose reply could be another with the full limits.
+// endTrial marks a trial for a retry if the full limits could change its reply.
 func endTrial(x *Execution, ctx *statemachine.Context, r *Reply) {
-	limited := r.Code.ExceedsLimits() ||
+	reachedLimit := r.Code.ExceedsLimits() ||
 		r.Code == execution.Refused && (LimitOf(r) == StepsLimit || x.OutOfMemory)
-	if limited && isTrial(ctx) && !x.Overdrawn(0) {
+	if reachedLimit && isTrial(x, ctx) && !x.Overdrawn(0) {
 		x.Scripts.Stopped = true
 	}
 }

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -39,19 +38,16 @@ func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) 
 	}
 	v.x.Select(operation.DatabaseOf(query))
 	// These limits hold only for scripts, and for work and memory that the data does not bound.
-	settings := v.ctx.Settings.WithScriptLimits()
 	v.x.Cost, v.x.OutOfMemory = 0, false
-	v.x.SetLimits(0, roomOfWrite(&v.ctx))
-	v.x.RaiseLimits(int(settings.MaxScriptSteps), int(settings.MaxScriptBytes))
-	allowStretch(&v.x, &v.ctx)
+	v.x.SetLimits(configuredLimits(&v.x, &v.ctx, 0))
 	wasStopped := false
 	v.x.Stream = &execution.Stream{Each: each, Stopped: func() bool {
 		wasStopped = wasStopped || stopped()
 		return wasStopped
 	}}
 	r := o.Do(&v.x, &v.ctx, a)
-	if v.ctx.Version >= api.RefusalsSince && LimitOf(&r) == StepsLimit && !wasStopped {
-		return Refuse(r, settings, v.x.OutOfMemory)
+	if v.x.Rules.Refusals && LimitOf(&r) == StepsLimit && !wasStopped {
+		return Refuse(r, v.ctx.Settings, v.x.OutOfMemory)
 	}
 	return r
 }

@@ -124,13 +124,13 @@ func readWords(x *Execution, ctx *statemachine.Context, w ReadWords) Reply {
 
 func (w *Words) run(x *Execution, ctx *statemachine.Context, isRead bool) Reply {
 	cmd := handlers[w.Command]
-	if cmd == nil || cmd.since > ctx.Version || cmd.operation.Read != isRead ||
+	if cmd == nil || !x.Rules.HasCommand(cmd.since) || cmd.operation.Read != isRead ||
 		!cmd.takes(cmd.nameWords()+len(w.Arguments)) {
 		return Reply{Code: execution.BadRequest}
 	}
 	cost := 0
 	cmd.chargeParsing(w.Arguments, func(steps int) { cost += steps * costPerStep })
-	if !x.Spend(cost) {
+	if !x.ChargeWork(execution.Cost, cost) {
 		return Reply{Code: execution.TooCostly}
 	}
 	return runHandler(x, ctx, cmd, w)

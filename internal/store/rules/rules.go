@@ -1,0 +1,100 @@
+// Package rules defines the prices, limits and behaviours of the store that differ between cluster
+// versions.
+//
+// Every release must apply an entry exactly as the release that wrote it did. So the store selects
+// one Rules value by the entry's cluster version, and the code that applies a command reads that
+// value instead of comparing versions.
+//
+// At the current version every boolean rule is true. To follow a current entry, skip the branches
+// for a false rule, versions.go in this package, and the files named legacy.go in the others.
+package rules
+
+import "github.com/drystone-store/drystone/internal/core/api"
+
+// Rules holds the prices, limits and behaviours of one cluster version.
+type Rules struct {
+	version uint64
+
+	// Prices, in bytes of memory.
+	EventBytes   int // for each change of a key that a script queues for watchers
+	OfferBytes   int // for each wake-up of blocked requests that a script queues
+	MessageBytes int // for each published message, on top of its channel and its payload
+
+	// Limits on one command.
+	MaxPushValues int // the values in an HTTP push
+	MaxDroppedIDs int // the IDs of deleted entries in a reply to XAUTOCLAIM
+
+	// Limits on the work of an entry.
+	BoundedExpiry     bool // an entry expires a bounded number of names and leases
+	BoundedTxnResults bool // the results of an HTTP transaction have a limit on their total size
+	StepPrices        bool // Redis commands pay steps and memory, which two settings limit
+	Refusals          bool // reaching a limit undoes the whole script or MULTI
+	CommandTrials     bool // plain Redis writes, like scripts, first run with low limits
+	StretchedReplies  bool // a reply can hold one element of any size
+
+	// The quota.
+	QuotaByEffect      bool // a write at the quota is checked by its effect, not by its kind
+	SmallStackDiscount bool // a stack of at most one item counts fewer bytes
+	SmallReserve       bool // workers can register and take locks at the quota
+
+	// The keyspace.
+	TracksChanges  bool // each name records the op of its last change, for WATCH
+	LongValues     bool // a long string is stored apart from its row, so APPEND need not copy it
+	Drafts         bool // a request copies a long string once, however often it changes it
+	ScanAnchors    bool // SCAN finds the name of a cursor in an index
+	StreamCounters bool // a stream records its number of added entries and its highest deleted ID
+	ScriptLRU      bool // the script cache evicts the least recently used script
+
+	// Queues.
+	StablePlaces      bool // a reserved item returns to the same place in its stack each time
+	JobDetails        bool // items have job IDs, errors and ages, and stacks can be paused
+	RecordsAcks       bool // the store keeps a bounded record of acknowledged leases
+	ExactQueueAge     bool // a queue's age considers all items, not only those at its two ends
+	DeadLetterReplies bool // requeue reports the remaining dead letters, and nack a blocked one
+	ReturnsPops       bool // an undelivered item is put back, unless its key was deleted since
+	ReturnsPopDetails bool // an undelivered item gets back its job and its key's deadline
+
+	// Redis commands.
+	SetsItemInPlace      bool // LSET replaces an item without moving its neighbours
+	CountsWithoutScan    bool // DBSIZE subtracts the expired names instead of visiting all names
+	DeleteAcceptsAnyName bool // DEL treats an invalid name as absent
+	FreshRandomSeeds     bool // each query, and each SPOP of a request, has its own random seed
+	ChecksArityFirst     bool // a script checks the arity even of a command that it may not call
+	ExactGroupLag        bool // a consumer group's lag takes trimmed entries into account
+
+	// Imports.
+	ImportDiffs    bool // a merge reports the existing values that differ from the imported ones
+	ImportDueTimes bool // an imported item can be due at a wall-clock time
+	ImportGroups   bool // an imported stream can have counters and consumer groups
+	ImportBacklogs bool // imported entries below a group's position become pending, and are reported
+}
+
+// The current values of the prices and limits in Rules.
+const (
+	eventBytes   = 96
+	offerBytes   = 40
+	messageBytes = 64
+
+	// MaxValues is the current value of Rules.MaxPushValues.
+	MaxValues = 10_000
+
+	// This many IDs fit into execution.Headroom, whatever entries precede them in the reply.
+	maxDroppedIDs = 10_000
+)
+
+// Of returns the rules of a cluster version. The caller must not change them.
+func Of(version uint64) *Rules { return &byVersion[min(version, api.ClusterVersion)] }
+
+// HasCommand reports whether a Redis command exists, given the cluster version that added it.
+func (r *Rules) HasCommand(since uint64) bool { return since <= r.version }
+
+// HasScriptOperation reports whether a script can use an operation, given the cluster version that
+// added the operation.
+func (r *Rules) HasScriptOperation(since uint64) bool {
+	return since <= max(r.version, api.ScriptsSince)
+}
+
+// MaxHashValueBytes returns the size limit of a value in a hash, given the setting max_value_bytes.
+func (r *Rules) MaxHashValueBytes(maxValueBytes uint64) uint64 {
+	return api.MaxHashValueBytes(maxValueBytes, r.version)
+}

@@ -1,0 +1,75 @@
+package rules
+
+import (
+	"math"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// byVersion holds the rules of each cluster version.
+var byVersion = func() (all [api.ClusterVersion + 1]Rules) {
+	for version := range all {
+		all[version] = build(uint64(version))
+	}
+	return all
+}()
+
+// build returns the rules of a cluster version. Before the version that introduced it, a behaviour
+// is off, a price is zero, and a limit is infinite.
+func build(version uint64) Rules {
+	r := Rules{
+		version:       version,
+		MaxPushValues: math.MaxInt,
+		MaxDroppedIDs: math.MaxInt,
+
+		BoundedExpiry:     version >= api.BoundedSince,
+		BoundedTxnResults: version >= api.BoundedSince,
+		StepPrices:        version >= api.RefusalsSince,
+		Refusals:          version >= api.RefusalsSince,
+		CommandTrials:     version >= api.RefusalsSince,
+		StretchedReplies:  version >= api.DeliverySince,
+
+		QuotaByEffect:      version >= api.JudgedSince,
+		SmallStackDiscount: version >= api.SmallStacksSince,
+		SmallReserve:       version >= api.SmallReserveSince,
+
+		TracksChanges:  version >= api.BoundedSince,
+		LongValues:     version >= api.IncrementalSince,
+		Drafts:         version >= api.DraftsSince,
+		ScanAnchors:    version >= api.IncrementalSince,
+		StreamCounters: version >= api.GroupsSince,
+		ScriptLRU:      version >= api.ScriptUsesSince,
+
+		StablePlaces:      version >= api.BoundedSince,
+		JobDetails:        version >= api.QueuesSince,
+		RecordsAcks:       version >= api.AcksSince,
+		ExactQueueAge:     version >= api.OldestSince,
+		DeadLetterReplies: version >= api.DeadRepliesSince,
+		ReturnsPops:       version >= api.ReturnsSince,
+		ReturnsPopDetails: version >= api.ReturnDetailsSince,
+
+		SetsItemInPlace:      version >= api.IncrementalSince,
+		CountsWithoutScan:    version >= api.IncrementalSince,
+		DeleteAcceptsAnyName: version >= api.RefusalsSince,
+		FreshRandomSeeds:     version >= api.RefusalsSince,
+		ChecksArityFirst:     version >= api.RefusalsSince,
+		ExactGroupLag:        version >= api.GroupLagSince,
+
+		ImportDiffs:    version >= api.ImportDiffsSince,
+		ImportDueTimes: version >= api.ImportTimesSince,
+		ImportGroups:   version >= api.GroupsSince,
+		ImportBacklogs: version >= api.UndoSince,
+	}
+	if version >= api.BoundedSince {
+		r.MaxPushValues = MaxValues
+	}
+	if version >= api.RefusalsSince {
+		r.EventBytes = eventBytes
+		r.OfferBytes = offerBytes
+		r.MessageBytes = messageBytes
+	}
+	if version >= api.DeliverySince {
+		r.MaxDroppedIDs = maxDroppedIDs
+	}
+	return r
+}
