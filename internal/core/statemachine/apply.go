@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math/bits"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 )
@@ -72,23 +71,6 @@ func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDon
 	s.offers, s.justSettled = nil, nil
 	done.Steps, done.Hash = s.steps, s.ComparedHash()
 	return done, nil
-}
-
-// setCalendar corrects the wall clock, and keeps Context.SteadyNow from going back with it.
-func (s *State) setCalendar(calendar uint64) {
-	p := &s.point
-	if calendar < p.Calendar && s.traits.Expiry.UsesWallClock && p.Version >= api.ScriptsSince {
-		p.ClockFloor = max(p.ClockFloor, p.Calendar+p.LogTime-p.LogTime/2)
-	}
-	p.Calendar = calendar
-}
-
-// dropClockFloor lets Context.SteadyNow go back, if a single leader's clock has put it far ahead.
-func (s *State) dropClockFloor() {
-	const maxAheadMs = 3000
-	if p := &s.point; p.ClockFloor+p.LogTime/2 > p.Calendar+p.LogTime+maxAheadMs {
-		p.ClockFloor = 0
-	}
 }
 
 // runBatches calls applyBatches on the goroutine that the machine needs.
@@ -206,109 +188,4 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 
 func (s *State) refuse(r *api.Request, c api.Code) api.Result {
 	return api.Result{Outcome: api.NotApplied, Code: c, Index: s.point.Index, Serial: r.Serial}
-}
-
-// execute runs the request as the next op, or returns the code with which it is refused.
-func (s *State) execute(r *api.Request) (Outcome, api.Code) {
-	if r.Kind == api.MachineCommand {
-		return s.executeCommand(r)
-	}
-	reply, code := s.executeBuiltin(r)
-	return Outcome{Reply: reply}, code
-}
-
-// executeBuiltin runs a request whose command the State decodes itself.
-func (s *State) executeBuiltin(r *api.Request) (reply []byte, code api.Code) {
-	switch r.Kind {
-	case api.SettingsCommand:
-		change, err := api.DecodeSettings(r.Command)
-		if err != nil {
-			return nil, api.CodeBadCommand
-		}
-		s.point.Op++
-		return s.applySettings(change), ""
-	case api.OpenSession:
-		return s.openSession(r.Identity.Scope, r.Command)
-	case api.KeepSession:
-		return s.keepSession(r.Identity.Scope, r.Command)
-	case api.CloseSession:
-		return s.closeSession(r.Identity.Scope, r.Command)
-	case api.FenceRequest:
-		return s.fenceRequest(r)
-	case api.FreeRequest:
-		return s.freeRequest(r)
-	case api.CommandList:
-		return s.executeList(r.Command)
-	}
-	panic("statemachine: the decoder has accepted an unknown request kind")
-}
-
-// executeCommand passes a command to the machine, and charges its work to the batch and the entry.
-func (s *State) executeCommand(r *api.Request) (Outcome, api.Code) {
-	allowance, overAllowanceCode := s.allowance(r)
-	s.point.Op++
-	ctx := s.newContext()
-	ctx.Allowance = allowance
-	ctx.Trial = s.meters() && r.IsTrial()
-	ctx.EntryFull = s.steps >= entrySteps
-	ctx.PrefersRope = true
-	if !ctx.Trial && s.options.BeforeLong != nil && s.mayRunLong(r.Command) {
-		s.options.BeforeLong()
-	}
-
-	s.inMachine = true
-	outcome := s.machine.Apply(ctx, r.Command)
-	assert(ctx.Op == s.point.Op, "a request keeps its op")
-	s.inMachine = false
-
-	s.charge(&outcome)
-	s.collectOffers(outcome.Offers)
-	if outcome.Refusal == NotRefused {
-		s.point.Op += outcome.ExtraOps
-		return outcome, ""
-	}
-	s.point.Op-- // a refused command uses no op
-	switch {
-	case outcome.Refusal == OverAllowance:
-		return Outcome{}, overAllowanceCode
-	case outcome.Refusal == OverQuota:
-		return Outcome{}, api.CodeNoSpace
-	case ctx.EntryFull:
-		return Outcome{}, api.CodeOverload
-	default: // a trial has run out of steps
-		return Outcome{}, api.CodeLongScript
-	}
-}
-
-// namePanic adds to a panic of the machine where it happened.
-func (s *State) namePanic() {
-	if !s.inMachine {
-		return
-	}
-	if value := recover(); value != nil {
-		panic(&MachinePanic{Index: s.point.Index, Term: s.point.Term, Op: s.point.Op,
-			Value: value})
-	}
-}
-
-// tooLate says whether a request has no time left. Its time is also over when the reply to an
-// earlier copy may have been dropped: then nobody can tell whether it is a repeat.
-func (s *State) tooLate(r *api.Request, b *api.Batch) bool {
-	now, retention := s.point.LogTime, s.settings.RequestRetentionMs
-	return r.BudgetMs != 0 &&
-		(overdue(now, b.Admitted, r.BudgetMs) || overdue(now+1, b.Admitted, retention))
-}
-
-// overdue says whether log time has passed admitted + budgetMs. A budget of 0 is no deadline.
-func overdue(logTime uint64, admitted int64, budgetMs uint64) bool {
-	if budgetMs == 0 {
-		return false
-	}
-	if admitted >= 0 {
-		deadline, carry := bits.Add64(uint64(admitted), budgetMs, 0)
-		return carry == 0 && logTime > deadline
-	}
-	// Admitted before the cluster's time began, by what the batch had waited.
-	before := -uint64(admitted)
-	return budgetMs < before || logTime > budgetMs-before
 }

@@ -1,7 +1,6 @@
 package statemachine
 
 import (
-	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -103,83 +102,6 @@ func newState(o Options) *State {
 	return s
 }
 
-// AnswerWithin answers a query of any kind, as of Point. If the reply would be longer than maxReply
-// bytes, the outcome has the refusal OverAllowance; 0 means no limit. The caller owns the reply.
-func (s *State) AnswerWithin(kind api.QueryKind, query []byte, maxReply uint64) Outcome {
-	switch kind {
-	case api.MachineQuery:
-		return s.queryMachine(query, maxReply)
-	case api.WaitQuery:
-		s.reportsWakeUps = true
-		return Outcome{Reply: codec.AppendBool(nil, s.mustWait(query))}
-	case api.SettingsQuery:
-		return Outcome{Reply: s.encodedSettings()}
-	case api.ViewQuery:
-		return Outcome{View: s.View()}
-	case api.DuplicateQuery:
-		return s.encodeRequestStatus(s.duplicate(query), maxReply)
-	}
-	id, err := api.DecodeRequestID(query)
-	if err != nil {
-		return Outcome{}
-	}
-	status := s.fate(id)
-	if kind == api.PendingQuery && status.State == api.FateAbsent {
-		status.State = api.FatePending
-	}
-	return s.encodeRequestStatus(status, maxReply)
-}
-
-// Answer returns the reply to a query of any kind, without a limit on its length.
-func (s *State) Answer(kind api.QueryKind, query []byte) []byte {
-	return s.AnswerWithin(kind, query, 0).Reply
-}
-
-// Query returns the machine's reply to a query, without a limit on its length.
-func (s *State) Query(query []byte) []byte { return s.Answer(api.MachineQuery, query) }
-
-// queryMachine passes a query to the machine. A machine with Metering stops before it has built a
-// reply that is too long.
-func (s *State) queryMachine(query []byte, maxReply uint64) Outcome {
-	ctx := s.newContext()
-	ctx.Allowance = int(maxReply)
-	outcome := s.machine.Query(ctx, query)
-	if outcome.Refusal != NotRefused || exceedsLimit(len(outcome.Reply), maxReply) {
-		return Outcome{Refusal: OverAllowance}
-	}
-	outcome.Reply = clone(outcome.Reply)
-	return outcome
-}
-
-// encodeRequestStatus returns the status of a request, with its stored reply, as a query's outcome.
-func (s *State) encodeRequestStatus(status api.Fate, maxReply uint64) Outcome {
-	if exceedsLimit(bodyOf(&status.Result).len(), maxReply) {
-		return Outcome{Refusal: OverAllowance}
-	}
-	deliver := s.delivery()
-	status.Result = deliver.result(status.Result)
-	return Outcome{Reply: api.EncodeFate(nil, status)}
-}
-
-// exceedsLimit reports whether a reply is longer than maxReply bytes; 0 means no limit.
-func exceedsLimit(replyBytes int, maxReply uint64) bool {
-	return maxReply > 0 && uint64(replyBytes) > maxReply
-}
-
-// SetReadTime sets Context.ReadTime and Context.ReadCalendar for the queries until the next entry.
-func (s *State) SetReadTime(logTime, calendar uint64) {
-	s.context.ReadTime = logTime
-	s.context.ReadCalendar = calendar
-}
-
-// View returns the machine's Traits.View as of Point, or nil if it has none.
-func (s *State) View() any {
-	if s.traits.View == nil {
-		return nil
-	}
-	return s.traits.View(s.point)
-}
-
 // settled notes that the answer to a request is known from now on, by its key or number, because it
 // was executed or fenced. With Seq 0, a whole session is gone.
 func (s *State) settled(id api.RequestID) {
@@ -258,20 +180,6 @@ func (s *State) LookupKey(scope, key string) (api.Result, bool) {
 	return deliver.result(fate.Result), fate.State == api.FateApplied
 }
 
-// Hash returns the hash of everything replicated, in constant time. Equal states have equal
-// hashes; the machine's own part is covered if it has Hashing.Hash.
-func (s *State) Hash() uint64 {
-	return s.tablesHash(s.machineHash())
-}
-
-// ComparedHash returns Hash if the machine is Compared, and otherwise 0.
-func (s *State) ComparedHash() uint64 {
-	if !s.traits.Hashing.Compared {
-		return 0
-	}
-	return s.Hash()
-}
-
 // Warnings returns the machine's warnings about its state.
 func (s *State) Warnings() []warning.Warning {
 	if s.traits.Warnings != nil {
@@ -286,78 +194,4 @@ func (s *State) StackTop() api.StackTop {
 		return s.traits.StackTop()
 	}
 	return api.StackTop{}
-}
-
-func (s *State) machineHash() uint64 {
-	if s.traits.Hashing.Hash == nil {
-		return 0
-	}
-	return s.traits.Hashing.Hash()
-}
-
-// tablesHash hashes everything but the machine onto the hash of the machine.
-func (s *State) tablesHash(machine uint64) uint64 {
-	h := Mix(Mix(machine, s.point.Index), s.point.Term)
-	h = Mix(Mix(h, s.point.Op), s.point.LogTime)
-	h = HashBytes(Mix(h, s.settingsHash()), s.config)
-	h = Mix(Mix(h, s.keys.hash), s.nodes.hash)
-	if s.version() == 1 {
-		return h // as it was before there was more
-	}
-	h = Mix(Mix(Mix(h, s.kept.hash), s.fences.hash), s.clients.hash)
-	if s.version() == 2 {
-		return h // nodes of the first cluster version compute it so
-	}
-	h = Mix(Mix(h, s.point.Version), s.slots.hash)
-	if s.point.Lineage != 0 {
-		h = Mix(h, s.point.Lineage)
-	}
-	if s.version() >= 9 {
-		h = Mix(Mix(Mix(h, s.point.ClockFloor), s.settings.MaxScriptSteps), s.settings.MaxScriptBytes)
-	}
-	for _, mark := range s.evicted {
-		h = Mix(h, mark.hash())
-	}
-	if s.point.Calendar == 0 {
-		return h // likewise those of the second
-	}
-	return Mix(h, s.point.Calendar)
-}
-
-// version is the lowest version of the snapshot that can hold the state. Version 1 has no client
-// sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
-// no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs;
-// version 6 has no lineage; version 7 has nothing for retries by request ID; version 8 has nothing
-// for scripts.
-func (s *State) version() byte {
-	if s.point.ClockFloor > 0 || s.settings.HasScriptLimits() {
-		return 9
-	}
-	if s.printed {
-		return 8
-	}
-	if s.point.Lineage != 0 {
-		return 7
-	}
-	if s.scoped {
-		return 6
-	}
-	if s.settings.MaxDataBytes > 0 {
-		return 5
-	}
-	if s.point.Calendar > 0 {
-		return 4
-	}
-	if s.point.Version > 0 {
-		return 3
-	}
-	if s.keys.others+btree.Len(&s.kept.byAge)+len(s.fences.rows)+btree.Len(&s.clients.rows) > 0 {
-		return 2
-	}
-	return 1
-}
-
-// Diverged reports whether the machine has found that no majority of replicas has the same state.
-func (s *State) Diverged() bool {
-	return s.traits.Hashing.Diverged != nil && s.traits.Hashing.Diverged()
 }
