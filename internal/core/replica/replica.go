@@ -162,7 +162,7 @@ func (r *Replica) AppliedEntries(done []statemachine.EntryDone) {
 		d := &done[i]
 		assert(d.Index == r.applied+1 && d.Index <= r.handed, "applied what was not next")
 		r.applied, r.appliedTerm, r.version = d.Index, raft.Term(d.Term), d.Version
-		r.due, r.calendar.start, r.calendar.dated = d.Due, d.Calendar, d.Dated
+		r.due, r.calendar.start, r.calendar.dated = d.Due, d.Calendar, d.UsesWallClock
 		r.lineage = d.Lineage
 		r.setAppliedTime(d.LogTime)
 		for j := range d.Batches {

@@ -2,80 +2,93 @@ package statemachine
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// Apply applies the log's next entry. Every replica does the same with it. It fails only when the
-// entry can't be understood, with ErrNeedsUpgrade or a *DamagedEntryError, and then has changed
-// nothing. It panics with a *MachinePanic when the machine panics. The results it returns are
-// kept for Lookup: they must not be changed.
+// Apply applies the log's next entry, with the same effect on every replica. It fails only if it
+// cannot decode the entry, with api.ErrNeedsUpgrade or a *DamagedEntryError, and then has changed
+// nothing. If the machine panics, Apply panics with a *MachinePanic. The caller must not change the
+// returned results, because the State keeps them for Lookup.
 func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDone, error) {
 	assert(index == s.point.Index+1, "an entry is not the log's next")
 	assert(term >= s.point.Term, "the terms of a log never fall")
-	done := EntryDone{Index: index, Term: term, Dated: s.traits.Expiry.UsesWallClock}
-	calendar, version := s.point.Calendar, s.point.Version
-	var entry api.Entry
+	done := EntryDone{Index: index, Term: term}
 	switch kind {
 	case EntryCommand:
-		// Everything is decoded before anything is changed: an entry is applied whole or not.
-		var err error
-		entry, err = s.decode(data)
+		// Decode the whole entry first, so that it is applied either completely or not at all.
+		entry, err := s.decode(data)
 		if errors.Is(err, api.ErrNeedsUpgrade) {
 			return EntryDone{}, err
-		} else if err != nil {
+		}
+		if err != nil {
 			return EntryDone{}, &DamagedEntryError{Index: index, Term: term, Err: err}
 		}
-		// A new leader may know an earlier log time than the old one: log time never goes back.
-		s.point.LogTime = max(s.point.LogTime, entry.Stamp)
-		version := s.point.Version
-		s.point.Version = max(s.point.Version, entry.Raise)
-		s.setCalendar(cmp.Or(entry.Calendar, calendar))
-		if version < api.MajorityClockSince && s.point.Version >= api.MajorityClockSince {
-			s.dropClockFloor()
-		}
-		s.raiseSettings(version)
+		s.beginEntry(index, term)
+		done.Batches, done.Skipped = s.applyCommandEntry(&entry)
 	case EntryConfig:
 		s.configure(bytes.Clone(data))
 		done.Config = s.config
+		s.beginEntry(index, term)
+		s.evictExpired()
 	case EntryNoop:
+		s.beginEntry(index, term)
+		s.evictExpired()
 	default:
 		return EntryDone{}, fmt.Errorf("unknown entry kind %d: %w", kind, api.ErrNeedsUpgrade)
 	}
-	s.point.Index, s.point.Term = index, term
-	s.steps = 0
-	s.SetReadTime(0, 0)
-	if s.point.Version > version && s.traits.Raised != nil {
-		s.traits.Raised(s.newContext(), version)
-	}
-	s.succeed(&entry)
-	s.keys.evict(s.point.LogTime, s.settings.RequestRetentionMs)
-	s.kept.evict(s.point.LogTime, s.settings.RequestRetentionMs)
-	s.evicted.evict(s.point.LogTime, s.settings.RequestRetentionMs)
-	s.slots.evict(s.point.LogTime, s.settings.RequestRetentionMs)
-	s.nodes.evict(s.point.LogTime, s.settings.RequestRetentionMs)
-	s.expireSessions()
-	if kind == EntryCommand {
-		s.expire(s.traits.Expiry.UsesWallClock && s.point.Calendar != calendar)
-		done.Batches, done.Skipped = s.runBatches()
-		s.scratch.release()
-		s.giveWay()
-	}
-	s.point.Due = s.due()
-	done.LogTime, done.Version = s.point.LogTime, s.point.Version
-	done.Calendar, done.Due, done.Lineage = s.point.Calendar, s.point.Due, s.point.Lineage
-	done.Offers, done.Settled = s.offers, s.justSettled
-	s.offers, s.justSettled = nil, nil
-	done.Steps, done.Hash = s.steps, s.ComparedHash()
+	s.finishEntry(&done)
 	return done, nil
 }
 
-// runBatches calls applyBatches on the goroutine that the machine needs.
+func (s *State) beginEntry(index, term uint64) {
+	s.point.Index = index
+	s.point.Term = term
+	s.stepsInEntry = 0
+	s.SetReadTime(0, 0)
+}
+
+// applyCommandEntry advances the clocks and the cluster version, handles the deadlines that have
+// passed, and then applies the entry's batches. It returns EntryDone.Batches and EntryDone.Skipped.
+func (s *State) applyCommandEntry(entry *api.Entry) (own []BatchDone, skipped []uint32) {
+	oldVersion := s.point.Version
+	s.setVersion(max(oldVersion, entry.Raise))
+	wallClockChanged := s.advanceClocks(entry)
+	s.upgradeFrom(oldVersion)
+	s.succeed(entry)
+
+	s.evictExpired()
+	s.expireMachineData(wallClockChanged)
+
+	own, skipped = s.runBatches()
+	s.scratch.release()
+	s.trimKeptResults()
+	return own, skipped
+}
+
+// finishEntry reports the state after the entry in done, and hands over the entry's wake-ups.
+func (s *State) finishEntry(done *EntryDone) {
+	s.point.Due = s.nextDeadline()
+	done.LogTime = s.point.LogTime
+	done.Version = s.point.Version
+	done.Calendar = s.point.Calendar
+	done.Due = s.point.Due
+	done.Lineage = s.point.Lineage
+	done.UsesWallClock = s.traits.Expiry.UsesWallClock
+	done.Steps = s.stepsInEntry
+	done.Hash = s.ComparedHash()
+
+	done.Offers = s.offers
+	done.Settled = s.resolvedRequests
+	s.offers = nil
+	s.resolvedRequests = nil
+}
+
+// runBatches calls applyBatches, on the machine's own goroutine if it has Traits.Run.
 func (s *State) runBatches() ([]BatchDone, []uint32) {
-	defer s.namePanic()
+	defer s.wrapMachinePanic()
 	if s.traits.Run == nil || len(s.scratch.batches) == 0 {
 		return s.applyBatches()
 	}
@@ -84,10 +97,11 @@ func (s *State) runBatches() ([]BatchDone, []uint32) {
 	return done.Batches, done.Skipped
 }
 
-// applyBatches applies the decoded batches and returns the results of this boot's own, and
-// EntryDone.Skipped.
+// applyBatches applies each decoded batch that is the next one in its node session. It returns the
+// results of this node's own batches, and the positions of all requests that were not executed.
 func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
-	deliver, number := s.delivery(), uint32(0)
+	deliver := s.delivery()
+	var position uint32 // of the request in the entry
 	for i := range s.scratch.batches {
 		b := &s.scratch.batches[i]
 		done := BatchDone{Number: b.Number}
@@ -96,12 +110,12 @@ func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
 			done.Results = s.applyBatch(b)
 		}
 		for j := range b.Requests {
-			if r := done.Results; r == nil || r[j].Outcome != api.Applied || r[j].Replayed {
-				skipped = append(skipped, number)
+			if done.Results == nil || !wasExecuted(&done.Results[j]) {
+				skipped = append(skipped, position)
 			} else if s.options.OnExecuted != nil {
-				s.options.OnExecuted(int(number), r[j])
+				s.options.OnExecuted(int(position), done.Results[j])
 			}
-			number++
+			position++
 		}
 		if b.Node == s.options.Node && b.Boot == s.options.Boot {
 			done.Results = deliver.results(done.Results)
@@ -111,10 +125,14 @@ func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
 	return own, skipped
 }
 
-// applyBatch applies a batch that comes in order and keeps its results in its node's session.
+// wasExecuted reports whether a request was neither refused nor a duplicate.
+func wasExecuted(r *api.Result) bool { return r.Outcome == api.Applied && !r.Replayed }
+
+// applyBatch applies the requests of a batch, and stores their results in the batch's node session.
 func (s *State) applyBatch(b *api.Batch) []api.Result {
 	results := make([]api.Result, len(b.Requests))
-	s.batch, s.spent = b, s.nodes.find(b.Node, b.Boot).outstanding(b.Ack)
+	s.batch = b
+	s.batchCost = s.nodes.find(b.Node, b.Boot).unacknowledgedBytes(b.Ack)
 	prefetched := 0
 	for i := range b.Requests {
 		if i == prefetched && s.traits.Prefetch != nil {
@@ -126,66 +144,81 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 			s.recordOriginal(i)
 		}
 	}
-	prints := s.prints
-	s.batch, s.results, s.prints = nil, nil, nil
+	fingerprints := s.fingerprints
+	s.batch = nil
+	s.results = nil
+	s.fingerprints = nil
+
 	session := s.nodes.change(b.Node, b.Boot, s.epoch, s.point.LogTime)
 	s.keep(session, b.Keep)
-	session.add(results, prints, b.Ack)
+	session.add(results, fingerprints, b.Ack)
 	s.recordOwners(session, b)
 	s.nodes.changed(session)
 	return results
 }
 
-// applyRequest decides about one request, in an order that is part of the contract: a repeat gets
-// its first execution's reply also after a fence or its deadline, and a refusal is never stored.
+// applyRequest executes or refuses one request. Clients rely on the order of the checks: a
+// duplicate gets the stored reply even after a request fence or its deadline. A refusal is never
+// stored, so the client can retry the request.
 func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 	var print fingerprint
-	var settled api.Result
-	var found bool
+	var earlierResult api.Result
+	var isDuplicate bool
 	if r.Identity.Key != "" || r.Identity.Session != 0 {
 		print = s.fingerprint(r)
-		settled, found = s.recall(r, print)
-		if id, isRetry := s.originalOf(keyID{r.Identity.Scope, r.Identity.Key}); isRetry && !found {
-			settled, found = s.recallOriginal(r, id, s.shortPrint(r))
-		}
+		earlierResult, isDuplicate = s.lookUpByIdentity(r, print)
 	} else if s.keys.retries.mayHave(b.Node, b.Boot, r.Serial) && s.isOriginal(r) {
-		settled, found = s.recallRetry(r, b)
+		// The request has no idempotency key, but a retry under its request ID may have overtaken it.
+		earlierResult, isDuplicate = s.recallRetry(r, b)
 	}
-	if found {
-		if r.MaxReply > 0 && uint64(bodyOf(&settled).len()) > r.MaxReply {
+	if isDuplicate {
+		if exceedsLimit(bodyOf(&earlierResult).len(), r.MaxReply) {
 			return s.refuse(r, api.CodeLargeReply)
 		}
-		return settled
+		return earlierResult
 	}
+
 	if s.fences.has(nodeRequest{b.Node, b.Boot, r.Serial, s.ownerOf(r)}) {
 		return s.refuse(r, api.CodeFenced)
 	}
-	if s.tooLate(r, b) {
+	if s.hasTimedOut(r, b) {
 		return s.refuse(r, api.CodeExpired)
 	}
 	if r.Try && s.mustWait(r.Command) {
 		return s.refuse(r, api.CodeMustWait)
 	}
-	if s.overQuota(r) {
+	if s.overQuotaByKind(r) {
 		return s.refuse(r, api.CodeNoSpace)
 	}
 	if !s.roomFor(r) {
 		return s.refuse(r, api.CodeTableFull)
 	}
+
 	outcome, code := s.execute(r)
 	if code != "" {
 		return s.refuse(r, code)
 	}
-	held := s.hold(&outcome)
+	reply := s.copyReply(&outcome)
 	if r.Identity.Key == "" || !outcome.Provisional {
-		s.remember(r, print, held)
+		s.remember(r, print, reply)
 	}
 	return api.Result{
-		Outcome: api.Applied, Reply: held.flat, Rope: held.rope,
+		Outcome: api.Applied, Reply: reply.flat, Rope: reply.rope,
 		Index: s.point.Index, Op: s.point.Op, Serial: r.Serial,
 	}
 }
 
-func (s *State) refuse(r *api.Request, c api.Code) api.Result {
-	return api.Result{Outcome: api.NotApplied, Code: c, Index: s.point.Index, Serial: r.Serial}
+// lookUpByIdentity returns the result for a request whose idempotency key, or whose sequence number
+// in a client session, was used before. The key may be the request ID of a write without a key.
+func (s *State) lookUpByIdentity(r *api.Request, print fingerprint) (api.Result, bool) {
+	result, found := s.recall(r, print)
+	original, isRetry := s.originalOf(keyID{r.Identity.Scope, r.Identity.Key})
+	if isRetry && !found {
+		return s.recallOriginal(r, original, s.shortPrint(r))
+	}
+	return result, found
+}
+
+func (s *State) refuse(r *api.Request, code api.Code) api.Result {
+	return api.Result{Outcome: api.NotApplied, Code: code, Index: s.point.Index, Serial: r.Serial}
 }

@@ -3,15 +3,15 @@ package statemachine
 import "github.com/drystone-store/drystone/internal/core/api"
 
 // Every replica holds every reply: in the session of the node that took the request, and in the
-// deduplication table. A small command can have a very long reply, so the long replies of a Metered
+// deduplication table. A small command can have a very long reply, so the long replies of a metered
 // machine are held as ropes, which share equal content. Hashes, snapshots and the bytes that a
 // reply counts do not depend on the form in which it is held.
 
 const (
-	// longReply is the length above which a reply of a Metered machine is held as a rope.
+	// longReply is the length above which a reply of a metered machine is held as a rope.
 	longReply = 64 << 10
 
-	// MaxDeliveredBytes bounds the reply of a Metered machine that is handed to a caller. A
+	// MaxDeliveredBytes bounds the reply of a metered machine that is handed to a caller. A
 	// longer one is delivered only if Metering.WithheldReply allows it.
 	MaxDeliveredBytes = 32 << 20
 )
@@ -56,8 +56,8 @@ func (b body) outlasting() body {
 	return body{flat: clone(b.flat)}
 }
 
-// hold copies the reply that the machine has just returned.
-func (s *State) hold(outcome *Outcome) body {
+// copyReply copies the reply that the machine has just returned.
+func (s *State) copyReply(outcome *Outcome) body {
 	if outcome.LongReply != nil {
 		return body{rope: outcome.LongReply}
 	}

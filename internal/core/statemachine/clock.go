@@ -6,32 +6,32 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// setCalendar corrects the wall clock, and keeps Context.SteadyNow from going back with it.
-func (s *State) setCalendar(calendar uint64) {
+// advanceClocks takes the log time and any correction of the wall clock from an entry.
+func (s *State) advanceClocks(entry *api.Entry) (wallClockChanged bool) {
 	p := &s.point
-	if calendar < p.Calendar && s.traits.Expiry.UsesWallClock && p.Version >= api.ScriptsSince {
+	// A new leader's stamp may be earlier than the old leader's, but log time never goes back.
+	p.LogTime = max(p.LogTime, entry.Stamp)
+	if entry.Calendar == 0 || entry.Calendar == p.Calendar {
+		return false
+	}
+	if entry.Calendar < p.Calendar && s.traits.Expiry.UsesWallClock && s.rules.SteadyClock {
+		// The wall clock goes back. Context.SteadyNow continues from its current value, at half speed.
 		p.ClockFloor = max(p.ClockFloor, p.Calendar+p.LogTime-p.LogTime/2)
 	}
-	p.Calendar = calendar
+	p.Calendar = entry.Calendar
+	return true
 }
 
-// dropClockFloor lets Context.SteadyNow go back, if a single leader's clock has put it far ahead.
-func (s *State) dropClockFloor() {
-	const maxAheadMs = 3000
-	if p := &s.point; p.ClockFloor+p.LogTime/2 > p.Calendar+p.LogTime+maxAheadMs {
-		p.ClockFloor = 0
-	}
-}
-
-// tooLate says whether a request has no time left. Its time is also over when the reply to an
-// earlier copy may have been dropped: then nobody can tell whether it is a repeat.
-func (s *State) tooLate(r *api.Request, b *api.Batch) bool {
+// hasTimedOut reports whether a request's deadline has passed. A request with a deadline also times
+// out when it is as old as the retention of stored replies: the reply to an earlier copy may be
+// gone by then, so a duplicate could not be detected.
+func (s *State) hasTimedOut(r *api.Request, b *api.Batch) bool {
 	now, retention := s.point.LogTime, s.settings.RequestRetentionMs
 	return r.BudgetMs != 0 &&
 		(overdue(now, b.Admitted, r.BudgetMs) || overdue(now+1, b.Admitted, retention))
 }
 
-// overdue says whether log time has passed admitted + budgetMs. A budget of 0 is no deadline.
+// overdue reports whether log time has passed admitted + budgetMs. A budget of 0 is no deadline.
 func overdue(logTime uint64, admitted int64, budgetMs uint64) bool {
 	if budgetMs == 0 {
 		return false
@@ -40,7 +40,7 @@ func overdue(logTime uint64, admitted int64, budgetMs uint64) bool {
 		deadline, carry := bits.Add64(uint64(admitted), budgetMs, 0)
 		return carry == 0 && logTime > deadline
 	}
-	// Admitted before the cluster's time began, by what the batch had waited.
-	before := -uint64(admitted)
-	return budgetMs < before || logTime > budgetMs-before
+	// The admission time is negative if the batch began to wait before log time 0.
+	waitedMs := -uint64(admitted)
+	return budgetMs < waitedMs || logTime > budgetMs-waitedMs
 }

@@ -69,6 +69,9 @@ func (s *State) newContext() *Context {
 	return c
 }
 
+// Rules returns the rules of the entry's cluster version.
+func (c *Context) Rules() Rules { return RulesOf(c.Version) }
+
 // WithOp returns a copy of the context for another op, with the random numbers of that op.
 func (c *Context) WithOp(op uint64) *Context {
 	other := *c
@@ -116,7 +119,7 @@ func (c *Context) Rand() *rand.Rand {
 // ComparedMembers returns the members whose majority decides which state is correct when replicas
 // differ.
 func (c *Context) ComparedMembers() []uint64 {
-	if c.Version < api.NonVotersSince || c.Voters == nil {
+	if !c.Rules().ComparesOnlyVoters || c.Voters == nil {
 		return c.Members
 	}
 	return c.Voters

@@ -24,26 +24,36 @@
 //	fate                 a request's status: applied, refused, fenced, forgotten or absent
 //	request fence        a record that stops a request, if not yet executed, from ever executing
 //	original             a write without a key or session; its request ID is the key of its retries
+//	trial                a first attempt with few steps, so that long commands can take turns
+//	offer                a notice of new data under a name, which wakes blocked requests
 //	cluster version      the newest rules that all members support; it is raised through the log
 //
 // # The flow
 //
-// State.Apply decodes a whole entry before it changes anything. It then advances log time, evicts
-// stored replies and sessions that have expired, lets the machine do what is due, and applies
-// each batch that is next in its node session. For each request it asks, in this order:
+// State.Apply decodes a whole entry before it changes anything. It chooses the Rules of the entry's
+// cluster version, advances the clocks, evicts expired replies and sessions, and lets the machine
+// handle the deadlines that have passed. It then applies each batch that is next in its node
+// session. For each request, applyRequest checks in this order:
 //
 //  1. Is it a duplicate? Then it gets the stored reply, even after a fence or its deadline.
 //  2. Is it fenced?
 //  3. Has its deadline passed?
 //  4. Is it a blocking write (api.Request.Try) for which the machine is not ready?
-//  5. Has the data reached its quota, and may the request add to it? From cluster version 5 on,
-//     the machine decides that while it executes the request.
+//  5. Only in cluster version 4: has the data reached its quota, and may the request add to it?
 //  6. Is the deduplication table too full for its reply?
 //
-// If all answers are no, the machine executes the request as the next op, and the reply is stored
-// under the request's identity. A refusal is never stored, so a refused request may be retried.
-// The order is part of what clients are promised (docs/reference/requests.md). EntryDone returns
-// the results of this node's own batches, and what blocked requests need to be woken.
+// Clients rely on that order (docs/reference/requests.md). If all answers are no, executeCommand
+// passes the command to the machine as the next op:
+//
+//	State ── Context: op, clocks, settings, limits ──► Machine.Apply
+//	State ◄── Outcome: reply or refusal, cost, steps, offers ──┘
+//
+// The machine only reads the Context. If the command exceeds a limit or the quota, the machine
+// undoes it and returns a Refusal, which the State turns into an api.Code. Otherwise the State
+// stores the reply under the request's identity. A refusal is never stored, so a refused request
+// may be retried. EntryDone returns the results of this node's own batches, and the offers.
+//
+// A read does not enter the log. State.AnswerWithin passes it to Machine.Query between two entries.
 //
 // # Time
 //
@@ -55,41 +65,45 @@
 //
 // The wall clock (Context.Now) is only for timestamps and dates. The leader writes a majority's
 // time to the log when the time derived from the log is more than a second off. If the state
-// machine is Dated, its Expiry.Expire runs at that entry.
+// machine has Expiry.UsesWallClock, its Expiry.Expire runs at that entry.
 //
 // # What one entry may cost
 //
 // Every node applies every entry, and applies it again after a restart. An entry that takes too
 // much memory or time therefore takes it from the whole cluster, so its cost is bounded here. The
-// bounds decide what an entry does. They apply from cluster version 4 on (Context.Version), and
+// bounds decide what an entry does. They apply from cluster version 4 on (Rules.Metering), and
 // changing one needs another version. docs/reference/limits.md has the numbers.
 //
-//   - A command is bounded by its machine. A Metered machine reports the bytes that each command
+//   - A command is bounded by its machine. A metered machine reports the bytes that each command
 //     read, changed or returned, and changes nothing if they exceed Context.Allowance.
 //   - A batch has a budget of such bytes. Once it is spent, cheap commands still run, and costly
 //     ones are refused with api.CodeOverload. Long replies that the batch's node has not
 //     acknowledged also count against the budget, because every replica holds them.
+//   - An entry has a budget of steps, which measure computation, with the same effect.
 //   - A long reply is stored as an api.Rope, a list of byte slices in which equal slices share
 //     their memory. Hashes and snapshots depend only on its content, and a caller gets plain bytes.
 //     So a transaction from before version 4 that reads one value 128 times replays with its old
 //     state hash, and without 128 copies.
 //   - Expiry is spread over entries. Each entry evicts a bounded number of stored replies, and a
-//     Metered machine may leave part of what is due to the next entries. The leader appends entries
+//     metered machine may leave part of what is due to the next entries. The leader appends entries
 //     until nothing is due, and writes go in between.
 //
 // # How to read it
 //
-//	machine, context                     what a machine implements, and what it is given
-//	state, apply, done                   the State; applying an entry; its results
+//	machine, traits                      the methods of a machine, and its optional features
+//	context, outcome                     the inputs and the results of a call of the machine
+//	state, apply, execute, done          the State; applying an entry and a request; the results
+//	query                                reads
+//	rules, oldversions                   the rules of an entry; old cluster versions (skip this)
 //	nodes                                node sessions
 //	identity, keys, slots, sessions      the deduplication table and client sessions
 //	keytable, rowchunk, replies          how its rows lie in memory
 //	settle, fences, kept                 request status, request fences, results kept for queries
 //	retries, evictionmarks               retries of a write without a key, by its request ID
 //	owners                               the scopes of node-assigned request IDs; unscoped retries
-//	expire, meter, body                  what is due; the budget of a batch; long replies
+//	clock, expire, meter, body           the clocks; expiry; the budgets; long replies
 //	lineage                              the first entry of a restored cluster
 //	quota, duplicate                     the size of the data; detecting a duplicate without the log
 //	external                             a machine whose data is in files of its own
-//	snapshot, restore, hash              the snapshot format; the state hash
+//	snapshot, restore, statehash         the snapshot format; the state hash
 package statemachine

@@ -2,48 +2,50 @@ package statemachine
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// BatchDone says what became of one batch of this node's own boot.
+// EntryDone is the result of applying one entry.
+type EntryDone struct {
+	// These fields are copies of the state's Point after the entry.
+	Index, Term uint64
+	LogTime     uint64
+	Version     uint64
+	Calendar    uint64
+	Due         uint64
+	Lineage     uint64
+
+	UsesWallClock bool        // a copy of the machine's Expiry.UsesWallClock
+	Batches       []BatchDone // only the batches that this node has sent since it started
+	Config        []byte      // the encoded membership, if the entry changed it
+	// Skipped lists the requests that were not executed, because they were duplicates or were refused.
+	// Requests are numbered from 0 through all batches of the entry.
+	Skipped []uint32
+
+	// Offers and Settled wake the requests that are blocked at this node. They are empty until the
+	// first api.WaitQuery.
+	Offers  []Offer         // the offers from the machine's outcomes
+	Settled []api.RequestID // the requests that the entry has executed or fenced
+
+	Steps int64  // the sum of Outcome.Steps over the entry's commands
+	Hash  uint64 // State.ComparedHash after the entry
+}
+
+// BatchDone is the result of one batch that this node has sent.
 type BatchDone struct {
 	Number  uint64
 	Status  BatchStatus
-	Results []api.Result // with BatchApplied, one a request; otherwise nil
+	Results []api.Result // one for each request if Status is BatchApplied, and otherwise nil
 }
 
-// BatchStatus is how a batch met its node session.
+// BatchStatus reports whether a batch was applied, or why it was skipped.
 type BatchStatus uint8
 
 const (
-	// BatchApplied: it came in order, and its results are final.
+	// BatchApplied means that the batch came in order, and that its results are final.
 	BatchApplied BatchStatus = iota + 1
-	// BatchRepeated: it was applied before; nothing was done.
+	// BatchRepeated means that the batch is a duplicate of a batch that was applied before.
 	BatchRepeated
-	// BatchGap: one before it is missing; nothing was done, send again from the missing one.
+	// BatchGap means that an earlier batch is missing. The node must resend from the missing batch on.
 	BatchGap
-	// BatchForgotten: the session is gone (a newer boot, then the retention passed); nothing was
-	// done, and nothing of this boot will ever be.
+	// BatchForgotten means that the node has restarted, and its old node session has expired. No batch
+	// of that session is applied any more.
 	BatchForgotten
 )
-
-// EntryDone is what came of applying one entry.
-type EntryDone struct {
-	Index, Term uint64
-	LogTime     uint64      // ms, after the entry
-	Version     uint64      // of the cluster, after the entry; see Point
-	Calendar    uint64      // likewise
-	Due         uint64      // likewise
-	Lineage     uint64      // see Point
-	Dated       bool        // see Expiry.UsesWallClock
-	Batches     []BatchDone // of this node's own boot only
-	Config      []byte      // the encoded membership, if the entry changed it
-	// Skipped lists the requests that were not executed: duplicates, and those that were refused.
-	// They are numbered from 0 through all batches of the entry.
-	Skipped []uint32
-
-	// For requests that wait at a node (MustWait), from the first WaitQuery on. Nothing replicated
-	// depends on it.
-	Offers  []Offer         // what the machine offers now (Outcome.Offers)
-	Settled []api.RequestID // whose answer is known now, by key or number
-
-	Steps int64  // that its scripts took
-	Hash  uint64 // State.ComparedHash after the entry
-}

@@ -43,8 +43,8 @@ func (s *State) executeCommand(r *api.Request) (Outcome, api.Code) {
 	s.point.Op++
 	ctx := s.newContext()
 	ctx.Allowance = allowance
-	ctx.Trial = s.meters() && r.IsTrial()
-	ctx.EntryFull = s.steps >= entrySteps
+	ctx.Trial = s.isMetered() && r.IsTrial()
+	ctx.EntryFull = s.stepsInEntry >= entrySteps
 	ctx.PrefersRope = true
 	if !ctx.Trial && s.options.BeforeLong != nil && s.mayRunLong(r.Command) {
 		s.options.BeforeLong()
@@ -74,8 +74,9 @@ func (s *State) executeCommand(r *api.Request) (Outcome, api.Code) {
 	}
 }
 
-// namePanic adds to a panic of the machine where it happened.
-func (s *State) namePanic() {
+// wrapMachinePanic adds the entry's position and the op to a panic of the machine. The caller
+// must defer it.
+func (s *State) wrapMachinePanic() {
 	if !s.inMachine {
 		return
 	}

@@ -104,7 +104,7 @@ func (s *State) remember(r *api.Request, print fingerprint, reply body) {
 	default:
 		return
 	}
-	s.settled(id.RequestID())
+	s.reportResolved(id.RequestID())
 }
 
 func (s *State) storeInSession(id uint64, reply *sessionReply) {

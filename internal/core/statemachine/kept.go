@@ -54,7 +54,7 @@ func (s *State) keepFate(id nodeRequest, f api.Fate, print shortPrint) {
 // is being applied, in its node session or in the kept table. Any other request is absent.
 func (s *State) storedFate(id nodeRequest) (api.Fate, shortPrint) {
 	if b := s.batch; b != nil && b.Node == id.node && b.Boot == id.boot {
-		if result, print := findResult(s.results, s.prints, id.serial); result != nil {
+		if result, print := findResult(s.results, s.fingerprints, id.serial); result != nil {
 			return fateOf(result), print
 		}
 	}

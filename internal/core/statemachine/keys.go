@@ -31,7 +31,7 @@ func fingerprintOf(r *api.Request, ignoredBits byte) fingerprint {
 // fingerprint returns the fingerprint under which a request is looked up and stored.
 func (s *State) fingerprint(r *api.Request) fingerprint {
 	whole := fingerprintOf(r, s.traits.Deduplication.IgnoredBits)
-	if s.traits.Deduplication.WithoutGuard == nil || s.point.Version < api.GuardsSince ||
+	if s.traits.Deduplication.WithoutGuard == nil || !s.rules.IgnoresGuards ||
 		r.Kind != api.MachineCommand {
 		return whole
 	}
@@ -63,26 +63,19 @@ func (s *State) room(need uint64) bool { return s.roomWithin(need, s.settings.Ma
 // and fences, which must go on when others have filled the table with keys.
 func (s *State) keysLimit() uint64 {
 	limit := s.settings.MaxRequestsBytes
-	if s.point.Version >= api.SlotsSince {
+	if s.rules.Slots {
 		limit -= limit / 8
 	}
 	return limit
 }
 
-// keyNeeds is what another key counts, besides its reply.
-func (s *State) keyNeeds(id keyID) uint64 {
-	if s.point.Version >= api.SlotsSince {
-		return id.bytes() + keyRowBytes
-	}
-	return id.bytes() + rowBytes
-}
+// keyNeeds returns the bytes that one more idempotency key counts, without its reply.
+func (s *State) keyNeeds(id keyID) uint64 { return id.bytes() + s.rules.KeyOverheadBytes }
 
-// keysBytes is what all keys and their replies count.
+// keysBytes returns the bytes that all idempotency keys and their replies count. The table's own
+// sum includes rowBytes for each key.
 func (s *State) keysBytes() uint64 {
-	if s.point.Version >= api.SlotsSince {
-		return s.keys.bytes - uint64(s.keys.Len())*(rowBytes-keyRowBytes)
-	}
-	return s.keys.bytes
+	return s.keys.bytes - uint64(s.keys.Len())*(rowBytes-s.rules.KeyOverheadBytes)
 }
 
 // KeysRoom is how much the stored replies count, and how much they may for a new key to be taken.
@@ -101,15 +94,15 @@ func (s *State) roomWithin(need, limit uint64) bool {
 	}
 }
 
-// giveWay drops kept results, oldest first, when promised rows need their memory.
-func (s *State) giveWay() {
+// trimKeptResults drops kept results, oldest first, when promised rows need their memory.
+func (s *State) trimKeptResults() {
 	spare := s.settings.MaxRequestsBytes - min(s.settings.MaxRequestsBytes, s.RequestsBytes())
 	for s.kept.bytes > spare {
 		_, row, _ := btree.Min(&s.kept.byAge)
 		s.kept.remove(row)
-		if s.retriesByID() && !expired(row.storedAt, s.point.LogTime, s.settings.RequestRetentionMs) {
+		if s.rules.RetriesByID && !expired(row.storedAt, s.point.LogTime, s.settings.RequestRetentionMs) {
 			s.evicted.add(row)
-			s.printed = true
+			s.hasRetryData = true
 		}
 	}
 }

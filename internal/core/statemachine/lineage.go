@@ -23,12 +23,12 @@ func (s *State) succeed(entry *api.Entry) {
 	s.point.Lineage, s.point.Op = entry.Lineage, max(s.point.Op+MinOpJump, entry.MinOp)
 	s.keepOnlyOriginals()
 	s.clients, s.nodes = newClientSessions(), nodeSessions{}
-	if !s.retriesByID() {
+	if !s.rules.RetriesByID {
 		s.fences = nodeFences{}
 	}
-	s.scoped = true // as every state is whose snapshot has a lineage
+	s.hasScopedIDs = true // as every state is whose snapshot has a lineage
 	if s.traits.Succeed != nil {
-		defer s.namePanic()
+		defer s.wrapMachinePanic()
 		s.inMachine = true
 		offers := s.traits.Succeed(s.newContext())
 		s.inMachine = false

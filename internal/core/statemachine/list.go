@@ -11,7 +11,7 @@ import (
 // them are executed or none. Each has an op of its own, by which an External machine resumes after
 // a crash in the middle of the list.
 func (s *State) executeList(list []byte) (replies []byte, code api.Code) {
-	if !s.traits.Lists || s.point.Version < api.ListsSince || api.CountList(list) == 0 {
+	if !s.traits.Lists || !s.rules.CommandLists || api.CountList(list) == 0 {
 		return nil, api.CodeBadCommand
 	}
 	withheld := false

@@ -7,62 +7,62 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// A machine bounds what one command costs, but an entry holds the commands of many clients. So from
-// cluster version 4 on, each batch has a budget. Once the batch has spent it, only cheap commands
-// are executed, and the others are refused with CodeOverload. The first command of a node that has
-// no replies outstanding is always executed, so a retry gets through.
+// A machine bounds the work of one command, but an entry holds the commands of many clients. Two
+// counters bound their sum: State.batchCost in bytes, and State.stepsInEntry in steps. Once a
+// counter has reached its limit, only cheap commands run, and the others are refused with
+// api.CodeOverload. A later entry has new budgets, so a retry can succeed.
 //
-// These constants decide what an entry does: changing one needs a cluster version.
+// These constants decide what an entry does, so changing one needs a new cluster version.
 const (
-	// batchBudget is spent by Outcome.Cost, and by the long replies of the node's earlier batches
-	// that it has not acknowledged.
+	// batchBudget limits the sum of Outcome.Cost over a batch. Long replies of earlier batches count
+	// too until the batch's node acknowledges them, because every replica holds them in memory.
 	batchBudget = 32 << 20
 
-	// cheapCost is what a command may cost past the budget, besides twice its own length.
+	// cheapCost is the cost that a command may still have when the batch's budget is spent, in
+	// addition to twice the command's length.
 	cheapCost = 64 << 10
 
-	// entrySteps is spent by the scripts of an entry, also by those that are undone. After that,
-	// requests with scripts are refused with CodeOverload. A request with MaxReply is a trial: if its
-	// scripts need more than a few steps, it is refused with CodeLongScript. From cluster version
-	// api.RefusalsSince on, all this holds for plain Redis commands too, unless they are cheap.
+	// entrySteps limits the sum of Outcome.Steps over an entry, including refused commands. The
+	// commands after that limit get Context.EntryFull.
 	entrySteps = 10_000_000
 )
 
-// meters reports whether the costs of the machine's commands are bounded as of this entry.
-func (s *State) meters() bool {
-	return s.traits.Metering.isEnabled() && s.point.Version >= api.MeteredSince
-}
+// isMetered reports whether the current entry limits the cost of the machine's commands.
+func (s *State) isMetered() bool { return s.rules.Metering && s.traits.Metering.isEnabled() }
 
 // allowance returns Context.Allowance for the next request of the batch, and the code with which
 // the request is refused if it costs more.
 func (s *State) allowance(r *api.Request) (int, api.Code) {
-	switch own := 2 * len(r.Command); {
-	case !s.meters():
-	case s.spent >= batchBudget && (r.MaxReply == 0 || r.MaxReply > cheapCost):
-		return cheapCost + own, api.CodeOverload
-	case r.MaxReply > 0:
-		return int(r.MaxReply) + own, api.CodeLargeReply
+	if !s.isMetered() {
+		return 0, ""
+	}
+	commandCost := 2 * len(r.Command)
+	if s.batchCost >= batchBudget && (r.MaxReply == 0 || r.MaxReply > cheapCost) {
+		return cheapCost + commandCost, api.CodeOverload
+	}
+	if r.MaxReply > 0 {
+		return int(r.MaxReply) + commandCost, api.CodeLargeReply
 	}
 	return 0, ""
 }
 
-// charge adds a command's steps to the entry, and its cost to the batch. The cost of a command that
-// one of these two budgets has stopped does not count.
+// charge adds a command's steps to the entry, and its cost to the batch. The cost does not count if
+// the command was refused for its cost or its steps.
 func (s *State) charge(outcome *Outcome) {
-	s.steps += outcome.Steps
+	s.stepsInEntry += outcome.Steps
 	if outcome.Refusal == NotRefused || outcome.Refusal == OverQuota {
-		s.spent += outcome.Cost
+		s.batchCost += outcome.Cost
 	}
 }
 
 // mayRunLong reports whether a command can take many steps when it is not a trial.
 func (s *State) mayRunLong(command []byte) bool {
 	mayRunLong := s.traits.Metering.MayRunLong
-	return mayRunLong != nil && s.point.Version >= api.RefusalsSince && mayRunLong(command)
+	return mayRunLong != nil && s.rules.LongCommands && mayRunLong(command)
 }
 
-// Shorten returns a request with a part of its command. The part keeps the allowance of the whole,
-// which grows with the command's length.
+// Shorten returns a request whose command is replaced by a part of it. The allowance grows with a
+// command's length, so Shorten raises MaxReply to keep the allowance the same.
 func Shorten(r api.Request, part []byte) api.Request {
 	if r.MaxReply > 0 {
 		r.MaxReply = min(r.MaxReply+2*uint64(len(r.Command)-len(part)), math.MaxInt32)
@@ -71,8 +71,9 @@ func Shorten(r api.Request, part []byte) api.Request {
 	return r
 }
 
-// longBytes sums the long replies of a batch. A duplicate shares the reply that is stored.
-func longBytes(results []api.Result) (sum int) {
+// longReplyBytes returns the total length of a batch's long replies. Duplicates do not count,
+// because they share the memory of the stored reply.
+func longReplyBytes(results []api.Result) (sum int) {
 	for i := range results {
 		if n := bodyOf(&results[i]).len(); n > longReply && !results[i].Replayed {
 			sum += n
@@ -81,8 +82,9 @@ func longBytes(results []api.Result) (sum int) {
 	return sum
 }
 
-// outstanding sums the long replies that a node's session holds once ack has been applied.
-func (n *nodeSession) outstanding(ack uint64) int {
+// unacknowledgedBytes returns the total length of the long replies that a node session still holds
+// after the batches up to number ack are acknowledged.
+func (n *nodeSession) unacknowledgedBytes(ack uint64) int {
 	if n == nil {
 		return 0
 	}

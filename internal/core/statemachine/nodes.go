@@ -34,7 +34,7 @@ type batchResults struct {
 	results []api.Result
 	prints  []shortPrint // by position; nil if all are 0
 	hash    uint64
-	long    int // see longBytes
+	long    int // see longReplyBytes
 }
 
 // nodeSessions are few: one for each node, and those of boots within the retention.
@@ -147,7 +147,7 @@ func (t *nodeSessions) evict(logTime, retentionMs uint64) {
 // add stores the results of the session's next batch and drops those that ack covers.
 func (n *nodeSession) add(results []api.Result, prints []shortPrint, ack uint64) {
 	n.number++
-	batch := batchResults{results, prints, hashResults(n.number, results), longBytes(results)}
+	batch := batchResults{results, prints, hashResults(n.number, results), longReplyBytes(results)}
 	if prints != nil {
 		sum := uint64(0)
 		for i, print := range prints {

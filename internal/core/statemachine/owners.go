@@ -26,7 +26,7 @@ func (r ownerRun) hash() uint64 { return HashString(Mix(Mix(mixC, r.first), r.ba
 
 // ownerOf returns the scope that owns the node-assigned ID of a request that is being applied.
 func (s *State) ownerOf(r *api.Request) string {
-	if s.point.Version < api.OwnersSince {
+	if !s.rules.ScopedRequestIDs {
 		return ""
 	}
 	return r.Identity.Scope
@@ -45,7 +45,7 @@ func (s *State) recordOwners(n *nodeSession, b *api.Batch) {
 				n.addOwner(ownerRun{}) // all earlier serials are unscoped
 			}
 			n.addOwner(ownerRun{r.Serial, b.Number, owner})
-			last, s.scoped = owner, true
+			last, s.hasScopedIDs = owner, true
 		}
 	}
 	for deque.Len(&n.owners) > maxOwnerRuns && deque.At(&n.owners, 1).batch <= n.acked {

@@ -18,16 +18,8 @@ func (s *State) Queues() api.QueueStats {
 	return s.traits.Queues()
 }
 
-// overQuota reports whether a request must be refused before it runs, because the data has reached
-// the quota. From cluster version api.JudgedSince on, the machine decides that by the effect.
-func (s *State) overQuota(r *api.Request) bool {
-	bytes, _ := s.DataBytes()
-	return s.point.Version < api.JudgedSince && r.Kind == api.MachineCommand &&
-		s.settings.AtQuota(bytes) && !s.traits.Quota.ExemptByKind(r.Command)
-}
-
-// Frees reports whether a request is accepted while disk space or memory is short. Before
-// api.JudgedSince, that includes all that the quota exempts, as in release 0.3.
+// Frees reports whether a request adds no data, and so is accepted while disk space or memory is
+// short.
 func Frees(t *Traits, r *api.Request, version uint64) bool {
 	if r.Kind == api.CommandList {
 		return t.Frees != nil && api.AllInList(r.Command, t.Frees)
@@ -35,18 +27,19 @@ func Frees(t *Traits, r *api.Request, version uint64) bool {
 	if r.Kind != api.MachineCommand {
 		return r.Kind != api.OpenSession
 	}
-	if version < api.JudgedSince && t.Quota.ExemptByKind != nil && t.Quota.ExemptByKind(r.Command) {
+	if freesByKind(t, r.Command, version) {
 		return true
 	}
 	return t.Frees != nil && t.Frees(r.Command)
 }
 
-// Discard drops the whole state, so that the Restore that must follow does not need memory for two.
+// Discard drops the whole state, so that a Restore does not need memory for two states. The caller
+// must call Restore next.
 func (s *State) Discard() {
 	if s.traits.Discard != nil {
 		s.traits.Discard()
 	}
-	watched := s.reportsWakeUps
+	reportsWakeUps := s.reportsWakeUps
 	*s = *New(s.machine, s.options)
-	s.reportsWakeUps = watched
+	s.reportsWakeUps = reportsWakeUps
 }

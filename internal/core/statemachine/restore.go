@@ -43,9 +43,9 @@ func (s *State) Restore(r io.Reader) error {
 		return fmt.Errorf("the restored state machine's hash differs from the hash in the snapshot: %w",
 			errContradiction)
 	}
-	fresh.reportsWakeUps = s.reportsWakeUps // who waited still does
+	fresh.reportsWakeUps = s.reportsWakeUps // blocked requests go on waiting
 	*s = *fresh
-	s.point.Due = s.due()
+	s.point.Due = s.nextDeadline()
 	return nil
 }
 
@@ -76,14 +76,15 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 	s.point, h.isReference = h.point, flagged != version
 	s.configure(h.config)
 	s.settings, s.settingsSet = h.settings, h.settingsSet
-	s.scoped, s.printed = version >= 6, version >= 8
+	s.hasScopedIDs, s.hasRetryData = version >= 6, version >= 8
 	s.readKeys(r, version)
 	s.readNodes(r)
 	if version >= 2 {
 		s.readSettled(r)
 	}
 	if version >= 3 {
-		if s.point.Version = r.Uvarint(); s.point.Version > api.ClusterVersion {
+		s.setVersion(r.Uvarint())
+		if s.point.Version > api.ClusterVersion {
 			return nil, fmt.Errorf("cluster version %d is unknown: %w", s.point.Version, api.ErrNeedsUpgrade)
 		}
 		if version >= 4 {
@@ -104,7 +105,7 @@ func (s *State) readTables(from *codec.Reader) (*header, error) {
 		s.point.ClockFloor = r.Uvarint()
 		s.settings.MaxScriptSteps, s.settings.MaxScriptBytes = r.Uvarint(), r.Uvarint()
 	}
-	if r.Err() == nil && s.version() != version {
+	if r.Err() == nil && s.snapshotFormat() != version {
 		r.Fail(errContradiction)
 	}
 	if r.Err() == nil && s.tablesHash(h.machineHash) != h.hash {
@@ -162,7 +163,7 @@ func (s *State) readNodes(r *replyReader) {
 	count := r.Uvarint()
 	for ; count > 0 && r.Err() == nil; count-- {
 		row := s.readNodeSession(r)
-		if s.scoped {
+		if s.hasScopedIDs {
 			row.readOwners(r)
 		}
 		if r.Err() != nil {
@@ -199,7 +200,7 @@ func (s *State) readNodeSession(r *replyReader) *nodeSession {
 	for n.number < last && r.Err() == nil {
 		// All of them are kept: the acknowledgement that is added was counted already.
 		results, prints := readResults(r), []shortPrint(nil)
-		if s.printed && r.Bool() {
+		if s.hasRetryData && r.Bool() {
 			for range results {
 				prints = append(prints, shortPrint(r.Uint64()))
 			}

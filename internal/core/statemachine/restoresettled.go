@@ -20,7 +20,7 @@ func (s *State) readKept(r *replyReader) {
 		row := &keptRow{id: s.readNodeRequest(r)}
 		row.state, row.code = api.FateState(r.Byte()), api.Code(r.String())
 		row.storedAt, row.index, row.op, row.reply = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.reply()
-		if s.printed {
+		if s.hasRetryData {
 			row.setShortPrint(shortPrint(r.Uint64()))
 		}
 		if row.state < api.FateApplied || row.state > api.FateFenced || row.storedAt < last ||
@@ -97,7 +97,7 @@ func (s *State) readClient(r *replyReader) *clientSession {
 
 func (s *State) readNodeRequest(r *replyReader) nodeRequest {
 	id := nodeRequest{node: r.Uvarint(), boot: r.Uvarint(), serial: r.Uvarint()}
-	if s.scoped {
+	if s.hasScopedIDs {
 		id.scope = r.String()
 	}
 	return id

@@ -43,16 +43,14 @@ func (s *State) shortPrint(r *api.Request) shortPrint {
 	return shortPrintOf(r.Kind, command, s.traits.Deduplication.IgnoredBits)
 }
 
-func (s *State) retriesByID() bool { return s.point.Version >= api.RetryByIDSince }
-
 // isOriginal reports whether a request's node-assigned ID is its idempotency key.
 func (s *State) isOriginal(r *api.Request) bool {
-	return s.retriesByID() && r.Identity.Key == "" && r.Identity.Session == 0 && r.Serial != 0
+	return s.rules.RetriesByID && r.Identity.Key == "" && r.Identity.Session == 0 && r.Serial != 0
 }
 
 // originalOf returns the node-assigned ID that a key spells, if it does.
 func (s *State) originalOf(key keyID) (id nodeRequest, found bool) {
-	if !s.retriesByID() {
+	if !s.rules.RetriesByID {
 		return id, false
 	}
 	id.scope = key.scope
@@ -69,10 +67,10 @@ func (id nodeRequest) key() keyID {
 func (s *State) recordOriginal(position int) {
 	b := s.batch
 	r := &b.Requests[position]
-	if s.prints == nil {
-		s.prints, s.printed = make([]shortPrint, len(b.Requests)), true
+	if s.fingerprints == nil {
+		s.fingerprints, s.hasRetryData = make([]shortPrint, len(b.Requests)), true
 	}
-	s.prints[position] = s.shortPrint(r)
+	s.fingerprints[position] = s.shortPrint(r)
 	if r.Try { // its retry may be blocked at another node
 		s.settledOriginal(nodeRequest{b.Node, b.Boot, r.Serial, r.Identity.Scope})
 	}
@@ -81,7 +79,7 @@ func (s *State) recordOriginal(position int) {
 // settledOriginal is State.settled for the retries of a request.
 func (s *State) settledOriginal(id nodeRequest) {
 	if s.reportsWakeUps {
-		s.settled(api.RequestID{Scope: id.scope, Key: id.key().key})
+		s.reportResolved(api.RequestID{Scope: id.scope, Key: id.key().key})
 	}
 }
 
@@ -141,7 +139,7 @@ func (s *State) recallRetry(r *api.Request, b *api.Batch) (settled api.Result, f
 // fateWithRetries returns the status of a node-assigned ID, which includes that of its retries.
 func (s *State) fateWithRetries(id nodeRequest) api.Fate {
 	fate := s.fateAtNode(id)
-	if !s.retriesByID() || fate.State == api.FateApplied || fate.State == api.FateForeign {
+	if !s.rules.RetriesByID || fate.State == api.FateApplied || fate.State == api.FateForeign {
 		return fate
 	}
 	row, found := s.keyRow(id.key())

@@ -193,7 +193,7 @@ func (s *State) expireSessions() {
 
 func (s *State) endSession(row *clientSession) {
 	s.clients.remove(row)
-	s.settled(api.RequestID{Scope: row.scope, Session: row.id})
+	s.reportResolved(api.RequestID{Scope: row.scope, Session: row.id})
 }
 
 // useSession renews a session and takes the acknowledgement of the request of number seq; nil when

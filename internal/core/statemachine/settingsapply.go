@@ -27,18 +27,3 @@ func (s *State) settingsHash() uint64 {
 	}
 	return h
 }
-
-// raiseSettings changes the settings as the rise of the cluster version from an earlier one does.
-// Version 6 raised the prices of Redis commands, so scripts that ran within the former default of
-// MaxScriptSteps need a higher limit.
-func (s *State) raiseSettings(from uint64) {
-	if from >= api.HigherStepsSince || s.point.Version < api.HigherStepsSince ||
-		!s.traits.UsesScriptLimits {
-		return
-	}
-	// Before api.ScriptsSince only a new cluster has the setting, and its operator has chosen that.
-	steps := s.settings.MaxScriptSteps
-	if steps == 0 || steps == api.DefaultScriptSteps && from >= api.ScriptsSince {
-		s.settings.MaxScriptSteps = api.NewClusterSteps
-	}
-}

@@ -36,7 +36,7 @@ func (s *State) fateOfKey(id keyID) api.Fate {
 func (s *State) fateInSession(id api.RequestID) api.Fate {
 	session := s.clients.find(id.Session, id.Scope)
 	switch _, open := btree.Get(&s.clients.rows, id.Session); {
-	case session == nil && open && s.point.Version >= api.OwnersSince:
+	case session == nil && open && s.rules.ScopedRequestIDs:
 		return api.Fate{State: api.FateForeign}
 	case session == nil && id.Session > s.point.Op:
 		return api.Fate{State: api.FateAbsent} // no session has that id yet
@@ -89,7 +89,7 @@ func (s *State) fenceRequest(r *api.Request) (reply []byte, code api.Code) {
 			return nil, code
 		}
 		fate.State = api.FateFenced
-	case fate.State == api.FateRefused && s.retriesByID() && !s.fences.has(nodeRequestOf(id)):
+	case fate.State == api.FateRefused && s.rules.RetriesByID && !s.fences.has(nodeRequestOf(id)):
 		if code := s.fence(id); code != "" { // a retry could still be executed
 			return nil, code
 		}
@@ -115,7 +115,7 @@ func (s *State) names(id api.RequestID) (atNode nodeRequest, key keyID) {
 			atNode = original
 		}
 	case id.Node != 0:
-		if atNode = nodeRequestOf(id); s.retriesByID() {
+		if atNode = nodeRequestOf(id); s.rules.RetriesByID {
 			key = atNode.key()
 		}
 	}
@@ -160,8 +160,8 @@ func (s *State) fence(id api.RequestID) (refused api.Code) {
 		if !s.fences.add(request, s.point.LogTime, s.fenceOver) {
 			return api.CodeTooManyFences
 		}
-		s.scoped = s.scoped || id.Scope != ""
-		if s.retriesByID() {
+		s.hasScopedIDs = s.hasScopedIDs || id.Scope != ""
+		if s.rules.RetriesByID {
 			s.settledOriginal(request)
 		}
 	default:
@@ -171,7 +171,7 @@ func (s *State) fence(id api.RequestID) (refused api.Code) {
 		}
 		s.keys.store(key, s.newRow(api.FateFenced, s.point.Op+1), body{})
 	}
-	s.settled(id)
+	s.reportResolved(id)
 	return ""
 }
 

@@ -22,7 +22,7 @@ const (
 // slotOf reads the key of a slot; number 0: it is any other key.
 func (s *State) slotOf(id keyID) (slot keyID, number uint64) {
 	rest, found := strings.CutPrefix(id.key, slotPrefix)
-	if !found || s.point.Version < api.SlotsSince ||
+	if !found || !s.rules.Slots ||
 		len(rest) < slotNameBytes+2 || rest[slotNameBytes] != ':' {
 		return keyID{}, 0
 	}

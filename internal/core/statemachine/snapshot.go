@@ -62,7 +62,7 @@ func (s *State) SnapshotOnce() io.WriterTo {
 }
 
 func (s *State) snapshotWith(machine io.WriterTo) *frozen {
-	f := &frozen{version: s.version(), machine: machine, header: header{
+	f := &frozen{version: s.snapshotFormat(), machine: machine, header: header{
 		point:       s.point,
 		settingsSet: s.settingsSet,
 		settings:    s.settings,

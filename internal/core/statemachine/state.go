@@ -6,82 +6,91 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// Point is how far a state has come.
+// Point is a state's position in the log, with its clocks and its cluster version at that position.
 type Point struct {
-	Index, Term uint64 // of the last entry applied
-	Op          uint64
-	LogTime     uint64 // ms
-	Version     uint64 // of the cluster (ClusterVersion); 0 stands for 1
-	Calendar    uint64 // what calendars showed at log time 0, in ms since 1970; 0: not known
-	Due         uint64 // log time at which something is due next; 0: nothing is
-	Lineage     uint64 // of the restored cluster whose first entry was applied last; 0: none was
+	Index, Term uint64 // of the last applied entry
+	Op          uint64 // the sequence number of the last executed request
+	LogTime     uint64 // ms since the cluster began
+	Version     uint64 // the cluster version (api.ClusterVersion); 0 stands for 1
+	Calendar    uint64 // the wall-clock time at log time 0, in ms since 1970; 0 if it is unknown
+	Due         uint64 // the log time of the machine's earliest deadline; 0 if there is none
+	Lineage     uint64 // identifies the latest restore from a backup; 0 if there was none
 	ClockFloor  uint64 // Context.SteadyNow is at least this plus half the log time
 }
 
-// EntryKind mirrors raft's: who interprets an entry.
+// EntryKind is the type of a log entry.
 type EntryKind uint8
 
-// The kinds of raft.
+// The kinds of entries have the same values as in package raft.
 const (
 	EntryCommand EntryKind = iota
 	EntryNoop
 	EntryConfig
 )
 
-// Options is what a State is made with. Node and Boot name the caller of Apply, for EntryDone.
-// Nothing replicated depends on them.
+// Options configures a State.
 type Options struct {
+	// Node and Boot identify the local node and its current start. They select the batches whose
+	// results EntryDone returns, and do not affect the replicated state.
 	Node, Boot uint64
-	Config     []byte // the encoded membership the cluster begins with; opaque here
+	// Config is the encoded membership with which the cluster begins.
+	Config []byte
 
-	// Members reads the nodes of an encoded membership, for Context.Members and Context.Voters; nil:
-	// nobody asks.
+	// Members decodes a membership, for Context.Members and Context.Voters. It may be nil.
 	Members func(config []byte) (all, voters []uint64)
-	// BeforeLong, unless it is nil, is called before a Redis request that is no trial. It may wait.
+	// BeforeLong is called before a command that may run long (Metering.MayRunLong), unless the
+	// command is a trial. It may block, and it may be nil.
 	BeforeLong func()
-	// OnExecuted, unless it is nil, gets the result of each request that EntryDone.Skipped does not
-	// list, with its number in the entry.
+	// OnExecuted receives the result of each executed request, with the request's position in the
+	// entry. It may be nil.
 	OnExecuted func(request int, r api.Result)
 }
 
 // State is everything that is replicated: the machine, and around it the stored replies, the node
-// sessions, the client sessions, the fences, the settings, the clock and the configuration. All
-// methods are called from one goroutine. Only what Snapshot returned may be written from another.
+// sessions, the client sessions, the fences, the settings, the clock and the configuration. It is
+// not safe for concurrent use, but another goroutine may write out the result of Snapshot.
 type State struct {
 	machine Machine
-	traits  Traits // of the machine
+	traits  Traits
 	options Options
 
 	point       Point
-	settings    api.Settings // the defaults until some are set
+	rules       Rules        // the rules of point.Version
+	settings    api.Settings // the defaults, until settingsSet is true
 	settingsSet bool
-	config      []byte // never changed in place: snapshots share it
-	keys        keyTable
-	nodes       nodeSessions
-	kept        keptTable
-	evicted     evictionMarks
-	slots       keyTable
-	fences      nodeFences
-	clients     clientSessions
-	scoped      bool   // a node-assigned request ID has had a scope, so snapshots need version 6
-	printed     bool   // there has been a shortPrint or an evictionMark, so they need version 8
-	epoch       uint64 // counts snapshots: rows of earlier epochs are shared with one
+	config      []byte // the encoded membership; never changed in place, because snapshots share it
 
-	context   Context
-	inMachine bool         // the machine is executing a command
-	batch     *api.Batch   // that is being applied
-	results   []api.Result // of its requests so far: their session has them only when it is done
-	prints    []shortPrint // likewise; see batchResults
-	spent     int          // of its budget; see batchBudget
-	steps     int64        // of the entry's scripts; see entrySteps
-	scratch   scratch
-	replies   replyArena
+	// The tables that detect duplicates.
+	keys    keyTable       // stored replies by idempotency key
+	slots   keyTable       // the latest stored reply of each slot
+	clients clientSessions // stored replies by client session and sequence number
+	nodes   nodeSessions   // the results of each node's batches, until the node acknowledges them
+	kept    keptTable      // the results of requests whose clients got an unknown outcome
+	evicted evictionMarks  // the request IDs whose kept results may have been evicted early
+	fences  nodeFences     // the request IDs that must never be executed
+
+	hasScopedIDs bool   // a request ID has had a scope, so snapshots need format 6
+	hasRetryData bool   // data for retries by request ID was stored, so snapshots need format 8
+	epoch        uint64 // counts snapshots; a row from an earlier epoch is copied before it changes
+
+	// The entry that is being applied.
+	context      Context
+	inMachine    bool  // the machine's code is running, so a panic is the machine's
+	stepsInEntry int64 // the sum of Outcome.Steps, which entrySteps limits
+	scratch      scratch
+	replies      replyArena
+
+	// The batch that is being applied. Its node session receives the results only at the end.
+	batch        *api.Batch
+	batchCost    int          // the bytes that count against batchBudget
+	results      []api.Result // the results of the batch's requests so far
+	fingerprints []shortPrint // the fingerprints of these requests, for retries by request ID
 
 	// The wake-ups of blocked requests that the current entry has caused. They are collected only
 	// after the first api.WaitQuery has set reportsWakeUps.
-	reportsWakeUps bool
-	offers         []Offer
-	justSettled    []api.RequestID
+	reportsWakeUps   bool
+	offers           []Offer
+	resolvedRequests []api.RequestID
 }
 
 // New returns the state of a cluster that has applied nothing. m must be in its initial state.
@@ -96,17 +105,18 @@ func New(m Machine, o Options) *State {
 // newState returns an empty state without a machine.
 func newState(o Options) *State {
 	s := &State{options: o, settings: api.DefaultSettings()}
+	s.setVersion(0)
 	s.configure(clone(o.Config))
 	s.keys, s.kept = newKeyTable(mixB), newKeptTable()
 	s.slots, s.clients = newKeyTable(mixC), newClientSessions()
 	return s
 }
 
-// settled notes that the answer to a request is known from now on, by its key or number, because it
-// was executed or fenced. With Seq 0, a whole session is gone.
-func (s *State) settled(id api.RequestID) {
+// reportResolved notes for EntryDone that a request was executed or fenced, so that a blocked
+// duplicate of it is woken. A session ID with Seq 0 means that the whole client session has ended.
+func (s *State) reportResolved(id api.RequestID) {
 	if s.reportsWakeUps {
-		s.justSettled = append(s.justSettled, id)
+		s.resolvedRequests = append(s.resolvedRequests, id)
 	}
 }
 
@@ -114,7 +124,7 @@ func (s *State) mustWait(command []byte) bool {
 	return s.traits.MustWait != nil && s.traits.MustWait(command)
 }
 
-// Point returns how far the state has come.
+// Point returns the state's position in the log.
 func (s *State) Point() Point { return s.point }
 
 // Settings returns the settings in force, and whether the cluster has set them: until then they
@@ -131,22 +141,23 @@ func (s *State) configure(config []byte) {
 // Config returns the encoded membership as of Point. It must not be changed.
 func (s *State) Config() []byte { return s.config }
 
-// Requests counts stored replies (of keys, in client sessions, and kept ones) and fences. Expired
-// ones are not found any more, but count until they are evicted, a thousand with each entry.
+// Requests returns the number of stored replies and request fences. Expired replies count until
+// they are evicted.
 func (s *State) Requests() uint64 {
 	rows := s.keys.Len() + s.slots.Len() + btree.Len(&s.kept.byAge) + len(s.fences.rows)
 	return uint64(rows) + s.clients.replies
 }
 
-// RequestsBytes is what the stored replies count against Settings.MaxRequestsBytes: scope, key
-// and reply, and for each row what it takes. Kept replies count nothing: they give way.
+// RequestsBytes returns the bytes that count against Settings.MaxRequestsBytes: the scope, key,
+// reply and overhead of each stored reply. The results in State.kept do not count, because they are
+// evicted when space is short.
 func (s *State) RequestsBytes() uint64 { return s.keysBytes() + s.slots.bytes + s.clients.bytes }
 
 // Sessions counts open client sessions.
 func (s *State) Sessions() uint64 { return uint64(btree.Len(&s.clients.rows)) }
 
-// Lookup returns the results of a node's batch: from when it is applied until the node has
-// acknowledged them with Batch.Ack, or its session is gone. They must not be changed.
+// Lookup returns the results of a node's batch. They are available until the node acknowledges them
+// with Batch.Ack, or its node session ends. The caller must not change them.
 func (s *State) Lookup(node, boot, number uint64) ([]api.Result, bool) {
 	session := s.nodes.find(node, boot)
 	if session == nil {
@@ -157,8 +168,8 @@ func (s *State) Lookup(node, boot, number uint64) ([]api.Result, bool) {
 	return deliver.results(results), found
 }
 
-// Batches returns the results of all of a node's batches that Lookup finds, and the number of the
-// first. They may be kept while the state goes on, and must not be changed.
+// Batches returns the results of all unacknowledged batches of a node, and the number of the first
+// batch. The results stay valid after later entries, and the caller must not change them.
 func (s *State) Batches(node, boot uint64) (first uint64, results [][]api.Result) {
 	session := s.nodes.find(node, boot)
 	if session == nil {
@@ -172,8 +183,8 @@ func (s *State) Batches(node, boot uint64) (first uint64, results [][]api.Result
 	return session.acked + 1, results
 }
 
-// LookupKey returns what a repeat of the request with this key would be answered now, unless it
-// would be executed or is fenced.
+// LookupKey returns the stored result for an idempotency key, and false if the key is unused or
+// fenced.
 func (s *State) LookupKey(scope, key string) (api.Result, bool) {
 	fate := s.fateOfKey(keyID{scope, key})
 	deliver := s.delivery()

@@ -8,7 +8,7 @@ func (s *State) Hash() uint64 {
 	return s.tablesHash(s.machineHash())
 }
 
-// ComparedHash returns Hash if the machine is Compared, and otherwise 0.
+// ComparedHash returns Hash if the machine has Hashing.Compared, and otherwise 0.
 func (s *State) ComparedHash() uint64 {
 	if !s.traits.Hashing.Compared {
 		return 0
@@ -23,51 +23,50 @@ func (s *State) machineHash() uint64 {
 	return s.traits.Hashing.Hash()
 }
 
-// tablesHash hashes everything but the machine onto the hash of the machine.
+// tablesHash mixes the State's own data into the machine's hash. It leaves out the fields that the
+// state's snapshot format lacks, so that older releases compute the same hash.
 func (s *State) tablesHash(machine uint64) uint64 {
 	h := Mix(Mix(machine, s.point.Index), s.point.Term)
 	h = Mix(Mix(h, s.point.Op), s.point.LogTime)
 	h = HashBytes(Mix(h, s.settingsHash()), s.config)
 	h = Mix(Mix(h, s.keys.hash), s.nodes.hash)
-	if s.version() == 1 {
-		return h // as it was before there was more
+	format := s.snapshotFormat()
+	if format == 1 {
+		return h
 	}
 	h = Mix(Mix(Mix(h, s.kept.hash), s.fences.hash), s.clients.hash)
-	if s.version() == 2 {
-		return h // nodes of the first cluster version compute it so
+	if format == 2 {
+		return h
 	}
 	h = Mix(Mix(h, s.point.Version), s.slots.hash)
 	if s.point.Lineage != 0 {
 		h = Mix(h, s.point.Lineage)
 	}
-	if s.version() >= 9 {
+	if format >= 9 {
 		h = Mix(Mix(Mix(h, s.point.ClockFloor), s.settings.MaxScriptSteps), s.settings.MaxScriptBytes)
 	}
 	for _, mark := range s.evicted {
 		h = Mix(h, mark.hash())
 	}
 	if s.point.Calendar == 0 {
-		return h // likewise those of the second
+		return h
 	}
 	return Mix(h, s.point.Calendar)
 }
 
-// version is the lowest version of the snapshot that can hold the state. Version 1 has no client
-// sessions, fences and kept results; version 2 has no cluster version and no slots; version 3 has
-// no calendar; version 4 has no quota; version 5 has no scopes of node-assigned request IDs;
-// version 6 has no lineage; version 7 has nothing for retries by request ID; version 8 has nothing
-// for scripts.
-func (s *State) version() byte {
+// snapshotFormat returns the oldest snapshot format that can hold the state, so that older releases
+// can read the snapshot for as long as possible.
+func (s *State) snapshotFormat() byte {
 	if s.point.ClockFloor > 0 || s.settings.HasScriptLimits() {
 		return 9
 	}
-	if s.printed {
+	if s.hasRetryData {
 		return 8
 	}
 	if s.point.Lineage != 0 {
 		return 7
 	}
-	if s.scoped {
+	if s.hasScopedIDs {
 		return 6
 	}
 	if s.settings.MaxDataBytes > 0 {

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/service/exact"
 )
@@ -52,7 +51,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	if hashReportType.Decode(command[1:], &report) != nil {
 		return nil
 	}
-	if report == (hashReport{}) || report == compareResults && ctx.Version >= api.ExactSince {
+	if report == (hashReport{}) || report == compareResults && ctx.Rules().ExactEncoding {
 		m.startComparison(ctx, report == compareResults)
 		return nil
 	}
@@ -95,7 +94,7 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 	*c = comparison{At: ctx.Op, Told: map[uint64]uint64{}, Split: c.Split}
 	m.stateHash = nil
 	switch {
-	case ctx.Version < api.ExactSince:
+	case !ctx.Rules().ExactEncoding:
 		// A member may run drystone 0.2, which restores and hashes some states differently. So this
 		// node computes no hash. Otherwise old and new nodes could wrongly find that they have
 		// diverged, and stop.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -105,7 +104,7 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) statemachine.
 func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []byte) (reply []byte) {
 	m.Op++
 	m.restoredHash = 0
-	m.Exact = m.Exact || ctx.Version >= api.ExactSince
+	m.Exact = m.Exact || ctx.Rules().ExactEncoding
 	switch kind {
 	case stepCommand:
 		reply = m.runCommand(ctx, command)
@@ -163,7 +162,7 @@ func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte
 		return refusalReply(refused)
 	}
 	result, err := jsonvalue.Write(out)
-	if err == nil && (o.Read || ctx.Version >= api.ExactSince) {
+	if err == nil && (o.Read || ctx.Rules().ExactEncoding) {
 		err = jsonvalue.CheckStrings(result, out)
 	}
 	if err != nil {

@@ -1,0 +1,84 @@
+package statemachine
+
+import "github.com/drystone-store/drystone/internal/core/api"
+
+// This file holds all comparisons of cluster versions: it chooses the rules for old entries, and
+// upgrades their state. You do not need it to understand a cluster that has the current version.
+
+// RulesOf returns the rules of a cluster version.
+func RulesOf(version uint64) Rules {
+	rules := Rules{
+		Slots:              version >= api.SlotsSince,
+		Expiry:             version >= api.ExpirySince,
+		ScopedRequestIDs:   version >= api.OwnersSince,
+		Metering:           version >= api.MeteredSince,
+		ExactEncoding:      version >= api.ExactSince,
+		RetriesByID:        version >= api.RetryByIDSince,
+		IgnoresGuards:      version >= api.GuardsSince,
+		SteadyClock:        version >= api.ScriptsSince,
+		MachineChecksQuota: version >= api.JudgedSince,
+		LongCommands:       version >= api.RefusalsSince,
+		CommandLists:       version >= api.ListsSince,
+		ComparesOnlyVoters: version >= api.NonVotersSince,
+		KeyOverheadBytes:   keyRowBytes,
+	}
+	if !rules.Slots {
+		rules.KeyOverheadBytes = rowBytes
+	}
+	return rules
+}
+
+// upgradeFrom converts the state if the current entry has raised the cluster version.
+func (s *State) upgradeFrom(oldVersion uint64) {
+	if s.point.Version == oldVersion {
+		return
+	}
+	introduces := func(version uint64) bool {
+		return oldVersion < version && version <= s.point.Version
+	}
+	if introduces(api.MajorityClockSince) {
+		s.dropClockFloor()
+	}
+	if introduces(api.HigherStepsSince) && s.traits.UsesScriptLimits {
+		s.raiseDefaultSteps(oldVersion)
+	}
+	if s.traits.Raised != nil {
+		s.traits.Raised(s.newContext(), oldVersion)
+	}
+}
+
+// dropClockFloor lets Context.SteadyNow go back once, if it is far ahead of the wall clock. Before
+// cluster version 6, a single leader with a wrong clock could cause that.
+func (s *State) dropClockFloor() {
+	const maxAheadMs = 3000
+	p := &s.point
+	if p.ClockFloor+p.LogTime/2 > p.Calendar+p.LogTime+maxAheadMs {
+		p.ClockFloor = 0
+	}
+}
+
+// raiseDefaultSteps replaces the former default of the setting MaxScriptSteps. Version 6 made
+// commands count more steps, so scripts that ran within that default need a higher limit.
+func (s *State) raiseDefaultSteps(oldVersion uint64) {
+	// Before api.ScriptsSince, a nonzero setting is always an operator's choice for a new cluster.
+	steps := s.settings.MaxScriptSteps
+	if steps == 0 || steps == api.DefaultScriptSteps && oldVersion >= api.ScriptsSince {
+		s.settings.MaxScriptSteps = api.NewClusterSteps
+	}
+}
+
+// overQuotaByKind is the quota check of cluster version 4. It reports whether the data has reached
+// the quota, and the request is a kind of command that may add data.
+func (s *State) overQuotaByKind(r *api.Request) bool {
+	if s.rules.MachineChecksQuota || r.Kind != api.MachineCommand {
+		return false
+	}
+	bytes, _ := s.DataBytes()
+	return s.settings.AtQuota(bytes) && !s.traits.Quota.ExemptByKind(r.Command)
+}
+
+// freesByKind reports whether cluster version 4 accepts a command while disk space or memory is
+// short. That version accepts every command that is exempt from its quota.
+func freesByKind(t *Traits, command []byte, version uint64) bool {
+	return version < api.JudgedSince && t.Quota.ExemptByKind != nil && t.Quota.ExemptByKind(command)
+}

@@ -1,0 +1,36 @@
+package statemachine
+
+// Rules are the parts of applying an entry that depend on its cluster version. The State chooses
+// them at the start of the entry, and the code that applies requests compares no versions.
+//
+// In the current version every flag is true. So a reader can skip oldversions.go, which holds
+// RulesOf, and every branch for a false flag.
+type Rules struct {
+	// Deduplication.
+	Slots            bool // an idempotency key can name a slot; see slots.go
+	ScopedRequestIDs bool // a request ID belongs to the token that made the request; see owners.go
+	RetriesByID      bool // a request ID works as an idempotency key; see retries.go
+	IgnoresGuards    bool // a retry may have another guard; see Deduplication.WithoutGuard
+	// KeyOverheadBytes is the size that an idempotency key counts besides its name and its reply.
+	KeyOverheadBytes uint64
+
+	// Time.
+	Expiry      bool // an entry begins with the machine's deadlines that have passed
+	SteadyClock bool // Context.SteadyNow does not go back with the wall clock
+
+	// Limits.
+	Metering           bool // a batch has a budget for the cost of its commands; see meter.go
+	LongCommands       bool // Options.BeforeLong is called before a command that may run long
+	MachineChecksQuota bool // the machine checks the quota, by the effect of a command
+
+	// Services.
+	CommandLists       bool // a request can be an api.CommandList
+	ExactEncoding      bool // services use the extended encoding and hash of package exact
+	ComparesOnlyVoters bool // non-voters do not count when the states of replicas are compared
+}
+
+// setVersion sets the cluster version, and chooses its rules.
+func (s *State) setVersion(version uint64) {
+	s.point.Version = version
+	s.rules = RulesOf(version)
+}
