@@ -19,10 +19,10 @@ type protocol struct {
 		x *execution.Execution, ctx *statemachine.Context, o *execution.Operation, reply *execution.Reply,
 	) statemachine.Outcome
 
-	// offersOnlyRemaining wakes blocked requests only for objects that still have items when the
+	// skipsEmptyOffers wakes blocked requests only for objects that still have items when the
 	// command ends. In Redis, a blocked client does not notice items that a transaction pushes and
 	// pops. Imports need this check too, because it finds the type of each object.
-	offersOnlyRemaining bool
+	skipsEmptyOffers bool
 }
 
 type protocols struct{ native, redis, imports protocol }
@@ -30,8 +30,8 @@ type protocols struct{ native, redis, imports protocol }
 func newProtocols() protocols {
 	return protocols{
 		native:  protocol{begin: beginNative, finish: finishNative},
-		redis:   protocol{begin: beginRedis, finish: finishRedis, offersOnlyRemaining: true},
-		imports: protocol{begin: beginNative, finish: finishNative, offersOnlyRemaining: true},
+		redis:   protocol{begin: beginRedis, finish: finishRedis, skipsEmptyOffers: true},
+		imports: protocol{begin: beginNative, finish: finishNative, skipsEmptyOffers: true},
 	}
 }
 

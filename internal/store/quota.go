@@ -30,7 +30,7 @@ func (s *Store) Frees(cmd []byte) bool {
 // ExemptByKind reports whether cluster version 4 accepts a command at the quota. It goes by the
 // kinds of the command and of its steps. The list is part of that version, and never changes.
 func (s *Store) ExemptByKind(cmd []byte) bool {
-	return onlyWrites(cmd, func(o *execution.Operation) bool {
+	return allWritesPass(cmd, func(o *execution.Operation) bool {
 		switch execution.KindOf(o) {
 		case native.KindDeleteStack, native.KindPop, native.KindDeleteKey, native.KindReserve,
 			native.KindAck, native.KindRequeue, redis.KindTakeKey,
@@ -42,9 +42,9 @@ func (s *Store) ExemptByKind(cmd []byte) bool {
 	})
 }
 
-// onlyWrites reports whether a command passes a test. A Txn or an Exec passes if every write among
-// its steps does, in either branch.
-func onlyWrites(cmd []byte, passes func(*execution.Operation) bool) bool {
+// allWritesPass reports whether a command's operation passes a test. A transaction passes if every
+// write among its steps does, in either branch.
+func allWritesPass(cmd []byte, passes func(*execution.Operation) bool) bool {
 	o := WriteOf(cmd)
 	if o == nil || execution.KindOf(o) != native.KindTxn && execution.KindOf(o) != redis.KindExec {
 		return o != nil && passes(o)
@@ -64,15 +64,16 @@ func onlyWrites(cmd []byte, passes func(*execution.Operation) bool) bool {
 	return false
 }
 
-// These functions refer to all declarations, so the declarations cannot name them.
+// init sets the fields of operations that concern the quota. FreesIf refers to the table of all
+// operations, so setting it in their declarations would be an initialization cycle.
 func init() {
-	stepsFree := func(cmd []byte) bool {
-		return onlyWrites(cmd, func(o *execution.Operation) bool { return o.Frees })
+	addsNoData := func(cmd []byte) bool {
+		return allWritesPass(cmd, func(o *execution.Operation) bool { return o.Frees })
 	}
-	native.Operations.Of(native.Txn{}).FreesIf, redis.Operations.Of(redis.Exec{}).FreesIf = stepsFree,
-		stepsFree
+	native.Operations.Of(native.Txn{}).FreesIf = addsNoData
+	redis.Operations.Of(redis.Exec{}).FreesIf = addsNoData
 	for _, o := range slices.Concat(native.Operations.All, redis.Operations.All) {
-		// A push always adds, so it need not enter the log.
+		// A push always adds data, so at the quota its node refuses it before the log.
 		o.Judged = execution.KindOf(o) != native.KindPush
 	}
 }

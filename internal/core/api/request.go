@@ -1,7 +1,7 @@
 package api
 
-// Identity says who asks, so that a repeat is told from a new request. The zero Identity is a
-// request without a key: its node's session alone keeps it from running twice.
+// Identity lets the state machine tell a retry from a new request. A request with the zero Identity
+// has no idempotency key; only its node session keeps it from running twice.
 type Identity struct {
 	Scope string // whose key it is (the token's name); "" without tokens
 	Key   string // Idempotency-Key; "" for none
