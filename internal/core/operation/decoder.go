@@ -6,7 +6,7 @@ import "github.com/drystone-store/drystone/internal/base/codec"
 // The zero value is ready. It is not safe for concurrent use.
 type Decoder[S, R any] struct {
 	scratch   codec.Scratch
-	arguments []Argument       // indexed by Operation.number; nil until the operation is decoded
+	arguments []Argument       // indexed by Operation.slot; nil until the operation is decoded
 	current   *Operation[S, R] // whose argument has not been released; may be nil
 }
 
@@ -17,21 +17,30 @@ func (d *Decoder[S, R]) Decode(o *Operation[S, R], encoded []byte) (Argument, er
 	if o == nil {
 		return nil, codec.ErrMalformed
 	}
-	for len(d.arguments) <= o.number {
+	slot := o.slot()
+	for len(d.arguments) <= slot {
 		d.arguments = append(d.arguments, nil)
 	}
-	if d.arguments[o.number] == nil {
-		d.arguments[o.number] = o.New()
+	if d.arguments[slot] == nil {
+		d.arguments[slot] = o.New()
 	}
 	d.current = o
-	return d.arguments[o.number], d.scratch.Decode(argumentOf(encoded), d.arguments[o.number])
+	return d.arguments[slot], d.scratch.Decode(argumentOf(encoded), d.arguments[slot])
 }
 
 // Release resets the last argument, so that it does not keep the encoded bytes in memory.
 func (d *Decoder[S, R]) Release() {
 	if o := d.current; o != nil {
-		o.reset(d.arguments[o.number])
+		o.reset(d.arguments[o.slot()])
 		d.current = nil
 		d.scratch.Release()
 	}
+}
+
+// slot returns the operation's index in Decoder.arguments. A read may have the kind of a write.
+func (o *Operation[S, R]) slot() int {
+	if o.Read {
+		return 2*int(o.Kind) + 1
+	}
+	return 2 * int(o.Kind)
 }

@@ -24,7 +24,6 @@ type Operation[S, R any] struct {
 	// numbered separately, each from 1.
 	Kind byte
 
-	number   int                     // its index in Set.All
 	defaults any                     // the argument with its default values
 	point    func(any) Argument      // copies an argument struct, and returns a pointer to the copy
 	value    func(Argument) any      // returns the struct that an Argument points to

@@ -14,8 +14,7 @@ type Set[S, R any] struct {
 // writes or two reads have the same kind but different argument types.
 func NewSet[S, R any](all ...*Operation[S, R]) *Set[S, R] {
 	s := &Set[S, R]{All: all, byType: map[reflect.Type]*Operation[S, R]{}}
-	for i, o := range all {
-		o.number = i
+	for _, o := range all {
 		list, argument := &s.writes, reflect.TypeOf(o.defaults)
 		if o.Read {
 			list = &s.reads

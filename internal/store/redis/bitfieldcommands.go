@@ -20,11 +20,6 @@ var bitOperations = since(api.TypesSince,
 )
 
 var bitCommands = []*Command{
-	handled(api.HandlersSince, "getbit", 3, Reads, oneKey, getBit),
-	handled(api.HandlersSince, "setbit", 4, Writes, oneKey, setBit),
-	handled(api.HandlersSince, "bitcount", -2, Reads, oneKey, bitCount),
-	handled(api.HandlersSince, "bitpos", -3, Reads, oneKey, bitPos),
-	handled(api.HandlersSince, "bitop", -4, Writes, KeyPositions{2, -1, 1}, bitOp),
 	data("bitfield", -2, Writes, oneKey, planBitField(true)),
 	data("bitfield_ro", -2, Reads, oneKey, planBitField(false)),
 }
@@ -39,7 +34,7 @@ var formatBits = formatArray(func(w ReplyWriter, digits []byte) {
 
 func planBitField(mayWrite bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		switch c := (EditBits{p.str(a[1]), p.bitFields(a[2:])}); {
+		switch c := (EditBits{p.str(a[1]), readBitFields(p, a[2:])}); {
 		case c.length() == 0:
 			addStep(p, ReadBits{c}, formatBits)
 		case mayWrite:
@@ -50,8 +45,9 @@ func planBitField(mayWrite bool) PlanFunc {
 	}
 }
 
-// bitFields reads any number of GET type offset, SET or INCRBY type offset n, and OVERFLOW mode.
-func (p *Plan) bitFields(a [][]byte) (fields []BitField) {
+// readBitFields reads any number of GET type offset, SET or INCRBY type offset n, and OVERFLOW
+// mode.
+func readBitFields(p *Plan, a [][]byte) (fields []BitField) {
 	for overflow := WrapBits; len(a) > 0 && p.Err == nil; {
 		switch set := Is(a[0], "set"); {
 		case len(fields) == MaxMembers:
@@ -62,9 +58,9 @@ func (p *Plan) bitFields(a [][]byte) (fields []BitField) {
 				p.Fail(ReplyError("ERR Invalid OVERFLOW type specified"))
 			}
 		case Is(a[0], "get") && len(a) >= 3:
-			fields, a = append(fields, p.bitField(a[1], a[2])), a[3:]
+			fields, a = append(fields, readBitField(p, a[1], a[2])), a[3:]
 		case (set || Is(a[0], "incrby")) && len(a) >= 4:
-			f := p.bitField(a[1], a[2])
+			f := readBitField(p, a[1], a[2])
 			if f.Action, f.Operand, f.Overflow = IncrBits, p.Integer(a[3]), overflow; set {
 				f.Action = SetBits
 			}
@@ -76,8 +72,8 @@ func (p *Plan) bitFields(a [][]byte) (fields []BitField) {
 	return fields
 }
 
-// bitField reads a type such as i16 or u8, and an offset: in bits, or after a # in such fields.
-func (p *Plan) bitField(kind, offset []byte) BitField {
+// readBitField reads a type such as i16 or u8, and an offset: in bits, or after a # in such fields.
+func readBitField(p *Plan, kind, offset []byte) BitField {
 	bits, ok := ParseInteger(kind[min(1, len(kind)):])
 	f := BitField{Bits: uint8(bits), Signed: ok && kind[0] == 'i'}
 	if !ok || bits != int64(f.Bits) || !f.Signed && kind[0] != 'u' || !f.valid() {

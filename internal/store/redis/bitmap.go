@@ -9,7 +9,7 @@ import (
 
 const errBitOffset ReplyError = "ERR bit offset is not an integer or out of range"
 
-func (c *call) bitOffset(argument []byte) int64 {
+func readBitOffset(c *call, argument []byte) int64 {
 	offset := c.IntegerFrom(0, argument, errBitOffset)
 	c.expect(offset <= maxBitOffset, errBitOffset)
 	return offset
@@ -25,13 +25,13 @@ func bitAt(value []byte, offset int64) int64 {
 
 // getBit runs GETBIT key offset.
 func getBit(c *call, a [][]byte) {
-	offset := c.bitOffset(a[1])
+	offset := readBitOffset(c, a[1])
 	c.replyInt64(bitAt(c.text(a[0]), offset))
 }
 
 // setBit runs SETBIT key offset bit.
 func setBit(c *call, a [][]byte) {
-	offset := c.bitOffset(a[1])
+	offset := readBitOffset(c, a[1])
 	bit, ok := ParseInteger(a[2])
 	c.expect(ok && bit&1 == bit, "ERR bit is not an integer or out of range")
 	value, at := c.textToChange(a[0]), int(offset/8)
@@ -44,8 +44,8 @@ func setBit(c *call, a [][]byte) {
 	c.replyInt64(old)
 }
 
-// bitsPerIndex reads an optional BYTE or BIT.
-func (c *call) bitsPerIndex(a [][]byte) int64 {
+// readBitsPerIndex reads an optional BYTE or BIT.
+func readBitsPerIndex(c *call, a [][]byte) int64 {
 	if len(a) > 0 && Is(a[0], "bit") {
 		return 1
 	}
@@ -79,7 +79,7 @@ func bitCount(c *call, a [][]byte) {
 		if start, end := c.Integer(a[1]), c.Integer(a[2]); end < start && start < 0 {
 			to = 0
 		} else {
-			from, to = bitRange(value, start, end, c.bitsPerIndex(a[3:]))
+			from, to = bitRange(value, start, end, readBitsPerIndex(c, a[3:]))
 		}
 	}
 	for c.payBytes(int((to - from) / 8)); from < to; {
@@ -103,7 +103,7 @@ func bitPos(c *call, a [][]byte) {
 		start = c.Integer(a[2])
 	}
 	if hasEnd {
-		unit, end = c.bitsPerIndex(a[4:]), c.Integer(a[3])
+		unit, end = readBitsPerIndex(c, a[4:]), c.Integer(a[3])
 	}
 	from, to := bitRange(value, start, end, unit)
 	at := findBit(value, bit, from, to)

@@ -20,23 +20,38 @@ type call struct {
 	parser
 	prefix string
 	writes bool
-	polls  bool // see Poll
+	polls  bool // see Request.Polls
 	reply  Reply
 	ctx    *statemachine.Context
-	// unchecked reaches every name. A test keeps it within the files call*.go.
+	// unchecked reaches every name. It is unexported so that handlers cannot use it.
 	unchecked *Execution
 }
 
 // callEnded is the panic with which a method of call ends its handler.
 type callEnded struct{}
 
-func runHandler(x *Execution, ctx *statemachine.Context, cmd *Command, w *Words) Reply {
-	c := call{parser: parser{Name: cmd.Name}, prefix: w.Prefix, writes: cmd.Flags&Writes != 0}
-	c.unchecked, c.ctx, c.polls = x, ctx, w.polls
+// Request is the input of a handler's run.
+type Request struct {
+	Command   *Command
+	Arguments [][]byte // without the command's name
+	Prefix    string   // the caller's token allows only names with this prefix
+	Polls     bool     // the run is a read, which ends with mustWrite before its first change
+}
+
+// runHandler runs a handler, and returns its reply.
+func runHandler(x *Execution, ctx *statemachine.Context, h handler, r Request) Reply {
+	c := call{
+		parser:    parser{Name: r.Command.Name},
+		prefix:    r.Prefix,
+		writes:    r.Command.Flags&Writes != 0,
+		polls:     r.Polls,
+		ctx:       ctx,
+		unchecked: x,
+	}
 	if c.writes && !c.polls && !x.InScript { // a script is undone as a whole
-		c.runOrUndo(cmd.handler, w.Arguments)
+		c.runOrUndo(h, r.Arguments)
 	} else {
-		c.run(cmd.handler, w.Arguments)
+		c.run(h, r.Arguments)
 	}
 	if c.reply.Code != execution.OK {
 		return Reply{Code: c.reply.Code}

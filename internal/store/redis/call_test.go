@@ -9,7 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
@@ -18,22 +18,20 @@ func TestHandlerStaysWithinThePrefixDespiteItsRow(t *testing.T) {
 		c.text(a[0])
 		c.replyInteger(c.replace(keyspace.Set, a[2], c.dict(keyspace.Set, a[1]).From(0)))
 	}
-	handled(api.HandlersSince, "keyless", 4, Writes, noKeys, copySet).declare()
-	handled(api.HandlersSince, "misflagged", 4, Reads, noKeys, copySet).declare()
-	defer delete(handlers, "keyless")
-	defer delete(handlers, "misflagged")
-	x, run := scriptRunner()
-	run("redis.call('sadd', 'my/s', 1) redis.call('sadd', 'secret', 1, 2)")
+	flags := map[string]Flags{"keyless": Writes, "misflagged": Reads}
+	s := newTestStore(t)
+	s.mustDo(scriptOf("call('sadd', 'my/s', 1) call('sadd', 'secret', 1, 2)"))
+	x := &s.x
 	for command, want := range map[string]string{
 		"keyless secret my/s my/t": "-NOPERM", "keyless my/k secret my/t": "-NOPERM",
 		"keyless my/k my/s secret": "-NOPERM", "misflagged my/k my/s my/t": "-ERR Write",
 		"keyless my/k my/s my/t": ":1",
 	} {
 		a, before := bytes.Fields([]byte(command)), x.Hash()
-		w := Words{Prefix: "my/", Command: string(a[0]), Arguments: a[1:]}
-		r := w.run(x, &statemachine.Context{Version: api.HandlersSince}, w.Command == "misflagged")
+		cmd := &Command{Flags: flags[string(a[0])]}
+		r := runHandler(x, &s.ctx, copySet, Request{Command: cmd, Arguments: a[1:], Prefix: "my/"})
 		var out resp.Writer
-		elementWriters[r.Values[0][0]](&out, r.Values[0][1:])
+		writeEmitted(&out, r.Values[0])
 		changed := x.Hash() != before
 		if !strings.HasPrefix(string(out.Bytes()), want) || changed != (want == ":1") {
 			t.Errorf("%s: got %q, want %s; changed: %t", command, out.Bytes(), want, changed)
@@ -52,16 +50,22 @@ func TestHandlersUseOnlyCheckedAccess(t *testing.T) {
 }
 
 func TestHandlerIsDeclaredByItsRow(t *testing.T) {
-	handled(api.HandlersSince+1, "take", -3, Writes|Frees, allButLast, nil).declare()
-	defer delete(handlers, "take")
+	take := handled(api.HandlersSince+1, "take", -3, Writes|Frees, allButLast, nil)
+	rowsByName["take"] = take
+	rowOperations["take"] = take.declare()
+	defer delete(rowsByName, "take")
+	defer delete(rowOperations, "take")
+	encode := func(w Words) []byte {
+		return wordsOperation.Encode(operation.AppendDatabase(nil, 3), &w)
+	}
 	w := Words{Prefix: "a", Command: "take", Arguments: bytes.Fields([]byte("a ab 1"))}
-	encoded := EncodeIn(nil, 3, w)
-	o := WriteOf(encoded)
+	encoded := encode(w)
+	o := RowWriteOf(wordsOperation, encoded)
 	if o.Name != "take" || o.Adds(encoded) || o.MinVersion != api.HandlersSince+1 ||
 		strings.Join(o.Names(encoded), " ") != "a ab" {
 		t.Errorf("the operation is %+v, on %q", o.Description, o.Names(encoded))
 	}
-	if w.Prefix = ""; !bytes.Equal(WithoutGuard(encoded), EncodeIn(nil, 3, w)) {
+	if w.Prefix = ""; !bytes.Equal(o.WithoutGuard(encoded), encode(w)) {
 		t.Error("a retry with another prefix counts as another command")
 	}
 }

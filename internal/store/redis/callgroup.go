@@ -118,3 +118,11 @@ func (c *call) replyHeader(begin func(int)) (setLength func(int)) {
 	begin(0)
 	return func(n int) { c.reply.Values[at] = strconv.AppendInt(c.reply.Values[at][:1], int64(n), 10) }
 }
+
+// replaceReplyID replaces the ID that replyID has added at an index of a write's reply.
+func (c *call) replaceReplyID(index int, member string) {
+	c.reply.Values[index] = StreamIDOf(member).appendText(c.reply.Values[index][:1])
+}
+
+// discardReply drops the elements that a write has added to its reply so far.
+func (c *call) discardReply() { c.reply.Values = nil }

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
-	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
 // Command is a row of a table of commands. It has Plan or Subcommands, unless a connection runs it
@@ -20,11 +19,10 @@ type Command struct {
 
 	// since is the cluster version below which scripts take the command for unknown. It is 0 for the
 	// commands that scripts have always had.
-	since     uint64
-	handler   handler              // see handled
-	operation *execution.Operation // of the handler
-	isPolled  bool                 // see polled
-	findKeys  keyFinder            // may be nil
+	since uint64
+	// hasHandler is set if the command parses its arguments when it is executed, not in its plan.
+	hasHandler bool
+	findKeys   keyFinder // may be nil
 }
 
 // keyFinder returns the keys that KeyPositions cannot describe. It gets the arguments after the
@@ -97,9 +95,6 @@ func data(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Co
 func Container(name string, subcommands ...*Command) *Command {
 	return &Command{Name: name, Arity: -2, Subcommands: subcommands, since: subcommands[0].since}
 }
-
-// Commands has all commands on data. A connection adds its own to them.
-var Commands = all(func(f family) []*Command { return f.commands })
 
 // Table finds commands by their names.
 type Table map[string]*Command

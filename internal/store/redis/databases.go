@@ -18,7 +18,7 @@ var databaseOperations = since(api.DatabasesSince,
 
 // EncodeIn appends the encoded operation with an argument, in a database.
 func EncodeIn(dst []byte, database int, argument any) []byte {
-	return declared.Encode(operation.AppendDatabase(dst, database), argument)
+	return Operations.Encode(operation.AppendDatabase(dst, database), argument)
 }
 
 // ParseDatabase returns the argument of SELECT as a database, or why it is none.

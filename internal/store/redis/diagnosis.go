@@ -110,6 +110,12 @@ func LimitOfScriptError(text string) Limit {
 	case exceeded, begins(errWritten), begins(errLargeReply):
 		return BytesLimit
 	}
+	return limitOfErrorText(text)
+}
+
+// limitOfErrorText returns the limit whose constant error message begins a text, or "".
+func limitOfErrorText(text string) Limit {
+	begins := func(e ReplyError) bool { return strings.HasPrefix(text, string(e)) }
 	for e, limit := range limitsOfErrors { // none is a prefix of another
 		if begins(e) {
 			return limit

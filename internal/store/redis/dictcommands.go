@@ -88,11 +88,11 @@ func planScanMembers(of keyspace.Type, writeValue func(ReplyWriter, []byte)) Pla
 		}
 	}
 	return func(p *Plan, a [][]byte) {
-		q := ScanMembers{Typed: Typed{p.str(a[1]), of}, Cursor: p.cursor(a[2])}
+		q := ScanMembers{Typed: Typed{p.str(a[1]), of}, Cursor: readCursor(p, a[2])}
 		if p.Err == nil {
-			q.Pattern, q.Count = p.scanOptions(a[3:], nil)
+			q.Pattern, q.Count = readScanOptions(p, a[3:], nil)
 			addStep(p, q, format)
-			p.failIf(a[1], of, writeEmptyPage)
+			failIf(p, a[1], of, writeEmptyPage)
 		}
 	}
 }

@@ -72,3 +72,7 @@ func unknownCommand(name []byte, arguments [][]byte) error {
 	}
 	return fmt.Errorf("ERR unknown command '%s', with args beginning with: %s", Excerpt(name), quoted)
 }
+
+// errInterpreter is the reply to a script during which the interpreter has panicked.
+const errInterpreter ReplyError = "ERR the script met a bug in drystone, and was undone; please " +
+	"report it with the script"

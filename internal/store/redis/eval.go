@@ -24,13 +24,23 @@ const (
 	kindFlushScripts execution.Kind = 119
 )
 
-var scriptOperations = since(api.ScriptsSince,
-	declareWrite(kindEval, "eval", eval, returnsValues|scripted),
-	declareRead(kindReadEval, "readEval", readEval),
-	declareWrite(kindLoadScript, "loadScript", loadScript, returnsValues|scripted),
-	declareRead(kindFindScripts, "findScripts", findScripts),
-	declareWrite(kindFlushScripts, "flushScripts", flushScripts, frees|adminOnly),
+var (
+	evalOperation     = withGuard(declareWrite(kindEval, "eval", eval, returnsValues|scripted))
+	readEvalOperation = declareReadEval()
+	loadOperation     = declareWrite(kindLoadScript, "loadScript", loadScript, returnsValues|scripted)
+	findOperation     = declareRead(kindFindScripts, "findScripts", findScripts)
+	flushOperation    = declareWrite(kindFlushScripts, "flushScripts", flushScripts, frees|adminOnly)
 )
+
+// scriptOperations has the operations that run and manage scripts.
+var scriptOperations = since(api.ScriptsSince,
+	evalOperation, readEvalOperation, loadOperation, findOperation, flushOperation)
+
+func declareReadEval() *execution.Operation {
+	o := declareRead(kindReadEval, "readEval", readEval)
+	o.Scripted = true
+	return o
+}
 
 // Eval runs a script, and stores its text. Reply.Values has the reply in RESP3, which may be an
 // error. The code is NoSuchKey if the script is unknown, and TooCostly if it must be sent again
@@ -65,6 +75,12 @@ func (c *Eval) Record(r *codec.Record) {
 // script may touch others.
 func (c *Eval) Names() []string {
 	return slices.DeleteFunc(namesOf(c.Keys), func(name string) bool { return name == "" })
+}
+
+// DropGuard removes the text, because a retry may send only the digest.
+func (c *Eval) DropGuard() {
+	c.HasText = false
+	c.Text = nil
 }
 
 // ReadEval is an Eval that may not write, and does not store its text.

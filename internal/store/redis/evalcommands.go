@@ -10,17 +10,33 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-var scriptCommands = []*Command{
-	data("eval", -3, Writes|NotInScript, noKeys, planEval(true, false)).withKeys(counted(1)),
-	data("evalsha", -3, Writes|NotInScript, noKeys, planEval(false, false)).withKeys(counted(1)),
-	data("eval_ro", -3, Reads|NotInScript, noKeys, planEval(true, true)).withKeys(counted(1)),
-	data("evalsha_ro", -3, Reads|NotInScript, noKeys, planEval(false, true)).withKeys(counted(1)),
-	Container("script",
-		data("script|load", 3, Writes|NotInScript, noKeys, planScriptLoad),
-		data("script|exists", -3, Reads|NotInScript, noKeys, planScriptExists),
-		data("script|flush", -2, Writes|NotInScript, noKeys, planScriptFlush),
-		data("script|kill", 2, NotInScript, noKeys, planScriptKill),
-		data("script|help", 2, NotInScript, noKeys, planScriptHelp)),
+// scriptCommands has the commands with which a connection runs and manages scripts.
+var scriptCommands = evalCommands(evalPlans{
+	eval:        planEval(true, false),
+	evalSHA:     planEval(false, false),
+	readEval:    planEval(true, true),
+	readEvalSHA: planEval(false, true),
+	load:        planScriptLoad,
+})
+
+// evalPlans has the plans of the commands that compile or run a script.
+type evalPlans struct{ eval, evalSHA, readEval, readEvalSHA, load PlanFunc }
+
+// evalCommands returns the rows of EVAL, SCRIPT and their relatives. The plans are a parameter
+// because they depend on the interpreter, whose own command table has these rows too.
+func evalCommands(plans evalPlans) []*Command {
+	return []*Command{
+		data("eval", -3, Writes|NotInScript, noKeys, plans.eval).withKeys(counted(1)),
+		data("evalsha", -3, Writes|NotInScript, noKeys, plans.evalSHA).withKeys(counted(1)),
+		data("eval_ro", -3, Reads|NotInScript, noKeys, plans.readEval).withKeys(counted(1)),
+		data("evalsha_ro", -3, Reads|NotInScript, noKeys, plans.readEvalSHA).withKeys(counted(1)),
+		Container("script",
+			data("script|load", 3, Writes|NotInScript, noKeys, plans.load),
+			data("script|exists", -3, Reads|NotInScript, noKeys, planScriptExists),
+			data("script|flush", -2, Writes|NotInScript, noKeys, planScriptFlush),
+			data("script|kill", 2, NotInScript, noKeys, planScriptKill),
+			data("script|help", 2, NotInScript, noKeys, planScriptHelp)),
+	}
 }
 
 const errNoScript ReplyError = "NOSCRIPT No matching script. Please use EVAL."
@@ -35,7 +51,7 @@ func planEval(hasText, readOnly bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
 		c := Eval{HasText: hasText, Access: p.Caller.Access()}
 		if hasText {
-			c.Text, c.Digest = p.scriptText(a[1]), DigestOf(a[1])
+			c.Text, c.Digest = checkScriptText(p, a[1]), DigestOf(a[1])
 		} else if c.Digest = Lowered(a[1]); len(a[1]) != 2*sha1.Size {
 			p.Fail(errNoScript)
 		}
@@ -47,15 +63,15 @@ func planEval(hasText, readOnly bool) PlanFunc {
 		default:
 			c.Keys, c.Args = a[3:3+keys], a[3+keys:]
 		}
-		if cached := c.Role == operation.Reader && p.usesCache(); cached && hasText {
+		if cached := c.Role == operation.Reader && usesCache(p); cached && hasText {
 			_ = p.Cache.Load(c.Digest, c.Text) // the query runs without the cache, or reports the error
 		} else if cached {
 			c.Text, c.HasText = p.Cache.Get(c.Digest)
 		}
 		if readOnly || c.Role == operation.Reader {
-			addStep(p, ReadEval{c}, formatScriptReply)
+			p.StepOf(readEvalOperation, ReadEval{c}, formatScriptReply)
 		} else {
-			addStep(p, c, formatScriptReply)
+			p.StepOf(evalOperation, c, formatScriptReply)
 		}
 	}
 }
@@ -69,11 +85,11 @@ type ScriptCache interface {
 }
 
 // usesCache reports whether the caller's texts belong in the ScriptCache.
-func (p *Plan) usesCache() bool {
+func usesCache(p *Plan) bool {
 	return p.Cache != nil && p.Caller.Access().Role == operation.Reader
 }
 
-func (p *Plan) scriptText(text []byte) []byte {
+func checkScriptText(p *Plan, text []byte) []byte {
 	if len(text) > keyspace.MaxScriptBytes {
 		p.Fail(errLongScript)
 	}
@@ -92,13 +108,13 @@ func formatScriptReply(f *Formatter) {
 }
 
 func planScriptLoad(p *Plan, a [][]byte) {
-	if !p.usesCache() {
-		addStep(p, LoadScript{Text: p.scriptText(a[2])}, formatScriptReply)
+	if !usesCache(p) {
+		p.StepOf(loadOperation, LoadScript{Text: checkScriptText(p, a[2])}, formatScriptReply)
 		return
 	}
 	digest := DigestOf(a[2])
 	p.Fail(p.Cache.Load(digest, a[2]))
-	addStep(p, FindScripts{}, func(f *Formatter) { // the query checks the cluster version
+	p.StepOf(findOperation, FindScripts{}, func(f *Formatter) { // the query checks the cluster version
 		if !f.Failed(f.Next()) {
 			f.String(digest)
 		}
@@ -107,12 +123,12 @@ func planScriptLoad(p *Plan, a [][]byte) {
 
 func planScriptExists(p *Plan, a [][]byte) {
 	cached := make([]bool, len(a[2:]))
-	if p.usesCache() {
+	if usesCache(p) {
 		for i, digest := range a[2:] {
 			_, cached[i] = p.Cache.Get(Lowered(digest))
 		}
 	}
-	addStep(p, FindScripts{Digests: a[2:]}, func(f *Formatter) {
+	p.StepOf(findOperation, FindScripts{Digests: a[2:]}, func(f *Formatter) {
 		if f.Failed(f.Next()) {
 			return
 		}
@@ -132,7 +148,7 @@ func planScriptFlush(p *Plan, a [][]byte) {
 	if len(a) > 3 || len(a) == 3 && !Is(a[2], "sync") && !Is(a[2], "async") {
 		p.Fail(ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))
 	}
-	if addStep(p, FlushScripts{}, formatOK); p.Err == nil && p.Cache != nil {
+	if p.StepOf(flushOperation, FlushScripts{}, formatOK); p.Err == nil && p.Cache != nil {
 		p.Cache.Flush()
 	}
 }

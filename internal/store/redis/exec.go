@@ -14,7 +14,13 @@ import (
 // and the others go on, unless it has reached a limit (refusal.go). Reply.Values has the encoded
 // reply to each step. If a watched name has changed,
 // no step is executed, and the code is RevisionMismatch.
-type Exec struct {
+type Exec StepList
+
+// Record encodes or decodes the request.
+func (c *Exec) Record(r *codec.Record) { (*StepList)(c).Record(r) }
+
+// StepList is the content of a transaction or a pipeline. Package dispatch executes it as an Exec.
+type StepList struct {
 	noFields
 	Watched []Watch
 	Steps   [][]byte // encoded commands and queries; none is an Exec
@@ -30,7 +36,7 @@ const MaxExecSteps = 1 << 17
 type Watch struct {
 	Name     string
 	Op       uint64
-	Database uint64 // Exec encodes it
+	Database uint64 // StepList.Record encodes this field
 }
 
 // Record is its encoding.
@@ -39,8 +45,8 @@ func (w *Watch) Record(r *codec.Record) {
 	r.Uvarint(&w.Op)
 }
 
-// Record is its encoding.
-func (c *Exec) Record(r *codec.Record) {
+// Record encodes or decodes the list.
+func (c *StepList) Record(r *codec.Record) {
 	codec.List(r, &c.Watched)
 	r.Values(&c.Steps)
 	r.Bool(&c.Pipelined)
@@ -66,50 +72,16 @@ func (c *Exec) Names() (names []string) {
 
 // Written returns the names in the steps that are writes, sorted.
 func (c *Exec) Written() []string {
-	isRead := func(step []byte) bool { return declared.Write(step) == nil }
+	isRead := func(step []byte) bool { return Operations.Write(step) == nil }
 	writes := Exec{Steps: slices.DeleteFunc(slices.Clone(c.Steps), isRead)}
 	return slices.Compact(slices.Sorted(slices.Values(writes.Names())))
 }
 
-// WithoutGuard returns a command without the part in which a retry may differ, or nil if it has
-// none: an Exec without its watched names, an Eval without its text, or Words without the prefix.
-func WithoutGuard(command []byte) []byte {
-	// Nearly every write comes here, on every node. The byte after the kind is 0 if that part is
-	// missing, so such a command need not be decoded.
-	if _, rest := operation.SplitDatabase(command); len(rest) < 2 || rest[1] == 0 {
-		return nil
-	}
-	o := WriteOf(command)
-	if o == nil || o.WithoutGuard == nil {
-		return nil
-	}
-	a, err := o.Decode(command)
-	if err != nil {
-		return nil
-	}
-	switch c := a.(type) {
-	case *Exec:
-		c.Watched = nil
-	case *Eval:
-		c.HasText, c.Text = false, nil
-	case *AwaitGroup:
-		c.Prefix = ""
-	case *Words:
-		c.Prefix = ""
-	}
-	return o.Encode(operation.AppendDatabase(nil, operation.DatabaseOf(command)), a)
-}
+// DropGuard removes the watched names, because a retry may have watched them at another op.
+func (c *Exec) DropGuard() { c.Watched = nil }
 
 // ReadExec is an Exec of queries alone, as one read.
 type ReadExec struct{ Exec }
-
-// StepOf returns the operation of an encoded command or query, or nil.
-func StepOf(step []byte) *execution.Operation {
-	if o := WriteOf(step); o != nil {
-		return o
-	}
-	return declared.Read(step)
-}
 
 // DatabaseOfStep returns the database of a step: its own if it names one, or else that of its Exec.
 func DatabaseOfStep(step []byte, ofExec int) int {
@@ -197,12 +169,11 @@ func pipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r *Re
 
 // execStep executes a step, and sets r to its reply.
 func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly bool, r *Reply) {
-	o := StepOf(step)
+	o := findOperationIn(stepOperations, step)
 	a, err := x.StepDecoder.Decode(o, step)
 	defer x.StepDecoder.Release()
 	x.ReleaseDicts()
-	if err != nil || execution.KindOf(o) == KindExec || execution.KindOf(o) == kindReadExec ||
-		readOnly && !o.Read {
+	if err != nil || readOnly && !o.Read {
 		*r = Reply{Code: execution.BadRequest}
 		return
 	}

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,7 +27,7 @@ func newScriptRunner(trial bool) (*Execution, func(text string, args ...[]byte) 
 	return x, func(text string, args ...[]byte) string {
 		x.Begin(ctx)
 		defer x.Commit()
-		SetLimits(x, ctx, Operations.Of(Eval{}))
+		SetLimits(x, ctx, evalOperation)
 		r := eval(x, ctx, Eval{
 			HasText: true, Text: []byte(text), Digest: DigestOf([]byte(text)), Args: args,
 			Access: Access{Role: operation.Admin},
@@ -75,7 +76,7 @@ func TestScriptCommands(t *testing.T) {
 
 func TestScriptAnswersEveryCommand(t *testing.T) {
 	_, run := scriptRunner()
-	for _, cmd := range Commands {
+	for _, cmd := range slices.Concat(PlannedCommands, HandledCommands, scriptCommands) {
 		for count := range 7 {
 			for _, text := range []string{anyCommand, "redis.setresp(3) " + anyCommand} {
 				command := cmd.Name + strings.Repeat(" 1", count)

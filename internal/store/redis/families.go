@@ -1,39 +1,79 @@
 package redis
 
-import "github.com/drystone-store/drystone/internal/store/execution"
+import (
+	"slices"
 
-// family is the operations and the commands of one type, or those that concern all types.
-type family struct {
-	operations []*execution.Operation
-	commands   []*Command
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// PlannedCommands has the commands that are planned into operations of their own.
+var PlannedCommands = slices.Concat(stringCommands, listCommands, hashCommands, setCommands,
+	bitCommands, sortedCommands, streamCommands, nameCommands, pubsubCommands)
+
+// Commands has all commands on data. A connection adds its own commands to them.
+var Commands = slices.Concat(PlannedCommands, HandledCommands, scriptCommands)
+
+// Operations declares the operations of the Redis protocol. They follow Redis's rules where those
+// differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
+//
+// Their first byte has execution.RedisBit. The shared ones are otherwise encoded like their
+// counterparts in native.Operations, and have the same replies, so a retry may use either protocol.
+//
+// Each is atomic by itself: it checks everything, its limits too, before it changes anything.
+var Operations = newOperations(declareExec(), declareRead(kindReadExec, "readExec", readExec))
+
+// stepOperations has the operations that may be a step of an Exec: all but Exec and ReadExec.
+var stepOperations = newOperations()
+
+// newOperations returns the set of all operations, with the given forms of Exec. The simulator
+// draws operations by index, so a change of their order changes the run of every seed.
+func newOperations(execs ...*execution.Operation) *execution.Set {
+	return operation.NewSet(slices.Concat(
+		TypeOperations,
+		groupOperations,
+		nameOperations,
+		pubsubOperations,
+		scriptOperations,
+		wordsOperations,
+		returnOperations,
+		execs,
+		databaseOperations,
+		Routed,
+	)...)
 }
 
-// families is the one list of what this package offers.
-var families = []family{
-	{sharedOperations, nil},
-	{stringOperations, stringCommands},
-	{listOperations, listCommands},
-	{hashOperations, hashCommands},
-	{setOperations, setCommands},
-	{bitOperations, bitCommands},
-	{dictOperations, nil},
-	{sortedOperations, sortedCommands},
-	{streamOperations, streamCommands},
-	{groupOperations, groupCommands},
-	{nameOperations, nameCommands},
-	{pubsubOperations, pubsubCommands},
-	{scriptOperations, scriptCommands},
-	{wordsOperations, nil},
-	{returnOperations, nil},
-	{execOperations, nil},
-	{databaseOperations, nil},
-	{Routed, nil},
+func declareExec() *execution.Operation {
+	o := declareWrite(KindExec, "exec", exec, 0)
+	o.Reply = []string{"succeeded", "results", "index"}
+	return withGuard(o)
 }
 
-// all returns a part of every family, in their order.
-func all[T any](part func(family) []T) (joined []T) {
-	for _, f := range families {
-		joined = append(joined, part(f)...)
+// WriteOf returns the operation of an encoded write, or nil. For a command with a handler, it
+// returns the operation of the command's row.
+func WriteOf(command []byte) *execution.Operation {
+	return RowWriteOf(Operations.Write(command), command)
+}
+
+// StepOf returns the operation of an encoded write or read, or nil.
+func StepOf(step []byte) *execution.Operation { return findOperationIn(Operations, step) }
+
+func findOperationIn(set *execution.Set, encoded []byte) *execution.Operation {
+	if o := set.Write(encoded); o != nil {
+		return RowWriteOf(o, encoded)
 	}
-	return joined
+	return set.Read(encoded)
+}
+
+// WithoutGuard returns a command without the part in which a retry may differ, or nil if it has
+// none: an Exec without its watched names, an Eval without its text, or Words without the prefix.
+func WithoutGuard(command []byte) []byte {
+	if !MayHaveGuard(command) { // every node calls this for nearly every write
+		return nil
+	}
+	o := WriteOf(command)
+	if o == nil || o.WithoutGuard == nil {
+		return nil
+	}
+	return o.WithoutGuard(command)
 }

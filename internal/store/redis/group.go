@@ -8,22 +8,21 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Reads and claims have the flag Frees, like a reserve, so that a full store can drain.
-var groupCommands = []*Command{
-	Container("xgroup",
-		onStream("xgroup|create", -5, Writes, xgroupCreate),
-		onStream("xgroup|setid", -5, Writes|Frees, xgroupSetID),
-		onStream("xgroup|destroy", 4, Writes|Frees, xgroupDestroy),
-		onStream("xgroup|createconsumer", 5, Writes|Frees, xgroupCreateConsumer),
-		onStream("xgroup|delconsumer", 5, Writes|Frees, xgroupDelConsumer),
-		usage("xgroup", "CREATE <key> <group> <id>|$ [MKSTREAM] [ENTRIESREAD <count>]",
-			"SETID <key> <group> <id>|$ [ENTRIESREAD <count>]", "DESTROY <key> <group>",
-			"CREATECONSUMER <key> <group> <consumer>", "DELCONSUMER <key> <group> <consumer>")),
-	Container("xinfo",
-		onStream("xinfo|stream", -3, Reads, xinfoStream),
-		onStream("xinfo|groups", 3, Reads, xinfoGroups),
-		onStream("xinfo|consumers", 4, Reads, xinfoConsumers),
-		usage("xinfo", "STREAM <key> [FULL [COUNT <count>]]", "GROUPS <key>", "CONSUMERS <key> <group>")),
+// groupRows has the commands of consumer groups. Reads and claims have the flag Frees, like a
+// reserve, so that a full store can drain.
+var groupRows = []*row{
+	onStream("xgroup|create", -5, Writes, xgroupCreate),
+	onStream("xgroup|setid", -5, Writes|Frees, xgroupSetID),
+	onStream("xgroup|destroy", 4, Writes|Frees, xgroupDestroy),
+	onStream("xgroup|createconsumer", 5, Writes|Frees, xgroupCreateConsumer),
+	onStream("xgroup|delconsumer", 5, Writes|Frees, xgroupDelConsumer),
+	usage("xgroup", "CREATE <key> <group> <id>|$ [MKSTREAM] [ENTRIESREAD <count>]",
+		"SETID <key> <group> <id>|$ [ENTRIESREAD <count>]", "DESTROY <key> <group>",
+		"CREATECONSUMER <key> <group> <consumer>", "DELCONSUMER <key> <group> <consumer>"),
+	onStream("xinfo|stream", -3, Reads, xinfoStream),
+	onStream("xinfo|groups", 3, Reads, xinfoGroups),
+	onStream("xinfo|consumers", 4, Reads, xinfoConsumers),
+	usage("xinfo", "STREAM <key> [FULL [COUNT <count>]]", "GROUPS <key>", "CONSUMERS <key> <group>"),
 	handled(api.GroupsSince, "xreadgroup", -7, Writes|Frees|Blocking, noKeys, xreadgroup).
 		withKeys(groupReadKeys).polled(groupReadWait),
 	onStream("xack", -4, Writes|Frees, xack),
@@ -34,13 +33,13 @@ var groupCommands = []*Command{
 }
 
 // onStream returns the row of a command whose key follows its name.
-func onStream(name string, arity int, f Flags, h handler) *Command {
+func onStream(name string, arity int, f Flags, h handler) *row {
 	at := int64(1 + strings.Count(name, "|"))
 	return handled(api.GroupsSince, name, arity, f, KeyPositions{at, at, 1}, h)
 }
 
 // usage returns the row of a command's HELP.
-func usage(name string, subcommands ...string) *Command {
+func usage(name string, subcommands ...string) *row {
 	return handled(api.GroupsSince, name+"|help", 2, Reads, noKeys, func(c *call, _ [][]byte) {
 		c.replyArray(1 + len(subcommands))
 		c.replyStatus(strings.ToUpper(name) + " <subcommand> [<argument> ...], which is one of:")

@@ -150,7 +150,7 @@ func xautoclaim(c *call, a [][]byte) {
 		}
 		id, _ = firstPending(k.g.PendingFrom(id + "\x00"))
 	}
-	c.reply.Values[1] = StreamIDOf(id).appendText(c.reply.Values[1][:1])
+	c.replaceReplyID(1, id)
 	setEntries(k.entries)
 	c.replyArray(len(dropped))
 	for _, id := range dropped {

@@ -44,16 +44,16 @@ func (s *streamCounters) addedUpTo(id string) int64 {
 	return s.added - s.length
 }
 
-// field begins a pair of a map, whose value the caller adds.
-func (c *call) field(name string) *call {
+// replyField begins a pair of a map, whose value the caller adds.
+func replyField(c *call, name string) *call {
 	c.replyString(name)
 	return c
 }
 
 func replyPosition(c *call, g *keyspace.Group, s *streamCounters) {
-	c.field("last-delivered-id").replyID(g.LastID)
+	replyField(c, "last-delivered-id").replyID(g.LastID)
 	read := g.Read
-	if c.field("entries-read"); read == keyspace.UnknownRead {
+	if replyField(c, "entries-read"); read == keyspace.UnknownRead {
 		c.replyNull()
 	} else {
 		c.replyInt64(read)
@@ -61,7 +61,7 @@ func replyPosition(c *call, g *keyspace.Group, s *streamCounters) {
 	if s.added == 0 || !s.staysValid(read, g.LastID) {
 		read = s.addedUpTo(g.LastID)
 	}
-	if c.field("lag"); read == keyspace.UnknownRead {
+	if replyField(c, "lag"); read == keyspace.UnknownRead {
 		c.replyNull()
 	} else if c.rules().ExactGroupLag {
 		c.replyInteger(g.Waiting())
@@ -82,9 +82,9 @@ func xinfoGroups(c *call, a [][]byte) {
 	for g := range d.Groups("") {
 		c.paySteps(listSteps)
 		c.replyMap(6)
-		c.field("name").replyString(g.Name)
-		c.field("consumers").replyInteger(g.ConsumerCount())
-		c.field("pending").replyInteger(g.PendingCount())
+		replyField(c, "name").replyString(g.Name)
+		replyField(c, "consumers").replyInteger(g.ConsumerCount())
+		replyField(c, "pending").replyInteger(g.PendingCount())
 		replyPosition(c, g, &counters)
 	}
 }
@@ -95,9 +95,9 @@ func xinfoConsumers(c *call, a [][]byte) {
 	for name, consumer := range g.Consumers() {
 		c.paySteps(listSteps)
 		c.replyMap(3)
-		c.field("name").replyString(name)
-		c.field("pending").replyInteger(consumer.PendingCount())
-		c.field("idle").replyInt64(c.idleSince(consumer.SeenAt))
+		replyField(c, "name").replyString(name)
+		replyField(c, "pending").replyInteger(consumer.PendingCount())
+		replyField(c, "idle").replyInt64(c.idleSince(consumer.SeenAt))
 	}
 }
 
@@ -120,19 +120,19 @@ func xinfoStream(c *call, a [][]byte) {
 		c.replyMap(10)
 	}
 	blocks := (d.Len() + blockEntries - 1) / blockEntries // clients require the fields of Redis's tree
-	c.field("length").replyInteger(d.Len())
-	c.field("radix-tree-keys").replyInteger(blocks)
-	c.field("radix-tree-nodes").replyInteger(blocks + 1)
-	c.field("last-generated-id").replyID(d.Head)
-	c.field("max-deleted-entry-id").replyID(d.MaxDeleted)
-	c.field("entries-added").replyInt64(counters.added)
-	if c.field("recorded-first-entry-id").replyID(counters.first); full {
+	replyField(c, "length").replyInteger(d.Len())
+	replyField(c, "radix-tree-keys").replyInteger(blocks)
+	replyField(c, "radix-tree-nodes").replyInteger(blocks + 1)
+	replyField(c, "last-generated-id").replyID(d.Head)
+	replyField(c, "max-deleted-entry-id").replyID(d.MaxDeleted)
+	replyField(c, "entries-added").replyInt64(counters.added)
+	if replyField(c, "recorded-first-entry-id").replyID(counters.first); full {
 		replyStreamContent(c, d, &counters, count)
 		return
 	}
-	c.field("groups").replyInteger(d.GroupCount())
+	replyField(c, "groups").replyInteger(d.GroupCount())
 	for i, name := range []string{"first-entry", "last-entry"} {
-		if c.field(name); d.Len() == 0 {
+		if replyField(c, name); d.Len() == 0 {
 			c.replyNull()
 		} else {
 			c.replyEntry(d.At(i * (d.Len() - 1)))
@@ -141,29 +141,29 @@ func xinfoStream(c *call, a [][]byte) {
 }
 
 func replyStreamContent(c *call, d *keyspace.Dict, counters *streamCounters, count int) {
-	c.field("entries").replyArray(min(count, d.Len()))
+	replyField(c, "entries").replyArray(min(count, d.Len()))
 	walk(d, ranks{0, min(count, d.Len())}, false, func(id, entry string) bool {
 		c.paySteps(listSteps)
 		c.replyEntry(id, entry)
 		return true
 	})
-	c.field("groups").replyArray(d.GroupCount())
+	replyField(c, "groups").replyArray(d.GroupCount())
 	for g := range d.Groups("") {
 		c.paySteps(listSteps)
 		c.replyMap(7)
-		c.field("name").replyString(g.Name)
+		replyField(c, "name").replyString(g.Name)
 		replyPosition(c, g, counters)
-		c.field("pel-count").replyInteger(g.PendingCount())
-		replyPending(c.field("pending"), g.PendingFrom(""),
+		replyField(c, "pel-count").replyInteger(g.PendingCount())
+		replyPending(replyField(c, "pending"), g.PendingFrom(""),
 			min(count, g.PendingCount()), true, c.unixMsAt)
-		c.field("consumers").replyArray(g.ConsumerCount())
+		replyField(c, "consumers").replyArray(g.ConsumerCount())
 		for name, consumer := range g.Consumers() {
 			c.paySteps(listSteps)
 			c.replyMap(4)
-			c.field("name").replyString(name)
-			c.field("seen-time").replyInt64(c.unixMsAt(consumer.SeenAt))
-			c.field("pel-count").replyInteger(consumer.PendingCount())
-			replyPending(c.field("pending"), g.PendingOf(consumer, ""),
+			replyField(c, "name").replyString(name)
+			replyField(c, "seen-time").replyInt64(c.unixMsAt(consumer.SeenAt))
+			replyField(c, "pel-count").replyInteger(consumer.PendingCount())
+			replyPending(replyField(c, "pending"), g.PendingOf(consumer, ""),
 				min(count, consumer.PendingCount()), false, c.unixMsAt)
 		}
 	}
@@ -245,7 +245,7 @@ func replyPendingSummary(c *call, g group) {
 	for name, consumer := range g.Consumers() {
 		if consumer.PendingCount() > 0 {
 			c.replyArray(2)
-			c.field(name).replyString(strconv.Itoa(consumer.PendingCount()))
+			replyField(c, name).replyString(strconv.Itoa(consumer.PendingCount()))
 		}
 	}
 }

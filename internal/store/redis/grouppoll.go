@@ -23,8 +23,15 @@ const (
 	kindProbeGroups execution.Kind = 86
 )
 
+var (
+	pollOperation       = declarePoll()
+	awaitGroupOperation = withGuard(declareAwaitGroup())
+	probeOperation      = declareRead(kindProbeGroups, "probeGroups", probeGroups)
+)
+
+// groupOperations has the operations with which the consumers of a group poll and block.
 var groupOperations = since(api.GroupsSince,
-	declarePoll(), declareAwaitGroup(), declareRead(kindProbeGroups, "probeGroups", probeGroups))
+	pollOperation, awaitGroupOperation, probeOperation)
 
 // Poll runs a polled command as a read. If the command must write, Reply.Values is empty.
 type Poll struct{ Words }
@@ -42,7 +49,7 @@ const mustWrite = execution.RevisionMismatch
 func (c *call) endPoll() { c.require(!c.polls, mustWrite) }
 
 func poll(x *Execution, ctx *statemachine.Context, q Poll) Reply {
-	if cmd := handlers[q.Command]; cmd == nil || !cmd.isPolled || x.Stream != nil {
+	if cmd := rowsByName[q.Command]; cmd == nil || !cmd.isPolled || x.Stream != nil {
 		return Reply{Code: execution.BadRequest}
 	}
 	q.polls = true
@@ -66,7 +73,7 @@ func (c *AwaitGroup) Record(r *codec.Record) {
 
 func declareAwaitGroup() *execution.Operation {
 	o := declareWait(kindAwaitGroup, "xreadgroup", canReadGroup, awaitGroup)
-	o.WaitClass, o.WithoutGuard = keyspace.GroupWaitClass, WithoutGuard
+	o.WaitClass = keyspace.GroupWaitClass
 	o.WaitGroup = func(command []byte) string {
 		a, _ := o.Decode(command) // this node has encoded it
 		// A group's name may be empty, which api.Wait.Group must not be.
@@ -77,7 +84,8 @@ func declareAwaitGroup() *execution.Operation {
 		for _, name := range names[:len(names)-1] {
 			q.Keys = append(q.Keys, []byte(name))
 		}
-		return EncodeIn(nil, 0, q), func(reply []byte) bool { return !foundNoEntries(reply) }
+		query := probeOperation.Encode(nil, &q)
+		return query, func(reply []byte) bool { return !foundNoEntries(reply) }
 	}
 	return o
 }
@@ -140,34 +148,16 @@ func probeGroups(x *Execution, _ *statemachine.Context, q ProbeGroups) Reply {
 	return Reply{}
 }
 
-// polled makes connections begin a command with a Poll. wait returns how long the command blocks,
-// and is nil if it never does.
-func (c *Command) polled(wait func(*Plan, [][]byte) (ms int64)) *Command {
-	c.isPolled, c.Plan = true, func(p *Plan, a [][]byte) {
-		s := poller{cmd: c}
-		if wait != nil {
-			s.waitMs = wait(p, a)
-		}
-		s.words = Words{Prefix: p.Caller.Access().Prefix, Command: c.Name, Arguments: a[1:]}
-		switch {
-		case p.Err != nil:
-		case !p.MayBlock, p.Once && s.waitMs == 0:
-			c.planWords(p, a)
-		case p.Once:
-			s.planWait(p)
-		default:
-			s.planPoll(p)
-		}
-	}
-	return c
-}
-
 // poller plans the requests of a polled command.
 type poller struct {
-	cmd    *Command
+	write  *execution.Operation
 	words  Words
 	waitMs int64
 	next   func(*Plan) // nil once the reply is written
+}
+
+func newPoller(write *execution.Operation, words Words, waitMs int64) *poller {
+	return &poller{write: write, words: words, waitMs: waitMs}
 }
 
 func (s *poller) planPoll(p *Plan) {
@@ -176,17 +166,19 @@ func (s *poller) planPoll(p *Plan) {
 		s.words.Arguments[i] = bytes.Clone(argument)
 	}
 	p.Blocks, p.Sequel = s.waitMs > 0, s.planNext
-	p.Step(Poll{s.words}, s.format)
+	p.StepOf(pollOperation, Poll{s.words}, s.format)
 }
 
 func (s *poller) planWrite(p *Plan) {
 	p.Blocks, p.Sequel = s.waitMs > 0, s.planNext
-	p.Err, p.Format = p.Caller.AddStep(s.cmd.operation, s.words), s.format
+	p.Err, p.Format = p.Caller.AddStep(s.write, s.words), s.format
 }
 
 func (s *poller) planWait(p *Plan) {
-	p.Blocks, p.WaitMs, s.waitMs = true, s.waitMs, 0
-	p.Step(AwaitGroup{s.words, !p.Once}, s.format)
+	p.Blocks = true
+	p.WaitMs = s.waitMs
+	s.waitMs = 0
+	p.StepOf(awaitGroupOperation, AwaitGroup{s.words, !p.Once}, s.format)
 }
 
 func (s *poller) planNext(p *Plan) {
@@ -197,7 +189,8 @@ func (s *poller) planNext(p *Plan) {
 
 func (s *poller) format(f *Formatter) {
 	r := f.Next()
-	switch s.next = nil; {
+	s.next = nil
+	switch {
 	case f.Failed(r):
 	case r.Code != execution.OK: // the wait has timed out
 		f.NullArray()

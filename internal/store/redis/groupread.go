@@ -96,7 +96,7 @@ func xreadgroup(c *call, a [][]byte) {
 		d.end()
 	}
 	if setStreams(streams); streams == 0 {
-		c.reply.Values = nil
+		c.discardReply()
 		c.replyNullArray()
 	}
 }

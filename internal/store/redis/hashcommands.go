@@ -31,8 +31,6 @@ var hashCommands = []*Command{
 	data("hgetall", 2, Reads, oneKey, planListMembers(keyspace.Hash, true, true, formatMap)),
 	data("hkeys", 2, Reads, oneKey, planListMembers(keyspace.Hash, true, false, formatElements)),
 	data("hvals", 2, Reads, oneKey, planListMembers(keyspace.Hash, false, true, formatElements)),
-	handled(api.HandlersSince, "hrandfield", -2, Reads, oneKey,
-		randomMembers(keyspace.Hash, "withvalues")),
 	data("hincrby", 4, Writes, oneKey, planHIncrBy),
 	data("hincrbyfloat", 4, Writes, oneKey, planHIncrByFloat),
 	data("hscan", -3, Reads, oneKey, planScanMembers(keyspace.Hash, ReplyWriter.Bulk)),

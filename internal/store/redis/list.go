@@ -189,7 +189,7 @@ func probe(of keyspace.Type) func([]string) ([]byte, func([]byte) bool) {
 }
 
 func probeNames(of keyspace.Type, names []string) (query []byte, ready func(reply []byte) bool) {
-	var q ReadExec
+	var q StepList
 	for _, name := range names {
 		kind := []byte{byte(kindDescribe) | execution.RedisBit}
 		q.Steps = append(q.Steps, codec.Encode(kind, &Describe{name}))

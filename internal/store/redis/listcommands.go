@@ -8,13 +8,20 @@ import (
 
 var listOperations = []*execution.Operation{
 	declareWait(KindPopAny, "popAny", canPopAny, popAny),
-	declareWait(KindMove, "move", canMove, move),
+	declareMove(),
 	declareWrite(KindTrim, "trim", trim, frees),
 	declareWrite(KindRemove, "remove", removeItems, frees),
 	declareWrite(kindSetItem, "setItem", setItem, 0),
 	declareWrite(kindInsert, "insert", insertItem, 0),
 	declareRead(kindRange, "items", itemRange),
 	declareRead(kindFind, "find", find),
+}
+
+func declareMove() *execution.Operation {
+	o := declareWait(KindMove, "move", canMove, move)
+	o.Frees = false // a move may create a list
+	o.Awaited = func(command []byte) []string { return o.Names(command)[:1] }
+	return o
 }
 
 var listCommands = []*Command{
@@ -81,7 +88,7 @@ func formatPopped(f *Formatter) {
 func planBlockingPop(end keyspace.End) PlanFunc {
 	return func(p *Plan, a [][]byte) {
 		names := a[1 : len(a)-1]
-		p.block(a[len(a)-1])
+		readTimeout(p, a[len(a)-1])
 		if len(names) > 1 {
 			addStep(p, PopAny{Stacks: names, End: end, Count: 1}, formatNamed("", false))
 			return
@@ -112,24 +119,24 @@ func formatNamed(name string, several bool) Format {
 }
 
 // planLMPop plans LMPOP numkeys key... LEFT|RIGHT [COUNT count].
-func planLMPop(p *Plan, a [][]byte) { addStep(p, p.popAny(a[1:]), formatNamed("", true)) }
+func planLMPop(p *Plan, a [][]byte) { addStep(p, addPopAny(p, a[1:]), formatNamed("", true)) }
 
 // planBLMPop plans the same with a timeout in front, which Redis checks last.
 func planBLMPop(p *Plan, a [][]byte) {
-	c := p.popAny(a[2:])
-	p.block(a[1])
+	c := addPopAny(p, a[2:])
+	readTimeout(p, a[1])
 	addStep(p, c, formatNamed("", true))
 }
 
-func (p *Plan) popAny(a [][]byte) (c PopAny) {
-	c.Stacks, c.Count = p.multiPop(a, func(end []byte) { c.End = p.end(end) })
+func addPopAny(p *Plan, a [][]byte) (c PopAny) {
+	c.Stacks, c.Count = readMultiPop(p, a, func(end []byte) { c.End = p.end(end) })
 	return c
 }
 
 const errNoKeys ReplyError = "ERR numkeys should be greater than 0"
 
-// multiPop reads numkeys key… end [COUNT count].
-func (p *Plan) multiPop(a [][]byte, readEnd func([]byte)) (_ [][]byte, count uint64) {
+// readMultiPop reads numkeys key… end [COUNT count].
+func readMultiPop(p *Plan, a [][]byte, readEnd func([]byte)) (_ [][]byte, count uint64) {
 	names := p.IntegerFrom(1, a[0], errNoKeys)
 	if p.Err != nil || names >= int64(len(a)-1) {
 		p.Fail(ErrSyntax)
@@ -148,15 +155,17 @@ func (p *Plan) multiPop(a [][]byte, readEnd func([]byte)) (_ [][]byte, count uin
 }
 
 // planLMove plans LMOVE and BLMOVE.
-func planLMove(p *Plan, a [][]byte) { p.move(a[1], a[2], p.end(a[3]), p.end(a[4]), a[5:]) }
+func planLMove(p *Plan, a [][]byte) { addMove(p, a[1], a[2], p.end(a[3]), p.end(a[4]), a[5:]) }
 
 // planRPopLPush plans RPOPLPUSH and BRPOPLPUSH.
-func planRPopLPush(p *Plan, a [][]byte) { p.move(a[1], a[2], keyspace.Bottom, keyspace.Top, a[3:]) }
+func planRPopLPush(p *Plan, a [][]byte) {
+	addMove(p, a[1], a[2], keyspace.Bottom, keyspace.Top, a[3:])
+}
 
-func (p *Plan) move(from, to []byte, fromEnd, toEnd keyspace.End, timeout [][]byte) {
+func addMove(p *Plan, from, to []byte, fromEnd, toEnd keyspace.End, timeout [][]byte) {
 	f := formatValue
 	if len(timeout) > 0 {
-		if p.block(timeout[0]); p.MayBlock {
+		if readTimeout(p, timeout[0]); p.MayBlock {
 			f, p.Destination = formatAwaitedMove, p.str(to)
 		}
 	}
@@ -199,7 +208,7 @@ var formatItem, formatIndex = formatFirst(ReplyWriter.Bulk), formatFirst(writeDe
 func planLIndex(p *Plan, a [][]byte) {
 	index := p.Integer(a[2])
 	addStep(p, Range{Stack: p.str(a[1]), Start: index, Stop: index}, formatItem)
-	p.failIf(a[1], keyspace.Stack, ReplyWriter.Null)
+	failIf(p, a[1], keyspace.Stack, ReplyWriter.Null)
 }
 
 func planLSet(p *Plan, a [][]byte) {
@@ -214,7 +223,7 @@ func planLSet(p *Plan, a [][]byte) {
 			f.Status("OK")
 		}
 	})
-	p.failIf(a[1], keyspace.Stack, func(w ReplyWriter) { w.Error(errNoSuchKey) })
+	failIf(p, a[1], keyspace.Stack, func(w ReplyWriter) { w.Error(errNoSuchKey) })
 }
 
 func planLInsert(p *Plan, a [][]byte) {

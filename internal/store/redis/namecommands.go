@@ -6,7 +6,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -46,11 +45,6 @@ var nameCommands = []*Command{
 	data("flushdb", -1, Writes, noKeys, planFlush(Flush{})),
 	data("flushall", -1, Writes, noKeys, planFlush(FlushAll{})),
 	data("time", 1, Reads, noKeys, planTime),
-	handled(api.HandlersSince, "copy", -3, Writes, twoKeys, copyObject),
-	handled(api.HandlersSince, "randomkey", 1, Reads, noKeys, randomKey),
-	Container("object",
-		handled(api.HandlersSince, "object|encoding", 3, Reads, KeyPositions{2, 2, 1}, objectEncoding),
-		handled(api.HandlersSince, "object|refcount", 3, Reads, KeyPositions{2, 2, 1}, objectRefCount)),
 	Container("memory", data("memory|usage", -3, Reads, KeyPositions{2, 2, 1}, planMemoryUsage)),
 }
 
@@ -152,7 +146,7 @@ func planExpire(unit timeUnit) PlanFunc {
 		} else if c.If&both == both {
 			p.Fail(ReplyError("ERR GT and LT options at the same time are not compatible"))
 		}
-		c.Expiry = p.expiry(unit, a[2], math.MinInt64)
+		c.Expiry = readExpiry(p, unit, a[2], math.MinInt64)
 		addStep(p, c, formatDone)
 	}
 }
@@ -192,7 +186,7 @@ func planFlush(argument any) PlanFunc {
 
 func planDBSize(p *Plan, _ [][]byte) { addStep(p, Count{}, formatSize) }
 
-func (p *Plan) pattern(argument []byte) []byte {
+func readPattern(p *Plan, argument []byte) []byte {
 	if len(argument) > MaxPatternBytes {
 		p.Fail(errLongPattern)
 	}
@@ -200,10 +194,10 @@ func (p *Plan) pattern(argument []byte) []byte {
 }
 
 func planKeys(p *Plan, a [][]byte) {
-	addStep(p, Scan{Pattern: p.pattern(a[1]), Strings: true, Lists: true}, formatElements)
+	addStep(p, Scan{Pattern: readPattern(p, a[1]), Strings: true, Lists: true}, formatElements)
 }
 
-func (p *Plan) cursor(argument []byte) uint64 {
+func readCursor(p *Plan, argument []byte) uint64 {
 	cursor, err := strconv.ParseUint(string(argument), 10, 64)
 	if err != nil {
 		p.Fail(ReplyError("ERR invalid cursor"))
@@ -211,14 +205,14 @@ func (p *Plan) cursor(argument []byte) uint64 {
 	return cursor
 }
 
-// scanOptions reads MATCH and COUNT, and TYPE unless setType is nil.
-func (p *Plan) scanOptions(a [][]byte, setType func([]byte)) (pattern []byte, count uint64) {
+// readScanOptions reads MATCH and COUNT, and TYPE unless setType is nil.
+func readScanOptions(p *Plan, a [][]byte, setType func([]byte)) (pattern []byte, count uint64) {
 	for pattern, count = []byte("*"), 10; len(a) > 0; a = a[min(2, len(a)):] {
 		switch {
 		case len(a) == 1:
 			p.Fail(ErrSyntax)
 		case Is(a[0], "match"):
-			pattern = p.pattern(a[1])
+			pattern = readPattern(p, a[1])
 		case Is(a[0], "type") && setType != nil:
 			setType(a[1])
 		case Is(a[0], "count"):
@@ -235,10 +229,10 @@ func (p *Plan) scanOptions(a [][]byte, setType func([]byte)) (pattern []byte, co
 
 // planScan plans SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
 func planScan(p *Plan, a [][]byte) {
-	q := Scan{Cursor: p.cursor(a[1]), Strings: true, Lists: true}
+	q := Scan{Cursor: readCursor(p, a[1]), Strings: true, Lists: true}
 	q.From = p.Caller.NameOfCursor(q.Cursor)
 	var class []byte
-	q.Pattern, q.Count = p.scanOptions(a[2:], func(argument []byte) {
+	q.Pattern, q.Count = readScanOptions(p, a[2:], func(argument []byte) {
 		class, q.Strings, q.Lists = argument, Is(argument, "string"), Is(argument, "list")
 	})
 	for _, of := range keyspace.DictTypes {

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -45,16 +47,13 @@ const (
 	kindReadExec  execution.Kind = 39
 )
 
-// Operations declares the operations of the Redis protocol. They follow Redis's rules where those
-// differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
-//
-// Their first byte has execution.RedisBit. The shared ones are otherwise encoded like their
-// counterparts in native.Operations, and have the same replies, so a retry may use either protocol.
-//
-// Each is atomic by itself: it checks everything, its limits too, before it changes anything.
-var Operations = operation.NewSet(all(func(f family) []*execution.Operation {
-	return f.operations
-})...)
+// TypeOperations has the operations on strings, lists, hashes, sets, sorted sets and streams.
+var TypeOperations = slices.Concat(sharedOperations, stringOperations, listOperations,
+	hashOperations, setOperations, bitOperations, dictOperations, sortedOperations, streamOperations)
+
+// dataOperations has the operations that a plan finds by the type of their argument.
+var dataOperations = operation.NewSet(
+	slices.Concat(TypeOperations, nameOperations, pubsubOperations, databaseOperations)...)
 
 var sharedOperations = []*execution.Operation{
 	declareWrite(native.KindPush, "push", pushList, 0),
@@ -63,11 +62,6 @@ var sharedOperations = []*execution.Operation{
 	declareWrite(native.KindDeleteKey, "deleteKey", deleteOne, frees),
 	declareWrite(native.KindIncrKey, "incrKey", incrString, 0),
 	declareWrite(native.KindDecide, "decide", decideString, returnsValues),
-}
-
-var execOperations = []*execution.Operation{
-	declareWrite(KindExec, "exec", exec, 0),
-	declareRead(kindReadExec, "readExec", readExec),
 }
 
 // trait is a bit that stands for a field of operation.Description.
@@ -132,17 +126,4 @@ func declareWait[In any, P argument[In]](
 	d.Probe = probe(keyspace.Stack)
 	return operation.WriteWhen[Execution, In, Reply, P](
 		byte(kind)|execution.RedisBit, ready, do, zero, d)
-}
-
-// declared is Operations. Its declaration refers to exec, which therefore cannot name it.
-var declared *execution.Set
-
-func init() {
-	declared = Operations
-	exec, move := Operations.Of(Exec{}), Operations.Of(Move{})
-	exec.Reply = []string{"succeeded", "results", "index"}
-	exec.WithoutGuard, Operations.Of(Eval{}).WithoutGuard = WithoutGuard, WithoutGuard
-	Operations.Of(ReadEval{}).Scripted = true
-	move.Frees = false // it may create a list
-	move.Awaited = func(command []byte) []string { return move.Names(command)[:1] }
 }

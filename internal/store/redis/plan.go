@@ -33,10 +33,10 @@ type Caller interface {
 type Plan struct {
 	parser
 	Caller   Caller
-	Cache    ScriptCache    // of the caller's node; may be nil
-	MayBlock bool           // the caller can wait for an item
-	Once     bool           // the command has an idempotency key, so it must be one write
-	script   *scriptCommand // the Caller, if that is a script
+	Cache    ScriptCache  // of the caller's node; may be nil
+	MayBlock bool         // the caller can wait for an item
+	Once     bool         // the command has an idempotency key, so it must be one write
+	script   ScriptCaller // the Caller if it is a script, and otherwise nil
 
 	Format Format
 	// ValuePerStep is set if the reply is an array with the value of each step, as for MGET.
@@ -77,39 +77,22 @@ func (p *parser) Fail(err error) {
 	}
 }
 
-// Step adds the operation with an argument, if the caller may use it, and sets the format.
-func (p *Plan) Step(argument any, f Format) {
-	if p.Err == nil {
-		p.Err, p.Format = p.Caller.AddStep(declared.Of(argument), argument), f
-	}
-}
+// Step adds the operation on data that takes this type of argument; see StepOf.
+func (p *Plan) Step(argument any, f Format) { p.StepOf(dataOperations.Of(argument), argument, f) }
 
-// addStep is like Plan.Step, but does not allocate for the first step of a command in a script.
-func addStep[In any, P argument[In]](p *Plan, in In, f Format) {
-	c := p.script
-	if c == nil || len(c.steps) > 0 || p.Err != nil {
-		p.Step(in, f)
-		return
+// StepOf adds an operation with its argument, if the caller may use it, and sets the format.
+func (p *Plan) StepOf(o *execution.Operation, argument any, f Format) {
+	if p.Err == nil {
+		p.Err = p.Caller.AddStep(o, argument)
+		p.Format = f
 	}
-	first := &c.row.first
-	a, ok := first.argument.(P)
-	if !ok {
-		*first, c.row.other = c.row.other, *first
-		a, ok = first.argument.(P)
-	}
-	if !ok {
-		a = new(In)
-		*first = newScriptStep(declared.Of(in), a)
-	}
-	*a = in
-	p.Err, p.Format = c.add(first), f
 }
 
 // failIf replaces the plan's replyError by a read. Redis checks some arguments only once it has
 // found the name, so the error is the reply only if that has the wanted type.
-func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(ReplyWriter)) {
+func failIf(p *Plan, name []byte, wanted keyspace.Type, absent func(ReplyWriter)) {
 	invalid, ok := p.Err.(ReplyError)
-	if !ok || LimitOfError(invalid) != "" && (p.script == nil || p.script.refuses) {
+	if !ok || LimitOfError(invalid) != "" && (p.script == nil || p.script.AbortsAtLimits()) {
 		return
 	}
 	p.Err = nil
@@ -128,7 +111,7 @@ func (p *Plan) failIf(name []byte, wanted keyspace.Type, absent func(ReplyWriter
 
 // checkTypesFirst is like failIf for an error that is the reply unless one of some names exists
 // with an unwanted type.
-func (p *Plan) checkTypesFirst(names [][]byte, wanted ...keyspace.Type) {
+func checkTypesFirst(p *Plan, names [][]byte, wanted ...keyspace.Type) {
 	invalid, ok := p.Err.(ReplyError)
 	if !ok || len(names) > MaxMembers {
 		return
@@ -182,8 +165,8 @@ func (p *parser) end(argument []byte) keyspace.End {
 // foreverMs is the wait of a timeout of 0: a hundred years.
 const foreverMs = 100 * 365 * 24 * 3600 * 1000
 
-// block reads the timeout of a blocking command, in seconds.
-func (p *Plan) block(argument []byte) {
+// readTimeout reads the timeout of a blocking command, in seconds.
+func readTimeout(p *Plan, argument []byte) {
 	seconds, err := strconv.ParseFloat(string(argument), 64)
 	switch {
 	case err != nil || math.IsNaN(seconds) || bytes.ContainsRune(argument, '_'):
@@ -213,8 +196,8 @@ var (
 	atMillisecond  = timeUnit{At, 1}
 )
 
-// expiry reads a time. It fails if that is below least, or overflows as a Unix time in ms.
-func (p *Plan) expiry(unit timeUnit, argument []byte, least int64) Expiry {
+// readExpiry reads a time. It fails if that is below least, or overflows as a Unix time in ms.
+func readExpiry(p *Plan, unit timeUnit, argument []byte, least int64) Expiry {
 	n, most := p.Integer(argument), int64(math.MaxInt64)
 	if unit.mode == After {
 		most -= p.Caller.UnixMs()

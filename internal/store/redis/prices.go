@@ -6,6 +6,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
+// These prices apply to the commands of a script in every cluster version.
+const (
+	readSteps    = 20   // for each operation that reads
+	writeSteps   = 50   // for each operation that writes
+	walkSteps    = 500  // for each operation that scans the names
+	moveSteps    = 16   // for each item that an edit of a list moves
+	numeralSteps = 3000 // to parse a number that is hard to round; see isHardNumeral
+	costPerStep  = execution.CostPerStep
+)
+
 // These prices apply under Rules.StepPrices, to work and memory that Editor.Cost does not cover.
 // BenchmarkWorstInputs checks them, and docs/internals/lua.md lists them. Each may* function below
 // charges its price, and reports whether the command may go on.

@@ -30,16 +30,18 @@ const (
 )
 
 // limitsOfErrors maps each error with a constant text to the limit that causes it.
-var limitsOfErrors = map[ReplyError]Limit{
-	ErrLongChannel: NameLimit, errLongPattern: NameLimit, errLongScript: TextLimit,
-	errManyFields: ArgumentsLimit, errManySets: ArgumentsLimit, errManyStreams: ArgumentsLimit,
-	errInterpreter: BugLimit,
-}
+var limitsOfErrors = newLimitsOfErrors()
 
-func init() {
-	for _, channel := range SentinelChannels {
-		limitsOfErrors[reservedChannel(channel)] = NameLimit
+func newLimitsOfErrors() map[ReplyError]Limit {
+	limits := map[ReplyError]Limit{
+		ErrLongChannel: NameLimit, errLongPattern: NameLimit, errLongScript: TextLimit,
+		errManyFields: ArgumentsLimit, errManySets: ArgumentsLimit, errManyStreams: ArgumentsLimit,
+		errInterpreter: BugLimit,
 	}
+	for _, channel := range SentinelChannels {
+		limits[reservedChannel(channel)] = NameLimit
+	}
+	return limits
 }
 
 // LimitOfError returns the limit that is the cause of a plan's error, or "".

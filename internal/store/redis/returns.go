@@ -139,7 +139,7 @@ func (p *Popped) addItems(x *Execution, ctx *statemachine.Context) bool {
 		return p.restoreJobs(x)
 	}
 	inverse := p.Inverse()
-	return declared.Of(inverse).DoValue(x, ctx, inverse).Code == execution.OK
+	return dataOperations.Of(inverse).DoValue(x, ctx, inverse).Code == execution.OK
 }
 
 // restoreJobs is like the push of Inverse, and gives the items their jobs and deliveries.

@@ -122,3 +122,6 @@ func (p *parser) score(argument []byte, invalid ReplyError) float64 {
 	}
 	return score
 }
+
+// maxNumberBytes bounds the length of a formatted number.
+const maxNumberBytes = 24

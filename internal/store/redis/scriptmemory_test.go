@@ -40,7 +40,7 @@ func TestScriptRowsAreBoundedAndKeepNoArguments(t *testing.T) {
 		t.Fatalf("got %s, and %d rows", got, len(rows))
 	}
 	for name, row := range rows {
-		for _, step := range []scriptStep{row.first, row.other} {
+		for _, step := range []scriptStep{row.cache.Latest, row.cache.Previous} {
 			if step.argument != nil && !reflect.ValueOf(step.argument).Elem().IsZero() {
 				t.Errorf("%s keeps %+v", name, step.argument)
 			}

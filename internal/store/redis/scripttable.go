@@ -9,7 +9,7 @@ import (
 
 // scriptTable has the commands of a script: those on data, and its own forms of a connection's.
 // It decides what an entry does, so a script does not find a command until its cluster version.
-var scriptTable Table
+var scriptTable = newScriptTable()
 
 // notInScripts has the other commands of a connection. They depend on it, or on its node.
 const notInScripts = `multi exec discard watch unwatch once hello auth reset quit readonly readwrite
@@ -24,18 +24,21 @@ var refusedArities = map[string]int{
 	"function": -2, "slowlog": -2, "subscribe": -2, "psubscribe": -2,
 }
 
-func init() {
-	scriptTable = NewTable(slices.Concat(Commands, []*Command{
+func newScriptTable() Table {
+	own := []*Command{
 		data("ping", -1, 0, noKeys, planScriptPing),
 		data("echo", 2, 0, noKeys, planScriptPing),
 		data("select", 2, 0, noKeys, planScriptSelect),
 		data("time", 1, 0, noKeys, planScriptTime),
 		scriptPubSub,
 		{Name: "slowlog", Arity: -1, Flags: NotInScript, since: api.RefusalsSince},
-	}))
-	for name := range strings.FieldsSeq(notInScripts) {
-		scriptTable[name] = &Command{Name: name, Arity: -1, Flags: NotInScript}
 	}
+	// A script cannot call EVAL or SCRIPT, so their rows need no plans.
+	table := NewTable(slices.Concat(PlannedCommands, HandledCommands, evalCommands(evalPlans{}), own))
+	for name := range strings.FieldsSeq(notInScripts) {
+		table[name] = &Command{Name: name, Arity: -1, Flags: NotInScript}
+	}
+	return table
 }
 
 const errUnknownInScript ReplyError = "ERR Unknown Redis command called from script"
@@ -43,8 +46,7 @@ const errUnknownInScript ReplyError = "ERR Unknown Redis command called from scr
 // scriptRow is a row of scriptTable, with the memory that one interpreter keeps for it.
 type scriptRow struct {
 	command *Command
-	first   scriptStep // see addStep; its argument is zero between two commands
-	other   scriptStep // the one before, because commands such as DEL choose between two operations
+	cache   StepCache
 }
 
 // maxKeptRows bounds scriptCommand.rows, because a name can be spelled in many ways.
@@ -95,12 +97,12 @@ func planScriptPing(p *Plan, a [][]byte) {
 func planScriptSelect(p *Plan, a [][]byte) {
 	database, err := ParseDatabase(a[1])
 	p.Fail(err)
-	p.Format = func(f *Formatter) {
-		p.script.x.Select(database)
-		f.Status("OK")
-	}
+	c := p.script.(*scriptCommand)
+	c.selectsDatabase = true
+	c.database = database
+	p.Format = func(f *Formatter) { f.Status("OK") }
 }
 
 func planScriptTime(p *Plan, _ [][]byte) {
-	p.Format = func(f *Formatter) { f.time(int64(p.script.ctx.SteadyNow())) }
+	p.Format = func(f *Formatter) { f.time(int64(p.script.(*scriptCommand).ctx.SteadyNow())) }
 }

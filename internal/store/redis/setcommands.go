@@ -41,7 +41,6 @@ var setCommands = []*Command{
 	data("sunionstore", -3, Writes, AllKeys, planStoreSets(SetUnion)),
 	data("sinterstore", -3, Writes, AllKeys, planStoreSets(SetIntersection)),
 	data("sdiffstore", -3, Writes, AllKeys, planStoreSets(SetDifference)),
-	handled(api.HandlersSince, "sintercard", -3, Reads, noKeys, sInterCard).withKeys(counted(0)),
 	data("sscan", -3, Reads, oneKey, planScanMembers(keyspace.Set, ReplyWriter.Bulk)),
 }
 
@@ -102,14 +101,14 @@ func (p *parser) sampleCount(argument []byte) int64 {
 func sInterCard(c *call, a [][]byte) {
 	count := c.IntegerFrom(1, a[0], errNoKeys)
 	c.expect(count < int64(len(a)), "ERR Number of keys can't be greater than number of args")
-	limit, sources := c.limitOption(a[1+count:]), c.sources(a[1:1+count])
+	limit, sources := readLimitOption(c, a[1+count:]), c.sources(a[1:1+count])
 	for _, s := range sources {
 		c.require(!s.Exists() || s.Type() == keyspace.Set, execution.WrongType)
 	}
 	c.replyInt64(c.countCommon(sources, limit))
 }
 
-func (p *Plan) sets(operator SetOperator, names [][]byte) CombineSets {
+func readSets(p *Plan, operator SetOperator, names [][]byte) CombineSets {
 	if len(names) > maxCombinedSets {
 		p.Fail(errManySets)
 	}
@@ -117,12 +116,12 @@ func (p *Plan) sets(operator SetOperator, names [][]byte) CombineSets {
 }
 
 func planCombineSets(operator SetOperator) PlanFunc {
-	return func(p *Plan, a [][]byte) { addStep(p, p.sets(operator, a[1:]), formatMembers) }
+	return func(p *Plan, a [][]byte) { addStep(p, readSets(p, operator, a[1:]), formatMembers) }
 }
 
 func planStoreSets(operator SetOperator) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		addStep(p, StoreSets{p.str(a[1]), p.sets(operator, a[2:])}, formatSize)
+		addStep(p, StoreSets{p.str(a[1]), readSets(p, operator, a[2:])}, formatSize)
 	}
 }
 

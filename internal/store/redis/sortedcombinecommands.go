@@ -55,7 +55,7 @@ func planZStore(intersect bool) PlanFunc {
 		if c.From, a = p.sourceNames(a[2:]); p.Err == nil {
 			p.combineOptions(&c, a, false)
 			addStep(p, c, formatSize)
-			p.checkTypesFirst(c.From, keyspace.SortedSet, keyspace.Set)
+			checkTypesFirst(p, c.From, keyspace.SortedSet, keyspace.Set)
 		}
 	}
 }
@@ -103,10 +103,10 @@ func zDiffStore(c *call, a [][]byte) {
 func zInterCard(c *call, a [][]byte) {
 	names, options := c.sourceNames(a)
 	sources := c.sources(names)
-	c.replyInt64(c.countCommon(sources, c.limitOption(options)))
+	c.replyInt64(c.countCommon(sources, readLimitOption(c, options)))
 }
 
-func (c *call) limitOption(a [][]byte) (limit int64) {
+func readLimitOption(c *call, a [][]byte) (limit int64) {
 	for ; len(a) > 0; a = a[2:] {
 		c.expect(len(a) > 1 && Is(a[0], "limit"), ErrSyntax)
 		limit = c.IntegerFrom(0, a[1], "ERR LIMIT can't be negative")

@@ -51,14 +51,6 @@ var sortedCommands = []*Command{
 		withKeys(counted(1)),
 	data("zunionstore", -4, Writes, oneKey, planZStore(false)).withKeys(counted(1)),
 	data("zinterstore", -4, Writes, oneKey, planZStore(true)).withKeys(counted(1)),
-	handled(api.HandlersSince, "zrangestore", -5, Writes, twoKeys, zRangeStore),
-	handled(api.HandlersSince, "zdiffstore", -4, Writes, oneKey, zDiffStore).withKeys(counted(1)),
-	handled(api.HandlersSince, "zunion", -3, Reads, noKeys, zCombine(false)).withKeys(counted(0)),
-	handled(api.HandlersSince, "zinter", -3, Reads, noKeys, zCombine(true)).withKeys(counted(0)),
-	handled(api.HandlersSince, "zdiff", -3, Reads, noKeys, zDiff).withKeys(counted(0)),
-	handled(api.HandlersSince, "zintercard", -3, Reads, noKeys, zInterCard).withKeys(counted(0)),
-	handled(api.HandlersSince, "zrandmember", -2, Reads, oneKey,
-		randomMembers(keyspace.SortedSet, "withscores")),
 	data("zcard", 2, Reads, oneKey, planCountMembers(keyspace.SortedSet)),
 	data("zcount", 4, Reads, oneKey, planZCount(ByScore)),
 	data("zlexcount", 4, Reads, oneKey, planZCount(ByMember)),
@@ -145,7 +137,7 @@ func formatScored(f *Formatter) {
 	} else if r := f.Next(); !f.Failed(r) {
 		f.chargeElements()
 		f.Array(f.elements / 2)
-		f.eachScored(true)
+		writeEachScored(f, true)
 	}
 }
 
@@ -153,12 +145,12 @@ func formatFlatScored(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
 		f.chargeElements()
 		f.Array(f.elements)
-		f.eachScored(false)
+		writeEachScored(f, false)
 	}
 }
 
-// eachScored writes the elements of the last reply, which are members and scores in turn.
-func (f *Formatter) eachScored(inPairs bool) {
+// writeEachScored writes the elements of the last reply, which are members and scores in turn.
+func writeEachScored(f *Formatter, inPairs bool) {
 	if f.elements == 0 {
 		return
 	}
@@ -196,7 +188,7 @@ func planZPop(highest bool) PlanFunc {
 
 func planBZPop(highest bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.block(a[len(a)-1])
+		readTimeout(p, a[len(a)-1])
 		addStep(p, PopScored{Sets: a[1 : len(a)-1], Highest: highest, Count: 1}, formatAwaitedMember)
 	}
 }
@@ -210,22 +202,22 @@ func formatAwaitedMember(f *Formatter) {
 		f.chargeElements()
 		f.Array(3)
 		f.String(r.Name)
-		f.eachScored(false)
+		writeEachScored(f, false)
 	}
 }
 
 // planZMPop plans ZMPOP numkeys key… MIN|MAX [COUNT count].
-func planZMPop(p *Plan, a [][]byte) { addStep(p, p.popScored(a[1:]), formatNamedScored) }
+func planZMPop(p *Plan, a [][]byte) { addStep(p, addPopScored(p, a[1:]), formatNamedScored) }
 
 // planBZMPop plans the same with a timeout in front, which Redis checks last.
 func planBZMPop(p *Plan, a [][]byte) {
-	c := p.popScored(a[2:])
-	p.block(a[1])
+	c := addPopScored(p, a[2:])
+	readTimeout(p, a[1])
 	addStep(p, c, formatNamedScored)
 }
 
-func (p *Plan) popScored(a [][]byte) (c PopScored) {
-	c.Sets, c.Count = p.multiPop(a, func(end []byte) {
+func addPopScored(p *Plan, a [][]byte) (c PopScored) {
+	c.Sets, c.Count = readMultiPop(p, a, func(end []byte) {
 		if c.Highest = Is(end, "max"); !c.Highest && !Is(end, "min") {
 			p.Fail(ErrSyntax)
 		}
@@ -243,7 +235,7 @@ func formatNamedScored(f *Formatter) {
 		f.Array(2)
 		f.String(r.Name)
 		f.Array(f.elements / 2)
-		f.eachScored(true)
+		writeEachScored(f, true)
 	}
 }
 

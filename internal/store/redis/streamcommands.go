@@ -80,7 +80,7 @@ func (o *trimOptions) read(p *Plan, a [][]byte) (taken int) {
 	case len(a) < 2:
 		return 0
 	case Is(a[0], "limit"):
-		o.Limit, o.hasLimit = p.unsigned("LIMIT", a[1]), true
+		o.Limit, o.hasLimit = readUnsigned(p, "LIMIT", a[1]), true
 		return 2
 	case !Is(a[0], "maxlen") && !Is(a[0], "minid"):
 		return 0
@@ -92,14 +92,14 @@ func (o *trimOptions) read(p *Plan, a [][]byte) (taken int) {
 		o.Approximate, taken = Is(a[1], "~"), 3
 	}
 	if Is(a[0], "maxlen") {
-		o.Keep, o.MaxLen = KeepNewest, p.unsigned("MAXLEN", a[taken-1])
+		o.Keep, o.MaxLen = KeepNewest, readUnsigned(p, "MAXLEN", a[taken-1])
 	} else {
 		o.Keep, o.MinID = KeepFromID, p.streamID(a[taken-1], 0)
 	}
 	return taken
 }
 
-func (p *Plan) unsigned(option string, argument []byte) uint64 {
+func readUnsigned(p *Plan, option string, argument []byte) uint64 {
 	n := p.Integer(argument)
 	if n < 0 {
 		p.Fail(ReplyError("ERR The " + option + " argument must be >= 0."))
@@ -132,7 +132,7 @@ func planXAdd(p *Plan, a [][]byte) {
 		} else if Is(a[0], "nomkstream") {
 			c.MustExist, a = true, a[1:]
 		} else {
-			c.ID, c.Generate = p.newID(a[0])
+			c.ID, c.Generate = readNewID(p, a[0])
 			c.Values, a = a[1:], nil
 		}
 	}
@@ -147,7 +147,7 @@ func planXAdd(p *Plan, a [][]byte) {
 	addStep(p, c, formatNewID)
 }
 
-func (p *Plan) newID(argument []byte) (StreamID, Generate) {
+func readNewID(p *Plan, argument []byte) (StreamID, Generate) {
 	if Is(argument, "*") {
 		return StreamID{}, GenerateID
 	} else if ms, seq, _ := bytes.Cut(argument, []byte("-")); Is(seq, "*") {
@@ -184,7 +184,7 @@ func planXDel(p *Plan, a [][]byte) {
 		c.Members = append(c.Members, []byte(p.streamID(id, 0).Member()))
 	}
 	addStep(p, c, formatSize)
-	p.failIf(a[1], keyspace.Stream, func(w ReplyWriter) { w.Integer(0) })
+	failIf(p, a[1], keyspace.Stream, func(w ReplyWriter) { w.Integer(0) })
 }
 
 func planXRange(reverse bool) PlanFunc {

@@ -49,13 +49,13 @@ func planXRead(p *Plan, a [][]byte) {
 	}
 	q.From = make([]Position, len(names))
 	for i, name := range names {
-		if q.From[i] = p.position(name, ids[i]); p.Err != nil {
-			p.checkTypesFirst(names[:i+1], keyspace.Stream)
+		if q.From[i] = readPosition(p, name, ids[i]); p.Err != nil {
+			checkTypesFirst(p, names[:i+1], keyspace.Stream)
 			return
 		}
 	}
 	if waitMs > 0 && p.MayBlock {
-		p.awaitEntries(q, waitMs)
+		awaitEntries(p, q, waitMs)
 	} else {
 		addStep(p, q, formatStreams)
 	}
@@ -71,7 +71,7 @@ func (p *parser) timeoutMs(argument []byte) int64 {
 	return ms
 }
 
-func (p *Plan) position(name, id []byte) Position {
+func readPosition(p *Plan, name, id []byte) Position {
 	if Is(id, "$") {
 		return Position{Name: string(name), AtEnd: true}
 	} else if Is(id, ">") {
@@ -86,11 +86,11 @@ const wokenCount = 1000
 
 // awaitEntries plans a blocking XREAD. Its first read does not wait: it checks the types, and finds
 // the IDs that $ stands for. If it finds no entry, a second read waits for one after those IDs.
-func (p *Plan) awaitEntries(q ReadStreams, waitMs int64) {
+func awaitEntries(p *Plan, q ReadStreams, waitMs int64) {
 	addStep(p, q, func(f *Formatter) {
 		r := f.Next()
 		if q.Waiting = r.Code == execution.OK && r.Size == 0; !q.Waiting {
-			f.streams(r)
+			writeStreams(f, r)
 			return
 		}
 		rest := q.From
@@ -112,10 +112,10 @@ func (p *Plan) awaitEntries(q ReadStreams, waitMs int64) {
 	}
 }
 
-func formatStreams(f *Formatter) { f.streams(f.Next()) }
+func formatStreams(f *Formatter) { writeStreams(f, f.Next()) }
 
-// streams writes the reply to ReadStreams, which must be the last one.
-func (f *Formatter) streams(r *Reply) {
+// writeStreams writes the reply to ReadStreams, which must be the last one.
+func writeStreams(f *Formatter, r *Reply) {
 	switch {
 	case f.Failed(r):
 		return

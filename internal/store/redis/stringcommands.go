@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -25,9 +24,6 @@ var stringCommands = []*Command{
 	data("get", 2, Reads, oneKey, planGet),
 	data("mget", -2, Reads, AllKeys, planMGet),
 	data("strlen", 2, Reads, oneKey, planStrLen),
-	handled(api.HandlersSince, "getrange", 4, Reads, oneKey, getRange),
-	handled(api.HandlersSince, "substr", 4, Reads, oneKey, getRange),
-	handled(api.HandlersSince, "setrange", 4, Writes, oneKey, setRange).withValue(2),
 	data("set", -3, Writes, oneKey, planSet),
 	data("setnx", 3, Writes, oneKey, planSetNX),
 	data("setex", 4, Writes, oneKey, planSetEX(inSeconds)),
@@ -132,7 +128,7 @@ func (t *timeOptions) take(a [][]byte, bare string) (taken int) {
 func (t *timeOptions) expiry(p *Plan, bare, without ExpiryMode) Expiry {
 	switch {
 	case t.unit.ms > 0:
-		return p.expiry(t.unit, t.time, 1)
+		return readExpiry(p, t.unit, t.time, 1)
 	case t.chosen != "":
 		return Expiry{Mode: bare}
 	}
@@ -163,12 +159,12 @@ func planSet(p *Plan, a [][]byte) {
 	if c.Get {
 		addStep(p, c, formatValue)
 	} else {
-		p.put(c, formatSet)
+		addPut(p, c, formatSet)
 	}
 }
 
-// put adds a SetKey without Get. If HTTP could make the same write, it is encoded as there.
-func (p *Plan) put(c SetKey, f Format) {
+// addPut adds a SetKey without Get. If HTTP could make the same write, it is encoded as there.
+func addPut(p *Plan, c SetKey, f Format) {
 	if c.Expiry.Mode != Never && c.Expiry.Mode != After {
 		addStep(p, c, f)
 		return
@@ -188,12 +184,12 @@ func formatSet(f *Formatter) {
 }
 
 func planSetNX(p *Plan, a [][]byte) {
-	p.put(SetKey{Key: p.str(a[1]), Value: p.value(a[2]), Match: operation.Missing}, formatDone)
+	addPut(p, SetKey{Key: p.str(a[1]), Value: p.value(a[2]), Match: operation.Missing}, formatDone)
 }
 
 func planSetEX(unit timeUnit) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		p.put(SetKey{Key: p.str(a[1]), Value: p.value(a[3]), Expiry: p.expiry(unit, a[2], 1)},
+		addPut(p, SetKey{Key: p.str(a[1]), Value: p.value(a[3]), Expiry: readExpiry(p, unit, a[2], 1)},
 			formatOK)
 	}
 }
@@ -221,7 +217,7 @@ func planGetEX(p *Plan, a [][]byte) {
 		return
 	}
 	addStep(p, TakeKey{Key: p.str(a[1]), Expiry: times.expiry(p, Never, 0)}, formatValue)
-	p.failIf(a[1], keyspace.Key, ReplyWriter.Null)
+	failIf(p, a[1], keyspace.Key, ReplyWriter.Null)
 }
 
 func planMSet(ifAbsent bool, f Format) PlanFunc {

@@ -1,0 +1,34 @@
+package redis
+
+import (
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
+
+// guarded is the argument of a write with a guard. A guard is the part of a write in which a retry
+// may differ from the first attempt, so deduplication ignores it. It must be encoded first.
+type guarded interface{ DropGuard() }
+
+// MayHaveGuard returns false if an encoded write certainly has no guard. It is much cheaper than
+// decoding, because the byte after the kind is 0 for an empty guard.
+func MayHaveGuard(command []byte) bool {
+	_, rest := operation.SplitDatabase(command)
+	return len(rest) >= 2 && rest[1] != 0
+}
+
+// withGuard sets WithoutGuard for an operation whose argument has a DropGuard method, and returns
+// o.
+func withGuard(o *execution.Operation) *execution.Operation {
+	o.WithoutGuard = func(command []byte) []byte {
+		if o.Read || !MayHaveGuard(command) {
+			return nil
+		}
+		a, err := o.Decode(command)
+		if err != nil {
+			return nil
+		}
+		a.(guarded).DropGuard()
+		return o.Encode(operation.AppendDatabase(nil, operation.DatabaseOf(command)), a)
+	}
+	return o
+}
