@@ -111,7 +111,8 @@ func (c *BitField) apply(value []byte) string {
 		if !ok {
 			return ""
 		}
-		if c.store(value, n); c.Action == IncrBits {
+		c.store(value, n)
+		if c.Action == IncrBits {
 			result = n
 		}
 	}

@@ -98,8 +98,11 @@ func bitPos(c *call, a [][]byte) {
 		return
 	}
 	value, hasEnd := c.text(a[0]), len(a) > 3
-	start, end, unit := int64(0), int64(-1), int64(8)
-	if c.expect(len(a) <= 5, ErrSyntax); len(a) > 2 {
+	start := int64(0)
+	end := int64(-1)
+	unit := int64(8)
+	c.expect(len(a) <= 5, ErrSyntax)
+	if len(a) > 2 {
 		start = c.Integer(a[2])
 	}
 	if hasEnd {
@@ -107,7 +110,8 @@ func bitPos(c *call, a [][]byte) {
 	}
 	from, to := bitRange(value, start, end, unit)
 	at := findBit(value, bit, from, to)
-	if c.payBytes(int((at - from) / 8)); at == to && (bit == 1 || hasEnd || from == to) {
+	c.payBytes(int((at - from) / 8))
+	if at == to && (bit == 1 || hasEnd || from == to) {
 		at = -1
 	}
 	c.replyInt64(at)

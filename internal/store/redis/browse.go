@@ -74,7 +74,9 @@ func (q *ListObjects) Fields() []operation.Field {
 }
 
 func listObjects(x *Execution, _ *statemachine.Context, q ListObjects) Reply {
-	p, skipped, last := &execution.Page{LogTime: x.Now}, 0, ""
+	p := &execution.Page{LogTime: x.Now}
+	skipped := 0
+	last := ""
 	r := Reply{Page: p, Size: databasesWith(x, q.Prefix)}
 	for n := range x.Names(q.Prefix, q.After+"\x00") {
 		if len(p.Rows) == pageRows(q.Limit) || skipped == maxSkippedNames {

@@ -65,7 +65,8 @@ func runHandler(x *Execution, ctx *statemachine.Context, h handler, r Request) R
 // runOrUndo undoes a handler that reaches a limit.
 func (c *call) runOrUndo(h handler, arguments [][]byte) {
 	before := c.unchecked.Checkpoint()
-	if c.run(h, arguments); LimitOf(&c.reply) != "" {
+	c.run(h, arguments)
+	if LimitOf(&c.reply) != "" {
 		c.unchecked.RollBack(before)
 	} else {
 		c.unchecked.Release(before)
@@ -153,7 +154,8 @@ func (c *call) replace(of keyspace.Type, name []byte, fill func(add func(m, v st
 		c.store(&d, member, value)
 		return true
 	})
-	if c.check(execution.OK); d.Len() > 0 || lookUp(x, to).Type != 0 {
+	c.check(execution.OK)
+	if d.Len() > 0 || lookUp(x, to).Type != 0 {
 		d.Save()
 		x.Offer(to, d.Len())
 	}

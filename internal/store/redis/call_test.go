@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -30,11 +29,9 @@ func TestHandlerStaysWithinThePrefixDespiteItsRow(t *testing.T) {
 		a, before := bytes.Fields([]byte(command)), x.Hash()
 		cmd := &Command{Flags: flags[string(a[0])]}
 		r := runHandler(x, &s.ctx, copySet, Request{Command: cmd, Arguments: a[1:], Prefix: "my/"})
-		var out resp.Writer
-		writeEmitted(&out, r.Values[0])
 		changed := x.Hash() != before
-		if !strings.HasPrefix(string(out.Bytes()), want) || changed != (want == ":1") {
-			t.Errorf("%s: got %q, want %s; changed: %t", command, out.Bytes(), want, changed)
+		if !strings.HasPrefix(string(r.Values[0]), want) || changed != (want == ":1") {
+			t.Errorf("%s: got %q, want %s; changed: %t", command, r.Values[0], want, changed)
 		}
 	}
 }

@@ -49,7 +49,8 @@ func (c *call) countCommon(sources []weighted, limit int64) (count int64) {
 	}
 	for member := range sources[0].From(0) {
 		if f.passes(member) {
-			if count++; count == limit {
+			count++
+			if count == limit {
 				break
 			}
 		}
@@ -137,7 +138,8 @@ func (c *call) replyMembers(
 	}
 	c.replyPairs(count)
 	for member, value := range members {
-		if c.replyPairKey(member); of == keyspace.SortedSet {
+		c.replyPairKey(member)
+		if of == keyspace.SortedSet {
 			c.replyDouble(DecodeScore(value))
 		} else {
 			c.replyString(value)

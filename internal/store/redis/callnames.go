@@ -49,7 +49,8 @@ func (c *call) duplicate(source, name []byte, database int, replace bool) bool {
 		members = c.dict(from.Type, source)
 	}
 	defer x.Select(x.Database())
-	if x.Select(database); c.typeOf(name) != 0 && !replace || from.Type == 0 {
+	x.Select(database)
+	if c.typeOf(name) != 0 && !replace || from.Type == 0 {
 		return false
 	}
 	to := c.toReplace(name)
@@ -67,7 +68,8 @@ func (c *call) duplicate(source, name []byte, database int, replace bool) bool {
 	} else {
 		c.duplicateList(from.List, to.Name)
 	}
-	if x.Offer(to.Name, int(from.Size)); from.Expires > 0 {
+	x.Offer(to.Name, int(from.Size))
+	if from.Expires > 0 {
 		c.check(setDeadline(x, new(lookUp(x, to.Name)), from.Expires, false))
 	}
 	return true
@@ -78,7 +80,9 @@ func (c *call) duplicateDict(from *keyspace.Dict, name string) {
 	for member, value := range from.From(0) {
 		c.store(&d, member, value)
 	}
-	d.Head, d.Added, d.MaxDeleted = from.Head, from.Added, from.MaxDeleted
+	d.Head = from.Head
+	d.Added = from.Added
+	d.MaxDeleted = from.MaxDeleted
 	for g := range from.Groups("") {
 		c.duplicateGroup(g, &d)
 	}

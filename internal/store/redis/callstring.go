@@ -21,7 +21,8 @@ func (c *call) overwrite(name []byte, offset int, patch []byte) int {
 	c.check(code)
 	old, length := len(o.Value), max(len(o.Value), offset+len(patch))
 	c.require(uint64(length) <= c.ctx.Settings.MaxValueBytes, execution.TooLarge)
-	if c.paySteps(nameSteps); offset >= old {
+	c.paySteps(nameSteps)
+	if offset >= old {
 		c.payCopy(o.CopyBytes + length - old)
 		x.Append(&o, append(make([]byte, offset-old, length-old), patch...))
 		return length
@@ -43,7 +44,8 @@ func (c *call) overwrite(name []byte, offset int, patch []byte) int {
 // replaceByText stores a string in place of whatever has a name. An empty one deletes the name.
 func (c *call) replaceByText(name, value []byte) {
 	o := c.toReplace(name)
-	if c.require(!execution.TooLong(c.ctx, value), execution.TooLarge); len(value) > 0 {
+	c.require(!execution.TooLong(c.ctx, value), execution.TooLarge)
+	if len(value) > 0 {
 		c.unchecked.ReplaceByKey(&o, value, 0)
 	} else if o.Type != 0 {
 		c.unchecked.Delete(&o)

@@ -46,7 +46,7 @@ func counted(index int) keyFinder {
 	}
 }
 
-// from keeps a row with a plan from scripts before a cluster version.
+// from hides a planned command from scripts before a cluster version.
 func (c *Command) from(version uint64) *Command {
 	c.since = version
 	return c
@@ -86,6 +86,7 @@ var (
 	keyPairs   = KeyPositions{1, -1, 2}
 )
 
+// data returns the row of a command with a plan.
 func data(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Command {
 	return &Command{Name: name, Arity: arity, Flags: f, Keys: keys, Plan: plan}
 }

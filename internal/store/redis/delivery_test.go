@@ -16,7 +16,7 @@ const oversized = execution.MaxReplyBytes + 1<<20
 
 // storeThenLower executes requests at the previous cluster version with the highest limit on
 // values, and then returns to the default limit.
-func (s *testStore) storeThenLower(requests ...any) {
+func storeThenLower(s *testStore, requests ...any) {
 	s.ctx.Version = api.DeliverySince - 1
 	s.ctx.Settings.MaxValueBytes = api.MaxRequestBytes
 	for _, request := range requests {
@@ -30,7 +30,7 @@ func entryOf(values ...[]byte) AddEntry {
 }
 
 // tryAndUndo returns the code and the size of a request's reply, and leaves the data as it was.
-func (s *testStore) tryAndUndo(request any) (execution.Code, int) {
+func tryAndUndo(s *testStore, request any) (execution.Code, int) {
 	s.x.Begin(&s.ctx)
 	before := s.x.Checkpoint()
 	r := s.execute(request)
@@ -41,7 +41,7 @@ func (s *testStore) tryAndUndo(request any) (execution.Code, int) {
 func TestDeliveryOfAnOversizedElement(t *testing.T) {
 	s, large := newTestStore(t), make([]byte, oversized)
 	pending := groupWords("xclaim s g a 0 0-1 force justid")
-	s.storeThenLower(entryOf(nil, large), groupWords("xgroup|create s g 0"), pending,
+	storeThenLower(s, entryOf(nil, large), groupWords("xgroup|create s g 0"), pending,
 		native.Push{Stack: "list", End: keyspace.Top, Values: [][]byte{large}},
 		SetMembers{Typed: Typed{"set", keyspace.Set}, Elements: [][]byte{large}},
 		SetMembers{Typed: Typed{"hash", keyspace.Hash}, Elements: [][]byte{[]byte("f"), large}})
@@ -63,11 +63,11 @@ func TestDeliveryOfAnOversizedElement(t *testing.T) {
 		"script in MULTI":      multiOf(1, scriptOf("return call('lpop', 'list')"), pending),
 	} {
 		s.ctx.Version = api.DeliverySince - 1
-		if code, _ := s.tryAndUndo(request); code != execution.Refused {
+		if code, _ := tryAndUndo(s, request); code != execution.Refused {
 			t.Errorf("%s has the code %d at the previous version", name, code)
 		}
 		s.ctx.Version = api.DeliverySince
-		if code, size := s.tryAndUndo(request); code != execution.OK || size < oversized {
+		if code, size := tryAndUndo(s, request); code != execution.OK || size < oversized {
 			t.Errorf("%s has the code %d and %d bytes", name, code, size)
 		}
 	}
@@ -81,7 +81,7 @@ func TestDeliveryOfAnOversizedElement(t *testing.T) {
 		"fields":   scriptOf("return #call('hmget', 'hash', 'f', 'f')"),
 		"elements": scriptOf("local v = call('hget', 'hash', 'f') return {v, v}"),
 	} {
-		if code, _ := s.tryAndUndo(request); code != execution.Refused {
+		if code, _ := tryAndUndo(s, request); code != execution.Refused {
 			t.Errorf("two oversized %s have the code %d", name, code)
 		}
 	}
@@ -89,7 +89,7 @@ func TestDeliveryOfAnOversizedElement(t *testing.T) {
 
 func TestDeliveryOfAnEntryWithManyFields(t *testing.T) {
 	s := newTestStore(t)
-	s.storeThenLower(entryOf(make([][]byte, 600_000)...))
+	storeThenLower(s, entryOf(make([][]byte, 600_000)...))
 	s.ctx.Version = api.DeliverySince
 	s.ctx.Settings.MaxScriptSteps = api.NewClusterSteps
 	r := s.mustDo(scriptOf("return call('xrange', 's', '-', '+')"))
@@ -114,11 +114,11 @@ func TestDeliveryWithCountTakesFewer(t *testing.T) {
 		scriptOf("return call('xread', 'count', 99, 'streams', 's', 0)"),
 	} {
 		s.ctx.Version = api.DeliverySince - 1
-		if code, _ := s.tryAndUndo(request); code != execution.Refused {
+		if code, _ := tryAndUndo(s, request); code != execution.Refused {
 			t.Errorf("request %d has the code %d at the previous version", i, code)
 		}
 		s.ctx.Version = api.DeliverySince
-		if code, bytes := s.tryAndUndo(request); code != execution.OK || bytes/size != 14 {
+		if code, bytes := tryAndUndo(s, request); code != execution.OK || bytes/size != 14 {
 			t.Errorf("request %d has the code %d and %d bytes, want 14 entries", i, code, bytes)
 		}
 	}
@@ -127,12 +127,12 @@ func TestDeliveryWithCountTakesFewer(t *testing.T) {
 func TestDeliveryBesideManyDeletedEntries(t *testing.T) {
 	const deleted = 30_000
 	s := newGroupStore(t, deleted, 1)
-	s.storeThenLower(AddEntry{
+	storeThenLower(s, AddEntry{
 		TrimStream: TrimStream{Name: "s"}, Generate: GenerateID,
 		Values: [][]byte{nil, make([]byte, oversized)},
 	})
 	s.ctx.Version = api.DeliverySince
-	for s.group().Waiting() > 0 {
+	for storedGroup(s).Waiting() > 0 {
 		s.mustDo(groupWords("xreadgroup group g a streams s >"))
 	}
 	s.mustDo(TrimStream{Name: "s", Retention: Retention{Keep: KeepNewest, MaxLen: 1}})
@@ -142,7 +142,7 @@ func TestDeliveryBesideManyDeletedEntries(t *testing.T) {
 		cursor = string(r.Values[1][1:])
 		delivered += r.ResultBytes() / oversized
 	}
-	if pending := s.group().PendingCount(); delivered != 1 || pending != 1 {
+	if pending := storedGroup(s).PendingCount(); delivered != 1 || pending != 1 {
 		t.Errorf("%d entries were delivered, and %d are pending", delivered, pending)
 	}
 }

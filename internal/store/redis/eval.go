@@ -49,18 +49,18 @@ type Eval struct {
 	noFields
 	HasText    bool
 	Text       []byte
-	Digest     string // DigestOf the text
+	Digest     string // the SHA-1 of the script's text; see DigestOf
 	Keys, Args [][]byte
 	Access
 }
 
-// Access is what the caller's token allows. It holds for each command of a script.
+// Access has the permissions of the caller's token. They apply to each command of a script.
 type Access struct {
 	Role   operation.Role
 	Prefix string
 }
 
-// Record is its encoding.
+// Record encodes or decodes the argument.
 func (c *Eval) Record(r *codec.Record) {
 	r.Bool(&c.HasText)
 	r.Bytes(&c.Text)
@@ -72,7 +72,7 @@ func (c *Eval) Record(r *codec.Record) {
 }
 
 // Names returns the declared keys, without the empty ones that libraries pass as placeholders. The
-// script may touch others.
+// script may also use undeclared keys.
 func (c *Eval) Names() []string {
 	return slices.DeleteFunc(namesOf(c.Keys), func(name string) bool { return name == "" })
 }
@@ -100,6 +100,7 @@ func readEval(x *Execution, ctx *statemachine.Context, q ReadEval) Reply {
 	return evaluate(x, ctx, &q.Eval, true)
 }
 
+// evaluate finds or compiles the script of an Eval, and runs it.
 func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) Reply {
 	if c.Role > operation.Admin {
 		return Reply{Code: execution.BadRequest}
@@ -112,9 +113,11 @@ func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) R
 			return Reply{Code: execution.NoSuchKey}
 		}
 		var failure Reply
-		if script, failure = newScript(x, ctx, c.Text); script == nil {
+		script, failure = newScript(x, ctx, c.Text)
+		if script == nil {
 			return failure
-		} else if !readOnly {
+		}
+		if !readOnly {
 			x.StoreScript(script, false)
 			x.Scripts.Changed = true
 		}
@@ -153,13 +156,13 @@ func encodedReply(x *Execution, encoded []byte) Reply {
 	return Reply{Values: x.Values.Only(encoded)}
 }
 
-// LoadScript stores a script as loaded. Its reply is like that of Eval, and has the digest.
+// LoadScript is SCRIPT LOAD. Reply.Values has the script's digest or an error, in RESP3.
 type LoadScript struct {
 	noNames
 	Text []byte
 }
 
-// Record is its encoding.
+// Record encodes or decodes the argument.
 func (c *LoadScript) Record(r *codec.Record) { r.Bytes(&c.Text) }
 
 func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply) {
@@ -182,10 +185,10 @@ func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply)
 // Reply.Size is the number of all scripts.
 type FindScripts struct {
 	noNames
-	Digests [][]byte // in any case
+	Digests [][]byte // in upper or lower case
 }
 
-// Record is its encoding.
+// Record encodes or decodes the argument.
 func (c *FindScripts) Record(r *codec.Record) { r.Values(&c.Digests) }
 
 func findScripts(x *Execution, _ *statemachine.Context, q FindScripts) Reply {
@@ -208,7 +211,7 @@ func findScripts(x *Execution, _ *statemachine.Context, q FindScripts) Reply {
 // FlushScripts deletes all scripts.
 type FlushScripts struct{ noNames }
 
-// Record is its encoding.
+// Record encodes or decodes the argument.
 func (*FlushScripts) Record(*codec.Record) {}
 
 func flushScripts(x *Execution, _ *statemachine.Context, _ FlushScripts) Reply {

@@ -45,15 +45,18 @@ var errLongScript = ReplyError(fmt.Sprintf("ERR a script may have at most %d byt
 	"and punctuation marks; pass data in ARGV",
 	keyspace.MaxScriptBytes, keyspace.MaxScriptBytes/keyspace.ScriptTokenBytes))
 
-// planEval plans EVAL script numkeys [key…] [arg…], and its relatives. The script of a caller who
-// may only read is always a read.
+// planEval plans EVAL script numkeys [key…] [arg…], and its relatives. If the token may only read,
+// the script always runs as a read.
 func planEval(hasText, readOnly bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
 		c := Eval{HasText: hasText, Access: p.Caller.Access()}
 		if hasText {
 			c.Text, c.Digest = checkScriptText(p, a[1]), DigestOf(a[1])
-		} else if c.Digest = Lowered(a[1]); len(a[1]) != 2*sha1.Size {
-			p.Fail(errNoScript)
+		} else {
+			c.Digest = Lowered(a[1])
+			if len(a[1]) != 2*sha1.Size {
+				p.Fail(errNoScript)
+			}
 		}
 		switch keys := p.Integer(a[2]); {
 		case keys < 0:
@@ -76,7 +79,7 @@ func planEval(hasText, readOnly bool) PlanFunc {
 	}
 }
 
-// ScriptCache has the texts of the callers that may only read, and so cannot store them through the
+// ScriptCache holds the scripts of read-only tokens, which cannot store scripts through the
 // log. It belongs to one node. Only queries depend on it.
 type ScriptCache interface {
 	Load(digest string, text []byte) error
@@ -84,7 +87,7 @@ type ScriptCache interface {
 	Flush()
 }
 
-// usesCache reports whether the caller's texts belong in the ScriptCache.
+// usesCache reports whether the caller's scripts belong in the ScriptCache.
 func usesCache(p *Plan) bool {
 	return p.Cache != nil && p.Caller.Access().Role == operation.Reader
 }
@@ -148,7 +151,8 @@ func planScriptFlush(p *Plan, a [][]byte) {
 	if len(a) > 3 || len(a) == 3 && !Is(a[2], "sync") && !Is(a[2], "async") {
 		p.Fail(ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))
 	}
-	if p.StepOf(flushOperation, FlushScripts{}, formatOK); p.Err == nil && p.Cache != nil {
+	p.StepOf(flushOperation, FlushScripts{}, formatOK)
+	if p.Err == nil && p.Cache != nil {
 		p.Cache.Flush()
 	}
 }

@@ -11,9 +11,8 @@ import (
 )
 
 // Exec executes operations of Redis in order, as one request. A step that fails changes nothing,
-// and the others go on, unless it has reached a limit (refusal.go). Reply.Values has the encoded
-// reply to each step. If a watched name has changed,
-// no step is executed, and the code is RevisionMismatch.
+// and the others go on, unless it has reached a limit. Reply.Values has the encoded reply to each
+// step. If a watched name has changed, no step is executed, and the code is RevisionMismatch.
 type Exec StepList
 
 // Record encodes or decodes the request.
@@ -39,7 +38,7 @@ type Watch struct {
 	Database uint64 // StepList.Record encodes this field
 }
 
-// Record is its encoding.
+// Record encodes or decodes the watch.
 func (w *Watch) Record(r *codec.Record) {
 	r.String(&w.Name)
 	r.Uvarint(&w.Op)
@@ -91,19 +90,23 @@ func DatabaseOfStep(step []byte, ofExec int) int {
 	return ofExec
 }
 
+// exec executes a pipeline or a transaction. It undoes a transaction that reaches a limit.
 func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 	if len(c.Steps) > MaxExecSteps {
 		return Reply{Code: execution.BadRequest}
 	}
 	if c.Pipelined {
 		x.SetLimits(pipelineLimits(x, ctx))
-		x.Effect.Pipeline, x.Scripts.Trial, x.Whole = true, true, true
+		x.Effect.Pipeline = true
+		x.Scripts.Trial = true
+		x.Whole = true
 	}
 	if c.Pipelined || !x.Rules.Refusals {
-		return steps(x, ctx, &c, false)
+		return execSteps(x, ctx, &c, false)
 	}
 	x.Whole, x.InTransaction = true, true
-	before, r := x.Checkpoint(), steps(x, ctx, &c, false)
+	before := x.Checkpoint()
+	r := execSteps(x, ctx, &c, false)
 	if r.Code == execution.Refused {
 		x.RollBack(before)
 	}
@@ -111,17 +114,19 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 }
 
 func readExec(x *Execution, ctx *statemachine.Context, q ReadExec) Reply {
-	return steps(x, ctx, &q.Exec, true)
+	return execSteps(x, ctx, &q.Exec, true)
 }
 
-func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Reply {
+// execSteps checks the watched names, and then executes the steps of an Exec in order.
+func execSteps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Reply {
 	outer := x.Database()
 	defer x.Select(outer)
 	for _, w := range c.Watched {
 		if w.Database >= operation.Databases {
 			return Reply{Code: execution.BadRequest}
 		}
-		if x.Select(int(w.Database)); x.ChangedSince(w.Name, w.Op) {
+		x.Select(int(w.Database))
+		if x.ChangedSince(w.Name, w.Op) {
 			return Reply{Code: execution.RevisionMismatch}
 		}
 	}
@@ -130,7 +135,7 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 	for i, step := range c.Steps {
 		x.Select(DatabaseOfStep(step, outer))
 		if x.Effect.Pipeline && isScript(step) {
-			pipelinedScript(x, ctx, step, &r)
+			execPipelinedScript(x, ctx, step, &r)
 		} else {
 			execStep(x, ctx, step, readOnly, &r)
 		}
@@ -152,13 +157,15 @@ func steps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) Repl
 	return Reply{Values: replies.All}
 }
 
-// pipelinedScript is execStep for a script in a pipeline, which ends before a script whose trial
-// is stopped.
-func pipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r *Reply) {
-	before, budget, cost := x.Checkpoint(), x.Budget, x.Cost
+// execPipelinedScript executes a script of a pipeline as a trial, which has low limits. If the
+// script reaches them, it is undone, and the pipeline ends before it.
+func execPipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r *Reply) {
+	before := x.Checkpoint()
+	budget := x.Budget
+	cost := x.Cost
 	execStep(x, ctx, step, false, r)
 	if x.Scripts.Stopped && x.Scripts.Changed && !x.Overdrawn(0) {
-		budget.Scripts.Steps += x.Scripts.Steps // the log counts the earlier scripts twice
+		budget.Scripts.Steps += x.Scripts.Steps // counts earlier scripts twice, as released versions do
 		x.Budget, x.Cost = budget, cost
 		x.RollBack(before)
 	} else {

@@ -25,7 +25,7 @@ type ReplyWriter interface {
 
 // Replies is where a Formatter gets the replies to the steps of a command.
 type Replies interface {
-	// Left returns how many steps of the command have not been taken.
+	// Left returns how many steps of the command have a reply that Next has not returned yet.
 	Left() int
 	// Next returns the reply to the next step, which is valid until the next call, and the number of
 	// its elements.
@@ -48,7 +48,7 @@ type Replies interface {
 type Formatter struct {
 	ReplyWriter
 	Replies  Replies
-	elements int // of the last reply
+	elements int // the number of elements in the last reply
 }
 
 // Next returns the reply to the next step. It is valid until the next call.
@@ -57,13 +57,14 @@ func (f *Formatter) Next() (r *Reply) {
 	return r
 }
 
+// left returns how many replies Next has not returned yet.
 func (f *Formatter) left() int { return f.Replies.Left() }
 
 // chargeElements must precede a format's first write if the format will call each. A script pays
 // for all elements before it pays for any Lua value, and that order decides which limit it reaches.
 func (f *Formatter) chargeElements() { f.Replies.ChargeElements() }
 
-// each writes the elements of the last reply, of which there are f.elements.
+// each writes the elements of the last reply.
 func (f *Formatter) each(write func(ReplyWriter, []byte)) { f.Replies.Each(f.ReplyWriter, write) }
 
 // array writes the elements of the last reply as an array.
@@ -73,8 +74,8 @@ func (f *Formatter) array(write func(ReplyWriter, []byte)) {
 	f.each(write)
 }
 
-// Failed writes the error in a reply, and reports whether there was one. That a name is absent, or
-// that a condition did not hold, is no error.
+// Failed writes the error in a reply, and reports whether there was one. An absent name or an unmet
+// condition is not an error.
 func (f *Formatter) Failed(r *Reply) bool {
 	text := storeErrors[r.Code]
 	if r.Code == execution.Refused {
@@ -102,8 +103,7 @@ func (f *Formatter) now(o *execution.ObjectInfo) (logTime, unix int64) {
 	return logTime, int64(o.Now) + logTime - int64(o.LogTime)
 }
 
-// The formats that several commands share.
-
+// formatOK writes OK, unless the step has failed.
 func formatOK(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
 		f.Status("OK")
@@ -134,6 +134,7 @@ func formatValue(f *Formatter) {
 	}
 }
 
+// value writes a reply's first value, or null.
 func (f *Formatter) value(r *Reply) {
 	if len(r.Values) == 0 {
 		f.Null()
@@ -163,6 +164,6 @@ func formatFirst(write func(ReplyWriter, []byte)) Format {
 
 // writeDecimal writes a decimal string as an integer.
 func writeDecimal(w ReplyWriter, digits []byte) {
-	n, _ := ParseInteger(digits) // the store has formatted it
+	n, _ := ParseInteger(digits) // cannot fail, because the store has formatted the digits
 	w.Integer(n)
 }

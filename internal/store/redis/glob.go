@@ -23,7 +23,8 @@ func matchGlob(pattern []byte, name string, maxSteps int) (matches bool, steps i
 	for n < len(name) {
 		length, ok := 1, false
 		if p < len(pattern) && pattern[p] == '*' {
-			if p++; p == len(pattern) {
+			p++
+			if p == len(pattern) {
 				return true, steps
 			}
 			afterStar, starTo = p, n
@@ -32,7 +33,8 @@ func matchGlob(pattern []byte, name string, maxSteps int) (matches bool, steps i
 		} else if p < len(pattern) {
 			length, ok = matchByte(pattern[p:], name[n])
 		}
-		switch steps += length; {
+		steps += length
+		switch {
 		case ok:
 			p, n = p+length, n+1
 		case afterStar < 0, steps > maxSteps:

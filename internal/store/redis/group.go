@@ -139,7 +139,8 @@ func xgroupSetID(c *call, a [][]byte) {
 	} else {
 		g.LastID = groupPosition(c, g, a[2])
 	}
-	if c.saveGroup(g); g.Waiting() > 0 {
+	c.saveGroup(g)
+	if g.Waiting() > 0 {
 		g.stream.WakeConsumers()
 	}
 	c.replyStatus("OK")
@@ -204,9 +205,12 @@ func xack(c *call, a [][]byte) {
 // xsetid runs XSETID key id [ENTRIESADDED count] [MAXDELETEDID id].
 func xsetid(c *call, a [][]byte) {
 	const tooSmall = " specified in XSETID is smaller than the "
-	last, added, maxDeleted := c.streamID(a[1], 0).Member(), int64(-1), StreamID{}
+	last := c.streamID(a[1], 0).Member()
+	added := int64(-1)
+	maxDeleted := StreamID{}
 	for o := a[2:]; len(o) > 0; o = o[2:] {
-		if c.rejectIf(len(o) < 2, ErrSyntax); Is(o[0], "entriesadded") {
+		c.rejectIf(len(o) < 2, ErrSyntax)
+		if Is(o[0], "entriesadded") {
 			added = c.Integer(o[1])
 			c.rejectIf(added < 0, "ERR entries_added must be positive")
 			continue

@@ -26,7 +26,7 @@ func newGroupStore(t *testing.T, entries, size int) *testStore {
 	return s
 }
 
-func (s *testStore) group() *keyspace.Group {
+func storedGroup(s *testStore) *keyspace.Group {
 	d := s.x.Dict(keyspace.Stream, "s")
 	g, _ := d.Group("g")
 	return g
@@ -41,7 +41,7 @@ func TestGroupReadTakesFewerAtALimit(t *testing.T) {
 		t.Errorf("a MULTI has the code %d, and should be undone", r.Code)
 	}
 	taken := len(s.mustDo(read).Values) - 3
-	if g := s.group(); taken%40 == 0 || g.PendingCount() != taken || g.Waiting() != 40-taken {
+	if g := storedGroup(s); taken%40 == 0 || g.PendingCount() != taken || g.Waiting() != 40-taken {
 		t.Errorf("%d entries were taken, %d are pending, %d wait", taken, g.PendingCount(), g.Waiting())
 	}
 }

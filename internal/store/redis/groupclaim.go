@@ -67,7 +67,9 @@ func (k *claim) try(id string) (dropped bool) {
 
 // readOptions reads those of XCLAIM.
 func (k *claim) readOptions(a [][]byte) {
-	c, now, lastID := k.c, k.c.unixMsAt(k.c.logTime()), ""
+	c := k.c
+	now := k.c.unixMsAt(k.c.logTime())
+	lastID := ""
 	number := func(option ReplyError) int64 {
 		a = a[1:]
 		return c.IntegerFrom(math.MinInt64, a[0], "ERR Invalid "+option+" option argument for XCLAIM")
@@ -90,7 +92,8 @@ func (k *claim) readOptions(a [][]byte) {
 			c.Fail(ReplyError("ERR Unrecognized XCLAIM option '" + Excerpt(a[0]) + "'"))
 		}
 	}
-	if c.check(execution.OK); k.idle < 0 || k.idle > now {
+	c.check(execution.OK)
+	if k.idle < 0 || k.idle > now {
 		k.idle = 0
 	}
 	if lastID > k.g.LastID {
@@ -105,7 +108,8 @@ func xclaim(c *call, a [][]byte) {
 	k.begin(g)
 	end := 4
 	for p := new(parser); end < len(a); end++ {
-		if p.streamID(a[end], 0); p.Err != nil {
+		p.streamID(a[end], 0)
+		if p.Err != nil {
 			break
 		}
 	}

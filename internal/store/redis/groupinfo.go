@@ -53,7 +53,8 @@ func replyField(c *call, name string) *call {
 func replyPosition(c *call, g *keyspace.Group, s *streamCounters) {
 	replyField(c, "last-delivered-id").replyID(g.LastID)
 	read := g.Read
-	if replyField(c, "entries-read"); read == keyspace.UnknownRead {
+	replyField(c, "entries-read")
+	if read == keyspace.UnknownRead {
 		c.replyNull()
 	} else {
 		c.replyInt64(read)
@@ -61,7 +62,8 @@ func replyPosition(c *call, g *keyspace.Group, s *streamCounters) {
 	if s.added == 0 || !s.staysValid(read, g.LastID) {
 		read = s.addedUpTo(g.LastID)
 	}
-	if replyField(c, "lag"); read == keyspace.UnknownRead {
+	replyField(c, "lag")
+	if read == keyspace.UnknownRead {
 		c.replyNull()
 	} else if c.rules().ExactGroupLag {
 		c.replyInteger(g.Waiting())
@@ -126,13 +128,15 @@ func xinfoStream(c *call, a [][]byte) {
 	replyField(c, "last-generated-id").replyID(d.Head)
 	replyField(c, "max-deleted-entry-id").replyID(d.MaxDeleted)
 	replyField(c, "entries-added").replyInt64(counters.added)
-	if replyField(c, "recorded-first-entry-id").replyID(counters.first); full {
+	replyField(c, "recorded-first-entry-id").replyID(counters.first)
+	if full {
 		replyStreamContent(c, d, &counters, count)
 		return
 	}
 	replyField(c, "groups").replyInteger(d.GroupCount())
 	for i, name := range []string{"first-entry", "last-entry"} {
-		if replyField(c, name); d.Len() == 0 {
+		replyField(c, name)
+		if d.Len() == 0 {
 			c.replyNull()
 		} else {
 			c.replyEntry(d.At(i * (d.Len() - 1)))
@@ -171,11 +175,13 @@ func replyStreamContent(c *call, d *keyspace.Dict, counters *streamCounters, cou
 
 // replyPending replies with the first count entries, whose times it converts.
 func replyPending(c *call, all pendingEntries, count int, owners bool, convert func(int64) int64) {
-	if c.replyArray(count); count == 0 {
+	c.replyArray(count)
+	if count == 0 {
 		return
 	}
 	for id, p := range all {
-		if c.paySteps(listSteps); owners {
+		c.paySteps(listSteps)
+		if owners {
 			c.replyArray(4)
 			c.replyID(id)
 			c.replyString(p.Consumer)
@@ -185,7 +191,8 @@ func replyPending(c *call, all pendingEntries, count int, owners bool, convert f
 		}
 		c.replyInt64(convert(p.DeliveredAt))
 		c.replyInt64(int64(p.Deliveries))
-		if count--; count == 0 {
+		count--
+		if count == 0 {
 			return
 		}
 	}
@@ -198,11 +205,14 @@ func xpending(c *call, a [][]byte) {
 		replyPendingSummary(c, existingGroup(c, a))
 		return
 	}
-	if c.rejectIf(len(o) < 3 || len(o) > 6, ErrSyntax); Is(o[0], "idle") {
+	c.rejectIf(len(o) < 3 || len(o) > 6, ErrSyntax)
+	if Is(o[0], "idle") {
 		minIdle, o = c.Integer(o[1]), o[2:]
 		c.rejectIf(len(o) < 3, ErrSyntax)
 	}
-	limit, from, to := c.Integer(o[2]), c.idBound(o[0], false).Member(), c.idBound(o[1], true).Member()
+	limit := c.Integer(o[2])
+	from := c.idBound(o[0], false).Member()
+	to := c.idBound(o[1], true).Member()
 	g := existingGroup(c, a)
 	all := g.PendingFrom(from)
 	if len(o) > 3 {
@@ -211,7 +221,8 @@ func xpending(c *call, a [][]byte) {
 	}
 	matching := func(yield func(string, keyspace.Pending) bool) {
 		for id, p := range all {
-			if c.paySteps(listSteps); id > to || c.idleSince(p.DeliveredAt) >= minIdle && !yield(id, p) {
+			c.paySteps(listSteps)
+			if id > to || c.idleSince(p.DeliveredAt) >= minIdle && !yield(id, p) {
 				return
 			}
 		}
@@ -229,7 +240,8 @@ func xpending(c *call, a [][]byte) {
 func replyPendingSummary(c *call, g group) {
 	c.paySteps(g.ConsumerCount() * listSteps)
 	c.replyArray(4)
-	if c.replyInteger(g.PendingCount()); g.PendingCount() == 0 {
+	c.replyInteger(g.PendingCount())
+	if g.PendingCount() == 0 {
 		c.replyNull()
 		c.replyNull()
 		c.replyNullArray()

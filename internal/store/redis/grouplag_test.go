@@ -10,7 +10,7 @@ import (
 )
 
 // describeGroup returns the lag and the count of read entries that XINFO GROUPS reports.
-func (s *testStore) describeGroup() string {
+func describeGroup(s *testStore) string {
 	s.mustDo(scriptOf(`local g = call('xinfo', 'groups', 's')[1]
 call('set', 'info', 'lag ' .. g[12] .. ', read ' .. g[10])`))
 	return string(s.x.Find("info").Value)
@@ -25,9 +25,9 @@ func TestGroupLagAfterATrim(t *testing.T) {
 		s.ctx.Version = version
 		s.mustDo(groupWords("xreadgroup group g a count 1 streams s >"))
 		s.mustDo(scriptOf("call('xtrim', 's', 'maxlen', 2)"))
-		got := s.describeGroup()
+		got := describeGroup(s)
 		s.mustDo(groupWords("xreadgroup group g a streams s >"))
-		got += "; " + s.describeGroup()
+		got += "; " + describeGroup(s)
 		if got != want {
 			t.Errorf("version %d: %q, want %q", version, got, want)
 		}

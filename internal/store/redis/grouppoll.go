@@ -65,7 +65,7 @@ type AwaitGroup struct {
 	Polled bool // its groups have existed, without new entries
 }
 
-// Record is its encoding.
+// Record encodes or decodes the argument.
 func (c *AwaitGroup) Record(r *codec.Record) {
 	c.Words.Record(r)
 	r.Bool(&c.Polled)
@@ -128,7 +128,7 @@ type ProbeGroups struct {
 	Keys  [][]byte
 }
 
-// Record is its encoding.
+// Record encodes or decodes the argument.
 func (q *ProbeGroups) Record(r *codec.Record) {
 	r.String(&q.Group)
 	r.Values(&q.Keys)

@@ -26,7 +26,10 @@ func parseGroupRead(p *parser, a [][]byte) (r groupRead) {
 		case len(a) > 1 && Is(a[0], "block"):
 			r.waitMs, a = p.timeoutMs(a[1]), a[2:]
 		case len(a) > 2 && Is(a[0], "group"):
-			r.group, r.consumer, hasGroup, a = a[1], a[2], true, a[3:]
+			r.group = a[1]
+			r.consumer = a[2]
+			hasGroup = true
+			a = a[3:]
 		case len(a) > 0 && Is(a[0], "noack"):
 			r.noAck, a = true, a[1:]
 		default:
@@ -86,7 +89,8 @@ func xreadgroup(c *call, a [][]byte) {
 		if after := readAfter(&c.parser, r.ids[i]); after != maxStreamID || d.g.Waiting() > 0 {
 			c.replyNestedKey(string(r.keys[i]))
 			setEntries, before := c.replyHeader(c.replyArray), d.entries
-			if streams++; after == maxStreamID {
+			streams++
+			if after == maxStreamID {
 				d.readNew(min(count, c.maxNewEntries()), r.noAck)
 			} else {
 				d.readHistory(after, count)
@@ -95,7 +99,8 @@ func xreadgroup(c *call, a [][]byte) {
 		}
 		d.end()
 	}
-	if setStreams(streams); streams == 0 {
+	setStreams(streams)
+	if streams == 0 {
 		c.discardReply()
 		c.replyNullArray()
 	}
@@ -119,7 +124,9 @@ type delivery struct {
 
 func (d *delivery) begin(g group) {
 	consumer, found := g.Consumer(d.consumer)
-	d.g, d.changed, d.seen = g, false, found && d.c.idleSince(consumer.SeenAt) >= refreshMs
+	d.g = g
+	d.changed = false
+	d.seen = found && d.c.idleSince(consumer.SeenAt) >= refreshMs
 }
 
 // admit pays for one more entry, and reports whether the command may go on.
@@ -156,7 +163,8 @@ func (d *delivery) readNew(count uint64, noAck bool) {
 		} else {
 			g.Read = counters.addedUpTo(id)
 		}
-		if d.c.replyEntry(id, entry); !noAck {
+		d.c.replyEntry(id, entry)
+		if !noAck {
 			d.assign(id, d.c.logTime(), 1)
 		}
 		return true

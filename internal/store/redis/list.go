@@ -49,7 +49,8 @@ func shrunk(x *Execution, k *keyspace.List) {
 	if k.Size() > 0 {
 		return
 	}
-	if x.SetListDeadline(k, 0); k.Transient() && !hasHidden(x, k) {
+	x.SetListDeadline(k, 0)
+	if k.Transient() && !hasHidden(x, k) {
 		x.DeleteStack(k)
 	}
 }
@@ -96,7 +97,8 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 		if !x.ChargeBytes(execution.Returned, len(item)) {
 			break
 		}
-		if count++; count == wanted {
+		count++
+		if count == wanted {
 			break
 		}
 	}
@@ -284,7 +286,8 @@ func itemRange(x *Execution, _ *statemachine.Context, q Range) (r Reply) {
 		if count == 0 {
 			break
 		}
-		if count--; !x.Emit(&r, item) {
+		count--
+		if !x.Emit(&r, item) {
 			return Reply{Code: execution.ResultsTooLarge}
 		}
 	}
@@ -322,7 +325,8 @@ func find(x *Execution, _ *statemachine.Context, q Find) (r Reply) {
 	compared, matches := uint64(0), uint64(0)
 	for item := range k.Walk(q.End, 0) {
 		index := compared
-		if compared++; q.End != keyspace.Top {
+		compared++
+		if q.End != keyspace.Top {
 			index = k.Size() - compared
 		}
 		equal, affordable := compare(x, item, q.Value)
@@ -330,7 +334,8 @@ func find(x *Execution, _ *statemachine.Context, q Find) (r Reply) {
 			return Reply{Code: execution.TooCostly}
 		}
 		if equal {
-			if matches++; matches > q.Skip && !x.Emit(&r, strconv.FormatUint(index, 10)) {
+			matches++
+			if matches > q.Skip && !x.Emit(&r, strconv.FormatUint(index, 10)) {
 				return Reply{Code: execution.ResultsTooLarge}
 			}
 		}

@@ -111,7 +111,8 @@ func formatNamed(name string, several bool) Format {
 		}
 		f.chargeElements()
 		f.Array(2)
-		if f.String(name + r.Name); several {
+		f.String(name + r.Name)
+		if several {
 			f.Array(len(r.Values))
 		}
 		f.each(ReplyWriter.Bulk)
@@ -165,7 +166,8 @@ func planRPopLPush(p *Plan, a [][]byte) {
 func addMove(p *Plan, from, to []byte, fromEnd, toEnd keyspace.End, timeout [][]byte) {
 	f := formatValue
 	if len(timeout) > 0 {
-		if readTimeout(p, timeout[0]); p.MayBlock {
+		readTimeout(p, timeout[0])
+		if p.MayBlock {
 			f, p.Destination = formatAwaitedMove, p.str(to)
 		}
 	}

@@ -144,7 +144,8 @@ func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, coun
 			unpaid = 0
 		}
 		if item == string(value) {
-			if matches++; matches == 1 {
+			matches++
+			if matches == 1 {
 				first = offset
 			}
 			if last = offset; matches == count {

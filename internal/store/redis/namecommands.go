@@ -136,7 +136,8 @@ func planExpire(unit timeUnit) PlanFunc {
 		c := Expire{Name: p.str(a[1])}
 		for _, option := range a[3:] {
 			condition := expireConditions[Lowered(option)]
-			if c.If |= condition; condition == 0 {
+			c.If |= condition
+			if condition == 0 {
 				p.Fail(ReplyError("ERR Unsupported option " + Excerpt(option)))
 			}
 		}
@@ -233,7 +234,9 @@ func planScan(p *Plan, a [][]byte) {
 	q.From = p.Caller.NameOfCursor(q.Cursor)
 	var class []byte
 	q.Pattern, q.Count = readScanOptions(p, a[2:], func(argument []byte) {
-		class, q.Strings, q.Lists = argument, Is(argument, "string"), Is(argument, "list")
+		class = argument
+		q.Strings = Is(argument, "string")
+		q.Lists = Is(argument, "list")
 	})
 	for _, of := range keyspace.DictTypes {
 		if Is(class, of.Class()) {
@@ -341,7 +344,8 @@ func stringEncoding(value []byte) string {
 func dictEncoding(c *call, d *keyspace.Dict) string {
 	isSet := d.Type() == keyspace.Set
 	isCompact := d.Packed() && walk(d, ranks{0, d.Len()}, false, func(member, value string) bool {
-		if c.paySteps(visitSteps); isSet {
+		c.paySteps(visitSteps)
+		if isSet {
 			return stringEncoding([]byte(member)) == "int"
 		}
 		return max(len(member), len(value)) <= maxListpackBytes

@@ -11,11 +11,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Caller is whatever runs commands: a connection, or a script.
+// Caller is the connection or the script that runs a command.
 type Caller interface {
 	// AddStep adds an operation to the command, or returns why the caller may not use it.
 	AddStep(o *execution.Operation, argument any) error
-	// Access returns what the caller's token allows.
+	// Access returns the permissions of the caller's token.
 	Access() Access
 	// CheckValue returns an error if a value of this size cannot be stored.
 	CheckValue(bytes int) error
@@ -23,7 +23,7 @@ type Caller interface {
 	CheckHashValue(bytes int) error
 	// UnixMs returns the wall-clock time.
 	UnixMs() int64
-	// Seed returns a number by which the random choices of two reads of the same state differ.
+	// Seed returns a random seed, so that two reads of the same state make different random choices.
 	Seed() uint64
 	// NameOfCursor returns the name that a cursor of SCAN stands for, or "" to let the store find it.
 	NameOfCursor(cursor uint64) string
@@ -33,7 +33,7 @@ type Caller interface {
 type Plan struct {
 	parser
 	Caller   Caller
-	Cache    ScriptCache  // of the caller's node; may be nil
+	Cache    ScriptCache  // the scripts cached at the caller's node; may be nil
 	MayBlock bool         // the caller can wait for an item
 	Once     bool         // the command has an idempotency key, so it must be one write
 	script   ScriptCaller // the Caller if it is a script, and otherwise nil
@@ -43,7 +43,7 @@ type Plan struct {
 	ValuePerStep bool
 
 	Blocks bool  // the command waits until there is an item, if MayBlock
-	WaitMs int64 // for at most this long
+	WaitMs int64 // the timeout of a command that blocks
 	// Destination is the name to which a move that blocks will push, or "". See Doom.
 	Destination string
 	// Sequel, if set, runs after the step, which must run alone. If Format has written no reply,
@@ -53,12 +53,12 @@ type Plan struct {
 
 // parser reads the arguments of a command, for a plan or a handler.
 type parser struct {
-	Name string // of the command, in lower case
+	Name string // the command's name, in lower case
 	// Err is the first error of its methods, so their callers need not check each of them. A
 	// ReplyError is the command's reply; any other means that it cannot even be queued.
 	Err error
 
-	strings *codec.Strings // may be nil
+	strings *codec.Strings // allocates the strings of a script in chunks; nil for a connection
 }
 
 // str returns an argument as a string. In a script it shares its memory with others, like a string
@@ -70,7 +70,7 @@ func (p *parser) str(argument []byte) string {
 	return p.strings.Of(argument)
 }
 
-// Fail sets the error, unless there is one.
+// Fail records an error, unless an earlier error is recorded.
 func (p *parser) Fail(err error) {
 	if p.Err == nil {
 		p.Err = err
@@ -88,7 +88,7 @@ func (p *Plan) StepOf(o *execution.Operation, argument any, f Format) {
 	}
 }
 
-// failIf replaces the plan's replyError by a read. Redis checks some arguments only once it has
+// failIf replaces the plan's ReplyError by a read. Redis checks some arguments only once it has
 // found the name, so the error is the reply only if that has the wanted type.
 func failIf(p *Plan, name []byte, wanted keyspace.Type, absent func(ReplyWriter)) {
 	invalid, ok := p.Err.(ReplyError)
@@ -142,10 +142,10 @@ func (p *parser) Integer(argument []byte) int64 {
 	return p.IntegerFrom(math.MinInt64, argument, errNotAnInteger)
 }
 
-// IntegerFrom returns an integer argument. It fails with err unless that is at least least.
-func (p *parser) IntegerFrom(least int64, argument []byte, err ReplyError) int64 {
+// IntegerFrom returns an integer argument. It fails with err if that is invalid or below minimum.
+func (p *parser) IntegerFrom(minimum int64, argument []byte, err ReplyError) int64 {
 	n, ok := ParseInteger(argument)
-	if !ok || n < least {
+	if !ok || n < minimum {
 		p.Fail(err)
 	}
 	return n
@@ -196,19 +196,19 @@ var (
 	atMillisecond  = timeUnit{At, 1}
 )
 
-// readExpiry reads a time. It fails if that is below least, or overflows as a Unix time in ms.
-func readExpiry(p *Plan, unit timeUnit, argument []byte, least int64) Expiry {
-	n, most := p.Integer(argument), int64(math.MaxInt64)
+// readExpiry reads a time. It fails if that is below minimum, or overflows as a Unix time in ms.
+func readExpiry(p *Plan, unit timeUnit, argument []byte, minimum int64) Expiry {
+	n, maximum := p.Integer(argument), int64(math.MaxInt64)
 	if unit.mode == After {
-		most -= p.Caller.UnixMs()
+		maximum -= p.Caller.UnixMs()
 	}
-	if n < least || n > most/unit.ms || n < math.MinInt64/unit.ms {
+	if n < minimum || n > maximum/unit.ms || n < math.MinInt64/unit.ms {
 		p.Fail(ReplyError("ERR invalid expire time in '" + p.Name + "' command"))
 	}
 	return Expiry{Mode: unit.mode, Ms: n * unit.ms}
 }
 
-// Is reports whether an argument is a word in lower case, in any case.
+// Is reports whether an argument equals a lower-case word, ignoring case.
 func Is(argument []byte, word string) bool {
 	if len(argument) != len(word) {
 		return false

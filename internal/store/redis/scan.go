@@ -79,7 +79,8 @@ func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
 	}
 	seen := uint64(0)
 	for n := range x.Names(prefix, q.From) {
-		if seen++; seen > q.Count && q.Count > 0 && x.MayBeginPage(n.Name) {
+		seen++
+		if seen > q.Count && q.Count > 0 && x.MayBeginPage(n.Name) {
 			r.Next = n.Name
 			break
 		}

@@ -7,14 +7,15 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
-// program is keyspace.Script.Compiled. Each stored script has one, so a run never compiles.
+// program is a compiled script. Each stored script keeps its program in keyspace.Script.Compiled,
+// so running it never compiles it again.
 type program struct {
 	main       lua.Value
 	hasShebang bool
 	noWrites   bool
 }
 
-// Compile sets a script's compiled form, or returns the error for its caller.
+// Compile sets a script's compiled form, or returns the error to send to the client.
 func Compile(script *keyspace.Script) (err error) {
 	defer func() {
 		if recover() != nil {
@@ -29,7 +30,7 @@ func Compile(script *keyspace.Script) (err error) {
 		} else if err := p.readShebang(source[:end]); err != nil {
 			return err
 		}
-		source = source[end:] // the lines keep their numbers
+		source = source[end:] // keeps the line break, so that errors have the right line numbers
 	}
 	compiled, err := lua.Compile("@user_script", source)
 	if err != nil {

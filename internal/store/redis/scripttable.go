@@ -7,18 +7,20 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// scriptTable has the commands of a script: those on data, and its own forms of a connection's.
-// It decides what an entry does, so a script does not find a command until its cluster version.
+// scriptTable has the commands that scripts can name: all commands on data, and the scripts' own
+// forms of PING, SELECT and a few others. It decides an entry's effect, so lookUp hides the
+// commands that are newer than the entry's cluster version.
 var scriptTable = newScriptTable()
 
-// notInScripts has the other commands of a connection. They depend on it, or on its node.
-const notInScripts = `multi exec discard watch unwatch once hello auth reset quit readonly readwrite
+// forbiddenCommands lists the commands that scripts may not call, because their results depend on a
+// connection or a node.
+const forbiddenCommands = `multi exec discard watch unwatch once hello auth reset quit readonly readwrite
 	cluster info client config function command subscribe unsubscribe psubscribe punsubscribe
 	sentinel role wait`
 
-// refusedArities has the arities of those commands, unless they take any arguments. Redis checks
-// the arity first, and from cluster version api.RefusalsSince on, so does a script.
-var refusedArities = map[string]int{
+// forbiddenArities has the arities of forbiddenCommands, unless they take any arguments. Redis
+// checks the arity first, and from cluster version api.RefusalsSince on, so does a script.
+var forbiddenArities = map[string]int{
 	"multi": 1, "exec": 1, "discard": 1, "unwatch": 1, "reset": 1, "readonly": 1, "readwrite": 1,
 	"role": 1, "wait": 3, "watch": -2, "auth": -2, "cluster": -2, "client": -2, "config": -2,
 	"function": -2, "slowlog": -2, "subscribe": -2, "psubscribe": -2,
@@ -35,7 +37,7 @@ func newScriptTable() Table {
 	}
 	// A script cannot call EVAL or SCRIPT, so their rows need no plans.
 	table := NewTable(slices.Concat(PlannedCommands, HandledCommands, evalCommands(evalPlans{}), own))
-	for name := range strings.FieldsSeq(notInScripts) {
+	for name := range strings.FieldsSeq(forbiddenCommands) {
 		table[name] = &Command{Name: name, Arity: -1, Flags: NotInScript}
 	}
 	return table
@@ -49,13 +51,14 @@ type scriptRow struct {
 	cache   StepCache
 }
 
-// maxKeptRows bounds scriptCommand.rows, because a name can be spelled in many ways.
+// maxKeptRows bounds scriptCommand.rows, because a name can be in any mix of upper and lower case.
 const maxKeptRows = 128
 
-// lookUp is Table.LookUp with the errors that a script gets. It sets c.row.
+// lookUp finds the command in c.arguments, checks that a script may call it, and sets c.row.
 func (c *scriptCommand) lookUp() (*Command, error) {
 	a := c.arguments
-	if c.row = c.rows[string(a[0])]; c.row == nil {
+	c.row = c.rows[string(a[0])]
+	if c.row == nil {
 		cmd := scriptTable.Named(a[0])
 		if cmd == nil {
 			return nil, errUnknownInScript
@@ -73,7 +76,7 @@ func (c *scriptCommand) lookUp() (*Command, error) {
 	case cmd == nil || !c.x.Rules.HasCommand(cmd.since):
 		return nil, errUnknownInScript
 	case !cmd.takes(len(a)), cmd.Flags&NotInScript != 0 && c.x.Rules.ChecksArityFirst &&
-		!(&Command{Arity: refusedArities[cmd.Name]}).takes(len(a)):
+		!(&Command{Arity: forbiddenArities[cmd.Name]}).takes(len(a)):
 		return nil, ReplyError("ERR Wrong number of args calling Redis command from script")
 	case cmd.Flags&NotInScript != 0:
 		return nil, ReplyError("ERR This Redis command is not allowed from script")

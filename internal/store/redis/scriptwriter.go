@@ -7,8 +7,8 @@ import (
 
 // luaWriter builds the reply to a script's command as a Lua value. It implements ReplyWriter.
 //
-// It charges the script for each value before it builds that value. The order of the charges decides
-// which limit a script reaches first, so changing it needs a cluster version.
+// It charges the script for each value before it builds that value. The order of the charges
+// decides which limit a script reaches first, so changing it needs a cluster version.
 type luaWriter struct {
 	state   *lua.State
 	resp3   bool // set by redis.setresp
@@ -66,21 +66,21 @@ func (w *luaWriter) Integer(n int64) {
 
 func (w *luaWriter) Bulk(b []byte) {
 	w.state.Step(elementSteps)
-	w.add(stringOf(w.state, b))
+	w.add(newString(w.state, b))
 }
 
 func (w *luaWriter) String(text string) { w.Bulk([]byte(text)) }
 
 func (w *luaWriter) Status(text string) {
 	w.state.Step(elementSteps)
-	w.add(tagged(w.state, "ok", stringOf(w.state, []byte(text))))
+	w.add(newTaggedTable(w.state, "ok", newString(w.state, []byte(text))))
 }
 
 func (w *luaWriter) Error(text string) {
 	text = resp.Printable(text)
 	w.isError = len(w.open) == 0
 	w.state.Step(elementSteps + len(text))
-	w.add(tagged(w.state, "err", stringOf(w.state, []byte(text))))
+	w.add(newTaggedTable(w.state, "err", newString(w.state, []byte(text))))
 }
 
 func (w *luaWriter) Double(digits []byte) {
@@ -93,7 +93,7 @@ func (w *luaWriter) Double(digits []byte) {
 		w.state.Step(numeralSteps)
 	}
 	number, _, _ := parseDouble(string(digits))
-	w.add(tagged(w.state, "double", lua.Number(number)))
+	w.add(newTaggedTable(w.state, "double", lua.Number(number)))
 }
 
 func (w *luaWriter) Null() {
@@ -177,9 +177,9 @@ func (t *openTable) insert(s *lua.State, value lua.Value) {
 func (t *openTable) finish(s *lua.State) lua.Value {
 	switch t.kind {
 	case setTable:
-		return tagged(s, "set", t.table.Value())
+		return newTaggedTable(s, "set", t.table.Value())
 	case mapTable:
-		return tagged(s, "map", t.table.Value())
+		return newTaggedTable(s, "map", t.table.Value())
 	}
 	return t.table.Value()
 }

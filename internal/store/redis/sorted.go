@@ -52,7 +52,9 @@ func (c *AddScored) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 	d, code := dictToChange(x, keyspace.SortedSet, c.Name)
-	o, before, changed := c.Options, d.Len(), 0
+	o := c.Options
+	before := d.Len()
+	changed := 0
 	switch {
 	case !c.Scores.has(len(c.Members)), o.Has(Increment) && len(c.Members) != 1:
 		return Reply{Code: execution.BadRequest}

@@ -119,7 +119,8 @@ func (c *CombineScored) combine(x *Execution, sources []weighted, to scoredResul
 	for i := range len(c.Weights) / keyspace.ScoreBytes {
 		sources[i].weight = c.Weights.At(i)
 	}
-	if sortBySize(sources); c.Intersect {
+	sortBySize(sources)
+	if c.Intersect {
 		return c.Aggregate.intersect(x, to, sources)
 	}
 	return c.Aggregate.unite(x, to, sources)

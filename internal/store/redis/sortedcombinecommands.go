@@ -39,7 +39,9 @@ func (p *parser) combineOptions(c *CombineScored, a [][]byte, returned bool) (wi
 			c.Aggregate, known = aggregates[Lowered(a[1])]
 			a = a[2:]
 		case returned && Is(a[0], "withscores"):
-			known, withScores, a = true, true, a[1:]
+			known = true
+			withScores = true
+			a = a[1:]
 		}
 		if !known {
 			p.Fail(ErrSyntax)

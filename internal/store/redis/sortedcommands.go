@@ -99,7 +99,8 @@ func planZAdd(implied AddOptions) PlanFunc {
 		c.Scores = make(Scores, 0, 8*len(a)/2)
 		for i := 0; i+1 < len(a); i += 2 {
 			c.Scores = c.Scores.With(p.score(a[i], "ERR value is not a valid float"))
-			if p.value(a[i+1]); i == 0 {
+			p.value(a[i+1])
+			if i == 0 {
 				c.Members = a[1:2:2] // a single member needs no list of its own
 			} else {
 				c.Members = append(c.Members, a[i+1])
@@ -285,13 +286,17 @@ func zRangeStore(c *call, a [][]byte) {
 // range is returned.
 func (p *parser) sortedRange(a [][]byte, implied Order, reverse, returned bool) ReadInterval {
 	q, general := ReadInterval{Reverse: reverse}, implied == ByRank && !reverse
-	by, skip, count := implied, int64(0), int64(-1)
+	by := implied
+	skip := int64(0)
+	count := int64(-1)
 	for o := a[3:]; len(o) > 0; o = o[1:] {
 		switch {
 		case returned && Is(o[0], "withscores"):
 			q.WithScores = true
 		case Is(o[0], "limit") && len(o) > 2:
-			skip, count, o = p.Integer(o[1]), p.Integer(o[2]), o[2:]
+			skip = p.Integer(o[1])
+			count = p.Integer(o[2])
+			o = o[2:]
 		case general && !q.Reverse && Is(o[0], "rev"):
 			q.Reverse = true
 		case general && by == ByRank && Is(o[0], "byscore"):
@@ -315,7 +320,9 @@ func (p *parser) sortedRange(a [][]byte, implied Order, reverse, returned bool) 
 		low, high = high, low
 	}
 	// A negative offset skips all members, and a negative count returns all.
-	q.Interval, q.Skip, q.Count = p.interval(a[0], by, low, high), uint64(skip), uint64(count)
+	q.Interval = p.interval(a[0], by, low, high)
+	q.Skip = uint64(skip)
+	q.Count = uint64(count)
 	return q
 }
 

@@ -30,7 +30,9 @@ var streamOperations = since(api.TypesSince,
 
 func declareReadStreams() *execution.Operation {
 	d := description("readStreams", 0)
-	d.Read, d.Empty, d.WaitClass = true, foundNoEntries, keyspace.Stream.WaitClass()
+	d.Read = true
+	d.Empty = foundNoEntries
+	d.WaitClass = keyspace.Stream.WaitClass()
 	kind := byte(kindReadStreams) | execution.RedisBit
 	return operation.WriteWhen(kind, canReadStreams, readStreams, ReadStreams{}, d)
 }
@@ -189,11 +191,15 @@ func planXDel(p *Plan, a [][]byte) {
 
 func planXRange(reverse bool) PlanFunc {
 	return func(p *Plan, a [][]byte) {
-		q, low, high := ReadEntries{Name: p.str(a[1]), Reverse: reverse}, a[2], a[3]
+		q := ReadEntries{Name: p.str(a[1]), Reverse: reverse}
+		low := a[2]
+		high := a[3]
 		if reverse {
 			low, high = high, low
 		}
-		q.Min, q.Max, q.Count = p.idBound(low, false), p.idBound(high, true), math.MaxUint64
+		q.Min = p.idBound(low, false)
+		q.Max = p.idBound(high, true)
+		q.Count = math.MaxUint64
 		for o := range slices.Chunk(a[4:], 2) {
 			if len(o) == 2 && Is(o[0], "count") {
 				q.Count = uint64(max(p.Integer(o[1]), 0))

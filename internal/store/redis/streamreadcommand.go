@@ -22,7 +22,9 @@ func blockInScript(name []byte) error {
 
 // planXRead plans XREAD [COUNT count] [BLOCK ms] STREAMS key… id…
 func planXRead(p *Plan, a [][]byte) {
-	name, q, waitMs := a[0], ReadStreams{}, int64(0)
+	name := a[0]
+	q := ReadStreams{}
+	waitMs := int64(0)
 	for a = a[1:]; p.Err == nil && (len(a) < 2 || !Is(a[0], "streams")); a = a[min(2, len(a)):] {
 		switch {
 		case len(a) > 1 && Is(a[0], "count"):

@@ -117,7 +117,9 @@ func (t *timeOptions) take(a [][]byte, bare string) (taken int) {
 	}
 	for _, o := range expiryOptions {
 		if Is(a[0], o.name) && len(a) > 1 && (t.chosen == "" || t.chosen == o.name) {
-			t.chosen, t.unit, t.time = o.name, o.timeUnit, a[1]
+			t.chosen = o.name
+			t.unit = o.timeUnit
+			t.time = a[1]
 			return 2
 		}
 	}

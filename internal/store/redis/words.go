@@ -24,14 +24,14 @@ var (
 var wordsOperations = since(api.HandlersSince, wordsOperation, readWordsOperation)
 
 // Words is a command with a handler that writes. Reply.Values has the elements of its reply: see
-// call.emit.
+// elementWriters.
 type Words struct {
 	noFields
-	Prefix    string   // of the caller's token
-	Command   string   // the name of its row
-	Arguments [][]byte // as a handler gets them
+	Prefix    string   // the prefix of the caller's token
+	Command   string   // the name of the command's row
+	Arguments [][]byte // without the command's name
 
-	polls bool // set by a Poll
+	polls bool // the command runs as a Poll, and must not write
 }
 
 // ReadWords is a command with a handler that only reads.

@@ -88,7 +88,7 @@ func newWorstStore(t testing.TB, fixture string, size int) *testStore {
 	case "jobs":
 		s.mustDo(worstLoop("call('rpoplpush', 'a', 'a')", size, size, ""))
 	case "runs":
-		s.fillRuns()
+		fillRuns(s)
 	}
 	s.x.Observe(idleObserver{})
 	return s
@@ -97,7 +97,7 @@ func newWorstStore(t testing.TB, fixture string, size int) *testStore {
 var longestError = strings.Repeat("e", keyspace.MaxErrorBytes)
 
 // fillRuns pushes onto both ends of a list for ten years, so that most items have their own age.
-func (s *testStore) fillRuns() {
+func fillRuns(s *testStore) {
 	for i := 330; i > 0; i-- {
 		s.mustDo(scriptOf(fmt.Sprintf("call('lpush', 'a', %d) call('rpush', 'a', 0)", i)))
 		s.ctx.LogTime += uint64(256 * math.Pow(1.056, float64(i)))
@@ -112,7 +112,7 @@ func (idleObserver) Changed([]keyspace.Change) {}
 // eachWorstRow visits the selected rows with their fixtures. Meanwhile scripts may call the
 // blocking commands, which then behave as in a MULTI.
 func eachWorstRow(t testing.TB, size int, visit func(*testStore, worstRow)) {
-	defer func(original Table) { scriptTable = original }(maps.Clone(scriptTable))
+	defer maps.Copy(scriptTable, maps.Clone(scriptTable))
 	for name, cmd := range scriptTable {
 		if allowed := *cmd; cmd.Flags&Blocking != 0 {
 			allowed.Flags &^= NotInScript
@@ -132,7 +132,7 @@ func eachWorstRow(t testing.TB, size int, visit func(*testStore, worstRow)) {
 }
 
 // try executes a request, calls done, and undoes the request.
-func (s *testStore) try(name fmt.Stringer, request any, done func()) {
+func try(s *testStore, name fmt.Stringer, request any, done func()) {
 	s.x.Begin(&s.ctx)
 	before := s.x.Checkpoint()
 	r := s.execute(request)
@@ -147,7 +147,7 @@ func (s *testStore) try(name fmt.Stringer, request any, done func()) {
 func TestWorstInputsCoverEveryCommand(t *testing.T) {
 	covered := map[string]bool{}
 	eachWorstRow(t, 200, func(s *testStore, row worstRow) {
-		s.try(row, row.request(200, 2), func() { covered[row.command] = true })
+		try(s, row, row.request(200, 2), func() { covered[row.command] = true })
 	})
 	for _, parent := range scriptTable {
 		for _, cmd := range append([]*Command{parent}, parent.Subcommands...) {
@@ -165,30 +165,30 @@ func cpuTime() time.Duration {
 }
 
 // timeOf returns the CPU nanoseconds for each step of a request, and its steps.
-func (s *testStore) timeOf(row worstRow, request any) (ns float64, steps int64) {
+func timeOf(s *testStore, row worstRow, request any) (ns float64, steps int64) {
 	if c, isEval := request.(Eval); isEval {
 		s.mustDo(LoadScript{Text: c.Text})
 	}
 	start := cpuTime()
-	s.try(row, request, func() { ns, steps = float64(cpuTime()-start), s.x.Scripts.Steps })
+	try(s, row, request, func() { ns, steps = float64(cpuTime()-start), s.x.Scripts.Steps })
 	return ns / float64(steps), steps
 }
 
 // heapOf returns two ratios of heap to counted bytes: for all that one round allocates, which
 // bounds its peak, and for what many rounds keep until the request ends. The first MiB is free.
-func (s *testStore) heapOf(row worstRow, size, rounds int) (allocated, kept float64) {
+func heapOf(s *testStore, row worstRow, size, rounds int) (allocated, kept float64) {
 	var before, after runtime.MemStats
 	counted := func() float64 {
-		return float64(1<<20 + interpreterOf(&s.x).state.Used().Bytes + s.x.Scripts.Written)
+		return float64(1<<20 + LuaStateOf(&s.x).Used().Bytes + s.x.Scripts.Written)
 	}
 	one, many := row.request(size, 1), row.request(size, rounds)
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	s.try(row, one, func() {
+	try(s, row, one, func() {
 		runtime.ReadMemStats(&after)
 		allocated = float64(after.TotalAlloc-before.TotalAlloc) / counted()
 	})
-	s.try(row, many, func() {
+	try(s, row, many, func() {
 		runtime.GC()
 		runtime.ReadMemStats(&after)
 		kept = max(float64(after.HeapAlloc)-float64(before.HeapAlloc), 0) / counted()
@@ -205,19 +205,19 @@ func BenchmarkWorstInputs(b *testing.B) {
 	results, loops := map[worstRow][]result{}, []float64{}
 	for _, size := range []int{*worstSize, 10 * *worstSize} {
 		eachWorstRow(b, size, func(s *testStore, row worstRow) {
-			loop, _ := s.timeOf(row, worstLoop("", minSteps, 0, ""))
+			loop, _ := timeOf(s, row, worstLoop("", minSteps, 0, ""))
 			loops = append(loops, loop)
 			var r result
 			rounds, steps := 1, int64(0)
-			for r.ns, steps = s.timeOf(row, row.request(size, 1)); steps < minSteps && rounds < 10_000; {
+			for r.ns, steps = timeOf(s, row, row.request(size, 1)); steps < minSteps && rounds < 10_000; {
 				rounds *= int(minSteps/steps) + 1
-				r.ns, steps = s.timeOf(row, row.request(size, rounds))
+				r.ns, steps = timeOf(s, row, row.request(size, rounds))
 			}
 			for try := 0; try < 2 && r.ns > maxRatio/2*loop; try++ { // noise only ever adds time
-				again, _ := s.timeOf(row, row.request(size, rounds))
+				again, _ := timeOf(s, row, row.request(size, rounds))
 				r.ns = min(r.ns, again)
 			}
-			r.allocated, r.kept = s.heapOf(row, size, rounds)
+			r.allocated, r.kept = heapOf(s, row, size, rounds)
 			results[row] = append(results[row], r)
 		})
 	}
