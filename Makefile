@@ -138,7 +138,7 @@ bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 prices: ## time for each step and heap for each counted byte of every Redis command's worst inputs; PRICES='-worst.rows ^z'
-	$(GO) test ./internal/store/redis -run '^$$' -bench WorstInputs -benchtime 1x $(PRICES)
+	$(GO) test ./internal/store/redis/scripting -run '^$$' -bench WorstInputs -benchtime 1x $(PRICES)
 
 .PHONY: prices
 

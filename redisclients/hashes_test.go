@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // The commands of hashes, sets and bit fields. Those that choose at random come where they have no
@@ -113,7 +114,7 @@ func BenchmarkHashMemory(b *testing.B) {
 				c.Elements = append(c.Elements, []byte(field))
 			}
 			ctx.Op++
-			s.Apply(ctx, redis.Operations.Encode(nil, c))
+			s.Apply(ctx, dispatch.Operations.Encode(nil, c))
 			commands = append(commands, append([]string{"HSET", name}, fields...))
 		}
 		must(0, conn.Send(commands...))

@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -52,13 +53,13 @@ func (l *randomLog) push() native.Push {
 func (l *randomLog) redisWrite() []byte {
 	if name := fmt.Sprint("s", l.IntN(3)); l.IntN(5) == 0 {
 		delete(l.stacks, name)
-		return redis.EncodeIn(nil, 0, native.DeleteKey{Key: name})
+		return dispatch.EncodeIn(nil, 0, native.DeleteKey{Key: name})
 	}
-	return redis.EncodeIn(nil, 0, l.push())
+	return dispatch.EncodeIn(nil, 0, l.push())
 }
 
 func (l *randomLog) request() (r api.Request) {
-	get := func(key string) []byte { return redis.EncodeIn(nil, 0, redis.GetString{Key: key}) }
+	get := func(key string) []byte { return dispatch.EncodeIn(nil, 0, redis.GetString{Key: key}) }
 	switch kind := l.IntN(6); {
 	case kind == 0 && len(l.keyed) > 0:
 		return l.keyed[l.IntN(len(l.keyed))] // a duplicate
@@ -68,7 +69,8 @@ func (l *randomLog) request() (r api.Request) {
 		l.keyed = append(l.keyed, r)
 	case kind == 3:
 		l.mark()
-		r.Command = redis.EncodeIn(nil, 0, redis.Exec{Steps: [][]byte{l.redisWrite(), l.redisWrite()}})
+		r.Command = dispatch.EncodeIn(nil, 0,
+			dispatch.Exec{Steps: [][]byte{l.redisWrite(), l.redisWrite()}})
 	default:
 		steps := [][]byte{get("medium")}
 		for range 1 + l.IntN(4) {
@@ -76,12 +78,12 @@ func (l *randomLog) request() (r api.Request) {
 			steps = append(steps, l.redisWrite(), get("missing"))
 		}
 		if kind == 4 { // it stops at the large reply
-			steps = append(steps, get("large"), redis.EncodeIn(nil, 0, native.DeleteKey{Key: "s0"}))
+			steps = append(steps, get("large"), dispatch.EncodeIn(nil, 0, native.DeleteKey{Key: "s0"}))
 		} else { // only its length pays for its first reply
 			r.MaxReply = 1
 			steps = append(steps, slices.Repeat([][]byte{get(strings.Repeat("x", 200))}, 50)...)
 		}
-		r.Command = redis.EncodeIn(nil, 0, redis.Exec{Steps: steps, Pipelined: true})
+		r.Command = dispatch.EncodeIn(nil, 0, dispatch.Exec{Steps: steps, Pipelined: true})
 	}
 	return r
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/storeresp"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -62,7 +62,7 @@ these commands, from Go, or with any Redis client.`,
 	},
 	Shows: "/v1/stacks/STACK/items", Engines: engines, DescribeWrite: store.DescribeWrite,
 	Pipelines: &cli.Pipelines{
-		Steps: redis.PipelineSteps, Cut: redis.CutPipeline, Executed: redis.ExecutedSteps,
+		Steps: dispatch.PipelineSteps, Cut: dispatch.CutPipeline, Executed: dispatch.ExecutedSteps,
 	},
 }
 

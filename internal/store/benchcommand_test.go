@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 var benchValue = make([]byte, 128)
@@ -57,15 +58,15 @@ func (l *commandLoad) encode(next func() int) []byte {
 	}
 	var steps [][]byte
 	for range l.steps {
-		steps = append(steps, redis.Operations.Encode(nil, l.argument(next())))
+		steps = append(steps, dispatch.Operations.Encode(nil, l.argument(next())))
 	}
 	switch {
 	case l.steps == 1:
 		return steps[0]
-	case redis.StepOf(steps[0]).Read:
-		return redis.Operations.Encode(nil, redis.ReadExec{Exec: redis.Exec{Steps: steps}})
+	case dispatch.StepOf(steps[0]).Read:
+		return dispatch.Operations.Encode(nil, dispatch.ReadExec{Exec: dispatch.Exec{Steps: steps}})
 	}
-	return redis.Operations.Encode(nil, redis.Exec{Steps: steps, Pipelined: true})
+	return dispatch.Operations.Encode(nil, dispatch.Exec{Steps: steps, Pipelined: true})
 }
 
 // prepare fills a store that has a watch history, as on a node, and returns a function that
@@ -78,7 +79,7 @@ func (l *commandLoad) prepare() (execute func()) {
 	}
 	for i := range l.names {
 		ctx.Op++
-		s.Apply(ctx, redis.Operations.Encode(nil, l.fill(i)))
+		s.Apply(ctx, dispatch.Operations.Encode(nil, l.fill(i)))
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	requests := make([][]byte, max(l.names, 10_000)/l.steps)

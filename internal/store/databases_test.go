@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // everyThing yields the objects of all databases.
@@ -34,7 +35,7 @@ func everyThing(m *model.Store, index uint64) iter.Seq2[string, model.Thing] {
 func compareDatabases(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *model.Store) {
 	for n, database := range m.Databases() {
 		for name := range database.All(ctx.Index) {
-			q := redis.EncodeIn(nil, n, redis.Describe{Name: name})
+			q := dispatch.EncodeIn(nil, n, redis.Describe{Name: name})
 			if !bytes.Equal(m.Query(ctx, q).Reply, s.Query(ctx, q).Reply) {
 				t.Fatalf("%q differs in database %d", name, n)
 			}
@@ -43,7 +44,7 @@ func compareDatabases(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *
 }
 
 func inDatabase(database int, argument any) []byte {
-	return redis.EncodeIn(nil, database, argument)
+	return dispatch.EncodeIn(nil, database, argument)
 }
 
 func newDatabases(t *testing.T) *redisStore {
@@ -52,7 +53,7 @@ func newDatabases(t *testing.T) *redisStore {
 	return s
 }
 
-func (s *redisStore) multi(steps ...[]byte) { s.do(redis.Exec{Steps: steps}) }
+func (s *redisStore) multi(steps ...[]byte) { s.do(dispatch.Exec{Steps: steps}) }
 
 func (s *redisStore) image() string {
 	var b bytes.Buffer
@@ -125,7 +126,7 @@ func TestDatabasesAreHiddenFromWatchers(t *testing.T) {
 
 func TestDatabasesInTheListOfWrites(t *testing.T) {
 	put, get := native.PutKey{Key: "k"}, redis.GetString{Key: "other"}
-	all := redis.Exec{Steps: [][]byte{inDatabase(12, put), inDatabase(0, put), inDatabase(4, get)}}
+	all := dispatch.Exec{Steps: [][]byte{inDatabase(12, put), inDatabase(0, put), inDatabase(4, get)}}
 	for want, command := range map[string][]byte{
 		"putKey[k]": inDatabase(0, put), "putKey@3[k]": inDatabase(3, put),
 		"exec@0,12[k]": inDatabase(0, all),

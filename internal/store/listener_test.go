@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 type recordingListener []string
@@ -33,9 +34,9 @@ func TestListenerGetsOnlyFinalMessages(t *testing.T) {
 			Op: op, Version: api.ClusterVersion, Settings: api.DefaultSettings(), Allowance: allowance,
 		}
 		ctx.Settings.MaxDataBytes = quota
-		s.Apply(ctx, redis.Operations.Encode(nil, redis.Exec{Steps: [][]byte{
-			redis.Operations.Encode(nil, redis.Publish{Channel: "c", Payload: []byte(message)}),
-			redis.Operations.Encode(nil, native.Push{Stack: "l", Values: make([][]byte, 100)}),
+		s.Apply(ctx, dispatch.Operations.Encode(nil, dispatch.Exec{Steps: [][]byte{
+			dispatch.Operations.Encode(nil, redis.Publish{Channel: "c", Payload: []byte(message)}),
+			dispatch.Operations.Encode(nil, native.Push{Stack: "l", Values: make([][]byte, 100)}),
 		}}))
 	}
 	apply("first", 0, 0)

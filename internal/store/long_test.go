@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // mixedCommands returns commands of both protocols on a few names, with short and long values.
@@ -45,7 +46,7 @@ func mixedCommands(seed uint64, count int) (commands [][]byte) {
 			overRedis(redis.IncrFloat{Key: name(), By: fmt.Append(nil, "3e", random.IntN(60)-40)}),
 			overRedis(redis.Move{From: list, To: "list" + name()}),
 			overRedis(redis.SetItem{Stack: list, Index: int64(random.IntN(9) - 4), Value: value()}),
-			overRedis(redis.Exec{Steps: steps(redis.Move{From: list, To: list}, redis.Count{},
+			overRedis(dispatch.Exec{Steps: steps(redis.Move{From: list, To: list}, redis.Count{},
 				redis.GetString{Key: name()}, redis.Describe{Name: name()})}),
 		}
 		if random.IntN(200) == 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // isRedisCommand reports whether an encoded command or query follows the rules of Redis.
@@ -17,7 +18,7 @@ func isRedisCommand(encoded []byte) bool {
 // setOf returns the operations of the protocol to which an encoded command or query belongs.
 func setOf(encoded []byte) *execution.Set {
 	if isRedisCommand(encoded) {
-		return redis.Operations
+		return dispatch.Operations
 	}
 	if len(encoded) > 0 && execution.Kind(encoded[0]) == importer.Kind {
 		return importer.Operations
@@ -27,15 +28,15 @@ func setOf(encoded []byte) *execution.Set {
 
 // Only Redis has a read of the sizes of several stacks.
 func init() {
-	native.Operations.Of(native.ReserveMany{}).Probe = redis.Operations.Of(redis.PopAny{}).Probe
+	native.Operations.Of(native.ReserveMany{}).Probe = dispatch.Operations.Of(redis.PopAny{}).Probe
 }
 
 // WriteOf returns the operation of an encoded command of either protocol, or nil.
 func WriteOf(command []byte) *execution.Operation {
-	if set := setOf(command); set != redis.Operations {
+	if set := setOf(command); set != dispatch.Operations {
 		return set.Write(command)
 	}
-	return redis.WriteOf(command)
+	return dispatch.WriteOf(command)
 }
 
 // ReadOf returns the operation of an encoded query of either protocol, or nil.
@@ -46,13 +47,13 @@ func OfKind(kind execution.Kind) *execution.Operation {
 	if o := WriteOf([]byte{byte(kind)}); o != nil {
 		return o
 	}
-	return redis.StepOf([]byte{byte(kind) | execution.RedisBit})
+	return dispatch.StepOf([]byte{byte(kind) | execution.RedisBit})
 }
 
 // Understands reports whether this version has the command, and all that a transaction does; one
 // that no version has is answered BadRequest.
 func (s *Store) Understands(cmd []byte) bool {
-	if len(cmd) == 0 || cmd[0] == 0 || setOf(cmd) == redis.Operations {
+	if len(cmd) == 0 || cmd[0] == 0 || setOf(cmd) == dispatch.Operations {
 		return setOf(cmd).Knows(cmd)
 	}
 	if execution.Kind(cmd[0]) != native.KindTxn {

@@ -7,7 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // Prefetch gets commands before they are checked, so also malformed ones.
@@ -18,7 +18,7 @@ func TestPrefetchChangesNothing(t *testing.T) {
 	argument := func(i int) any { return []func(int) any{putArgument, pushArgument}[i%2](i) }
 	for i := range 2 * names { // the second pass fills the index
 		ctx.Op++
-		s.Apply(ctx, redis.Operations.Encode(nil, argument(i%names)))
+		s.Apply(ctx, dispatch.Operations.Encode(nil, argument(i%names)))
 	}
 	requests := make([]api.Request, 1000)
 	for i := range requests {

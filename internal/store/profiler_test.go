@@ -2,7 +2,7 @@ package store_test
 
 import (
 	"github.com/drystone-store/drystone/internal/store/execution"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // alwaysSlow describes every timed operation, as a node does with a slow one. That must neither
@@ -15,5 +15,5 @@ func (p *alwaysSlow) Micros() int64 {
 }
 
 func (*alwaysSlow) Slow(o *execution.Operation, encoded []byte, _ int64) {
-	redis.SubjectOf(o, encoded)
+	dispatch.SubjectOf(o, encoded)
 }

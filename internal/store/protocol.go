@@ -5,6 +5,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // protocol holds the parts of executing a request that differ between HTTP, Redis and imports.
@@ -102,7 +103,7 @@ func finishRedisRead(
 ) statemachine.Outcome {
 	outcome := chargeReply(x, reply)
 	if reply.Code.ExceedsLimits() && outcome.Refusal == statemachine.NotRefused {
-		outcome.View = redis.NewView(x, ctx)
+		outcome.View = dispatch.NewView(x, ctx)
 	}
 	return outcome
 }

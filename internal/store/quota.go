@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // neverAddsData reports whether a command skips the quota check (keyspace/quota.go). Putting a
@@ -58,8 +59,10 @@ func allWritesPass(cmd []byte, passes func(*execution.Operation) bool) bool {
 	case *native.Txn:
 		stepFails := func(step native.Step) bool { return fails(native.Operations.Named(step.Do)) }
 		return !slices.ContainsFunc(c.Then, stepFails) && !slices.ContainsFunc(c.Else, stepFails)
-	case *redis.Exec:
-		return !slices.ContainsFunc(c.Steps, func(step []byte) bool { return fails(redis.StepOf(step)) })
+	case *dispatch.Exec:
+		return !slices.ContainsFunc(c.Steps, func(step []byte) bool {
+			return fails(dispatch.StepOf(step))
+		})
 	}
 	return false
 }
@@ -71,8 +74,8 @@ func init() {
 		return allWritesPass(cmd, func(o *execution.Operation) bool { return o.Frees })
 	}
 	native.Operations.Of(native.Txn{}).FreesIf = addsNoData
-	redis.Operations.Of(redis.Exec{}).FreesIf = addsNoData
-	for _, o := range slices.Concat(native.Operations.All, redis.Operations.All) {
+	dispatch.Operations.Of(dispatch.Exec{}).FreesIf = addsNoData
+	for _, o := range slices.Concat(native.Operations.All, dispatch.Operations.All) {
 		// A push always adds data, so at the quota its node refuses it before the log.
 		o.Judged = execution.KindOf(o) != native.KindPush
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 func newStoreOfVersion(t testing.TB, version uint64) *redisStore {
@@ -21,7 +22,7 @@ func newStoreOfVersion(t testing.TB, version uint64) *redisStore {
 }
 
 func overHTTP(c native.Command) []byte { return native.EncodeCommand(nil, c) }
-func overRedis(argument any) []byte    { return redis.Operations.Encode(nil, argument) }
+func overRedis(argument any) []byte    { return dispatch.Operations.Encode(nil, argument) }
 
 func txnOf(commands ...native.Command) []byte {
 	var c native.Txn
@@ -76,7 +77,7 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 	finish := redis.Remove{Stack: "jobs", Value: make([]byte, 1000), Count: 1}
 	later := native.Push{Stack: "done", Values: values(""), DelayMs: 1}
 	snooze := native.Nack{Stack: "jobs", Lease: lease, DelayMs: 1, Uncounted: true}
-	pipeline := redis.Exec{Steps: steps(pop, push(2000)), Pipelined: true}
+	pipeline := dispatch.Exec{Steps: steps(pop, push(2000)), Pipelined: true}
 	for name, c := range map[string]struct {
 		command  []byte
 		accepted int
@@ -97,10 +98,12 @@ func TestQuotaJudgesByEffect(t *testing.T) {
 		"reserve many":           {overHTTP(reserveMany(100, "jobs")), always},
 		"nack with a delay":      {overHTTP(snooze), always},
 
-		"ack, a larger result":  {txnOf(ack, push(2000)), withinReserve},
-		"RPOPLPUSH, new list":   {overRedis(redis.Move{From: "jobs", To: "working"}), withinReserve},
-		"LREM, a larger result": {overRedis(redis.Exec{Steps: steps(finish, push(2000))}), withinReserve},
-		"MULTI that pops":       {overRedis(redis.Exec{Steps: steps(pop, push(2000))}), withinReserve},
+		"ack, a larger result": {txnOf(ack, push(2000)), withinReserve},
+		"RPOPLPUSH, new list":  {overRedis(redis.Move{From: "jobs", To: "working"}), withinReserve},
+		"LREM, a larger result": {
+			overRedis(dispatch.Exec{Steps: steps(finish, push(2000))}), withinReserve,
+		},
+		"MULTI that pops": {overRedis(dispatch.Exec{Steps: steps(pop, push(2000))}), withinReserve},
 
 		"push":                 {overHTTP(push(0)), never},
 		"a delayed push":       {txnOf(later), never},
@@ -173,7 +176,7 @@ func TestQuotaBoundsEveryLoop(t *testing.T) {
 		}, 2000},
 		"a deadline traded for a key": {func(s *redisStore, i int) {
 			s.accepts(overRedis(redis.Expire{Name: jobs, Expiry: hour}))
-			s.accepts(overRedis(redis.Exec{
+			s.accepts(overRedis(dispatch.Exec{
 				Steps: steps(redis.Expire{Name: jobs}, native.PutKey{Key: name(i)}),
 			}))
 		}, 2000},

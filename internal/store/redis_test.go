@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // redisStore is a store of cluster version 4 with the default settings.
@@ -42,8 +43,8 @@ func newRedisStore(t testing.TB) *redisStore {
 }
 
 func (s *redisStore) do(argument any) execution.Reply {
-	encoded := redis.Operations.Encode(nil, argument)
-	if redis.Operations.Of(argument).Read {
+	encoded := dispatch.Operations.Encode(nil, argument)
+	if dispatch.Operations.Of(argument).Read {
 		return decoded(s.t, bytes.Clone(s.Query(&s.ctx, encoded).Reply))
 	}
 	s.ctx.Op++
@@ -61,7 +62,7 @@ func (s *redisStore) fill(count int) (value []byte) {
 
 func steps(arguments ...any) (all [][]byte) {
 	for _, a := range arguments {
-		all = append(all, redis.Operations.Encode(nil, a))
+		all = append(all, dispatch.Operations.Encode(nil, a))
 	}
 	return all
 }
@@ -70,7 +71,7 @@ func TestRedisLargeReadComesFromAView(t *testing.T) {
 	s, all := newRedisStore(t), redis.Range{Stack: "a", Stop: -1}
 	s.fill(20)
 	s.do(all)
-	view, ok := s.outcome.View.(*redis.View)
+	view, ok := s.outcome.View.(*dispatch.View)
 	if !ok {
 		t.Fatal("a read of 20 MiB has no view")
 	}
@@ -86,7 +87,7 @@ func TestRedisLargeReadComesFromAView(t *testing.T) {
 func TestRedisWriteWithoutRoomChangesNothing(t *testing.T) {
 	s := newRedisStore(t)
 	s.do(native.PutKey{Key: "k", Value: s.fill(20)})
-	r := s.do(redis.Exec{Steps: steps(native.Pop{Stack: "a", Count: 100},
+	r := s.do(dispatch.Exec{Steps: steps(native.Pop{Stack: "a", Count: 100},
 		redis.TakeKey{Key: "k", Expiry: redis.Expiry{Mode: redis.After}},
 		native.IncrKey{Key: "n", By: 1})})
 	popped, taken, added := decoded(t, r.Values[0]), decoded(t, r.Values[1]), decoded(t, r.Values[2])
@@ -100,7 +101,7 @@ func TestRedisWriteWithoutRoomChangesNothing(t *testing.T) {
 func TestRedisCostIsSummedOverAMulti(t *testing.T) {
 	s := newRedisStore(t)
 	search := redis.Remove{Stack: "a", Value: bytes.Repeat([]byte("x"), len(s.fill(10)))}
-	var multi redis.Exec
+	var multi dispatch.Exec
 	for range redis.MaxWriteCost/(10<<20) + 1 {
 		multi.Steps = append(multi.Steps, steps(search)...)
 	}
@@ -114,7 +115,9 @@ func TestRedisCostIsSummedOverAMulti(t *testing.T) {
 func TestRedisPipelineEndsBeforeALargeReply(t *testing.T) {
 	s, incr := newRedisStore(t), native.IncrKey{Key: "n", By: 1}
 	s.fill(1)
-	r := s.do(redis.Exec{Steps: steps(incr, native.Pop{Stack: "a", Count: 1}, incr), Pipelined: true})
+	r := s.do(dispatch.Exec{
+		Steps: steps(incr, native.Pop{Stack: "a", Count: 1}, incr), Pipelined: true,
+	})
 	if n := s.do(redis.GetString{Key: "n"}); len(r.Values) != 1 || string(n.Values[0]) != "1" {
 		t.Errorf("%d steps were executed, and the counter is %s", len(r.Values), n.Values[0])
 	}
@@ -125,7 +128,7 @@ func TestRedisLargeFlushCountsAsAChangeOfEveryName(t *testing.T) {
 	for i := range 10_001 {
 		s.do(native.PutKey{Key: fmt.Sprint(i)})
 	}
-	watched := redis.Exec{Watched: []redis.Watch{{Name: "7", Op: s.ctx.Op}}}
+	watched := dispatch.Exec{Watched: []redis.Watch{{Name: "7", Op: s.ctx.Op}}}
 	s.do(redis.Flush{})
 	if r := s.do(watched); r.Code != execution.RevisionMismatch || s.Bytes() != 0 {
 		t.Errorf("code %d, %d bytes", r.Code, s.Bytes())

@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // In version 5 a transaction goes on after a refused step, which must pay for its work or do none.
@@ -30,11 +31,11 @@ func TestRefusedStepsAreBounded(t *testing.T) {
 	} {
 		s := store.New()
 		ctx := &statemachine.Context{Settings: api.DefaultSettings(), Version: api.TypesSince, Op: 1}
-		s.Apply(ctx, redis.Operations.Encode(nil,
+		s.Apply(ctx, dispatch.Operations.Encode(nil,
 			redis.SetMembers{Typed: hash, Elements: [][]byte{field, long, long, nil}}))
-		exec := redis.Exec{Steps: append(steps(c.first), slices.Repeat(steps(c.repeated), 30_000)...)}
+		exec := dispatch.Exec{Steps: append(steps(c.first), slices.Repeat(steps(c.repeated), 30_000)...)}
 		ctx.Op++
-		reply, err := execution.DecodeReply(s.Apply(ctx, redis.Operations.Encode(nil, exec)).Reply)
+		reply, err := execution.DecodeReply(s.Apply(ctx, dispatch.Operations.Encode(nil, exec)).Reply)
 		if err != nil || len(reply.Values) != len(exec.Steps) {
 			t.Fatalf("%T: %d replies, error %v", c.repeated, len(reply.Values), err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 func TestReturnAfterOtherCommands(t *testing.T) {
@@ -112,7 +113,7 @@ func TestReturnInPartsDropsNothing(t *testing.T) {
 // popUndelivered executes a pop, and returns what it has taken.
 func (s *redisStore) popUndelivered(pop any) []redis.Popped {
 	reply := execution.EncodeReply(nil, s.do(pop))
-	return redis.PoppedBy(overRedis(pop), reply, s.ctx.Op)
+	return dispatch.PoppedBy(overRedis(pop), reply, s.ctx.Op)
 }
 
 // call runs commands, which "; " separates, and returns the words of the last reply.

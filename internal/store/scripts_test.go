@@ -13,10 +13,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-func evalOf(text string) redis.Eval {
-	return redis.Eval{
+func evalOf(text string) scripting.Eval {
+	return scripting.Eval{
 		HasText: true, Text: []byte(text), Digest: redis.DigestOf([]byte(text)),
 		Access: redis.Access{Role: operation.Admin},
 	}
@@ -28,7 +30,7 @@ func TestScriptTextsAreBoundedAndRestored(t *testing.T) {
 		return fmt.Sprintf("return %d --%s", i, strings.Repeat("x", keyspace.MaxScriptsBytes/4))
 	}
 	for _, i := range []int{0, 1, 2, 0} {
-		s.do(redis.LoadScript{Text: []byte(text(i))})
+		s.do(scripting.LoadScript{Text: []byte(text(i))})
 	}
 	frozen, hash := s.Snapshot(), s.Hash()
 	s.do(evalOf(text(3)))
@@ -55,7 +57,8 @@ func TestScriptTextsAreBoundedAndRestored(t *testing.T) {
 func TestScriptTextCountsItsTokens(t *testing.T) {
 	s := newStoreOfVersion(t, api.ScriptsSince)
 	r := s.do(evalOf("return x" + strings.Repeat("+x", 100_000)))
-	if !bytes.Contains(r.Values[0], []byte("174762 words")) || s.do(redis.FindScripts{}).Size != 0 {
+	if !bytes.Contains(r.Values[0], []byte("174762 words")) ||
+		s.do(scripting.FindScripts{}).Size != 0 {
 		t.Errorf("a dense text got %q", r.Values[0])
 	}
 }
@@ -117,8 +120,8 @@ func TestScriptReachesWatchersUnlessUndone(t *testing.T) {
 	all := steps(evalOf("redis.call('incr', 'a')"),
 		evalOf("redis.call('flushdb') redis.call('incr', 'b') while true do end"),
 		evalOf("redis.call('incr', 'c') error()"))
-	s.do(redis.Exec{Steps: all})
-	s.do(redis.Exec{Steps: all, Pipelined: true})
+	s.do(dispatch.Exec{Steps: all})
+	s.do(dispatch.Exec{Steps: all, Pipelined: true})
 	if fmt.Sprint(got) != "[a=1 c=1 a=2]" {
 		t.Error(got)
 	}
@@ -197,7 +200,8 @@ func TestScriptTimeReturnsAtTheUpgrade(t *testing.T) {
 func TestScriptIsDescribedByItsKeys(t *testing.T) {
 	c := evalOf("return 1")
 	c.Keys = [][]byte{[]byte("a"), {}, []byte("b")}
-	if got := fmt.Sprintln(store.DescribeWrite(redis.EncodeIn(nil, 2, c))); got != "eval@2 [a b]\n" {
+	if got := fmt.Sprintln(store.DescribeWrite(dispatch.EncodeIn(nil, 2,
+		c))); got != "eval@2 [a b]\n" {
 		t.Error(got)
 	}
 }
@@ -224,7 +228,7 @@ func BenchmarkScriptJob(b *testing.B) {
 			for range 10_000 {
 				s.Apply(&ctx, job)
 			}
-			command := overRedis(redis.Exec{Steps: slices.Repeat([][]byte{job}, size), Pipelined: true})
+			command := overRedis(dispatch.Exec{Steps: slices.Repeat([][]byte{job}, size), Pipelined: true})
 			b.ReportAllocs()
 			b.ResetTimer()
 			var steps int64
@@ -241,8 +245,8 @@ func TestReadsOfOneStateDrawIndependently(t *testing.T) {
 	s.do(evalOf("for i = 1, 52 do redis.call('sadd', 'deck', i) end"))
 	ctx := statemachine.Context{Version: api.RefusalsSince, Settings: api.DefaultSettings()}
 	for _, query := range []any{
-		redis.ReadEval{Eval: evalOf("return math.random(52)")},
-		redis.ReadExec{Exec: redis.Exec{Steps: steps(redis.SampleMembers{Name: "deck", Count: 1})}},
+		scripting.ReadEval{Eval: evalOf("return math.random(52)")},
+		dispatch.ReadExec{Exec: dispatch.Exec{Steps: steps(redis.SampleMembers{Name: "deck", Count: 1})}},
 	} {
 		replies := map[string]bool{}
 		for range 100 {

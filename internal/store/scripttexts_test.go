@@ -11,13 +11,14 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // TestScriptTextsGoLeastRecentlyUsedFirst compares the table with two lists.
 func TestScriptTextsGoLeastRecentlyUsedFirst(t *testing.T) {
 	const size = keyspace.MaxScriptsBytes / 4
-	var texts []redis.Eval
+	var texts []scripting.Eval
 	for i := range 26 {
 		texts = append(texts, evalOf(fmt.Sprintf("return %2d --%s", i, strings.Repeat("x", size-200))))
 	}
@@ -29,7 +30,7 @@ func TestScriptTextsGoLeastRecentlyUsedFirst(t *testing.T) {
 	for round := range 300 {
 		i := 1 + random.IntN(len(texts)-1)
 		isText := func(other int) bool { return other == i }
-		load, bySHA := redis.LoadScript{Text: texts[i].Text}, texts[i]
+		load, bySHA := scripting.LoadScript{Text: texts[i].Text}, texts[i]
 		bySHA.HasText, bySHA.Text = false, nil
 		frozen, hash := s.Snapshot(), s.Hash()
 		switch random.IntN(5) {
@@ -38,9 +39,9 @@ func TestScriptTextsGoLeastRecentlyUsedFirst(t *testing.T) {
 			loaded = append(slices.DeleteFunc(loaded, isText), i)
 			evaluated = slices.DeleteFunc(evaluated, isText)
 		case 1: // neither a query nor an undone write is a use
-			s.do(redis.ReadEval{Eval: bySHA})
-			undone := steps(bySHA, load, redis.FlushScripts{}, native.PutKey{Key: "more"})
-			if s.accepts(overRedis(redis.Exec{Steps: undone})) || s.Hash() != hash {
+			s.do(scripting.ReadEval{Eval: bySHA})
+			undone := steps(bySHA, load, scripting.FlushScripts{}, native.PutKey{Key: "more"})
+			if s.accepts(overRedis(dispatch.Exec{Steps: undone})) || s.Hash() != hash {
 				t.Fatalf("round %d has changed the state", round)
 			}
 		default:
@@ -60,7 +61,7 @@ func TestScriptTextsGoLeastRecentlyUsedFirst(t *testing.T) {
 			}
 		}
 		for n, text := range texts {
-			got := s.do(redis.FindScripts{Digests: values(text.Digest)}).Values[0][0] == '1'
+			got := s.do(scripting.FindScripts{Digests: values(text.Digest)}).Values[0][0] == '1'
 			if got != slices.Contains(slices.Concat(loaded, evaluated), n) {
 				t.Fatalf("round %d: text %d is stored: %v; want %v and %v", round, n, got, loaded, evaluated)
 			}
@@ -104,7 +105,7 @@ func TestScriptTextsFitASmallNode(t *testing.T) {
 	for _, dense := range []string{"x=x+x+x+x ", "x()", "x={x,x,x}", "x=function()end ", "x=x.x.x "} {
 		s, text := newStoreOfVersion(t, api.ScriptUsesSince), strings.Repeat(dense, 10_000)
 		before := heap()
-		if s.do(redis.LoadScript{Text: []byte(text)}); s.do(redis.FindScripts{}).Size != 1 {
+		if s.do(scripting.LoadScript{Text: []byte(text)}); s.do(scripting.FindScripts{}).Size != 1 {
 			t.Fatalf("%s does not compile", dense)
 		}
 		const bounds = keyspace.MaxScriptsBytes + keyspace.MaxLoadedScriptsBytes

@@ -7,7 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // newFullStore returns a store far above its quota, with a small reserve of 64 KiB.
@@ -106,7 +106,7 @@ func TestSmallReserveIsRefunded(t *testing.T) {
 	lock := overHTTP(native.PutKey{Key: "lock", Value: []byte("anna"), TTL: 10})
 	for name, c := range map[string]struct{ take, release []byte }{
 		"a deleted lock":  {lock, overHTTP(native.DeleteKey{Key: "lock"})},
-		"an expired lock": {lock, overRedis(redis.Exec{})},
+		"an expired lock": {lock, overRedis(dispatch.Exec{})},
 		"a semaphore":     {scriptOf("zadd s 1 anna; expire s 9"), scriptOf("zrem s anna")},
 	} {
 		s := newFullStore(t, api.SmallReserveSince)

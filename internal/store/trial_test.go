@@ -8,6 +8,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
 func TestPlainStepsOfAnEntryAreBounded(t *testing.T) {
@@ -18,9 +20,9 @@ func TestPlainStepsOfAnEntryAreBounded(t *testing.T) {
 		var all []any
 		for i := range count {
 			arguments := bytes.Fields(fmt.Appendf(nil, "%d-%d z 0 -1", count, i))
-			all = append(all, redis.Words{Command: "zrangestore", Arguments: arguments})
+			all = append(all, handlers.Words{Command: "zrangestore", Arguments: arguments})
 		}
-		return overRedis(redis.Exec{Steps: steps(all...)})
+		return overRedis(dispatch.Exec{Steps: steps(all...)})
 	}
 	var codes []api.Code
 	for _, r := range l.apply(entry,

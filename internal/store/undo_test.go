@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 var undoSeeds = flag.Uint64("undo-seeds", 20, "the seeds of TestUndoRestoresTheState")
@@ -72,7 +73,7 @@ func (u *undoRun) draw() []byte {
 		return growAll
 	case n < 4: // the undo log fills up now, or within the next commands
 		set := native.PutKey{Key: "large", Value: make([]byte, 256<<10-u.IntN(6000))}
-		return overRedis(redis.Exec{Steps: steps(set, redis.Delete{Keys: values("large")})})
+		return overRedis(dispatch.Exec{Steps: steps(set, redis.Delete{Keys: values("large")})})
 	case n < 12:
 		u.s.Editor().Select(0)
 		for id := range u.s.Editor().Leases("a", 0) {
@@ -186,7 +187,7 @@ func TestUndoRestoresTheState(t *testing.T) {
 func TestUndoOfDeletionsKeepsEachListUnderItsName(t *testing.T) {
 	s := newStoreOfVersion(t, api.ClusterVersion)
 	s.call("rpush a a1 a2; rpush b b1")
-	s.do(redis.Exec{Steps: steps(redis.SetItem{Stack: "a", Value: []byte("x")}, evalOf(`
+	s.do(dispatch.Exec{Steps: steps(redis.SetItem{Stack: "a", Value: []byte("x")}, evalOf(`
 		redis.call('del', 'a', 'b')
 		redis.call('rpush', 'e', 1) redis.call('rpush', 'f', 1) redis.call('del', 'e', 'f')
 		redis.call('set', ('n'):rep(513), 1) -- undoes the script, and then the transaction`))})

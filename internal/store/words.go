@@ -10,7 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // Words says what a command does, and to what: `push jobs "a"`, `put key color "red"`. It shows
@@ -66,7 +66,7 @@ func DescribeWrite(command []byte) (name string, names []string) {
 	if err != nil {
 		return "", nil
 	}
-	if exec, ok := argument.(*redis.Exec); ok {
+	if exec, ok := argument.(*dispatch.Exec); ok {
 		return o.Name + formatDatabases(exec.Steps...), exec.Written()
 	}
 	if batch, ok := argument.(*importer.Batch); ok {

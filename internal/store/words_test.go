@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
 func TestWords(t *testing.T) {
@@ -32,8 +33,8 @@ func TestWords(t *testing.T) {
 }
 
 func TestDescribeWriteOfAHandler(t *testing.T) {
-	w := redis.Words{Command: "zrangestore", Arguments: bytes.Fields([]byte("to from 0 -1"))}
-	name, names := store.DescribeWrite(redis.EncodeIn(nil, 2, w))
+	w := handlers.Words{Command: "zrangestore", Arguments: bytes.Fields([]byte("to from 0 -1"))}
+	name, names := store.DescribeWrite(dispatch.EncodeIn(nil, 2, w))
 	if name != "zrangestore@2" || !slices.Equal(names, []string{"to", "from"}) {
 		t.Errorf("got %s %q", name, names)
 	}
@@ -41,7 +42,7 @@ func TestDescribeWriteOfAHandler(t *testing.T) {
 
 // Stored replies and fingerprints leave out the protocol, so a kind must mean one write in both.
 func TestKindsAreUniqueAcrossProtocols(t *testing.T) {
-	for _, o := range redis.Operations.All {
+	for _, o := range dispatch.Operations.All {
 		if other := store.OfKind(execution.KindOf(o)); other.Name != o.Name {
 			t.Errorf("%s has the kind of %s", o.Name, other.Name)
 		}

@@ -20,6 +20,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/log.golden")
@@ -52,7 +54,7 @@ func drawScript(i uint64) []byte {
 		text = "local result = (function(...) " + luagen.Unrestricted(i) + "\nend)()\n" +
 			"redis.call('SET', KEYS[1], result) return result"
 	}
-	return redis.Operations.Encode(nil, redis.Eval{
+	return dispatch.Operations.Encode(nil, scripting.Eval{
 		HasText: true, Text: []byte(text), Digest: redis.DigestOf([]byte(text)),
 		Keys:   [][]byte{fmt.Append(nil, "key", i/8)},
 		Args:   [][]byte{drawNumber(r), drawNumber(r), drawNumber(r)},

@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // TestLargestAtTheQuota fills a node of 512 MiB to its default quota with small items, and repeats
@@ -100,7 +100,7 @@ func TestLargestAtTheQuota(t *testing.T) {
 		"return": "PING",                  // only a node sends it
 		"exec":   "PING", "flush": "PING", // each is a transaction; a flush would end the test
 	}
-	for _, o := range redis.Operations.All {
+	for _, o := range dispatch.Operations.All {
 		if command, found := overRESP[o.Name]; found && !o.Read {
 			for round := 0; round < 12 && multi(fill(command)...) && o.Name == "move"; round++ {
 			}

@@ -17,7 +17,7 @@ import (
 // appliedFiles matches the code that decides what an entry does, below internal/.
 var appliedFiles = strings.Fields(`store/execution/*.go store/keyspace/*.go store/native/*.go
 	store/importer/*.go store/redis/*.go store/lua/*.go store/lua/library/*.go
-	store/rules/*.go core/statemachine/meter.go`)
+	store/redis/*/*.go store/rules/*.go core/statemachine/meter.go`)
 
 // unpinned matches the constants that name a version or a format, or size only a node's buffers.
 var unpinned = regexp.MustCompile(`Since$|Format$|Kept|Prefetched|Shrunk|Chunked|[uU]ndo|` +
@@ -30,6 +30,9 @@ func constants() (lines []string) {
 		for _, path := range must(filepath.Glob("../../" + pattern)) {
 			if !strings.HasSuffix(path, "_test.go") {
 				file := must(parser.ParseFile(token.NewFileSet(), path, nil, 0))
+				if strings.HasPrefix(pattern, "store/redis/") { // its packages share one list
+					file.Name.Name = "redis"
+				}
 				lines = slices.Concat(lines, numbersOf(file), errorTextsOf(file))
 			}
 		}

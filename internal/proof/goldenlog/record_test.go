@@ -15,6 +15,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 func TestMain(m *testing.M) {
@@ -34,10 +36,10 @@ const (
 
 var admin = redis.Access{Role: operation.Admin}
 
-func encode(argument any) []byte { return redis.Operations.Encode(nil, argument) }
+func encode(argument any) []byte { return dispatch.Operations.Encode(nil, argument) }
 
 func evalOf(text string, access redis.Access, arguments [][]byte) []byte {
-	return encode(redis.Eval{
+	return encode(scripting.Eval{
 		HasText: true, Text: []byte(text), Digest: redis.DigestOf([]byte(text)), Args: arguments,
 		Access: access,
 	})
@@ -56,7 +58,7 @@ func record(version uint64) {
 	packed := must(gzip.NewWriterLevel(file, gzip.BestCompression))
 	r := recorder{newPlayer(version), json.NewEncoder(packed), map[string]string{}, map[string]bool{}}
 	for _, text := range []string{protectedCall, callInRESP3, checkedCall} {
-		r.add(entry{Command: text, Setup: true}, "load", encode(redis.LoadScript{Text: []byte(text)}))
+		r.add(entry{Command: text, Setup: true}, "load", encode(scripting.LoadScript{Text: []byte(text)}))
 	}
 	for line := range strings.Lines(string(must(os.ReadFile("testdata/commands.txt")))) {
 		r.addLine(strings.TrimSpace(line))
@@ -119,8 +121,8 @@ func (r *recorder) addWrite(e entry, mode string, encoded []byte) {
 	r.add(entry{Command: e.Command, LaterMs: 200_000}, mode+", after the deadlines", encoded)
 	if mode == "script" {
 		steps := slices.Repeat([][]byte{encoded}, 3)
-		r.add(e, "scripts in MULTI", encode(redis.Exec{Steps: steps}))
-		r.add(e, "scripts in a pipeline", encode(redis.Exec{Steps: steps, Pipelined: true}))
+		r.add(e, "scripts in MULTI", encode(dispatch.Exec{Steps: steps}))
+		r.add(e, "scripts in a pipeline", encode(dispatch.Exec{Steps: steps, Pipelined: true}))
 	}
 }
 
@@ -131,11 +133,11 @@ func (r *recorder) addCommand(command string) {
 	r.add(e, "pcall", evalOf(protectedCall, admin, arguments))
 	steps, name := planOf(arguments), string(arguments[0])
 	for _, step := range steps[:min(len(steps), 3)] {
-		r.add(entry{Command: command, Read: redis.StepOf(step).Read}, "direct", step)
+		r.add(entry{Command: command, Read: dispatch.StepOf(step).Read}, "direct", step)
 	}
 	if len(steps) > 0 {
 		r.add(e, "call in RESP3", evalOf(callInRESP3, admin, arguments))
-		r.add(e, "twice in MULTI", encode(redis.Exec{Steps: slices.Concat(steps, steps)}))
+		r.add(e, "twice in MULTI", encode(dispatch.Exec{Steps: slices.Concat(steps, steps)}))
 	}
 	if r.seen[name] {
 		return
@@ -148,14 +150,14 @@ func (r *recorder) addCommand(command string) {
 	confined := redis.Access{Role: operation.Writer, Prefix: "l"}
 	r.add(e, "prefix", evalOf(checkedCall, confined, arguments))
 	r.addWrite(e, "script", evalOf(protectedCall, admin, arguments))
-	r.addWrite(e, "pipeline", encode(redis.Exec{Steps: steps, Pipelined: true}))
+	r.addWrite(e, "pipeline", encode(dispatch.Exec{Steps: steps, Pipelined: true}))
 	for count := range 7 {
 		e.Command = fmt.Sprint(name, " 1@", count)
 		r.add(e, "pcall", evalOf(protectedCall, admin, argumentsOf(e.Command)))
 	}
 }
 
-var table = redis.NewTable(redis.Commands)
+var table = redis.NewTable(dispatch.Commands)
 
 // planOf returns the encoded steps of a command, or nil if a connection sends none to the log.
 func planOf(arguments [][]byte) [][]byte {

@@ -16,7 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // entry is a line of a recording. Each begins at the state that the Setup entries have built.
@@ -147,7 +147,7 @@ func TestNewCommandsHaveAVersion(t *testing.T) {
 			subcommand, _, _ := strings.Cut(rest, " ")
 			recorded[name], recorded[name+"|"+subcommand] = true, true
 		}
-		for _, parent := range redis.Commands {
+		for _, parent := range dispatch.Commands {
 			for _, cmd := range append(slices.Clone(parent.Subcommands), parent) {
 				call := evalOf(protectedCall, admin, bytes.Split([]byte(cmd.Name), []byte("|")))
 				if !recorded[cmd.Name] && !strings.Contains(p.apply(&entry{Encoded: call}), "Unknown Redis") {

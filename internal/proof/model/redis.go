@@ -12,10 +12,13 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/handlers"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// redisRules executes the operations of redis.Operations. It has none of their limits on cost and
-// on the size of replies, and takes all names for valid.
+// redisRules executes the operations of dispatch.Operations. It has none of their limits on cost
+// and on the size of replies, and takes all names for valid.
 type redisRules struct {
 	*Store
 	ctx   *Context
@@ -56,9 +59,9 @@ func refuse(code execution.Code) execution.Reply { return execution.Reply{Code: 
 // do executes the operation that has this argument.
 func (r redisRules) do(argument any) execution.Reply {
 	switch c := argument.(type) {
-	case redis.Exec:
+	case dispatch.Exec:
 		return r.exec(c)
-	case redis.ReadExec:
+	case dispatch.ReadExec:
 		return r.exec(c.Exec)
 	case native.Push, native.Pop, redis.PopAny, redis.Move, redis.Trim, redis.Remove, redis.SetItem,
 		redis.Insert, redis.Range, redis.Find:
@@ -73,9 +76,10 @@ func (r redisRules) do(argument any) execution.Reply {
 		return r.doToSorted(argument)
 	case redis.AddEntry, redis.TrimStream, redis.ReadEntries, redis.ReadStreams:
 		return r.doToStream(argument)
-	case redis.Words, redis.ReadWords, redis.Poll, redis.AwaitGroup:
+	case handlers.Words, handlers.ReadWords, handlers.Poll, handlers.AwaitGroup:
 		return r.doToGroup(argument)
-	case redis.Eval, redis.ReadEval, redis.LoadScript, redis.FindScripts, redis.FlushScripts:
+	case scripting.Eval, scripting.ReadEval, scripting.LoadScript, scripting.FindScripts,
+		scripting.FlushScripts:
 		return r.doToScripts(argument)
 	case redis.EditBits:
 		return r.editBits(c, true)
@@ -127,7 +131,7 @@ func (r redisRules) do(argument any) execution.Reply {
 	return r.doToString(argument)
 }
 
-func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
+func (r redisRules) exec(c dispatch.Exec) (reply execution.Reply) {
 	for _, w := range c.Watched {
 		r := redisRules{r.In(int(w.Database)), r.ctx, r.draws}
 		changed := r.changed.At(r.ctx.Index, w.Name)
@@ -143,7 +147,7 @@ func (r redisRules) exec(c redis.Exec) (reply execution.Reply) {
 	}
 	restore := r.checkpoint()
 	for i, step := range c.Steps {
-		o := cmp.Or(redis.Operations.Write(step), redis.Operations.Read(step))
+		o := cmp.Or(dispatch.Operations.Write(step), dispatch.Operations.Read(step))
 		a, _ := o.Decode(step) // a malformed step panics
 		result := redisRules{r.of(step), r.ctx, r.draws}.do(o.Value(a))
 		if result.Code == execution.TooCostly && c.Pipelined {

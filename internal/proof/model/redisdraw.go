@@ -7,9 +7,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// RedisDrawer draws operations of redis.Operations for tests that compare a store with this model.
+// RedisDrawer draws operations of dispatch.Operations for tests that compare a store with this
+// model.
 type RedisDrawer struct {
 	Below func(n int) int // returns a random number from 0 to n-1
 	Name  func() string
@@ -33,15 +35,15 @@ func (d *RedisDrawer) Draw(read bool) []byte {
 
 // operation draws an operation. Pushes are frequent, so that there are lists, and flushes are rare.
 func (d *RedisDrawer) operation() *execution.Operation {
-	o := oneOf(d, redis.Operations.All...)
+	o := oneOf(d, dispatch.Operations.All...)
 	for o.MinVersion > max(d.Version, api.RedisSince) || !isModelled(o) {
-		o = oneOf(d, redis.Operations.All...)
+		o = oneOf(d, dispatch.Operations.All...)
 	}
 	if d.Below(5) == 0 || o.Role == operation.Admin && d.Below(4) > 0 {
-		return redis.Operations.Named("push")
+		return dispatch.Operations.Named("push")
 	}
 	if d.Version >= api.ScriptsSince && d.Below(8) == 0 { // scripts have many cases
-		return redis.Operations.Named(oneOf(d, "eval", "eval", "eval", "readEval"))
+		return dispatch.Operations.Named(oneOf(d, "eval", "eval", "eval", "readEval"))
 	}
 	return o
 }
@@ -55,7 +57,7 @@ func isModelled(o *execution.Operation) bool {
 }
 
 func (d *RedisDrawer) encode(o *execution.Operation) []byte {
-	return redis.EncodeIn(nil, d.database(), d.argument(o.Value(o.New())))
+	return dispatch.EncodeIn(nil, d.database(), d.argument(o.Value(o.New())))
 }
 
 // argument draws a value of the same type as zero.
@@ -140,15 +142,15 @@ func (d *RedisDrawer) argument(zero any) any {
 		}
 	case redis.Count:
 		return redis.Count{Prefix: oneOf(d, "", d.Name()[:1])}
-	case redis.Exec:
+	case dispatch.Exec:
 		return d.exec(false)
-	case redis.ReadExec:
-		return redis.ReadExec{Exec: d.exec(true)}
+	case dispatch.ReadExec:
+		return dispatch.ReadExec{Exec: d.exec(true)}
 	}
 	return d.scriptArgument(d.sortedArgument(d.hashArgument(zero)))
 }
 
-func (d *RedisDrawer) exec(readOnly bool) (c redis.Exec) {
+func (d *RedisDrawer) exec(readOnly bool) (c dispatch.Exec) {
 	for range d.Below(2) * d.Below(3) {
 		since := d.Op - min(d.Op, uint64(d.Below(20)))
 		c.Watched = append(c.Watched,

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
 // The model has the commands of groups in these forms, on a name that is a stream or absent:
@@ -51,7 +52,7 @@ type groupCall struct {
 	logTime             uint64
 }
 
-func (r redisRules) newGroupCall(w redis.Words) *groupCall {
+func (r redisRules) newGroupCall(w handlers.Words) *groupCall {
 	var a []string
 	for _, argument := range w.Arguments {
 		a = append(a, string(argument))
@@ -71,14 +72,14 @@ func (r redisRules) doToGroup(argument any) execution.Reply {
 		return refuse(execution.BadRequest)
 	}
 	switch w := argument.(type) {
-	case redis.ReadWords:
+	case handlers.ReadWords:
 		return replyOf(r.newGroupCall(w.Words).run(w.Command))
-	case redis.Poll: // for new entries, by a consumer that does not exist and so needs no refresh
+	case handlers.Poll: // for new entries, by a consumer that does not exist and so needs no refresh
 		if c := r.newGroupCall(w.Words); !c.hasGroup || c.mustWait() {
 			return replyOf(c.run(w.Command))
 		}
 		return execution.Reply{}
-	case redis.AwaitGroup:
+	case handlers.AwaitGroup:
 		if c := r.newGroupCall(w.Words); w.Polled && !c.hasStream {
 			return replyOf(elements{"-UNBLOCKED the stream key no longer exists"})
 		} else if w.Polled && !c.hasGroup {
@@ -88,10 +89,10 @@ func (r redisRules) doToGroup(argument any) execution.Reply {
 		}
 		return r.writeGroup(w.Words)
 	}
-	return r.writeGroup(argument.(redis.Words))
+	return r.writeGroup(argument.(handlers.Words))
 }
 
-func (r redisRules) writeGroup(w redis.Words) execution.Reply {
+func (r redisRules) writeGroup(w handlers.Words) execution.Reply {
 	c := r.newGroupCall(w)
 	reply := replyOf(c.run(w.Command))
 	c.stream.Groups = maps.Collect(maps.All(c.stream.Groups))

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
 // list returns a copy of a stack that may be changed, and the code of an operation that needs
@@ -42,7 +43,7 @@ func (r redisRules) putList(name string, s *Stack) execution.Reply {
 func (r redisRules) mustWait(argument any) bool {
 	var names []string
 	switch c := argument.(type) {
-	case redis.AwaitGroup:
+	case handlers.AwaitGroup:
 		return r.newGroupCall(c.Words).mustWait()
 	case native.Pop:
 		names = []string{c.Stack}

@@ -13,6 +13,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // The model has no interpreter. It has the meaning of a few texts, which run the commands in their
@@ -73,18 +75,18 @@ func bulkReply(text string) execution.Reply { return scriptReply("$%d\r\n%s", le
 func (r redisRules) doToScripts(argument any) (reply execution.Reply) {
 	stored := r.In(0).scripts
 	switch c := argument.(type) {
-	case redis.Eval:
+	case scripting.Eval:
 		return r.eval(c, false)
-	case redis.ReadEval:
+	case scripting.ReadEval:
 		return r.eval(c.Eval, true)
-	case redis.LoadScript:
+	case scripting.LoadScript:
 		end := ending(slices.Index(scriptTexts[:], string(c.Text)))
 		if end == failsToCompile {
 			return scriptReply(compileError)
 		}
 		stored.Set(r.ctx.Index, scriptDigests[end], true)
 		return bulkReply(scriptDigests[end])
-	case redis.FindScripts:
+	case scripting.FindScripts:
 		for _, digest := range c.Digests {
 			found := oneIf(stored.At(r.ctx.Index, string(digest)))
 			reply.Values = append(reply.Values, fmt.Append(nil, found))
@@ -92,7 +94,7 @@ func (r redisRules) doToScripts(argument any) (reply execution.Reply) {
 		for digest := range stored {
 			reply.Size += oneIf(stored.At(r.ctx.Index, digest))
 		}
-	case redis.FlushScripts:
+	case scripting.FlushScripts:
 		for digest := range stored {
 			stored.Set(r.ctx.Index, digest, false)
 		}
@@ -107,7 +109,7 @@ func oneIf(holds bool) uint64 {
 	return 0
 }
 
-func (r redisRules) eval(c redis.Eval, readOnly bool) execution.Reply {
+func (r redisRules) eval(c scripting.Eval, readOnly bool) execution.Reply {
 	end, stored := ending(slices.Index(scriptDigests, c.Digest)), r.In(0).scripts
 	beforeText := r.checkpoint()
 	switch {
@@ -213,10 +215,10 @@ func asTrial(ctx *Context) *Context {
 
 // hasScripts reports whether an encoded operation runs or compiles a script.
 func hasScripts(encoded []byte) bool {
-	switch a, _ := redis.StepOf(encoded).Decode(encoded); c := a.(type) {
-	case *redis.Eval, *redis.ReadEval, *redis.LoadScript:
+	switch a, _ := dispatch.StepOf(encoded).Decode(encoded); c := a.(type) {
+	case *scripting.Eval, *scripting.ReadEval, *scripting.LoadScript:
 		return true
-	case *redis.Exec:
+	case *dispatch.Exec:
 		return slices.ContainsFunc(c.Steps, hasScripts)
 	}
 	return false

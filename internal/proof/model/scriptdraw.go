@@ -5,26 +5,27 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // scriptArgument draws the argument of an operation on scripts, and returns any other as it is.
 func (d *RedisDrawer) scriptArgument(zero any) any {
 	switch zero.(type) {
-	case redis.Eval:
+	case scripting.Eval:
 		return d.eval()
-	case redis.ReadEval:
-		return redis.ReadEval{Eval: d.eval()}
-	case redis.LoadScript:
-		return redis.LoadScript{Text: []byte(oneOf(d, scriptTexts[:]...))}
-	case redis.FindScripts:
-		return redis.FindScripts{Digests: d.several(func() []byte {
+	case scripting.ReadEval:
+		return scripting.ReadEval{Eval: d.eval()}
+	case scripting.LoadScript:
+		return scripting.LoadScript{Text: []byte(oneOf(d, scriptTexts[:]...))}
+	case scripting.FindScripts:
+		return scripting.FindScripts{Digests: d.several(func() []byte {
 			return []byte(oneOf(d, scriptDigests...))
 		})}
 	}
 	return zero
 }
 
-func (d *RedisDrawer) eval() redis.Eval {
+func (d *RedisDrawer) eval() scripting.Eval {
 	var commands [][]string
 	for range 1 + d.Below(4) {
 		name, value := d.Name(), string(d.Value())
@@ -42,9 +43,9 @@ func (d *RedisDrawer) eval() redis.Eval {
 // Script draws an EVAL or EVALSHA that runs some commands, and then may fail or reach a limit. The
 // commands are GET, SET, INCR, DEL, LPUSH, RPOP, ZADD with the score 1, and SELECT, each in its
 // shortest form.
-func (d *RedisDrawer) Script(commands ...[]string) redis.Eval {
+func (d *RedisDrawer) Script(commands ...[]string) scripting.Eval {
 	end := oneOf(d, returnsReplies, ending(d.Below(len(scriptTexts))))
-	c := redis.Eval{Digest: scriptDigests[end], Access: redis.Access{Role: operation.Writer}}
+	c := scripting.Eval{Digest: scriptDigests[end], Access: redis.Access{Role: operation.Writer}}
 	if c.HasText = d.Below(3) > 0; c.HasText {
 		c.Text = []byte(scriptTexts[end])
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // Store is what each name stands for. A write replaces it, and never changes it.
@@ -99,7 +100,7 @@ func (s *Store) Apply(inputs *statemachine.Context, command []byte) statemachine
 	reply := s.write(ctx, o, command)
 	outcome := statemachine.Outcome{ExtraOps: ctx.extraOps, Steps: ctx.steps}
 	if a, err := o.Decode(command); err == nil {
-		_, isEval := a.(*redis.Eval)
+		_, isEval := a.(*scripting.Eval)
 		if isEval && reply.Code == execution.TooCostly {
 			outcome.Refusal = statemachine.OutOfSteps
 		}
@@ -289,13 +290,13 @@ func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string,
 // WithoutGuard returns an Exec without its watched names or an Eval without its text, or nil.
 func (s *Store) WithoutGuard(command []byte) []byte {
 	a, err := store.WriteOf(command).Decode(command)
-	if eval, ok := a.(*redis.Eval); ok && err == nil && eval.HasText {
+	if eval, ok := a.(*scripting.Eval); ok && err == nil && eval.HasText {
 		eval.HasText, eval.Text = false, nil
-		return redis.EncodeIn(nil, operation.DatabaseOf(command), *eval)
+		return dispatch.EncodeIn(nil, operation.DatabaseOf(command), *eval)
 	}
-	if exec, ok := a.(*redis.Exec); ok && err == nil && len(exec.Watched) > 0 {
-		return redis.EncodeIn(nil, operation.DatabaseOf(command),
-			redis.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})
+	if exec, ok := a.(*dispatch.Exec); ok && err == nil && len(exec.Watched) > 0 {
+		return dispatch.EncodeIn(nil, operation.DatabaseOf(command),
+			dispatch.Exec{Steps: exec.Steps, Pipelined: exec.Pipelined})
 	}
 	return nil
 }

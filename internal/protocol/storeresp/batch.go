@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // batch holds planned commands, in order.
@@ -25,7 +26,7 @@ type planned struct {
 	stats              *commandStats // nil for QUEUED, and for a rejected command
 }
 
-// step is an operation of redis.Operations.
+// step is an operation of dispatch.Operations.
 type step struct {
 	operation *execution.Operation
 	end       int // in batch.encoded
@@ -85,7 +86,7 @@ func (b *batch) localReply(command int) []byte {
 func (b *batch) step(i int) []byte { return b.encoded[b.offsetOf(i):b.steps[i].end] }
 
 func (b *batch) subjectOf(step int) redis.Subject {
-	return redis.SubjectOf(b.steps[step].operation, b.step(step))
+	return dispatch.SubjectOf(b.steps[step].operation, b.step(step))
 }
 
 func (b *batch) offsetOf(step int) int {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // do passes a call to the gateway, and carries out its policy. It returns nil, the error for the
@@ -46,7 +46,7 @@ func (c *conn) do(call *gateway.Call, p policy) *gateway.Error {
 		return c.replyTo(p, e)
 	case !p.follows || !call.Result.Logged:
 	case woken && c.socket.hasEnded(), c.hasAbandoned(time.Since(began)):
-		s.returns.add(redis.PoppedBy(call.Encoded, call.Result.Reply, call.Result.Op))
+		s.returns.add(dispatch.PoppedBy(call.Encoded, call.Result.Reply, call.Result.Op))
 		return errHangUp
 	default:
 		c.outbox.track(call)

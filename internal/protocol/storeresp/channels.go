@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // PUBSUB and the reply to PUBLISH count the subscribers of this node alone.
@@ -15,7 +16,7 @@ import (
 // Receivers returns the count for the last step, which is a PUBLISH.
 func (f *formatter) Receivers() int {
 	c, step := f.conn, f.batch.step(f.step-1)
-	return c.server.hub.Receivers(c.call.Result.Op, redis.StepOf(step).Names(step)[0])
+	return c.server.hub.Receivers(c.call.Result.Op, dispatch.StepOf(step).Names(step)[0])
 }
 
 func pubsubCommand() *redis.Command {

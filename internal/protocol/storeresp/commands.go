@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // A connection has the commands on data of package redis, and its own. Most of those have a plan
@@ -44,7 +45,7 @@ func init() {
 		local("command|getkeys", -4, commandGetKeys),
 		local("command|docs", -2, commandDocs),
 	}
-	allCommands = slices.Concat(redis.Commands, []*redis.Command{
+	allCommands = slices.Concat(dispatch.Commands, []*redis.Command{
 		alone("multi", 1, 0, multi),
 		alone("exec", 1, 0, exec),
 		alone("discard", 1, 0, discard),

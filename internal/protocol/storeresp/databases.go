@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // SELECT never reaches the log: each step is encoded with the database that is selected when it is
@@ -94,9 +95,9 @@ func keyspaceLines(c *conn, s *api.Status) (lines []any) {
 	if c.principal.Prefix != "" || s.ClusterVersion < api.RedisSince {
 		return nil
 	}
-	var counts redis.ReadExec
+	var counts dispatch.ReadExec
 	for n := range databasesOf(s) {
-		counts.Steps = append(counts.Steps, redis.EncodeIn(nil, n, redis.Count{}))
+		counts.Steps = append(counts.Steps, dispatch.EncodeIn(nil, n, redis.Count{}))
 	}
 	all, _ := c.readIn(0, counts, operation.Monitor, api.Stale)
 	for n, encoded := range all.Values {

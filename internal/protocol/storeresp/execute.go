@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // request is one call of the gateway, for the steps of some commands.
@@ -28,8 +29,8 @@ type request struct {
 }
 
 var (
-	execOperation     = redis.Operations.Of(redis.Exec{})
-	readExecOperation = redis.Operations.Of(redis.ReadExec{})
+	execOperation     = dispatch.Operations.Of(dispatch.Exec{})
+	readExecOperation = dispatch.Operations.Of(dispatch.ReadExec{})
 	// largeExec is execOperation for a MULTI whose reply may be large.
 	largeExec = func() operation.Description {
 		d := execOperation.Description
@@ -190,7 +191,7 @@ func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
 		return 0, e
 	}
 	f.logTime, f.calendar, c.failingSince = call.Result.LogTime, call.Result.Calendar, time.Time{}
-	if view, ok := call.Result.View.(*redis.View); ok {
+	if view, ok := call.Result.View.(*dispatch.View); ok {
 		// The scripts of a view share their limit, and keep those of other clients waiting.
 		if r.split = call.IsScripted() && !r.atomic && r.to > r.from+1; r.split {
 			return 0, nil
@@ -251,7 +252,7 @@ func (c *conn) newCall(r *request, timeout time.Duration) *gateway.Call {
 		return call
 	}
 	steps, parts, writes, returnsValues := r.pack()
-	exec := redis.Exec{Watched: r.watched, Steps: steps, Pipelined: writes && !r.atomic}
+	exec := dispatch.Exec{Watched: r.watched, Steps: steps, Pipelined: writes && !r.atomic}
 	o := execOperation
 	if !writes {
 		o = readExecOperation
@@ -308,12 +309,12 @@ func (c *conn) read(query any, role operation.Role, consistency api.Consistency)
 func (c *conn) readIn(database int, query any, role operation.Role, consistency api.Consistency) (
 	_ execution.Reply, ok bool,
 ) {
-	description := redis.Operations.Of(query).Description
+	description := dispatch.Operations.Of(query).Description
 	description.Role = role
 	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
 	defer call.Finish()
 	call.SetAnyTimeout(c.defaultPolicy().timeout)
-	call.Operation, call.Encoded = &description, redis.EncodeIn(nil, database, query)
+	call.Operation, call.Encoded = &description, dispatch.EncodeIn(nil, database, query)
 	call.Options.Consistency = consistency
 	if call.Do(context.Background()) != nil {
 		return execution.Reply{}, false

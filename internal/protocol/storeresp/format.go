@@ -10,6 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // formatter writes the replies to the commands of a request. It implements redis.Replies.
@@ -23,7 +25,7 @@ type formatter struct {
 	step, end int      // the next step, and the end of those of the current command
 	replies   [][]byte // from that step on, encoded; nil with a view
 	reply     execution.Reply
-	view      *redis.View
+	view      *dispatch.View
 
 	// Of the current command.
 	limit     redis.Limit // that a step has reached, or ""
@@ -89,7 +91,7 @@ func (f *formatter) inspectReply() {
 	if limit == "" && f.batch.steps[f.step-1].operation.Scripted && len(f.reply.Values) > 0 {
 		if c.noteEncoded(f.reply.Values[0]); c.out.LastError != "" {
 			if status, _ := c.server.Gateway.LocalStatus(); status.ClusterVersion < api.RefusalsSince {
-				limit = redis.LimitOfScriptError(c.out.LastError)
+				limit = scripting.LimitOfScriptError(c.out.LastError)
 			}
 		}
 	}
@@ -120,7 +122,7 @@ func (f *formatter) refused(r *request, reply execution.Reply) bool {
 }
 
 // writeFrom is like write for a read whose replies come from a view.
-func (f *formatter) writeFrom(view *redis.View, r *request, timeout time.Duration) (
+func (f *formatter) writeFrom(view *dispatch.View, r *request, timeout time.Duration) (
 	done int, _ *gateway.Error,
 ) {
 	use := gateway.ForLargeReply

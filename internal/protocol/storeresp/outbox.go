@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // outbox is the sink of a connection's replies. It tracks the popped items in them until their
@@ -62,7 +63,7 @@ func (o *outbox) release() {
 func (o *outbox) takeUnwritten() (all []redis.Popped) {
 	written, _ := slices.BinarySearch(o.offsets, o.written)
 	for _, r := range o.requests {
-		for _, p := range redis.PoppedBy(r.command, r.reply, r.op) {
+		for _, p := range dispatch.PoppedBy(r.command, r.reply, r.op) {
 			skipped := min(written, len(p.Elements))
 			written -= skipped
 			if begun := (skipped + p.Width() - 1) / p.Width(); begun < p.Items() {

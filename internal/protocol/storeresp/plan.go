@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // plan is a command that is being added to a batch. A command either adds steps and sets the
@@ -60,13 +61,13 @@ func (p *plan) discard() {
 // AddStep adds an operation to the batch, if the connection's token may use it.
 func (p *plan) AddStep(o *execution.Operation, argument any) error {
 	if all, is := argument.(redis.FlushAll); is && p.conn.lacksDatabases() {
-		o, argument = redis.Operations.Of(all.Flush), all.Flush
+		o, argument = dispatch.Operations.Of(all.Flush), all.Flush
 	} else if q, is := argument.(redis.ScanType); is && p.conn.lacksDatabases() {
-		o, argument = redis.Operations.Of(q.Scan), q.Scan // the cluster lacks the type too
+		o, argument = dispatch.Operations.Of(q.Scan), q.Scan // the cluster lacks the type too
 	}
 	b, database := p.batch, p.conn.database()
 	start := len(b.encoded)
-	b.encoded = redis.EncodeIn(b.encoded, database, argument)
+	b.encoded = dispatch.EncodeIn(b.encoded, database, argument)
 	narrowed, e := p.conn.principal.Authorize(&o.Description, b.encoded[start:])
 	if e == nil && database != 0 {
 		e = p.conn.requireDatabases()

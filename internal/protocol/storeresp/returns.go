@@ -10,6 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 const (
@@ -78,7 +79,7 @@ func (r *returns) isFull() bool {
 func (r *returns) follow(command []byte) func(api.Result) {
 	return func(result api.Result) {
 		if result.Outcome == api.Applied {
-			r.add(redis.PoppedBy(command, result.Reply, result.Op))
+			r.add(dispatch.PoppedBy(command, result.Reply, result.Op))
 		}
 		r.following.Add(-1)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 const (
@@ -118,7 +119,7 @@ func (s *returnSender) send(
 		}
 		database, argument = int(pops[0].Database), pops[0].Inverse()
 	}
-	encoded, e := s.writeOnce(ctx, redis.EncodeIn(nil, database, argument))
+	encoded, e := s.writeOnce(ctx, dispatch.EncodeIn(nil, database, argument))
 	if e != nil {
 		return e
 	}
@@ -143,7 +144,7 @@ func (s *Server) writeOnce(ctx context.Context, command []byte) (reply []byte, _
 	late := make(chan api.Result, 1)
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted})
 	defer call.Finish()
-	call.Operation, call.Encoded = &redis.WriteOf(command).Description, command
+	call.Operation, call.Encoded = &dispatch.WriteOf(command).Description, command
 	call.SetProtocolOptions(&gateway.ProtocolOptions{
 		PutsBack: true, LateResult: func(r api.Result) { late <- r },
 	})

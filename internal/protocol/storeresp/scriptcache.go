@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // Each EVALSHA copies its cached text into its query, so one text has a low bound.
@@ -53,7 +54,7 @@ func (c *scriptCache) Load(digest string, text []byte) error {
 	}
 	c.compiling.Lock()
 	defer c.compiling.Unlock()
-	err := redis.Compile(&keyspace.Script{Text: string(text)})
+	err := scripting.Compile(&keyspace.Script{Text: string(text)})
 	if err == nil {
 		c.add(cachedScript{digest, bytes.Clone(text)})
 	}

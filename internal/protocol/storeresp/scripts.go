@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // Access returns the role and the prefix that a script or a handler takes into the log.
@@ -37,6 +38,6 @@ func countScripts(c *conn, s *api.Status) uint64 {
 	if s.ClusterVersion < api.ScriptsSince {
 		return 0
 	}
-	r, _ := c.readIn(0, redis.FindScripts{}, operation.Monitor, api.Stale)
+	r, _ := c.readIn(0, scripting.FindScripts{}, operation.Monitor, api.Stale)
 	return r.Size
 }

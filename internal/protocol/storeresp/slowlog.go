@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // Every node applies every write, so the store reports slow operations whichever node or protocol
@@ -46,7 +47,7 @@ func (*slowLog) Micros() int64 { return uptime() / int64(time.Microsecond) }
 
 func (l *slowLog) Slow(o *execution.Operation, encoded []byte, micros int64) {
 	l.add(slowEntry{
-		micros: micros, hash: maphash.Bytes(slowSeed, encoded), Subject: redis.SubjectOf(o, encoded),
+		micros: micros, hash: maphash.Bytes(slowSeed, encoded), Subject: dispatch.SubjectOf(o, encoded),
 		sender: sender{command: o.Name},
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // subscriptions is a connection's state of SUBSCRIBE and PSUBSCRIBE.
@@ -97,7 +98,7 @@ func subscribe(c *conn, a [][]byte) error {
 
 // subscribeOperation is the linearizable read before a subscription.
 var subscribeOperation = func() operation.Description {
-	d := redis.Operations.Of(redis.Clock{}).Description
+	d := dispatch.Operations.Of(redis.Clock{}).Description
 	d.MinVersion = api.PubSubSince
 	return d
 }()
@@ -120,7 +121,7 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	}
 	p := c.defaultPolicy()
 	call.SetAnyTimeout(p.timeout)
-	call.Operation, call.Encoded = &subscribeOperation, redis.Operations.Encode(nil, redis.Clock{})
+	call.Operation, call.Encoded = &subscribeOperation, dispatch.Operations.Encode(nil, redis.Clock{})
 	e := c.attempt(context.Background(), &call, p)
 	if e == nil { // a node with a full disk reads through the leader, and may lag
 		_, e = call.Status(context.Background(), call.Result.Index)

@@ -2,13 +2,25 @@ package redis
 
 import (
 	"bytes"
+	"fmt"
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+const (
+	kindEditBits execution.Kind = 54
+	kindReadBits execution.Kind = 55
+)
+
+var bitOperations = SinceVersion(api.TypesSince,
+	DeclareWrite(kindEditBits, "editBits", editBits, ReturnsValues),
+	DeclareRead(kindReadBits, "readBits", readBits),
 )
 
 // BitField is an integer within a string, most significant bit first, and what to do with it.
@@ -41,8 +53,8 @@ const (
 	FailBits
 )
 
-// maxBitOffset is the last bit of Redis's longest string.
-const maxBitOffset = 1<<32 - 1
+// MaxBitOffset is the last bit of Redis's longest string.
+const MaxBitOffset = 1<<32 - 1
 
 // Record is its encoding.
 func (c *BitField) Record(r *codec.Record) {
@@ -54,8 +66,8 @@ func (c *BitField) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.Overflow))
 }
 
-func (c *BitField) valid() bool {
-	return c.Offset <= maxBitOffset && c.Bits > 0 && (c.Bits < 64 || c.Bits == 64 && c.Signed)
+func (c *BitField) Valid() bool {
+	return c.Offset <= MaxBitOffset && c.Bits > 0 && (c.Bits < 64 || c.Bits == 64 && c.Signed)
 }
 
 // wrap returns the number that the lowest bits of n stand for.
@@ -135,8 +147,8 @@ func (c *EditBits) Record(r *codec.Record) {
 // Fields returns its name.
 func (c *EditBits) Fields() []operation.Field { return onlyName(&c.Name) }
 
-// length returns the bytes that a value needs for the writes.
-func (c *EditBits) length() (length uint64) {
+// Length returns the bytes that a value needs for the writes.
+func (c *EditBits) Length() (length uint64) {
 	for _, f := range c.Actions {
 		if f.Action != GetBits {
 			length = max(length, (f.Offset+uint64(f.Bits)+7)/8)
@@ -151,7 +163,7 @@ func (c *EditBits) run(x *Execution, do func(BitField) string) (r Reply) {
 		return Reply{Code: execution.TooManyMembers}
 	}
 	for _, f := range c.Actions {
-		if !f.valid() {
+		if !f.Valid() {
 			return Reply{Code: execution.BadRequest}
 		} else if !x.Emit(&r, do(f)) {
 			return Reply{Code: execution.ResultsTooLarge}
@@ -197,7 +209,7 @@ func patchBits(x *Execution, o *keyspace.Object, c *EditBits, length int) Reply 
 	if r.Code != execution.OK || !changed {
 		return r
 	}
-	if !x.ChargeWork(execution.Steps, nameSteps) ||
+	if !x.ChargeWork(execution.Steps, NameSteps) ||
 		!x.ChargeBytes(execution.Copied, x.PatchCopyBytes(o, length)) {
 		return Reply{Code: execution.TooCostly}
 	}
@@ -207,8 +219,8 @@ func patchBits(x *Execution, o *keyspace.Object, c *EditBits, length int) Reply 
 
 // editBits works on a copy, because snapshots and watchers share the stored value.
 func editBits(x *Execution, ctx *statemachine.Context, c EditBits) Reply {
-	o, code := stringToChange(x, c.Name)
-	length := max(c.length(), o.Size)
+	o, code := StringToChange(x, c.Name)
+	length := max(c.Length(), o.Size)
 	switch {
 	case code != execution.OK:
 		return Reply{Code: code}
@@ -232,12 +244,19 @@ func editBits(x *Execution, ctx *statemachine.Context, c EditBits) Reply {
 type ReadBits struct{ EditBits }
 
 func readBits(x *Execution, _ *statemachine.Context, q ReadBits) Reply {
-	switch o := lookUp(x, q.Name); {
-	case q.length() > 0:
+	switch o := LookUp(x, q.Name); {
+	case q.Length() > 0:
 		return Reply{Code: execution.BadRequest}
-	case o.Type != 0 && !isString(&o):
+	case o.Type != 0 && !IsString(&o):
 		return Reply{Code: execution.WrongType}
 	default:
 		return q.apply(x, o.Value)
 	}
 }
+
+var ErrManyFields = ReplyError(
+	fmt.Sprintf("ERR one command may have at most %d bit fields", MaxMembers))
+
+// This file has the commands that take a string as an array of bits, the most significant first.
+
+const ErrBitOffset ReplyError = "ERR bit offset is not an integer or out of range"

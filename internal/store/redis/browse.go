@@ -21,7 +21,7 @@ const (
 
 // Routed has the operations that have an HTTP route and no command. With them the page shows every
 // type in every database, as Redis clients see it.
-var Routed = since(api.DatabasesSince,
+var Routed = SinceVersion(api.DatabasesSince,
 	operation.Read(byte(kindListObjects)|execution.RedisBit, listObjects,
 		ListObjects{native.ListStacks{Limit: PageRows}}, withRedisTraits(operation.Description{
 			Name: "listObjects", Route: "GET /v1/objects", Type: "key",
@@ -129,7 +129,7 @@ func (q *ReadObject) Fields() []operation.Field {
 }
 
 func readObject(x *Execution, _ *statemachine.Context, q ReadObject) Reply {
-	o := lookUp(x, q.Name)
+	o := LookUp(x, q.Name)
 	p, offset := &execution.Page{Of: o.Type}, int(min(q.Offset, o.Size))
 	add := func(member, value string) bool {
 		p.Rows = append(p.Rows, previewMember(member, value))

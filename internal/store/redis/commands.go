@@ -17,26 +17,26 @@ type Command struct {
 	Plan        PlanFunc
 	Subcommands []*Command
 
-	// since is the cluster version below which scripts take the command for unknown. It is 0 for the
+	// Since is the cluster version below which scripts take the command for unknown. It is 0 for the
 	// commands that scripts have always had.
-	since uint64
-	// hasHandler is set if the command parses its arguments when it is executed, not in its plan.
-	hasHandler bool
-	findKeys   keyFinder // may be nil
+	Since uint64
+	// HasHandler is set if the command parses its arguments when it is executed, not in its plan.
+	HasHandler bool
+	findKeys   KeyFinder // may be nil
 }
 
-// keyFinder returns the keys that KeyPositions cannot describe. It gets the arguments after the
+// KeyFinder returns the keys that KeyPositions cannot describe. It gets the arguments after the
 // command's name, of which only the number has been checked.
-type keyFinder func(a [][]byte) [][]byte
+type KeyFinder func(a [][]byte) [][]byte
 
-// withKeys gives a row more keys than those at its positions.
-func (c *Command) withKeys(find keyFinder) *Command {
+// WithKeys gives a row more keys than those at its positions.
+func (c *Command) WithKeys(find KeyFinder) *Command {
 	c.findKeys = find
 	return c
 }
 
-// counted finds the keys that follow their number, which is at an index.
-func counted(index int) keyFinder {
+// CountedKeys finds the keys that follow their number, which is at an index.
+func CountedKeys(index int) KeyFinder {
 	return func(a [][]byte) [][]byte {
 		count, ok := ParseInteger(a[index])
 		if a = a[index+1:]; !ok || count < 0 || count > int64(len(a)) {
@@ -46,9 +46,9 @@ func counted(index int) keyFinder {
 	}
 }
 
-// from hides a planned command from scripts before a cluster version.
-func (c *Command) from(version uint64) *Command {
-	c.since = version
+// FromVersion hides a planned command from scripts before a cluster version.
+func (c *Command) FromVersion(version uint64) *Command {
+	c.Since = version
 	return c
 }
 
@@ -76,25 +76,25 @@ var AllKeys = KeyPositions{1, -1, 1}
 
 // KeyPositions says which arguments are keys: from first to last, which counts from the end if it
 // is negative.
-type KeyPositions struct{ first, last, step int64 }
+type KeyPositions struct{ First, Last, Step int64 }
 
 var (
-	noKeys     = KeyPositions{}
-	oneKey     = KeyPositions{1, 1, 1}
-	twoKeys    = KeyPositions{1, 2, 1}
-	allButLast = KeyPositions{1, -2, 1}
-	keyPairs   = KeyPositions{1, -1, 2}
+	NoKeys     = KeyPositions{}
+	OneKey     = KeyPositions{1, 1, 1}
+	TwoKeys    = KeyPositions{1, 2, 1}
+	AllButLast = KeyPositions{1, -2, 1}
+	KeyPairs   = KeyPositions{1, -1, 2}
 )
 
-// data returns the row of a command with a plan.
-func data(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Command {
+// Row returns the row of a command with a plan.
+func Row(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Command {
 	return &Command{Name: name, Arity: arity, Flags: f, Keys: keys, Plan: plan}
 }
 
 // Container returns a command that has only subcommands.
 // It exists from the version of the first on.
 func Container(name string, subcommands ...*Command) *Command {
-	return &Command{Name: name, Arity: -2, Subcommands: subcommands, since: subcommands[0].since}
+	return &Command{Name: name, Arity: -2, Subcommands: subcommands, Since: subcommands[0].Since}
 }
 
 // Table finds commands by their names.
@@ -131,11 +131,11 @@ func (t Table) LookUp(a [][]byte) (*Command, error) {
 		return nil, unknownCommand(a[0], a[1:])
 	}
 	if len(a) > 1 && cmd.Subcommands != nil {
-		if cmd = cmd.subcommand(a[1]); cmd == nil {
+		if cmd = cmd.Subcommand(a[1]); cmd == nil {
 			return nil, unknownCommand([]byte(Excerpt(a[0])+" "+Excerpt(a[1])), a[2:])
 		}
 	}
-	if !cmd.takes(len(a)) {
+	if !cmd.Takes(len(a)) {
 		return nil, WrongArity(cmd.Name)
 	}
 	return cmd, nil
@@ -145,48 +145,48 @@ func (t Table) LookUp(a [][]byte) (*Command, error) {
 func (t Table) KeysOf(a [][]byte) ([]string, error) {
 	cmd := t.Named(a[0])
 	if cmd != nil && cmd.Subcommands != nil && len(a) > 1 {
-		cmd = cmd.subcommand(a[1])
+		cmd = cmd.Subcommand(a[1])
 	}
 	switch {
 	case cmd == nil:
 		return nil, ReplyError("ERR Invalid command specified")
-	case cmd.Keys == noKeys && cmd.findKeys == nil:
+	case cmd.Keys == NoKeys && cmd.findKeys == nil:
 		return nil, ReplyError("ERR The command has no key arguments")
-	case !cmd.takes(len(a)):
+	case !cmd.Takes(len(a)):
 		return nil, ReplyError("ERR Invalid number of arguments specified for command")
 	}
-	a = a[cmd.nameWords():]
+	a = a[cmd.NameWords():]
 	if cmd.findKeys != nil && len(cmd.findKeys(a)) == 0 && !strings.HasPrefix(cmd.Name, "eval") {
 		return nil, ReplyError("ERR Invalid arguments specified for command")
 	}
-	return cmd.keysIn(a), nil
+	return cmd.KeysIn(a), nil
 }
 
-// takes reports whether the command may have so many arguments, with its name.
-func (c *Command) takes(count int) bool {
+// Takes reports whether the command may have so many arguments, with its name.
+func (c *Command) Takes(count int) bool {
 	return count == c.Arity || c.Arity <= 0 && count >= -c.Arity
 }
 
-// nameWords returns how many words name the command: 2 for a subcommand.
-func (c *Command) nameWords() int { return 1 + strings.Count(c.Name, "|") }
+// NameWords returns how many words name the command: 2 for a subcommand.
+func (c *Command) NameWords() int { return 1 + strings.Count(c.Name, "|") }
 
-// keysIn returns the keys among the arguments after the command's name.
-func (c *Command) keysIn(arguments [][]byte) (keys []string) {
-	skipped := int64(c.nameWords())
+// KeysIn returns the keys among the arguments after the command's name.
+func (c *Command) KeysIn(arguments [][]byte) (keys []string) {
+	skipped := int64(c.NameWords())
 	k, end := c.Keys, skipped+int64(len(arguments))
-	if k.last < 0 {
-		k.last += end
+	if k.Last < 0 {
+		k.Last += end
 	}
-	for i := k.first; i >= skipped && i <= k.last && i < end; i += k.step {
+	for i := k.First; i >= skipped && i <= k.Last && i < end; i += k.Step {
 		keys = append(keys, string(arguments[i-skipped]))
 	}
-	if c.findKeys != nil && c.takes(int(end)) {
-		keys = append(keys, namesOf(c.findKeys(arguments))...)
+	if c.findKeys != nil && c.Takes(int(end)) {
+		keys = append(keys, NamesOf(c.findKeys(arguments))...)
 	}
 	return keys
 }
 
-func (c *Command) subcommand(name []byte) *Command {
+func (c *Command) Subcommand(name []byte) *Command {
 	for _, sub := range c.Subcommands {
 		if Is(name, sub.Name[len(c.Name)+1:]) {
 			return sub
@@ -213,7 +213,7 @@ func (c *Command) Describe(w *resp.Writer) {
 	for _, name := range names {
 		w.Status(name)
 	}
-	for _, n := range []int64{c.Keys.first, c.Keys.last, c.Keys.step} {
+	for _, n := range []int64{c.Keys.First, c.Keys.Last, c.Keys.Step} {
 		w.Integer(n)
 	}
 	w.Set(0) // ACL categories

@@ -12,14 +12,9 @@ import (
 // The kind 105 marks the database of an operation; see operation.AppendDatabase.
 const kindFlushAll execution.Kind = 106
 
-var databaseOperations = since(api.DatabasesSince,
-	declareWrite(kindFlushAll, "flushAll", flushAll, frees|adminOnly),
+var DatabaseOperations = SinceVersion(api.DatabasesSince,
+	DeclareWrite(kindFlushAll, "flushAll", flushAll, FreesSpace|AdminOnly),
 )
-
-// EncodeIn appends the encoded operation with an argument, in a database.
-func EncodeIn(dst []byte, database int, argument any) []byte {
-	return Operations.Encode(operation.AppendDatabase(dst, database), argument)
-}
 
 // ParseDatabase returns the argument of SELECT as a database, or why it is none.
 func ParseDatabase(argument []byte) (int, error) {
@@ -43,7 +38,7 @@ const allDatabasesCost = operation.Databases << 11
 
 func flushAll(x *Execution, _ *statemachine.Context, _ FlushAll) Reply {
 	if !x.ChargeWork(execution.Cost, allDatabasesCost) ||
-		!x.ChargeWork(execution.Steps, x.AllFlushedNames()*nameSteps) {
+		!x.ChargeWork(execution.Steps, x.AllFlushedNames()*NameSteps) {
 		return Reply{Code: execution.TooCostly}
 	}
 	x.FlushAll()

@@ -1,14 +1,16 @@
-// Package redis has the commands of Redis on data: from arguments to effect to reply. It knows no
-// connection, gateway or clock, so it can also run while an entry is applied.
+// Package redis has the Redis operations on data, and the types in which all Redis commands are
+// declared. It uses no connection, gateway or clock, so it can run while an entry is applied.
 //
-// A Command turns its arguments into a Plan: steps, which are encoded Operations, and a Format,
-// which writes their replies as RESP. A connection sends the steps through the log, many at a time
-// in an Exec, and formats the replies afterwards. A script does all three at once, within an entry:
-// see eval.go, and the files that begin with "script".
+// A Command turns its arguments into a Plan. A plan has steps, which are operations, and a Format,
+// which writes their replies to a ReplyWriter. A connection sends the steps through the log, and
+// formats the replies as RESP afterwards. A script executes the steps at once, within its entry,
+// and formats the replies as Lua values.
 //
-// A new command is a row and a handler, which parses, changes the data and replies while the entry
-// is applied: see call.go, and getRange for an example. Its plan and its operation follow from the
-// row (words.go). The older commands keep their own operations, because logs hold them.
+// The commands are in the packages below this one. Each imports only packages earlier in this list:
 //
-// Each type has a file of operations and a file of commands. families.go lists them.
+//   - planned has the older commands, whose plans use the operations of this package.
+//   - checked gives a handler its access to the data.
+//   - handlers has the newer commands, each of which is a row and a function.
+//   - scripting runs Lua scripts, which call the commands of planned and handlers.
+//   - dispatch joins all their tables, and executes transactions and pipelines.
 package redis

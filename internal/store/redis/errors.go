@@ -22,13 +22,13 @@ const ErrSyntax ReplyError = "ERR syntax error"
 const (
 	errNotAnInteger ReplyError = "ERR value is not an integer or out of range"
 
-	errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
-	errNoSuchKey = "ERR no such key"
+	ErrWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
+	ErrNoSuchKey = "ERR no such key"
 )
 
-// storeErrors has the text for each code of the store that is an error in every command.
-var storeErrors = [math.MaxUint8 + 1]string{
-	execution.WrongType:  errWrongType,
+// StoreErrors has the text for each code of the store that is an error in every command.
+var StoreErrors = [math.MaxUint8 + 1]string{
+	execution.WrongType:  ErrWrongType,
 	execution.TooLarge:   "ERR string exceeds maximum allowed size (max-value-bytes)",
 	execution.BadRequest: fmt.Sprintf("ERR a key must have 1 to %d bytes", keyspace.MaxNameBytes),
 	execution.NotANumber: string(errNotAnInteger),
@@ -73,6 +73,10 @@ func unknownCommand(name []byte, arguments [][]byte) error {
 	return fmt.Errorf("ERR unknown command '%s', with args beginning with: %s", Excerpt(name), quoted)
 }
 
-// errInterpreter is the reply to a script during which the interpreter has panicked.
-const errInterpreter ReplyError = "ERR the script met a bug in drystone, and was undone; please " +
+// ErrInterpreter is the reply to a script during which the interpreter has panicked.
+const ErrInterpreter ReplyError = "ERR the script met a bug in drystone, and was undone; please " +
 	"report it with the script"
+
+var ErrLongScript = ReplyError(fmt.Sprintf("ERR a script may have at most %d bytes, and %d words "+
+	"and punctuation marks; pass data in ARGV",
+	keyspace.MaxScriptBytes, keyspace.MaxScriptBytes/keyspace.ScriptTokenBytes))

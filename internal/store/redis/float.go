@@ -28,8 +28,8 @@ const (
 // AddFloats returns the sum of two decimal numbers and the cost of computing it. The code is
 // NotANumber if one is no number, and Overflow if the sum is not finite.
 func AddFloats(a, b []byte) (sum []byte, cost int, code execution.Code) {
-	x, xDigits := parseFloat(a)
-	y, yDigits := parseFloat(b)
+	x, xDigits := ParseFloat(a)
+	y, yDigits := ParseFloat(b)
 	cost = floatCost + digitCost*(xDigits+yDigits)
 	switch {
 	case x == nil || y == nil:
@@ -46,8 +46,8 @@ func AddFloats(a, b []byte) (sum []byte, cost int, code execution.Code) {
 	return sum, cost, execution.OK
 }
 
-// parseFloat returns a number, or nil, and how many digits it has when it is written out.
-func parseFloat(text []byte) (f *big.Float, digits int) {
+// ParseFloat returns a number, or nil, and how many digits it has when it is written out.
+func ParseFloat(text []byte) (f *big.Float, digits int) {
 	if len(text) >= maxFloatBytes {
 		return nil, 0
 	}

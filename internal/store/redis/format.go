@@ -1,6 +1,11 @@
 package redis
 
-import "github.com/drystone-store/drystone/internal/store/execution"
+import (
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/store/execution"
+)
 
 // Format writes the reply to one command. It takes the reply to each of its steps from Next.
 type Format func(*Formatter)
@@ -48,36 +53,36 @@ type Replies interface {
 type Formatter struct {
 	ReplyWriter
 	Replies  Replies
-	elements int // the number of elements in the last reply
+	Elements int // the number of elements in the last reply
 }
 
 // Next returns the reply to the next step. It is valid until the next call.
 func (f *Formatter) Next() (r *Reply) {
-	r, f.elements = f.Replies.Next()
+	r, f.Elements = f.Replies.Next()
 	return r
 }
 
-// left returns how many replies Next has not returned yet.
-func (f *Formatter) left() int { return f.Replies.Left() }
+// Left returns how many replies Next has not returned yet.
+func (f *Formatter) Left() int { return f.Replies.Left() }
 
-// chargeElements must precede a format's first write if the format will call each. A script pays
+// ChargeElements must precede a format's first write if the format will call each. A script pays
 // for all elements before it pays for any Lua value, and that order decides which limit it reaches.
-func (f *Formatter) chargeElements() { f.Replies.ChargeElements() }
+func (f *Formatter) ChargeElements() { f.Replies.ChargeElements() }
 
-// each writes the elements of the last reply.
-func (f *Formatter) each(write func(ReplyWriter, []byte)) { f.Replies.Each(f.ReplyWriter, write) }
+// Each writes the elements of the last reply.
+func (f *Formatter) Each(write func(ReplyWriter, []byte)) { f.Replies.Each(f.ReplyWriter, write) }
 
-// array writes the elements of the last reply as an array.
-func (f *Formatter) array(write func(ReplyWriter, []byte)) {
-	f.chargeElements()
-	f.Array(f.elements)
-	f.each(write)
+// ElementArray writes the elements of the last reply as an array.
+func (f *Formatter) ElementArray(write func(ReplyWriter, []byte)) {
+	f.ChargeElements()
+	f.Array(f.Elements)
+	f.Each(write)
 }
 
 // Failed writes the error in a reply, and reports whether there was one. An absent name or an unmet
 // condition is not an error.
 func (f *Formatter) Failed(r *Reply) bool {
-	text := storeErrors[r.Code]
+	text := StoreErrors[r.Code]
 	if r.Code == execution.Refused {
 		text = string(r.Values[0])
 	}
@@ -87,15 +92,15 @@ func (f *Formatter) Failed(r *Reply) bool {
 	return text != ""
 }
 
-// skip drops the other replies of the current command.
-func (f *Formatter) skip() {
-	for f.left() > 0 {
+// Skip drops the other replies of the current command.
+func (f *Formatter) Skip() {
+	for f.Left() > 0 {
 		f.Next()
 	}
 }
 
-// now returns the log time and the Unix time of a read, in ms.
-func (f *Formatter) now(o *execution.ObjectInfo) (logTime, unix int64) {
+// Now returns the log time and the Unix time of a read, in ms.
+func (f *Formatter) Now(o *execution.ObjectInfo) (logTime, unix int64) {
 	logTime = int64(max(o.LogTime, f.Replies.LogTime()))
 	if start := f.Replies.Calendar(); start > 0 {
 		return logTime, int64(start) + logTime
@@ -103,39 +108,15 @@ func (f *Formatter) now(o *execution.ObjectInfo) (logTime, unix int64) {
 	return logTime, int64(o.Now) + logTime - int64(o.LogTime)
 }
 
-// formatOK writes OK, unless the step has failed.
-func formatOK(f *Formatter) {
+// FormatOK writes OK, unless the step has failed.
+func FormatOK(f *Formatter) {
 	if r := f.Next(); !f.Failed(r) {
 		f.Status("OK")
 	}
 }
 
-func formatSize(f *Formatter) {
-	if r := f.Next(); !f.Failed(r) {
-		f.Integer(int64(r.Size))
-	}
-}
-
-// formatDone writes 1 if the command had an effect, and otherwise 0.
-func formatDone(f *Formatter) {
-	switch r := f.Next(); {
-	case f.Failed(r):
-	case r.Code == execution.OK:
-		f.Integer(1)
-	default:
-		f.Integer(0)
-	}
-}
-
-// formatValue writes the reply's value, or null.
-func formatValue(f *Formatter) {
-	if r := f.Next(); !f.Failed(r) {
-		f.value(r)
-	}
-}
-
-// value writes a reply's first value, or null.
-func (f *Formatter) value(r *Reply) {
+// Value writes a reply's first value, or null.
+func (f *Formatter) Value(r *Reply) {
 	if len(r.Values) == 0 {
 		f.Null()
 	} else {
@@ -143,27 +124,30 @@ func (f *Formatter) value(r *Reply) {
 	}
 }
 
-func formatElements(f *Formatter) {
-	if r := f.Next(); !f.Failed(r) {
-		f.array(ReplyWriter.Bulk)
-	}
-}
-
-// formatFirst writes the only element of the reply, or null.
-func formatFirst(write func(ReplyWriter, []byte)) Format {
-	return func(f *Formatter) {
-		switch r := f.Next(); {
-		case f.Failed(r):
-		case f.elements == 0:
-			f.Null()
-		default:
-			f.each(write)
-		}
-	}
-}
-
-// writeDecimal writes a decimal string as an integer.
-func writeDecimal(w ReplyWriter, digits []byte) {
+// WriteDecimal writes a decimal string as an integer.
+func WriteDecimal(w ReplyWriter, digits []byte) {
 	n, _ := ParseInteger(digits) // cannot fail, because the store has formatted the digits
 	w.Integer(n)
+}
+
+func (f *Formatter) Time(ms int64) {
+	f.Array(2)
+	f.String(strconv.FormatInt(ms/1000, 10))
+	f.String(strconv.FormatInt(ms%1000*1000, 10))
+}
+
+func WriteScore(w ReplyWriter, score []byte) {
+	w.Double(AppendScore(w.Scratch(), DecodeScore(score)))
+}
+
+// WriteEntry writes an element of the reply to ReadEntries.
+func WriteEntry(w ReplyWriter, element []byte) {
+	d := codec.NewDecoder(element[StreamIDBytes:])
+	count := d.Count(1)
+	w.Array(2)
+	w.Bulk(StreamIDOf(element).AppendText(w.Scratch()))
+	w.Array(count)
+	for range count {
+		w.Bulk(d.Bytes())
+	}
 }

@@ -1,8 +1,6 @@
 package redis
 
-import (
-	"bytes"
-)
+import "bytes"
 
 // MaxPatternBytes bounds the pattern of a Scan. With the bound on names, it bounds one match.
 const MaxPatternBytes = 2048

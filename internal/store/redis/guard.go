@@ -16,9 +16,9 @@ func MayHaveGuard(command []byte) bool {
 	return len(rest) >= 2 && rest[1] != 0
 }
 
-// withGuard sets WithoutGuard for an operation whose argument has a DropGuard method, and returns
+// WithGuard sets WithoutGuard for an operation whose argument has a DropGuard method, and returns
 // o.
-func withGuard(o *execution.Operation) *execution.Operation {
+func WithGuard(o *execution.Operation) *execution.Operation {
 	o.WithoutGuard = func(command []byte) []byte {
 		if o.Read || !MayHaveGuard(command) {
 			return nil

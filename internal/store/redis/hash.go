@@ -4,10 +4,23 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+const (
+	kindSetMembers  execution.Kind = 46
+	kindListMembers execution.Kind = 47
+	kindIncrField   execution.Kind = 48
+)
+
+var hashOperations = SinceVersion(api.TypesSince,
+	DeclareWrite(kindSetMembers, "setMembers", setMembers, 0),
+	DeclareRead(kindListMembers, "listMembers", listMembers),
+	DeclareWrite(kindIncrField, "incrField", incrField, 0),
 )
 
 // SetMembers adds members to a hash or a set, or creates it. Reply.Size is how many are new.
@@ -24,13 +37,13 @@ func (c *SetMembers) Record(r *codec.Record) {
 	r.Bool(&c.IfAbsent)
 }
 
-// isHashValue reports whether the element with an index is the value of a field.
-func (c *SetMembers) isHashValue(index int) bool { return c.Type == keyspace.Hash && index%2 == 1 }
+// IsHashValue reports whether the element with an index is the value of a field.
+func (c *SetMembers) IsHashValue(index int) bool { return c.Type == keyspace.Hash && index%2 == 1 }
 
 // tooLong reports whether an element exceeds its limit.
 func (c *SetMembers) tooLong(x *Execution, ctx *statemachine.Context) bool {
 	for i, element := range c.Elements {
-		if execution.TooLong(ctx, element) && (!c.isHashValue(i) || tooLongForHash(x, ctx, element)) {
+		if execution.TooLong(ctx, element) && (!c.IsHashValue(i) || tooLongForHash(x, ctx, element)) {
 			return true
 		}
 	}
@@ -48,7 +61,7 @@ func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply)
 	} else if c.Type != keyspace.Set {
 		return Reply{Code: execution.BadRequest}
 	}
-	d, code := dictToChange(x, c.Type, c.Name)
+	d, code := DictToChange(x, c.Type, c.Name)
 	switch {
 	case code != execution.OK:
 		return Reply{Code: code}
@@ -127,7 +140,7 @@ func (c *IncrField) Record(r *codec.Record) {
 func (c *IncrField) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
-	d, code := dictToChange(x, keyspace.Hash, c.Name)
+	d, code := DictToChange(x, keyspace.Hash, c.Name)
 	if code != execution.OK {
 		return Reply{Code: code}
 	} else if !x.ChargeWork(execution.Members, 1) {
@@ -138,7 +151,7 @@ func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {
 		value = "0"
 	}
 	value = value[:min(len(value), maxFloatBytes)]
-	sum, cost := make([]byte, 0, maxNumberBytes), 0
+	sum, cost := make([]byte, 0, MaxNumberBytes), 0
 	if c.Float {
 		sum, cost, code = AddFloats([]byte(value), c.By)
 	} else {

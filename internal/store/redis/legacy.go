@@ -1,36 +1,32 @@
 package redis
 
 import (
-	"fmt"
-
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
-	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
 // This file has the code that only entries of older cluster versions run. Skip it unless you work
 // on upgrades. The golden logs pin its results.
 
 // removeRanksV5 removes a part of an object at the prices of cluster version 5.
-func removeRanksV5(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
+func removeRanksV5(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	pay := func(member, _ string) bool { return x.ChargeWork(execution.Cost, len(member)) }
 	switch {
-	case s.len() > MaxMembers/touches(d):
+	case s.len() > MaxMembers/TreeCount(d):
 		return rebuildWithout(x, d, s)
-	case !x.ChargeWork(execution.Members, touches(d)*s.len()):
+	case !x.ChargeWork(execution.Members, TreeCount(d)*s.len()):
 		return execution.TooManyMembers
-	case !walk(d, s, false, pay):
+	case !Walk(d, s, false, pay):
 		return execution.TooCostly
 	}
-	d.DeleteRange(s.from, s.len())
+	d.DeleteRange(s.From, s.len())
 	return execution.OK
 }
 
 // rebuildWithout is removeRanksV5 at the cost of the members that stay, so that one command can cut
 // a huge object down to a few.
-func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
-	if !x.ChargeWork(execution.Members, touches(d)*(d.Len()-s.len())) {
+func rebuildWithout(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
+	if !x.ChargeWork(execution.Members, TreeCount(d)*(d.Len()-s.len())) {
 		return execution.TooManyMembers
 	}
 	var kept [][2]string
@@ -38,7 +34,7 @@ func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 		kept = append(kept, [2]string{member, value})
 		return x.ChargeBytes(execution.Copied, len(member)+len(value))
 	}
-	if !walk(d, ranks{0, s.from}, false, keep) || !walk(d, ranks{s.to, d.Len()}, false, keep) {
+	if !Walk(d, Ranks{0, s.From}, false, keep) || !Walk(d, Ranks{s.To, d.Len()}, false, keep) {
 		return execution.TooCostly
 	}
 	d.DeleteRange(0, d.Len())
@@ -48,38 +44,22 @@ func rebuildWithout(x *Execution, d *keyspace.Dict, s ranks) execution.Code {
 	return execution.OK
 }
 
-// explainLimit returns the error message for a script that has reached a limit, in cluster version
-// 5.
-func explainLimit(err error, limits lua.Cost, settings api.Settings) error {
-	const text = "ERR the script exceeded its limit of %d %s, and was undone; do less in each call, " +
-		"or raise the setting max-script-%[2]s"
-	switch {
-	case err == lua.ErrBytes:
-		return fmt.Errorf(text, limits.Bytes, "bytes")
-	case err != lua.ErrSteps:
-		return err
-	case uint64(limits.Steps) < settings.WithScriptLimits().MaxScriptSteps:
-		return errRequestSteps
-	}
-	return fmt.Errorf(text, limits.Steps, "steps")
-}
-
 // mayTakeV5 is mayTake up to cluster version 5, where only a script pays extra for moving an item.
 func mayTakeV5(x *Execution, k *keyspace.List, end keyspace.End, count uint64) bool {
 	itemCost := keyspace.TouchCost
 	if x.InScript {
-		itemCost += moveSteps * costPerStep
+		itemCost += MoveSteps * CostPerStep
 	}
 	return chargeItems(x, k, end, count, itemCost)
 }
 
 // emitEntriesV5 is emitEntries up to cluster version 5, where a script does not pay for decoding an
 // entry, and every limit has the same code.
-func emitEntriesV5(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) execution.Code {
+func emitEntriesV5(x *Execution, r *Reply, d *keyspace.Dict, s Ranks, reverse bool) execution.Code {
 	emit := func(id, entry string) bool {
 		return x.ChargeWork(execution.Cost, len(entry)) && x.EmitJoined(r, id, entry)
 	}
-	if !walk(d, s, reverse, emit) {
+	if !Walk(d, s, reverse, emit) {
 		return execution.ResultsTooLarge
 	}
 	return execution.OK
@@ -87,6 +67,6 @@ func emitEntriesV5(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bo
 
 // unionMembersV5 returns the members that a union of sorted sets pays for in advance, up to cluster
 // version 5.
-func unionMembersV5(sources []weighted) int {
+func unionMembersV5(sources []WeightedSource) int {
 	return sortedTrees * min(totalLen(sources), MaxMembers+1)
 }

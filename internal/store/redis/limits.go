@@ -20,7 +20,7 @@ const (
 
 	// A pipeline ends before the command that exceeds this cost or this reply size.
 	maxPipelineCost = 4 << 20
-	maxPipelineRoom = api.SmallReply
+	MaxPipelineRoom = api.SmallReply
 )
 
 // SetLimits sets the limits of a request that executes the operation o.
@@ -30,33 +30,33 @@ func SetLimits(x *Execution, ctx *statemachine.Context, o *execution.Operation) 
 		x.Scripts.Trial = true
 		x.SetLimits(execution.Limits{Cost: maxReadCost, ReplyBytes: baseReplyLimit(ctx)})
 	case x.Rules.StepPrices:
-		x.SetLimits(configuredLimits(x, ctx, MaxWriteCost))
+		x.SetLimits(ConfiguredLimits(x, ctx, MaxWriteCost))
 	default:
 		x.SetLimits(execution.Limits{Cost: MaxWriteCost, ReplyBytes: baseReplyLimit(ctx)})
 	}
 }
 
-// configuredLimits returns limits that allow baseCost, and beyond it the steps and the memory of
+// ConfiguredLimits returns limits that allow baseCost, and beyond it the steps and the memory of
 // the cluster's settings.
-func configuredLimits(x *Execution, ctx *statemachine.Context, baseCost int) execution.Limits {
+func ConfiguredLimits(x *Execution, ctx *statemachine.Context, baseCost int) execution.Limits {
 	settings := ctx.Settings.WithScriptLimits()
 	return execution.Limits{
 		Cost:         baseCost,
 		Steps:        int(settings.MaxScriptSteps),
 		MemoryBytes:  int(settings.MaxScriptBytes),
-		ReplyBytes:   roomOfWrite(x, ctx),
+		ReplyBytes:   RoomOfWrite(x, ctx),
 		StretchReply: x.Rules.StretchedReplies,
 	}
 }
 
-// pipelineLimits returns the limits that the commands of a pipeline share.
-func pipelineLimits(x *Execution, ctx *statemachine.Context) execution.Limits {
+// PipelineLimits returns the limits that the commands of a pipeline share.
+func PipelineLimits(x *Execution, ctx *statemachine.Context) execution.Limits {
 	maxCost := costLimitInEntry(x, ctx, maxPipelineCost)
-	return execution.Limits{Cost: maxCost, ReplyBytes: maxPipelineRoom}
+	return execution.Limits{Cost: maxCost, ReplyBytes: MaxPipelineRoom}
 }
 
-// roomOfWrite returns the size limit of the reply to a write or a script.
-func roomOfWrite(x *Execution, ctx *statemachine.Context) int {
+// RoomOfWrite returns the size limit of the reply to a write or a script.
+func RoomOfWrite(x *Execution, ctx *statemachine.Context) int {
 	if !x.Rules.StepPrices {
 		return baseReplyLimit(ctx)
 	}
@@ -65,10 +65,10 @@ func roomOfWrite(x *Execution, ctx *statemachine.Context) int {
 
 // baseReplyLimit returns the size that any reply may have, however low max_script_bytes is.
 func baseReplyLimit(ctx *statemachine.Context) int {
-	return max(execution.MaxReplyBytes, roomForOneValue(ctx))
+	return max(execution.MaxReplyBytes, RoomForOneValue(ctx))
 }
 
-// roomForOneValue returns the bytes that the largest allowed value takes in a reply.
-func roomForOneValue(ctx *statemachine.Context) int {
+// RoomForOneValue returns the bytes that the largest allowed value takes in a reply.
+func RoomForOneValue(ctx *statemachine.Context) int {
 	return int(min(ctx.Settings.MaxValueBytes, api.MaxRequestBytes)) + keyspace.TouchCost
 }

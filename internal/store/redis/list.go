@@ -11,15 +11,33 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
+var listOperations = []*execution.Operation{
+	DeclareWait(KindPopAny, "popAny", canPopAny, popAny),
+	declareMove(),
+	DeclareWrite(KindTrim, "trim", trim, FreesSpace),
+	DeclareWrite(KindRemove, "remove", removeItems, FreesSpace),
+	DeclareWrite(kindSetItem, "setItem", setItem, 0),
+	DeclareWrite(kindInsert, "insert", insertItem, 0),
+	DeclareRead(kindRange, "items", itemRange),
+	DeclareRead(kindFind, "find", find),
+}
+
+func declareMove() *execution.Operation {
+	o := DeclareWait(KindMove, "move", canMove, move)
+	o.Frees = false // a move may create a list
+	o.Awaited = func(command []byte) []string { return o.Names(command)[:1] }
+	return o
+}
+
 // A Redis list is a stack whose head is the top. Indexes count from there.
 
 // span returns the offset and the number of the items from one index to another, both included.
 // Negative indexes count from the bottom.
 func span(k *keyspace.List, start, stop int64) (offset, count uint64) {
-	return spanOf(int64(k.Size()), start, stop)
+	return SpanOf(int64(k.Size()), start, stop)
 }
 
-func spanOf(size, start, stop int64) (offset, count uint64) {
+func SpanOf(size, start, stop int64) (offset, count uint64) {
 	if start < 0 {
 		start = max(start+size, 0)
 	}
@@ -32,9 +50,9 @@ func spanOf(size, start, stop int64) (offset, count uint64) {
 	return uint64(start), uint64(stop - start + 1)
 }
 
-// open returns a list that may be changed, to be pushed to. k is what list has returned for its
+// OpenList returns a list that may be changed, to be pushed to. k is what list has returned for its
 // name.
-func open(x *Execution, name string, k *keyspace.List) *keyspace.List {
+func OpenList(x *Execution, name string, k *keyspace.List) *keyspace.List {
 	if k == nil {
 		k = x.CreateStack(name)
 		x.SetTransient(k, true)
@@ -50,7 +68,7 @@ func shrunk(x *Execution, k *keyspace.List) {
 		return
 	}
 	x.SetListDeadline(k, 0)
-	if k.Transient() && !hasHidden(x, k) {
+	if k.Transient() && !HasHidden(x, k) {
 		x.DeleteStack(k)
 	}
 }
@@ -68,7 +86,7 @@ func pushList(x *Execution, ctx *statemachine.Context, c native.Push) Reply {
 		return Reply{Code: execution.TooCostly}
 	}
 	created := k == nil
-	k = open(x, c.Stack, k)
+	k = OpenList(x, c.Stack, k)
 	x.Push(k, c.End, c.Values)
 	x.Offer(k.Name(), len(c.Values))
 	return Reply{Created: created, Size: k.Size()}
@@ -138,7 +156,7 @@ func takeItems(
 
 // PopAny is a Pop from the first of several stacks that has an item. Reply.Name is its name.
 type PopAny struct {
-	noFields
+	NoFields
 	Stacks [][]byte
 	End    keyspace.End
 	Count  uint64 // at least 1
@@ -152,13 +170,13 @@ func (c *PopAny) Record(r *codec.Record) {
 }
 
 // Names returns the names that it touches.
-func (c *PopAny) Names() []string { return namesOf(c.Stacks) }
+func (c *PopAny) Names() []string { return NamesOf(c.Stacks) }
 
 // firstPresent returns the first name that is not absent, and false if all are.
 func firstPresent(x *Execution, names [][]byte) (string, bool) {
 	for _, encoded := range names {
 		name := x.Strings.Of(encoded)
-		if _, code := list(x, name); code != execution.NoSuchStack {
+		if _, code := FindList(x, name); code != execution.NoSuchStack {
 			return name, true
 		}
 	}
@@ -196,7 +214,7 @@ func probeNames(of keyspace.Type, names []string) (query []byte, ready func(repl
 		kind := []byte{byte(kindDescribe) | execution.RedisBit}
 		q.Steps = append(q.Steps, codec.Encode(kind, &Describe{name}))
 	}
-	query = codec.Encode([]byte{byte(kindReadExec) | execution.RedisBit}, &q)
+	query = codec.Encode([]byte{byte(KindReadExec) | execution.RedisBit}, &q)
 	return query, func(encoded []byte) bool {
 		reply, err := execution.DecodeReply(encoded)
 		for _, step := range reply.Values {
@@ -210,7 +228,7 @@ func probeNames(of keyspace.Type, names []string) (query []byte, ready func(repl
 
 // Move pops an item from one stack, pushes it to the same or another, and returns it.
 type Move struct {
-	noFields
+	NoFields
 	From, To       string
 	FromEnd, ToEnd keyspace.End
 }
@@ -251,8 +269,8 @@ func move(x *Execution, _ *statemachine.Context, c Move) Reply {
 	to = from
 	if c.From != c.To {
 		shrunk(x, from)
-		to, _ = list(x, c.To)
-		to = open(x, c.To, to)
+		to, _ = FindList(x, c.To)
+		to = OpenList(x, c.To, to)
 	}
 	x.Put(to, c.ToEnd, item.Value, item.Job)
 	x.Offer(to.Name(), 1)
@@ -277,7 +295,7 @@ func (c *Range) Record(r *codec.Record) {
 func (c *Range) Fields() []operation.Field { return onlyName(&c.Stack) }
 
 func itemRange(x *Execution, _ *statemachine.Context, q Range) (r Reply) {
-	k, code := list(x, q.Stack)
+	k, code := FindList(x, q.Stack)
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
@@ -318,7 +336,7 @@ func (c *Find) Record(r *codec.Record) {
 func (c *Find) Fields() []operation.Field { return onlyName(&c.Stack) }
 
 func find(x *Execution, _ *statemachine.Context, q Find) (r Reply) {
-	k, code := list(x, q.Stack)
+	k, code := FindList(x, q.Stack)
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
@@ -353,3 +371,5 @@ func compare(x *Execution, item string, value []byte) (equal, affordable bool) {
 	}
 	return item == string(value), x.ChargeWork(execution.Cost, keyspace.TouchCost+len(item))
 }
+
+const ErrNoKeys ReplyError = "ERR numkeys should be greater than 0"

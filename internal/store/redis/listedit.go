@@ -11,7 +11,7 @@ import (
 // The prices of an item from cluster version api.RefusalsSince on.
 const (
 	comparedCost  = 8 // in a search, besides its bytes if the lengths are equal
-	bulkMoveSteps = 2 // in place of moveSteps; see keyspace.Editor.EditsInBulk
+	bulkMoveSteps = 2 // in place of MoveSteps; see keyspace.Editor.EditsInBulk
 
 	maxUnpaidCost = 4096 // a search pays for many items at once
 )
@@ -22,7 +22,7 @@ func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) boo
 	if !x.Rules.StepPrices {
 		return mayTakeV5(x, k, end, count)
 	}
-	steps, runs := moveSteps, count
+	steps, runs := MoveSteps, count
 	if x.EditsInBulk(k, count) {
 		steps, runs = bulkMoveSteps, 1
 	}

@@ -9,20 +9,20 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// lookUp returns what a name stands for under Redis's rules: an object without items has the Type
+// LookUp returns what a name stands for under Redis's rules: an object without items has the Type
 // 0, and no deadline.
-func lookUp(x *Execution, name string) (o keyspace.Object) {
+func LookUp(x *Execution, name string) (o keyspace.Object) {
 	if o = x.Find(name); o.Empty {
 		o.Type, o.Expires = 0, 0
 	}
 	return o
 }
 
-func isString(o *keyspace.Object) bool { return o.Type.Class() == "string" }
+func IsString(o *keyspace.Object) bool { return o.Type.Class() == "string" }
 
-// list returns the list of a stack, and OK if it has items. With NoSuchStack, the list may be an
-// empty one, or nil.
-func list(x *Execution, name string) (*keyspace.List, execution.Code) {
+// FindList returns the list of a stack, and OK if it has items. With NoSuchStack, the list may be
+// an empty one, or nil.
+func FindList(x *Execution, name string) (*keyspace.List, execution.Code) {
 	k, found := x.Stack(name)
 	switch {
 	case !found:
@@ -38,23 +38,23 @@ func listToChange(x *Execution, name string) (*keyspace.List, execution.Code) {
 	if !keyspace.ValidName(name) {
 		return nil, execution.BadRequest
 	}
-	return list(x, name)
+	return FindList(x, name)
 }
 
-// stringToChange looks up a name for a write that reads its key, or creates it if it is absent.
-func stringToChange(x *Execution, name string) (keyspace.Object, execution.Code) {
-	o := lookUp(x, name)
+// StringToChange looks up a name for a write that reads its key, or creates it if it is absent.
+func StringToChange(x *Execution, name string) (keyspace.Object, execution.Code) {
+	o := LookUp(x, name)
 	switch {
 	case !keyspace.ValidName(name):
 		return o, execution.BadRequest
-	case o.Type != 0 && o.Type != keyspace.Key, hasHidden(x, o.List):
+	case o.Type != 0 && o.Type != keyspace.Key, HasHidden(x, o.List):
 		return o, execution.WrongType
 	}
 	return o, execution.OK
 }
 
-// hasHidden reports whether a stack has reserved or delayed items. k may be nil.
-func hasHidden(x *Execution, k *keyspace.List) bool {
+// HasHidden reports whether a stack has reserved or delayed items. k may be nil.
+func HasHidden(x *Execution, k *keyspace.List) bool {
 	return k != nil && (k.Delayed() > 0 || x.Reserved(k.Name()) > 0)
 }
 
@@ -99,19 +99,19 @@ func (e Expiry) deadline(ctx *statemachine.Context, current uint64) (expires uin
 	return ctx.LogTime + min(uint64(e.Ms-base), keyspace.LongestTTL), false
 }
 
-// noFields is embedded in the arguments that only Redis has. HTTP has no route for them.
-type noFields struct{}
+// NoFields is embedded in the arguments that only Redis has. HTTP has no route for them.
+type NoFields struct{}
 
 // Fields returns nothing.
-func (noFields) Fields() []operation.Field { return nil }
+func (NoFields) Fields() []operation.Field { return nil }
 
 // onlyName returns the Fields of an argument of Redis with one name.
 func onlyName(name *string) []operation.Field {
 	return []operation.Field{native.NameField(name)}
 }
 
-// namesOf converts names that are encoded as values.
-func namesOf(encoded [][]byte) []string {
+// NamesOf converts names that are encoded as values.
+func NamesOf(encoded [][]byte) []string {
 	names := make([]string, len(encoded))
 	for i, name := range encoded {
 		names[i] = string(name)

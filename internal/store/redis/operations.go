@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Every operation takes the one and returns the other.
+// Every operation takes an Execution and returns a Reply.
 type (
 	Execution = execution.Execution
 	Reply     = execution.Reply
@@ -44,7 +44,7 @@ const (
 	kindScan      execution.Kind = 36
 	kindCount     execution.Kind = 37
 	kindClock     execution.Kind = 38
-	kindReadExec  execution.Kind = 39
+	KindReadExec  execution.Kind = 39
 )
 
 // TypeOperations has the operations on strings, lists, hashes, sets, sorted sets and streams.
@@ -53,25 +53,25 @@ var TypeOperations = slices.Concat(sharedOperations, stringOperations, listOpera
 
 // dataOperations has the operations that a plan finds by the type of their argument.
 var dataOperations = operation.NewSet(
-	slices.Concat(TypeOperations, nameOperations, pubsubOperations, databaseOperations)...)
+	slices.Concat(TypeOperations, NameOperations, PubsubOperations, DatabaseOperations)...)
 
 var sharedOperations = []*execution.Operation{
-	declareWrite(native.KindPush, "push", pushList, 0),
-	declareWait(native.KindPop, "pop", canPopList, popList),
-	declareWrite(native.KindPutKey, "putKey", putString, 0),
-	declareWrite(native.KindDeleteKey, "deleteKey", deleteOne, frees),
-	declareWrite(native.KindIncrKey, "incrKey", incrString, 0),
-	declareWrite(native.KindDecide, "decide", decideString, returnsValues),
+	DeclareWrite(native.KindPush, "push", pushList, 0),
+	DeclareWait(native.KindPop, "pop", canPopList, popList),
+	DeclareWrite(native.KindPutKey, "putKey", putString, 0),
+	DeclareWrite(native.KindDeleteKey, "deleteKey", deleteOne, FreesSpace),
+	DeclareWrite(native.KindIncrKey, "incrKey", incrString, 0),
+	DeclareWrite(native.KindDecide, "decide", decideString, ReturnsValues),
 }
 
 // trait is a bit that stands for a field of operation.Description.
 type trait uint8
 
 const (
-	frees trait = 1 << iota
-	returnsValues
-	adminOnly
-	scripted
+	FreesSpace trait = 1 << iota
+	ReturnsValues
+	AdminOnly
+	Scripted
 )
 
 type argument[In any] interface {
@@ -82,10 +82,10 @@ type argument[In any] interface {
 func description(name string, traits trait) operation.Description {
 	d := operation.Description{
 		Name: name, MinVersion: api.RedisSince, Reply: []string{"size", "values", "index"},
-		Frees: traits&frees != 0, ReturnsValues: traits&returnsValues != 0,
-		Scripted: traits&scripted != 0,
+		Frees: traits&FreesSpace != 0, ReturnsValues: traits&ReturnsValues != 0,
+		Scripted: traits&Scripted != 0,
 	}
-	if traits&adminOnly != 0 {
+	if traits&AdminOnly != 0 {
 		d.Role = operation.Admin
 	}
 	return withRedisTraits(d)
@@ -99,7 +99,7 @@ func withRedisTraits(d operation.Description) operation.Description {
 	return d
 }
 
-func declareWrite[In any, P argument[In]](
+func DeclareWrite[In any, P argument[In]](
 	kind execution.Kind, name string, do func(*Execution, *statemachine.Context, In) Reply,
 	traits trait,
 ) *execution.Operation {
@@ -108,22 +108,30 @@ func declareWrite[In any, P argument[In]](
 		byte(kind)|execution.RedisBit, do, zero, description(name, traits))
 }
 
-func declareRead[In any, P argument[In]](
+func DeclareRead[In any, P argument[In]](
 	kind execution.Kind, name string, do func(*Execution, *statemachine.Context, In) Reply,
 ) *execution.Operation {
-	o := declareWrite[In, P](kind, name, do, 0)
+	o := DeclareWrite[In, P](kind, name, do, 0)
 	o.Read = true
 	return o
 }
 
-// declareWait declares a write that takes items, and may block until there are some.
-func declareWait[In any, P argument[In]](
+// DeclareWait declares a write that takes items, and may block until there are some.
+func DeclareWait[In any, P argument[In]](
 	kind execution.Kind, name string,
 	ready func(*Execution, In) bool, do func(*Execution, *statemachine.Context, In) Reply,
 ) *execution.Operation {
 	var zero In
-	d := description(name, frees|returnsValues)
+	d := description(name, FreesSpace|ReturnsValues)
 	d.Probe = probe(keyspace.Stack)
 	return operation.WriteWhen[Execution, In, Reply, P](
 		byte(kind)|execution.RedisBit, ready, do, zero, d)
+}
+
+// SinceVersion keeps operations out of the log before a cluster version, and returns them.
+func SinceVersion(version uint64, operations ...*execution.Operation) []*execution.Operation {
+	for _, o := range operations {
+		o.MinVersion = version
+	}
+	return operations
 }

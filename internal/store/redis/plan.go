@@ -1,10 +1,7 @@
 package redis
 
 import (
-	"bytes"
 	"math"
-	"slices"
-	"strconv"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -31,12 +28,12 @@ type Caller interface {
 
 // Plan is a command that is being turned into steps, which are operations, and a Format.
 type Plan struct {
-	parser
+	Parser
 	Caller   Caller
 	Cache    ScriptCache  // the scripts cached at the caller's node; may be nil
 	MayBlock bool         // the caller can wait for an item
 	Once     bool         // the command has an idempotency key, so it must be one write
-	script   ScriptCaller // the Caller if it is a script, and otherwise nil
+	Script   ScriptCaller // the Caller if it is a script, and otherwise nil
 
 	Format Format
 	// ValuePerStep is set if the reply is an array with the value of each step, as for MGET.
@@ -51,27 +48,27 @@ type Plan struct {
 	Sequel func(*Plan)
 }
 
-// parser reads the arguments of a command, for a plan or a handler.
-type parser struct {
+// Parser reads the arguments of a command, for a plan or a handler.
+type Parser struct {
 	Name string // the command's name, in lower case
 	// Err is the first error of its methods, so their callers need not check each of them. A
 	// ReplyError is the command's reply; any other means that it cannot even be queued.
 	Err error
 
-	strings *codec.Strings // allocates the strings of a script in chunks; nil for a connection
+	Strings *codec.Strings // allocates the strings of a script in chunks; nil for a connection
 }
 
-// str returns an argument as a string. In a script it shares its memory with others, like a string
-// from an execution.Decoder.
-func (p *parser) str(argument []byte) string {
-	if p.strings == nil {
+// StringOf returns an argument as a string. In a script it shares its memory with others, like a
+// string from an execution.Decoder.
+func (p *Parser) StringOf(argument []byte) string {
+	if p.Strings == nil {
 		return string(argument)
 	}
-	return p.strings.Of(argument)
+	return p.Strings.Of(argument)
 }
 
 // Fail records an error, unless an earlier error is recorded.
-func (p *parser) Fail(err error) {
+func (p *Parser) Fail(err error) {
 	if p.Err == nil {
 		p.Err = err
 	}
@@ -88,62 +85,19 @@ func (p *Plan) StepOf(o *execution.Operation, argument any, f Format) {
 	}
 }
 
-// failIf replaces the plan's ReplyError by a read. Redis checks some arguments only once it has
-// found the name, so the error is the reply only if that has the wanted type.
-func failIf(p *Plan, name []byte, wanted keyspace.Type, absent func(ReplyWriter)) {
-	invalid, ok := p.Err.(ReplyError)
-	if !ok || LimitOfError(invalid) != "" && (p.script == nil || p.script.AbortsAtLimits()) {
-		return
-	}
-	p.Err = nil
-	addStep(p, Describe{Name: p.str(name)}, func(f *Formatter) {
-		switch r := f.Next(); {
-		case f.Failed(r):
-		case r.Object.Type == 0:
-			absent(f.ReplyWriter)
-		case r.Object.Type == wanted:
-			f.Error(string(invalid))
-		default:
-			f.Error(errWrongType)
-		}
-	})
-}
-
-// checkTypesFirst is like failIf for an error that is the reply unless one of some names exists
-// with an unwanted type.
-func checkTypesFirst(p *Plan, names [][]byte, wanted ...keyspace.Type) {
-	invalid, ok := p.Err.(ReplyError)
-	if !ok || len(names) > MaxMembers {
-		return
-	}
-	format := func(f *Formatter) {
-		text := string(invalid)
-		for f.left() > 0 {
-			if o := f.Next().Object; o != nil && o.Type != 0 && !slices.Contains(wanted, o.Type) {
-				text = errWrongType
-			}
-		}
-		f.Error(text)
-	}
-	p.Err = nil
-	for _, name := range names {
-		addStep(p, Describe{Name: p.str(name)}, format)
-	}
-}
-
-// value checks an argument that will be stored, and returns it.
-func (p *Plan) value(argument []byte) []byte {
+// StoredValue checks an argument that will be stored, and returns it.
+func (p *Plan) StoredValue(argument []byte) []byte {
 	p.Fail(p.Caller.CheckValue(len(argument)))
 	return argument
 }
 
 // Integer returns an integer argument.
-func (p *parser) Integer(argument []byte) int64 {
+func (p *Parser) Integer(argument []byte) int64 {
 	return p.IntegerFrom(math.MinInt64, argument, errNotAnInteger)
 }
 
 // IntegerFrom returns an integer argument. It fails with err if that is invalid or below minimum.
-func (p *parser) IntegerFrom(minimum int64, argument []byte, err ReplyError) int64 {
+func (p *Parser) IntegerFrom(minimum int64, argument []byte, err ReplyError) int64 {
 	n, ok := ParseInteger(argument)
 	if !ok || n < minimum {
 		p.Fail(err)
@@ -151,8 +105,8 @@ func (p *parser) IntegerFrom(minimum int64, argument []byte, err ReplyError) int
 	return n
 }
 
-// end reads LEFT or RIGHT.
-func (p *parser) end(argument []byte) keyspace.End {
+// End reads LEFT or RIGHT.
+func (p *Parser) End(argument []byte) keyspace.End {
 	if Is(argument, "right") {
 		return keyspace.Bottom
 	}
@@ -162,51 +116,8 @@ func (p *parser) end(argument []byte) keyspace.End {
 	return keyspace.Top
 }
 
-// foreverMs is the wait of a timeout of 0: a hundred years.
-const foreverMs = 100 * 365 * 24 * 3600 * 1000
-
-// readTimeout reads the timeout of a blocking command, in seconds.
-func readTimeout(p *Plan, argument []byte) {
-	seconds, err := strconv.ParseFloat(string(argument), 64)
-	switch {
-	case err != nil || math.IsNaN(seconds) || bytes.ContainsRune(argument, '_'):
-		p.Fail(ReplyError("ERR timeout is not a float or out of range"))
-	case seconds < 0:
-		p.Fail(ReplyError("ERR timeout is negative"))
-	case seconds*1000 > math.MaxInt64:
-		p.Fail(ReplyError("ERR timeout is out of range"))
-	case seconds == 0 || seconds > foreverMs/1000:
-		p.WaitMs = foreverMs
-	default:
-		p.WaitMs = int64(math.Ceil(seconds * 1000))
-	}
-	p.Blocks = true
-}
-
-// timeUnit is how a command or an option gives a time.
-type timeUnit struct {
-	mode ExpiryMode
-	ms   int64
-}
-
-var (
-	inSeconds      = timeUnit{After, 1000}
-	inMilliseconds = timeUnit{After, 1}
-	atSecond       = timeUnit{At, 1000}
-	atMillisecond  = timeUnit{At, 1}
-)
-
-// readExpiry reads a time. It fails if that is below minimum, or overflows as a Unix time in ms.
-func readExpiry(p *Plan, unit timeUnit, argument []byte, minimum int64) Expiry {
-	n, maximum := p.Integer(argument), int64(math.MaxInt64)
-	if unit.mode == After {
-		maximum -= p.Caller.UnixMs()
-	}
-	if n < minimum || n > maximum/unit.ms || n < math.MinInt64/unit.ms {
-		p.Fail(ReplyError("ERR invalid expire time in '" + p.Name + "' command"))
-	}
-	return Expiry{Mode: unit.mode, Ms: n * unit.ms}
-}
+// ForeverMs is the wait of a timeout of 0: a hundred years.
+const ForeverMs = 100 * 365 * 24 * 3600 * 1000
 
 // Is reports whether an argument equals a lower-case word, ignoring case.
 func Is(argument []byte, word string) bool {
@@ -227,3 +138,35 @@ func lower(b byte) byte {
 	}
 	return b
 }
+
+// ScriptCache holds the scripts of read-only tokens, which cannot store scripts through the
+// log. It belongs to one node. Only queries depend on it.
+type ScriptCache interface {
+	Load(digest string, text []byte) error
+	Get(digest string) (text []byte, found bool)
+	Flush()
+}
+
+var (
+	FormatAwaitedMove = formatMove(ReplyWriter.NullArray)
+	formatDoomedMove  = formatMove(func(w ReplyWriter) { w.Error(ErrWrongType) })
+)
+
+func formatMove(timedOut func(ReplyWriter)) Format {
+	return func(f *Formatter) {
+		switch r := f.Next(); {
+		case f.Failed(r):
+		case len(r.Values) == 0:
+			timedOut(f.ReplyWriter)
+		default:
+			f.Value(r)
+		}
+	}
+}
+
+// DoomedWaitMs is how long a move waits for an item if its destination is not a list. Redis would
+// wait on, and then fail. Here an item may go to a later client first, and the mistake stay hidden.
+const DoomedWaitMs = 1000
+
+// Doom shortens the wait of a move whose Destination is not a list, and makes it end in an error.
+func (p *Plan) Doom() { p.WaitMs, p.Format = DoomedWaitMs, formatDoomedMove }

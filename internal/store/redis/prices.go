@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"strings"
+
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -11,23 +13,23 @@ const (
 	readSteps    = 20   // for each operation that reads
 	writeSteps   = 50   // for each operation that writes
 	walkSteps    = 500  // for each operation that scans the names
-	moveSteps    = 16   // for each item that an edit of a list moves
-	numeralSteps = 3000 // to parse a number that is hard to round; see isHardNumeral
-	costPerStep  = execution.CostPerStep
+	MoveSteps    = 16   // for each item that an edit of a list moves
+	NumeralSteps = 3000 // to parse a number that is hard to round; see IsHardNumeral
+	CostPerStep  = execution.CostPerStep
 )
 
 // These prices apply under Rules.StepPrices, to work and memory that Editor.Cost does not cover.
 // BenchmarkWorstInputs checks them, and docs/internals/lua.md lists them. Each may* function below
 // charges its price, and reports whether the command may go on.
 const (
-	nameSteps     = 120  // for each name that a command sets, deletes or gives a deadline
-	lookUpSteps   = 20   // for each name that DEL does not find, and each digest of SCRIPT EXISTS
+	NameSteps     = 120  // for each name that a command sets, deletes or gives a deadline
+	LookUpSteps   = 20   // for each name that DEL does not find, and each digest of SCRIPT EXISTS
 	deliverySteps = 150  // for each lease or returned item that is deleted or moved
-	pageSteps     = 1000 // for starting a scan, which merges the first names of each type
-	storeSteps    = 40   // for each tree to which a STORE command adds a member
-	sourceSteps   = 40   // for each set that is combined, because a packed set is copied
-	visitSteps    = 10   // for each name of a scan, and each item of a search among returned items
-	sortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
+	PageSteps     = 1000 // for starting a scan, which merges the first names of each type
+	StoreSteps    = 40   // for each tree to which a STORE command adds a member
+	SourceSteps   = 40   // for each set that is combined, because a packed set is copied
+	VisitSteps    = 10   // for each name of a scan, and each item of a search among returned items
+	SortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
 	drawSteps     = 80   // for each member of SPOP
 
 	runsPerStep = 3 // how many of a list's runs of ages are copied for one step
@@ -36,21 +38,21 @@ const (
 	cachedMembers, uncachedSteps = 4096, 30
 
 	memberBytes    = 80  // for each tree to which a member is added, besides its content
-	drawBytes      = 48  // for each distinct random member, until the command ends
+	DrawBytes      = 48  // for each distinct random member, until the command ends
 	sourceBytes    = 160 // for each input of ZUNION, ZINTER or ZDIFF, until the command ends
-	sortBytes      = 128 // for each member that ZUNION, ZINTER or ZDIFF returns, until it ends
-	groupCopyBytes = 384 // for a copied group or consumer, besides the price of a pending entry
+	SortBytes      = 128 // for each member that ZUNION, ZINTER or ZDIFF returns, until it ends
+	GroupCopyBytes = 384 // for a copied group or consumer, besides the price of a pending entry
 )
 
-// surchargeOf returns the steps that an operation takes in a script or a MULTI, besides priceOf.
-func surchargeOf(o *execution.Operation) int {
+// SurchargeOf returns the steps that an operation takes in a script or a MULTI, besides PriceOf.
+func SurchargeOf(o *execution.Operation) int {
 	switch execution.KindOf(o) {
 	case native.KindPutKey, native.KindIncrKey, kindSetKey, KindTakeKey, kindAppend, KindExpire:
-		return nameSteps
+		return NameSteps
 	case kindRename:
-		return 2 * nameSteps
+		return 2 * NameSteps
 	case kindScan, kindScanType:
-		return pageSteps
+		return PageSteps
 	}
 	return 0
 }
@@ -59,26 +61,27 @@ func surchargeOf(o *execution.Operation) int {
 // already charged the members themselves.
 func mayChange(x *Execution, d *keyspace.Dict, members int) bool {
 	return d.Len()+members <= cachedMembers ||
-		x.ChargeWork(execution.Steps, members*touches(d)*uncachedSteps)
+		x.ChargeWork(execution.Steps, members*TreeCount(d)*uncachedSteps)
 }
 
 // mayAdd charges like mayChange, plus the memory for new members. Their content is free, because
 // the size of the request bounds it.
 func mayAdd(x *Execution, d *keyspace.Dict, members int) bool {
-	return mayChange(x, d, members) && x.ChargeBytes(execution.Stored, members*touches(d)*memberBytes)
+	return mayChange(x, d, members) &&
+		x.ChargeBytes(execution.Stored, members*TreeCount(d)*memberBytes)
 }
 
-// mayStore charges for adding a member of the given size to the result of a STORE command.
-func mayStore(x *Execution, result *keyspace.Dict, bytes int) bool {
-	trees := touches(result)
+// MayStore charges for adding a member of the given size to the result of a STORE command.
+func MayStore(x *Execution, result *keyspace.Dict, bytes int) bool {
+	trees := TreeCount(result)
 	return x.ChargeBytes(execution.Copied, bytes) &&
 		x.ChargeBytes(execution.Stored, trees*memberBytes) &&
-		x.ChargeWork(execution.Steps, trees*storeSteps)
+		x.ChargeWork(execution.Steps, trees*StoreSteps)
 }
 
-// mayRemove charges for deleting, replacing or renaming an object. Only a list has a price: its
+// MayRemove charges for deleting, replacing or renaming an object. Only a list has a price: its
 // leases and returned items must be visited.
-func mayRemove(x *Execution, o *keyspace.Object) bool {
+func MayRemove(x *Execution, o *keyspace.Object) bool {
 	return o.List == nil || x.ChargeWork(execution.Steps, x.DeliveryRows(o.Name)*deliverySteps)
 }
 
@@ -106,5 +109,46 @@ func mayRewriteJob(x *Execution, k *keyspace.List) bool {
 
 // mayVisit charges for one more item of a search, if the list keeps returned items in a tree.
 func mayVisit(x *Execution, k *keyspace.List) bool {
-	return k.Slots() == 0 || x.ChargeWork(execution.Steps, visitSteps)
+	return k.Slots() == 0 || x.ChargeWork(execution.Steps, VisitSteps)
+}
+
+// PriceOf returns an operation's fixed price in steps, and the amount of Editor.Cost that counts as
+// one further step.
+func PriceOf(o *execution.Operation) (steps, cost int) {
+	switch kind := execution.KindOf(o); {
+	case kind == kindScan, kind == kindScanType, kind == kindCount, kind == KindFlush,
+		kind == kindFlushAll:
+		return walkSteps, execution.WalkCostPerStep
+	case o.Read:
+		return readSteps, CostPerStep
+	}
+	return writeSteps, CostPerStep
+}
+
+// ChargeParsing charges the steps for the scores and timeouts that a command may parse.
+func (c *Command) ChargeParsing(arguments [][]byte, charge func(steps int)) {
+	if c.Name[0] != 'z' && c.Flags&Blocking == 0 {
+		return
+	}
+	for _, argument := range arguments {
+		if IsHardNumeral(argument) {
+			charge(NumeralSteps + len(argument))
+		}
+	}
+}
+
+// IsHardNumeral reports whether an argument may be a number whose rounding needs arbitrary
+// precision, because it has many digits or a three-digit exponent.
+func IsHardNumeral(argument []byte) bool {
+	const maxEasyBytes = 25
+	exponent := len(argument)
+	for i, b := range argument {
+		switch {
+		case b == 'e' || b == 'E', i == exponent && (b == '+' || b == '-'):
+			exponent = i + 1
+		case (b < '0' || b > '9') && strings.IndexByte("+-.(_"+Spaces, b) < 0:
+			return false
+		}
+	}
+	return len(argument) > maxEasyBytes || len(argument)-exponent > 2
 }

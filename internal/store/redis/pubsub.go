@@ -33,13 +33,11 @@ var SentinelChannels = strings.Fields(`+switch-master +reset-master +sdown -sdow
 	+failover-state-select-slave +failover-state-send-slaveof-noone +failover-state-wait-promotion
 	+failover-state-reconf-slaves +failover-end +failover-end-for-timeout __sentinel__:hello`)
 
-var pubsubOperations = func() []*execution.Operation {
-	o := declareWrite(kindPublish, "publish", publish, 0)
+var PubsubOperations = func() []*execution.Operation {
+	o := DeclareWrite(kindPublish, "publish", publish, 0)
 	o.MinVersion = api.PubSubSince
 	return []*execution.Operation{o}
 }()
-
-var pubsubCommands = []*Command{data("publish", 3, Writes, noKeys, planPublish)}
 
 // Publish sends a message to the subscribers of a channel, at each node that applies it. It changes
 // no data, and its reply has no count of subscribers, which would differ between nodes.
@@ -60,7 +58,7 @@ func (c *Publish) Fields() []operation.Field { return onlyName(&c.Channel) }
 func publish(x *Execution, ctx *statemachine.Context, c Publish) Reply {
 	overhead := 2*keyspace.TouchCost + x.Rules.MessageBytes
 	switch {
-	case checkPublishable(c.Channel) != nil:
+	case CheckPublishable(c.Channel) != nil:
 		return Reply{Code: execution.BadRequest}
 	case execution.TooLong(ctx, c.Payload):
 		return Reply{Code: execution.TooLarge}
@@ -73,7 +71,7 @@ func publish(x *Execution, ctx *statemachine.Context, c Publish) Reply {
 	return Reply{}
 }
 
-func checkPublishable(channel string) error {
+func CheckPublishable(channel string) error {
 	switch {
 	case len(channel) > MaxChannelBytes:
 		return ErrLongChannel
@@ -82,35 +80,6 @@ func checkPublishable(channel string) error {
 	}
 	return nil
 }
-
-func planPublish(p *Plan, a [][]byte) {
-	c := Publish{Channel: p.str(a[1]), Payload: p.value(a[2])}
-	p.Fail(checkPublishable(c.Channel))
-	addStep(p, c, func(f *Formatter) {
-		if !f.Failed(f.Next()) {
-			f.Integer(int64(f.Replies.Receivers()))
-		}
-	})
-}
-
-// scriptPubSub is PUBSUB for a script, which sees no subscribers. A connection has its own.
-var scriptPubSub = Container("pubsub",
-	data("pubsub|channels", -2, 0, noKeys, func(p *Plan, _ [][]byte) {
-		p.Format = func(f *Formatter) { f.Array(0) }
-	}),
-	data("pubsub|numpat", 2, 0, noKeys, func(p *Plan, _ [][]byte) {
-		p.Format = func(f *Formatter) { f.Integer(0) }
-	}),
-	data("pubsub|numsub", -2, 0, noKeys, func(p *Plan, a [][]byte) {
-		channels := namesOf(a[2:])
-		p.Format = func(f *Formatter) {
-			f.Array(2 * len(channels))
-			for _, channel := range channels {
-				f.String(channel)
-				f.Integer(0)
-			}
-		}
-	}))
 
 // ChannelPrefix returns the bytes that every channel which matches a pattern begins with.
 func ChannelPrefix(pattern []byte) string { return literalPrefix(pattern) }

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -34,9 +35,9 @@ var limitsOfErrors = newLimitsOfErrors()
 
 func newLimitsOfErrors() map[ReplyError]Limit {
 	limits := map[ReplyError]Limit{
-		ErrLongChannel: NameLimit, errLongPattern: NameLimit, errLongScript: TextLimit,
-		errManyFields: ArgumentsLimit, errManySets: ArgumentsLimit, errManyStreams: ArgumentsLimit,
-		errInterpreter: BugLimit,
+		ErrLongChannel: NameLimit, ErrLongPattern: NameLimit, ErrLongScript: TextLimit,
+		ErrManyFields: ArgumentsLimit, ErrManySets: ArgumentsLimit, ErrManyStreams: ArgumentsLimit,
+		ErrInterpreter: BugLimit,
 	}
 	for _, channel := range SentinelChannels {
 		limits[reservedChannel(channel)] = NameLimit
@@ -80,7 +81,7 @@ type Refusal struct {
 
 func (r Refusal) Error() string { return r.Text }
 
-func (r Refusal) reply() Reply {
+func (r Refusal) Reply() Reply {
 	return Reply{
 		Code:    execution.Refused,
 		Values:  [][]byte{[]byte(r.Text)},
@@ -103,8 +104,8 @@ func exceeded(limit Limit, settings api.Settings, what string) Refusal {
 		what, limit, value, advice)}
 }
 
-// refusalOf returns the refusal for the reply of an operation that has reached a limit.
-func refusalOf(r *Reply, settings api.Settings, outOfMemory bool) Refusal {
+// RefusalOf returns the refusal for the reply of an operation that has reached a limit.
+func RefusalOf(r *Reply, settings api.Settings, outOfMemory bool) Refusal {
 	switch limit := LimitOf(r); {
 	case r.Code == execution.Refused:
 		return Refusal{limit, string(r.Values[0])}
@@ -117,19 +118,19 @@ func refusalOf(r *Reply, settings api.Settings, outOfMemory bool) Refusal {
 	case limit == ValueLimit:
 		return exceeded(limit, settings, "a value")
 	default:
-		return fixedRefusal(limit, storeErrors[r.Code])
+		return FixedRefusal(limit, StoreErrors[r.Code])
 	}
 }
 
-// fixedRefusal returns the refusal at a limit that no setting raises.
-func fixedRefusal(limit Limit, text string) Refusal {
+// FixedRefusal returns the refusal at a limit that no setting raises.
+func FixedRefusal(limit Limit, text string) Refusal {
 	return Refusal{limit, text + "; the whole request was undone, and no setting changes this limit"}
 }
 
 // Refuse returns the reply to a request in which an operation has reached a limit. Pass
 // Budget.OutOfMemory as outOfMemory.
 func Refuse(r Reply, settings api.Settings, outOfMemory bool) Reply {
-	return refusalOf(&r, settings, outOfMemory).reply()
+	return RefusalOf(&r, settings, outOfMemory).Reply()
 }
 
 // FinishWrite adds the steps of a request's plain commands to its total. If the request has reached
@@ -143,4 +144,31 @@ func FinishWrite(x *Execution, ctx *statemachine.Context, r *Reply) {
 	if r.Code.ExceedsLimits() && !x.Scripts.Stopped {
 		*r = Refuse(*r, ctx.Settings, x.OutOfMemory)
 	}
+}
+
+// This file describes slow and refused commands for the operator. It has no effect on entries.
+
+// SubscriptionsLimit is the limit on the subscriptions at one node.
+const SubscriptionsLimit Limit = "subscriptions"
+
+// Limits lists all values of Limit.
+var Limits = []Limit{
+	StepsLimit, BytesLimit, ValueLimit, NameLimit, RequestLimit, TextLimit, ArgumentsLimit,
+	LeasesLimit, BugLimit, SubscriptionsLimit,
+}
+
+// LimitOfErrorText returns the limit whose constant error message begins a text, or "".
+func LimitOfErrorText(text string) Limit {
+	begins := func(e ReplyError) bool { return strings.HasPrefix(text, string(e)) }
+	for e, limit := range limitsOfErrors { // none is a prefix of another
+		if begins(e) {
+			return limit
+		}
+	}
+	for code, e := range &StoreErrors {
+		if e != "" && begins(ReplyError(e)) {
+			return LimitOf(&Reply{Code: execution.Code(code)})
+		}
+	}
+	return ""
 }

@@ -16,14 +16,14 @@ import (
 const kindReturn execution.Kind = 123
 
 // A return adds only what pops have freed, so it is accepted at the quota and with a full heap.
-var returnOperations = since(api.ReturnsSince,
-	declareWrite(kindReturn, "return", returnPops, frees),
+var ReturnOperations = SinceVersion(api.ReturnsSince,
+	DeclareWrite(kindReturn, "return", returnPops, FreesSpace),
 )
 
 // Return puts back items that reached no client. Only a node sends it. Reply.Size is the number of
 // items that it has dropped, because their name was purged, has expired or has another type.
 type Return struct {
-	noFields
+	NoFields
 	Pops []Popped // the latest first
 }
 
@@ -121,14 +121,14 @@ func returnPops(x *Execution, ctx *statemachine.Context, c Return) (r Reply) {
 // A key that is absent gets the deadline that it had at the pop. One that exists keeps its own: a
 // client has set that since, or has stored items that must not expire with these.
 func (p *Popped) putBack(x *Execution, ctx *statemachine.Context) bool {
-	isAbsent := lookUp(x, p.Name).Type == 0
+	isAbsent := LookUp(x, p.Name).Type == 0
 	if x.Expired(p.Taken.Expires) && (isAbsent || p.Taken.Emptied) {
 		return false
 	}
 	if !p.addItems(x, ctx) {
 		return false
 	}
-	if o := lookUp(x, p.Name); isAbsent && o.Type != 0 && p.Taken.Expires > 0 {
+	if o := LookUp(x, p.Name); isAbsent && o.Type != 0 && p.Taken.Expires > 0 {
 		x.SetDeadline(&o, p.Taken.Expires)
 	}
 	return true
@@ -148,7 +148,7 @@ func (p *Popped) restoreJobs(x *Execution) bool {
 	if code != execution.OK && code != execution.NoSuchStack || !p.End.Valid() || p.Items() == 0 {
 		return false
 	}
-	k = open(x, p.Name, k)
+	k = OpenList(x, p.Name, k)
 	jobs := p.Taken.Jobs
 	for i, value := range slices.Backward(p.Elements) {
 		var job execution.TakenJob
@@ -182,53 +182,4 @@ func IsPop(o *execution.Operation) bool {
 	kind := execution.KindOf(o)
 	return kind == native.KindPop || kind == KindPopAny || kind == kindPopMembers ||
 		kind == kindPopScored
-}
-
-// PoppedBy returns what the pops in an applied command or pipeline have taken, in order.
-func PoppedBy(command, reply []byte, op uint64) (all []Popped) {
-	steps, replies := [][]byte{command}, [][]byte{reply}
-	if a, _ := StepOf(command).Decode(command); execution.KindOf(StepOf(command)) == KindExec {
-		r, _ := execution.DecodeReply(reply) // this node has encoded both
-		steps, replies = a.(*Exec).Steps, r.Values
-	}
-	// The steps share one op. A purge with that op came after a pop, unless an earlier step may have
-	// made it.
-	written, anyWritten := map[string]bool{}, false
-	for i, reply := range replies {
-		switch o := StepOf(steps[i]); {
-		case IsPop(o):
-			p := poppedByStep(steps[i], reply)
-			if p.Op = op - 1; anyWritten || written[p.Name] {
-				p.Op = op
-			}
-			if len(p.Elements) > 0 {
-				all = append(all, p)
-			}
-		case !o.Read:
-			anyWritten = anyWritten || o.Scripted || o.Role == operation.Admin
-			for _, name := range o.Names(steps[i]) {
-				written[name] = true
-			}
-		}
-	}
-	return all
-}
-
-func poppedByStep(step, reply []byte) Popped {
-	r, _ := execution.DecodeReply(reply)
-	p := Popped{Database: uint64(operation.DatabaseOf(step)), Elements: r.Values}
-	if r.Taken != nil {
-		p.Taken = *r.Taken
-	}
-	switch a, _ := StepOf(step).Decode(step); c := a.(type) {
-	case *native.Pop:
-		p.Typed, p.End = Typed{c.Stack, keyspace.Stack}, c.End
-	case *PopAny:
-		p.Typed, p.End = Typed{r.Name, keyspace.Stack}, c.End
-	case *PopMembers:
-		p.Typed = Typed{c.Name, keyspace.Set}
-	case *PopScored:
-		p.Typed = Typed{r.Name, keyspace.SortedSet}
-	}
-	return p
 }

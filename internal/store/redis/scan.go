@@ -13,7 +13,7 @@ import (
 // Scan asks for names of all types, in their order. Reply.Values has those that match, and
 // Reply.Next the name at which the next Scan begins, or "" at the end.
 type Scan struct {
-	noFields
+	NoFields
 	Prefix         string
 	From           string // the first name to look at
 	Cursor         uint64 // without From: its cursor; if no name has that, the scan begins anew
@@ -65,7 +65,7 @@ func scanType(x *Execution, _ *statemachine.Context, q ScanType) Reply {
 
 func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
 	visit := func(cost int) bool {
-		return x.ChargeWork(execution.Cost, cost) && x.ChargeWork(execution.Steps, visitSteps)
+		return x.ChargeWork(execution.Cost, cost) && x.ChargeWork(execution.Steps, VisitSteps)
 	}
 	prefix := q.Prefix
 	if literal := literalPrefix(q.Pattern); strings.HasPrefix(literal, prefix) {
@@ -98,7 +98,7 @@ func scanFor(x *Execution, q Scan, wants func(keyspace.Type) bool) (r Reply) {
 // Count asks how many names with a prefix exist (Reply.Size). Without a prefix, Reply.Reserved is
 // how many of them have a deadline.
 type Count struct {
-	noFields
+	NoFields
 	Prefix string
 }
 

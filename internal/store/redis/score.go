@@ -58,8 +58,8 @@ func DecodeScore[T string | []byte](encoded T) float64 {
 	return math.Float64frombits(bits ^ signBit)
 }
 
-// storedScore is EncodeScore, with 0 for -0: the two are equal, and must sort alike.
-func storedScore(score float64) string {
+// StoredScore is EncodeScore, with 0 for -0: the two are equal, and must sort alike.
+func StoredScore(score float64) string {
 	if score == 0 {
 		return EncodeScore(0)
 	}
@@ -68,10 +68,10 @@ func storedScore(score float64) string {
 
 // FormatScore formats a score as Redis 7.0 does, with C's %.17g.
 func FormatScore(score float64) string {
-	return string(appendScore(make([]byte, 0, maxNumberBytes), score))
+	return string(AppendScore(make([]byte, 0, MaxNumberBytes), score))
 }
 
-func appendScore(dst []byte, score float64) []byte {
+func AppendScore(dst []byte, score float64) []byte {
 	switch {
 	case math.IsInf(score, 1):
 		return append(dst, "inf"...)
@@ -85,12 +85,12 @@ func appendScore(dst []byte, score float64) []byte {
 	return strconv.AppendFloat(dst, score, 'g', 17, 64)
 }
 
-// spaces has the characters that C skips before a number.
-const spaces = " \t\n\v\f\r"
+// Spaces has the characters that C skips before a number.
+const Spaces = " \t\n\v\f\r"
 
-// parseDouble parses a number other than NaN, as C's strtod does. inRange is false if it has been
+// ParseDouble parses a number other than NaN, as C's strtod does. inRange is false if it has been
 // rounded to an infinity or to 0.
-func parseDouble(text string) (number float64, inRange, ok bool) {
+func ParseDouble(text string) (number float64, inRange, ok bool) {
 	if n, ok := lua.ParseDigits(text); ok {
 		return n, true, true
 	}
@@ -114,14 +114,14 @@ func parseDouble(text string) (number float64, inRange, ok bool) {
 	return number, strings.Trim(text, "+-.0xX") == "", true
 }
 
-// score reads a score or a weight.
-func (p *parser) score(argument []byte, invalid ReplyError) float64 {
-	score, inRange, _ := parseDouble(string(argument))
+// Score reads a score or a weight.
+func (p *Parser) Score(argument []byte, invalid ReplyError) float64 {
+	score, inRange, _ := ParseDouble(string(argument))
 	if !inRange {
 		p.Fail(invalid)
 	}
 	return score
 }
 
-// maxNumberBytes bounds the length of a formatted number.
-const maxNumberBytes = 24
+// MaxNumberBytes bounds the length of a formatted number.
+const MaxNumberBytes = 24

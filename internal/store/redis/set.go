@@ -1,18 +1,36 @@
 package redis
 
 import (
+	"fmt"
 	"iter"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
+const (
+	kindMoveMember    execution.Kind = 49
+	kindPopMembers    execution.Kind = 50
+	kindSampleMembers execution.Kind = 51
+	kindCombineSets   execution.Kind = 52
+	kindStoreSets     execution.Kind = 53
+)
+
+var setOperations = SinceVersion(api.TypesSince,
+	DeclareWrite(kindMoveMember, "moveMember", moveMember, 0),
+	DeclareWrite(kindPopMembers, "popMembers", popMembers, FreesSpace|ReturnsValues),
+	DeclareRead(kindSampleMembers, "sampleMembers", sampleMembers),
+	DeclareRead(kindCombineSets, "combineSets", combineSets),
+	DeclareWrite(kindStoreSets, "storeSets", storeSets, 0),
+)
+
 // MoveMember moves a member from one set to another. Reply.Size is 1 if the first had it.
 type MoveMember struct {
-	noFields
+	NoFields
 	From, To, Member string
 }
 
@@ -28,7 +46,7 @@ func (c *MoveMember) Names() []string { return []string{c.From, c.To} }
 
 func moveMember(x *Execution, _ *statemachine.Context, c MoveMember) Reply {
 	from, code := dict(x, keyspace.Set, c.From)
-	to, target := dictToChange(x, keyspace.Set, c.To)
+	to, target := DictToChange(x, keyspace.Set, c.To)
 	switch {
 	case !keyspace.ValidName(c.From) || target == execution.BadRequest:
 		return Reply{Code: execution.BadRequest}
@@ -51,9 +69,9 @@ func moveMember(x *Execution, _ *statemachine.Context, c MoveMember) Reply {
 	return Reply{Size: 1}
 }
 
-// drawRanks yields count random numbers below size, which follow from the seed and the size. With
+// DrawRanks yields count random numbers below size, which follow from the seed and the size. With
 // distinct, they are the beginning of a Fisher-Yates shuffle.
-func drawRanks(seed uint64, size, count int, distinct bool) iter.Seq[int] {
+func DrawRanks(seed uint64, size, count int, distinct bool) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		seed := statemachine.Mix(seed, uint64(size))
 		shifts := map[int]int{} // the shuffled number at each position, minus that position
@@ -97,7 +115,7 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 		return Reply{Code: code}
 	case !x.ChargeWork(execution.Members, wanted):
 		return Reply{Code: execution.TooManyMembers}
-	case !x.ChargeBytes(execution.Temporary, wanted*drawBytes),
+	case !x.ChargeBytes(execution.Temporary, wanted*DrawBytes),
 		!x.ChargeWork(execution.Steps, wanted*drawSteps):
 		return Reply{Code: execution.TooCostly}
 	}
@@ -107,7 +125,7 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 		x.Scripts.Draws++
 	}
 	x.Values.Reset()
-	for rank := range drawRanks(seed, d.Len(), wanted, true) {
+	for rank := range DrawRanks(seed, d.Len(), wanted, true) {
 		member, _ := d.At(rank)
 		if !x.ChargeBytes(execution.Returned, len(member)) {
 			break
@@ -154,7 +172,7 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 	case q.Count > MaxMembers && // also in a View
 		(!x.Rules.StepPrices || q.Count > uint64(x.StepsLeft()/execution.MemberSteps)):
 		return Reply{Code: execution.TooManyMembers}
-	case q.Distinct && !x.ChargeBytes(execution.Temporary, int(q.Count)*drawBytes):
+	case q.Distinct && !x.ChargeBytes(execution.Temporary, int(q.Count)*DrawBytes):
 		return Reply{Code: execution.TooCostly}
 	}
 	seed := statemachine.Mix(ctx.Op, q.Seed)
@@ -162,7 +180,7 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 	if q.Seed <= MaxExecSteps && x.Scripts.Nonce != 0 {
 		seed = statemachine.Mix(seed, x.Scripts.Nonce)
 	}
-	for rank := range drawRanks(seed, d.Len(), int(q.Count), q.Distinct) {
+	for rank := range DrawRanks(seed, d.Len(), int(q.Count), q.Distinct) {
 		if !x.ChargeWork(execution.Members, 1) {
 			return Reply{Code: execution.TooManyMembers}
 		}
@@ -172,3 +190,6 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 	}
 	return r
 }
+
+var ErrManySets = ReplyError(
+	fmt.Sprintf("ERR one command may combine at most %d sets", MaxCombinedSets))

@@ -12,19 +12,19 @@ import (
 // SetOperator is how CombineSets combines its sets.
 type SetOperator uint8
 
-// The operators, with the order of their results unless setFilter.merge is used.
+// The operators, with the order of their results unless SetFilter.merge is used.
 const (
 	SetUnion        SetOperator = iota // one set after the other
 	SetIntersection                    // that of the first smallest set
 	SetDifference                      // that of the first set
 )
 
-// maxCombinedSets bounds the names in a CombineSets, which holds a copy of each packed set.
-const maxCombinedSets = 4096
+// MaxCombinedSets bounds the names in a CombineSets, which holds a copy of each packed set.
+const MaxCombinedSets = 4096
 
 // CombineSets asks for the union, the intersection or the difference of sets.
 type CombineSets struct {
-	noFields
+	NoFields
 	Sets     [][]byte
 	Operator SetOperator
 }
@@ -36,7 +36,7 @@ func (c *CombineSets) Record(r *codec.Record) {
 }
 
 // Names returns the names that it touches.
-func (c *CombineSets) Names() []string { return namesOf(c.Sets) }
+func (c *CombineSets) Names() []string { return NamesOf(c.Sets) }
 
 func combineSets(x *Execution, _ *statemachine.Context, q CombineSets) (r Reply) {
 	code := q.each(x, func(member string) execution.Code {
@@ -65,15 +65,15 @@ func (c *StoreSets) Record(r *codec.Record) {
 }
 
 // Names returns the names that it touches.
-func (c *StoreSets) Names() []string { return append(namesOf(c.Sets), c.To) }
+func (c *StoreSets) Names() []string { return append(NamesOf(c.Sets), c.To) }
 
 func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
-	d, code := dictToReplace(x, keyspace.Set, c.To)
+	d, code := DictToReplace(x, keyspace.Set, c.To)
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
 	code = c.each(x, func(member string) execution.Code {
-		if !mayStore(x, &d, len(member)) {
+		if !MayStore(x, &d, len(member)) {
 			return execution.TooCostly
 		}
 		d.Set(member, "")
@@ -82,7 +82,7 @@ func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
-	if d.Len() > 0 || lookUp(x, c.To).Type != 0 {
+	if d.Len() > 0 || LookUp(x, c.To).Type != 0 {
 		d.Save()
 	}
 	return Reply{Size: uint64(d.Len())}
@@ -90,11 +90,11 @@ func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
 
 // each passes the members of the result to emit, until that returns an error.
 func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code) execution.Code {
-	if len(c.Sets) == 0 || len(c.Sets) > maxCombinedSets || c.Operator > SetDifference {
+	if len(c.Sets) == 0 || len(c.Sets) > MaxCombinedSets || c.Operator > SetDifference {
 		return execution.BadRequest
 	} else if !x.ChargeWork(execution.Members, len(c.Sets)) {
 		return execution.TooManyMembers
-	} else if !x.ChargeWork(execution.Steps, len(c.Sets)*sourceSteps) {
+	} else if !x.ChargeWork(execution.Steps, len(c.Sets)*SourceSteps) {
 		return execution.TooCostly
 	}
 	sets := make([]*keyspace.Dict, len(c.Sets))
@@ -104,19 +104,19 @@ func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code
 			return code
 		}
 	}
-	f := setFilter{x: x, seen: map[string]bool{}}
+	f := SetFilter{X: x, Seen: map[string]bool{}}
 	switch c.Operator {
 	case SetUnion:
 		if f.mustMerge(sets[:len(sets)-1]) {
 			return f.merge(sets, false, emit)
 		}
 		for i, d := range sets {
-			f.pass(d, i < len(sets)-1, emit)
+			f.Pass(d, i < len(sets)-1, emit)
 		}
 	case SetIntersection:
 		slices.SortStableFunc(sets, func(a, b *keyspace.Dict) int { return a.Len() - b.Len() })
-		f.searched, f.inAll = sets[1:], true
-		f.pass(sets[0], false, emit)
+		f.Searched, f.InAll = sets[1:], true
+		f.Pass(sets[0], false, emit)
 	case SetDifference:
 		var smaller, larger []*keyspace.Dict
 		for _, d := range sets[1:] {
@@ -127,34 +127,34 @@ func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code
 			}
 		}
 		if f.mustMerge(smaller) {
-			f.searched = larger
+			f.Searched = larger
 			return f.merge(slices.Concat(sets[:1], smaller), true, emit)
 		}
 		for _, d := range smaller {
-			f.pass(d, true, func(string) execution.Code { return execution.OK })
+			f.Pass(d, true, func(string) execution.Code { return execution.OK })
 		}
-		f.searched = append(f.searched, larger...)
-		f.pass(sets[0], false, emit)
+		f.Searched = append(f.Searched, larger...)
+		f.Pass(sets[0], false, emit)
 	}
-	return f.code
+	return f.Code
 }
 
-// setFilter passes the members that are in none of some sets, or in all of them.
-type setFilter struct {
-	x        *Execution
-	seen     map[string]bool  // the members of some sets, which spares a search in each
-	searched []*keyspace.Dict // the other sets
-	inAll    bool
-	code     execution.Code // the first error
+// SetFilter passes the members that are in none of some sets, or in all of them.
+type SetFilter struct {
+	X        *Execution
+	Seen     map[string]bool  // the members of some sets, which spares a search in each
+	Searched []*keyspace.Dict // the other sets
+	InAll    bool
+	Code     execution.Code // the first error
 }
 
-// maxSeenMembers bounds the memory of a setFilter.
-const maxSeenMembers = 1 << 18
+// MaxSeenMembers bounds the memory of a SetFilter.
+const MaxSeenMembers = 1 << 18
 
 // mustMerge reports whether some sets are too large for f.seen. Entries of earlier versions search
 // each of the remaining sets instead, and pay for that.
-func (f *setFilter) mustMerge(sets []*keyspace.Dict) bool {
-	return totalLen(sets) > maxSeenMembers && (f.x.Rules.StepPrices || f.x.Stream != nil)
+func (f *SetFilter) mustMerge(sets []*keyspace.Dict) bool {
+	return totalLen(sets) > MaxSeenMembers && (f.X.Rules.StepPrices || f.X.Stream != nil)
 }
 
 func totalLen[S interface{ Len() int }](sets []S) (members int) {
@@ -165,16 +165,16 @@ func totalLen[S interface{ Len() int }](sets []S) (members int) {
 }
 
 // merge emits the members of some sets that pass. With onlyFirst, no other set may have them.
-func (f *setFilter) merge(
+func (f *SetFilter) merge(
 	sets []*keyspace.Dict, onlyFirst bool, emit func(string) execution.Code,
 ) execution.Code {
-	if !f.x.ChargeWork(execution.Members, totalLen(sets)) {
+	if !f.X.ChargeWork(execution.Members, totalLen(sets)) {
 		return execution.TooManyMembers
 	}
 	for _, d := range sets { // the merge begins by hashing a member of each
 		if d.Len() > 0 {
 			if first, _ := d.At(0); !f.maySearch(first) {
-				return f.code
+				return f.Code
 			}
 		}
 	}
@@ -182,54 +182,54 @@ func (f *setFilter) merge(
 	for member, index := range mergeSets(sets) {
 		if begun && member == previous || onlyFirst && index > 0 {
 			f.maySearch(member)
-		} else if f.passes(member) {
-			f.code = emit(member)
+		} else if f.Passes(member) {
+			f.Code = emit(member)
 		}
-		if previous, begun = member, true; f.code != execution.OK {
+		if previous, begun = member, true; f.Code != execution.OK {
 			break
 		}
 	}
-	return f.code
+	return f.Code
 }
 
-// pass emits the members of d that pass. With exclude, no member of d passes afterwards.
-func (f *setFilter) pass(d *keyspace.Dict, exclude bool, emit func(string) execution.Code) {
-	remember := exclude && len(f.seen)+d.Len() <= maxSeenMembers
+// Pass emits the members of d that pass. With exclude, no member of d passes afterwards.
+func (f *SetFilter) Pass(d *keyspace.Dict, exclude bool, emit func(string) execution.Code) {
+	remember := exclude && len(f.Seen)+d.Len() <= MaxSeenMembers
 	for member := range d.From(0) {
-		if f.passes(member) {
-			if f.code = emit(member); remember {
-				f.seen[member] = true
+		if f.Passes(member) {
+			if f.Code = emit(member); remember {
+				f.Seen[member] = true
 			}
 		}
-		if f.code != execution.OK {
+		if f.Code != execution.OK {
 			return
 		}
 	}
 	if exclude && !remember {
-		f.searched = append(f.searched, d)
+		f.Searched = append(f.Searched, d)
 	}
 }
 
-func (f *setFilter) passes(member string) bool {
-	if !f.maySearch(member) || f.seen[member] {
+func (f *SetFilter) Passes(member string) bool {
+	if !f.maySearch(member) || f.Seen[member] {
 		return false
 	}
-	for _, d := range f.searched {
-		if !f.maySearch(member) || d.Has(member) != f.inAll {
+	for _, d := range f.Searched {
+		if !f.maySearch(member) || d.Has(member) != f.InAll {
 			return false
 		}
 	}
 	return true
 }
 
-func (f *setFilter) maySearch(member string) bool {
+func (f *SetFilter) maySearch(member string) bool {
 	const passes = 4 // over the member, which is hashed, copied and compared
 	switch {
-	case f.code != execution.OK:
-	case !f.x.ChargeWork(execution.Members, 1):
-		f.code = execution.TooManyMembers
-	case !f.x.ChargeWork(execution.Cost, passes*len(member)):
-		f.code = execution.TooCostly
+	case f.Code != execution.OK:
+	case !f.X.ChargeWork(execution.Members, 1):
+		f.Code = execution.TooManyMembers
+	case !f.X.ChargeWork(execution.Cost, passes*len(member)):
+		f.Code = execution.TooCostly
 	}
-	return f.code == execution.OK
+	return f.Code == execution.OK
 }

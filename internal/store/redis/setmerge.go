@@ -82,9 +82,11 @@ func (r *setReader) advance() bool {
 // setReaders is a heap, with the least head first.
 type setReaders []*setReader
 
-func (h setReaders) Len() int      { return len(h) }
+func (h setReaders) Len() int { return len(h) }
+
 func (h setReaders) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *setReaders) Push(r any)   { *h = append(*h, r.(*setReader)) }
+
+func (h *setReaders) Push(r any) { *h = append(*h, r.(*setReader)) }
 
 func (h setReaders) Less(i, j int) bool {
 	order := h[i].head.compare(h[j].head)

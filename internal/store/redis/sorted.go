@@ -4,11 +4,38 @@ import (
 	"math"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
+
+const (
+	kindAddScored      execution.Kind = 70
+	kindPopScored      execution.Kind = execution.KindPopScored
+	kindRemoveInterval execution.Kind = 72
+	kindCombineScored  execution.Kind = 73
+	kindGetRank        execution.Kind = 74
+	kindCountInterval  execution.Kind = 75
+	kindReadInterval   execution.Kind = 76
+)
+
+var sortedOperations = SinceVersion(api.TypesSince,
+	DeclareWrite(kindAddScored, "addScored", addScored, 0),
+	declarePopScored(),
+	DeclareWrite(kindRemoveInterval, "removeInterval", removeInterval, FreesSpace),
+	DeclareWrite(kindCombineScored, "combineScored", combineScored, 0),
+	DeclareRead(kindGetRank, "getRank", getRank),
+	DeclareRead(kindCountInterval, "countInterval", countInterval),
+	DeclareRead(kindReadInterval, "readInterval", readInterval),
+)
+
+func declarePopScored() *execution.Operation {
+	o := DeclareWait(kindPopScored, "popScored", canPopScored, popScored)
+	o.Probe, o.WaitClass = probe(keyspace.SortedSet), keyspace.SortedSet.WaitClass()
+	return o
+}
 
 // A sorted set is a keyspace.Dict whose values are scores, as EncodeScore returns them. Replies
 // have scores in that form too.
@@ -51,7 +78,7 @@ func (c *AddScored) Record(r *codec.Record) {
 func (c *AddScored) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
-	d, code := dictToChange(x, keyspace.SortedSet, c.Name)
+	d, code := DictToChange(x, keyspace.SortedSet, c.Name)
 	o := c.Options
 	before := d.Len()
 	changed := 0
@@ -62,7 +89,7 @@ func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 		return Reply{Code: code}
 	case execution.TooLong(ctx, c.Members...):
 		return Reply{Code: execution.TooLarge}
-	case !x.ChargeWork(execution.Members, touches(&d)*len(c.Members)):
+	case !x.ChargeWork(execution.Members, TreeCount(&d)*len(c.Members)):
 		return Reply{Code: execution.TooManyMembers}
 	case !mayAdd(x, &d, len(c.Members)):
 		return Reply{Code: execution.TooCostly}
@@ -79,7 +106,7 @@ func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 		case o.Has(Increment):
 			r.Values = x.Values.Only([]byte(EncodeScore(score)))
 		}
-		if value := storedScore(score); value != old {
+		if value := StoredScore(score); value != old {
 			d.Set(member, value)
 			changed++
 		}
@@ -110,7 +137,7 @@ func (o AddOptions) apply(old string, score float64) (_ float64, allowed bool) {
 // PopScored takes the lowest or the highest members from the first of some sorted sets that exists.
 // Reply.Name is its name, and Reply.Values has each member followed by its score.
 type PopScored struct {
-	noFields
+	NoFields
 	Sets    [][]byte
 	Highest bool
 	Count   uint64
@@ -124,7 +151,7 @@ func (c *PopScored) Record(r *codec.Record) {
 }
 
 // Names returns the names that it touches.
-func (c *PopScored) Names() []string { return namesOf(c.Sets) }
+func (c *PopScored) Names() []string { return NamesOf(c.Sets) }
 
 func canPopScored(x *Execution, c PopScored) bool { return canPopAny(x, PopAny{Stacks: c.Sets}) }
 
@@ -139,8 +166,8 @@ func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 	}
 	x.Values.Reset()
 	count := 0
-	walk(&d, ranks{0, d.Len()}.page(0, c.Count, c.Highest), c.Highest, func(m, score string) bool {
-		if !x.ChargeWork(execution.Members, touches(&d)) {
+	Walk(&d, Ranks{0, d.Len()}.Page(0, c.Count, c.Highest), c.Highest, func(m, score string) bool {
+		if !x.ChargeWork(execution.Members, TreeCount(&d)) {
 			code = execution.TooManyMembers
 		} else if !x.ChargeBytes(execution.Returned, len(m)) ||
 			!x.ChargeBytes(execution.Returned, len(score)) {
@@ -155,7 +182,7 @@ func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 	if code != execution.OK && (count == 0 || x.Whole || x.Overdrawn(0)) {
 		return Reply{Code: code}
 	}
-	d.DeleteRange(ranks{0, d.Len()}.page(0, uint64(count), c.Highest).from, count)
+	d.DeleteRange(Ranks{0, d.Len()}.Page(0, uint64(count), c.Highest).From, count)
 	d.Save()
 	x.Effect.Took = true
 	return Reply{Values: x.Values.All, Name: name, Taken: taken(x, d.Expires(), d.Len() == 0, nil)}
@@ -180,7 +207,7 @@ func (c *GetRank) Record(r *codec.Record) {
 func (c *GetRank) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func getRank(x *Execution, _ *statemachine.Context, q GetRank) Reply {
-	d, code := dictToSearch(x, keyspace.SortedSet, q.Name)
+	d, code := DictToSearch(x, keyspace.SortedSet, q.Name)
 	if code != execution.OK {
 		return Reply{Code: code}
 	}

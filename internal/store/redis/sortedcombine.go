@@ -13,7 +13,7 @@ import (
 // CombineScored stores the union or the intersection of sorted sets and sets as a sorted set, in
 // place of whatever has its name. A member of a set has the score 1. Reply.Size is the new size.
 type CombineScored struct {
-	noFields
+	NoFields
 	To        string
 	From      [][]byte
 	Weights   Scores // a factor for each source, or none
@@ -41,7 +41,7 @@ func (c *CombineScored) Record(r *codec.Record) {
 }
 
 // Names returns the names that it touches.
-func (c *CombineScored) Names() []string { return append(namesOf(c.From), c.To) }
+func (c *CombineScored) Names() []string { return append(NamesOf(c.From), c.To) }
 
 // of combines a total with another score, which may be NaN.
 func (a Aggregate) of(total, score float64) float64 {
@@ -61,65 +61,68 @@ func zeroIfNaN(score float64) float64 {
 	return score
 }
 
-// weighted is a source of CombineScored.
-type weighted struct {
+// WeightedSource is a source of CombineScored.
+type WeightedSource struct {
 	*keyspace.Dict
 	weight float64
 }
 
-// score returns the weighted score of a member with a value.
-func (s weighted) score(value string) float64 {
+// Score returns the weighted score of a member with a value.
+func (s WeightedSource) Score(value string) float64 {
 	if value == "" {
 		return s.weight
 	}
 	return float64(s.weight * DecodeScore(value)) // the conversion rounds; see score.go
 }
 
-// sourcesOf returns the sorted sets and sets with some names, each with the weight 1.
-func sourcesOf(x *Execution, names [][]byte) (all []weighted, _ execution.Code) {
-	for i, name := range namesOf(names) {
-		o, of := lookUp(x, name), keyspace.SortedSet
+// SourcesOf returns the sorted sets and sets with some names, each with the weight 1.
+func SourcesOf(x *Execution, names [][]byte) (all []WeightedSource, _ execution.Code) {
+	for i, name := range NamesOf(names) {
+		o, of := LookUp(x, name), keyspace.SortedSet
 		if o.Type == keyspace.Set {
 			of = keyspace.Set
 		}
-		d, code := dictToSearch(x, of, name)
+		d, code := DictToSearch(x, of, name)
 		if code != execution.OK {
 			return nil, code
 		} else if !x.ChargeBytes(execution.Copied, o.CopyBytes) ||
 			!x.ChargeBytes(execution.Temporary, i*sourceBytes) {
 			return nil, execution.TooCostly // d has a copy of a packed object
 		}
-		all = append(all, weighted{&d, 1})
+		all = append(all, WeightedSource{&d, 1})
 	}
 	return all, execution.OK
 }
 
-func sortBySize(sources []weighted) {
-	slices.SortStableFunc(sources, func(a, b weighted) int { return a.Len() - b.Len() })
+func SortBySize(sources []WeightedSource) {
+	slices.SortStableFunc(sources, func(a, b WeightedSource) int { return a.Len() - b.Len() })
 }
 
-// scoredResult receives a union or an intersection.
-type scoredResult interface {
-	// admit pays for a member, and reports whether the command may go on.
-	admit(member string) bool
-	add(member string, score float64)
+// ScoredResult receives a union or an intersection.
+type ScoredResult interface {
+	// Admit pays for a member, and reports whether the command may go on.
+	Admit(member string) bool
+	Add(member string, score float64)
 }
 
-// storedResult is a scoredResult that becomes a sorted set.
+// storedResult is a ScoredResult that becomes a sorted set.
 type storedResult struct {
 	x *Execution
 	d *keyspace.Dict
 }
 
-func (r storedResult) admit(member string) bool         { return mayStore(r.x, r.d, len(member)) }
-func (r storedResult) add(member string, score float64) { r.d.Set(member, storedScore(score)) }
+func (r storedResult) Admit(member string) bool { return MayStore(r.x, r.d, len(member)) }
 
-// combine begins with the smallest source. Redis adds in that order, and sums depend on it.
-func (c *CombineScored) combine(x *Execution, sources []weighted, to scoredResult) execution.Code {
+func (r storedResult) Add(member string, score float64) { r.d.Set(member, StoredScore(score)) }
+
+// Combine begins with the smallest source. Redis adds in that order, and sums depend on it.
+func (c *CombineScored) Combine(
+	x *Execution, sources []WeightedSource, to ScoredResult,
+) execution.Code {
 	for i := range len(c.Weights) / keyspace.ScoreBytes {
 		sources[i].weight = c.Weights.At(i)
 	}
-	sortBySize(sources)
+	SortBySize(sources)
 	if c.Intersect {
 		return c.Aggregate.intersect(x, to, sources)
 	}
@@ -127,17 +130,17 @@ func (c *CombineScored) combine(x *Execution, sources []weighted, to scoredResul
 }
 
 func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply {
-	result, code := dictToReplace(x, keyspace.SortedSet, c.To)
+	result, code := DictToReplace(x, keyspace.SortedSet, c.To)
 	if len(c.From) == 0 || c.Aggregate > Maximum || len(c.Weights) > 0 && !c.Weights.has(len(c.From)) {
 		return Reply{Code: execution.BadRequest}
 	} else if code != execution.OK {
 		return Reply{Code: code}
 	}
-	sources, code := sourcesOf(x, c.From)
+	sources, code := SourcesOf(x, c.From)
 	if code == execution.OK {
-		code = c.combine(x, sources, storedResult{x, &result})
+		code = c.Combine(x, sources, storedResult{x, &result})
 	}
-	if code == execution.OK && (result.Len() > 0 || lookUp(x, c.To).Type != 0) {
+	if code == execution.OK && (result.Len() > 0 || LookUp(x, c.To).Type != 0) {
 		result.Save()
 		x.Offer(c.To, result.Len())
 		return Reply{Size: uint64(result.Len())}
@@ -146,7 +149,9 @@ func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply
 }
 
 // unite sums the scores first, so that each member enters the result only once.
-func (a Aggregate) unite(x *Execution, result scoredResult, sources []weighted) execution.Code {
+func (a Aggregate) unite(
+	x *Execution, result ScoredResult, sources []WeightedSource,
+) execution.Code {
 	legacy, touched := !x.Rules.StepPrices, totalLen(sources)/2
 	if legacy {
 		touched = unionMembersV5(sources)
@@ -159,12 +164,12 @@ func (a Aggregate) unite(x *Execution, result scoredResult, sources []weighted) 
 	indexes := map[string]int{}
 	for _, s := range sources {
 		for member, value := range s.From(0) {
-			score := zeroIfNaN(s.score(value))
+			score := zeroIfNaN(s.Score(value))
 			i, found := indexes[member]
 			switch {
 			case !found && !legacy && !x.ChargeWork(execution.Members, 1):
 				return execution.TooManyMembers
-			case (!found || legacy) && !result.admit(member), !x.ChargeWork(execution.Cost, 0):
+			case (!found || legacy) && !result.Admit(member), !x.ChargeWork(execution.Cost, 0):
 				return execution.TooCostly
 			case found:
 				totals[i] = a.of(totals[i], score)
@@ -177,21 +182,21 @@ func (a Aggregate) unite(x *Execution, result scoredResult, sources []weighted) 
 	}
 	paid := x.Cost // it includes what Set adds
 	for i, member := range members {
-		result.add(member, totals[i])
+		result.Add(member, totals[i])
 	}
 	x.Cost = paid
 	return execution.OK
 }
 
 func (a Aggregate) intersect(
-	x *Execution, result scoredResult, sources []weighted,
+	x *Execution, result ScoredResult, sources []WeightedSource,
 ) execution.Code {
 	if !x.ChargeWork(execution.Members, sortedTrees*sources[0].Len()) {
 		return execution.TooManyMembers
 	}
 members:
 	for member, value := range sources[0].From(0) {
-		total := zeroIfNaN(sources[0].score(value))
+		total := zeroIfNaN(sources[0].Score(value))
 		for _, s := range sources[1:] {
 			if !x.ChargeWork(execution.Members, 1) {
 				return execution.TooManyMembers
@@ -202,12 +207,12 @@ members:
 			if !found {
 				continue members
 			}
-			total = a.of(total, s.score(other))
+			total = a.of(total, s.Score(other))
 		}
-		if !result.admit(member) {
+		if !result.Admit(member) {
 			return execution.TooCostly
 		}
-		result.add(member, total)
+		result.Add(member, total)
 	}
 	return execution.OK
 }

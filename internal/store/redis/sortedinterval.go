@@ -55,25 +55,25 @@ func (c *Interval) Fields() []operation.Field { return onlyName(&c.Name) }
 
 // find returns the sorted set, and the ranks of the interval. With reverse, the bounds of ByRank
 // count from the highest member.
-func (c *Interval) find(x *Execution, reverse bool) (keyspace.Dict, ranks, execution.Code) {
-	d, code := dictToSearch(x, keyspace.SortedSet, c.Name)
-	var s ranks
+func (c *Interval) find(x *Execution, reverse bool) (keyspace.Dict, Ranks, execution.Code) {
+	d, code := DictToSearch(x, keyspace.SortedSet, c.Name)
+	var s Ranks
 	switch {
 	case code != execution.OK:
 	case c.By > ByMember || math.IsNaN(c.Min.Score) || math.IsNaN(c.Max.Score):
 		code = execution.BadRequest
 	default:
-		s = c.ranksIn(&d, reverse)
+		s = c.RanksIn(&d, reverse)
 	}
 	return d, s, code
 }
 
-func (c *Interval) ranksIn(d *keyspace.Dict, reverse bool) ranks {
+func (c *Interval) RanksIn(d *keyspace.Dict, reverse bool) Ranks {
 	if c.By == ByRank {
-		offset, count := spanOf(int64(d.Len()), c.Min.Rank, c.Max.Rank)
-		return ranks{0, d.Len()}.page(offset, count, reverse)
+		offset, count := SpanOf(int64(d.Len()), c.Min.Rank, c.Max.Rank)
+		return Ranks{0, d.Len()}.Page(offset, count, reverse)
 	}
-	return ranks{c.Min.below(d, c.By, c.Min.Open), c.Max.below(d, c.By, !c.Max.Open)}
+	return Ranks{c.Min.below(d, c.By, c.Min.Open), c.Max.below(d, c.By, !c.Max.Open)}
 }
 
 // below returns how many members are below the bound, or with orEqual not above it.
@@ -82,9 +82,9 @@ func (b *Bound) below(d *keyspace.Dict, by Order, orEqual bool) int {
 	case math.IsInf(b.Score, 1) && (orEqual || by == ByMember):
 		return d.Len()
 	case by == ByScore && orEqual:
-		return d.Rank("", storedScore(math.Nextafter(b.Score, math.Inf(1))))
+		return d.Rank("", StoredScore(math.Nextafter(b.Score, math.Inf(1))))
 	case by == ByScore:
-		return d.Rank("", storedScore(b.Score))
+		return d.Rank("", StoredScore(b.Score))
 	case b.Score < 0:
 		return 0
 	}
@@ -124,7 +124,7 @@ func readInterval(x *Execution, _ *statemachine.Context, q ReadInterval) (r Repl
 	emit := func(member, score string) bool {
 		return x.Emit(&r, member) && (!q.WithScores || x.Emit(&r, score))
 	}
-	if r.Code = code; !walk(&d, s.page(q.Skip, q.Count, q.Reverse), q.Reverse, emit) {
+	if r.Code = code; !Walk(&d, s.Page(q.Skip, q.Count, q.Reverse), q.Reverse, emit) {
 		return Reply{Code: execution.ResultsTooLarge}
 	}
 	return r

@@ -13,9 +13,9 @@ import (
 // entry has the zero ID.
 type StreamID struct{ Ms, Seq uint64 }
 
-var maxStreamID = StreamID{math.MaxUint64, math.MaxUint64}
+var MaxStreamID = StreamID{math.MaxUint64, math.MaxUint64}
 
-const streamIDBytes = 16
+const StreamIDBytes = 16
 
 // Record is its encoding.
 func (id *StreamID) Record(r *codec.Record) {
@@ -25,7 +25,7 @@ func (id *StreamID) Record(r *codec.Record) {
 
 // Member returns the ID as a member of a keyspace.Dict. Such members sort like their IDs.
 func (id StreamID) Member() string {
-	var member [streamIDBytes]byte
+	var member [StreamIDBytes]byte
 	binary.BigEndian.PutUint64(member[:], id.Ms)
 	binary.BigEndian.PutUint64(member[8:], id.Seq)
 	return string(member[:])
@@ -33,19 +33,19 @@ func (id StreamID) Member() string {
 
 // StreamIDOf returns the ID with whose Member a text begins. It is zero for "".
 func StreamIDOf[T string | []byte](text T) StreamID {
-	var member [streamIDBytes]byte
+	var member [StreamIDBytes]byte
 	copy(member[:], text)
 	return StreamID{binary.BigEndian.Uint64(member[:]), binary.BigEndian.Uint64(member[8:])}
 }
 
 // Text returns the ID as clients see it, such as 1800000000000-0.
-func (id StreamID) Text() []byte { return id.appendText(make([]byte, 0, 24)) }
+func (id StreamID) Text() []byte { return id.AppendText(make([]byte, 0, 24)) }
 
-func (id StreamID) appendText(dst []byte) []byte {
+func (id StreamID) AppendText(dst []byte) []byte {
 	return strconv.AppendUint(append(strconv.AppendUint(dst, id.Ms, 10), '-'), id.Seq, 10)
 }
 
-func (id StreamID) next() StreamID {
+func (id StreamID) Next() StreamID {
 	seq, carry := bits.Add64(id.Seq, 1, 0)
 	return StreamID{id.Ms + carry, seq}
 }

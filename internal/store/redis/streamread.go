@@ -34,11 +34,11 @@ func (c *ReadEntries) Record(r *codec.Record) {
 // Fields returns its name.
 func (c *ReadEntries) Fields() []operation.Field { return onlyName(&c.Name) }
 
-// rankAfter returns the number of entries up to and including an ID.
-func rankAfter(d *keyspace.Dict, id StreamID) int { return d.Rank(id.Member()+"\x00", "") }
+// RankAfter returns the number of entries up to and including an ID.
+func RankAfter(d *keyspace.Dict, id StreamID) int { return d.Rank(id.Member()+"\x00", "") }
 
 // emitEntries adds a range of a stream's entries to a reply.
-func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool) execution.Code {
+func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s Ranks, reverse bool) execution.Code {
 	if !x.Rules.StepPrices {
 		return emitEntriesV5(x, r, d, s, reverse)
 	}
@@ -48,18 +48,18 @@ func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s ranks, reverse bool
 			failure = execution.TooCostly
 			return false
 		}
-		return (!x.InScript || mayDecode(x, entry)) && x.EmitJoined(r, id, entry)
+		return (!x.InScript || MayDecode(x, entry)) && x.EmitJoined(r, id, entry)
 	}
-	if !walk(d, s, reverse, emit) {
+	if !Walk(d, s, reverse, emit) {
 		return failure
 	}
 	return execution.OK
 }
 
-// mayDecode takes room in the reply for each field and value of an entry, because a script gets
+// MayDecode takes room in the reply for each field and value of an entry, because a script gets
 // them all at once. A connection decodes an entry while it sends it.
-func mayDecode(x *Execution, entry string) bool {
-	x.Stretch(roomOfEntry(x, entry))
+func MayDecode(x *Execution, entry string) bool {
+	x.Stretch(RoomOfEntry(x, entry))
 	return x.ChargeBytes(execution.Returned, roomOfFields(entry))
 }
 
@@ -68,9 +68,9 @@ func roomOfFields(entry string) int {
 	return int(count) * keyspace.TouchCost
 }
 
-// roomOfEntry returns the room that an entry takes in a reply.
-func roomOfEntry(x *Execution, entry string) int {
-	room := streamIDBytes + len(entry) + keyspace.TouchCost
+// RoomOfEntry returns the room that an entry takes in a reply.
+func RoomOfEntry(x *Execution, entry string) int {
+	room := StreamIDBytes + len(entry) + keyspace.TouchCost
 	if x.InScript {
 		room += roomOfFields(entry) + keyspace.TouchCost
 	}
@@ -79,25 +79,25 @@ func roomOfEntry(x *Execution, entry string) int {
 
 // fitting returns the first entries of a range, as many as the reply has spare room for. If
 // atLeastOne, that includes the first entry whatever its size.
-func fitting(x *Execution, d *keyspace.Dict, s ranks, atLeastOne bool) ranks {
+func fitting(x *Execution, d *keyspace.Dict, s Ranks, atLeastOne bool) Ranks {
 	room, count := x.SpareRoom(), 0
-	walk(d, s, false, func(_, entry string) bool {
-		room -= roomOfEntry(x, entry)
+	Walk(d, s, false, func(_, entry string) bool {
+		room -= RoomOfEntry(x, entry)
 		if room >= 0 || atLeastOne && count == 0 {
 			count++
 		}
 		return room >= 0
 	})
-	return ranks{s.from, s.from + count}
+	return Ranks{s.From, s.From + count}
 }
 
 func readEntries(x *Execution, _ *statemachine.Context, q ReadEntries) (r Reply) {
-	d, code := dictToSearch(x, keyspace.Stream, q.Name)
+	d, code := DictToSearch(x, keyspace.Stream, q.Name)
 	if code != execution.OK || !d.Exists() {
 		return Reply{Code: cmp.Or(code, execution.NoSuchKey)}
 	}
-	s := ranks{d.Rank(q.Min.Member(), ""), rankAfter(&d, q.Max)}
-	if code = emitEntries(x, &r, &d, s.page(0, q.Count, q.Reverse), q.Reverse); code != execution.OK {
+	s := Ranks{d.Rank(q.Min.Member(), ""), RankAfter(&d, q.Max)}
+	if code = emitEntries(x, &r, &d, s.Page(0, q.Count, q.Reverse), q.Reverse); code != execution.OK {
 		return Reply{Code: code}
 	}
 	return r
@@ -107,7 +107,7 @@ func readEntries(x *Execution, _ *statemachine.Context, q ReadEntries) (r Reply)
 // streams have any. Each of those has the element "COUNT NAME", followed by so many entries as in
 // ReadEntries. If none has any, Reply.Values has the Head of each stream with AtEnd.
 type ReadStreams struct {
-	noFields
+	NoFields
 	From  []Position
 	Count uint64 // entries of each stream to return at most; 0: all
 	// Waiting takes a name of another type for absent, as a client does once it is blocked.
@@ -145,11 +145,11 @@ func (c *ReadStreams) Names() []string {
 }
 
 // rest returns the entries after the position.
-func (p *Position) rest(d *keyspace.Dict) ranks {
+func (p *Position) rest(d *keyspace.Dict) Ranks {
 	if p.AtEnd {
-		return ranks{}
+		return Ranks{}
 	}
-	return ranks{rankAfter(d, p.After), d.Len()}
+	return Ranks{RankAfter(d, p.After), d.Len()}
 }
 
 func canReadStreams(x *Execution, q ReadStreams) bool {
@@ -168,7 +168,7 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 	var lastIDs []string
 	for _, p := range q.From {
 		d, code := dict(x, keyspace.Stream, p.Name)
-		s := p.rest(&d).page(0, cmp.Or(q.Count, math.MaxUint64), false)
+		s := p.rest(&d).Page(0, cmp.Or(q.Count, math.MaxUint64), false)
 		if q.Count > 0 && x.Stretches() && x.Stream == nil { // a View streams all entries
 			s = fitting(x, &d, s, r.Size == 0)
 		}
@@ -195,8 +195,24 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 	return r
 }
 
-// foundNoEntries is the Description.Empty of ReadStreams.
-func foundNoEntries(reply []byte) bool {
+// FoundNoEntries is the Description.Empty of ReadStreams.
+func FoundNoEntries(reply []byte) bool {
 	r, _ := execution.DecodeReply(reply) // this node has encoded it
 	return r.Code == execution.OK && r.Size == 0
 }
+
+// MaxStreams bounds the streams of one XREAD. A blocked one looks at all whenever one has changed.
+const MaxStreams = 10_000
+
+const ErrUnbalanced ReplyError = "ERR Unbalanced XREAD list of streams: for each stream key an " +
+	"ID or '$' must be specified."
+
+func BlockInScript(name []byte) error {
+	return ReplyError("ERR " + string(name) + " command is not allowed with BLOCK option from scripts")
+}
+
+// WokenCount is the COUNT of an XREAD without one that has had to wait, as in Redis.
+const WokenCount = 1000
+
+var ErrManyStreams = ReplyError(
+	"ERR XREAD may read at most " + strconv.Itoa(MaxStreams) + " streams")

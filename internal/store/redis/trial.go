@@ -34,7 +34,7 @@ func LimitTrial(x *Execution, ctx *statemachine.Context, requestBytes int) {
 	if !isTrial(x, ctx) {
 		return
 	}
-	limits := configuredLimits(x, ctx, costLimitInEntry(x, ctx, maxTrialCost))
+	limits := ConfiguredLimits(x, ctx, costLimitInEntry(x, ctx, maxTrialCost))
 	limits.Steps = min(limits.Steps, limits.Cost/trialCostPerStep+trialStepsPerByte*requestBytes)
 	x.SetLimits(limits)
 	x.Whole = true

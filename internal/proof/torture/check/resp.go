@@ -9,21 +9,22 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // A client of the Redis protocol sees less of a reply than one of HTTP: no revision, no log index,
 // and no size after a pop. The commands of its pipeline take effect in order.
 
 // encodeRESP returns the command that a request over the Redis protocol stands for. Even a read is
-// wrapped in a redis.Exec. It leaves out the steps on collections. held selects the branch.
+// wrapped in a dispatch.Exec. It leaves out the steps on collections. held selects the branch.
 func encodeRESP(op *history.Op, held bool) []byte {
-	var exec redis.Exec
+	var exec dispatch.Exec
 	for _, step := range stepsRESP(op, held) {
 		if !history.OnCollection(step.Do) {
-			exec.Steps = append(exec.Steps, redis.Operations.Encode(nil, argumentRESP(&step)))
+			exec.Steps = append(exec.Steps, dispatch.Operations.Encode(nil, argumentRESP(&step)))
 		}
 	}
-	return redis.Operations.Encode(nil, exec)
+	return dispatch.Operations.Encode(nil, exec)
 }
 
 func stepsRESP(op *history.Op, held bool) []history.Step {

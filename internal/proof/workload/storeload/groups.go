@@ -12,6 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
 // groupStream is the stream that has consumer groups. Of the other writes, only flushes reach it.
@@ -19,33 +21,33 @@ const groupStream = "jobs"
 
 var groupNames = []string{"g1", "g2"}
 
-func words(command string, arguments ...any) redis.Words {
-	return redis.Words{Command: command, Arguments: bytes.Fields(fmt.Appendln(nil, arguments...))}
+func words(command string, arguments ...any) handlers.Words {
+	return handlers.Words{Command: command, Arguments: bytes.Fields(fmt.Appendln(nil, arguments...))}
 }
 
-func groupRead(group, consumer, options, id string) redis.Words {
+func groupRead(group, consumer, options, id string) handlers.Words {
 	return words("xreadgroup", "GROUP", group, consumer, options, "STREAMS", groupStream, id)
 }
 
-func listPending(group, options string) redis.ReadWords {
-	return redis.ReadWords{Words: words("xpending", groupStream, group, options)}
+func listPending(group, options string) handlers.ReadWords {
+	return handlers.ReadWords{Words: words("xpending", groupStream, group, options)}
 }
 
 // drawForGroup draws a request of a producer, a consumer or an operator of groupStream.
 func (s *Store) drawForGroup(read, mayWait bool) (encoded []byte, waits bool) {
-	encode := func(argument any) []byte { return redis.Operations.Encode(nil, argument) }
+	encode := func(argument any) []byte { return dispatch.Operations.Encode(nil, argument) }
 	group, consumer := pick(s, groupNames...), pick(s, "anna", "ben", "carl")
 	switch {
 	case read:
-		poll := redis.Poll{Words: groupRead(group, "poller", "COUNT 1", ">")}
+		poll := handlers.Poll{Words: groupRead(group, "poller", "COUNT 1", ">")}
 		return encode(pick[any](s, poll, listPending(group, ""))), false
 	case s.Undelivered(s.log.Index, group) == math.MaxUint64 && s.Below(8) > 0:
 		return encode(words("xgroup|create", groupStream, group, pick(s, "0", "$"), "MKSTREAM")), false
 	case mayWait && s.Below(3) == 0:
 		next := groupRead(group, consumer, pick(s, "COUNT 1", "COUNT 3"), ">")
-		return encode(redis.AwaitGroup{Words: next, Polled: s.Below(4) > 0}), true
+		return encode(handlers.AwaitGroup{Words: next, Polled: s.Below(4) > 0}), true
 	case s.Below(6) == 0: // the model has the time, and thus idle times, only within the log
-		return encode(redis.Exec{Steps: [][]byte{
+		return encode(dispatch.Exec{Steps: [][]byte{
 			encode(s.drawGroupWrite(group, consumer)), encode(s.drawGroupWrite(group, consumer)),
 			encode(listPending(group, "- + 10")),
 		}}), false

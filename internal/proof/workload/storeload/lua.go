@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/workload"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
-	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
 // drawWakingScript draws a Lua script that fills a stack or the sorted set for which clients wait.
@@ -16,11 +17,11 @@ func (s *Store) drawWakingScript(queue string) []byte {
 	value := string(s.Value())
 	commands := [][]string{{"LPUSH", queue, value}, {"RPOP", queue}, {"ZADD", sortedQueue, "1", value}}
 	d := model.RedisDrawer{Below: s.Below}
-	return redis.Operations.Encode(nil, d.Script(pick(s, commands...), pick(s, commands...)))
+	return dispatch.Operations.Encode(nil, d.Script(pick(s, commands...), pick(s, commands...)))
 }
 
 func isLuaScript(command []byte) bool {
-	return store.WriteOf(command) == redis.Operations.Of(redis.Eval{})
+	return store.WriteOf(command) == dispatch.Operations.Of(scripting.Eval{})
 }
 
 // IsProvisional reports whether a command is an EVALSHA that has found no text.

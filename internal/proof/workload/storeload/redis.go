@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // drawRedis draws an operation of the Redis protocol, on the same names as those of HTTP.
@@ -33,10 +34,10 @@ const sortedQueue = "sorted queue"
 func (s *Store) drawForQueue(queue string) (command []byte, waits bool) {
 	push := native.Push{Stack: queue, Values: [][]byte{s.Value()}}
 	pop := native.Pop{Stack: queue, Count: 1, End: keyspace.Bottom}
-	both := redis.Exec{Steps: [][]byte{
-		redis.Operations.Encode(nil, push), redis.Operations.Encode(nil, pick[any](s, push, pop)),
+	both := dispatch.Exec{Steps: [][]byte{
+		dispatch.Operations.Encode(nil, push), dispatch.Operations.Encode(nil, pick[any](s, push, pop)),
 	}}
-	command = redis.Operations.Encode(nil, pick[any](s, push, both, pop,
+	command = dispatch.Operations.Encode(nil, pick[any](s, push, both, pop,
 		redis.Move{From: s.Names[0], To: queue},
 		redis.Move{From: queue, To: "moved"},
 		redis.PopAny{Stacks: [][]byte{[]byte("empty"), []byte(queue)}, Count: 1},
@@ -47,7 +48,7 @@ func (s *Store) drawForQueue(queue string) (command []byte, waits bool) {
 		}
 		sets := [][]byte{[]byte(sortedQueue), []byte(pick(s, sortedQueue, queue))}
 		take := redis.PopScored{Sets: sets, Count: 1}
-		command = redis.Operations.Encode(nil, pick[any](s, add, take))
+		command = dispatch.Operations.Encode(nil, pick[any](s, add, take))
 	}
 	if s.log.Version >= api.ScriptsSince && s.Below(6) == 0 {
 		command = s.drawWakingScript(queue)

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
 // Store implements workload.Store, which documents its methods.
@@ -110,7 +111,7 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 				}
 			}
 			for _, q := range queries {
-				if !yield(fmt.Sprintf("%+v of database %d", q, n), redis.EncodeIn(nil, n, q)) {
+				if !yield(fmt.Sprintf("%+v of database %d", q, n), dispatch.EncodeIn(nil, n, q)) {
 					return
 				}
 			}

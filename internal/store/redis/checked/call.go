@@ -1,0 +1,183 @@
+package checked
+
+import (
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/rules"
+)
+
+// Every operation takes an Execution and returns a Reply.
+type (
+	Execution = execution.Execution
+	Reply     = execution.Reply
+)
+
+// Handler is the function of a command, for connections and scripts alike. It gets the arguments
+// after the command's name, and must not keep them.
+//
+// It needs no error handling: a method of call does not return if an argument was invalid, a name
+// is forbidden or has another type, or a limit is reached. A limit undoes the command, so a handler
+// may pay and reply after a change. Any other error must come before the first change and reply.
+type Handler func(c *Call, a [][]byte)
+
+// Call is one run of a handler, and its only access to the data.
+type Call struct {
+	redis.Parser
+	prefix string
+	writes bool
+	polls  bool // see Request.Polls
+	reply  Reply
+	ctx    *statemachine.Context
+	// unchecked reaches every name. It is unexported so that handlers cannot use it.
+	unchecked *Execution
+}
+
+// callEnded is the panic with which a method of call ends its handler.
+type callEnded struct{}
+
+// Request is the input of a handler's run.
+type Request struct {
+	Command   *redis.Command
+	Arguments [][]byte // without the command's name
+	Prefix    string   // the caller's token allows only names with this prefix
+	Polls     bool     // the run is a read, which ends with MustWrite before its first change
+}
+
+// Run runs a handler, and returns its reply.
+func Run(x *Execution, ctx *statemachine.Context, h Handler, r Request) Reply {
+	c := Call{
+		Parser:    redis.Parser{Name: r.Command.Name},
+		prefix:    r.Prefix,
+		writes:    r.Command.Flags&redis.Writes != 0,
+		polls:     r.Polls,
+		ctx:       ctx,
+		unchecked: x,
+	}
+	if c.writes && !c.polls && !x.InScript { // a script is undone as a whole
+		c.runOrUndo(h, r.Arguments)
+	} else {
+		c.run(h, r.Arguments)
+	}
+	if c.reply.Code != execution.OK {
+		return Reply{Code: c.reply.Code}
+	} else if c.Err != nil {
+		c.reply.Values = nil
+		c.emit([]byte("-" + c.Err.Error()))
+	}
+	return c.reply
+}
+
+// runOrUndo undoes a handler that reaches a limit.
+func (c *Call) runOrUndo(h Handler, arguments [][]byte) {
+	before := c.unchecked.Checkpoint()
+	c.run(h, arguments)
+	if redis.LimitOf(&c.reply) != "" {
+		c.unchecked.RollBack(before)
+	} else {
+		c.unchecked.Release(before)
+	}
+}
+
+func (c *Call) run(h Handler, arguments [][]byte) {
+	defer func() {
+		if p := recover(); p != nil && p != (callEnded{}) {
+			panic(p)
+		}
+	}()
+	h(c, arguments)
+}
+
+// Require ends the handler with the parser's error if there is one, or else with a code unless ok.
+func (c *Call) Require(ok bool, code execution.Code) {
+	if c.Err == nil && !ok {
+		c.reply.Code = code
+	}
+	if c.Err != nil || !ok {
+		panic(callEnded{})
+	}
+}
+
+func (c *Call) Check(code execution.Code) { c.Require(code == execution.OK, code) }
+
+// Expect ends the handler with an error unless ok.
+func (c *Call) Expect(ok bool, err redis.ReplyError) {
+	if !ok {
+		c.Fail(err)
+	}
+	c.Check(execution.OK)
+}
+
+func (c *Call) PaySteps(steps int) {
+	c.Require(c.unchecked.ChargeWork(execution.Steps, steps), execution.TooCostly)
+}
+
+func (c *Call) PayBytes(read int) {
+	c.Require(c.unchecked.ChargeWork(execution.Cost, read), execution.TooCostly)
+}
+
+func (c *Call) PayCopy(bytes int) {
+	c.Require(c.unchecked.ChargeBytes(execution.Copied, bytes), execution.TooCostly)
+}
+
+// Rules returns the rules of the entry that the handler runs in.
+func (c *Call) Rules() *rules.Rules { return c.unchecked.Rules }
+
+// allowed returns a name if it is within the caller's prefix, whatever keys the row declares.
+func (c *Call) allowed(name []byte) string {
+	c.Fail(redis.CheckPrefix(string(name), c.prefix))
+	c.Check(execution.OK)
+	return string(name)
+}
+
+// destination is like allowed, for a name that the handler will write.
+func (c *Call) destination(name []byte) string {
+	c.Expect(c.writes, redis.ErrReadOnly)
+	return c.allowed(name)
+}
+
+// Text returns the value of a string, which is empty if the name is absent.
+func (c *Call) Text(name []byte) []byte {
+	o := redis.LookUp(c.unchecked, c.allowed(name))
+	c.Require(o.Type == 0 || redis.IsString(&o), execution.WrongType)
+	return o.Value
+}
+
+// Dict returns an object to be read, which is empty if the name is absent.
+func (c *Call) Dict(of keyspace.Type, name []byte) *keyspace.Dict {
+	d, code := redis.DictToSearch(c.unchecked, of, c.allowed(name))
+	c.Check(code)
+	return &d
+}
+
+// Replace stores the members that fill adds in place of whatever has a name, and returns their
+// number. Without members it deletes the name.
+func (c *Call) Replace(of keyspace.Type, name []byte, fill func(add func(m, v string) bool)) int {
+	x, to := c.unchecked, c.destination(name)
+	d, code := redis.DictToReplace(x, of, to)
+	c.Check(code)
+	fill(func(member, value string) bool {
+		c.store(&d, member, value)
+		return true
+	})
+	c.Check(execution.OK)
+	if d.Len() > 0 || redis.LookUp(x, to).Type != 0 {
+		d.Save()
+		x.Offer(to, d.Len())
+	}
+	return d.Len()
+}
+
+// store pays for a member of a new object, and adds it.
+func (c *Call) store(d *keyspace.Dict, member, value string) {
+	c.Require(c.unchecked.ChargeWork(execution.Members, redis.TreeCount(d)), execution.TooManyMembers)
+	c.Require(redis.MayStore(c.unchecked, d, len(member)+len(value)), execution.TooCostly)
+	d.Set(member, value)
+}
+
+// MustWrite is the code with which EndPoll ends a handler.
+const MustWrite = execution.RevisionMismatch
+
+// EndPoll must precede the first change by the handler of a polled command.
+func (c *Call) EndPoll() { c.Require(!c.polls, MustWrite) }

@@ -1,0 +1,129 @@
+package checked
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// The prices of consumer groups, in steps.
+const (
+	groupSteps   = 150 // to find a group, and again to save it
+	PendingSteps = 150 // to add, change or delete a pending entry, which is in two trees
+	dropSteps    = 50  // for each pending entry of a deleted consumer
+	ListSteps    = 30  // for each group, consumer or pending entry that a search visits
+)
+
+// maxReadAtQuota bounds the entries of a read at the quota, so that their growth is admitted.
+const maxReadAtQuota = 1000
+
+// Group is a consumer group with its stream, either of which may be absent.
+type Group struct {
+	*keyspace.Group
+	Stream *keyspace.Dict
+	Exists bool
+}
+
+// Group looks a group up. Earlier results of group and dict become invalid.
+func (c *Call) Group(key []byte, name string) (g Group) {
+	c.unchecked.ReleaseDicts()
+	g.Stream = c.Dict(keyspace.Stream, key)
+	c.PaySteps(groupSteps)
+	g.Group, g.Exists = g.Stream.Group(name)
+	return g
+}
+
+func (c *Call) SaveGroup(g Group) {
+	c.unchecked.Cost += groupSteps * redis.CostPerStep
+	g.Save()
+	g.Stream.SaveQuietly()
+}
+
+// RequireCreatable ends the handler unless a stream may be created under an absent name.
+func (c *Call) RequireCreatable(key []byte) {
+	_, code := redis.DictToChange(c.unchecked, keyspace.Stream, c.allowed(key))
+	c.Check(code)
+}
+
+// RejectIf ends the handler with an error if a condition holds, or with an earlier error.
+func (c *Call) RejectIf(condition bool, err redis.ReplyError) { c.Expect(!condition, err) }
+
+// LogTime returns the log time, which for a read is the leader's.
+func (c *Call) LogTime() int64 { return int64(max(c.ctx.LogTime, c.ctx.ReadTime)) }
+
+func (c *Call) IdleSince(logTime int64) int64 { return max(c.LogTime()-logTime, 0) }
+
+func (c *Call) UnixMsAt(logTime int64) int64 { return int64(c.ctx.UnixMsAt(uint64(logTime))) }
+
+// MayDeliver pays for the delivery of an entry that follows some others. At a limit it returns
+// false if the command may deliver fewer entries, and otherwise ends the handler. A command with a
+// COUNT may deliver fewer in a MULTI or a script too.
+func (c *Call) MayDeliver(consumer, entry string, others int, hasCount bool) bool {
+	const headerBytes = 4 * keyspace.MaxNameBytes
+	c.EndPoll()
+	x := c.unchecked
+	if others > 0 && hasCount && !c.hasSpareRoom(redis.RoomOfEntry(x, entry)) {
+		return false
+	}
+	paid := x.ChargeWork(execution.Steps, PendingSteps+len(consumer)/redis.CostPerStep) &&
+		x.ChargeBytes(execution.Stored, keyspace.PendingBytes)
+	if others > 0 && !x.Whole && !x.InScript {
+		return paid && x.Room() > len(entry)+headerBytes
+	}
+	c.Require(paid, execution.TooCostly)
+	return true
+}
+
+// hasSpareRoom reports whether a command with a COUNT should add so many bytes to its reply.
+func (c *Call) hasSpareRoom(bytes int) bool {
+	return !c.unchecked.Stretches() || bytes <= c.unchecked.SpareRoom()
+}
+
+// MaxNewEntries returns how many entries a read of a stream may make pending.
+func (c *Call) MaxNewEntries() uint64 {
+	if c.ctx.Settings.AtQuota(c.unchecked.Bytes()) {
+		return maxReadAtQuota
+	}
+	return math.MaxUint64
+}
+
+// PayForDropping pays for the pending entries of a deleted consumer. A command on its own may pass
+// the limit, because it cannot be split, and each of the entries has cost more when it was added.
+func (c *Call) PayForDropping(entries int) {
+	x := c.unchecked
+	if !x.ChargeWork(execution.Steps, entries*dropSteps) {
+		c.Require(!x.Whole && !x.InScript, execution.TooCostly)
+		x.Scripts.Steps += int64(entries * dropSteps)
+	}
+}
+
+// Acknowledged lets the request use the quota's reserve for draining.
+func (c *Call) Acknowledged() { c.unchecked.Effect.Took = true }
+
+func (c *Call) ReplyID(member string) { c.ReplyBulk(redis.StreamIDOf(member).Text()) }
+
+func (c *Call) ReplyEntry(member, entry string) {
+	x := c.unchecked
+	c.Require(!x.InScript || redis.MayDecode(x, entry), execution.ResultsTooLarge)
+	c.Require(x.ChargeBytes(execution.Returned, len(member)+len(entry)), execution.ResultsTooLarge)
+	element := append(make([]byte, 0, 1+len(member)+len(entry)), 'e')
+	c.emit(append(append(element, member...), entry...))
+}
+
+// ReplyHeader begins an array or a map of a write, whose length the result sets later.
+func (c *Call) ReplyHeader(begin func(int)) (setLength func(int)) {
+	at := len(c.reply.Values)
+	begin(0)
+	return func(n int) { c.reply.Values[at] = strconv.AppendInt(c.reply.Values[at][:1], int64(n), 10) }
+}
+
+// ReplaceReplyID replaces the ID that ReplyID has added at an index of a write's reply.
+func (c *Call) ReplaceReplyID(index int, member string) {
+	c.reply.Values[index] = redis.StreamIDOf(member).AppendText(c.reply.Values[index][:1])
+}
+
+// DiscardReply drops the elements that a write has added to its reply so far.
+func (c *Call) DiscardReply() { c.reply.Values = nil }

@@ -1,0 +1,124 @@
+package checked
+
+import (
+	"bytes"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// TypeOf returns the type of a name, or 0 if it is absent.
+func (c *Call) TypeOf(name []byte) keyspace.Type {
+	return redis.LookUp(c.unchecked, c.allowed(name)).Type
+}
+
+func (c *Call) Database() int { return c.unchecked.Database() }
+
+// seed returns another number for each random choice. In a write it is the same on all replicas.
+func (c *Call) seed() uint64 {
+	x := c.unchecked
+	x.Scripts.Draws++
+	return statemachine.Mix(statemachine.Mix(x.Op, x.Scripts.Nonce), x.Scripts.Draws)
+}
+
+// RandomName returns a name within the caller's prefix, or "".
+func (c *Call) RandomName() string {
+	c.PaySteps(2 * redis.PageSteps)
+	return c.unchecked.RandomName(c.prefix, c.seed(), func(bytes int) {
+		c.PaySteps(redis.VisitSteps + (keyspace.TouchCost+bytes)/execution.WalkCostPerStep)
+	})
+}
+
+// toReplace returns an object that the command may replace or delete, and pays for that.
+func (c *Call) toReplace(name []byte) keyspace.Object {
+	o := redis.LookUp(c.unchecked, c.destination(name))
+	c.Require(keyspace.ValidName(name), execution.BadRequest)
+	c.Require(!o.Permanent, execution.WrongType)
+	c.Require(redis.MayRemove(c.unchecked, &o), execution.TooCostly)
+	c.PaySteps(redis.NameSteps)
+	return o
+}
+
+// Duplicate copies an object with its deadline to another name or database, and reports whether it
+// has. The copy of a list has only the waiting items, and that of a decision is a key.
+func (c *Call) Duplicate(source, name []byte, database int, replace bool) bool {
+	x := c.unchecked
+	from, members := redis.LookUp(x, c.allowed(source)), (*keyspace.Dict)(nil)
+	if from.Type.IsDict() {
+		members = c.Dict(from.Type, source)
+	}
+	defer x.Select(x.Database())
+	x.Select(database)
+	if c.TypeOf(name) != 0 && !replace || from.Type == 0 {
+		return false
+	}
+	to := c.toReplace(name)
+	c.Require(replace || !redis.HasHidden(x, to.List), execution.WrongType)
+	if redis.IsString(&from) {
+		c.PayCopy(len(from.Value))
+		x.ReplaceByKey(&to, bytes.Clone(from.Value), from.Expires) // the value may be part of a row
+		return true
+	}
+	if to.Type != 0 || redis.HasHidden(x, to.List) {
+		x.Delete(&to)
+	}
+	if members != nil {
+		c.duplicateDict(members, to.Name)
+	} else {
+		c.duplicateList(from.List, to.Name)
+	}
+	x.Offer(to.Name, int(from.Size))
+	if from.Expires > 0 {
+		c.Check(redis.SetDeadline(x, new(redis.LookUp(x, to.Name)), from.Expires, false))
+	}
+	return true
+}
+
+func (c *Call) duplicateDict(from *keyspace.Dict, name string) {
+	d := c.unchecked.NewDict(from.Type(), name)
+	for member, value := range from.From(0) {
+		c.store(&d, member, value)
+	}
+	d.Head = from.Head
+	d.Added = from.Added
+	d.MaxDeleted = from.MaxDeleted
+	for g := range from.Groups("") {
+		c.duplicateGroup(g, &d)
+	}
+	d.Save()
+}
+
+func (c *Call) duplicateGroup(from *keyspace.Group, stream *keyspace.Dict) {
+	// A pending entry is in two trees, and a group or a consumer may begin two.
+	pay := func(bytes int) {
+		c.PaySteps(2 * (execution.MemberSteps + redis.StoreSteps))
+		c.PayCopy(keyspace.PendingBytes + bytes)
+	}
+	pay(redis.GroupCopyBytes + len(from.Name))
+	g, _ := stream.Group(from.Name)
+	g.LastID, g.Read = from.LastID, from.Read
+	for name, consumer := range from.Consumers() {
+		pay(redis.GroupCopyBytes + len(name))
+		g.SetConsumer(name, consumer.SeenAt)
+	}
+	for id, p := range from.PendingFrom("") {
+		pay(len(p.Consumer))
+		g.SetPending(id, p)
+	}
+	g.Save()
+}
+
+func (c *Call) duplicateList(from *keyspace.List, name string) {
+	x := c.unchecked
+	k, _ := redis.FindList(x, name)
+	k = redis.OpenList(x, name, k)
+	one := make([][]byte, 1)
+	for item := range from.Walk(keyspace.Bottom, 0) {
+		c.PaySteps(redis.MoveSteps)
+		c.PayCopy(keyspace.TouchCost + len(item))
+		one[0] = append(one[0][:0], item...)
+		x.Push(k, keyspace.Top, one)
+	}
+}

@@ -1,0 +1,54 @@
+package checked
+
+import (
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// TextToChange is like text, for a string that overwrite may change or create.
+func (c *Call) TextToChange(name []byte) []byte {
+	o, code := redis.StringToChange(c.unchecked, c.destination(name))
+	c.Check(code)
+	return o.Value
+}
+
+// Overwrite puts bytes at an offset of a string, which it pads with zeros, and returns its length.
+// Snapshots and watchers share the stored value, so a change before its end pays for a whole copy,
+// unless the request has one already.
+func (c *Call) Overwrite(name []byte, offset int, patch []byte) int {
+	x := c.unchecked
+	o, code := redis.StringToChange(x, c.destination(name))
+	c.Check(code)
+	old, length := len(o.Value), max(len(o.Value), offset+len(patch))
+	c.Require(uint64(length) <= c.ctx.Settings.MaxValueBytes, execution.TooLarge)
+	c.PaySteps(redis.NameSteps)
+	if offset >= old {
+		c.PayCopy(o.CopyBytes + length - old)
+		x.Append(&o, append(make([]byte, offset-old, length-old), patch...))
+		return length
+	}
+	if x.CanPatch(&o) {
+		c.PayCopy(x.PatchCopyBytes(&o, length))
+		c.PayBytes(len(patch))
+		x.Patch(&o, length, keyspace.Patch{Offset: offset, Bytes: patch})
+		return length
+	}
+	c.PayCopy(length)
+	value := make([]byte, length)
+	copy(value, o.Value)
+	copy(value[offset:], patch)
+	x.ReplaceByKey(&o, value, o.Expires)
+	return length
+}
+
+// ReplaceByText stores a string in place of whatever has a name. An empty one deletes the name.
+func (c *Call) ReplaceByText(name, value []byte) {
+	o := c.toReplace(name)
+	c.Require(!execution.TooLong(c.ctx, value), execution.TooLarge)
+	if len(value) > 0 {
+		c.unchecked.ReplaceByKey(&o, value, 0)
+	} else if o.Type != 0 {
+		c.unchecked.Delete(&o)
+	}
+}

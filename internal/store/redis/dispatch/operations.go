@@ -1,0 +1,91 @@
+package dispatch
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/handlers"
+	"github.com/drystone-store/drystone/internal/store/redis/planned"
+	"github.com/drystone-store/drystone/internal/store/redis/scripting"
+)
+
+// Every operation takes an Execution and returns a Reply.
+type (
+	Execution = execution.Execution
+	Reply     = execution.Reply
+)
+
+// Commands has all commands on data. A connection adds its own commands to them.
+var Commands = slices.Concat(planned.Commands, handlers.Commands, scripting.Commands)
+
+// Operations declares the operations of the Redis protocol. They follow Redis's rules where those
+// differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
+//
+// Their first byte has execution.RedisBit. The shared ones are otherwise encoded like their
+// counterparts in native.Operations, and have the same replies, so a retry may use either protocol.
+//
+// Each is atomic by itself: it checks everything, its limits too, before it changes anything.
+var Operations = newOperations(declareExec(),
+	redis.DeclareRead(redis.KindReadExec, "readExec", readExec))
+
+// stepOperations has the operations that may be a step of an Exec: all but Exec and ReadExec.
+var stepOperations = newOperations()
+
+// newOperations returns the set of all operations, with the given forms of Exec. The simulator
+// draws operations by index, so a change of their order changes the run of every seed.
+func newOperations(execs ...*execution.Operation) *execution.Set {
+	return operation.NewSet(slices.Concat(
+		redis.TypeOperations,
+		handlers.GroupOperations,
+		redis.NameOperations,
+		redis.PubsubOperations,
+		scripting.Operations,
+		handlers.WordsOperations,
+		redis.ReturnOperations,
+		execs,
+		redis.DatabaseOperations,
+		redis.Routed,
+	)...)
+}
+
+func declareExec() *execution.Operation {
+	o := redis.DeclareWrite(redis.KindExec, "exec", exec, 0)
+	o.Reply = []string{"succeeded", "results", "index"}
+	return redis.WithGuard(o)
+}
+
+// WriteOf returns the operation of an encoded write, or nil. For a command with a handler, it
+// returns the operation of the command's row.
+func WriteOf(command []byte) *execution.Operation {
+	return handlers.RowWriteOf(Operations.Write(command), command)
+}
+
+// StepOf returns the operation of an encoded write or read, or nil.
+func StepOf(step []byte) *execution.Operation { return findOperationIn(Operations, step) }
+
+func findOperationIn(set *execution.Set, encoded []byte) *execution.Operation {
+	if o := set.Write(encoded); o != nil {
+		return handlers.RowWriteOf(o, encoded)
+	}
+	return set.Read(encoded)
+}
+
+// WithoutGuard returns a command without the part in which a retry may differ, or nil if it has
+// none: an Exec without its watched names, an Eval without its text, or Words without the prefix.
+func WithoutGuard(command []byte) []byte {
+	if !redis.MayHaveGuard(command) { // every node calls this for nearly every write
+		return nil
+	}
+	o := WriteOf(command)
+	if o == nil || o.WithoutGuard == nil {
+		return nil
+	}
+	return o.WithoutGuard(command)
+}
+
+// EncodeIn appends the encoded operation with an argument, in a database.
+func EncodeIn(dst []byte, database int, argument any) []byte {
+	return Operations.Encode(operation.AppendDatabase(dst, database), argument)
+}

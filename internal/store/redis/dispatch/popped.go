@@ -1,0 +1,58 @@
+package dispatch
+
+import (
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// PoppedBy returns what the pops in an applied command or pipeline have taken, in order.
+func PoppedBy(command, reply []byte, op uint64) (all []redis.Popped) {
+	steps, replies := [][]byte{command}, [][]byte{reply}
+	if a, _ := StepOf(command).Decode(command); execution.KindOf(StepOf(command)) == redis.KindExec {
+		r, _ := execution.DecodeReply(reply) // this node has encoded both
+		steps, replies = a.(*Exec).Steps, r.Values
+	}
+	// The steps share one op. A purge with that op came after a pop, unless an earlier step may have
+	// made it.
+	written, anyWritten := map[string]bool{}, false
+	for i, reply := range replies {
+		switch o := StepOf(steps[i]); {
+		case redis.IsPop(o):
+			p := poppedByStep(steps[i], reply)
+			if p.Op = op - 1; anyWritten || written[p.Name] {
+				p.Op = op
+			}
+			if len(p.Elements) > 0 {
+				all = append(all, p)
+			}
+		case !o.Read:
+			anyWritten = anyWritten || o.Scripted || o.Role == operation.Admin
+			for _, name := range o.Names(steps[i]) {
+				written[name] = true
+			}
+		}
+	}
+	return all
+}
+
+func poppedByStep(step, reply []byte) redis.Popped {
+	r, _ := execution.DecodeReply(reply)
+	p := redis.Popped{Database: uint64(operation.DatabaseOf(step)), Elements: r.Values}
+	if r.Taken != nil {
+		p.Taken = *r.Taken
+	}
+	switch a, _ := StepOf(step).Decode(step); c := a.(type) {
+	case *native.Pop:
+		p.Typed, p.End = redis.Typed{Name: c.Stack, Type: keyspace.Stack}, c.End
+	case *redis.PopAny:
+		p.Typed, p.End = redis.Typed{Name: r.Name, Type: keyspace.Stack}, c.End
+	case *redis.PopMembers:
+		p.Typed = redis.Typed{Name: c.Name, Type: keyspace.Set}
+	case *redis.PopScored:
+		p.Typed = redis.Typed{Name: r.Name, Type: keyspace.SortedSet}
+	}
+	return p
+}

@@ -1,0 +1,54 @@
+package dispatch
+
+import (
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// View is the store as it was at a read whose reply was too large or too costly to be built between
+// two entries. It keeps that state in memory. It is not safe for concurrent use, but any goroutine
+// may use it while the store changes.
+type View struct {
+	x   Execution
+	ctx statemachine.Context
+}
+
+// NewView returns a view of the keyspace at the moment of a read.
+func NewView(x *Execution, ctx *statemachine.Context) *View {
+	v := &View{ctx: statemachine.Context{
+		Op: ctx.Op, LogTime: ctx.LogTime, Now: ctx.Now, Version: ctx.Version,
+		Settings: ctx.Settings, ReadTime: ctx.ReadTime, ReadCalendar: ctx.ReadCalendar,
+		ClockFloor: ctx.ClockFloor,
+	}}
+	v.x.Replace(x.Freeze(), false)
+	v.x.Begin(&v.ctx)
+	v.x.Scripts.Nonce = x.Scripts.Nonce
+	return v
+}
+
+// Query answers a query other than ReadExec without limits. It passes the elements of a Range, Find
+// or Scan to each, in place of Reply.Values. If each returns false or stopped returns true, the
+// query ends with a code other than OK.
+func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) Reply {
+	o := Operations.Read(query)
+	a, err := o.Decode(query)
+	if err != nil {
+		return Reply{Code: execution.BadRequest}
+	}
+	v.x.Select(operation.DatabaseOf(query))
+	// These limits hold only for scripts, and for work and memory that the data does not bound.
+	v.x.Cost, v.x.OutOfMemory = 0, false
+	v.x.SetLimits(redis.ConfiguredLimits(&v.x, &v.ctx, 0))
+	wasStopped := false
+	v.x.Stream = &execution.Stream{Each: each, Stopped: func() bool {
+		wasStopped = wasStopped || stopped()
+		return wasStopped
+	}}
+	r := o.Do(&v.x, &v.ctx, a)
+	if v.x.Rules.Refusals && redis.LimitOf(&r) == redis.StepsLimit && !wasStopped {
+		return redis.Refuse(r, v.ctx.Settings, v.x.OutOfMemory)
+	}
+	return r
+}

@@ -1,6 +1,0 @@
-package redis
-
-import "github.com/drystone-store/drystone/internal/store/lua"
-
-// LuaStateOf returns the state in which an Execution runs its scripts.
-func LuaStateOf(x *Execution) *lua.State { return interpreterOf(x).state }

@@ -1,0 +1,97 @@
+package planned
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// failIf replaces the plan's ReplyError by a read. Redis checks some arguments only once it has
+// found the name, so the error is the reply only if that has the wanted type.
+func failIf(p *redis.Plan, name []byte, wanted keyspace.Type, absent func(redis.ReplyWriter)) {
+	invalid, ok := p.Err.(redis.ReplyError)
+	if !ok || redis.LimitOfError(invalid) != "" && (p.Script == nil || p.Script.AbortsAtLimits()) {
+		return
+	}
+	p.Err = nil
+	redis.AddStep(p, redis.Describe{Name: p.StringOf(name)}, func(f *redis.Formatter) {
+		switch r := f.Next(); {
+		case f.Failed(r):
+		case r.Object.Type == 0:
+			absent(f.ReplyWriter)
+		case r.Object.Type == wanted:
+			f.Error(string(invalid))
+		default:
+			f.Error(redis.ErrWrongType)
+		}
+	})
+}
+
+// checkTypesFirst is like failIf for an error that is the reply unless one of some names exists
+// with an unwanted type.
+func checkTypesFirst(p *redis.Plan, names [][]byte, wanted ...keyspace.Type) {
+	invalid, ok := p.Err.(redis.ReplyError)
+	if !ok || len(names) > redis.MaxMembers {
+		return
+	}
+	format := func(f *redis.Formatter) {
+		text := string(invalid)
+		for f.Left() > 0 {
+			if o := f.Next().Object; o != nil && o.Type != 0 && !slices.Contains(wanted, o.Type) {
+				text = redis.ErrWrongType
+			}
+		}
+		f.Error(text)
+	}
+	p.Err = nil
+	for _, name := range names {
+		redis.AddStep(p, redis.Describe{Name: p.StringOf(name)}, format)
+	}
+}
+
+// readTimeout reads the timeout of a blocking command, in seconds.
+func readTimeout(p *redis.Plan, argument []byte) {
+	seconds, err := strconv.ParseFloat(string(argument), 64)
+	switch {
+	case err != nil || math.IsNaN(seconds) || bytes.ContainsRune(argument, '_'):
+		p.Fail(redis.ReplyError("ERR timeout is not a float or out of range"))
+	case seconds < 0:
+		p.Fail(redis.ReplyError("ERR timeout is negative"))
+	case seconds*1000 > math.MaxInt64:
+		p.Fail(redis.ReplyError("ERR timeout is out of range"))
+	case seconds == 0 || seconds > redis.ForeverMs/1000:
+		p.WaitMs = redis.ForeverMs
+	default:
+		p.WaitMs = int64(math.Ceil(seconds * 1000))
+	}
+	p.Blocks = true
+}
+
+// timeUnit is how a command or an option gives a time.
+type timeUnit struct {
+	mode redis.ExpiryMode
+	ms   int64
+}
+
+var (
+	inSeconds      = timeUnit{redis.After, 1000}
+	inMilliseconds = timeUnit{redis.After, 1}
+	atSecond       = timeUnit{redis.At, 1000}
+	atMillisecond  = timeUnit{redis.At, 1}
+)
+
+// readExpiry reads a time. It fails if that is below minimum, or overflows as a Unix time in ms.
+func readExpiry(p *redis.Plan, unit timeUnit, argument []byte, minimum int64) redis.Expiry {
+	n, maximum := p.Integer(argument), int64(math.MaxInt64)
+	if unit.mode == redis.After {
+		maximum -= p.Caller.UnixMs()
+	}
+	if n < minimum || n > maximum/unit.ms || n < math.MinInt64/unit.ms {
+		p.Fail(redis.ReplyError("ERR invalid expire time in '" + p.Name + "' command"))
+	}
+	return redis.Expiry{Mode: unit.mode, Ms: n * unit.ms}
+}

@@ -1,0 +1,110 @@
+package scripting
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/lua"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// These limits and counts decide what an entry does: changing one needs a cluster version. They
+// are listed in docs/internals/lua.md.
+const (
+	// In a trial, a script may take trialSteps, and no further script starts once the request has
+	// used trialRequestSteps.
+	trialSteps        = 150_000
+	trialRequestSteps = 4 * trialSteps
+
+	// Outside a trial, each script of a MULTI has ownSteps for itself. Beyond that, the scripts share
+	// the setting max_script_steps. No further script starts once the request has used requestFactor
+	// times the larger of that setting and its default.
+	ownSteps      = 20_000
+	requestFactor = 4
+
+	// minWrittenBytes is how much the scripts of a request may write, unless half of the setting
+	// max_script_bytes is more. The data and the watchers each keep a copy.
+	minWrittenBytes = 32 << 20
+
+	runSteps        = 200  // for starting a script; charged to the request, not to the script
+	checkpointSteps = 1500 // for a script's first write outside a trial; charged to the request
+
+	commandSteps  = 30
+	argumentSteps = 8
+	elementSteps  = 8  // for each element of a reply that is converted to or from Lua
+	floatSteps    = 40 // to format a number that is not an integer
+
+	maxGrowthSteps = 256 // a write pays one step for each byte that it adds, up to this limit
+
+	hashedPerStep = 4 // the bytes that SHA-1 hashes in one step
+)
+
+const (
+	errRequestSteps redis.ReplyError = "ERR the scripts of this transaction have together " +
+		"reached their limit on steps (max-script-steps), so this one had no effect; " +
+		"split the transaction"
+	errWritten redis.ReplyError = "ERR the script, or its transaction, writes too much at once " +
+		"(max-script-bytes), so the script was undone; write less in each call"
+	errLargeReply redis.ReplyError = "ERR the reply of the script, or of a command in it, " +
+		"is too large, so the script was undone; read less in each call"
+)
+
+// mayBegin charges the steps for starting or compiling a script, and reports whether the request
+// may go on.
+func mayBegin(x *Execution, ctx *statemachine.Context, steps int64) bool {
+	scripts := &x.Scripts
+	scripts.Changed = false
+	setting := ctx.Settings.WithScriptLimits().MaxScriptSteps
+	if scripts.Steps >= requestFactor*int64(max(setting, api.DefaultScriptSteps)) {
+		return false
+	}
+	if scripts.Trial && (steps > trialSteps || scripts.Steps >= trialRequestSteps || x.Room() <= 0) {
+		return false
+	}
+	scripts.Steps += steps
+	return true
+}
+
+// limitsOfRun returns the limits of the request's next script.
+func limitsOfRun(x *Execution, ctx *statemachine.Context) lua.Cost {
+	settings := ctx.Settings.WithScriptLimits()
+	steps := int64(settings.MaxScriptSteps)
+	steps = min(steps, max(steps-x.Scripts.SharedSteps, ownSteps))
+	if x.Scripts.Trial {
+		steps = min(steps, trialSteps)
+	}
+	return lua.Cost{Steps: steps, Bytes: int64(settings.MaxScriptBytes)}
+}
+
+// stopScript returns the reply to a script that has reached a limit. It marks a trial for a retry.
+func stopScript(x *Execution, ctx *statemachine.Context, limit error) Reply {
+	if x.Scripts.Trial {
+		x.Scripts.Stopped = true
+		return Reply{Code: execution.TooCostly}
+	}
+	return limitReply(x, ctx, limit)
+}
+
+// limitReply converts the error that has ended a script into its reply. It never asks for a retry.
+func limitReply(x *Execution, ctx *statemachine.Context, cause error) Reply {
+	if !x.Rules.Refusals {
+		return errorReply(x, cause)
+	}
+	if refusal, ok := cause.(redis.Refusal); ok {
+		return refusal.Reply()
+	}
+	switch cause {
+	case lua.ErrSteps, errRequestSteps:
+		return redis.Refuse(Reply{Code: execution.TooCostly}, ctx.Settings, false)
+	case lua.ErrBytes, errWritten:
+		return redis.Refuse(Reply{Code: execution.TooCostly}, ctx.Settings, true)
+	case errLargeReply:
+		return redis.Refuse(Reply{Code: execution.ResultsTooLarge}, ctx.Settings, false)
+	case redis.ErrInterpreter:
+		return redis.Refusal{Limit: redis.BugLimit, Text: cause.Error()}.Reply()
+	}
+	if limit := redis.LimitOfError(cause); limit != "" {
+		return redis.FixedRefusal(limit, cause.Error()).Reply()
+	}
+	return errorReply(x, cause)
+}

@@ -1,0 +1,41 @@
+package redis
+
+import "github.com/drystone-store/drystone/internal/base/codec"
+
+// StepList is the content of a transaction or a pipeline. Package dispatch executes it as an Exec.
+type StepList struct {
+	NoFields
+	Watched []Watch
+	Steps   [][]byte // encoded commands and queries; none is an Exec
+	// Pipelined ends the request before a step whose reply or cost is large, so the reply may have
+	// fewer values than there are steps. The caller sends the other steps again.
+	Pipelined bool
+}
+
+// MaxExecSteps bounds the steps of an Exec.
+const MaxExecSteps = 1 << 17
+
+// Watch is a name that must not have changed since an op.
+type Watch struct {
+	Name     string
+	Op       uint64
+	Database uint64 // StepList.Record encodes this field
+}
+
+// Record encodes or decodes the watch.
+func (w *Watch) Record(r *codec.Record) {
+	r.String(&w.Name)
+	r.Uvarint(&w.Op)
+}
+
+// Record encodes or decodes the list.
+func (c *StepList) Record(r *codec.Record) {
+	codec.List(r, &c.Watched)
+	r.Values(&c.Steps)
+	r.Bool(&c.Pipelined)
+	databases := make([]*uint64, len(c.Watched))
+	for i := range c.Watched {
+		databases[i] = &c.Watched[i].Database
+	}
+	r.Tail(databases...)
+}
