@@ -106,6 +106,7 @@ func (p *Parser) SortedRange(a [][]byte, implied Order, reverse, returned bool) 
 	return q
 }
 
+// Interval reads the two bounds of a range of a sorted set.
 func (p *Parser) Interval(name []byte, by Order, low, high []byte) Interval {
 	return Interval{Name: p.StringOf(name), By: by, Min: p.bound(by, low), Max: p.bound(by, high)}
 }
@@ -179,6 +180,7 @@ func (p *Parser) IdBound(argument []byte, upper bool) (id StreamID) {
 	return id
 }
 
+// TimeoutMs reads the timeout of the option BLOCK, in ms.
 func (p *Parser) TimeoutMs(argument []byte) int64 {
 	ms := p.IntegerFrom(math.MinInt64, argument, "ERR timeout is not an integer or out of range")
 	if ms < 0 {

@@ -66,6 +66,7 @@ func (c *BitField) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.Overflow))
 }
 
+// Valid reports whether all parameters of the bit field are in range.
 func (c *BitField) Valid() bool {
 	return c.Offset <= MaxBitOffset && c.Bits > 0 && (c.Bits < 64 || c.Bits == 64 && c.Signed)
 }
@@ -254,9 +255,11 @@ func readBits(x *Execution, _ *statemachine.Context, q ReadBits) Reply {
 	}
 }
 
+// ErrManyFields is the reply to a BITFIELD with too many subcommands.
 var ErrManyFields = ReplyError(
 	fmt.Sprintf("ERR one command may have at most %d bit fields", MaxMembers))
 
 // This file has the commands that take a string as an array of bits, the most significant first.
 
+// ErrBitOffset is the reply to an invalid bit offset.
 const ErrBitOffset ReplyError = "ERR bit offset is not an integer or out of range"

@@ -186,6 +186,7 @@ func (c *Command) KeysIn(arguments [][]byte) (keys []string) {
 	return keys
 }
 
+// Subcommand returns the subcommand with a name, ignoring case, or nil.
 func (c *Command) Subcommand(name []byte) *Command {
 	for _, sub := range c.Subcommands {
 		if Is(name, sub.Name[len(c.Name)+1:]) {

@@ -12,6 +12,7 @@ import (
 // The kind 105 marks the database of an operation; see operation.AppendDatabase.
 const kindFlushAll execution.Kind = 106
 
+// DatabaseOperations has the operations on all databases at once.
 var DatabaseOperations = SinceVersion(api.DatabasesSince,
 	DeclareWrite(kindFlushAll, "flushAll", flushAll, FreesSpace|AdminOnly),
 )

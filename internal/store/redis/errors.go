@@ -77,6 +77,7 @@ func unknownCommand(name []byte, arguments [][]byte) error {
 const ErrInterpreter ReplyError = "ERR the script met a bug in drystone, and was undone; please " +
 	"report it with the script"
 
+// ErrLongScript is the reply to a script whose text is too long to be stored.
 var ErrLongScript = ReplyError(fmt.Sprintf("ERR a script may have at most %d bytes, and %d words "+
 	"and punctuation marks; pass data in ARGV",
 	keyspace.MaxScriptBytes, keyspace.MaxScriptBytes/keyspace.ScriptTokenBytes))

@@ -65,7 +65,7 @@ func (f *Formatter) Next() (r *Reply) {
 // Left returns how many replies Next has not returned yet.
 func (f *Formatter) Left() int { return f.Replies.Left() }
 
-// ChargeElements must precede a format's first write if the format will call each. A script pays
+// ChargeElements must precede a format's first write if the format will call Each. A script pays
 // for all elements before it pays for any Lua value, and that order decides which limit it reaches.
 func (f *Formatter) ChargeElements() { f.Replies.ChargeElements() }
 
@@ -130,12 +130,14 @@ func WriteDecimal(w ReplyWriter, digits []byte) {
 	w.Integer(n)
 }
 
+// Time writes a Unix time in ms as the reply to TIME: seconds and microseconds.
 func (f *Formatter) Time(ms int64) {
 	f.Array(2)
 	f.String(strconv.FormatInt(ms/1000, 10))
 	f.String(strconv.FormatInt(ms%1000*1000, 10))
 }
 
+// WriteScore writes an encoded score as a double.
 func WriteScore(w ReplyWriter, score []byte) {
 	w.Double(AppendScore(w.Scratch(), DecodeScore(score)))
 }

@@ -37,6 +37,8 @@ func span(k *keyspace.List, start, stop int64) (offset, count uint64) {
 	return SpanOf(int64(k.Size()), start, stop)
 }
 
+// SpanOf converts the inclusive indexes of a range, which may be negative, into an offset and a
+// count.
 func SpanOf(size, start, stop int64) (offset, count uint64) {
 	if start < 0 {
 		start = max(start+size, 0)
@@ -50,7 +52,7 @@ func SpanOf(size, start, stop int64) (offset, count uint64) {
 	return uint64(start), uint64(stop - start + 1)
 }
 
-// OpenList returns a list that may be changed, to be pushed to. k is what list has returned for its
+// OpenList returns a list that may be changed, to be pushed to. k is the result of FindList for its
 // name.
 func OpenList(x *Execution, name string, k *keyspace.List) *keyspace.List {
 	if k == nil {
@@ -372,4 +374,5 @@ func compare(x *Execution, item string, value []byte) (equal, affordable bool) {
 	return item == string(value), x.ChargeWork(execution.Cost, keyspace.TouchCost+len(item))
 }
 
+// ErrNoKeys is the reply to a count of keys that is not positive.
 const ErrNoKeys ReplyError = "ERR numkeys should be greater than 0"

@@ -18,6 +18,7 @@ func LookUp(x *Execution, name string) (o keyspace.Object) {
 	return o
 }
 
+// IsString reports whether Redis commands treat an object as a string.
 func IsString(o *keyspace.Object) bool { return o.Type.Class() == "string" }
 
 // FindList returns the list of a stack, and OK if it has items. With NoSuchStack, the list may be

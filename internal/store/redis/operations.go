@@ -99,6 +99,7 @@ func withRedisTraits(d operation.Description) operation.Description {
 	return d
 }
 
+// DeclareWrite returns the declaration of an operation that goes through the log.
 func DeclareWrite[In any, P argument[In]](
 	kind execution.Kind, name string, do func(*Execution, *statemachine.Context, In) Reply,
 	traits trait,
@@ -108,6 +109,7 @@ func DeclareWrite[In any, P argument[In]](
 		byte(kind)|execution.RedisBit, do, zero, description(name, traits))
 }
 
+// DeclareRead returns the declaration of an operation that only reads.
 func DeclareRead[In any, P argument[In]](
 	kind execution.Kind, name string, do func(*Execution, *statemachine.Context, In) Reply,
 ) *execution.Operation {

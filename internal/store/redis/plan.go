@@ -116,7 +116,7 @@ func (p *Parser) End(argument []byte) keyspace.End {
 	return keyspace.Top
 }
 
-// ForeverMs is the wait of a timeout of 0: a hundred years.
+// ForeverMs is how long a command with a timeout of 0 blocks: a hundred years.
 const ForeverMs = 100 * 365 * 24 * 3600 * 1000
 
 // Is reports whether an argument equals a lower-case word, ignoring case.
@@ -165,7 +165,8 @@ func formatMove(timedOut func(ReplyWriter)) Format {
 }
 
 // DoomedWaitMs is how long a move waits for an item if its destination is not a list. Redis would
-// wait on, and then fail. Here an item may go to a later client first, and the mistake stay hidden.
+// wait on, and then fail. Here a later client may take the item first, which would hide the
+// mistake.
 const DoomedWaitMs = 1000
 
 // Doom shortens the wait of a move whose Destination is not a list, and makes it end in an error.

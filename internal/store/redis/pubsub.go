@@ -33,6 +33,7 @@ var SentinelChannels = strings.Fields(`+switch-master +reset-master +sdown -sdow
 	+failover-state-select-slave +failover-state-send-slaveof-noone +failover-state-wait-promotion
 	+failover-state-reconf-slaves +failover-end +failover-end-for-timeout __sentinel__:hello`)
 
+// PubsubOperations has the operation of PUBLISH.
 var PubsubOperations = func() []*execution.Operation {
 	o := DeclareWrite(kindPublish, "publish", publish, 0)
 	o.MinVersion = api.PubSubSince
@@ -71,6 +72,7 @@ func publish(x *Execution, ctx *statemachine.Context, c Publish) Reply {
 	return Reply{}
 }
 
+// CheckPublishable returns an error if clients may not publish to a channel.
 func CheckPublishable(channel string) error {
 	switch {
 	case len(channel) > MaxChannelBytes:

@@ -81,6 +81,7 @@ type Refusal struct {
 
 func (r Refusal) Error() string { return r.Text }
 
+// Reply returns the refusal as the reply to an operation.
 func (r Refusal) Reply() Reply {
 	return Reply{
 		Code:    execution.Refused,

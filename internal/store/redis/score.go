@@ -71,6 +71,7 @@ func FormatScore(score float64) string {
 	return string(AppendScore(make([]byte, 0, MaxNumberBytes), score))
 }
 
+// AppendScore appends a score in the format of FormatScore.
 func AppendScore(dst []byte, score float64) []byte {
 	switch {
 	case math.IsInf(score, 1):

@@ -191,5 +191,6 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 	return r
 }
 
+// ErrManySets is the reply to a command that combines too many sets.
 var ErrManySets = ReplyError(
 	fmt.Sprintf("ERR one command may combine at most %d sets", MaxCombinedSets))

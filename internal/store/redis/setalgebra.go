@@ -210,6 +210,7 @@ func (f *SetFilter) Pass(d *keyspace.Dict, exclude bool, emit func(string) execu
 	}
 }
 
+// Passes reports whether the filter accepts a member.
 func (f *SetFilter) Passes(member string) bool {
 	if !f.maySearch(member) || f.Seen[member] {
 		return false

@@ -94,6 +94,7 @@ func SourcesOf(x *Execution, names [][]byte) (all []WeightedSource, _ execution.
 	return all, execution.OK
 }
 
+// SortBySize sorts sources by their number of members, smallest first.
 func SortBySize(sources []WeightedSource) {
 	slices.SortStableFunc(sources, func(a, b WeightedSource) int { return a.Len() - b.Len() })
 }

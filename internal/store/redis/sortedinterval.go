@@ -68,6 +68,7 @@ func (c *Interval) find(x *Execution, reverse bool) (keyspace.Dict, Ranks, execu
 	return d, s, code
 }
 
+// RanksIn returns the ranks of the members of a sorted set that lie in the interval.
 func (c *Interval) RanksIn(d *keyspace.Dict, reverse bool) Ranks {
 	if c.By == ByRank {
 		offset, count := SpanOf(int64(d.Len()), c.Min.Rank, c.Max.Rank)

@@ -13,8 +13,10 @@ import (
 // entry has the zero ID.
 type StreamID struct{ Ms, Seq uint64 }
 
+// MaxStreamID is the largest ID that a stream entry can have.
 var MaxStreamID = StreamID{math.MaxUint64, math.MaxUint64}
 
+// StreamIDBytes is the length of an encoded StreamID.
 const StreamIDBytes = 16
 
 // Record is its encoding.
@@ -41,10 +43,12 @@ func StreamIDOf[T string | []byte](text T) StreamID {
 // Text returns the ID as clients see it, such as 1800000000000-0.
 func (id StreamID) Text() []byte { return id.AppendText(make([]byte, 0, 24)) }
 
+// AppendText appends the ID as clients see it, such as "1700000000000-0".
 func (id StreamID) AppendText(dst []byte) []byte {
 	return strconv.AppendUint(append(strconv.AppendUint(dst, id.Ms, 10), '-'), id.Seq, 10)
 }
 
+// Next returns the smallest ID that is greater than id.
 func (id StreamID) Next() StreamID {
 	seq, carry := bits.Add64(id.Seq, 1, 0)
 	return StreamID{id.Ms + carry, seq}

@@ -204,9 +204,11 @@ func FoundNoEntries(reply []byte) bool {
 // MaxStreams bounds the streams of one XREAD. A blocked one looks at all whenever one has changed.
 const MaxStreams = 10_000
 
+// ErrUnbalanced is the reply to a read whose numbers of streams and IDs differ.
 const ErrUnbalanced ReplyError = "ERR Unbalanced XREAD list of streams: for each stream key an " +
 	"ID or '$' must be specified."
 
+// BlockInScript returns the error for a script that calls the named command with the option BLOCK.
 func BlockInScript(name []byte) error {
 	return ReplyError("ERR " + string(name) + " command is not allowed with BLOCK option from scripts")
 }
@@ -214,5 +216,6 @@ func BlockInScript(name []byte) error {
 // WokenCount is the COUNT of an XREAD without one that has had to wait, as in Redis.
 const WokenCount = 1000
 
+// ErrManyStreams is the reply to a read of more than MaxStreams streams.
 var ErrManyStreams = ReplyError(
 	"ERR XREAD may read at most " + strconv.Itoa(MaxStreams) + " streams")

@@ -17,7 +17,7 @@ type (
 // Handler is the function of a command, for connections and scripts alike. It gets the arguments
 // after the command's name, and must not keep them.
 //
-// It needs no error handling: a method of call does not return if an argument was invalid, a name
+// It needs no error handling: a method of Call does not return if an argument was invalid, a name
 // is forbidden or has another type, or a limit is reached. A limit undoes the command, so a handler
 // may pay and reply after a change. Any other error must come before the first change and reply.
 type Handler func(c *Call, a [][]byte)
@@ -34,7 +34,7 @@ type Call struct {
 	unchecked *Execution
 }
 
-// callEnded is the panic with which a method of call ends its handler.
+// callEnded is the panic with which a method of Call ends its handler.
 type callEnded struct{}
 
 // Request is the input of a handler's run.
@@ -99,6 +99,7 @@ func (c *Call) Require(ok bool, code execution.Code) {
 	}
 }
 
+// Check ends the handler if the code is not OK, or if an argument was invalid.
 func (c *Call) Check(code execution.Code) { c.Require(code == execution.OK, code) }
 
 // Expect ends the handler with an error unless ok.
@@ -109,14 +110,17 @@ func (c *Call) Expect(ok bool, err redis.ReplyError) {
 	c.Check(execution.OK)
 }
 
+// PaySteps charges the request for steps of work, and ends the handler at the limit.
 func (c *Call) PaySteps(steps int) {
 	c.Require(c.unchecked.ChargeWork(execution.Steps, steps), execution.TooCostly)
 }
 
+// PayBytes is like PaySteps, for bytes that the handler reads.
 func (c *Call) PayBytes(read int) {
 	c.Require(c.unchecked.ChargeWork(execution.Cost, read), execution.TooCostly)
 }
 
+// PayCopy is like PaySteps, for stored bytes that the handler copies.
 func (c *Call) PayCopy(bytes int) {
 	c.Require(c.unchecked.ChargeBytes(execution.Copied, bytes), execution.TooCostly)
 }
@@ -131,7 +135,7 @@ func (c *Call) allowed(name []byte) string {
 	return string(name)
 }
 
-// destination is like allowed, for a name that the handler will write.
+// destination is like Allowed, for a name that the handler will write.
 func (c *Call) destination(name []byte) string {
 	c.Expect(c.writes, redis.ErrReadOnly)
 	return c.allowed(name)

@@ -27,7 +27,7 @@ type Group struct {
 	Exists bool
 }
 
-// Group looks a group up. Earlier results of group and dict become invalid.
+// Group looks a group up. Earlier results of Group and Dict become invalid.
 func (c *Call) Group(key []byte, name string) (g Group) {
 	c.unchecked.ReleaseDicts()
 	g.Stream = c.Dict(keyspace.Stream, key)
@@ -36,6 +36,7 @@ func (c *Call) Group(key []byte, name string) (g Group) {
 	return g
 }
 
+// SaveGroup stores a changed consumer group, and charges for that.
 func (c *Call) SaveGroup(g Group) {
 	c.unchecked.Cost += groupSteps * redis.CostPerStep
 	g.Save()
@@ -54,8 +55,10 @@ func (c *Call) RejectIf(condition bool, err redis.ReplyError) { c.Expect(!condit
 // LogTime returns the log time, which for a read is the leader's.
 func (c *Call) LogTime() int64 { return int64(max(c.ctx.LogTime, c.ctx.ReadTime)) }
 
+// IdleSince returns the ms that have passed since a log time.
 func (c *Call) IdleSince(logTime int64) int64 { return max(c.LogTime()-logTime, 0) }
 
+// UnixMsAt converts a log time into a Unix time in ms.
 func (c *Call) UnixMsAt(logTime int64) int64 { return int64(c.ctx.UnixMsAt(uint64(logTime))) }
 
 // MayDeliver pays for the delivery of an entry that follows some others. At a limit it returns
@@ -103,8 +106,10 @@ func (c *Call) PayForDropping(entries int) {
 // Acknowledged lets the request use the quota's reserve for draining.
 func (c *Call) Acknowledged() { c.unchecked.Effect.Took = true }
 
+// ReplyID adds the ID of a stream entry to the reply.
 func (c *Call) ReplyID(member string) { c.ReplyBulk(redis.StreamIDOf(member).Text()) }
 
+// ReplyEntry adds a stream entry, with its ID and its fields, to the reply.
 func (c *Call) ReplyEntry(member, entry string) {
 	x := c.unchecked
 	c.Require(!x.InScript || redis.MayDecode(x, entry), execution.ResultsTooLarge)

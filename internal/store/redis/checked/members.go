@@ -102,6 +102,7 @@ type scoredMember struct {
 	score  float64
 }
 
+// Admit charges for one more member, and reports whether the limits allow it.
 func (r *ScoredReply) Admit(member string) bool {
 	x := r.Call.unchecked
 	r.admitted++
@@ -110,6 +111,7 @@ func (r *ScoredReply) Admit(member string) bool {
 		x.ChargeWork(execution.Cost, len(member))
 }
 
+// Add adds a member with its score.
 func (r *ScoredReply) Add(member string, score float64) {
 	r.members = append(r.members, scoredMember{member, score})
 }

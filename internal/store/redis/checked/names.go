@@ -14,6 +14,7 @@ func (c *Call) TypeOf(name []byte) keyspace.Type {
 	return redis.LookUp(c.unchecked, c.allowed(name)).Type
 }
 
+// Database returns the number of the selected database.
 func (c *Call) Database() int { return c.unchecked.Database() }
 
 // seed returns another number for each random choice. In a write it is the same on all replicas.

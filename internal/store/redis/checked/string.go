@@ -6,7 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// TextToChange is like text, for a string that overwrite may change or create.
+// TextToChange is like Text, for a string that Overwrite may change or create.
 func (c *Call) TextToChange(name []byte) []byte {
 	o, code := redis.StringToChange(c.unchecked, c.destination(name))
 	c.Check(code)

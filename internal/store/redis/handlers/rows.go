@@ -20,8 +20,8 @@ var dataRows = []*row{
 	handled(api.HandlersSince, "hrandfield", -2, redis.Reads, redis.OneKey,
 		randomMembers(keyspace.Hash, "withvalues")),
 
-	handled(api.HandlersSince, "sintercard", -3, redis.Reads, redis.NoKeys,
-		sInterCard).withKeys(redis.CountedKeys(0)),
+	handled(api.HandlersSince, "sintercard", -3, redis.Reads, redis.NoKeys, sInterCard).
+		withKeys(redis.CountedKeys(0)),
 
 	handled(api.HandlersSince, "getbit", 3, redis.Reads, redis.OneKey, getBit),
 	handled(api.HandlersSince, "setbit", 4, redis.Writes, redis.OneKey, setBit),
@@ -31,16 +31,16 @@ var dataRows = []*row{
 		redis.KeyPositions{First: 2, Last: -1, Step: 1}, bitOp),
 
 	handled(api.HandlersSince, "zrangestore", -5, redis.Writes, redis.TwoKeys, zRangeStore),
-	handled(api.HandlersSince, "zdiffstore", -4, redis.Writes, redis.OneKey,
-		zDiffStore).withKeys(redis.CountedKeys(1)),
-	handled(api.HandlersSince, "zunion", -3, redis.Reads, redis.NoKeys,
-		zCombine(false)).withKeys(redis.CountedKeys(0)),
-	handled(api.HandlersSince, "zinter", -3, redis.Reads, redis.NoKeys,
-		zCombine(true)).withKeys(redis.CountedKeys(0)),
-	handled(api.HandlersSince, "zdiff", -3, redis.Reads, redis.NoKeys,
-		zDiff).withKeys(redis.CountedKeys(0)),
-	handled(api.HandlersSince, "zintercard", -3, redis.Reads, redis.NoKeys,
-		zInterCard).withKeys(redis.CountedKeys(0)),
+	handled(api.HandlersSince, "zdiffstore", -4, redis.Writes, redis.OneKey, zDiffStore).
+		withKeys(redis.CountedKeys(1)),
+	handled(api.HandlersSince, "zunion", -3, redis.Reads, redis.NoKeys, zCombine(false)).
+		withKeys(redis.CountedKeys(0)),
+	handled(api.HandlersSince, "zinter", -3, redis.Reads, redis.NoKeys, zCombine(true)).
+		withKeys(redis.CountedKeys(0)),
+	handled(api.HandlersSince, "zdiff", -3, redis.Reads, redis.NoKeys, zDiff).
+		withKeys(redis.CountedKeys(0)),
+	handled(api.HandlersSince, "zintercard", -3, redis.Reads, redis.NoKeys, zInterCard).
+		withKeys(redis.CountedKeys(0)),
 	handled(api.HandlersSince, "zrandmember", -2, redis.Reads, redis.OneKey,
 		randomMembers(keyspace.SortedSet, "withscores")),
 

@@ -21,8 +21,8 @@ var listCommands = []*redis.Command{
 		planBlockingPop(keyspace.Top)),
 	redis.Row("brpop", -3, redis.Writes|redis.Blocking|redis.NotInScript, redis.AllButLast,
 		planBlockingPop(keyspace.Bottom)),
-	redis.Row("blmpop", -5, redis.Writes|redis.Blocking, redis.NoKeys,
-		planBLMPop).WithKeys(redis.CountedKeys(1)),
+	redis.Row("blmpop", -5, redis.Writes|redis.Blocking, redis.NoKeys, planBLMPop).
+		WithKeys(redis.CountedKeys(1)),
 	redis.Row("blmove", 6, redis.Writes|redis.Blocking|redis.NotInScript, redis.TwoKeys, planLMove),
 	redis.Row("brpoplpush", 4, redis.Writes|redis.Blocking|redis.NotInScript, redis.TwoKeys,
 		planRPopLPush),

@@ -20,15 +20,14 @@ var sortedCommands = []*redis.Command{
 		planBZPop(false)),
 	redis.Row("bzpopmax", -3, redis.Writes|redis.Blocking|redis.NotInScript, redis.AllButLast,
 		planBZPop(true)),
-	redis.Row("zmpop", -4, redis.Writes, redis.NoKeys,
-		planZMPop).FromVersion(api.HandlersSince).WithKeys(redis.CountedKeys(0)),
-	redis.Row("bzmpop", -5, redis.Writes|redis.Blocking, redis.NoKeys,
-		planBZMPop).FromVersion(api.HandlersSince).
+	redis.Row("zmpop", -4, redis.Writes, redis.NoKeys, planZMPop).
+		FromVersion(api.HandlersSince).WithKeys(redis.CountedKeys(0)),
+	redis.Row("bzmpop", -5, redis.Writes|redis.Blocking, redis.NoKeys, planBZMPop).
+		FromVersion(api.HandlersSince).WithKeys(redis.CountedKeys(1)),
+	redis.Row("zunionstore", -4, redis.Writes, redis.OneKey, planZStore(false)).
 		WithKeys(redis.CountedKeys(1)),
-	redis.Row("zunionstore", -4, redis.Writes, redis.OneKey,
-		planZStore(false)).WithKeys(redis.CountedKeys(1)),
-	redis.Row("zinterstore", -4, redis.Writes, redis.OneKey,
-		planZStore(true)).WithKeys(redis.CountedKeys(1)),
+	redis.Row("zinterstore", -4, redis.Writes, redis.OneKey, planZStore(true)).
+		WithKeys(redis.CountedKeys(1)),
 	redis.Row("zcard", 2, redis.Reads, redis.OneKey, planCountMembers(keyspace.SortedSet)),
 	redis.Row("zcount", 4, redis.Reads, redis.OneKey, planZCount(redis.ByScore)),
 	redis.Row("zlexcount", 4, redis.Reads, redis.OneKey, planZCount(redis.ByMember)),

@@ -17,8 +17,8 @@ var streamCommands = []*redis.Command{
 	redis.Row("xlen", 2, redis.Reads, redis.OneKey, planCountMembers(keyspace.Stream)),
 	redis.Row("xrange", -4, redis.Reads, redis.OneKey, planXRange(false)),
 	redis.Row("xrevrange", -4, redis.Reads, redis.OneKey, planXRange(true)),
-	redis.Row("xread", -4, redis.Reads|redis.Blocking, redis.NoKeys,
-		planXRead).WithKeys(keysAfterStreams),
+	redis.Row("xread", -4, redis.Reads|redis.Blocking, redis.NoKeys, planXRead).
+		WithKeys(keysAfterStreams),
 }
 
 // trimOptions collects the options that XADD and XTRIM share.

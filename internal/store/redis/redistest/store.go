@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
+// WordsOf splits a command with a handler at its spaces.
 func WordsOf(command string) handlers.Words {
 	a := bytes.Fields([]byte(command))
 	return handlers.Words{Command: string(a[0]), Arguments: a[1:]}
@@ -29,6 +30,7 @@ type Store struct {
 	Ctx statemachine.Context
 }
 
+// NewStore returns an empty store with the latest cluster version and the default settings.
 func NewStore(t testing.TB) *Store {
 	s := &Store{T: t, Ctx: statemachine.Context{
 		Op: 1, LogTime: 5000, Now: 1_800_000_000_000, Version: api.ClusterVersion,
@@ -38,6 +40,7 @@ func NewStore(t testing.TB) *Store {
 	return s
 }
 
+// EvalOfText returns the request that runs a script with the role Admin.
 func EvalOfText(text []byte) scripting.Eval {
 	return scripting.Eval{
 		HasText: true, Text: text, Digest: redis.DigestOf(text),
@@ -45,6 +48,7 @@ func EvalOfText(text []byte) scripting.Eval {
 	}
 }
 
+// Execute executes a request. The caller must begin and commit the Execution.
 func (s *Store) Execute(request any) execution.Reply {
 	o := dispatch.Operations.Of(request)
 	s.X.End()
@@ -54,6 +58,7 @@ func (s *Store) Execute(request any) execution.Reply {
 	return r
 }
 
+// Do executes and commits a request, and returns its reply.
 func (s *Store) Do(request any) execution.Reply {
 	s.Ctx.Op++
 	s.X.Begin(&s.Ctx)
@@ -63,6 +68,7 @@ func (s *Store) Do(request any) execution.Reply {
 	return r
 }
 
+// MustDo is like Do, but fails the test if the reply is an error.
 func (s *Store) MustDo(request any) execution.Reply {
 	s.T.Helper()
 	r := s.Do(request)
@@ -80,10 +86,12 @@ func (s *Store) Reserve(name string, count int) {
 	}
 }
 
+// ScriptOf is like EvalOfText, and defines call as a short name for redis.call.
 func ScriptOf(text string) scripting.Eval {
 	return EvalOfText([]byte("local call = redis.call " + text))
 }
 
+// MultiOf returns a transaction that executes the requests count times.
 func MultiOf(count int, requests ...any) (multi dispatch.Exec) {
 	for _, request := range slices.Repeat(requests, count) {
 		multi.Steps = append(multi.Steps, dispatch.EncodeIn(nil, 0, request))
@@ -100,6 +108,7 @@ func (s *Store) FillSet(name string, from, to int) {
 	s.MustDo(c)
 }
 
+// FromView answers a query from a View, and returns the streamed elements and the reply.
 func (s *Store) FromView(query any) (elements []string, r execution.Reply) {
 	r = dispatch.NewView(&s.X, &s.Ctx).Query(dispatch.EncodeIn(nil, 0, query),
 		func(element []byte) bool {

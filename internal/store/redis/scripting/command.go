@@ -11,7 +11,8 @@ import (
 )
 
 // scriptCommand executes the commands of a script one after another, with the same plans and
-// formats as a connection. It implements Caller. No command blocks, and time does not advance.
+// formats as a connection. It implements redis.Caller. No command blocks, and time does not
+// advance.
 type scriptCommand struct {
 	*interpreter
 

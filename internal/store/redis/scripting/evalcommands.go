@@ -26,14 +26,14 @@ type evalPlans struct{ eval, evalSHA, readEval, readEvalSHA, load redis.PlanFunc
 // because they depend on the interpreter, whose own command table has these rows too.
 func evalCommands(plans evalPlans) []*redis.Command {
 	return []*redis.Command{
-		redis.Row("eval", -3, redis.Writes|redis.NotInScript, redis.NoKeys,
-			plans.eval).WithKeys(redis.CountedKeys(1)),
-		redis.Row("evalsha", -3, redis.Writes|redis.NotInScript, redis.NoKeys,
-			plans.evalSHA).WithKeys(redis.CountedKeys(1)),
-		redis.Row("eval_ro", -3, redis.Reads|redis.NotInScript, redis.NoKeys,
-			plans.readEval).WithKeys(redis.CountedKeys(1)),
-		redis.Row("evalsha_ro", -3, redis.Reads|redis.NotInScript, redis.NoKeys,
-			plans.readEvalSHA).WithKeys(redis.CountedKeys(1)),
+		redis.Row("eval", -3, redis.Writes|redis.NotInScript, redis.NoKeys, plans.eval).
+			WithKeys(redis.CountedKeys(1)),
+		redis.Row("evalsha", -3, redis.Writes|redis.NotInScript, redis.NoKeys, plans.evalSHA).
+			WithKeys(redis.CountedKeys(1)),
+		redis.Row("eval_ro", -3, redis.Reads|redis.NotInScript, redis.NoKeys, plans.readEval).
+			WithKeys(redis.CountedKeys(1)),
+		redis.Row("evalsha_ro", -3, redis.Reads|redis.NotInScript, redis.NoKeys, plans.readEvalSHA).
+			WithKeys(redis.CountedKeys(1)),
 		redis.Container("script",
 			redis.Row("script|load", 3, redis.Writes|redis.NotInScript, redis.NoKeys, plans.load),
 			redis.Row("script|exists", -3, redis.Reads|redis.NotInScript, redis.NoKeys, planScriptExists),
