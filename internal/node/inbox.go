@@ -60,7 +60,7 @@ func (b *inbox) submit(add func(*host.Events) (urgent bool)) bool {
 }
 
 func (b *inbox) hasEnoughCalls() bool {
-	return len(b.now.Submits) >= max(1, b.sleep.Writes) || len(b.now.Reads) >= max(1, b.sleep.Reads)
+	return len(b.now.Writes) >= max(1, b.sleep.Writes) || len(b.now.Reads) >= max(1, b.sleep.Reads)
 }
 
 // report adds what this node has done itself.

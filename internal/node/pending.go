@@ -40,7 +40,7 @@ func (p *pending) add(a *Attempt, e *host.Events) {
 			Ticket: a.ticket, Query: a.Query, Options: a.Options, Until: a.deadline, Wait: a.Wait,
 		})
 	} else {
-		e.Submits = append(e.Submits, host.Submit{
+		e.Writes = append(e.Writes, host.Write{
 			Ticket: a.ticket, Request: a.Request, Until: a.deadline, Wait: a.Wait,
 		})
 	}

@@ -38,7 +38,7 @@ func TestAnAnswerThatIsLateIsTrue(t *testing.T) {
 	eventually(t, "it is handed over", func() bool {
 		n.inbox.mu.Lock()
 		defer n.inbox.mu.Unlock()
-		return len(n.inbox.now.Submits) == 1
+		return len(n.inbox.now.Writes) == 1
 	})
 	time.AfterFunc(2*timeout, release)
 	if r := <-answered; r.Outcome != api.NotApplied || r.Code != api.CodeExpired || r.Serial != 0 {

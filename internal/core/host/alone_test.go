@@ -128,8 +128,8 @@ func (a *alone) apply() bool {
 // submit hands in a request; with for how long it may wait, if it may.
 func (a *alone) submit(r api.Request, wait *api.Wait) replica.Ticket {
 	a.last++
-	a.events.Submits = append(a.events.Submits,
-		Submit{Ticket: a.last, Request: r, Until: a.now + 1000, Wait: wait})
+	a.events.Writes = append(a.events.Writes,
+		Write{Ticket: a.last, Request: r, Until: a.now + 1000, Wait: wait})
 	a.run()
 	return a.last
 }

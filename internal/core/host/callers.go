@@ -9,8 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
-// Submit is a client's write. It is answered exactly once, in Effects.Answers.
-type Submit struct {
+// Write is a client's write in the inbox of the event loop. The host answers it exactly once, in
+// Effects.Answers.
+type Write struct {
 	Ticket  replica.Ticket
 	Request api.Request
 	Until   uint64    // deadline in monotonic ms; ignored if Wait is set
@@ -91,14 +92,15 @@ func (c *callers) remove(w *waiter, executed bool) {
 	}
 }
 
-func (h *Host) submit(s *Submit) {
+// write passes a client's write to the replica, or to the wait queue if the write may block.
+func (h *Host) write(w *Write) {
 	switch {
-	case s.Wait != nil:
-		h.wait(&waiter{Submit: *s})
-	case s.Until <= h.now:
-		h.refuse(&waiter{Submit: *s}, api.CodeExpired)
+	case w.Wait != nil:
+		h.wait(&waiter{Write: *w})
+	case w.Until <= h.now:
+		h.refuse(&waiter{Write: *w}, api.CodeExpired)
 	default:
-		h.toReplica(s.Ticket, s.Request, s.Until)
+		h.toReplica(w.Ticket, w.Request, w.Until)
 	}
 }
 
@@ -117,7 +119,7 @@ func (h *Host) read(q *Read) {
 	}
 	switch {
 	case q.Wait != nil:
-		h.wait(&waiter{Submit: Submit{Ticket: q.Ticket, Wait: q.Wait}, read: new(*q)})
+		h.wait(&waiter{Write: Write{Ticket: q.Ticket, Wait: q.Wait}, read: new(*q)})
 	case h.readsAtLeader(q.Options):
 		h.readAtLeader(*q)
 	default:
@@ -267,15 +269,19 @@ func (h *Host) refuseWaiters(steps ...step) {
 // results of the reads and proposals that the host made itself, and refusals with CodeFenced, after
 // which the host may have to propose the write again.
 func (h *Host) takeAnswers(fx *replica.Effects) {
-	kept := 0
+	remaining := 0
 	for i := range fx.Answers {
-		if a := &fx.Answers[i]; a.Ticket&ownRead != 0 || a.Fenced != nil {
+		a := &fx.Answers[i]
+		if a.Ticket&ownRead != 0 || a.Fenced != nil {
 			h.onResult(a)
-		} else if kept++; kept <= i {
-			fx.Answers[kept-1] = *a
+			continue
 		}
+		if remaining < i {
+			fx.Answers[remaining] = *a
+		}
+		remaining++
 	}
-	fx.Answers = fx.Answers[:kept]
+	fx.Answers = fx.Answers[:remaining]
 	fx.ReadAnswers = slices.DeleteFunc(fx.ReadAnswers, func(a replica.ReadAnswer) bool {
 		_, own := OwnRead(a.Ticket)
 		if own {

@@ -34,8 +34,8 @@ func TestFenceOfAFutureSerial(t *testing.T) {
 func TestLateRequestIsNotProposed(t *testing.T) {
 	a := newAlone(t)
 	a.last++
-	a.events.Submits = append(a.events.Submits,
-		Submit{Ticket: a.last, Request: api.Request{Command: []byte("put it")}, Until: a.now})
+	a.events.Writes = append(a.events.Writes,
+		Write{Ticket: a.last, Request: api.Request{Command: []byte("put it")}, Until: a.now})
 	a.run()
 	a.wants(a.last, "deadline_passed")
 	if serial := a.answers[a.last].Serial; serial != 0 {

@@ -19,7 +19,7 @@ type Events struct {
 	Shipped   []Shipped
 	Calls     []func() // for the loop to call, because they use the host or the replica
 	Drain     bool     // the node is about to stop: it takes no more requests
-	Submits   []Submit
+	Writes    []Write
 	Reads     []Read
 	Cancelled []replica.Ticket // whose callers have left, or seem to have: each is answered now
 	Ticked    bool
@@ -62,7 +62,7 @@ func (e *Events) Empty() {
 	*e = Events{
 		Space: e.Space, Received: emptied(e.Received), Lost: emptied(e.Lost),
 		Applied: emptied(e.Applied), Saved: emptied(e.Saved),
-		Shipped: emptied(e.Shipped), Calls: emptied(e.Calls), Submits: emptied(e.Submits),
+		Shipped: emptied(e.Shipped), Calls: emptied(e.Calls), Writes: emptied(e.Writes),
 		Reads: emptied(e.Reads), Cancelled: emptied(e.Cancelled),
 	}
 }

@@ -113,8 +113,8 @@ func (h *Host) Handle(now uint64, e *Events) {
 	if e.Drain {
 		h.drain()
 	}
-	for i := range e.Submits {
-		h.submit(&e.Submits[i])
+	for i := range e.Writes {
+		h.write(&e.Writes[i])
 	}
 	for i := range e.Reads {
 		h.read(&e.Reads[i])

@@ -12,7 +12,7 @@ import (
 
 // newWaiter returns a waiter with the given ID, which may be zero.
 func newWaiter(id api.RequestID) *waiter {
-	return &waiter{step: querying, Submit: Submit{Request: api.Request{Identity: api.Identity{
+	return &waiter{step: querying, Write: Write{Request: api.Request{Identity: api.Identity{
 		Key: id.Key, Session: id.Session, Seq: id.Seq,
 	}}}}
 }

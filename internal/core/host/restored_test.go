@@ -230,7 +230,7 @@ func (r *simCluster) step(n *simNode) error {
 	events.Ticked, events.Calendar = true, simEpoch+r.now
 	if r.tickets += 2; r.faults && r.random.IntN(5) == 0 {
 		n.asked[r.tickets] = fmt.Sprintf("w%d", r.tickets)
-		events.Submits = []Submit{{
+		events.Writes = []Write{{
 			Ticket: r.tickets, Until: r.now + 300, Request: api.Request{Command: []byte(n.asked[r.tickets])},
 		}}
 	}

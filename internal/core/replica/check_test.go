@@ -219,12 +219,12 @@ func (w *world) noteForward(n *node, f Outgoing) {
 // checkReplica looks into a replica that has nothing more to do for now.
 func (n *node) checkReplica() {
 	r, o, bytes := n.replica, &n.replica.origin, 0
-	for i := range o.pending {
-		bytes += o.pending[i].bytes()
+	for i := range o.unsent.requests {
+		bytes += requestBytes(&o.unsent.requests[i])
 	}
-	for i := range o.ring {
-		bytes += o.ring[i].bytes
-		if o.ring[i].number != o.last-uint64(len(o.ring)-1-i) {
+	for i := range o.inFlight {
+		bytes += o.inFlight[i].bytes
+		if o.inFlight[i].number != o.lastBatch-uint64(len(o.inFlight)-1-i) {
 			n.w.failf("n%d: the stream has a hole", n.id)
 		}
 	}
@@ -236,8 +236,8 @@ func (n *node) checkReplica() {
 	if bytes != r.inflightBytes || bytes > n.w.o.config.MaxInflightBytes+1<<10 {
 		n.w.failf("n%d counts %d bytes in flight, and has %d", n.id, r.inflightBytes, bytes)
 	}
-	if len(o.ring) > unpacedBatches-1+maxWindow || o.sent > len(o.ring) {
-		n.w.failf("n%d has %d batches unacknowledged", n.id, len(o.ring))
+	if len(o.inFlight) > unpacedBatches-1+maxWindow || o.sentCount > len(o.inFlight) {
+		n.w.failf("n%d has %d batches unacknowledged", n.id, len(o.inFlight))
 	}
 }
 
@@ -280,7 +280,7 @@ func (w *world) proposals() int {
 // checkEmpty: at quiescence nothing is left behind.
 func (n *node) checkEmpty() {
 	r := n.replica
-	left := len(r.origin.ring) + len(r.origin.pending) +
+	left := len(r.origin.inFlight) + r.origin.unsent.len() +
 		r.reads.len() + len(r.out.Answers) + len(r.out.ReadAnswers) + len(r.out.Forward) +
 		len(r.out.Queries)
 	if r.lead != nil {

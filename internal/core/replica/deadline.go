@@ -14,10 +14,10 @@ func (r *Replica) deadline(timeoutMs uint64) uint64 {
 // can never take effect, and is refused with code. What was sent may have taken effect, or may yet,
 // and stays in the stream. It takes time linear in what waits.
 func (r *Replica) answerNow(code api.Code, which func(t Ticket, deadline uint64) bool) {
-	r.refuseWhere(code, func(c call) bool { return which(c.ticket, c.deadline) })
-	for i := range r.origin.ring {
-		for j := range r.origin.ring[i].waiters {
-			if w := &r.origin.ring[i].waiters[j]; !w.gone && which(w.ticket, w.deadline) {
+	r.refuseUnsent(code, func(_ *api.Request, w *waiter) bool { return which(w.ticket, w.deadline) })
+	for i := range r.origin.inFlight {
+		for j := range r.origin.inFlight[i].waiters {
+			if w := &r.origin.inFlight[i].waiters[j]; !w.answered && which(w.ticket, w.deadline) {
 				r.answer(w, unknown())
 			}
 		}
@@ -62,6 +62,6 @@ func (r *Replica) Abandon() {
 func (r *Replica) Idle() bool {
 	// Who asks for a read index asks the next leader as well.
 	peers := r.lead != nil && len(r.lead.queue) > 0
-	return len(r.origin.pending)+len(r.origin.ring)+r.reads.len()+r.inflightBytes == 0 && !peers &&
+	return r.origin.unsent.len()+len(r.origin.inFlight)+r.reads.len()+r.inflightBytes == 0 && !peers &&
 		!r.out.any()
 }

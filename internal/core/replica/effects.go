@@ -81,7 +81,7 @@ func (r *Replica) Ready() (Effects, bool) {
 	}
 	r.serveReads()
 
-	r.origin.told = r.origin.last - uint64(len(r.origin.ring))
+	r.origin.lastAnswered = r.origin.lastBatch - uint64(len(r.origin.inFlight))
 	e := r.out
 	e.Ready, r.out = rd, Effects{}
 	return e, ok || e.any()

@@ -177,8 +177,8 @@ func (r *Replica) refuse(id batchID, c api.Code) {
 // takeOwn queues what of the own stream is not in this leadership's log yet.
 func (r *Replica) takeOwn() {
 	o, l := &r.origin, r.lead
-	for ; o.sent < len(o.ring); o.sent++ {
-		b := &o.ring[o.sent]
+	for ; o.sentCount < len(o.inFlight); o.sentCount++ {
+		b := &o.inFlight[o.sentCount]
 		if id := r.own(b.number); !l.has(id) {
 			r.spare(b)
 			l.take(held{
@@ -273,7 +273,7 @@ func (r *Replica) propose() {
 	l.queue = slices.Delete(l.queue, 0, count)
 	if own {
 		f.batches = append(f.batches, r.own(b.number))
-		r.keep(b, requests)
+		r.markSent(b, requests)
 	}
 	l.flights = append(l.flights, f)
 	r.endLinger()

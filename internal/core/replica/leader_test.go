@@ -114,13 +114,13 @@ func TestTwoLeaders(t *testing.T) {
 		return false
 	})
 	o := w.submit(n, 5000)
-	number := n.replica.origin.last
+	number := n.replica.origin.lastBatch
 	w.run(10)
 	old.crash()
 	w.keep = nil
 	n.busy = true // it learns late of what is in the log
 	w.until(3000, "the second copy", func() bool {
-		return n.replica.route.leader != old.id && n.replica.origin.sent > 0
+		return n.replica.route.leader != old.id && n.replica.origin.sentCount > 0
 	})
 	n.busy = false
 	n.pump()
@@ -283,7 +283,7 @@ func TestRepeatedForward(t *testing.T) {
 		return false
 	})
 	o := w.submit(n, 1000)
-	number := n.replica.origin.last
+	number := n.replica.origin.lastBatch
 	w.until(100, "the entry", func() bool { return l.replica.lead.flightIndex() != 0 })
 	for range 3 {
 		l.receive(n.id, sent)
@@ -395,7 +395,7 @@ func TestHeldAndRefused(t *testing.T) {
 	}
 	w.until(1000, "the leader is known", func() bool { return n.replica.Status().Leader == l.id })
 	o, read := w.submit(n, 10_000), w.read(n, api.ReadOptions{}, 10_000)
-	n.replica.origin.timed = true // as from an earlier term of that leader
+	n.replica.origin.hasOffset = true // as from an earlier term of that leader
 	n.pump()
 	w.run(5)
 	if len(l.replica.lead.queue) != 1 || len(l.replica.lead.asks) != 2 || l.core.proposals != 0 {
@@ -493,7 +493,7 @@ func TestANewLeaderKeepsItsOrder(t *testing.T) {
 	w, l := quiet(t, o)
 	n := w.follower()
 	w.drop(func(_, _ raft.NodeID, m any) bool { return isForward(m) })
-	first := n.replica.origin.last + 1
+	first := n.replica.origin.lastBatch + 1
 	var mine []*op
 	for range 20 { // each fills a batch, and most of an entry
 		o := w.newOp(n, 20_000)
@@ -510,10 +510,10 @@ func TestANewLeaderKeepsItsOrder(t *testing.T) {
 	}
 	l.pump()
 	w.until(5000, "the last answer", mine[len(mine)-1].done)
-	for number := first; number <= n.replica.origin.last; number++ {
+	for number := first; number <= n.replica.origin.lastBatch; number++ {
 		if got := n.copiesInLog(n.id, n.boot, number); got != 1 {
 			t.Errorf("%d copies of batch %d in the log, of %d to %d", got, number, first,
-				n.replica.origin.last)
+				n.replica.origin.lastBatch)
 		}
 	}
 	w.settle()

@@ -46,7 +46,7 @@ type linger struct {
 // beginLinger is called when entries have been committed, with so many of this node's requests.
 func (r *Replica) beginLinger(committed int) {
 	l := &r.lead.linger
-	l.until, l.expected = r.now+lingerMs, committed+len(r.origin.pending)
+	l.until, l.expected = r.now+lingerMs, committed+r.origin.unsent.len()
 }
 
 // endLinger is called when an entry has been proposed.
@@ -65,7 +65,7 @@ func (r *Replica) missingRequests() int {
 	if !r.lingers() || len(r.lead.queue) > 0 || r.inflightBytes >= r.maxBatchBytes() {
 		return 0
 	}
-	return r.lead.linger.missing(r.now, len(r.origin.pending))
+	return r.lead.linger.missing(r.now, r.origin.unsent.len())
 }
 
 // missingReads returns how many more reads the next round waits for.
@@ -95,7 +95,7 @@ func (r *Replica) Sleep() Sleep {
 	} else if s.Reads = r.missingReads(); s.Reads > 0 {
 		s.Until = r.reads.gathering.until
 	}
-	if len(r.origin.pending) > 0 {
+	if r.origin.unsent.len() > 0 {
 		s.wakeAt(r.now, r.nextBatchAt())
 	}
 	if r.lead == nil {

@@ -56,7 +56,7 @@ func TestOneBatch(t *testing.T) {
 		if !leads {
 			n = w.follower()
 		}
-		index, last := w.leader().core.Status().LastIndex, n.replica.origin.last
+		index, last := w.leader().core.Status().LastIndex, n.replica.origin.lastBatch
 		for range 5000 {
 			w.push(n, 1000)
 		}
@@ -65,7 +65,7 @@ func TestOneBatch(t *testing.T) {
 		if got := w.leader().core.Status().LastIndex - index; got != 1 {
 			t.Errorf("5000 requests took %d entries", got)
 		}
-		if got := n.replica.origin.last - last; got != 1 {
+		if got := n.replica.origin.lastBatch - last; got != 1 {
 			t.Errorf("5000 requests took %d batches", got)
 		}
 		w.settle()
@@ -150,7 +150,7 @@ func TestSent(t *testing.T) {
 	late, lasting := w.submit(n, 300), w.submit(n, 0)
 	w.run(299)
 	w.expect(late, api.Unknown, api.CodeOutcomeUnknown)
-	if lasting.done() || len(n.replica.origin.ring) == 0 {
+	if lasting.done() || len(n.replica.origin.inFlight) == 0 {
 		t.Fatal("the stream lost a batch")
 	}
 	w.keep = nil
@@ -164,9 +164,9 @@ func TestSent(t *testing.T) {
 
 // TestOverload: too much is refused at once, and what is refused costs nothing.
 func TestOverload(t *testing.T) {
-	c := call{request: pushRequest(1)}
+	push := pushRequest(1)
 	o := defaults(3, 5)
-	o.config.MaxInflightBytes = 7*c.bytes() - 1
+	o.config.MaxInflightBytes = 7*requestBytes(&push) - 1
 	w, _ := quiet(t, o)
 	n := w.follower()
 	w.isolate(n.id, true)
@@ -318,7 +318,7 @@ func TestRefusal(t *testing.T) {
 	w.drop(func(_, _ raft.NodeID, m any) bool { return isForward(m) })
 	first := w.submit(n, 0)
 	r := n.replica
-	number := r.origin.ring[0].number
+	number := r.origin.inFlight[0].number
 	for _, stale := range []struct {
 		from raft.NodeID
 		m    api.Refusal
@@ -335,7 +335,7 @@ func TestRefusal(t *testing.T) {
 	}
 	n.receive(l.id, api.Refusal{Boot: n.boot, Number: number, Code: api.CodeOverload})
 	waits := w.submit(n, 150)
-	if r.origin.last != number || len(r.origin.ring) != 1 {
+	if r.origin.lastBatch != number || len(r.origin.inFlight) != 1 {
 		t.Fatal("a batch was sent to a leader that refuses")
 	}
 	w.keep = nil
@@ -345,7 +345,7 @@ func TestRefusal(t *testing.T) {
 
 	// A refusal of one copy while another is on its way: when that is applied, the stream goes on.
 	copied := w.submit(n, 1000)
-	n.receive(l.id, api.Refusal{Boot: n.boot, Number: r.origin.last, Code: api.CodeNoLeader})
+	n.receive(l.id, api.Refusal{Boot: n.boot, Number: r.origin.lastBatch, Code: api.CodeNoLeader})
 	next := w.submit(n, 1000)
 	if w.until(100, "the copy", copied.done); !r.origin.blocked && next.done() {
 		t.Error("the refusal did nothing")
@@ -429,7 +429,7 @@ func TestReboot(t *testing.T) {
 	w.until(1000, "the leader is known", func() bool { return n.replica.Status().Leader == l.id })
 	fresh := w.submit(n, 1000)
 	w.until(1000, "the new boot's answer", fresh.done)
-	if n.replica.origin.last != 1 {
+	if n.replica.origin.lastBatch != 1 {
 		t.Error("a boot's first batch is not number 1")
 	}
 	for range 2 {

@@ -70,8 +70,8 @@ func TestPaceNeedsNoOtherEvent(t *testing.T) {
 			w.submit(n, 5000)
 		}
 		until := n.replica.Sleep().Until
-		if len(n.replica.origin.pending) != 1 || until <= w.now || until > w.now+farRoundTripMs/3 {
-			t.Errorf("n%d holds %d requests from %d until %d", n.id, len(n.replica.origin.pending),
+		if n.replica.origin.unsent.len() != 1 || until <= w.now || until > w.now+farRoundTripMs/3 {
+			t.Errorf("n%d holds %d requests from %d until %d", n.id, n.replica.origin.unsent.len(),
 				w.now, until)
 		}
 	}

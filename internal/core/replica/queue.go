@@ -6,90 +6,112 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// never is the deadline of what waits for ever.
-const never = ^uint64(0)
+const (
+	// never is the deadline of a request without a timeout.
+	never = ^uint64(0)
+	// requestOverheadBytes is the memory of a waiting write or read, in addition to its content.
+	requestOverheadBytes = 128
+	// requestHeadBytes estimates the largest encoded header of a request in a batch.
+	requestHeadBytes = 24
+	// idleCapacity is the largest capacity, in requests, that an empty queue keeps.
+	idleCapacity = 1 << 14
+)
 
-// requestOverheadBytes is what a waiting request or read costs beside its bytes.
-const requestOverheadBytes = 128
-
-// requestHeadBytes is about the most that a request takes in a batch beside its bytes.
-const requestHeadBytes = 24
-
-// idleCapacity is how many requests an empty queue keeps room for.
-const idleCapacity = 1 << 14
-
-// waiter is a caller.
+// waiter is the caller that waits for the result of a write.
 type waiter struct {
 	ticket   Ticket
 	serial   uint64
-	deadline uint64 // monotonic ms; never for none
-	gone     bool   // answered: its request stays in the batch
-	internal bool   // the replica's own request: nobody is answered
-	orphan   bool   // its caller was told that the outcome is unknown
+	deadline uint64 // in monotonic ms, or never
+	answered bool   // the caller has its answer, although its request may still be in a batch
+	internal bool   // the replica has made the request itself, and needs no answer
+	orphan   bool   // the caller's answer was an unknown outcome
 }
 
-// call is a request that was never sent, and who waits for its answer.
-type call struct {
-	waiter
-	request api.Request
+// unsentQueue holds the writes that are not in a batch yet, in order of arrival. A batch is encoded
+// straight from a prefix of requests.
+type unsentQueue struct {
+	requests []api.Request
+	waiters  []waiter // waiters[i] waits for requests[i]
 }
 
-func (c *call) bytes() int {
-	r := &c.request
+// requestBytes returns the memory that a write counts against Config.MaxInflightBytes.
+func requestBytes(r *api.Request) int {
 	return requestOverheadBytes + len(r.Command) + len(r.Identity.Key) + len(r.Identity.Scope)
 }
 
-// fit returns the first calls that fit one batch of limit bytes, at least one, and their size.
-func fit(pending []call, limit int) ([]call, int) {
-	size := 0
-	for i := range pending {
-		n := pending[i].bytes()
-		if i > 0 && size+n > limit || i == api.MaxBatchRequests {
-			return pending[:i], size
+func (q *unsentQueue) len() int { return len(q.requests) }
+
+func (q *unsentQueue) pushBack(request *api.Request, w waiter) {
+	q.requests = append(q.requests, *request)
+	q.waiters = append(q.waiters, w)
+}
+
+func (q *unsentQueue) pushFront(request *api.Request, w waiter) {
+	q.requests = slices.Insert(q.requests, 0, *request)
+	q.waiters = slices.Insert(q.waiters, 0, w)
+}
+
+// nextBatchSize returns how many of the first requests fit in a batch of maxBytes, and their total
+// size. The first request always fits.
+func (q *unsentQueue) nextBatchSize(maxBytes int) (count, bytes int) {
+	for count < min(q.len(), api.MaxBatchRequests) {
+		size := requestBytes(&q.requests[count])
+		if count > 0 && bytes+size > maxBytes {
+			break
 		}
-		size += n
+		count++
+		bytes += size
 	}
-	return pending, size
+	return count, bytes
 }
 
-// taken returns the calls behind the first count. An empty queue keeps little memory.
-func taken(pending []call, count int) []call {
-	pending = slices.Delete(pending, 0, count)
-	if len(pending) == 0 && cap(pending) > idleCapacity {
-		return nil
+// remove deletes requests[from:to] and their waiters. A large queue frees its memory when it
+// becomes empty.
+func (q *unsentQueue) remove(from, to int) {
+	q.requests = slices.Delete(q.requests, from, to)
+	q.waiters = slices.Delete(q.waiters, from, to)
+	if q.len() == 0 && cap(q.requests) > idleCapacity {
+		*q = unsentQueue{}
 	}
-	return pending
 }
 
-// refuseWhere refuses requests that were never sent.
-func (r *Replica) refuseWhere(code api.Code, which func(call) bool) {
-	o := &r.origin
-	o.pending = slices.DeleteFunc(o.pending, func(c call) bool {
-		refused := which(c)
-		if refused {
-			r.inflightBytes -= c.bytes()
-			r.answer(&c.waiter, notApplied(code))
+// refuseUnsent removes the matching requests from the unsent queue, and refuses them with code.
+func (r *Replica) refuseUnsent(code api.Code, matches func(*api.Request, *waiter) bool) {
+	q := &r.origin.unsent
+	remaining := 0
+	for i := range q.requests {
+		request, w := &q.requests[i], &q.waiters[i]
+		if matches(request, w) {
+			r.inflightBytes -= requestBytes(request)
+			r.answer(w, notApplied(code))
+			continue
 		}
-		return refused
-	})
+		if remaining < i {
+			q.requests[remaining] = *request
+			q.waiters[remaining] = *w
+		}
+		remaining++
+	}
+	q.remove(remaining, q.len())
 }
 
-// Waits says whether a request waits here: its result has not come out. It takes linear time.
+// Waits reports whether the write with an ID is at this replica and has no result yet. It scans all
+// such writes.
 func (r *Replica) Waits(id api.RequestID) bool {
-	is := func(q api.Request) bool {
+	hasID := func(q api.Request) bool {
 		return q.Identity.RequestID() == id ||
 			id == api.RequestID{
 				Scope: q.Identity.Scope, Node: uint64(r.config.ID), Boot: r.config.Boot, Serial: q.Serial,
 			}
 	}
 	o := &r.origin
-	for i := range o.ring {
-		if slices.ContainsFunc(decoded(o.ring[i].encoded).Requests, is) {
+	for i := range o.inFlight {
+		if slices.ContainsFunc(decoded(o.inFlight[i].encoded).Requests, hasID) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(o.pending, func(c call) bool { return is(c.request) }) ||
-		slices.ContainsFunc(r.out.Answers, func(a Answer) bool { // its node may send it once more
-			return a.Fenced != nil && is(a.Fenced.Request)
-		})
+	// The host may resubmit a write that was refused because a request fence named its serial.
+	mayBeResubmitted := func(a Answer) bool { return a.Fenced != nil && hasID(a.Fenced.Request) }
+	return slices.ContainsFunc(o.unsent.requests, hasID) ||
+		slices.ContainsFunc(r.out.Answers, mayBeResubmitted)
 }

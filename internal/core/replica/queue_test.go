@@ -8,13 +8,19 @@ import (
 
 // TestQueueForgets: an empty queue does not keep the room that a flood needed.
 func TestQueueForgets(t *testing.T) {
-	pending := make([]call, 2*idleCapacity)
-	if pending = taken(pending, len(pending)-1); len(pending) != 1 || cap(pending) < idleCapacity {
-		t.Errorf("%d are left, with room for %d", len(pending), cap(pending))
+	q := queueOfLength(2 * idleCapacity)
+	q.remove(0, q.len()-1)
+	if q.len() != 1 || cap(q.requests) < idleCapacity {
+		t.Errorf("%d are left, with room for %d", q.len(), cap(q.requests))
 	}
-	if pending = taken(pending, 1); cap(pending) > idleCapacity {
-		t.Errorf("room for %d is kept", cap(pending))
+	q.remove(0, 1)
+	if capacity := max(cap(q.requests), cap(q.waiters)); capacity > idleCapacity {
+		t.Errorf("room for %d is kept", capacity)
 	}
+}
+
+func queueOfLength(n int) unsentQueue {
+	return unsentQueue{requests: make([]api.Request, n), waiters: make([]waiter, n)}
 }
 
 // TestLogClock: a follower follows the stamps, a leader's own stamps do not slow it down.
@@ -50,9 +56,9 @@ func BenchmarkSubmit(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		r.Submit(1, request, 1000)
-		if len(r.origin.pending) == 1000 {
-			calls, size := fit(r.origin.pending, 1<<30)
-			r.origin.pending = taken(r.origin.pending, len(calls))
+		if r.origin.unsent.len() == 1000 {
+			count, size := r.origin.unsent.nextBatchSize(1 << 30)
+			r.origin.unsent.remove(0, count)
 			r.inflightBytes -= size
 		}
 	}
@@ -61,14 +67,14 @@ func BenchmarkSubmit(b *testing.B) {
 // TestFitIsBounded: a batch holds no more requests than whoever decodes it takes, and no more bytes
 // than it may unless it is one request.
 func TestFitIsBounded(t *testing.T) {
-	pending := make([]call, api.MaxBatchRequests+1)
-	if calls, _ := fit(pending, 1<<40); len(calls) != api.MaxBatchRequests {
-		t.Errorf("%d requests in a batch", len(calls))
+	q := queueOfLength(api.MaxBatchRequests + 1)
+	if count, _ := q.nextBatchSize(1 << 40); count != api.MaxBatchRequests {
+		t.Errorf("%d requests in a batch", count)
 	}
 	for want, limit := range []int{1, requestOverheadBytes, 2*requestOverheadBytes + 1} {
-		calls, size := fit(pending, limit)
-		if len(calls) != max(want, 1) || size != len(calls)*requestOverheadBytes {
-			t.Errorf("%d requests of %d bytes fit %d", len(calls), size, limit)
+		count, size := q.nextBatchSize(limit)
+		if count != max(want, 1) || size != count*requestOverheadBytes {
+			t.Errorf("%d requests of %d bytes fit %d", count, size, limit)
 		}
 	}
 }

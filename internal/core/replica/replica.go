@@ -180,12 +180,12 @@ func (r *Replica) Restored(p statemachine.Point, lookup func(uint64) ([]api.Resu
 	assert(p.Index >= r.applied, "restored a state older than the one applied")
 	o := &r.origin
 	// What lookup does not find was not applied: a session drops only results that its node knows.
-	for len(o.ring) > 0 {
-		results, applied := lookup(o.ring[0].number)
+	for len(o.inFlight) > 0 {
+		results, applied := lookup(o.inFlight[0].number)
 		if !applied {
 			break
 		}
-		assert(len(results) == len(o.ring[0].waiters), "a batch with another's results")
+		assert(len(results) == len(o.inFlight[0].waiters), "a batch with another's results")
 		r.finish(results)
 	}
 	r.applied, r.appliedTerm, r.version = p.Index, raft.Term(p.Term), p.Version

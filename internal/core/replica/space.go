@@ -48,7 +48,9 @@ func (r *Replica) fits(q *api.Request, s api.Space) bool {
 // refusePending refuses what was never sent and has no room any more.
 func (r *Replica) refusePending() {
 	s := max(r.space.own, r.space.cluster)
-	r.refuseWhere(api.CodeNoSpace, func(c call) bool { return !c.internal && !r.fits(&c.request, s) })
+	r.refuseUnsent(api.CodeNoSpace, func(request *api.Request, w *waiter) bool {
+		return !w.internal && !r.fits(request, s)
+	})
 }
 
 // allFit says whether a leader may take a batch where there is so much room. One that was given up
@@ -74,7 +76,7 @@ func (r *Replica) sendBack() {
 		if h.node != uint64(r.config.ID) {
 			r.refuse(h.batchID, api.CodeNoSpace)
 		} else if h.boot == r.config.Boot {
-			r.origin.sent = 0
+			r.origin.sentCount = 0
 		}
 		return true
 	})
@@ -112,11 +114,11 @@ func givenUp(q *api.Request) bool {
 // once, and those of this batch and of the later ones as soon as it is sure.
 func (r *Replica) onNoSpace(number uint64) {
 	o := &r.origin
-	first := int(number - o.ring[0].number)
-	if o.ring[first].givenUp != "" {
+	first := int(number - o.inFlight[0].number)
+	if o.inFlight[first].givenUp != "" {
 		return // an earlier copy was refused
 	}
-	b := decoded(o.ring[first].encoded)
+	b := decoded(o.inFlight[first].encoded)
 	// A large request may be all that has no room: the small ones go on. But the batch must not fit,
 	// or it would be resent and refused without a pause.
 	s := r.space.cluster
@@ -124,10 +126,10 @@ func (r *Replica) onNoSpace(number uint64) {
 		s++
 	}
 	r.learnSpace(s)
-	for i := first; i < len(o.ring); i++ {
-		r.spare(&o.ring[i])
+	for i := first; i < len(o.inFlight); i++ {
+		r.spare(&o.inFlight[i])
 	}
-	o.sent = min(o.sent, first)
+	o.sentCount = min(o.sentCount, first)
 }
 
 // sparing leaves out most of what a leader sends to nodes without room, which would lose it.

@@ -313,7 +313,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 		if id := a.identity.RequestID(); id != (api.RequestID{}) {
 			c.tickets[id] = int(ticket)
 		}
-		s := host.Submit{
+		s := host.Write{
 			Ticket: ticket, Until: h.clock() + a.timeoutMs,
 			Request: api.Request{
 				Identity: a.identity, Kind: op.kind, Command: op.command, MaxReply: op.maxReply(ticket),
@@ -326,7 +326,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 		}
 		op.open++
 		c.cancelSoon(op, ticket)
-		h.events.Submits = append(h.events.Submits, s)
+		h.events.Writes = append(h.events.Writes, s)
 	}
 	a.due = h.watch.now(w.now) + int64(a.timeoutMs)*ms
 	c.attempts = append(c.attempts, a)

@@ -190,8 +190,8 @@ func (c *clients) checkGroups(h *server, at uint64) {
 // hands is told what a node is about to be handed. It returns the questions about requests among
 // that, and notes of each request whether it may wait there.
 func (c *clients) hands(h *server, e *host.Events) (questions []int) {
-	for i := range e.Submits {
-		a := &c.attempts[e.Submits[i].Ticket-1]
+	for i := range e.Writes {
+		a := &c.attempts[e.Writes[i].Ticket-1]
 		a.taken, a.takenAt = true, h.clock()
 	}
 	for i := range e.Reads {

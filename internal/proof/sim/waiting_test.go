@@ -34,7 +34,7 @@ func TestWaitingNotices(t *testing.T) {
 	sleeps := func(w *world, h *server) {
 		ticket := queueFor(w, h, 0)
 		wait := &api.Wait{Names: []string{"other"}, AtMostMs: 1 << 20, TimeoutMs: 1000}
-		h.events.Submits = append(h.events.Submits, host.Submit{
+		h.events.Writes = append(h.events.Writes, host.Write{
 			Ticket: ticket, Wait: wait, Request: api.Request{Command: popOther},
 		})
 		w.done = false
@@ -122,8 +122,8 @@ func TestQuestionBesideItsRequest(t *testing.T) {
 	}
 	request, question := len(c.attempts)-1, len(c.attempts)
 	questions := c.hands(h, &host.Events{
-		Submits: []host.Submit{{Ticket: replica.Ticket(request)}},
-		Reads:   []host.Read{{Ticket: replica.Ticket(question)}},
+		Writes: []host.Write{{Ticket: replica.Ticket(request)}},
+		Reads:  []host.Read{{Ticket: replica.Ticket(question)}},
 	})
 	c.attempts[request-1].named = id
 	c.handed(h, questions)
