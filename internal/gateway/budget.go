@@ -147,8 +147,8 @@ func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64, minWait time.Durat
 // raiseReplyLimit prepares the next attempt of a call whose reply exceeded its limit.
 func (c *Call) raiseReplyLimit(ctx context.Context, a *node.Attempt) (refusal api.Code) {
 	limit := &a.Request.MaxReply
-	if a.Read {
-		limit = &a.Options.MaxReply
+	if a.Read != nil {
+		limit = &a.Read.Options.MaxReply
 	}
 	if *limit >= api.AnyReply {
 		return api.CodeLargeReply

@@ -61,9 +61,9 @@ func (c *Call) StoredReply(ctx context.Context, fence api.Fate, index uint64) (a
 	defer a.Release()
 	c.submit(ctx, a)
 	c.escalate(ctx, a)
-	c.holdReply(len(a.ReadResult.Reply))
-	stored, err := api.DecodeFate(a.ReadResult.Reply)
-	return stored, a.ReadResult.Code == "" && err == nil && stored.Result.Op == fence.Result.Op
+	c.holdReply(len(a.Read.Result.Reply))
+	stored, err := api.DecodeFate(a.Read.Result.Reply)
+	return stored, a.Read.Result.Code == "" && err == nil && stored.Result.Op == fence.Result.Op
 }
 
 // Administer forwards a membership request or a leadership transfer to the leader.

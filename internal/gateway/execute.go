@@ -65,8 +65,8 @@ func (c *Call) newAttempt() *node.Attempt {
 	op := c.Operation
 	if op.Read {
 		a := node.NewRead(c.Encoded, c.Options, c.remainingMs())
-		a.Options.Kind = op.QueryKind
-		a.Options.MaxReply = api.SmallReply
+		a.Read.Options.Kind = op.QueryKind
+		a.Read.Options.MaxReply = api.SmallReply
 		return a
 	}
 	c.submitted = true
@@ -90,8 +90,8 @@ func (c *Call) request() api.Request {
 // resolve converts the node's result into the call's Result and Err.
 func (c *Call) resolve(a *node.Attempt) {
 	var e *Error
-	if a.Read {
-		e = c.resolveRead(&a.ReadResult)
+	if a.Read != nil {
+		e = c.resolveRead(&a.Read.Result)
 	} else {
 		e = c.resolveWrite(&a.Result, a.ID)
 	}

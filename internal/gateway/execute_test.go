@@ -75,7 +75,11 @@ func TestLargeReply(t *testing.T) {
 	p.run(p.push("s", "small"), p.push("s", large("a")))
 	var raised []bool
 	p.node.before = func(call *node.Attempt) {
-		raised = append(raised, max(call.Options.MaxReply, call.Request.MaxReply) > api.SmallReply)
+		limit := call.Request.MaxReply
+		if call.Read != nil {
+			limit = call.Read.Options.MaxReply
+		}
+		raised = append(raised, limit > api.SmallReply)
 	}
 	got := p.run(p.top("s"), p.pop("s"), p.top("s"))
 	expect(t, "replies", got, "a......./2", "a......./1", "small/1")

@@ -28,7 +28,7 @@ func (c *Call) checkQuota(ctx context.Context) *Error {
 	case found, a.Code() == api.CodeLargeReply, !c.refusedAtQuota():
 		return nil
 	case a.Code() != "":
-		return c.readError(a.Code(), a.Options)
+		return c.readError(a.Code(), a.Read.Options)
 	}
 	return c.quotaError()
 }
@@ -69,7 +69,7 @@ func (c *Call) lookUpDuplicate(ctx context.Context) *node.Attempt {
 
 // duplicateResult returns the result that an api.DuplicateQuery has found.
 func duplicateResult(a *node.Attempt) (result api.Result, found bool) {
-	fate, err := api.DecodeFate(a.ReadResult.Reply)
+	fate, err := api.DecodeFate(a.Read.Result.Reply)
 	return fate.Result, a.Code() == "" && err == nil && fate.State != api.FateAbsent
 }
 

@@ -128,7 +128,7 @@ func (c *Call) blockOnNames(ctx context.Context, until time.Time) *node.Attempt 
 	c.claim().Release()
 	a := c.newAttempt()
 	a.Wait = c.waitOptionsForNames(until)
-	if onWake := c.protocol.OnWake; onWake != nil && !a.Read {
+	if onWake := c.protocol.OnWake; onWake != nil && a.Read == nil {
 		a.Wait.Admit = func(operation.Ask) api.Code { return onWake() }
 	}
 	c.gateway.node.Submit(ctx, a)
@@ -247,7 +247,7 @@ func (c *Call) waitToRead(ctx context.Context) {
 		a := c.newAttempt()
 		a.Wait = c.strictWaitOptions(0)
 		c.gateway.node.Submit(ctx, a)
-		if code := a.ReadResult.Code; code != "" && code != api.CodeLargeReply {
+		if code := a.Read.Result.Code; code != "" && code != api.CodeLargeReply {
 			a.Release()
 			c.Fail(c.waitError(ctx, code))
 			return

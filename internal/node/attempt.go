@@ -19,7 +19,8 @@ type Attempt struct {
 
 	TimeoutMs uint64    // counted from Submit; a blocking attempt uses Wait.TimeoutMs instead
 	Wait      *api.Wait // nil if the attempt does not block
-	Read      bool      // the attempt is a read; otherwise it is a write
+	// Read is nil if the attempt is a write. The fields below it are used only by a write.
+	Read *ReadPart
 
 	// PutsBack marks a write that returns an undelivered item to the store. The item alone may have
 	// api.MaxRequestBytes, so the write may be larger than that by api.PutBackSlack.
@@ -28,15 +29,16 @@ type Attempt struct {
 	// outcome. It runs in the node's event loop when the write is applied, and must not block.
 	LateResult func(api.Result)
 
-	// These fields belong to a write.
 	Request api.Request
 	Result  api.Result
 	ID      WriteID // zero if the write was refused before the node assigned an ID
+}
 
-	// These fields belong to a read.
-	Query      []byte
-	Options    api.ReadOptions
-	ReadResult api.ReadResult
+// ReadPart holds the fields of an Attempt that only a read needs.
+type ReadPart struct {
+	Query   []byte
+	Options api.ReadOptions
+	Result  api.ReadResult
 }
 
 // WriteID is the request ID that a node assigns to a write. Boot counts the starts of the node, and
@@ -51,11 +53,14 @@ func (id WriteID) String() string {
 	return api.RequestID{Node: id.Node, Boot: id.Boot, Serial: id.Serial}.String()
 }
 
-var attemptPool = sync.Pool{New: func() any { return new(Attempt) }}
+var (
+	writePool = sync.Pool{New: func() any { return new(Attempt) }}
+	readPool  = sync.Pool{New: func() any { return &Attempt{Read: new(ReadPart)} }}
+)
 
 // NewWrite returns an attempt at a write. The caller should Release it after use.
 func NewWrite(r api.Request, timeoutMs uint64) *Attempt {
-	a := attemptPool.Get().(*Attempt)
+	a := writePool.Get().(*Attempt)
 	a.Request = r
 	a.TimeoutMs = timeoutMs
 	return a
@@ -63,10 +68,9 @@ func NewWrite(r api.Request, timeoutMs uint64) *Attempt {
 
 // NewRead returns an attempt at a read. The caller should Release it after use.
 func NewRead(query []byte, o api.ReadOptions, timeoutMs uint64) *Attempt {
-	a := attemptPool.Get().(*Attempt)
-	a.Read = true
-	a.Query = query
-	a.Options = o
+	a := readPool.Get().(*Attempt)
+	a.Read.Query = query
+	a.Read.Options = o
 	a.TimeoutMs = timeoutMs
 	return a
 }
@@ -76,16 +80,19 @@ func (a *Attempt) Release() {
 	if a.ticket != 0 { // Submit has panicked, and the node may still store a result here
 		return
 	}
-	done := a.done
-	*a = Attempt{}
-	a.done = done
-	attemptPool.Put(a)
+	*a = Attempt{done: a.done, Read: a.Read}
+	if a.Read == nil {
+		writePool.Put(a)
+		return
+	}
+	*a.Read = ReadPart{}
+	readPool.Put(a)
 }
 
 // Refuse sets the attempt's result to a failure with code. A write gets the outcome NotApplied.
 func (a *Attempt) Refuse(code api.Code) {
-	if a.Read {
-		a.ReadResult = api.ReadResult{Code: code}
+	if a.Read != nil {
+		a.Read.Result = api.ReadResult{Code: code}
 		return
 	}
 	a.Result = api.Result{Outcome: api.NotApplied, Code: code}
@@ -94,8 +101,8 @@ func (a *Attempt) Refuse(code api.Code) {
 
 // Code returns the error code in the attempt's result, or "" if the attempt has not failed.
 func (a *Attempt) Code() api.Code {
-	if a.Read {
-		return a.ReadResult.Code
+	if a.Read != nil {
+		return a.Read.Result.Code
 	}
 	return a.Result.Code
 }
@@ -114,5 +121,5 @@ func (a *Attempt) isTooLarge() bool {
 // and linearizable reads can wait in the inbox for a larger batch, which may take maxDelayMs.
 func (a *Attempt) isUrgent(maxDelayMs uint64) bool {
 	return a.Wait != nil || a.TimeoutMs <= maxDelayMs ||
-		a.Read && a.Options.Consistency != api.Linearizable
+		a.Read != nil && a.Read.Options.Consistency != api.Linearizable
 }

@@ -32,7 +32,7 @@ func (b *backpressure) update(s *host.Snapshots) {
 // wait returns when an attempt may go on.
 func (b *backpressure) wait(ctx context.Context, a *Attempt) {
 	released := b.released.Load()
-	if released == nil || a.Read || a.Wait != nil || !a.Request.Kind.IsForMachine() {
+	if released == nil || a.Read != nil || a.Wait != nil || !a.Request.Kind.IsForMachine() {
 		return
 	}
 	select {

@@ -31,13 +31,13 @@ type pending struct {
 func (p *pending) add(a *Attempt, e *host.Events) {
 	p.mu.Lock()
 	p.open.add(a)
-	if a.Read && a.Wait == nil {
+	if a.Read != nil && a.Wait == nil {
 		submittedAt := a.deadline - a.TimeoutMs
 		p.expireBy(a.deadline, submittedAt)
 	}
-	if a.Read {
+	if a.Read != nil {
 		e.Reads = append(e.Reads, host.Read{
-			Ticket: a.ticket, Query: a.Query, Options: a.Options, Until: a.deadline, Wait: a.Wait,
+			Ticket: a.ticket, Query: a.Read.Query, Options: a.Read.Options, Until: a.deadline, Wait: a.Wait,
 		})
 	} else {
 		e.Writes = append(e.Writes, host.Write{
@@ -56,9 +56,9 @@ func (p *pending) abandon(a *Attempt, cancelled bool) (mustCancel bool) {
 	switch {
 	case p.open.find(a.ticket) == nil:
 		return false
-	case a.Read && a.Wait != nil:
+	case a.Read != nil && a.Wait != nil:
 		p.refuse(a, api.CodeExpired)
-	case a.Read:
+	case a.Read != nil:
 		p.refuse(a, api.CodeNoLeader)
 	}
 	return cancelled || a.Wait != nil
@@ -83,7 +83,7 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	}
 	for i := range reads {
 		if a := p.open.find(reads[i].Ticket); a != nil {
-			a.ReadResult = reads[i].Result
+			a.Read.Result = reads[i].Result
 			p.finish(a)
 		}
 	}
@@ -110,7 +110,7 @@ func (p *pending) close() {
 	p.mu.Lock()
 	defer p.unlock()
 	for a := range p.open.all() {
-		if a.Read {
+		if a.Read != nil {
 			p.refuse(a, api.CodeDraining)
 		} else {
 			a.Result = api.Result{Outcome: api.Unknown}
@@ -146,7 +146,7 @@ func (p *pending) expireReads() {
 	now := p.now()
 	p.expireAt = 0
 	for a := range p.open.all() {
-		if !a.Read || a.Wait != nil {
+		if a.Read == nil || a.Wait != nil {
 			continue
 		}
 		if a.deadline <= now {

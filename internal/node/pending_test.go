@@ -108,14 +108,14 @@ func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 func TestCloseLeavesOutcomeUnknown(t *testing.T) {
 	p := pending{now: func() uint64 { return 0 }}
 	write := &Attempt{done: make(bell, 1)}
-	read := &Attempt{Read: true, TimeoutMs: 60_000, done: make(bell, 1)}
+	read := &Attempt{Read: new(ReadPart), TimeoutMs: 60_000, done: make(bell, 1)}
 	p.add(write, new(host.Events))
 	p.add(read, new(host.Events))
 	p.close()
 	if r := write.Result; r.Outcome != api.Unknown {
 		t.Errorf("the write has the result %+v", r)
 	}
-	if r := read.ReadResult; r.Code != api.CodeDraining {
+	if r := read.Read.Result; r.Code != api.CodeDraining {
 		t.Errorf("the read has the result %+v", r)
 	}
 }

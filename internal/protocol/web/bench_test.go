@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/node/sockets"
@@ -20,17 +21,23 @@ import (
 // repeater is a node that, once frozen, repeats its last result without an allocation.
 type repeater struct {
 	*webtest.Service
-	last   node.Attempt
-	frozen bool
+	last     node.Attempt
+	lastRead api.ReadResult
+	frozen   bool
 }
 
 func (r *repeater) Submit(ctx context.Context, call *node.Attempt) {
 	if !r.frozen {
 		r.Service.Submit(ctx, call)
 		r.last = *call
+		if call.Read != nil {
+			r.lastRead = call.Read.Result
+		}
 	}
 	call.Result, call.ID = r.last.Result, r.last.ID
-	call.ReadResult = r.last.ReadResult
+	if call.Read != nil {
+		call.Read.Result = r.lastRead
+	}
 }
 
 const curlHead = " HTTP/1.1\r\nHost: 127.0.0.1:12380\r\nUser-Agent: curl/8.14.1\r\nAccept: */*\r\n"

@@ -131,12 +131,12 @@ func (s *Service) Submit(ctx context.Context, c *node.Attempt) {
 		s.With(func(*Service) { s.noteTimeout(time.Duration(c.TimeoutMs) * time.Millisecond) })
 	}
 	switch {
-	case c.Wait != nil && c.Read:
-		c.ReadResult = s.readWhenReady(ctx, c.Query, c.Options, *c.Wait)
+	case c.Wait != nil && c.Read != nil:
+		c.Read.Result = s.readWhenReady(ctx, c.Read.Query, c.Read.Options, *c.Wait)
 	case c.Wait != nil:
 		c.Result, c.ID = s.writeWhenReady(ctx, c.Request, *c.Wait)
-	case c.Read:
-		c.ReadResult = s.read(c.Query, c.Options)
+	case c.Read != nil:
+		c.Read.Result = s.read(c.Read.Query, c.Read.Options)
 	default:
 		c.Result, c.ID = s.write(c.Request)
 	}
