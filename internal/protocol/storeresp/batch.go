@@ -102,6 +102,9 @@ type span struct {
 	from, to int
 }
 
+// count returns the number of commands in the span.
+func (s span) count() int { return s.to - s.from }
+
 func (b *batch) all() span { return span{b, 0, len(b.commands)} }
 
 // stepRange returns the index of the span's first step, and that after its last.

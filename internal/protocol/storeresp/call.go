@@ -9,22 +9,23 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// do passes a call to the gateway, and carries out its policy. It returns nil, the error for the
-// client, or errHangUp.
-func (c *conn) do(call *gateway.Call, p policy) *gateway.Error {
+// runCall passes a call to the gateway, and follows the call's outage policy. It returns nil, the
+// error for the client, or errHangUp.
+func (c *conn) runCall(call *gateway.Call, p policy) *gateway.Error {
 	s, began := c.server, time.Now()
-	withdraws := p.follows || p.waits
-	if p.takes && s.stopping.Load() {
+	endsWithClient := p.putsBack || p.waits
+	if p.takesItems && s.stopping.Load() {
 		return c.park()
-	} else if withdraws && c.hasAbandoned(0) {
+	}
+	if endsWithClient && c.hasAbandoned(0) {
 		return errHangUp
 	}
 	// A client that times out resends its command, which is harmless only for a read.
 	c.callOptions.QueuesForMemory = call.Operation.Read
-	if p.follows {
+	if p.putsBack {
 		c.callOptions.LateResult = s.returns.follow(call.Encoded)
 	}
-	if withdraws {
+	if endsWithClient {
 		c.callOptions.WithdrawAfter = stalledClient
 	}
 	var e *gateway.Error
@@ -32,92 +33,115 @@ func (c *conn) do(call *gateway.Call, p policy) *gateway.Error {
 	switch {
 	case p.blocks:
 		woken, e = c.doBlocking(call, p)
-	case withdraws:
-		e = c.attempt(c.departure.watch(c.socket), call, p)
+	case endsWithClient:
+		e = c.retryThroughOutage(c.departure.watch(c.socket), call, p)
 		c.departure.stop()
 	default:
 		e = call.Do(context.Background())
 	}
-	switch {
-	case e != nil && e.Code == api.CodeDraining && p.takes && s.stopping.Load():
-		return c.park()
-	case e != nil:
+	if e != nil {
+		if e.Code == api.CodeDraining && p.takesItems && s.stopping.Load() {
+			return c.park()
+		}
 		c.stuck = c.stuck || stopsPipeline(e) && s.failOver()
 		return c.replyTo(p, e)
-	case !p.follows || !call.Result.Logged:
-	case woken && c.socket.hasEnded(), c.hasAbandoned(time.Since(began)):
+	}
+	if !p.putsBack || !call.Result.Logged {
+		return nil
+	}
+
+	// The call may have popped items. Put them back if the client has left, and otherwise track them
+	// until the reply is written to the socket.
+	if woken && c.socket.hasEnded() || c.hasAbandoned(time.Since(began)) {
 		s.returns.add(dispatch.PoppedBy(call.Encoded, call.Result.Reply, call.Result.Op))
 		return errHangUp
-	default:
-		c.outbox.track(call)
-		c.format.tracksPops = true
 	}
+	c.outbox.track(call)
+	c.format.tracksPops = true
 	return nil
 }
 
-// attempt runs a call, and retries it for as long as its policy asks.
-func (c *conn) attempt(ctx context.Context, call *gateway.Call, p policy) *gateway.Error {
-	owed := &c.server.returns
-	for deadline := time.Now().Add(p.timeout - 2*retryBackoff); ; {
-		e := errManyReturns
-		if !p.follows || !owed.isFull() {
-			e = call.Do(ctx)
+// retryThroughOutage runs a call. If the policy waits for the end of an outage, it retries a
+// refused call until the policy's timeout. It never retries a call whose outcome is unknown.
+func (c *conn) retryThroughOutage(
+	ctx context.Context, call *gateway.Call, p policy,
+) *gateway.Error {
+	lastRetryAt := time.Now().Add(p.timeout - 2*retryBackoff)
+	for {
+		e := c.doOnce(ctx, call, p)
+		if e == nil || !c.retries(p, e) || time.Now().After(lastRetryAt) {
+			return e
 		}
-		if e != nil && e.Outcome == gateway.Unknown && p.follows {
-			owed.following.Add(1)
-		}
-		if e == nil || !c.retries(p, e) || time.Now().After(deadline) || !sleep(ctx, retryBackoff) {
+		if !sleep(ctx, retryBackoff) {
 			return e
 		}
 	}
 }
 
+// doOnce runs a call without a retry. It refuses a pop if the node already has too many undelivered
+// items to put back.
+func (c *conn) doOnce(ctx context.Context, call *gateway.Call, p policy) *gateway.Error {
+	returns := &c.server.returns
+	if p.putsBack && returns.isFull() {
+		return errManyReturns
+	}
+	e := call.Do(ctx)
+	if p.putsBack && e != nil && e.Outcome == gateway.Unknown {
+		returns.following.Add(1)
+	}
+	return e
+}
+
 // doBlocking runs a call that may block, until the client leaves or the node ends the connection.
 // It reports whether the call is a write that has slept.
 func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.Error) {
-	c.flush() // an error also ends the connection's reads
-	if c.holdBuffers(); c.socket.IsCharged() {
+	c.flush() // if this fails, the next read of the socket fails too
+	c.holdBuffers()
+	if c.socket.IsCharged() {
 		c.shrink()
 	}
 	c.socket.SetUploading(false)
-	ctx, leave := context.WithCancelCause(context.Background())
-	defer leave(nil)
-	defer c.socket.readAhead(leave)()
+	ctx, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
+	defer c.socket.readAhead(cancel)()
 	c.setBlocked(true)
 	defer c.setBlocked(false)
 	stopDelivery := func() {}
 	if c.subscribed.feed != nil {
-		stopDelivery = c.deliverWhileBlocked(leave)
+		stopDelivery = c.deliverWhileBlocked(cancel)
 	}
 	c.callOptions.OutageTolerance = c.server.Wait
-	var holder *handover // it has kept the woken write from the log
+	var pendingHandover *handover // the change of master that has refused the woken write, or nil
 	c.callOptions.OnSleep = func() { c.inFlight.Store(false) }
 	c.callOptions.OnWake = func() (refusal api.Code) {
 		woken = true
 		if c.server.stopping.Load() || c.socket.killed.Load() {
 			return api.CodeDraining
 		}
-		if holder = c.beginWokenWrite(); holder != nil {
+		pendingHandover = c.beginWokenWrite()
+		if pendingHandover != nil {
 			return api.CodeDraining
 		}
 		return ""
 	}
 	waitEnds := time.Now().Add(call.Wait)
-	e = c.attempt(ctx, call, p)
-	for holder != nil && awaitEnd(ctx, holder) && !c.server.stopping.Load() {
-		if holder = c.beginWokenWrite(); holder == nil {
+	e = c.retryThroughOutage(ctx, call, p)
+	for pendingHandover != nil && awaitEnd(ctx, pendingHandover) && !c.server.stopping.Load() {
+		pendingHandover = c.beginWokenWrite()
+		if pendingHandover == nil {
 			call.Wait = max(time.Until(waitEnds), time.Millisecond)
-			e = c.attempt(ctx, call, p)
+			e = c.retryThroughOutage(ctx, call, p)
 		}
 	}
-	switch stopDelivery(); {
+	stopDelivery()
+	switch {
 	case e == nil || ctx.Err() == nil:
 		return woken, e
 	case e.Outcome != gateway.Unknown && context.Cause(ctx) == errBacklog:
 		e = gateway.NewError(api.CodeOverload, "More than 32 KiB of commands have waited behind this "+
 			"blocking command for 10 s. Send blocking commands on a connection of their own.")
 	}
-	c.closing = true // the commands behind it are dropped
+	c.closing = true // drop the commands that arrived after the blocking command
 	return woken, e
 }
 

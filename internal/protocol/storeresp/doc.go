@@ -14,6 +14,19 @@
 // MULTI collects its plans in a second batch. EXEC, WATCH, ONCE, blocking commands and those that
 // change the connection first execute what is before them, and then run alone.
 //
+// # When a command is sent again
+//
+// Nearly every command reaches the node once. It is sent again only if it has had no effect, and
+// each cause is handled in one place:
+//
+//   - Splitting. A group of commands has stopped early, or cannot run as a whole. flushPipeline
+//     makes new groups of the commands without a reply.
+//   - Retrying. The cluster has an outage. retryThroughOutage repeats the same call after a
+//     backoff, but only for pops, or with --resp-wait. A blocking command is also retried while the
+//     node is overloaded (executeBlocking), and after a change of the master (doBlocking).
+//   - Escalating. A reply or a script has exceeded the low limits of its first attempt. The gateway
+//     raises them within the one call, so this package does not see it.
+//
 // # Honest outcomes
 //
 // Clients retry TRYAGAIN, CLUSTERDOWN and LOADING by themselves, and some resend a whole pipeline

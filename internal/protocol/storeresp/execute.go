@@ -16,16 +16,20 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// request is one call of the gateway, for the steps of some commands.
-type request struct {
+// commandGroup is a span of commands that go to the gateway together, as one call.
+type commandGroup struct {
 	span
 	watched []redis.Watch
-	atomic  bool          // it is a MULTI; otherwise a write may stop before its last step
+	atomic  bool          // the group is a MULTI; otherwise a write may stop before its last step
 	key     string        // the idempotency key, or ""
-	wait    time.Duration // how long it may block
+	wait    time.Duration // how long the command may block
+}
 
-	undone bool // set by execute: a watched name has changed, or a limit was reached
-	split  bool // set by execute: the commands must be sent one by one
+// groupResult describes how far conn.execute has got with a group.
+type groupResult struct {
+	answered  int  // how many commands, from the first on, have their reply
+	undone    bool // a MULTI had no effect, because a watched name changed or it reached a limit
+	mustSplit bool // no command was answered, and each must be sent in a call of its own
 }
 
 var (
@@ -39,37 +43,44 @@ var (
 	}()
 )
 
-// flushPipeline executes the commands that have arrived, and writes their replies.
+// flushPipeline executes the commands that have arrived, and writes their replies. It divides them
+// into groups, and usually needs only one.
 func (c *conn) flushPipeline() {
 	rest := c.pipeline.all()
 	if rest.to == 0 {
 		return
 	}
-	for alone := 0; rest.from < rest.to && !c.closing; {
-		r := request{span: rest}
-		if rest.from < alone {
-			r.to = rest.from + 1
+	splitUntil := 0 // each command before this index forms a group of its own
+	for rest.from < rest.to && !c.closing {
+		group := commandGroup{span: rest}
+		if rest.from < splitUntil {
+			group.to = rest.from + 1
 		}
-		done, e := c.execute(&r)
+		result, e := c.execute(&group)
 		switch {
-		case r.split:
-			alone = rest.to
-		case e == nil && done == 0: // the first command is too large to share a request
-			alone = rest.from + 1
-		case e == nil:
-		case r.to > r.from+1 && e.Outcome == gateway.NotApplied &&
-			(e.Code == api.CodeNoSpace || e.Code == api.CodeNeedsUpgrade):
-			alone = rest.to // some of them may succeed: pops go on while memory is full
+		case result.mustSplit, e != nil && group.count() > 1 && mayConcernOnlySome(e):
+			splitUntil = rest.to
+		case e != nil:
+			c.fail(group.span, e)
+			rest.from = group.to
+		case result.answered == 0: // the first command is too large to share a call
+			splitUntil = rest.from + 1
 		default:
-			c.fail(r.span, e)
-			done = r.to - r.from
+			rest.from += result.answered
 		}
-		rest.from += done
 	}
 	c.pipeline.reset()
 }
 
-// fail answers the commands of a span with an error, except for those with a local reply.
+// mayConcernOnlySome reports whether some commands of a refused group may succeed if they are sent
+// alone. For example, a pop succeeds while the memory is full.
+func mayConcernOnlySome(e *gateway.Error) bool {
+	return e.Outcome == gateway.NotApplied &&
+		(e.Code == api.CodeNoSpace || e.Code == api.CodeNeedsUpgrade)
+}
+
+// fail answers the commands of a span with an error. A command that the node answers itself, such
+// as PING, still gets its normal reply.
 func (c *conn) fail(s span, e *gateway.Error) {
 	for i := s.from; i < s.to; i++ {
 		if s.commands[i].format == nil {
@@ -81,8 +92,8 @@ func (c *conn) fail(s span, e *gateway.Error) {
 	}
 }
 
-// runAlone executes the pipeline, and then the command with this plan, which was made for it. It
-// writes the command's reply, or returns its error.
+// runAlone executes a command in a call of its own. It takes the planned command out of the
+// pipeline, and first executes the commands before it. It writes the reply, or returns the error.
 func (c *conn) runAlone(p *plan, key string) error {
 	var own batch
 	b := p.batch
@@ -91,11 +102,12 @@ func (c *conn) runAlone(p *plan, key string) error {
 	own.steps = []step{{b.steps[first].operation, len(own.encoded)}}
 	p.discard()
 	c.flushPipeline()
-	if c.pipeline.reset(); c.closing {
+	c.pipeline.reset()
+	if c.closing {
 		return nil
 	}
 	if p.Destination != "" && p.WaitMs > redis.DoomedWaitMs &&
-		c.isNoList(p.Destination, api.Stale) && c.isNoList(p.Destination, api.Linearizable) {
+		c.hasNonListType(p.Destination, api.Stale) && c.hasNonListType(p.Destination, api.Linearizable) {
 		p.Doom()
 	}
 	own.add(p.Format, c.command)
@@ -106,12 +118,12 @@ func (c *conn) runAlone(p *plan, key string) error {
 		defer c.keep(0)
 	}
 	wait := time.Duration(p.WaitMs) * time.Millisecond
-	r := &request{span: own.all(), key: key, wait: wait}
+	group := &commandGroup{span: own.all(), key: key, wait: wait}
 	var e *gateway.Error
 	if p.Blocks {
-		e = c.executeBlocking(r)
+		e = c.executeBlocking(group)
 	} else {
-		_, e = c.execute(r)
+		_, e = c.execute(group)
 	}
 	if e != nil {
 		return e
@@ -119,7 +131,8 @@ func (c *conn) runAlone(p *plan, key string) error {
 	return nil
 }
 
-// runBlocking answers a command that may block, or has a sequel. err is that of its plan.
+// runBlocking answers a command that may block, or needs a follow-up call (redis.Plan.Sequel).
+// err is the error from planning the command, or nil.
 func (c *conn) runBlocking(p *plan, err error) {
 	blocks := p.Blocks
 	if err == nil {
@@ -128,7 +141,7 @@ func (c *conn) runBlocking(p *plan, err error) {
 		p.discard()
 		c.flushPipeline()
 	}
-	if e, ok := err.(*gateway.Error); ok { // it may have failed before it blocked
+	if e, ok := err.(*gateway.Error); ok { // the command may have failed before it blocked
 		err = c.replyTo(policy{blocks: blocks}, e)
 	}
 	if err != nil {
@@ -145,95 +158,123 @@ func (c *conn) runWithSequel(p *plan) error {
 	}
 	p = c.newPlan(&c.pipeline, first.Name)
 	p.arguments, p.content = first.arguments, first.content
-	if first.Sequel(&p.Plan); p.Err != nil || p.Format == nil {
+	first.Sequel(&p.Plan)
+	if p.Err != nil || p.Format == nil {
 		p.discard()
 		return p.Err
 	}
 	return c.runWithSequel(p)
 }
 
-// execute runs a request. Unless it fails, it writes the replies to its first commands, and returns
-// how many those are.
-func (c *conn) execute(r *request) (done int, _ *gateway.Error) {
-	first, end := r.stepRange()
+// execute sends a group to the gateway as one call. Unless the call fails, execute writes the
+// replies to the commands that were executed.
+func (c *conn) execute(group *commandGroup) (groupResult, *gateway.Error) {
+	first, end := group.stepRange()
 	f := &c.format
-	*f = formatter{conn: c, batch: r.batch, step: first}
+	*f = formatter{conn: c, batch: group.batch, step: first}
 	f.out = redis.Formatter{ReplyWriter: &c.out, Replies: f}
-	if first == end && len(r.watched) == 0 {
-		return f.write(r, 0), nil
+	if first == end && len(group.watched) == 0 { // the node answers all commands itself, as for PING
+		return groupResult{answered: f.write(group, 0)}, nil
 	}
-	p := c.policyOf(r)
-	if c.outbox.muted || p.follows && c.out.Err() != nil {
-		return 0, errHangUp
-	} else if c.refusal != nil {
-		return 0, c.replyTo(p, c.refusal)
+	p := c.policyOf(group)
+	if e := c.checkSendable(group, p); e != nil {
+		return groupResult{}, e
 	}
-	if r.hasWrite() {
-		if e := c.awaitHandover(); e != nil {
-			return 0, e
-		}
-	}
-	call := c.newCall(r, p.timeout)
-	defer c.finish(call, r)
+
+	call := c.newCall(group, p.timeout)
+	defer c.finish(call, group)
 	if call.IsScripted() {
 		c.callOptions.ClientGaveUp = c.hasAbandoned
 	}
-	slowID := c.server.slow.nextID.Load()
-	e := c.do(call, p)
-	switch c.claimSlow(r, call.Encoded, slowID); {
-	case e == nil:
-	case e.Outcome != gateway.Unknown:
-		return 0, e
-	case p.follows || c.callOptions.Parts != nil && !r.atomic:
-		return 0, unknownInPipeline(e.Detail)
-	default:
-		e.Detail = "request " + call.ID() + " " + e.Detail
-		return 0, e
+	firstSlowLogID := c.server.slow.nextID.Load()
+	e := c.runCall(call, p)
+	c.claimSlow(group, call.Encoded, firstSlowLogID)
+	if e == nil {
+		c.failingSince = time.Time{}
+		return c.writeReplies(call, group, p)
 	}
-	f.logTime, f.calendar, c.failingSince = call.Result.LogTime, call.Result.Calendar, time.Time{}
-	if view, ok := call.Result.View.(*dispatch.View); ok {
-		// The scripts of a view share their limit, and keep those of other clients waiting.
-		if r.split = call.IsScripted() && !r.atomic && r.to > r.from+1; r.split {
-			return 0, nil
+	if e.Outcome == gateway.Unknown {
+		if p.putsBack || c.callOptions.Parts != nil && !group.atomic {
+			return groupResult{}, unknownInPipeline(e.Detail)
 		}
-		done, e := f.writeFrom(view, r, p.timeout)
+		e.Detail = "request " + call.ID() + " " + e.Detail
+	}
+	return groupResult{}, e
+}
+
+// checkSendable returns an error if the connection is ending, or refuses the rest of a pipeline.
+// For a write, it also waits for the end of a planned change of the master.
+func (c *conn) checkSendable(group *commandGroup, p policy) *gateway.Error {
+	switch {
+	case c.outbox.muted, p.putsBack && c.out.Err() != nil:
+		return errHangUp
+	case c.refusal != nil:
+		return c.replyTo(p, c.refusal)
+	case group.hasWrite():
+		return c.awaitHandover()
+	}
+	return nil
+}
+
+// writeReplies converts the result of a successful call into the replies to a group's commands.
+func (c *conn) writeReplies(call *gateway.Call, group *commandGroup, p policy) (
+	groupResult, *gateway.Error,
+) {
+	f := &c.format
+	f.logTime = call.Result.LogTime
+	f.calendar = call.Result.Calendar
+	if view, ok := call.Result.View.(*dispatch.View); ok {
+		// Several scripts on one view would share one limit, and delay the scripts of other clients.
+		if call.IsScripted() && !group.atomic && group.count() > 1 {
+			return groupResult{mustSplit: true}, nil
+		}
+		answered, e := f.writeFrom(view, group, p.timeout)
 		if e != nil {
 			e = c.replyTo(p, e)
 		}
-		return done, e
+		return groupResult{answered: answered}, e
 	}
+	isWrite := !call.Operation.Read
 	switch {
-	case call.Result.Queried && !call.Operation.Read: // its wait has ended
-		f.replies = [][]byte{timedOut}
-	case c.callOptions.Parts == nil:
-		if r.atomic && !call.Operation.Read && f.refused(r, storeapi.MustDecode(call.Result.Reply)) {
-			r.undone = true
-			return r.to - r.from, nil
+	case isWrite && call.Result.Queried: // a blocking command has timed out
+		f.replies = [][]byte{timeoutReply}
+	case c.callOptions.Parts == nil: // the call has a single step, without an Exec around it
+		if isWrite && group.atomic && f.refused(group, storeapi.MustDecode(call.Result.Reply)) {
+			return groupResult{answered: group.count(), undone: true}, nil
 		}
 		f.replies = [][]byte{call.Result.Reply}
 	default:
 		reply := storeapi.MustDecode(call.Result.Reply)
-		if reply.Code == execution.RevisionMismatch {
-			r.undone = true
-			c.out.NullArray()
-			return r.to - r.from, nil
-		} else if reply.Code == execution.Refused {
-			r.undone = f.refused(r, reply)
-			return r.to - r.from, nil
-		} else if reply.Code != execution.OK {
-			return 0, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be read "+
-				"through the leader, as this node must while its disk is full.")
+		if reply.Code != execution.OK {
+			return c.writeExecFailure(group, reply)
 		}
 		f.replies = reply.Values
 	}
-	return f.write(r, len(f.replies)), nil
+	return groupResult{answered: f.write(group, len(f.replies))}, nil
 }
 
-// timedOut is the reply to a blocking command that has found no item.
-var timedOut = execution.EncodeReply(nil, execution.Reply{Code: execution.NoSuchStack})
+// writeExecFailure answers a group whose Exec has failed as a whole.
+func (c *conn) writeExecFailure(group *commandGroup, reply execution.Reply) (
+	groupResult, *gateway.Error,
+) {
+	switch reply.Code {
+	case execution.RevisionMismatch: // a watched name has changed
+		c.out.NullArray()
+		return groupResult{answered: group.count(), undone: true}, nil
+	case execution.Refused:
+		undone := c.format.refused(group, reply)
+		return groupResult{answered: group.count(), undone: undone}, nil
+	}
+	return groupResult{}, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be "+
+		"read through the leader, as this node must while its disk is full.")
+}
 
-// newCall returns the call of a request. A single step is sent as it is, and others in an Exec.
-func (c *conn) newCall(r *request, timeout time.Duration) *gateway.Call {
+// timeoutReply is the reply to a blocking command that has found no item.
+var timeoutReply = execution.EncodeReply(nil, execution.Reply{Code: execution.NoSuchStack})
+
+// newCall returns the call for a group. A single step is sent as it is, and several steps are
+// wrapped in one dispatch.Exec.
+func (c *conn) newCall(group *commandGroup, timeout time.Duration) *gateway.Call {
 	if c.call == nil {
 		c.call = new(gateway.Call)
 	}
@@ -241,47 +282,50 @@ func (c *conn) newCall(r *request, timeout time.Duration) *gateway.Call {
 	caller := gateway.Caller{Principal: c.principal, Conn: c.socket.Conn}
 	c.server.Gateway.InitCall(call, caller, time.Now())
 	call.SetAnyTimeout(timeout)
-	if r.key != "" {
-		call.SetIdempotencyKey(r.key) // it fails only in a session
+	if group.key != "" {
+		call.SetIdempotencyKey(group.key) // this cannot fail, because there is no session
 	}
-	call.Options.Timed, call.Wait = true, r.wait
+	call.Options.Timed = true
+	call.Wait = group.wait
 	c.callOptions.SharedClaim = &c.claim
 	call.SetProtocolOptions(&c.callOptions)
-	if first, end := r.stepRange(); end == first+1 && len(r.watched) == 0 {
-		call.Operation, call.Encoded = &r.steps[first].operation.Description, bytes.Clone(r.step(first))
+	if first, end := group.stepRange(); end == first+1 && len(group.watched) == 0 {
+		call.Operation = &group.steps[first].operation.Description
+		call.Encoded = bytes.Clone(group.step(first))
 		return call
 	}
-	steps, parts, writes, returnsValues := r.pack()
-	exec := dispatch.Exec{Watched: r.watched, Steps: steps, Pipelined: writes && !r.atomic}
+	steps, parts, writes, returnsValues := group.pack()
+	exec := dispatch.Exec{Watched: group.watched, Steps: steps, Pipelined: writes && !group.atomic}
 	o := execOperation
 	if !writes {
 		o = readExecOperation
 		call.SetAnyTimeout(timeout + min(time.Duration(len(steps))*readStepTimeout, gateway.MaxTimeout))
 	}
-	call.Operation, c.callOptions.Parts = &o.Description, parts
-	if writes && r.atomic && returnsValues {
+	call.Operation = &o.Description
+	c.callOptions.Parts = parts
+	if writes && group.atomic && returnsValues {
 		call.Operation = &largeExec
 	}
-	call.Encoded = o.Encode(make([]byte, 0, len(r.encoded)+4*len(steps)+16), &exec)
+	call.Encoded = o.Encode(make([]byte, 0, len(group.encoded)+4*len(steps)+16), &exec)
 	return call
 }
 
 // finish releases a call, after its replies have been written.
-func (c *conn) finish(call *gateway.Call, r *request) {
+func (c *conn) finish(call *gateway.Call, group *commandGroup) {
 	if c.callOptions.Parts != nil {
-		first, _ := r.stepRange()
-		if done := c.format.step - first; call.Err == nil && !r.atomic && done > 0 {
-			c.callOptions.Parts = c.callOptions.Parts[:done] // the others are sent again
+		first, _ := group.stepRange()
+		if done := c.format.step - first; call.Err == nil && !group.atomic && done > 0 {
+			c.callOptions.Parts = c.callOptions.Parts[:done] // the next call counts the other steps
 		}
 	}
 	if c.format.tracksPops && len(call.Result.Reply) > resp.FreeBytes {
-		c.out.Flush() // the outbox holds the reply, whose claim ends here
+		c.out.Flush() // send the large reply before Finish releases its memory reservation
 	}
 	c.outbox.release()
 	call.Publish("")
 	elapsed := call.Finish()
-	if r.wait == 0 {
-		r.addTime(elapsed)
+	if group.wait == 0 {
+		group.addTime(elapsed)
 	}
 	c.format = formatter{}
 	c.callOptions = gateway.ProtocolOptions{}
@@ -292,13 +336,15 @@ func (c *conn) finish(call *gateway.Call, r *request) {
 	}
 }
 
-// isNoList reports whether a name is known to stand for another type than a list.
-func (c *conn) isNoList(name string, consistency api.Consistency) bool {
+// hasNonListType reports whether a name exists and is not a list. It returns false if the read
+// fails.
+func (c *conn) hasNonListType(name string, consistency api.Consistency) bool {
 	r, ok := c.read(redis.Describe{Name: name}, operation.Reader, consistency)
 	return ok && r.Object.Type != 0 && r.Object.Type != keyspace.Stack
 }
 
-// read runs a query for the node's own use, if the caller has a role. ok is false if it fails.
+// read runs a query for the node's own use. ok is false if the query fails, or if the client
+// lacks the given role.
 func (c *conn) read(query any, role operation.Role, consistency api.Consistency) (
 	_ execution.Reply, ok bool,
 ) {

@@ -38,7 +38,7 @@ type formatter struct {
 
 // write writes the replies to the commands whose steps are among the first so many, and returns how
 // many those are.
-func (f *formatter) write(r *request, steps int) (done int) {
+func (f *formatter) write(r *commandGroup, steps int) (done int) {
 	if r.atomic {
 		f.out.Array(r.to - r.from)
 	}
@@ -67,7 +67,7 @@ func (c *conn) writeLocal(b *batch, command int) {
 }
 
 // record counts a command whose reply has been written, if it was slow or has failed.
-func (f *formatter) record(r *request, command int) {
+func (f *formatter) record(r *commandGroup, command int) {
 	c, stats := f.conn, r.commands[command].stats
 	start, _ := r.startOf(command)
 	if micros := f.viewTime.Microseconds(); micros > execution.SlowMicros {
@@ -101,7 +101,7 @@ func (f *formatter) inspectReply() {
 }
 
 // refused writes the one error of a transaction that has reached a limit, and reports if it has.
-func (f *formatter) refused(r *request, reply execution.Reply) bool {
+func (f *formatter) refused(r *commandGroup, reply execution.Reply) bool {
 	c, limit := f.conn, redis.LimitOf(&reply)
 	if limit == "" || !f.out.Failed(&reply) {
 		return false
@@ -122,7 +122,7 @@ func (f *formatter) refused(r *request, reply execution.Reply) bool {
 }
 
 // writeFrom is like write for a read whose replies come from a view.
-func (f *formatter) writeFrom(view *dispatch.View, r *request, timeout time.Duration) (
+func (f *formatter) writeFrom(view *dispatch.View, r *commandGroup, timeout time.Duration) (
 	done int, _ *gateway.Error,
 ) {
 	use := gateway.ForLargeReply

@@ -116,16 +116,17 @@ func (c *conn) exec(key string) error {
 	if e := c.checkGranted(); e != nil {
 		return e
 	}
-	r := request{span: t.all(), watched: t.watched, atomic: true, key: key}
-	if _, e := c.execute(&r); e != nil {
+	r := commandGroup{span: t.all(), watched: t.watched, atomic: true, key: key}
+	result, e := c.execute(&r)
+	if e != nil {
 		return e
 	}
-	if !r.undone {
+	if !result.undone {
 		for _, cmd := range t.commands {
 			cmd.stats.calls.Add(1)
 		}
 	}
-	if l := t.labels; l != nil && !r.undone {
+	if l := t.labels; l != nil && !result.undone {
 		c.show(func(i *clientInfo) {
 			i.name, i.library, i.libraryVersion = l.name, l.library, l.libraryVersion
 			i.database = l.database

@@ -42,11 +42,11 @@ const (
 
 // policy is what happens to a request in an outage.
 type policy struct {
-	timeout time.Duration
-	waits   bool // it is retried until its timeout, and then its connection is closed
-	blocks  bool
-	follows bool // it has pops whose items are put back
-	takes   bool // it gives out items, by a pop or a move
+	timeout    time.Duration
+	waits      bool // the request is retried until its timeout, and then its connection is closed
+	blocks     bool
+	putsBack   bool // the request has pops, whose items are put back if the client gets no reply
+	takesItems bool // the request gives items to the client, by a pop or a move
 }
 
 // errHangUp stands for no reply: writeError closes the connection.
@@ -61,7 +61,7 @@ func (c *conn) defaultPolicy() policy {
 	return policy{timeout: cmp.Or(wait, requestTimeout), waits: wait > 0 && !c.inOnce}
 }
 
-func (c *conn) policyOf(r *request) policy {
+func (c *conn) policyOf(r *commandGroup) policy {
 	p := c.defaultPolicy()
 	if p.blocks = r.wait > 0; r.atomic {
 		return p
@@ -69,12 +69,12 @@ func (c *conn) policyOf(r *request) policy {
 	first, end := r.stepRange()
 	for _, s := range r.steps[first:end] {
 		pops := redis.IsPop(s.operation)
-		p.follows = p.follows || pops && r.key == ""
-		p.takes = p.takes || pops || s.operation.Waits && !s.operation.Read
+		p.putsBack = p.putsBack || pops && r.key == ""
+		p.takesItems = p.takesItems || pops || s.operation.Waits && !s.operation.Read
 	}
 	// A client resends its whole pipeline, so the steps outside this request count too.
 	isOtherWrite := func(s step) bool { return !s.operation.Read && !redis.IsPop(s.operation) }
-	if p.follows && !p.waits && !slices.ContainsFunc(r.steps, isOtherWrite) {
+	if p.putsBack && !p.waits && !slices.ContainsFunc(r.steps, isOtherWrite) {
 		p.timeout, p.waits = popTimeout, true
 	}
 	return p

@@ -13,7 +13,7 @@ const maxOverloadWait = 30 * time.Second
 
 // executeBlocking executes a request of a blocking command, and retries it while the node is
 // overloaded. Its client has asked to wait, and an error would end many a worker.
-func (c *conn) executeBlocking(r *request) *gateway.Error {
+func (c *conn) executeBlocking(r *commandGroup) *gateway.Error {
 	began, wait := time.Now(), r.wait
 	var overloadedSince time.Time
 	for {

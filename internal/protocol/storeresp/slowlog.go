@@ -79,7 +79,7 @@ func (l *slowLog) setSender(fromID int64, hash uint64, s sender) {
 }
 
 // claimSlow completes the entries that a request has caused. fromID is nextID at its start.
-func (c *conn) claimSlow(r *request, encoded []byte, fromID int64) {
+func (c *conn) claimSlow(r *commandGroup, encoded []byte, fromID int64) {
 	l := &c.server.slow
 	if l.nextID.Load() == fromID {
 		return

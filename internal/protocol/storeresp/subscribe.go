@@ -122,7 +122,7 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	p := c.defaultPolicy()
 	call.SetAnyTimeout(p.timeout)
 	call.Operation, call.Encoded = &subscribeOperation, dispatch.Operations.Encode(nil, redis.Clock{})
-	e := c.attempt(context.Background(), &call, p)
+	e := c.retryThroughOutage(context.Background(), &call, p)
 	if e == nil { // a node with a full disk reads through the leader, and may lag
 		_, e = call.Status(context.Background(), call.Result.Index)
 	}
