@@ -14,7 +14,7 @@ import (
 
 // readPrecondition parses the If-Match or If-None-Match header of a write, and stores the condition
 // in the operation's argument.
-func (q *request) readPrecondition() bool {
+func (q *parsedRequest) readPrecondition() bool {
 	header := q.Request().Header
 	matches, noneMatches := header["If-Match"], header["If-None-Match"]
 	if matches == nil && noneMatches == nil {
@@ -110,7 +110,7 @@ func matchField(fields []operation.Field) *operation.Match {
 }
 
 // matches reports whether the named header, If-Match or If-None-Match, is * or lists the revision.
-func (q *request) matches(header string, revision uint64) bool {
+func (q *parsedRequest) matches(header string, revision uint64) bool {
 	tags := splitTags(strings.Join(q.Request().Header[header], ","))
 	return slices.ContainsFunc(tags, func(tag string) bool {
 		op, ok := parseTag(tag)

@@ -96,7 +96,7 @@ func timeField(f operation.Field) webjson.Field {
 }
 
 // readDelayParameters fills in the delay fields that come from query parameters.
-func (q *request) readDelayParameters(p *web.Parameters) bool {
+func (q *parsedRequest) readDelayParameters(p *web.Parameters) bool {
 	for i := range q.fields {
 		if f := &q.fields[i]; f.In == operation.Query && p.Has(f.Name) && isDelay(*f) {
 			if q.delays++; !q.Check(parseDelay(*f, p.Text(f.Name))) {
@@ -108,7 +108,7 @@ func (q *request) readDelayParameters(p *web.Parameters) bool {
 }
 
 // checkJobs validates the request's delays, and that the cluster's version supports all its fields.
-func (q *request) checkJobs() bool {
+func (q *parsedRequest) checkJobs() bool {
 	e := checkJobFields(q.argument, q.delays)
 	if version := max(q.stepsVersion, native.VersionOf(q.argument)); e == nil && version > 0 {
 		what := "A request with delayed items, backoff, an uncounted nack or a reserve of many items"

@@ -49,7 +49,7 @@ func readQuery(p *web.Parameters, fields []operation.Field) bool {
 }
 
 // readBody fills in the argument's fields that come from the body of a write.
-func (q *request) readBody() bool {
+func (q *parsedRequest) readBody() bool {
 	if txn, ok := q.argument.(*native.Txn); ok {
 		return q.readTxn(txn)
 	}
@@ -61,7 +61,7 @@ func (q *request) readBody() bool {
 
 // checkOptions validates the fields of a JSON body, such as wait_ms and count, and sets how long
 // the call may block.
-func (q *request) checkOptions() bool {
+func (q *parsedRequest) checkOptions() bool {
 	if q.waitMs > maxWaitMs {
 		return q.Failf(gateway.CodeBadRequest, "wait_ms is %d; the maximum is %d (one day).", q.waitMs,
 			maxWaitMs)

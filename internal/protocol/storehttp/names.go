@@ -86,7 +86,7 @@ func decodeNameLists(fields []operation.Field, encoding string) *gateway.Error {
 
 // readName reads the name in the path. If that is "-", the query parameter name may replace it:
 // browsers and many HTTP libraries remove the segments "." and "..", even if percent-encoded.
-func (q *request) readName() (string, bool) {
+func (q *parsedRequest) readName() (string, bool) {
 	name, ok := q.Name(0)
 	if !ok || name != "-" {
 		return name, ok

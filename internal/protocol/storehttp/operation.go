@@ -18,9 +18,10 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// request is an HTTP request for an operation of the store. As with web.Exchange, a method that
-// returns false has already sent the error response.
-type request struct {
+// parsedRequest holds the arguments of a store operation while they are read from an HTTP
+// request, and then its reply. As with web.Exchange, a method that returns false has already sent
+// the error response.
+type parsedRequest struct {
 	*form
 	*web.Exchange
 	name     string   // object name from the path; "" if the route has none
@@ -55,18 +56,18 @@ type form struct {
 func newHandler(o *execution.Operation) web.Handler {
 	unused := sync.Pool{New: func() any { return newRequest(o) }}
 	return func(x *web.Exchange) {
-		q := unused.Get().(*request)
+		q := unused.Get().(*parsedRequest)
 		q.Exchange = x
 		q.serve()
-		*q = request{form: q.form}
+		*q = parsedRequest{form: q.form}
 		reflect.ValueOf(q.argument).Elem().Set(q.defaults)
 		unused.Put(q)
 	}
 }
 
-func newRequest(o *execution.Operation) *request {
+func newRequest(o *execution.Operation) *parsedRequest {
 	argument := o.New()
-	q := &request{form: &form{
+	q := &parsedRequest{form: &form{
 		operation: o, argument: argument,
 		defaults: reflect.ValueOf(o.New()).Elem(),
 		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows") ||
@@ -90,7 +91,7 @@ func newRequest(o *execution.Operation) *request {
 
 // serve reads the operation's argument from the path, the query string, the headers and the body,
 // runs it, and sends its reply.
-func (q *request) serve() {
+func (q *parsedRequest) serve() {
 	o := q.operation
 	q.wantsRaw = o.RawIfAsked && acceptsRaw(q.Exchange)
 	if !q.readPath() {
@@ -117,7 +118,7 @@ func (q *request) serve() {
 }
 
 // encode returns the encoded command or query. For most requests it allocates once.
-func (q *request) encode() []byte {
+func (q *parsedRequest) encode() []byte {
 	size := 24 + len(q.name) // the kind, lengths and numbers rarely take more
 	for _, v := range q.values {
 		size += binary.MaxVarintLen32 + len(v)
@@ -127,7 +128,7 @@ func (q *request) encode() []byte {
 }
 
 // readPath reads the name in the path, if the route has one.
-func (q *request) readPath() (ok bool) {
+func (q *parsedRequest) readPath() (ok bool) {
 	for _, f := range q.fields {
 		if f.In == operation.Path {
 			q.name, ok = q.readName()
@@ -140,7 +141,7 @@ func (q *request) readPath() (ok bool) {
 
 // readArgument reads the operation's argument from the query string, headers and body. readPath has
 // already read the name.
-func (q *request) readArgument() bool {
+func (q *parsedRequest) readArgument() bool {
 	if q.operation.Read {
 		p, ok := q.ReadParameters(q.parameters...)
 		q.Call.Options.Timed = q.showsExpiry
@@ -154,7 +155,7 @@ func (q *request) readArgument() bool {
 		q.readBody()
 }
 
-func (q *request) sendReply(r *execution.Reply) {
+func (q *parsedRequest) sendReply(r *execution.Reply) {
 	o := q.operation
 	if !o.Read { // only reads report a term, but a blocking write may have ended with a read
 		delete(q.Header(), "Drystone-Term")

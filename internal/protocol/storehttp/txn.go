@@ -17,7 +17,7 @@ import (
 
 // readTxn reads the body of a transaction. An empty body is an error: it most likely comes from a
 // missing file or an unset variable, and must not be answered with "succeeded".
-func (q *request) readTxn(txn *native.Txn) bool {
+func (q *parsedRequest) readTxn(txn *native.Txn) bool {
 	body, ok := q.ReadBody(gateway.JSON)
 	if ok && len(body) == 0 {
 		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request body is empty; it must "+

@@ -12,7 +12,7 @@ import (
 
 // readValues reads the values to store from the body, which is either the raw bytes of one value or
 // a JSON object with q.bodyFields.
-func (q *request) readValues() bool {
+func (q *parsedRequest) readValues() bool {
 	encoding, ok := q.BodyEncoding()
 	if !ok {
 		return false
