@@ -45,6 +45,19 @@ func TestLogClock(t *testing.T) {
 	}
 }
 
+// A write costs no allocation until it is encoded into a batch.
+func TestSubmitDoesNotAllocate(t *testing.T) {
+	r := &Replica{config: Config{MaxInflightBytes: 1 << 30}}
+	request := pushRequest(1)
+	allocations := testing.AllocsPerRun(100, func() {
+		r.Submit(1, request, 1000)
+		r.origin.unsent.remove(0, 1)
+	})
+	if allocations > 0 {
+		t.Errorf("Submit allocates %v times", allocations)
+	}
+}
+
 // BenchmarkSubmit is a burst of requests through a single replica, without disk or machine.
 func BenchmarkSubmit(b *testing.B) {
 	w := newWorld(b, defaults(1, 1))

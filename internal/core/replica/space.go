@@ -42,7 +42,8 @@ func (r *Replica) fits(q *api.Request, s api.Space) bool {
 	if s < api.SpaceLow {
 		return s == api.SpaceEnough || len(q.Command) <= s.Largest()
 	}
-	return s == api.SpaceLow && r.config.Frees != nil && r.config.Frees(q, r.version)
+	// Frees gets a copy. Passing q itself would move every request of Submit to the heap.
+	return s == api.SpaceLow && r.config.Frees != nil && r.config.Frees(new(*q), r.version)
 }
 
 // refusePending refuses what was never sent and has no room any more.
