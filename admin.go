@@ -67,9 +67,7 @@ func (n *Node) TransferLeadership(ctx context.Context, to uint64) (client.Member
 // Backup also fails if w does, if ctx ends, or if the node stops. The error then wraps that cause,
 // and w has an incomplete backup, which restore refuses. A blocked w.Write is not interrupted.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
-	call := calls.Get().(*gateway.Call)
-	n.server.Gateway().InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true},
-		time.Now())
+	call := n.acquireCall(time.Now())
 	call.Operation = gateway.Backup
 	defer finish(call)
 	backup, release, refusal := call.FreezeBackup(ctx)

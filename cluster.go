@@ -8,18 +8,14 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/gateway"
 )
 
 // Status returns the node's status and its view of the members, as GET /v1/status does. It never
 // waits, and needs no majority.
 func (n *Node) Status() (status client.Status) {
-	call := calls.Get().(*gateway.Call)
-	n.server.Gateway().InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true},
-		time.Now())
+	call := n.acquireCall(time.Now())
 	s, _ := call.Status(context.Background(), 0) // it fails only while waiting for an index
-	*call = gateway.Call{}
-	calls.Put(call)
+	releaseCall(call)
 	// Package client imports nothing of this module, so the two types have only their JSON in common.
 	encoded, _ := json.Marshal(s)
 	_ = json.Unmarshal(encoded, &status)

@@ -40,7 +40,8 @@ func (n inProcess) CallOperation(
 	}
 	defer finish(call)
 	call.Options = readOptions(o.ReadOptions)
-	if n.run(ctx, call, input, binary, o.Key); call.Err != nil {
+	n.run(ctx, call, input, binary, o.Key)
+	if call.Err != nil {
 		return nil, errorOf(call)
 	}
 	r := &call.Result
@@ -72,7 +73,8 @@ func (n inProcess) write(
 	}
 	defer finish(call)
 	call.RetriedByID = true
-	if n.run(ctx, call, command, true, w.Key); call.Err != nil {
+	n.run(ctx, call, command, true, w.Key)
+	if call.Err != nil {
 		return nil, errorOf(call)
 	}
 	return bytes.Clone(call.Result.Reply), nil
@@ -83,9 +85,8 @@ func (n inProcess) newCall(name string, now time.Time, timeout time.Duration) *g
 	if n.closing.Load() {
 		return nil
 	}
-	g, call := n.server.Gateway(), calls.Get().(*gateway.Call)
-	g.InitCall(call, gateway.Caller{Principal: gateway.Trusted, InProcess: true}, now)
-	call.Operation = g.Application().Operation(name)
+	call := n.acquireCall(now)
+	call.Operation = call.Gateway().Application().Operation(name)
 	call.SetTimeout(timeout)
 	return call
 }
@@ -99,14 +100,28 @@ func errorOf(call *gateway.Call) *Error {
 	}
 }
 
-// calls holds zero calls for reuse, because a gateway.Call is large.
-var calls = sync.Pool{New: func() any { return new(gateway.Call) }}
+// callPool holds zeroed calls, so that a call from this process needs no allocation.
+var callPool = sync.Pool{New: func() any { return new(gateway.Call) }}
 
+// acquireCall returns a call from this process, which needs no token. The caller must pass it to
+// finish or releaseCall.
+func (n *Node) acquireCall(now time.Time) *gateway.Call {
+	call := callPool.Get().(*gateway.Call)
+	caller := gateway.Caller{Principal: gateway.Trusted, InProcess: true}
+	n.server.Gateway().InitCall(call, caller, now)
+	return call
+}
+
+// finish reports a call to the node's events and metrics, and releases it.
 func finish(call *gateway.Call) {
 	call.Publish("")
 	call.Finish()
+	releaseCall(call)
+}
+
+func releaseCall(call *gateway.Call) {
 	*call = gateway.Call{}
-	calls.Put(call)
+	callPool.Put(call)
 }
 
 // run executes a call, and sets its Result or Err. Decoding the input runs the service's own code,
