@@ -29,8 +29,8 @@ const (
 
 // turns lets the long requests of a node run one at a time.
 type turns struct {
-	running      chan struct{} // a semaphore
-	waitingBytes atomic.Int64  // of the byte budget, held by the requests that wait
+	running      chan struct{} // a semaphore, held by the request that has the turn
+	waitingBytes atomic.Int64  // the memory reserved by the requests that wait for their turn
 }
 
 // IsScripted reports whether the call runs or compiles a script.
@@ -45,6 +45,7 @@ func (c *Call) foundEntryFull(r *api.Result) bool {
 	return r.Code == api.CodeOverload && refusedInLog(r) && (c.isRedisWrite() || c.IsScripted())
 }
 
+// turnWaitLeft returns how much longer the call may wait for its turn.
 func (c *Call) turnWaitLeft() time.Duration {
 	if !c.IsScripted() {
 		return time.Until(c.deadline) - min(minTurnTime, c.timeout/2)
@@ -63,12 +64,13 @@ func (c *Call) restartScript() (refusal api.Code) {
 	return ""
 }
 
-// awaitLongTurn reports whether the call has got the turn, which it must then end.
+// awaitLongTurn waits until no other long request of this node is running. If it returns true, the
+// caller has the turn, and must call turns.end.
 func (c *Call) awaitLongTurn(ctx context.Context) bool {
 	t := &c.gateway.turns
 	c.holdReply(0)
 	select {
-	case t.running <- struct{}{}: // even with no time left to wait
+	case t.running <- struct{}{}: // take a free turn even if the call has no time left to wait
 		return true
 	default:
 	}

@@ -12,20 +12,20 @@
 //
 //   - A [Node] has the data directory and the peer connections. Once it belongs to a cluster, it
 //     also has a member, which holds the log, the consensus and the replicated state (member.go).
-//   - The inbox collects events: calls, peers' messages, and finished writes and applies
+//   - The inbox collects events: requests, peers' messages, and finished writes and applies
 //     (inbox.go).
 //   - The loop owns the host. A turn passes the whole inbox to the host, and distributes the
 //     resulting effects. It never waits for a disk, a peer or the state machine (loop.go).
 //   - The writer owns the log files (writer.go), and the applier the replicated state (applier.go).
 //     Each is a role: any goroutine may take it for one step, but only one at a time (roles.go).
-//   - A call is pending from [Node.Submit] until it has its result. Its ticket matches the result
-//     to the call (pending.go).
+//   - An [Attempt] is one trip of a request through the node. It is pending from [Node.Submit]
+//     until it has its result. Its ticket matches the result to the attempt (pending.go).
 //
 // # The flow
 //
-// Submit puts a call into the inbox. A turn sends messages to the peers, and queues entries for the
-// writer. The writer's step syncs them, and reports that to the inbox. When they are committed, a
-// turn queues them for the applier, whose step reports the results. The next turn wakes the
+// Submit puts a request into the inbox. A turn sends messages to the peers, and queues entries for
+// the writer. The writer's step syncs them, and reports that to the inbox. When they are committed,
+// a turn queues them for the applier, whose step reports the results. The next turn wakes the
 // callers.
 //
 // # The rule of the roles
