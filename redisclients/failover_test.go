@@ -12,7 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
@@ -112,9 +112,5 @@ func needFailoverPrograms(t *testing.T) {
 
 func pollUntil(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for end, again := time.Now().Add(proc.Timeout), time.Tick(250*time.Millisecond); !done(); {
-		if (<-again).After(end) {
-			t.Fatalf("waited %v for %s", proc.Timeout, what)
-		}
-	}
+	poll.Eventually(t, what, done, poll.Every(250*time.Millisecond))
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/proof/localcluster"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -47,41 +47,35 @@ type peer struct {
 // startCluster starts n nodes, and returns once they have a leader and the latest cluster version.
 func startCluster(t *testing.T, n int) (peers []*peer) {
 	t.Helper()
-	listeners, cluster := make([]net.Listener, n), map[uint64]string{}
-	for i := range listeners {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		listeners[i], cluster[uint64(i+1)] = l, l.Addr().String()
-	}
-	for i, l := range listeners {
-		opened, err := node.Open(node.Config{
-			ID: uint64(i + 1), Cluster: cluster, Dir: t.TempDir(), PeerListener: l, UnsafeNoFsync: true,
-			Logger:  slog.New(slog.DiscardHandler),
-			Machine: func() statemachine.Machine { return store.New() },
-		})
-		if err == nil {
-			t.Cleanup(func() { opened.Close(t.Context()) })
-			err = opened.Load()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := &peer{t: t, node: &spy{Node: opened}}
-		p.Gateway = gateway.New(p.node, gateway.Config{Application: storeapi.Application})
-		peers = append(peers, p)
-	}
-	for _, p := range peers {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		for s, _ := p.LocalStatus(); s.ClusterVersion < api.ClusterVersion; {
-			if s, _ = p.node.Status(ctx, s.Applied+1); ctx.Err() != nil {
-				t.Fatalf("the cluster does not start: %s", s.Reason)
-			}
-		}
-		cancel()
-	}
+	c := localcluster.New(t, n, localcluster.Driver[*peer]{
+		Start: func(m localcluster.Member) (*peer, error) { return startPeer(t, m) },
+		Stop:  func(p *peer) { p.node.Close(t.Context()) },
+		Status: func(p *peer) api.Status {
+			s, _ := p.node.Status(t.Context(), 0)
+			return s
+		},
+	})
+	peers = c.StartAll()
+	c.AwaitVersion(api.ClusterVersion)
 	return peers
+}
+
+func startPeer(t *testing.T, m localcluster.Member) (*peer, error) {
+	n, err := node.Open(node.Config{
+		ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListen: m.Peer, UnsafeNoFsync: true,
+		Logger:  slog.New(slog.DiscardHandler),
+		Machine: func() statemachine.Machine { return store.New() },
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := n.Load(); err != nil {
+		n.Close(t.Context())
+		return nil, err
+	}
+	p := &peer{t: t, node: &spy{Node: n}}
+	p.Gateway = gateway.New(p.node, gateway.Config{Application: storeapi.Application})
+	return p, nil
 }
 
 // call returns a call of the store for a command or a query.

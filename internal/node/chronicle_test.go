@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // said is what a log was told, a line each, without the time.
@@ -43,19 +45,19 @@ func TestOutageInTheLog(t *testing.T) {
 	config := c.configs[1]
 	config.Logger = log.logger()
 	c.configs[1] = config
-	c.start(1, 2, 3)
-	c.leader()
-	eventually(t, "the leader is told", func() bool {
+	c.Start(1, 2, 3)
+	c.Leader()
+	poll.Eventually(t, "the leader is told", func() bool {
 		return strings.Contains(log.String(), " is the leader\"")
 	})
-	c.kill(2)
-	c.kill(3)
+	c.Stop(2)
+	c.Stop(3)
 	// It leads until it notices; then it says once what is missing.
-	eventually(t, "the loss is told", func() bool {
+	poll.Eventually(t, "the loss is told", func() bool {
 		return strings.Contains(log.String(), "nodes 2 and 3 are not responding")
 	})
-	c.start(2)
-	eventually(t, "its end is told", func() bool {
+	c.Start(2)
+	poll.Eventually(t, "its end is told", func() bool {
 		return strings.Contains(log.String(), "quorum is restored")
 	})
 	if n := strings.Count(log.String(), "level=WARN msg=\"no leader: "); n != 1 {

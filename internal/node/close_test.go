@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -20,11 +21,11 @@ import (
 // What never left the node is answered, when it closes, as what it is: not applied.
 func TestCloseWithRequestsThatWait(t *testing.T) {
 	c := newCluster(t, 2)
-	c.start(1, 2)
-	c.leader()
-	c.kill(2)
-	n := c.nodes[1]
-	eventually(t, "no leader is left", func() bool { return n.status().Role == "pre_candidate" })
+	c.Start(1, 2)
+	c.Leader()
+	c.Stop(2)
+	n := c.Nodes[1]
+	poll.Eventually(t, "no leader is left", func() bool { return n.status().Role == "pre_candidate" })
 	const callers = 20
 	wrote, read := make(chan api.Result, callers), make(chan api.ReadResult, callers)
 	var named atomic.Int32
@@ -38,7 +39,7 @@ func TestCloseWithRequestsThatWait(t *testing.T) {
 		}()
 		go func() { read <- n.Query(context.Background(), nil, api.ReadOptions{}) }()
 	}
-	eventually(t, "all of them wait", func() bool { return waiting(n) == 2*callers })
+	poll.Eventually(t, "all of them wait", func() bool { return waiting(n) == 2*callers })
 	n.Close(ended())
 	for range callers {
 		if r := <-wrote; r.Outcome != api.NotApplied || r.Code != api.CodeDraining {
@@ -87,7 +88,7 @@ func idle(t *testing.T, n *Node) uint64 {
 	t.Helper()
 	leads(t, n)
 	last := do(t, n, "first").Index
-	eventually(t, "the status shows it", func() bool { return n.status().LastIndex == last })
+	poll.Eventually(t, "the status shows it", func() bool { return n.status().LastIndex == last })
 	return last
 }
 
@@ -107,7 +108,7 @@ func TestCloseWithRequestsInTheLog(t *testing.T) {
 		r, id := n.Do(context.Background(), request("a"))
 		answered <- answer{r, id}
 	}()
-	eventually(t, "it is in the log", func() bool { return n.status().LastIndex > before })
+	poll.Eventually(t, "it is in the log", func() bool { return n.status().LastIndex > before })
 	closed := make(chan struct{})
 	go func() {
 		n.Close(ended())
@@ -138,7 +139,7 @@ func TestCloseWaits(t *testing.T) {
 			wrote <- r
 		}()
 	}
-	eventually(t, "some are under way", func() bool { return waiting(n) > 0 || len(wrote) > 0 })
+	poll.Eventually(t, "some are under way", func() bool { return waiting(n) > 0 || len(wrote) > 0 })
 	if err := n.Close(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -208,12 +209,12 @@ func TestCloseAtOnce(t *testing.T) {
 // A node whose first start is under way closes, too, and says why it takes nothing.
 func TestCloseBeforeTheClusterForms(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2)
-	eventually(t, "they meet", func() bool {
-		return strings.HasPrefix(c.nodes[1].status().Reason, "bootstrap is waiting for node 3:")
+	c.Start(1, 2)
+	poll.Eventually(t, "they meet", func() bool {
+		return strings.HasPrefix(c.Nodes[1].status().Reason, "bootstrap is waiting for node 3:")
 	})
-	n := c.nodes[1]
-	c.stop(1)
+	n := c.Nodes[1]
+	c.shutDown(1)
 	r, _ := n.Do(context.Background(), request("a"))
 	if r.Outcome != api.NotApplied || r.Code != api.CodeBootstrapping {
 		t.Errorf("got %+v", r)
@@ -262,18 +263,18 @@ func TestDiskFails(t *testing.T) {
 			return nil
 		})
 	}
-	c.start(1, 2, 3)
-	old := c.leader()
-	do(t, c.nodes[old], "a")
+	c.Start(1, 2, 3)
+	old := c.Leader()
+	do(t, c.Nodes[old], "a")
 	broken[old].Store(true)
-	failed := c.nodes[old]
+	failed := c.Nodes[old]
 	r, id := failed.Do(context.Background(), request("b"))
 	if r.Outcome == api.NotApplied || id == "" {
 		t.Errorf("got %+v for request %q", r, id)
 	}
 	<-failed.Done()
-	delete(c.nodes, old)
-	do(t, c.nodes[c.leader()], "c")
+	delete(c.Nodes, old)
+	do(t, c.Nodes[c.Leader()], "c")
 	if s := failed.status(); s.Health != api.HealthQuarantined {
 		t.Errorf("health %s: %s", s.Health, s.Reason)
 	}

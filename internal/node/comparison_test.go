@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // skewed is a tape whose replicas are compared. Its hash differs by skew once it has a command.
@@ -30,25 +31,27 @@ func startSkewed(t *testing.T, skews ...uint64) *cluster {
 		config.Compare = 200 * time.Millisecond
 		config.Machine = func() statemachine.Machine { return &skewed{skew: skew} }
 		c.configs[id] = config
-		c.start(id)
+		c.Start(id)
 	}
-	c.leader()
+	c.Leader()
 	return c
 }
 
 func TestComparisonEndsTheMinority(t *testing.T) {
 	c := startSkewed(t, 0, 0, 1)
-	do(t, c.nodes[1], "a")
-	eventually(t, "node 3 ends", func() bool { return errors.Is(c.nodes[3].Err(), host.ErrDiverged) })
-	c.kill(3)
-	do(t, c.nodes[c.leader()], "b")
+	do(t, c.Nodes[1], "a")
+	poll.Eventually(t, "node 3 ends", func() bool {
+		return errors.Is(c.Nodes[3].Err(), host.ErrDiverged)
+	})
+	c.Stop(3)
+	do(t, c.Nodes[c.Leader()], "b")
 }
 
 func TestComparisonWithoutMajorityDegrades(t *testing.T) {
 	c := startSkewed(t, 0, 1, 2)
-	op := do(t, c.nodes[1], "a").Op
-	for id, n := range c.nodes {
-		eventually(t, "a node reports the difference", func() bool {
+	op := do(t, c.Nodes[1], "a").Op
+	for id, n := range c.Nodes {
+		poll.Eventually(t, "a node reports the difference", func() bool {
 			return n.joined().seen.Load().diverged && n.status().Health == api.HealthDegraded
 		})
 		if s := n.status(); n.Err() != nil || s.Op != op {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -17,18 +18,18 @@ func copied(t *testing.T) (*cluster, *disk.Mem) {
 	t.Helper()
 	c := newCluster(t, 3)
 	c.mems[3] = disk.NewMem(3)
-	c.start(1, 2, 3)
-	c.leader()
-	do(t, c.nodes[3], "before")
-	c.stop(3)
+	c.Start(1, 2, 3)
+	c.Leader()
+	do(t, c.Nodes[3], "before")
+	c.shutDown(3)
 	older := c.mems[3].Clone()
-	c.start(3)
-	c.leader()
+	c.Start(3)
+	c.Leader()
 	for i := range 3 {
-		do(t, c.nodes[3], fmt.Sprint("later-", i))
+		do(t, c.Nodes[3], fmt.Sprint("later-", i))
 	}
-	c.stop(3)
-	c.leader()
+	c.shutDown(3)
+	c.Leader()
 	return c, older
 }
 
@@ -37,18 +38,18 @@ func copied(t *testing.T) (*cluster, *disk.Mem) {
 func TestSetBack(t *testing.T) {
 	c, older := copied(t)
 	c.mems[3] = older
-	c.start(3)
-	n := c.nodes[3]
-	eventually(t, "it is told", func() bool {
+	c.Start(3)
+	n := c.Nodes[3]
+	poll.Eventually(t, "it is told", func() bool {
 		return strings.Contains(n.status().Reason, "drystone member replace 3")
 	})
 	if s := n.status(); s.LeaderID != 0 {
 		t.Errorf("it follows node %d", s.LeaderID)
 	}
-	c.kill(3)
-	c.start(3)
-	<-c.nodes[3].Done()
-	if err := c.nodes[3].Err(); !errors.Is(err, host.ErrSetBack) {
+	c.Stop(3)
+	c.Start(3)
+	<-c.Nodes[3].Done()
+	if err := c.Nodes[3].Err(); !errors.Is(err, host.ErrSetBack) {
 		t.Error(err)
 	}
 }
@@ -58,26 +59,26 @@ func TestSetBack(t *testing.T) {
 func TestForked(t *testing.T) {
 	c := newCluster(t, 3)
 	c.mems[2] = disk.NewMem(2)
-	c.start(1, 2, 3)
-	c.leader()
-	do(t, c.nodes[1], "before")
-	c.stop(3)
-	c.stop(2)
+	c.Start(1, 2, 3)
+	c.Leader()
+	do(t, c.Nodes[1], "before")
+	c.shutDown(3)
+	c.shutDown(2)
 	older := c.mems[2].Clone()
-	c.start(2)
-	c.leader()
+	c.Start(2)
+	c.Leader()
 	for range 3 {
-		do(t, c.nodes[1], "lost")
+		do(t, c.Nodes[1], "lost")
 	}
-	c.stop(2)
-	c.kill(1)
+	c.shutDown(2)
+	c.Stop(1)
 	c.mems[2] = older
-	c.start(2, 3)
-	c.leader()
-	do(t, c.nodes[3], "instead")
-	c.start(1)
-	<-c.nodes[1].Done()
-	if err := c.nodes[1].Err(); !errors.Is(err, host.ErrForked) {
+	c.Start(2, 3)
+	c.Leader()
+	do(t, c.Nodes[3], "instead")
+	c.Start(1)
+	<-c.Nodes[1].Done()
+	if err := c.Nodes[1].Err(); !errors.Is(err, host.ErrForked) {
 		t.Error(err)
 	}
 }
@@ -87,14 +88,14 @@ func TestForked(t *testing.T) {
 func TestCopiedDirectory(t *testing.T) {
 	c, older := copied(t)
 	c.mems[3] = older
-	c.stop(1)
-	c.stop(2)
-	c.start(1, 2)
-	c.leader()
-	c.start(3)
+	c.shutDown(1)
+	c.shutDown(2)
+	c.Start(1, 2)
+	c.Leader()
+	c.Start(3)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	r, id := c.nodes[3].Do(ctx, request("of the copy"))
+	r, id := c.Nodes[3].Do(ctx, request("of the copy"))
 	if want := "5"; string(r.Reply) != want && len(r.Reply) > 0 {
 		t.Errorf("request %s was told %q, another's result, not %q", id, r.Reply, want)
 	}

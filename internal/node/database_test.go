@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -54,7 +55,7 @@ func TestDatabaseGetsNoSpaceBeforeItFails(t *testing.T) {
 		t.Fatalf("after %d writes: %+v, with the health %s", applied, r, n.status().Health)
 	}
 	mem.SetQuota(0)
-	eventually(t, "writes resume", func() bool { return write().Outcome == api.Applied })
+	poll.Eventually(t, "writes resume", func() bool { return write().Outcome == api.Applied })
 }
 
 // looped stands for the loop over a log, whose queries are barriers for the node's own state.
@@ -77,10 +78,10 @@ func TestSyncStaysAtNodeWithoutSpace(t *testing.T) {
 		config := c.configs[id]
 		config.Machine = func() statemachine.Machine { return &looped{id: id} }
 		c.configs[id] = config
-		c.start(id)
+		c.Start(id)
 	}
-	id := c.follower()
-	n := c.nodes[id]
+	id := c.Follower()
+	n := c.Nodes[id]
 	n.inbox.put(func(p *host.Events) { p.Space = api.SpaceLow })
 	if got := tapeOf(t, n); got != fmt.Sprint(id) {
 		t.Errorf("node %s has answered the query of node %d", got, id)

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -42,12 +43,12 @@ func TestNoSpaceForTheLog(t *testing.T) {
 	if r, id := sentInTime(t, n, "b"); r.Outcome != api.Unknown || id == "" {
 		t.Errorf("got %+v for request %q", r, id)
 	}
-	eventually(t, "it notices", func() bool { return n.status().Health == api.HealthDiskFull })
+	poll.Eventually(t, "it notices", func() bool { return n.status().Health == api.HealthDiskFull })
 	if r, _ := n.Do(context.Background(), request("x")); r.Code != api.CodeNoSpace {
 		t.Errorf("got %+v", r)
 	}
 	f.full.Store(false)
-	eventually(t, "writes go on", func() bool {
+	poll.Eventually(t, "writes go on", func() bool {
 		r, _ := n.Do(context.Background(), request("c"))
 		return r.Outcome == api.Applied
 	})
@@ -71,7 +72,7 @@ func TestCloseWithoutSpace(t *testing.T) {
 		r, _ := n.Do(context.Background(), request("a"))
 		wrote <- r
 	}()
-	eventually(t, "it notices", func() bool { return n.status().Health == api.HealthDiskFull })
+	poll.Eventually(t, "it notices", func() bool { return n.status().Health == api.HealthDiskFull })
 	n.Close(ended())
 	// It is refused if the node has noticed before it came.
 	if r := <-wrote; r.Outcome != api.Unknown && r.Code != api.CodeNoSpace {
@@ -89,12 +90,12 @@ func TestNoSpaceForASnapshot(t *testing.T) {
 	f.full.Store(true)
 	n := alone(t, mem, func(c *Config) { c.SnapshotCount = 3 })
 	leads(t, n)
-	eventually(t, "a snapshot fails", func() bool {
+	poll.Eventually(t, "a snapshot fails", func() bool {
 		do(t, n, "a")
 		return n.status().Health == api.HealthDiskFull
 	})
 	f.full.Store(false)
-	eventually(t, "a snapshot is taken", func() bool {
+	poll.Eventually(t, "a snapshot is taken", func() bool {
 		do(t, n, "a")
 		return n.status().SnapshotIndex > 0
 	})
@@ -149,7 +150,7 @@ func TestPoisonedBatch(t *testing.T) {
 	n.inbox.receive(host.Received{From: 2, Messages: forward(batch[:len(batch)-1])})
 	do(t, n, "a")
 	n.inbox.receive(host.Received{From: 2, Messages: forward(batch)})
-	eventually(t, "the whole one is applied", func() bool { return tapeOf(t, n) == "a x" })
+	poll.Eventually(t, "the whole one is applied", func() bool { return tapeOf(t, n) == "a x" })
 }
 
 // A node that finds no descriptor for a file waits for one: no disk has failed.
@@ -169,13 +170,13 @@ func TestNoDescriptorForAFile(t *testing.T) {
 	n := alone(t, mem, func(c *Config) { c.SnapshotCount, c.SegmentBytes = 3, 64<<10 })
 	leads(t, n)
 	none.Store(true)
-	eventually(t, "the log needs its next file, and asks again", func() bool {
+	poll.Eventually(t, "the log needs its next file, and asks again", func() bool {
 		r := tryDo(n, strings.Repeat("x", 1<<10), 100*time.Millisecond)
 		return r.Outcome != api.Applied && asked.Load() > 3
 	})
 	none.Store(false)
 	do(t, n, "a")
-	eventually(t, "a snapshot is taken", func() bool { return n.status().SnapshotIndex > 0 })
+	poll.Eventually(t, "a snapshot is taken", func() bool { return n.status().SnapshotIndex > 0 })
 	if err := n.Err(); err != nil {
 		t.Errorf("the node ended: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -26,7 +27,7 @@ func hangable(t *testing.T, nodes int, diskTimeout, election time.Duration) (
 		t.Cleanup(gates[id].release) // no node closes behind a disk that hangs
 	}
 	for id := range c.configs {
-		c.start(id)
+		c.Start(id)
 	}
 	return c, gates
 }
@@ -50,7 +51,7 @@ func tryRead(n *Node, within time.Duration) api.Code {
 func (c *cluster) same(commands ...string) string {
 	c.t.Helper()
 	var tape string
-	for id, n := range c.nodes {
+	for id, n := range c.Nodes {
 		got := tapeOf(c.t, n)
 		if tape == "" {
 			tape = got
@@ -74,16 +75,16 @@ func TestLeaderDiskHangs(t *testing.T) {
 	t.Parallel() // it mostly waits
 	const diskTimeout, election = time.Second, 500 * time.Millisecond
 	c, gates := hangable(t, 3, diskTimeout, election)
-	old := c.leader()
-	do(t, c.nodes[old], "a")
-	term := c.nodes[old].status().Term
+	old := c.Leader()
+	do(t, c.Nodes[old], "a")
+	term := c.Nodes[old].status().Term
 	gates[old].hold()
 	began := time.Now()
 	stuck := make(chan api.Result, 1)
-	go func() { stuck <- tryDo(c.nodes[old], "b", patience) }()
+	go func() { stuck <- tryDo(c.Nodes[old], "b", patience) }()
 	var next *Node
-	eventually(t, "another leads", func() bool {
-		for id, n := range c.nodes {
+	poll.Eventually(t, "another leads", func() bool {
+		for id, n := range c.Nodes {
 			if s := n.status(); id != old && s.Role == "leader" && s.Term > term {
 				next = n
 			}
@@ -96,50 +97,50 @@ func TestLeaderDiskHangs(t *testing.T) {
 		t.Errorf("a write under another leader after %v, more than %v", took, limit)
 	}
 	t.Logf("another leader served after %v", took)
-	if s := c.nodes[old].status(); s.Health != api.HealthDiskStalled || s.Role == "leader" {
+	if s := c.Nodes[old].status(); s.Health != api.HealthDiskStalled || s.Role == "leader" {
 		t.Errorf("the node whose disk hangs is %s, and says %s: %s", s.Role, s.Health, s.Reason)
 	}
 	// Nothing of the new term is durable there, so none of it was applied: no answer is right.
-	if code := tryRead(c.nodes[old], election); code == "" {
+	if code := tryRead(c.Nodes[old], election); code == "" {
 		t.Error("it answered a read")
 	}
-	if r := tryDo(c.nodes[old], "d", election); r.Outcome == api.Applied {
+	if r := tryDo(c.Nodes[old], "d", election); r.Outcome == api.Applied {
 		t.Errorf("it acknowledged: %+v", r)
 	}
 	gates[old].release()
 	if r := <-stuck; r.Outcome != api.Applied {
 		t.Errorf("what waited for the disk ended as %+v", r)
 	}
-	eventually(t, "it follows", func() bool {
-		s := c.nodes[old].status()
+	poll.Eventually(t, "it follows", func() bool {
+		s := c.Nodes[old].status()
 		return s.Health == api.HealthOK && s.Role == "follower"
 	})
-	do(t, c.nodes[old], "e")
+	do(t, c.Nodes[old], "e")
 	c.same("a", "b", "c", "e")
 }
 
 // The disk of a follower that hangs is nobody else's concern.
 func TestFollowerDiskHangs(t *testing.T) {
 	c, gates := hangable(t, 3, 200*time.Millisecond, time.Second)
-	leader, hangs := c.leader(), c.follower()
-	do(t, c.nodes[leader], "a")
-	before := c.nodes[leader].status()
+	leader, hangs := c.Leader(), c.Follower()
+	do(t, c.Nodes[leader], "a")
+	before := c.Nodes[leader].status()
 	gates[hangs].hold()
 	var wrote []string
-	for i := 0; c.nodes[hangs].status().Health != api.HealthDiskStalled; i++ {
+	for i := 0; c.Nodes[hangs].status().Health != api.HealthDiskStalled; i++ {
 		wrote = append(wrote, fmt.Sprint("w", i))
-		do(t, c.nodes[leader], wrote[i])
+		do(t, c.Nodes[leader], wrote[i])
 	}
-	if r := tryDo(c.nodes[hangs], "b", 200*time.Millisecond); r.Outcome == api.Applied {
+	if r := tryDo(c.Nodes[hangs], "b", 200*time.Millisecond); r.Outcome == api.Applied {
 		t.Errorf("it acknowledged what it has not applied: %+v", r)
 	}
-	do(t, c.nodes[leader], "c")
-	if s := c.nodes[leader].status(); s.Role != "leader" || s.Term != before.Term {
+	do(t, c.Nodes[leader], "c")
+	if s := c.Nodes[leader].status(); s.Role != "leader" || s.Term != before.Term {
 		t.Errorf("the leader of term %d is %s of term %d", before.Term, s.Role, s.Term)
 	}
 	gates[hangs].release()
-	eventually(t, "it is well", func() bool {
-		return c.nodes[hangs].status().Health == api.HealthOK
+	poll.Eventually(t, "it is well", func() bool {
+		return c.Nodes[hangs].status().Health == api.HealthOK
 	})
 	c.same(append(wrote, "a", "c")...)
 }
@@ -147,13 +148,13 @@ func TestFollowerDiskHangs(t *testing.T) {
 // A cluster of one has nobody else to turn to: callers are answered in time, with what is known.
 func TestOnlyDiskHangs(t *testing.T) {
 	c, gates := hangable(t, 1, 200*time.Millisecond, 100*time.Millisecond)
-	n := c.nodes[c.leader()]
+	n := c.Nodes[c.Leader()]
 	idle(t, n)
 	gates[1].hold()
 	if r, _ := sentInTime(t, n, "b"); r.Outcome != api.Unknown {
 		t.Errorf("what is in the log ended as %+v", r)
 	}
-	eventually(t, "it gives up", func() bool {
+	poll.Eventually(t, "it gives up", func() bool {
 		s := n.status()
 		return s.Health == api.HealthDiskStalled && s.Role != "leader"
 	})
@@ -168,7 +169,7 @@ func TestOnlyDiskHangs(t *testing.T) {
 	if got := tapeOf(t, n); got != "first b d" {
 		t.Errorf("read %q", got)
 	}
-	eventually(t, "it is well", func() bool { return n.status().Health == api.HealthOK })
+	poll.Eventually(t, "it is well", func() bool { return n.status().Health == api.HealthOK })
 }
 
 // A vote that the disk does not hold is none: where it is needed, nobody leads.
@@ -176,34 +177,34 @@ func TestNoVoteWhileDiskHangs(t *testing.T) {
 	t.Parallel() // it mostly waits
 	const diskTimeout, election = 500 * time.Millisecond, 400 * time.Millisecond
 	c, gates := hangable(t, 3, diskTimeout, election)
-	do(t, c.nodes[c.leader()], "a")
-	gone := c.follower()
-	c.kill(gone)
-	old := c.leader()
+	do(t, c.Nodes[c.Leader()], "a")
+	gone := c.Follower()
+	c.Stop(gone)
+	old := c.Leader()
 	other := 1 + 2 + 3 - old - gone
 	gates[old].hold()
-	if r := tryDo(c.nodes[other], "b", diskTimeout); r.Outcome != api.Unknown {
+	if r := tryDo(c.Nodes[other], "b", diskTimeout); r.Outcome != api.Unknown {
 		t.Errorf("one disk of three is no majority: %+v", r)
 	}
-	eventually(t, "it gives up", func() bool { return c.nodes[old].status().Role != "leader" })
-	term := c.nodes[other].status().Term
-	eventually(t, "the other stands again and again", func() bool {
-		for id, n := range c.nodes {
+	poll.Eventually(t, "it gives up", func() bool { return c.Nodes[old].status().Role != "leader" })
+	term := c.Nodes[other].status().Term
+	poll.Eventually(t, "the other stands again and again", func() bool {
+		for id, n := range c.Nodes {
 			if s := n.status(); s.Role == "leader" {
 				t.Fatalf("node %d leads in term %d", id, s.Term)
 			}
 		}
-		return c.nodes[other].status().Term >= term+3
+		return c.Nodes[other].status().Term >= term+3
 	})
-	for id, n := range c.nodes {
+	for id, n := range c.Nodes {
 		if code := tryRead(n, election); code == "" {
 			t.Errorf("node %d answered a read", id)
 		}
 	}
 	gates[old].release()
-	do(t, c.nodes[other], "c")
-	c.start(gone)
-	c.leader()
+	do(t, c.Nodes[other], "c")
+	c.Start(gone)
+	c.Leader()
 	c.same("a", "b", "c")
 }
 
@@ -212,44 +213,44 @@ func TestNoVoteWhileDiskHangs(t *testing.T) {
 func TestDiskHangsOfWhoIsAhead(t *testing.T) {
 	t.Parallel() // it mostly waits
 	c, gates := hangable(t, 3, time.Second, 2*time.Second)
-	ahead := c.leader()
-	do(t, c.nodes[ahead], "a")
-	eventually(t, "all have it", func() bool {
-		for _, n := range c.nodes {
-			if n.status().Durable < c.nodes[ahead].status().LastIndex {
+	ahead := c.Leader()
+	do(t, c.Nodes[ahead], "a")
+	poll.Eventually(t, "all have it", func() bool {
+		for _, n := range c.Nodes {
+			if n.status().Durable < c.Nodes[ahead].status().LastIndex {
 				return false
 			}
 		}
 		return true
 	})
 	var others []uint64
-	for id := range c.nodes {
+	for id := range c.Nodes {
 		if id != ahead {
 			others = append(others, id)
 		}
 	}
-	last := c.nodes[ahead].status().LastIndex
+	last := c.Nodes[ahead].status().LastIndex
 	for _, id := range others {
-		c.kill(id)
+		c.Stop(id)
 	}
-	if r, _ := sentInTime(t, c.nodes[ahead], "x"); r.Outcome == api.Applied {
+	if r, _ := sentInTime(t, c.Nodes[ahead], "x"); r.Outcome == api.Applied {
 		t.Errorf("it acknowledged alone: %+v", r)
 	}
-	eventually(t, "it is ahead, with all entries durable", func() bool {
-		s := c.nodes[ahead].status()
+	poll.Eventually(t, "it is ahead, with all entries durable", func() bool {
+		s := c.Nodes[ahead].status()
 		return s.LastIndex > last && s.Durable == s.LastIndex
 	})
-	eventually(t, "it gives up", func() bool { return c.nodes[ahead].status().Role != "leader" })
+	poll.Eventually(t, "it gives up", func() bool { return c.Nodes[ahead].status().Role != "leader" })
 	gates[ahead].hold()
-	c.start(others...)
-	do(t, c.nodes[others[0]], "b")
+	c.Start(others...)
+	do(t, c.Nodes[others[0]], "b")
 	for _, id := range others {
-		if s := c.nodes[id].status(); s.LeaderID == ahead {
+		if s := c.Nodes[id].status(); s.LeaderID == ahead {
 			t.Errorf("node %d follows node %d, whose disk hangs", id, ahead)
 		}
 	}
 	gates[ahead].release()
-	do(t, c.nodes[ahead], "c")
+	do(t, c.Nodes[ahead], "c")
 	if tape := c.same("a", "b", "c"); strings.Count(tape, "x") > 1 {
 		t.Errorf("read %q", tape)
 	}
@@ -264,22 +265,22 @@ func TestSlowDisks(t *testing.T) {
 		t.Run(fmt.Sprintf("all=%v", all), func(t *testing.T) {
 			t.Parallel()
 			c, _ := hangable(t, 3, 20*time.Second, election)
-			leader := c.leader()
-			do(t, c.nodes[leader], "a")
-			before := c.nodes[leader].status()
-			for id := range c.nodes {
+			leader := c.Leader()
+			do(t, c.Nodes[leader], "a")
+			before := c.Nodes[leader].status()
+			for id := range c.Nodes {
 				if all || id == leader {
 					c.mems[id].SetHook(slowSync(pause))
 				}
 			}
 			began := time.Now()
 			for i := range 4 {
-				do(t, c.nodes[leader], fmt.Sprint("w", i))
+				do(t, c.Nodes[leader], fmt.Sprint("w", i))
 			}
 			if took := time.Since(began); took < 4*pause {
 				t.Errorf("four writes took %v: the disks were not slow", took)
 			}
-			for id, n := range c.nodes {
+			for id, n := range c.Nodes {
 				if s := n.status(); s.Term != before.Term || s.LeaderID != leader {
 					t.Errorf("node %d led in term %d; node %d is %s of term %d", leader, before.Term, id,
 						s.Role, s.Term)

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/node/transport"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -16,10 +17,10 @@ import (
 // Nobody votes before everybody has met; afterwards a majority is enough.
 func TestFirstStart(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2)
+	c.Start(1, 2)
 	for _, id := range []uint64{1, 2} {
-		n := c.nodes[id]
-		eventually(t, "both wait for node 3", func() bool {
+		n := c.Nodes[id]
+		poll.Eventually(t, "both wait for node 3", func() bool {
 			return strings.HasPrefix(n.status().Reason, "bootstrap is waiting for node 3:")
 		})
 		if s := n.status(); s.Health != api.HealthBootstrapping || s.ClusterID != "" ||
@@ -35,18 +36,18 @@ func TestFirstStart(t *testing.T) {
 			t.Errorf("node %d: %+v", id, q)
 		}
 	}
-	c.start(3)
-	c.leader()
-	do(t, c.nodes[1], "a")
-	if a, b := c.nodes[1].status().ClusterID, c.nodes[3].status().ClusterID; a != b {
+	c.Start(3)
+	c.Leader()
+	do(t, c.Nodes[1], "a")
+	if a, b := c.Nodes[1].status().ClusterID, c.Nodes[3].status().ClusterID; a != b {
 		t.Errorf("clusters %s and %s", a, b)
 	}
 	for id := uint64(1); id <= 3; id++ {
-		c.stop(id)
+		c.shutDown(id)
 	}
-	c.start(1, 2)
-	do(t, c.nodes[1], "b")
-	if got := tapeOf(t, c.nodes[2]); got != "a b" {
+	c.Start(1, 2)
+	do(t, c.Nodes[1], "b")
+	if got := tapeOf(t, c.Nodes[2]); got != "a b" {
 		t.Errorf("read %q", got)
 	}
 }
@@ -54,16 +55,16 @@ func TestFirstStart(t *testing.T) {
 // An emptied directory never votes in the place of the one that did.
 func TestWipedNode(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	c.leader()
-	do(t, c.nodes[1], "a")
-	c.stop(3)
+	c.Start(1, 2, 3)
+	c.Leader()
+	do(t, c.Nodes[1], "a")
+	c.shutDown(3)
 	config := c.configs[3]
 	config.Dir = t.TempDir()
 	c.configs[3] = config
-	c.start(3)
-	n := c.nodes[3]
-	eventually(t, "it is refused by name", func() bool {
+	c.Start(3)
+	n := c.Nodes[3]
+	poll.Eventually(t, "it is refused by name", func() bool {
 		return strings.Contains(n.status().Reason, "drystone member replace 3")
 	})
 	if s := n.status(); s.Health != api.HealthQuarantined || s.ClusterID != "" {
@@ -73,11 +74,13 @@ func TestWipedNode(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	// The others are a majority without it, and it is none with one of them.
-	delete(c.nodes, 3)
-	do(t, c.nodes[c.leader()], "b")
-	c.nodes[3] = n
-	c.kill(1)
-	eventually(t, "node 2 has no leader", func() bool { return c.nodes[2].status().LeaderID == 0 })
+	delete(c.Nodes, 3)
+	do(t, c.Nodes[c.Leader()], "b")
+	c.Nodes[3] = n
+	c.Stop(1)
+	poll.Eventually(t, "node 2 has no leader", func() bool {
+		return c.Nodes[2].status().LeaderID == 0
+	})
 	if r, _ := n.Do(context.Background(), request("c")); r.Outcome != api.NotApplied {
 		t.Errorf("%+v", r)
 	}
@@ -87,17 +90,17 @@ func TestWipedNode(t *testing.T) {
 func TestOtherCluster(t *testing.T) {
 	ours, theirs := newCluster(t, 2), newCluster(t, 2)
 	for _, c := range []*cluster{ours, theirs} {
-		c.start(1, 2)
-		c.leader()
+		c.Start(1, 2)
+		c.Leader()
 	}
-	ours.stop(2)
-	theirs.stop(2)
+	ours.shutDown(2)
+	theirs.shutDown(2)
 	config := ours.configs[2]
 	config.Dir = theirs.configs[2].Dir
 	ours.configs[2] = config
-	ours.start(2)
-	for id, n := range ours.nodes {
-		eventually(t, "each is told", func() bool {
+	ours.Start(2)
+	for id, n := range ours.Nodes {
+		poll.Eventually(t, "each is told", func() bool {
 			s := n.status()
 			return s.Health == api.HealthNoLeader && strings.Contains(s.Reason, "belongs to cluster")
 		})
@@ -110,21 +113,21 @@ func TestOtherCluster(t *testing.T) {
 // A directory is another's: the start says so and changes nothing.
 func TestOtherNode(t *testing.T) {
 	c := newCluster(t, 2)
-	c.start(1, 2)
-	c.leader()
+	c.Start(1, 2)
+	c.Leader()
 	if _, err := Start(c.configs[1]); err == nil {
 		t.Error("a second process took the directory")
 	}
-	c.stop(2)
+	c.shutDown(2)
 	config := c.configs[1]
 	config.Dir = c.configs[2].Dir
-	c.stop(1)
+	c.shutDown(1)
 	if n, err := Start(config); err == nil {
 		n.Close(context.Background())
 		t.Error("node 1 took the directory of node 2")
 	}
-	c.start(1, 2)
-	do(t, c.nodes[c.leader()], "a")
+	c.Start(1, 2)
+	do(t, c.Nodes[c.Leader()], "a")
 }
 
 // ghost is a peer that shakes hands, and that is all.
@@ -179,7 +182,7 @@ func incarnation(id uint64) string { return strings.Repeat(string(rune('0'+id)),
 func (c *cluster) haunt(formed map[uint64]string) map[uint64]*ghost {
 	c.t.Helper()
 	ghosts := c.startGhosts(formed)
-	c.start(1)
+	c.Start(1)
 	return ghosts
 }
 
@@ -218,13 +221,13 @@ func TestFormedNodeShakesHandsAgain(t *testing.T) {
 	for _, g := range ghosts {
 		g.tr.SetPeers(to)
 	}
-	n := c.nodes[1]
-	eventually(t, "the cluster forms", func() bool { return n.status().ClusterID != "" })
+	n := c.Nodes[1]
+	poll.Eventually(t, "the cluster forms", func() bool { return n.status().ClusterID != "" })
 	for id, g := range ghosts {
-		eventually(t, "each is met again", func() bool {
+		poll.Eventually(t, "each is met again", func() bool {
 			return g.newestCluster() == n.status().ClusterID
 		})
-		eventually(t, "it is listened to", func() bool { return n.hears(id, incarnation(id)) })
+		poll.Eventually(t, "it is listened to", func() bool { return n.hears(id, incarnation(id)) })
 	}
 	// One of them was emptied between its handshake and the forming. Nothing that it says counts.
 	ghosts[3].change(to, func() { ghosts[3].hello.Incarnation = incarnation(9) })
@@ -247,8 +250,8 @@ func TestFrozenVoters(t *testing.T) {
 	for _, g := range c.haunt(nil) {
 		g.tr.SetPeers(map[raft.NodeID]string{1: c.configs[1].Cluster[1]})
 	}
-	n := c.nodes[1]
-	eventually(t, "both are connected, and neither answers", func() bool {
+	n := c.Nodes[1]
+	poll.Eventually(t, "both are connected, and neither answers", func() bool {
 		s := n.status()
 		return s.Reason == "no leader: this node reaches 1 of 3 voters, including itself, but a "+
 			"quorum needs 2; nodes 2 and 3 are not responding" && s.Members[1].ContactMs != nil &&
@@ -265,8 +268,8 @@ func TestDividedStart(t *testing.T) {
 	for _, g := range ghosts {
 		g.tr.SetPeers(to)
 	}
-	n := c.nodes[1]
-	eventually(t, "it says what is wrong", func() bool {
+	n := c.Nodes[1]
+	poll.Eventually(t, "it says what is wrong", func() bool {
 		return strings.HasPrefix(n.status().Reason, "node 2 formed cluster "+other)
 	})
 	if s := n.status(); s.Health != api.HealthBootstrapping || s.ClusterID != "" {
@@ -278,7 +281,7 @@ func TestDividedStart(t *testing.T) {
 		{Node: 2, Incarnation: incarnation(2)}, {Node: 3, Incarnation: incarnation(3)},
 	})
 	ghosts[2].change(to, func() { ghosts[2].hello.Cluster = id.Cluster })
-	eventually(t, "it joins", func() bool { return n.status().ClusterID == id.Cluster })
+	poll.Eventually(t, "it joins", func() bool { return n.status().ClusterID == id.Cluster })
 }
 
 // A refusal is forgotten when the peer takes this node after all.
@@ -288,13 +291,15 @@ func TestRefusalEnds(t *testing.T) {
 	g.change(nil, func() {
 		g.verdict = wire.HelloReply{Code: wire.HelloNotMember, Detail: "for now."}
 	})
-	c.start(1)
-	n := c.nodes[1]
-	eventually(t, "it is refused", func() bool {
+	c.Start(1)
+	n := c.Nodes[1]
+	poll.Eventually(t, "it is refused", func() bool {
 		return strings.HasSuffix(n.status().Reason, "node 2 rejected this node: for now")
 	})
 	g.change(map[raft.NodeID]string{1: c.configs[1].Cluster[1]}, func() {
 		g.verdict = wire.HelloReply{}
 	})
-	eventually(t, "it is not", func() bool { return !strings.Contains(n.status().Reason, "rejected") })
+	poll.Eventually(t, "it is not", func() bool {
+		return !strings.Contains(n.status().Reason, "rejected")
+	})
 }

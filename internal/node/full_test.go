@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -31,10 +32,10 @@ func fullCluster(t *testing.T) *cluster {
 		config.SegmentBytes, config.SnapshotBytes, config.TrailingBytes = 1<<20, 2<<20, 64<<10
 		c.configs[id], c.mems[id] = config, disk.NewMem(id)
 	}
-	c.start(1, 2, 3)
-	do(t, c.nodes[c.leader()], "first")
-	for _, n := range c.nodes {
-		eventually(t, "the reserve is there", func() bool {
+	c.Start(1, 2, 3)
+	do(t, c.Nodes[c.Leader()], "first")
+	for _, n := range c.Nodes {
+		poll.Eventually(t, "the reserve is there", func() bool {
 			return n.joined().store.Room() > 3<<20
 		})
 	}
@@ -50,12 +51,12 @@ func refuses(n *Node) bool {
 // falls behind them, and its readers see all the same what was written last.
 func TestOneFullDisk(t *testing.T) {
 	c := fullCluster(t)
-	id := c.leader()
-	full := c.nodes[id]
+	id := c.Leader()
+	full := c.Nodes[id]
 	c.mems[id].SetQuota(c.mems[id].Used())
-	other := c.nodes[id%3+1]
+	other := c.Nodes[id%3+1]
 	value := strings.Repeat("x", 100_000)
-	eventually(t, "the full node falls behind", func() bool {
+	poll.Eventually(t, "the full node falls behind", func() bool {
 		do(t, other, value)
 		return full.status().Applied+5 < other.status().Applied
 	})
@@ -67,7 +68,7 @@ func TestOneFullDisk(t *testing.T) {
 		t.Error("the full node does not show what was written last")
 	}
 	c.mems[id].SetQuota(0)
-	eventually(t, "the node takes writes again", func() bool {
+	poll.Eventually(t, "the node takes writes again", func() bool {
 		r, _ := full.Do(context.Background(), request("again"))
 		return r.Outcome == api.Applied
 	})
@@ -80,23 +81,23 @@ func TestOneFullDisk(t *testing.T) {
 // disk has a byte; and all go on once there is room.
 func TestAllDisksFull(t *testing.T) {
 	c := fullCluster(t)
-	for id := range c.nodes {
+	for id := range c.Nodes {
 		c.mems[id].SetQuota(c.mems[id].Used())
 	}
 	value := strings.Repeat("x", 100_000)
-	leader := c.nodes[c.leader()]
-	eventually(t, "the disks are full", func() bool {
+	leader := c.Nodes[c.Leader()]
+	poll.Eventually(t, "the disks are full", func() bool {
 		r, _ := leader.Do(context.Background(), request(value))
 		return r.Code == api.CodeNoSpace
 	})
-	for _, n := range c.nodes { // small ones too: until then some of them are taken
-		eventually(t, "writes are refused", func() bool { return refuses(n) })
+	for _, n := range c.Nodes { // small ones too: until then some of them are taken
+		poll.Eventually(t, "writes are refused", func() bool { return refuses(n) })
 	}
 	want := tapeOf(t, leader)
 	check := func() {
 		t.Helper()
-		for _, n := range c.nodes {
-			eventually(t, "writes are refused", func() bool { return refuses(n) })
+		for _, n := range c.Nodes {
+			poll.Eventually(t, "writes are refused", func() bool { return refuses(n) })
 			if tapeOf(t, n) != want {
 				t.Errorf("node %d shows something else", n.config.ID)
 			}
@@ -104,17 +105,17 @@ func TestAllDisksFull(t *testing.T) {
 	}
 	check()
 	for id := range c.configs {
-		c.kill(id)
+		c.Stop(id)
 		c.mems[id].SetQuota(c.mems[id].Used())
 	}
-	c.start(1, 2, 3)
-	c.leader()
+	c.Start(1, 2, 3)
+	c.Leader()
 	check()
-	for id := range c.nodes {
+	for id := range c.Nodes {
 		c.mems[id].SetQuota(0)
 	}
-	for _, n := range c.nodes {
-		eventually(t, "writes go on", func() bool {
+	for _, n := range c.Nodes {
+		poll.Eventually(t, "writes go on", func() bool {
 			r, _ := n.Do(context.Background(), request("again"))
 			return r.Outcome == api.Applied
 		})
@@ -125,25 +126,25 @@ func TestAllDisksFull(t *testing.T) {
 // there is no room for it. In the log it would stand before everything else, votes too.
 func TestLargeRequestOnNearlyFullDisks(t *testing.T) {
 	c := fullCluster(t)
-	for id := range c.nodes {
+	for id := range c.Nodes {
 		c.mems[id].SetQuota(c.mems[id].Used() + 3<<20)
 	}
-	for _, n := range c.nodes {
-		eventually(t, "the node sees how much room there is", func() bool {
+	for _, n := range c.Nodes {
+		poll.Eventually(t, "the node sees how much room there is", func() bool {
 			space := n.joined().diskSpace()
 			return space.Left() != api.SpaceEnough
 		})
 	}
 	large := strings.Repeat("x", 4<<20)
-	for id, n := range c.nodes {
+	for id, n := range c.Nodes {
 		if r, _ := n.Do(context.Background(), request(large)); r.Code != api.CodeNoSpace {
 			t.Errorf("node %d, a large request: %+v", id, r)
 		}
 		do(t, n, "small")
 		c.mems[id].SetQuota(0)
 	}
-	eventually(t, "large requests are taken again", func() bool {
-		r, _ := c.nodes[1].Do(context.Background(), request(large))
+	poll.Eventually(t, "large requests are taken again", func() bool {
+		r, _ := c.Nodes[1].Do(context.Background(), request(large))
 		return r.Outcome == api.Applied
 	})
 }
@@ -152,25 +153,25 @@ func TestLargeRequestOnNearlyFullDisks(t *testing.T) {
 // it. It refuses writes, has its readers answered, and catches up once there is room.
 func TestNoRoomToCatchUp(t *testing.T) {
 	c := fullCluster(t)
-	id := c.follower()
-	away := c.nodes[id].status().LastIndex
-	c.kill(id)
-	leader := c.nodes[c.leader()]
-	eventually(t, "the log has forgotten what it needs", func() bool {
+	id := c.Follower()
+	away := c.Nodes[id].status().LastIndex
+	c.Stop(id)
+	leader := c.Nodes[c.Leader()]
+	poll.Eventually(t, "the log has forgotten what it needs", func() bool {
 		do(t, leader, strings.Repeat("x", 100_000))
 		return leader.status().FirstIndex > away+5
 	})
 	c.mems[id].SetQuota(c.mems[id].Used() + 500_000)
-	c.start(id)
-	n := c.nodes[id]
-	eventually(t, "it refuses writes", func() bool {
+	c.Start(id)
+	n := c.Nodes[id]
+	poll.Eventually(t, "it refuses writes", func() bool {
 		return n.status().Health == api.HealthDiskFull && refuses(n)
 	})
 	if want := tapeOf(t, leader); tapeOf(t, n) != want {
 		t.Error("its readers do not see what the others have written")
 	}
 	c.mems[id].SetQuota(0)
-	eventually(t, "it takes writes again", func() bool {
+	poll.Eventually(t, "it takes writes again", func() bool {
 		r, _ := n.Do(context.Background(), request("again"))
 		return r.Outcome == api.Applied
 	})
@@ -182,7 +183,7 @@ func TestSmallDiskGetsItsReserveAtOnce(t *testing.T) {
 	c := fullCluster(t)
 	for quota, want := range map[int64]time.Duration{0: spareDelay, 100 << 20: 0} {
 		c.mems[1].SetQuota(quota)
-		if got := c.nodes[1].joined().firstSpareDelay(); got != want {
+		if got := c.Nodes[1].joined().firstSpareDelay(); got != want {
 			t.Errorf("quota %d: the first spare is delayed by %v, want %v", quota, got, want)
 		}
 	}
@@ -192,16 +193,16 @@ func TestSmallDiskGetsItsReserveAtOnce(t *testing.T) {
 // show. The node deletes the segment that it keeps for reuse.
 func TestFullDiskDropsNextSpare(t *testing.T) {
 	c := fullCluster(t)
-	id := c.leader()
+	id := c.Leader()
 	hasNextSpare := func() bool {
 		return c.mems[id].Content("spare") != nil && c.mems[id].Content("spare.tmp") != nil
 	}
-	eventually(t, "the node keeps a released segment", func() bool {
-		do(t, c.nodes[id], strings.Repeat("x", 100_000))
+	poll.Eventually(t, "the node keeps a released segment", func() bool {
+		do(t, c.Nodes[id], strings.Repeat("x", 100_000))
 		return hasNextSpare()
 	})
-	eventually(t, "the node deletes it", func() bool {
-		c.nodes[id].joined().learnSpace(host.ForSnapshot, disk.Full(syscall.EDQUOT))
+	poll.Eventually(t, "the node deletes it", func() bool {
+		c.Nodes[id].joined().learnSpace(host.ForSnapshot, disk.Full(syscall.EDQUOT))
 		return !hasNextSpare()
 	})
 }
@@ -221,10 +222,10 @@ func TestForwardedReadHasLeadersTime(t *testing.T) {
 		config := c.configs[id]
 		config.Machine = func() statemachine.Machine { return &clocked{} }
 		c.configs[id] = config
-		c.start(id)
+		c.Start(id)
 	}
-	n := c.nodes[c.follower()]
-	eventually(t, "the cluster has the newest version", func() bool {
+	n := c.Nodes[c.Follower()]
+	poll.Eventually(t, "the cluster has the newest version", func() bool {
 		return n.status().ClusterVersion == api.ClusterVersion
 	})
 	n.inbox.put(func(p *host.Events) { p.Space = api.SpaceLow })
@@ -234,7 +235,7 @@ func TestForwardedReadHasLeadersTime(t *testing.T) {
 		return n.Query(ctx, nil, api.ReadOptions{Timed: true})
 	}
 	first := read()
-	eventually(t, "the time advances", func() bool {
+	poll.Eventually(t, "the time advances", func() bool {
 		r := read()
 		return r.LogTime > first.LogTime && string(r.Reply) == strconv.FormatUint(r.LogTime, 10)
 	})

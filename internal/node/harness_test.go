@@ -16,6 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/localcluster"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -36,29 +38,13 @@ const election = 600 * time.Millisecond
 // busy machine that takes more than one try.
 func sentInTime(t *testing.T, n *Node, text string) (r api.Result, id string) {
 	t.Helper()
-	eventually(t, "a request is sent in time", func() bool {
+	poll.Eventually(t, "a request is sent in time", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
 		r, id = n.Do(ctx, request(text))
 		return r.Outcome != api.NotApplied
 	})
 	return r, id
-}
-
-// eventually waits until ok says so.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	look := time.NewTicker(time.Millisecond)
-	defer look.Stop()
-	end := time.NewTimer(patience)
-	defer end.Stop()
-	for !ok() {
-		select {
-		case <-look.C:
-		case <-end.C:
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-	}
 }
 
 // tape is a machine that keeps every command it was given.
@@ -99,39 +85,34 @@ func (m *tape) Restore(r io.Reader) error {
 	return err
 }
 
-// cluster is nodes in one process, over loopback.
+// cluster is a cluster of bare nodes. Its Stop does not wait for requests in flight.
 type cluster struct {
+	*localcluster.Cluster[*Node]
 	t       testing.TB
-	configs map[uint64]Config
-	mems    map[uint64]*disk.Mem // of those whose disk is not real
-	nodes   map[uint64]*Node
+	configs map[uint64]Config    // a test may change a node's configuration before it starts the node
+	mems    map[uint64]*disk.Mem // a node without an entry here uses a real disk
 }
 
-// newCluster makes room for n nodes with real disks. None is started.
-func newCluster(t testing.TB, n int) *cluster {
-	c := &cluster{
-		t: t, configs: map[uint64]Config{}, mems: map[uint64]*disk.Mem{}, nodes: map[uint64]*Node{},
-	}
-	addresses := map[uint64]string{}
-	for id := uint64(1); id <= uint64(n); id++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+// newCluster returns a cluster in which no node runs yet.
+func newCluster(t testing.TB, size int) *cluster {
+	c := &cluster{t: t, configs: map[uint64]Config{}, mems: map[uint64]*disk.Mem{}}
+	c.Cluster = localcluster.New(t, size, localcluster.Driver[*Node]{
+		Start: c.startNode, Stop: Kill, Status: (*Node).status,
+	})
+	for _, m := range c.Members {
+		listener, err := net.Listen("tcp", m.Peer)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { l.Close() })
-		addresses[id] = l.Addr().String()
-		c.configs[id] = Config{
-			ID: id, Cluster: addresses, Dir: t.TempDir(), PeerListener: l,
+		t.Cleanup(func() { listener.Close() })
+		c.configs[m.ID] = Config{
+			ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListener: listener,
 			Heartbeat: 20 * time.Millisecond, Election: election,
 			Machine: func() statemachine.Machine { return &tape{} },
 			Logger:  slog.New(slog.NewTextHandler(testWriter{t}, nil)),
 		}
 	}
-	t.Cleanup(func() {
-		for id := range c.nodes {
-			c.kill(id)
-		}
-	})
+	t.Cleanup(c.StopAll) // before the listeners close
 	return c
 }
 
@@ -142,70 +123,34 @@ func (w testWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// start starts nodes; the first start of each takes its listener, later ones the same address.
-func (c *cluster) start(ids ...uint64) {
-	c.t.Helper()
-	for _, id := range ids {
-		config := c.configs[id]
-		var n *Node
-		var err error
-		if mem := c.mems[id]; mem != nil {
-			n = startOn(c.t, mem, config)
-		} else if n, err = Start(config); err != nil {
-			c.t.Fatalf("start of node %d: %v", id, err)
-		}
-		if config.PeerListener != nil {
-			config.PeerListen, config.PeerListener = config.PeerListener.Addr().String(), nil
-		}
-		c.nodes[id], c.configs[id] = n, config
+// startNode starts a node. The first start consumes the node's listener, and a restart listens on
+// the same address again.
+func (c *cluster) startNode(m localcluster.Member) (*Node, error) {
+	config := c.configs[m.ID]
+	if config.PeerListener != nil {
+		next := config
+		next.PeerListen = config.PeerListener.Addr().String()
+		next.PeerListener = nil
+		c.configs[m.ID] = next
 	}
+	if mem := c.mems[m.ID]; mem != nil {
+		return startOn(c.t, mem, config), nil
+	}
+	return Start(config)
 }
 
-// stop ends a node gracefully.
-func (c *cluster) stop(id uint64) {
+// Kill closes a node without waiting for requests in flight.
+func Kill(n *Node) { n.Close(ended()) }
+
+// shutDown closes a node gracefully.
+func (c *cluster) shutDown(id uint64) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if err := c.nodes[id].Close(ctx); err != nil {
+	if err := c.Nodes[id].Close(ctx); err != nil {
 		c.t.Fatalf("close of node %d: %v", id, err)
 	}
-	delete(c.nodes, id)
-}
-
-// kill ends a node without waiting for anything.
-func (c *cluster) kill(id uint64) {
-	c.nodes[id].Close(ended())
-	delete(c.nodes, id)
-}
-
-// leader waits until all running nodes agree on a leader among them.
-func (c *cluster) leader() uint64 {
-	c.t.Helper()
-	var leader uint64
-	eventually(c.t, "all agree on a leader", func() bool {
-		leader = 0
-		for _, n := range c.nodes {
-			s := n.status()
-			if s.LeaderID == 0 || leader != 0 && s.LeaderID != leader || s.Applied == 0 {
-				return false
-			}
-			leader = s.LeaderID
-		}
-		return c.nodes[leader] != nil && c.nodes[leader].status().Role == "leader"
-	})
-	return leader
-}
-
-// follower is any running node that does not lead.
-func (c *cluster) follower() uint64 {
-	leader := c.leader()
-	for id := range c.nodes {
-		if id != leader {
-			return id
-		}
-	}
-	c.t.Fatal("no follower runs")
-	return 0
+	delete(c.Nodes, id)
 }
 
 // ended is a context that has ended.
@@ -294,7 +239,7 @@ func load(n *Node, err error) (*Node, error) {
 // leads waits until a node leads.
 func leads(t testing.TB, n *Node) {
 	t.Helper()
-	eventually(t, "the node leads", func() bool {
+	poll.Eventually(t, "the node leads", func() bool {
 		s := n.status()
 		return s.Role == "leader" && s.Applied > 0
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // A leader hangs in a query while no entry waits. It is not healthy, hands over, and is not given
@@ -24,16 +25,16 @@ func TestHungApplierGivesUpLeadership(t *testing.T) {
 		config.ApplyTimeout = time.Second
 		config.Machine = func() statemachine.Machine { return &tape{held: held, asked: asked} }
 		c.configs[id] = config
-		c.start(id)
+		c.Start(id)
 	}
-	hung := c.leader()
-	n, other := c.nodes[hung], c.nodes[hung%3+1]
-	eventually(t, "the version is raised", func() bool {
+	hung := c.Leader()
+	n, other := c.Nodes[hung], c.Nodes[hung%3+1]
+	poll.Eventually(t, "the version is raised", func() bool {
 		return n.status().ClusterVersion >= api.LagSince
 	})
 	go n.Query(t.Context(), []byte("hold"), api.ReadOptions{Consistency: api.Stale})
 	<-asked
-	eventually(t, "the hung node is degraded, and another leads", func() bool {
+	poll.Eventually(t, "the hung node is degraded, and another leads", func() bool {
 		s := n.status()
 		return s.Health == api.HealthDegraded && strings.Contains(s.Reason, "behind in applying") &&
 			s.LeaderID != hung
@@ -44,12 +45,12 @@ func TestHungApplierGivesUpLeadership(t *testing.T) {
 		defer cancel()
 		return other.Administer(ctx, api.AdminRequest{Op: api.AdminTransfer, Node: hung})
 	}
-	eventually(t, "a transfer to it is refused with the reason", func() bool {
+	poll.Eventually(t, "a transfer to it is refused with the reason", func() bool {
 		r := transfer()
 		return r.Code == api.CodeTransferFailed && strings.Contains(r.Detail, "behind in applying")
 	})
 	release()
-	eventually(t, "it is healthy, and leads again", func() bool {
+	poll.Eventually(t, "it is healthy, and leads again", func() bool {
 		return n.status().Health == api.HealthOK && transfer().Code == ""
 	})
 }
@@ -67,25 +68,27 @@ func TestSharedLagDelaysTheTransfer(t *testing.T) {
 		config.ApplyTimeout = timeout
 		config.Machine = func() statemachine.Machine { return &tape{held: held, asked: asked} }
 		c.configs[id] = config
-		c.start(id)
+		c.Start(id)
 	}
-	leader := c.leader()
-	for _, n := range c.nodes {
-		eventually(t, "the version is raised", func() bool {
+	leader := c.Leader()
+	for _, n := range c.Nodes {
+		poll.Eventually(t, "the version is raised", func() bool {
 			return n.status().ClusterVersion >= api.LagSince
 		})
 	}
 	began := time.Now()
-	for _, n := range c.nodes {
+	for _, n := range c.Nodes {
 		go n.Query(t.Context(), []byte("hold"), api.ReadOptions{Consistency: api.Stale})
 	}
-	for id, n := range c.nodes {
-		eventually(t, "it lags", func() bool { return n.status().Health == api.HealthDegraded })
+	for id, n := range c.Nodes {
+		poll.Eventually(t, "it lags", func() bool { return n.status().Health == api.HealthDegraded })
 		if id != leader {
 			release[id]()
 		}
 	}
-	eventually(t, "another leads", func() bool { return c.nodes[leader].status().LeaderID != leader })
+	poll.Eventually(t, "another leads", func() bool {
+		return c.Nodes[leader].status().LeaderID != leader
+	})
 	if took := time.Since(began); took < 2*timeout {
 		t.Errorf("the leader handed over after %v", took)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -35,7 +36,7 @@ func TestLoadingNodeAnswers(t *testing.T) {
 	n := alone(t, mem, func(c *Config) { c.SnapshotCount = 3; config = *c })
 	config.SnapshotCount = 3
 	leads(t, n)
-	eventually(t, "a snapshot is taken", func() bool {
+	poll.Eventually(t, "a snapshot is taken", func() bool {
 		do(t, n, "a")
 		return n.status().SnapshotIndex > 0
 	})

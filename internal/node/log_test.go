@@ -28,7 +28,7 @@ func (w *syncWriter) String() string {
 func (w *syncWriter) logger() *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
 
 // has says whether a node has logged something.
-func (w *syncWriter) has(what string, node int) bool {
+func (w *syncWriter) has(what string, node uint64) bool {
 	for line := range strings.Lines(w.String()) {
 		if strings.Contains(line, what) && strings.Contains(line, fmt.Sprintf("node=%d", node)) {
 			return true

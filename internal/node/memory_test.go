@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // TestFullHeap: a node with a full heap counts as one with a full disk, unless the quota is off.
@@ -16,33 +17,33 @@ func TestFullHeap(t *testing.T) {
 		config.Settings.MaxDataBytes = 1 << 20
 		c.configs[id] = config
 	}
-	c.start(1, 2, 3)
-	first := c.leader()
-	do(t, c.nodes[first], "a")
+	c.Start(1, 2, 3)
+	first := c.Leader()
+	do(t, c.Nodes[first], "a")
 	full := host.Heap{Live: 50 << 20, Limit: 100 << 20}
-	c.nodes[first].SetHeap(full)
-	eventually(t, "the leader hands over, and refuses writes", func() bool {
-		return c.leader() != first && c.nodes[first].status().Health == api.HealthMemoryFull &&
-			refuses(c.nodes[first])
+	c.Nodes[first].SetHeap(full)
+	poll.Eventually(t, "the leader hands over, and refuses writes", func() bool {
+		return c.Leader() != first && c.Nodes[first].status().Health == api.HealthMemoryFull &&
+			refuses(c.Nodes[first])
 	})
-	leader := c.nodes[c.leader()]
+	leader := c.Nodes[c.Leader()]
 	do(t, leader, "b")
 
-	for _, n := range c.nodes {
+	for _, n := range c.Nodes {
 		if n != leader {
 			n.SetHeap(full)
 		}
 	}
-	eventually(t, "a full majority stops writes", func() bool { return refuses(leader) })
+	poll.Eventually(t, "a full majority stops writes", func() bool { return refuses(leader) })
 
 	off := api.EncodeSettings(nil, api.SettingsChange{Keep: api.KeepAll, NoQuota: true})
-	eventually(t, "the quota is turned off", func() bool {
+	poll.Eventually(t, "the quota is turned off", func() bool {
 		r, _ := leader.Do(t.Context(), api.Request{Kind: api.SettingsCommand, Command: off})
 		return r.Outcome == api.Applied
 	})
-	eventually(t, "writes resume, with a warning", func() bool {
-		s := c.nodes[first].status()
+	poll.Eventually(t, "writes resume, with a warning", func() bool {
+		s := c.Nodes[first].status()
 		return s.Health == api.HealthOK && strings.Contains(s.Warning, "live heap") &&
-			s.WarningAdvisory && !refuses(c.nodes[first])
+			s.WarningAdvisory && !refuses(c.Nodes[first])
 	})
 }

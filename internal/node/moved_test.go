@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // move has a node start at another address next time. Nobody's --cluster names that.
@@ -23,8 +24,8 @@ func (c *cluster) move(id uint64) {
 // connected waits until every node reaches every other, and says that all is well.
 func (c *cluster) connected() {
 	c.t.Helper()
-	for id, n := range c.nodes {
-		eventually(c.t, "every node is connected to all others", func() bool {
+	for id, n := range c.Nodes {
+		poll.Eventually(c.t, "every node is connected to all others", func() bool {
 			s := n.status()
 			if s.Health != api.HealthOK {
 				return false
@@ -34,9 +35,9 @@ func (c *cluster) connected() {
 					return false
 				}
 			}
-			return len(n.peers.Stats().Peers) == len(c.nodes)-1
+			return len(n.peers.Stats().Peers) == len(c.Nodes)-1
 		})
-		if s := n.status(); len(s.Members) != len(c.nodes) {
+		if s := n.status(); len(s.Members) != len(c.Nodes) {
 			c.t.Errorf("node %d: %+v", id, s)
 		}
 	}
@@ -44,11 +45,11 @@ func (c *cluster) connected() {
 
 // moveFollower has a follower start again at another address, and returns when all have found it.
 func (c *cluster) moveFollower() uint64 {
-	id := c.follower()
-	c.stop(id)
+	id := c.Follower()
+	c.shutDown(id)
 	c.move(id)
-	c.start(id)
-	c.leader()
+	c.Start(id)
+	c.Leader()
 	c.connected()
 	return id
 }
@@ -57,33 +58,33 @@ func (c *cluster) moveFollower() uint64 {
 // after all have started again.
 func TestMovedNodes(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
+	c.Start(1, 2, 3)
 	for range 2 {
-		do(t, c.nodes[c.moveFollower()], "moved")
+		do(t, c.Nodes[c.moveFollower()], "moved")
 	}
 	for id := uint64(1); id <= 3; id++ {
-		c.stop(id)
+		c.shutDown(id)
 	}
-	c.start(1, 2, 3)
-	c.leader()
+	c.Start(1, 2, 3)
+	c.Leader()
 	c.connected()
-	do(t, c.nodes[1], "together")
+	do(t, c.Nodes[1], "together")
 }
 
 // TestMovedTogether: all nodes move at a time, and --cluster says where to, while the log still
 // tells where they were.
 func TestMovedTogether(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
+	c.Start(1, 2, 3)
 	id := c.moveFollower()
-	eventually(t, "the log tells it", func() bool {
-		s := c.nodes[id].member.seen.Load().status
+	poll.Eventually(t, "the log tells it", func() bool {
+		s := c.Nodes[id].member.seen.Load().status
 		held, _ := members.RosterOf(s.Members).Holder(id)
 		return held.Peer == c.configs[id].PeerListen && s.MembersIndex <= s.Applied
 	})
 	addresses := map[uint64]string{}
 	for id := uint64(1); id <= 3; id++ {
-		c.stop(id)
+		c.shutDown(id)
 		c.move(id)
 		addresses[id] = c.configs[id].PeerListener.Addr().String()
 	}
@@ -91,8 +92,8 @@ func TestMovedTogether(t *testing.T) {
 		config.Cluster = addresses
 		c.configs[id] = config
 	}
-	c.start(1, 2, 3)
-	c.leader()
+	c.Start(1, 2, 3)
+	c.Leader()
 	c.connected()
-	do(t, c.nodes[1], "together")
+	do(t, c.Nodes[1], "together")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/etcdraft"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/proof/pipenet"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -32,23 +33,23 @@ func TestOwnNetwork(t *testing.T) {
 				config.SelfRepair = true
 				config.SnapshotCount, config.TrailingBytes = 1, 1
 				c.configs[id] = config
-				c.start(id)
+				c.Start(id)
 			}
 			for id := range addresses {
 				start(id)
 			}
-			leader, id := c.leader(), c.follower()
-			eventually(t, "the log is compacted", func() bool {
-				c.nodes[leader].Do(t.Context(), request("a"))
-				return c.nodes[leader].status().FirstIndex > 2
+			leader, id := c.Leader(), c.Follower()
+			poll.Eventually(t, "the log is compacted", func() bool {
+				c.Nodes[leader].Do(t.Context(), request("a"))
+				return c.Nodes[leader].status().FirstIndex > 2
 			})
-			c.stop(id)
+			c.shutDown(id)
 			if err := os.Remove(filepath.Join(c.configs[id].Dir, "mark")); err != nil {
 				t.Fatal(err)
 			}
 			start(id)
-			n := c.nodes[id]
-			eventually(t, "the node is repaired", func() bool {
+			n := c.Nodes[id]
+			poll.Eventually(t, "the node is repaired", func() bool {
 				s := n.status()
 				return n.Repairs() == 1 && s.Health == api.HealthOK && s.Role == "follower"
 			})

@@ -8,31 +8,32 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // A cluster of one takes requests at once, and has them after a restart.
 func TestSingleNode(t *testing.T) {
 	c := newCluster(t, 1)
-	c.start(1)
-	leads(t, c.nodes[1])
+	c.Start(1)
+	leads(t, c.Nodes[1])
 	for _, command := range []string{"a", "b", "c"} {
-		do(t, c.nodes[1], command)
+		do(t, c.Nodes[1], command)
 	}
-	if got := tapeOf(t, c.nodes[1]); got != "a b c" {
+	if got := tapeOf(t, c.Nodes[1]); got != "a b c" {
 		t.Errorf("read %q", got)
 	}
-	before := c.nodes[1].status()
+	before := c.Nodes[1].status()
 	if before.Health != api.HealthOK || before.Role != "leader" || len(before.Members) != 1 {
 		t.Errorf("status %+v", before)
 	}
-	c.stop(1)
-	c.start(1)
-	do(t, c.nodes[1], "d")
-	if got := tapeOf(t, c.nodes[1]); got != "a b c d" {
+	c.shutDown(1)
+	c.Start(1)
+	do(t, c.Nodes[1], "d")
+	if got := tapeOf(t, c.Nodes[1]); got != "a b c d" {
 		t.Errorf("read %q after a restart", got)
 	}
-	after := c.nodes[1].status()
+	after := c.Nodes[1].status()
 	if after.ClusterID != before.ClusterID || after.Incarnation != before.Incarnation {
 		t.Errorf("was %s in %s, is %s in %s", before.Incarnation, before.ClusterID,
 			after.Incarnation, after.ClusterID)
@@ -44,45 +45,45 @@ func TestRequestNames(t *testing.T) {
 	c := newCluster(t, 1)
 	seen := map[string]bool{}
 	for range 2 {
-		c.start(1)
-		leads(t, c.nodes[1])
+		c.Start(1)
+		leads(t, c.Nodes[1])
 		for range 3 {
-			_, id := c.nodes[1].Do(context.Background(), request("a"))
+			_, id := c.Nodes[1].Do(context.Background(), request("a"))
 			if seen[id] || !strings.HasPrefix(id, "1.") || strings.Count(id, ".") != 2 {
 				t.Errorf("request %q", id)
 			}
 			seen[id] = true
 		}
-		c.stop(1)
+		c.shutDown(1)
 	}
 }
 
 // Every node takes requests and answers reads, and all hold the same.
 func TestThreeNodes(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	c.leader()
+	c.Start(1, 2, 3)
+	c.Leader()
 	for id := uint64(1); id <= 3; id++ {
-		do(t, c.nodes[id], string(rune('a'+id)))
+		do(t, c.Nodes[id], string(rune('a'+id)))
 	}
 	last := uint64(0)
 	for id := uint64(1); id <= 3; id++ {
-		if got := tapeOf(t, c.nodes[id]); got != "b c d" {
+		if got := tapeOf(t, c.Nodes[id]); got != "b c d" {
 			t.Errorf("node %d reads %q", id, got)
 		}
-		last = max(last, c.nodes[id].status().Applied)
+		last = max(last, c.Nodes[id].status().Applied)
 	}
 	hashes := map[string]bool{}
 	for id := uint64(1); id <= 3; id++ {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		s, err := c.nodes[id].Status(ctx, last)
+		s, err := c.Nodes[id].Status(ctx, last)
 		cancel()
 		if err != nil || s.Applied != last {
 			t.Errorf("node %d: %v, %+v", id, err, s)
 		}
 		hashes[s.StateHash] = true
-		eventually(t, "all is well", func() bool {
-			return c.nodes[id].status().Health == api.HealthOK
+		poll.Eventually(t, "all is well", func() bool {
+			return c.Nodes[id].status().Health == api.HealthOK
 		})
 	}
 	if len(hashes) != 1 {
@@ -93,14 +94,14 @@ func TestThreeNodes(t *testing.T) {
 // A leader's end costs a moment; when it is back it catches up.
 func TestLeaderEnds(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	old := c.leader()
-	do(t, c.nodes[old], "a")
-	c.kill(old)
-	do(t, c.nodes[c.leader()], "b")
-	do(t, c.nodes[c.follower()], "c")
-	c.start(old)
-	if got := tapeOf(t, c.nodes[old]); got != "a b c" {
+	c.Start(1, 2, 3)
+	old := c.Leader()
+	do(t, c.Nodes[old], "a")
+	c.Stop(old)
+	do(t, c.Nodes[c.Leader()], "b")
+	do(t, c.Nodes[c.Follower()], "c")
+	c.Start(old)
+	if got := tapeOf(t, c.Nodes[old]); got != "a b c" {
 		t.Errorf("read %q", got)
 	}
 }
@@ -109,28 +110,28 @@ func TestLeaderEnds(t *testing.T) {
 // three, started without the list, would be a cluster of its own.
 func TestRestartKeepsMembers(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	c.leader()
-	do(t, c.nodes[1], "a")
+	c.Start(1, 2, 3)
+	c.Leader()
+	do(t, c.Nodes[1], "a")
 	for id := uint64(1); id <= 3; id++ {
-		c.stop(id)
+		c.shutDown(id)
 	}
 	config := c.configs[1]
 	config.Cluster = nil
 	c.configs[1] = config
-	c.start(1)
-	if s := c.nodes[1].status(); len(s.Members) != 3 {
+	c.Start(1)
+	if s := c.Nodes[1].status(); len(s.Members) != 3 {
 		t.Errorf("%d members after a restart without --cluster, want 3", len(s.Members))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	if r, _ := c.nodes[1].Do(ctx, request("b")); r.Outcome != api.NotApplied {
+	if r, _ := c.Nodes[1].Do(ctx, request("b")); r.Outcome != api.NotApplied {
 		t.Errorf("one node of three answers %+v", r)
 	}
 	// It is dialled, and learns from that where the others are.
-	c.start(2)
-	do(t, c.nodes[1], "c")
-	if got := tapeOf(t, c.nodes[1]); got != "a c" {
+	c.Start(2)
+	do(t, c.Nodes[1], "c")
+	if got := tapeOf(t, c.Nodes[1]); got != "a c" {
 		t.Errorf("read %q", got)
 	}
 }
@@ -141,20 +142,20 @@ func TestSnapshots(t *testing.T) {
 	config := c.configs[1]
 	config.SnapshotCount = 5
 	c.configs[1] = config
-	c.start(1)
-	leads(t, c.nodes[1])
+	c.Start(1)
+	leads(t, c.Nodes[1])
 	want := ""
-	for i := 0; i < 20 || c.nodes[1].status().SnapshotIndex == 0; i++ {
-		do(t, c.nodes[1], "x")
+	for i := 0; i < 20 || c.Nodes[1].status().SnapshotIndex == 0; i++ {
+		do(t, c.Nodes[1], "x")
 		want = strings.TrimSpace(want + " x")
 	}
-	before := c.nodes[1].status()
-	c.stop(1)
-	c.start(1)
-	if got := tapeOf(t, c.nodes[1]); got != want {
+	before := c.Nodes[1].status()
+	c.shutDown(1)
+	c.Start(1)
+	if got := tapeOf(t, c.Nodes[1]); got != want {
 		t.Errorf("read %q, want %q", got, want)
 	}
-	if s := c.nodes[1].status(); s.SnapshotIndex < before.SnapshotIndex {
+	if s := c.Nodes[1].status(); s.SnapshotIndex < before.SnapshotIndex {
 		t.Errorf("began at snapshot %d, had one of %d", s.SnapshotIndex, before.SnapshotIndex)
 	}
 }
@@ -184,16 +185,16 @@ func TestStatusEnds(t *testing.T) {
 // Deadlines hold without a leader, for requests and reads, and say that nothing was done.
 func TestDeadlinesWithoutLeader(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	c.leader()
-	c.kill(2)
-	c.kill(3)
-	n := c.nodes[1]
+	c.Start(1, 2, 3)
+	c.Leader()
+	c.Stop(2)
+	c.Stop(3)
+	n := c.Nodes[1]
 	// Who only asks for pre-votes needs two more answers to lead, and nobody is there to give them.
-	eventually(t, "no leader is left", func() bool { return n.status().Role == "pre_candidate" })
+	poll.Eventually(t, "no leader is left", func() bool { return n.status().Role == "pre_candidate" })
 	var r api.Result
 	var id string
-	eventually(t, "the loop takes a request before its deadline", func() bool {
+	poll.Eventually(t, "the loop takes a request before its deadline", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
 		r, id = n.Do(ctx, request("a"))
@@ -249,23 +250,23 @@ func TestSlowQuery(t *testing.T) {
 // A caller who leaves takes along what never left this node.
 func TestCallerLeaves(t *testing.T) {
 	c := newCluster(t, 2)
-	c.start(1, 2)
-	c.leader()
-	c.kill(2)
-	n := c.nodes[1]
-	eventually(t, "no leader is left", func() bool { return n.status().Role == "pre_candidate" })
+	c.Start(1, 2)
+	c.Leader()
+	c.Stop(2)
+	n := c.Nodes[1]
+	poll.Eventually(t, "no leader is left", func() bool { return n.status().Role == "pre_candidate" })
 	ctx, cancel := context.WithCancel(context.Background())
 	left := make(chan api.Result, 1)
 	go func() {
 		r, _ := n.Do(ctx, request("a"))
 		left <- r
 	}()
-	eventually(t, "the request waits", func() bool { return waiting(n) == 1 })
+	poll.Eventually(t, "the request waits", func() bool { return waiting(n) == 1 })
 	cancel()
 	if r := <-left; r.Outcome == api.Applied {
 		t.Errorf("got %+v", r)
 	}
-	c.start(2)
+	c.Start(2)
 	do(t, n, "b")
 	if got := tapeOf(t, n); got != "b" {
 		t.Errorf("read %q", got)

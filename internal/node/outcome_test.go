@@ -16,13 +16,13 @@ import (
 // unknown is at most once.
 func TestOutcomesAreTrue(t *testing.T) {
 	c := newCluster(t, 3)
-	c.start(1, 2, 3)
-	c.leader()
-	var mu sync.Mutex // over c.nodes
+	c.Start(1, 2, 3)
+	c.Leader()
+	var mu sync.Mutex // over c.Nodes
 	pick := func(random *rand.Rand) *Node {
 		mu.Lock()
 		defer mu.Unlock()
-		return c.nodes[1+random.Uint64N(3)]
+		return c.Nodes[1+random.Uint64N(3)]
 	}
 	told := make([]map[string]api.Outcome, 8)
 	stop := make(chan struct{})
@@ -54,22 +54,22 @@ func TestOutcomesAreTrue(t *testing.T) {
 		})
 	}
 	for range 5 {
-		leader := c.leader()
+		leader := c.Leader()
 		mu.Lock()
-		n := c.nodes[leader]
-		delete(c.nodes, leader)
+		n := c.Nodes[leader]
+		delete(c.Nodes, leader)
 		mu.Unlock()
 		n.Close(ended())
-		c.leader()
+		c.Leader()
 		mu.Lock()
-		c.start(leader)
+		c.Start(leader)
 		mu.Unlock()
 	}
 	close(stop)
 	clients.Wait()
-	do(t, c.nodes[c.leader()], "last")
+	do(t, c.Nodes[c.Leader()], "last")
 	times := map[string]int{}
-	for command := range strings.FieldsSeq(tapeOf(t, c.nodes[c.leader()])) {
+	for command := range strings.FieldsSeq(tapeOf(t, c.Nodes[c.Leader()])) {
 		times[command]++
 	}
 	counts := map[api.Outcome]int{}

@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -30,10 +31,10 @@ func fateOf(t testing.TB, n *Node, id api.RequestID, c api.Consistency) api.Fate
 // A request that waits at the node asked is not absent, and what it becomes is told by its id.
 func TestARequestThatWaitsIsPending(t *testing.T) {
 	c := newCluster(t, 2)
-	c.start(1, 2)
-	n := c.nodes[c.leader()]
+	c.Start(1, 2)
+	n := c.Nodes[c.Leader()]
 	do(t, n, "first")
-	c.kill(3 - n.config.ID)
+	c.Stop(3 - n.config.ID)
 	result, id := make(chan api.Result, 1), make(chan string, 1)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -42,13 +43,13 @@ func TestARequestThatWaitsIsPending(t *testing.T) {
 		result <- r
 		id <- named
 	}()
-	eventually(t, "it is pending", func() bool {
+	poll.Eventually(t, "it is pending", func() bool {
 		return fateOf(t, n, api.RequestID{Key: "k"}, api.Stale).State == api.FatePending
 	})
 	if f := fateOf(t, n, api.RequestID{Key: "l"}, api.Stale); f.State != api.FateAbsent {
 		t.Fatalf("another is %v", f.State)
 	}
-	c.start(3 - n.config.ID)
+	c.Start(3 - n.config.ID)
 	if r := <-result; r.Outcome != api.Applied {
 		t.Fatalf("it came to %+v", r)
 	}
@@ -81,7 +82,7 @@ func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 	fenced := api.RequestID{Node: 1, Boot: 99 * lives, Serial: 1}
 	first := ask(in)
 	fence := ask(api.Request{Kind: api.FenceRequest, Command: api.EncodeRequestID(nil, fenced)})
-	eventually(t, "a snapshot that holds it", func() bool {
+	poll.Eventually(t, "a snapshot that holds it", func() bool {
 		do(t, n, "more")
 		return n.status().SnapshotIndex >= fence.Index
 	})

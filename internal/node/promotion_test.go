@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // slowRestore is a machine that calls wait before it restores a snapshot or applies a command.
@@ -42,31 +43,32 @@ func testNoEarlyPromotion(t *testing.T, compacted bool) {
 		}
 	})
 	first, second := c.configs[1], c.configs[2]
-	delete(first.Cluster, 2) // the two share the map
+	delete(first.Cluster, 2)
+	delete(second.Cluster, 2)
 	if compacted {
 		first.SnapshotCount, first.TrailingBytes = 1, 1
 	}
 	second.Join = []string{first.Cluster[1]}
 	second.Machine = func() statemachine.Machine { return &slowRestore{wait: wait} }
 	c.configs[1], c.configs[2] = first, second
-	c.start(1)
-	eventually(t, "the log is compacted", func() bool {
-		do(t, c.nodes[1], "x")
-		return !compacted || c.nodes[1].status().FirstIndex > 3
+	c.Start(1)
+	poll.Eventually(t, "the log is compacted", func() bool {
+		do(t, c.Nodes[1], "x")
+		return !compacted || c.Nodes[1].status().FirstIndex > 3
 	})
-	c.start(2)
+	c.Start(2)
 	<-restoring
 	time.Sleep(3 * election)
 	promote := api.AdminRequest{Op: api.AdminPromote, Node: 2}
-	if r := c.nodes[1].Administer(t.Context(), promote); r.Code != api.CodeLearnerBehind {
+	if r := c.Nodes[1].Administer(t.Context(), promote); r.Code != api.CodeLearnerBehind {
 		t.Errorf("the operator's request ends with %q %s", r.Code, r.Detail)
 	}
-	if role := c.nodes[2].status().Role; role != "learner" {
+	if role := c.Nodes[2].status().Role; role != "learner" {
 		t.Errorf("the node is a %s although it has applied no command", role)
 	}
 	close(release)
-	eventually(t, "the learner is promoted", func() bool {
-		role := c.nodes[2].status().Role
+	poll.Eventually(t, "the learner is promoted", func() bool {
+		role := c.Nodes[2].status().Role
 		return role == "follower" || role == "leader"
 	})
 }

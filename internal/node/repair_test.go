@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // TestRepairOfLateDamage: a snapshot passes the check, and is damaged when the state is restored
@@ -17,15 +18,17 @@ func TestRepairOfLateDamage(t *testing.T) {
 		config.SelfRepair, config.SnapshotCount = true, 1
 		c.configs[id] = config
 	}
-	c.start(1, 2, 3)
-	id := c.follower()
-	eventually(t, "a write is applied", func() bool {
-		r, _ := c.nodes[id].Do(t.Context(), request("a"))
+	c.Start(1, 2, 3)
+	id := c.Follower()
+	poll.Eventually(t, "a write is applied", func() bool {
+		r, _ := c.Nodes[id].Do(t.Context(), request("a"))
 		return r.Outcome == api.Applied
 	})
-	eventually(t, "a snapshot is saved", func() bool { return c.nodes[id].status().SnapshotIndex > 0 })
-	before := c.nodes[id].status().Incarnation
-	c.stop(id)
+	poll.Eventually(t, "a snapshot is saved", func() bool {
+		return c.Nodes[id].status().SnapshotIndex > 0
+	})
+	before := c.Nodes[id].status().Incarnation
+	c.shutDown(id)
 
 	config := c.configs[id]
 	config.Machine = func() statemachine.Machine { // called between the two reads of the snapshot
@@ -38,9 +41,9 @@ func TestRepairOfLateDamage(t *testing.T) {
 		return &tape{}
 	}
 	c.configs[id] = config
-	c.start(id)
-	n := c.nodes[id]
-	eventually(t, "the node votes again", func() bool {
+	c.Start(id)
+	n := c.Nodes[id]
+	poll.Eventually(t, "the node votes again", func() bool {
 		s := n.status()
 		return s.Health == api.HealthOK && s.Role == "follower" && s.Incarnation != before
 	})

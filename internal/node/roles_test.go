@@ -3,16 +3,18 @@ package node
 import (
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // A connection's goroutine that hangs in a write is replaced, so the follower still responds to the
 // leader's heartbeats, which a linearizable read needs.
 func TestBorrowedWriteHangs(t *testing.T) {
 	c, gates := hangable(t, 2, patience, time.Second)
-	leader, follower := c.nodes[c.leader()], c.follower()
+	leader, follower := c.Nodes[c.Leader()], c.Follower()
 	do(t, leader, "a")
-	m := c.nodes[follower].joined()
-	eventually(t, "the writer is idle", func() bool {
+	m := c.Nodes[follower].joined()
+	poll.Eventually(t, "the writer is idle", func() bool {
 		m.roles.mu.Lock()
 		defer m.roles.mu.Unlock()
 		w := &m.roles.writer
@@ -21,7 +23,7 @@ func TestBorrowedWriteHangs(t *testing.T) {
 	})
 	gates[follower].hold()
 	go tryDo(leader, "b", patience)
-	eventually(t, "the write hangs", func() bool { return m.writer.stalledMs() > 0 })
+	poll.Eventually(t, "the write hangs", func() bool { return m.writer.stalledMs() > 0 })
 	if code := tryRead(leader, patience); code != "" {
 		t.Errorf("a read failed with %s", code)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -14,7 +15,7 @@ import (
 func TestMembershipOfALaterVersion(t *testing.T) {
 	n := alone(t, disk.NewMem(1))
 	last := do(t, n, "last").Index
-	eventually(t, "the status shows it", func() bool { return n.status().LastIndex == last })
+	poll.Eventually(t, "the status shows it", func() bool { return n.status().LastIndex == last })
 	before := n.status()
 	config := raft.Entry{Kind: raft.EntryConfig, Data: raft.EncodeMembers(nil, raft.Members{
 		Voters: []raft.NodeID{1, 2}, Directory: []byte{99},

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // TestTheTableFillsUp: the status warns long before writes are refused.
@@ -16,16 +17,16 @@ func TestTheTableFillsUp(t *testing.T) {
 	config.Settings = api.DefaultSettings()
 	config.Settings.MaxRequestsBytes = 100_000
 	c.configs[1] = config
-	c.start(1)
-	n := c.nodes[1]
+	c.Start(1)
+	n := c.Nodes[1]
 	push := func(key string) api.Result {
 		result, _ := n.Do(context.Background(), api.Request{
 			Identity: api.Identity{Key: key}, Command: []byte("x"),
 		})
 		return result
 	}
-	eventually(t, "a write", func() bool { return push("first").Outcome == api.Applied })
-	eventually(t, "all is well", func() bool {
+	poll.Eventually(t, "a write", func() bool { return push("first").Outcome == api.Applied })
+	poll.Eventually(t, "all is well", func() bool {
 		s := n.status()
 		return s.Warning == "" && s.Health == api.HealthOK
 	})

@@ -15,17 +15,17 @@ func TestLeadershipMovesOnce(t *testing.T) {
 		config.Election = 5 * time.Second // nobody stands but who is told to
 		c.configs[id] = config
 	}
-	c.start(1, 2, 3)
+	c.Start(1, 2, 3)
 	for range 10 {
-		lead, asked := c.leader(), c.follower()
-		before := c.nodes[lead].status().Term
-		r := c.nodes[asked].Administer(t.Context(), api.AdminRequest{Op: api.AdminTransfer})
+		lead, asked := c.Leader(), c.Follower()
+		before := c.Nodes[lead].status().Term
+		r := c.Nodes[asked].Administer(t.Context(), api.AdminRequest{Op: api.AdminTransfer})
 		if r.Outcome != api.Applied {
 			t.Fatalf("asked at node %d: %+v", asked, r)
 		}
-		if c.leader() == lead || r.Term != before+1 {
+		if c.Leader() == lead || r.Term != before+1 {
 			t.Fatalf("asked at node %d in term %d to have node %d hand over; node %d leads in %d",
-				asked, before, lead, c.leader(), r.Term)
+				asked, before, lead, c.Leader(), r.Term)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -35,7 +36,7 @@ func TestAnAnswerThatIsLateIsTrue(t *testing.T) {
 		answered <- r
 	}
 	go ask("x")
-	eventually(t, "it is handed over", func() bool {
+	poll.Eventually(t, "it is handed over", func() bool {
 		n.inbox.mu.Lock()
 		defer n.inbox.mu.Unlock()
 		return len(n.inbox.now.Writes) == 1
@@ -67,7 +68,7 @@ func TestWhatIsCancelledIsSettled(t *testing.T) {
 		}
 		named <- id
 	}()
-	eventually(t, "it is in the log", func() bool { return n.status().LastIndex > before })
+	poll.Eventually(t, "it is in the log", func() bool { return n.status().LastIndex > before })
 	cancel()
 	id := <-named
 	g.release()

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -96,15 +97,15 @@ func TestWhoWaitsIsServed(t *testing.T) {
 		onShelf(&config)
 		c.configs[id] = config
 	}
-	c.start(1, 2, 3)
-	leader := c.nodes[c.leader()]
+	c.Start(1, 2, 3)
+	leader := c.Nodes[c.Leader()]
 	do(t, leader, "put first")
 	if r, id := take(leader, "", patience); string(r.Reply) != "first" || id == "" {
 		t.Fatalf("what is there is not taken at once: %+v, %q", r, id)
 	}
 	const each = 10
 	got := make(chan string)
-	for _, n := range c.nodes {
+	for _, n := range c.Nodes {
 		for range each {
 			go func() {
 				r, _ := take(n, "", patience)
@@ -113,9 +114,9 @@ func TestWhoWaitsIsServed(t *testing.T) {
 		}
 	}
 	before := leader.status()
-	eventually(t, "all wait", func() bool {
+	poll.Eventually(t, "all wait", func() bool {
 		calm := true
-		for _, n := range c.nodes {
+		for _, n := range c.Nodes {
 			calm = calm && sleepHere(n, each)
 		}
 		return calm
@@ -126,7 +127,7 @@ func TestWhoWaitsIsServed(t *testing.T) {
 	}
 	var puts sync.WaitGroup
 	for i := range 3 * each {
-		puts.Go(func() { do(t, c.nodes[uint64(i%3+1)], fmt.Sprintf("put %d", i)) })
+		puts.Go(func() { do(t, c.Nodes[uint64(i%3+1)], fmt.Sprintf("put %d", i)) })
 	}
 	taken := map[string]bool{}
 	for range 3 * each {
@@ -172,7 +173,7 @@ func TestARepeatWaitsWithTheFirst(t *testing.T) {
 		}()
 	}
 	key := api.RequestID{Key: "k"}
-	eventually(t, "both wait", func() bool { return sleepHere(n, 2) })
+	poll.Eventually(t, "both wait", func() bool { return sleepHere(n, 2) })
 	if fateOf(t, n, key, api.Linearizable).State != api.FatePending {
 		t.Error("it is not pending")
 	}
@@ -202,7 +203,7 @@ func TestWhoWaitsHearsThatItIsSettled(t *testing.T) {
 			r, _ := take(n, name, time.Hour)
 			got <- r
 		}()
-		eventually(t, name+" waits", func() bool { return sleepHere(n, 1) })
+		poll.Eventually(t, name+" waits", func() bool { return sleepHere(n, 1) })
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		first, _ := n.Do(ctx, settle)
 		cancel()
@@ -246,7 +247,7 @@ func TestWhoWaitsIsNotForgotten(t *testing.T) {
 	for range 2 {
 		go wait(context.Background())
 	}
-	eventually(t, "all wait", func() bool { return sleepHere(n, 3) })
+	poll.Eventually(t, "all wait", func() bool { return sleepHere(n, 3) })
 	if r, _ := take(n, "", time.Hour); r.Code != api.CodeOverload {
 		t.Errorf("one too many: %+v", r)
 	}
@@ -285,15 +286,15 @@ func TestWhatStandsBehindATryIsNotMissed(t *testing.T) {
 			return waits
 		}
 	}
-	eventually(t, "it is on its way", under(2))
+	poll.Eventually(t, "it is on its way", under(2))
 	got := make(chan api.Result)
 	go func() {
 		r, _ := take(n, "", patience/2)
 		got <- r
 	}()
-	eventually(t, "the try is behind it", under(3))
+	poll.Eventually(t, "the try is behind it", under(3))
 	go ask("put second")
-	eventually(t, "all are on their way", under(4))
+	poll.Eventually(t, "all are on their way", under(4))
 	g.release()
 	if r := <-got; string(r.Reply) != "second" {
 		t.Errorf("who waited has %+v", r)

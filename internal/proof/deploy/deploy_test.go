@@ -8,7 +8,6 @@ package deploy
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 const root = "../../.."
@@ -68,21 +67,7 @@ func run(t *testing.T, dir string, command ...string) string {
 // eventually calls try until it succeeds.
 func eventually(t *testing.T, what string, try func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), proc.Timeout)
-	defer cancel()
-	retry := time.NewTicker(50 * time.Millisecond)
-	defer retry.Stop()
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-retry.C:
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until %s: %v", what, err)
-		}
-	}
+	poll.Succeeds(t, what, try, poll.Every(50*time.Millisecond))
 }
 
 func expect(t *testing.T, what, got, want string) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
@@ -40,7 +41,7 @@ func awaitWrite(t *testing.T, folder string, node uint64, write string) (string,
 	t.Helper()
 	var found []string
 	var out string
-	waitFor(t, "the backup of "+write, func() bool {
+	poll.Eventually(t, "the backup of "+write, func() bool {
 		if found, _ = filepath.Glob(fmt.Sprintf("%s/*-%d", folder, node)); len(found) == 1 {
 			out, _ = runProgram(t, "inspect", found[0], "--writes")
 		}
@@ -164,7 +165,7 @@ func TestBackupUnderLoad(t *testing.T) {
 		})
 	}
 	var before [len(acknowledged)]int64
-	waitFor(t, "100 writes of each client", func() bool {
+	poll.Eventually(t, "100 writes of each client", func() bool {
 		for client := range before {
 			before[client] = acknowledged[client].Load()
 		}
@@ -419,7 +420,7 @@ func TestBackupCopies(t *testing.T) {
 	}}).Node(1)
 	mustCall(t, "PUT", n.URL()+"/v1/stacks/first", "first", "")
 	var first []string
-	waitFor(t, "a full backup", func() bool {
+	poll.Eventually(t, "a full backup", func() bool {
 		first, _ = filepath.Glob(folder + "/*/full-*")
 		return len(first) > 0
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
@@ -34,7 +35,7 @@ func TestBackupWarnsOfItsFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	warningtest.Expect(t, warning.BackupDamaged, asOperatorSees(n))
-	waitFor(t, "the damaged file to be set aside", func() bool {
+	poll.Eventually(t, "the damaged file to be set aside", func() bool {
 		_, err := os.Stat(fulls[0])
 		return err != nil
 	})
@@ -60,7 +61,7 @@ func TestBackupOfNodeCutOff(t *testing.T) {
 		seconds, _ := strconv.ParseFloat(value, 64)
 		return time.UnixMilli(int64(seconds * 1000))
 	}
-	waitFor(t, "a first success", func() bool { return lastSuccess().Unix() > 0 })
+	poll.Eventually(t, "a first success", func() bool { return lastSuccess().Unix() > 0 })
 	mustCall(t, "POST", n.URL()+"/v1/faults", "cut", `{"cut":[3]}`)
 	mustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/late", "late", "")
 	written := time.Now()
@@ -70,7 +71,7 @@ func TestBackupOfNodeCutOff(t *testing.T) {
 	}
 	mustCall(t, "DELETE", n.URL()+"/v1/faults", "heal", "")
 	warningtest.ExpectGone(t, warning.BackupBehind, asOperatorSees(n))
-	waitFor(t, "a later success", func() bool { return lastSuccess().After(written) })
+	poll.Eventually(t, "a later success", func() bool { return lastSuccess().After(written) })
 	awaitWrite(t, folder, 3, "createStack late")
 }
 

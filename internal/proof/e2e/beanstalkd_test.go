@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/process"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -81,7 +82,7 @@ func newQueuePair(t *testing.T, n *proc.Node, address string, seed uint64, unit 
 		lease: unit * []int{3, 3, 1, 5}[seed%4], stack: route(n, "stacks", name),
 		ids: map[string]string{}, leases: map[string]uint64{},
 	}
-	waitFor(t, "beanstalkd listens", func() bool {
+	poll.Eventually(t, "beanstalkd listens", func() bool {
 		if conn, err := net.Dial("tcp", address); err == nil {
 			q.tube = textproto.NewConn(conn)
 		}

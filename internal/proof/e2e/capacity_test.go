@@ -17,6 +17,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/backup"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
@@ -284,14 +285,16 @@ func (c *capacityRun) awaitApplied() {
 
 // await is like WaitStatus, with enough time to load and replay a gigabyte of small keys.
 func (c *capacityRun) await(n *proc.Node, done func(api.Status) bool) {
-	for end, poll := time.Now().Add(10*proc.Timeout), time.Tick(100*time.Millisecond); ; <-poll {
+	poll.Eventually(c.t, fmt.Sprintf("node %d catches up", n.ID), func() bool {
 		if s, err := n.Status(c.t.Context()); err == nil && done(s) {
-			return
+			return true
 		}
-		if c.alive("while a node catches up"); c.t.Failed() || time.Now().After(end) {
-			c.t.Fatalf("node %d has not caught up", n.ID)
+		c.alive("while a node catches up")
+		if c.t.Failed() {
+			c.t.FailNow()
 		}
-	}
+		return false
+	}, poll.Every(100*time.Millisecond), poll.Within(10*proc.Timeout))
 }
 
 func (c *capacityRun) restartAndCompare() {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -108,7 +109,7 @@ func TestAllKilled(t *testing.T) {
 	l.start(t)
 	for cut := range *powerCuts {
 		acks := l.acks.Load() + 100 + int64(cut%7)*13
-		waitFor(t, "more acknowledged writes", func() bool { return l.acks.Load() >= acks })
+		poll.Eventually(t, "more acknowledged writes", func() bool { return l.acks.Load() >= acks })
 		for _, n := range c.Nodes {
 			n.Kill()
 		}

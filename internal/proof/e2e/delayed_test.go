@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -103,7 +104,7 @@ func (s *jobSchedule) push(stack string, count int, delay time.Duration) (values
 // test at once, and a lost one by a timeout.
 func (s *jobSchedule) receive(stack string, left int) {
 	const rounding = time.Millisecond // of log time
-	waitFor(s.t, fmt.Sprintf("all but %d jobs are delivered", left), func() bool {
+	poll.Eventually(s.t, fmt.Sprintf("all but %d jobs are delivered", left), func() bool {
 		reply := callFor[jobReply](s.t, stack+"/pop", `{"end":"bottom","count":1000,"wait_ms":500}`)
 		received := time.Now()
 		for _, value := range reply.Values {

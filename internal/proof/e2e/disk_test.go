@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -160,7 +161,7 @@ func TestSlowDisks(t *testing.T) {
 			l := &load{stack: "slow", urls: c.URLs(), each: 1 << 30, clients: 4}
 			l.start(t)
 			time.Sleep(*diskSlow)
-			waitFor(t, "an acknowledged write", func() bool { return l.acks.Load() > 0 })
+			poll.Eventually(t, "an acknowledged write", func() bool { return l.acks.Load() > 0 })
 			l.stop.Store(true)
 			l.wait.Wait()
 			for _, n := range c.Nodes {

@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	membership "github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -385,7 +386,7 @@ func (want *expected) checkExpiry(t *testing.T, c *proc.Cluster) {
 	pace, n := time.NewTicker(200*time.Millisecond), c.Nodes[len(c.Nodes)-1]
 	defer pace.Stop()
 	for _, d := range slices.Concat(want.Due, want.Redis.Due) {
-		waitFor(t, fmt.Sprintf("the end of %+v", d), func() bool {
+		poll.Eventually(t, fmt.Sprintf("the end of %+v", d), func() bool {
 			ended := slices.Max(want.remaining(t, n, d)) == 0
 			if !ended {
 				<-pace.C

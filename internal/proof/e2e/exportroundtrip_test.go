@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
@@ -80,7 +81,7 @@ func exportRoundTrip(t *testing.T, seed uint64) {
 		return func() { u.writeRandom(r); writes.Add(1) }
 	})
 	for step := range *exportWrites / 100 {
-		waitFor(t, "random writes", func() bool { return writes.Load() >= 100*(step+1) })
+		poll.Eventually(t, "random writes", func() bool { return writes.Load() >= 100*(step+1) })
 	}
 	var export strings.Builder
 	at, err := newDataUser(t, follower).Export(t.Context(), &export, client.ExportOptions{})
@@ -88,7 +89,7 @@ func exportRoundTrip(t *testing.T, seed uint64) {
 		t.Fatal(err)
 	}
 	later := writes.Load() + 50
-	waitFor(t, "later writes", func() bool { return writes.Load() >= later })
+	poll.Eventually(t, "later writes", func() bool { return writes.Load() >= later })
 	stop()
 	follower.Stop()
 	for _, part := range []string{

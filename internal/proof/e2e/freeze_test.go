@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
@@ -47,7 +48,7 @@ func TestFreeze(t *testing.T) {
 		frozen += d
 	}
 	c.WaitReady()
-	waitFor(t, "each node answers a read", func() bool { return len(b.reads()) == 3 })
+	poll.Eventually(t, "each node answers a read", func() bool { return len(b.reads()) == 3 })
 	b.stop.Store(true)
 	b.wait.Wait()
 	waitEqual(t, c.URLs())

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
@@ -211,14 +212,14 @@ func (c limited) nothingWritten() {
 func (c limited) untilOverRESP(
 	n *proc.Node, name string, try func(*respclient.Conn) (done bool, _ error),
 ) {
-	for end, again := time.Now().Add(2*time.Minute), time.Tick(100*time.Millisecond); ; <-again {
+	poll.Succeeds(c.t, fmt.Sprintf("%.100s", name), func() error {
 		conn := c.dialRESP(n)
 		done, err := try(conn)
-		if conn.Close(); done || c.t.Failed() {
-			return
+		conn.Close()
+		if done || c.t.Failed() {
+			return nil
 		}
-		if c.alive(name); time.Now().After(end) {
-			c.t.Fatalf("%.100s: node %d stays busy: %v", name, n.ID, err)
-		}
-	}
+		c.alive(name)
+		return fmt.Errorf("node %d stays busy: %v", n.ID, err)
+	}, poll.Every(100*time.Millisecond))
 }

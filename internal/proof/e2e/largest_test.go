@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -133,21 +134,16 @@ func (c limited) fillWith(fields string) {
 // clients before, whose late writes may use up the quota again.
 func (c limited) until200(series ...rawRequest) {
 	c.t.Helper()
-	for end, again := time.Now().Add(2*time.Minute), time.Tick(100*time.Millisecond); ; <-again {
-		var status int
-		var body string
-		failed := slices.IndexFunc(series, func(r rawRequest) bool {
-			status, body = c.send(c.Node(1), r)
-			return status != 200 && status != 201 && (status != 404 || r.method != "DELETE")
-		})
-		if failed < 0 {
-			return
+	poll.Succeeds(c.t, "a series of requests succeeds", func() error {
+		for _, r := range series {
+			status, body := c.send(c.Node(1), r)
+			if status != 200 && status != 201 && (status != 404 || r.method != "DELETE") {
+				c.alive(r.method)
+				return fmt.Errorf("%s %.30s: %d %.300s", r.method, r.path, status, body)
+			}
 		}
-		r := series[failed]
-		if c.alive(r.method); time.Now().After(end) {
-			c.t.Fatalf("%s %.30s: %d %.300s", r.method, r.path, status, body)
-		}
-	}
+		return nil
+	}, poll.Every(100*time.Millisecond))
 }
 
 func (c limited) send(n *proc.Node, r rawRequest) (status int, body string) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // web is an HTTP client that gives up on a paused node soon enough to try another.
@@ -178,22 +178,17 @@ func items(t *testing.T, url, stack string) (all []string) {
 	}
 }
 
-// eventually repeats a call until there is an answer whose status is not 5xx.
-func eventually(t *testing.T, call func() (int, string, http.Header)) (int, string, http.Header) {
+// eventually retries a call until it gets a reply whose status is not 5xx.
+func eventually(t *testing.T, call func() (int, string, http.Header)) (
+	status int, body string, header http.Header,
+) {
 	t.Helper()
-	pace := time.NewTicker(10 * time.Millisecond)
-	defer pace.Stop()
-	deadline := time.Now().Add(proc.Timeout)
-	for {
-		status, body, h := call()
-		if status != 0 && status < 500 {
-			return status, body, h
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no answer for so long; last: %d %s", status, body)
-		}
-		<-pace.C
-	}
+	lastReply := poll.Report(func() any { return fmt.Sprint(status, " ", body) })
+	poll.Eventually(t, "a reply that is not a server error", func() bool {
+		status, body, header = call()
+		return status != 0 && status < 500
+	}, poll.Every(10*time.Millisecond), lastReply)
+	return status, body, header
 }
 
 // status has the fields of GET /v1/status that the tests use.
@@ -218,32 +213,21 @@ func statusOf(url string) (s status, ok bool) {
 // waitEqual waits until all nodes have applied the same index, and compares their hashes.
 func waitEqual(t *testing.T, urls []string) {
 	t.Helper()
-	pace := time.NewTicker(20 * time.Millisecond)
-	defer pace.Stop()
-	deadline := time.Now().Add(proc.Timeout)
-	for {
-		all := make([]status, 0, len(urls))
-		equal := true
-		for _, url := range urls {
+	all := make([]status, len(urls))
+	poll.Eventually(t, "the nodes have applied the same entries", func() bool {
+		for i, url := range urls {
 			s, ok := statusOf(url)
-			equal = equal && ok && s.LeaderID != 0
-			all = append(all, s)
-		}
-		for _, s := range all {
-			equal = equal && s.Applied == all[0].Applied && s.LastIndex == all[0].LastIndex
-		}
-		if equal {
-			for _, s := range all {
-				if s.StateHash != all[0].StateHash {
-					t.Errorf("state_hash at %d: node %d has %s, node %d has %s", s.Applied,
-						all[0].NodeID, all[0].StateHash, s.NodeID, s.StateHash)
-				}
+			all[i] = s
+			if !ok || s.LeaderID == 0 || s.Applied != all[0].Applied || s.LastIndex != all[0].LastIndex {
+				return false
 			}
-			return
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the nodes did not come together in time: %+v", all)
+		return true
+	}, poll.Every(20*time.Millisecond), poll.Report(func() any { return all }))
+	for _, s := range all {
+		if s.StateHash != all[0].StateHash {
+			t.Errorf("state_hash at %d: node %d has %s, node %d has %s", s.Applied,
+				all[0].NodeID, all[0].StateHash, s.NodeID, s.StateHash)
 		}
-		<-pace.C
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -41,23 +42,9 @@ func (m *moves) finish() {
 	waitEqual(m.t, urls)
 }
 
-// waitFor waits until ok returns true.
-func waitFor(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	pace := time.NewTicker(time.Millisecond)
-	defer pace.Stop()
-	deadline := time.Now().Add(proc.Timeout)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("not in time: %s", what)
-		}
-		<-pace.C
-	}
-}
-
 func waitLetIn(t *testing.T, n *proc.Node) {
 	t.Helper()
-	waitFor(t, "it is let in", func() bool {
+	poll.Eventually(t, "it is let in", func() bool {
 		return strings.Contains(n.Log(), "joined the cluster")
 	})
 }
@@ -74,7 +61,7 @@ func TestJoinerKilled(t *testing.T) {
 		"joined the cluster", "received a snapshot", "restored a snapshot", "a change to voter",
 	} {
 		n := m.c.Join(m.nodes[0].Peer)
-		waitFor(t, moment, func() bool {
+		poll.Eventually(t, moment, func() bool {
 			if moment != "a change to voter" {
 				return strings.Contains(n.Log(), moment)
 			}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -54,7 +55,7 @@ func TestShrinkThatLosesTheQuorum(t *testing.T) {
 	url := leader.URL()
 	removal := func(n *proc.Node) string { return url + fmt.Sprintf("/v1/members/%d", n.ID) }
 	others[0].Kill()
-	waitFor(t, "it is missed", func() bool {
+	poll.Eventually(t, "it is missed", func() bool {
 		_, text := admin("POST", url+"/v1/leader/transfer", fmt.Sprintf(`{"to":%d}`, others[0].ID))
 		return strings.Contains(text, "member_unreachable")
 	})

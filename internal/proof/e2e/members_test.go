@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -39,19 +40,13 @@ func (m members) voters() (ids []uint64) {
 // waitVoters waits until a node reports exactly these voters and no other members.
 func waitVoters(t *testing.T, url string, want ...uint64) {
 	t.Helper()
-	pace := time.NewTicker(5 * time.Millisecond)
-	defer pace.Stop()
-	deadline := time.Now().Add(proc.Timeout)
-	for {
+	poll.Succeeds(t, fmt.Sprint("the voters ", want), func() error {
 		m, ok := membersOf(url)
 		if ok && !m.Joint && slices.Equal(m.voters(), want) && len(m.Members) == len(want) {
-			return
+			return nil
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the voters are not %v: %+v", want, m)
-		}
-		<-pace.C
-	}
+		return fmt.Errorf("the members are %+v", m)
+	}, poll.Every(5*time.Millisecond))
 }
 
 // admin repeats a request for a change until it is answered, and returns status and answer.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -144,7 +145,7 @@ func (p producers) fillUp(nodes []*proc.Node) {
 			break
 		}
 	}
-	waitFor(p.t, "/readyz of a full node", func() bool {
+	poll.Eventually(p.t, "/readyz of a full node", func() bool {
 		status, body := p.send(nodes[0], rawRequest{method: "GET", path: "/readyz"})
 		if status != 200 && !strings.Contains(body, `"code":"behind"`) { // while it copies its state
 			p.t.Fatalf("/readyz of a full node: %d %s", status, body)
@@ -168,7 +169,7 @@ func (p producers) restartAll() {
 		n.Start()
 	}
 	p.WaitReady()
-	waitFor(p.t, "equal sizes on all nodes", func() bool {
+	poll.Eventually(p.t, "equal sizes on all nodes", func() bool {
 		bytes := now(p.t, p.Node(1)).DataBytes
 		return bytes > p.quota/10 && bytes == now(p.t, p.Node(2)).DataBytes &&
 			bytes == now(p.t, p.Node(3)).DataBytes

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // writers push small values at a fixed rate, however long the answers take, and measure how long.
@@ -57,14 +59,8 @@ func (w *writers) write(writer int, url string) {
 // await waits for n more writes.
 func (w *writers) await(t *testing.T, n int) {
 	t.Helper()
-	pace := time.NewTicker(w.every)
-	defer pace.Stop()
-	limit := time.Now().Add(time.Minute)
-	for done := w.done(); w.done() < done+n; <-pace.C {
-		if time.Now().After(limit) {
-			t.Fatalf("%d of %d writes within a minute", w.done()-done, n)
-		}
-	}
+	goal := w.done() + n
+	poll.Eventually(t, fmt.Sprint(n, " more writes"), func() bool { return w.done() >= goal })
 }
 
 func (w *writers) done() int {

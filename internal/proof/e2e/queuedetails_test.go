@@ -11,13 +11,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
 // waitForQueueAge waits until a node's metrics give the queue "mails" more than an age in seconds.
 func waitForQueueAge(t *testing.T, n *proc.Node, above float64) (age float64) {
 	t.Helper()
-	waitFor(t, fmt.Sprint("an age above ", above), func() bool {
+	poll.Eventually(t, fmt.Sprint("an age above ", above), func() bool {
 		_, rest, _ := strings.Cut(n.Get("/metrics"), `queue_oldest_seconds{db="0",queue="mails"}`)
 		_, err := fmt.Sscan(rest, &age)
 		return err == nil && age > above

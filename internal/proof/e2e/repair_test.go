@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -268,7 +269,7 @@ func TestRepairWaitsForMajority(t *testing.T) {
 			t.Errorf("%s was not kept", name)
 		}
 	}
-	waitFor(t, "the record of the repair is deleted", func() bool {
+	poll.Eventually(t, "the record of the repair is deleted", func() bool {
 		_, err := os.Stat(filepath.Join(b.Dir, storage.RepairName))
 		return os.IsNotExist(err)
 	})
@@ -394,7 +395,7 @@ func TestRepairWhileRunning(t *testing.T) {
 		n.Pause()
 		damage()
 		n.Resume()
-		waitFor(t, fmt.Sprint("repair ", i), func() bool {
+		poll.Eventually(t, fmt.Sprint("repair ", i), func() bool {
 			return strings.Count(n.Log(), "the repair is complete") > i || !n.Running()
 		})
 		n.Restart()

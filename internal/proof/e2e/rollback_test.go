@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
@@ -160,7 +161,7 @@ func TestHoldUpgrades(t *testing.T) {
 	if !strings.Contains(message, "version 4") || !strings.Contains(message, "release 0.3") {
 		t.Errorf("the warning names another version or release: %s", message)
 	}
-	waitFor(t, "a healthy status that shows the hold", func() bool {
+	poll.Eventually(t, "a healthy status that shows the hold", func() bool {
 		out, exit := runProgram(t, "status", "--check", "--endpoints", free.HTTP)
 		return exit == 0 && strings.Contains(out, message)
 	})
@@ -170,7 +171,7 @@ func TestHoldUpgrades(t *testing.T) {
 		if got := retryRedis(t, []string{n.RESP}, hset); !strings.Contains(got.Text, cause) {
 			t.Errorf("node %d answers HSET with %v", n.ID, got)
 		}
-		waitFor(t, "the refusal of a delayed push", func() bool {
+		poll.Eventually(t, "the refusal of a delayed push", func() bool {
 			status, body, _ := post(n.URL()+"/v1/stacks/s/push?delay=1s", "", "v")
 			return status == http.StatusServiceUnavailable && strings.Contains(body, "needs_upgrade") &&
 				strings.Contains(body, cause)
@@ -211,7 +212,7 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 		Dir: t.TempDir(), Peer: proc.Loopback(ports[0]), HTTP: proc.Loopback(ports[1]),
 		Flags: []string{holdFlag},
 	})("a")
-	waitFor(t, "the held version", func() bool {
+	poll.Eventually(t, "the held version", func() bool {
 		var s api.Status
 		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
 		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.5")

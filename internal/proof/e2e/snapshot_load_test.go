@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -136,15 +137,8 @@ func restores(n *proc.Node) int { return strings.Count(n.Log(), "restored a snap
 
 func (f *far) until(what string, done func() bool) {
 	f.t.Helper()
-	pace := time.NewTicker(5 * time.Millisecond)
-	defer pace.Stop()
-	limit := time.Now().Add(5 * time.Minute)
-	for !done() {
-		if time.Now().After(limit) {
-			f.t.Fatalf("waited 5 minutes in vain for %s\n%s", what, f.away.Log())
-		}
-		<-pace.C
-	}
+	poll.Eventually(f.t, what, done, poll.Every(5*time.Millisecond), poll.Within(5*time.Minute),
+		poll.Report(func() any { return f.away.Log() }))
 }
 
 // back waits until the absent node has everything that is committed now.

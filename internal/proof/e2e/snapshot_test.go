@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -118,20 +119,11 @@ func TestSnapshotLeaderKilled(t *testing.T) {
 // waitPart waits until part of a snapshot is on a node's disk.
 func waitPart(t *testing.T, n *proc.Node) {
 	t.Helper()
-	pace := time.NewTicker(time.Millisecond)
-	defer pace.Stop()
-	limit := time.Now().Add(proc.Timeout)
-	for {
+	poll.Eventually(t, fmt.Sprintf("node %d receives a snapshot", n.ID), func() bool {
 		parts, err := filepath.Glob(filepath.Join(n.Dir, "snap-*.part"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(parts) > 0 {
-			return
-		}
-		if time.Now().After(limit) {
-			t.Fatalf("no snapshot is on its way to node %d\n%s", n.ID, n.Log())
-		}
-		<-pace.C
-	}
+		return len(parts) > 0
+	}, poll.Every(time.Millisecond), poll.Report(func() any { return n.Log() }))
 }

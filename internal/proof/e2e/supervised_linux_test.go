@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -96,12 +97,7 @@ func (w *workshop) done() int {
 
 func (w *workshop) await(what string, ok func() bool) {
 	w.t.Helper()
-	deadline := time.Now().Add(2 * time.Minute)
-	for tick := time.Tick(20 * time.Millisecond); !ok(); <-tick {
-		if time.Now().After(deadline) {
-			w.t.Fatal("timeout: ", what)
-		}
-	}
+	poll.Eventually(w.t, what, ok, poll.Every(20*time.Millisecond))
 }
 
 // awaitEnded waits for the end of all processes that have written their IDs to a file.

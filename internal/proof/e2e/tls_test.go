@@ -22,6 +22,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -77,7 +78,7 @@ func (p *pushers) addCommand(flags ...string) {
 func (p *pushers) goOn() {
 	for _, count := range p.counts {
 		goal := count.Load() + 3
-		waitFor(p.t, "more pushes", func() bool { return count.Load() >= goal || p.t.Failed() })
+		poll.Eventually(p.t, "more pushes", func() bool { return count.Load() >= goal || p.t.Failed() })
 	}
 }
 
@@ -164,7 +165,7 @@ func TestTLSRotation(t *testing.T) {
 	}
 	await := func(what string, config *tls.Config, token string, status int) {
 		for _, n := range c.Nodes {
-			waitFor(t, what, func() bool {
+			poll.Eventually(t, what, func() bool {
 				got, _ := callOnce(config, token, http.MethodGet, n.URL()+"/v1/status", "")
 				return got == status
 			})
@@ -199,7 +200,7 @@ func TestTLSRotation(t *testing.T) {
 	// A node shows that it trusts a CA by accepting a peer of that CA.
 	awaitTrust := func(peer *tls.Config, trusted bool) {
 		for _, n := range c.Nodes {
-			waitFor(t, "a change of ca.pem", func() bool { return answersHello(n, peer) == trusted })
+			poll.Eventually(t, "a change of ca.pem", func() bool { return answersHello(n, peer) == trusted })
 		}
 	}
 	oldPeer, nextPeer := peerOf(t, old.Dir), peerOf(t, next.Dir)
@@ -338,7 +339,7 @@ func TestTLSJoinAndForward(t *testing.T) {
 	first.WaitStatus("the new node's address", func(s api.Status) bool {
 		return len(s.Members) == 2 && s.Members[1].HTTP == second.URL()
 	})
-	waitFor(t, "the faults of node 2", func() bool {
+	poll.Eventually(t, "the faults of node 2", func() bool {
 		_, reply := callOnce(certs.TLS, certs.Token, http.MethodGet, first.URL()+"/v1/faults", "")
 		return strings.Contains(reply, `"silent":[]`)
 	})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -137,7 +138,7 @@ func TestTokens(t *testing.T) {
 	}()
 
 	f.edit(`\z`, f.tokens["root"]+"\n") // a token, pasted instead of its line
-	waitFor(t, "the warning", func() bool {
+	poll.Eventually(t, "the warning", func() bool {
 		status := f.text("root", "GET", url+"/v1/status", "")
 		f.wantNoToken("the status", status)
 		return strings.Contains(status, "line 6: expected NAME ROLE")
@@ -190,7 +191,7 @@ func TestTokensBeside02(t *testing.T) {
 		}
 	}
 	hash := regexp.MustCompile(`"state_hash":"\w+"`)
-	waitFor(t, "equal states", func() bool {
+	poll.Eventually(t, "equal states", func() bool {
 		own := hash.FindString(f.text("a", "GET", n.URL()+"/v1/status", ""))
 		return own != "" && own == hash.FindString(f.text("", "GET", old+"/v1/status", ""))
 	})

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -99,7 +100,7 @@ func deleteAmongProducers(t *testing.T, c *proc.Cluster, stack string, seed uint
 			done.CompareAndSwap(false, deletes)
 		}
 	})
-	waitFor(t, "the deletion", func() bool { return done.Load() || t.Failed() })
+	poll.Eventually(t, "the deletion", func() bool { return done.Load() || t.Failed() })
 	stop()
 	return slices.Sorted(slices.Values(slices.Concat(pushed[:]...))),
 		[]string{"deleteKey", "deleteStack"}[seed%2]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
@@ -69,7 +70,7 @@ func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
 		t.Errorf("the watcher received %d changes, which differ from the %d made", len(heard), len(want))
 	}
 	l.checkRounds(c.Node(1))
-	waitFor(t, "all TTLs to end", func() bool {
+	poll.Eventually(t, "all TTLs to end", func() bool {
 		var list struct{ Keys []any }
 		read(t, c.Node(1).URL()+"/v1/kv?prefix=ttl", &list)
 		return len(list.Keys) == 0
@@ -109,7 +110,7 @@ func (l *mixedLoad) run(c *proc.Cluster, step func()) {
 	}
 	step()
 	goal := l.rounds.Load() + 20
-	waitFor(l.t, "more rounds", func() bool { return l.rounds.Load() >= goal || l.t.Failed() })
+	poll.Eventually(l.t, "more rounds", func() bool { return l.rounds.Load() >= goal || l.t.Failed() })
 	stop.Store(true)
 	writing.Wait()
 	for _, url := range urls {

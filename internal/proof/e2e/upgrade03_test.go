@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/slow"
@@ -62,7 +63,7 @@ func wantHashesRefused(t *testing.T, n *proc.Node) {
 			t.Errorf("%q before cluster version 5: %v", commands, got)
 		}
 	}
-	waitFor(t, "a pipeline of which only HSET is refused", func() bool {
+	poll.Eventually(t, "a pipeline of which only HSET is refused", func() bool {
 		conn := limited{t: t}.dialRESP(n)
 		defer conn.Close()
 		conn.Send(set, get)

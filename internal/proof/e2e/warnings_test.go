@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
@@ -26,7 +27,9 @@ func TestHangUpIsIgnored(t *testing.T) {
 	if err := syscall.Kill(n.Pid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the log line", func() bool { return strings.Contains(n.Log(), "ignoring SIGHUP") })
+	poll.Eventually(t, "the log line", func() bool {
+		return strings.Contains(n.Log(), "ignoring SIGHUP")
+	})
 	mustCall(t, "PUT", n.URL()+"/v1/stacks/s", "create", "")
 	if status := n.Stop(); status != 0 {
 		t.Errorf("the node exits with %d", status)

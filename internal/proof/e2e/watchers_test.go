@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -57,14 +58,14 @@ func TestWatchers(t *testing.T) {
 	away := c.Followers()[0]
 	left := now(t, away).LastIndex
 	away.Pause()
-	waitFor(t, "a log without what the node misses", func() bool {
+	poll.Eventually(t, "a log without what the node misses", func() bool {
 		return now(t, c.WaitLeader()).FirstIndex > left+1
 	})
 	away.Resume()
 	away.WaitStatus("it has a snapshot", func(s api.Status) bool { return s.FirstIndex > left+1 })
 	for range *watcherKills {
 		leader, before := c.WaitLeader(), changes.count()
-		waitFor(t, "more changes", func() bool { return changes.count() > before+100 })
+		poll.Eventually(t, "more changes", func() bool { return changes.count() > before+100 })
 		leader.Kill()
 		leader.Start()
 		leader.WaitServing()

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/node/backup"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 func TestAdminMembers(t *testing.T) {
@@ -21,9 +22,9 @@ func TestAdminMembers(t *testing.T) {
 	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
 		return app.Start(o)
 	})
-	c.settle()
+	c.Converge()
 	n, next := c.node(0), uint64(c.others(c.leader())[0]+1)
-	until(t, "leadership moves", func() bool {
+	poll.Eventually(t, "leadership moves", func() bool {
 		m, err := n.TransferLeadership(ctx, next)
 		return err == nil && m.Leader == next
 	})
@@ -45,22 +46,25 @@ func TestAdminMembers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer fourth.Close()
-		until(t, "node 4 votes", func() bool { _, err := n.PromoteMember(ctx, 4); return err == nil })
+		poll.Eventually(t, "node 4 votes", func() bool {
+			_, err := n.PromoteMember(ctx, 4)
+			return err == nil
+		})
 		if m, err := fourth.Members(ctx); err != nil || len(m.Members) != 4 {
 			t.Fatalf("the members are %+v: %v", m, err)
 		}
 	}
-	until(t, "the ID 4 is reserved", func() bool {
+	poll.Eventually(t, "the ID 4 is reserved", func() bool {
 		m, err := n.AddMember(ctx, 4, "")
 		return err == nil && slices.Contains(m.Invited, 4)
 	})
 	join()
-	until(t, "node 4 may return with an empty directory", func() bool {
+	poll.Eventually(t, "node 4 may return with an empty directory", func() bool {
 		m, err := n.ReplaceMember(ctx, 4)
 		return err == nil && slices.Contains(m.Invited, 4)
 	})
 	join()
-	until(t, "node 4 is removed", func() bool {
+	poll.Eventually(t, "node 4 is removed", func() bool {
 		m, err := n.RemoveMember(ctx, 4)
 		return err == nil && len(m.Members) == 3 && slices.Contains(m.Removed, 4)
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -70,12 +71,12 @@ func TestTimerRunsWithoutCalls(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for i := range c.nodes {
+	for i := range c.Members {
 		if n, err := count.Call(ctx, c.node(i), nil); err != nil || n != 100+marks {
 			t.Errorf("node %d has %d marks, %v", i, n, err)
 		}
 	}
-	c.settle()
+	c.Converge()
 }
 
 // Workers do each job at least once. They stop with their node, and a worker's error stops the
@@ -125,7 +126,7 @@ func TestWorkersRunAndStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 6)
-	for i := range c.nodes {
+	for i := range c.Members {
 		for range 2 {
 			go func() { ended <- c.node(i).Wait() }()
 		}
@@ -148,7 +149,7 @@ func TestPanicIsRolledBackOnAllNodes(t *testing.T) {
 	})
 	ctx := within(t, time.Minute)
 	for round := range 2 {
-		for i := range c.nodes {
+		for i := range c.Members {
 			if _, err := s.add.Call(ctx, c.node(i), "job"); err != nil {
 				t.Fatal(err)
 			}
@@ -160,7 +161,7 @@ func TestPanicIsRolledBackOnAllNodes(t *testing.T) {
 				t.Errorf("after a panic there are %d jobs, %v", n, err)
 			}
 		}
-		c.settle()
+		c.Converge()
 		c.stop(c.all()...)
 		c.start(c.all()...)
 	}
@@ -204,7 +205,7 @@ func TestDivergenceStopsMinority(t *testing.T) {
 		go func() { ended <- c.node(1).Wait() }()
 		if wrong == "" {
 			last, since := uint64(0), time.Now()
-			until(t, "the nodes have compared, and write nothing more", func() bool {
+			poll.Eventually(t, "the nodes have compared, and write nothing more", func() bool {
 				if now := c.status(0).Op; now != last {
 					last, since = now, time.Now()
 				}
@@ -240,7 +241,7 @@ func TestDivergenceWithoutMajorityWarns(t *testing.T) {
 		o.Log = logs[i].Logger()
 		return app.Start(o)
 	})
-	until(t, "all nodes warn", func() bool {
+	poll.Eventually(t, "all nodes warn", func() bool {
 		// On a busy machine, a comparison may come before all nodes have announced their releases. It
 		// then covers only the results, and the next one needs another write.
 		if err := c.node(0).Write(within(t, time.Minute), "vote", "anna", nil); err != nil {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // openLoop opens a Log, and calls body for each entry.
@@ -176,14 +177,14 @@ func TestBatchAtQuota(t *testing.T) {
 		}
 	}, "--max-data-bytes=1000")
 	log.Frees(func(command []byte) bool { return string(command) == "delete" })
-	until(t, "the state is measured", func() bool {
+	poll.Eventually(t, "the state is measured", func() bool {
 		return log.Node().Status().Health == "memory_full"
 	})
 	remove, add := []byte("delete"), []byte("add")
 	if _, err := log.ProposeBatch(t.Context(), "", [][]byte{remove, remove}); err != nil {
 		t.Error(err)
 	}
-	until(t, "a batch that adds data is refused", func() bool {
+	poll.Eventually(t, "a batch that adds data is refused", func() bool {
 		_, err := log.ProposeBatch(within(t, 200*time.Millisecond), "", [][]byte{remove, add})
 		if err == nil {
 			t.Fatal("a batch has added data at the quota")

@@ -6,25 +6,24 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/proof/localcluster"
 )
 
 // cluster is a cluster in this process. Its nodes are indexed from 0. Each pair of nodes is
 // connected through a proxy that can inject faults.
 type cluster struct {
+	*localcluster.Cluster[*drystone.Node]
 	t       *testing.T
 	open    func(i int, o drystone.Options) (*drystone.Node, error)
 	options []drystone.Options
-	nodes   []atomic.Pointer[drystone.Node] // including closed ones
-	lines   [][]*proxy.Line                 // from, to; nil from a node to itself
+	lines   map[[2]int]*proxy.Line // by sender and receiver
 	lifts   []func()
 }
 
@@ -33,37 +32,51 @@ func newCluster(
 	t *testing.T, size int, open func(i int, o drystone.Options) (*drystone.Node, error),
 ) *cluster {
 	t.Helper()
-	free, err := ports.Free(size)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &cluster{t: t, open: open, nodes: make([]atomic.Pointer[drystone.Node], size)}
-	for from := range size {
-		o := drystone.Options{ID: uint64(from + 1), Dir: t.TempDir(), Peer: ports.Loopback(free[from])}
-		c.lines = append(c.lines, make([]*proxy.Line, size))
-		for to := range size {
-			address := o.Peer
-			if to != from {
-				line, err := proxy.Listen(ports.Loopback(free[to]), true)
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(line.Close)
-				c.lines[from][to], address = line, line.Address()
+	c := &cluster{t: t, open: open, lines: map[[2]int]*proxy.Line{}}
+	c.Cluster = localcluster.New(t, size, localcluster.Driver[*drystone.Node]{
+		Start: func(m localcluster.Member) (*drystone.Node, error) {
+			return c.open(indexOf(m.ID), c.options[indexOf(m.ID)])
+		},
+		Stop: func(n *drystone.Node) {
+			if n != nil { // open may return nil to leave a node down
+				n.Close()
 			}
-			o.Cluster = append(o.Cluster, address)
+		},
+		Status: readStatus[api.Status],
+		Proxy: func(from, to uint64, target string) string {
+			line, err := proxy.Listen(target, true)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(line.Close)
+			c.lines[[2]int{indexOf(from), indexOf(to)}] = line
+			return line.Address()
+		},
+	})
+	for _, m := range c.Members {
+		o := drystone.Options{ID: m.ID, Dir: m.Dir, Peer: m.Peer}
+		for _, other := range c.Members {
+			o.Cluster = append(o.Cluster, m.Peers[other.ID])
 		}
 		c.options = append(c.options, o)
 	}
-	t.Cleanup(func() { c.stop(c.all()...) })
-	c.start(c.all()...)
+	c.StartAll()
 	return c
 }
 
-func (c *cluster) node(i int) *drystone.Node { return c.nodes[i].Load() }
+func indexOf(id uint64) int { return int(id) - 1 }
+
+func idsOf(indexes []int) (ids []uint64) {
+	for _, i := range indexes {
+		ids = append(ids, uint64(i+1))
+	}
+	return ids
+}
+
+func (c *cluster) node(i int) *drystone.Node { return c.Node(uint64(i + 1)) }
 
 func (c *cluster) all() (nodes []int) {
-	for i := range c.nodes {
+	for i := range c.Members {
 		nodes = append(nodes, i)
 	}
 	return nodes
@@ -74,33 +87,15 @@ func (c *cluster) others(but ...int) []int {
 	return slices.DeleteFunc(c.all(), func(i int) bool { return slices.Contains(but, i) })
 }
 
-func (c *cluster) start(nodes ...int) {
-	c.t.Helper()
-	for _, i := range nodes {
-		n, err := c.open(i, c.options[i])
-		if err != nil {
-			c.t.Fatalf("node %d: %v", i, err)
-		}
-		c.nodes[i].Store(n)
-	}
-}
+func (c *cluster) start(nodes ...int) { c.Start(idsOf(nodes)...) }
 
-// stop closes nodes concurrently. Closing a closed node does nothing.
-func (c *cluster) stop(nodes ...int) {
-	var closing sync.WaitGroup
-	for _, i := range nodes {
-		if n := c.node(i); n != nil {
-			closing.Go(func() { n.Close() })
-		}
-	}
-	closing.Wait()
-}
+func (c *cluster) stop(nodes ...int) { c.Stop(idsOf(nodes)...) }
 
 // impose injects faults into the links from some nodes to others.
 func (c *cluster) impose(f proxy.Faults, from, to []int) {
 	for _, i := range from {
 		for _, j := range to {
-			if line := c.lines[i][j]; line != nil {
+			if line := c.lines[[2]int{i, j}]; line != nil {
 				c.lifts = append(c.lifts, line.Impose(f))
 			}
 		}
@@ -124,60 +119,19 @@ func (c *cluster) heal() {
 // withoutTimeout bounds what must not wait for a timeout. A client and Node.Close wait for 10 s.
 const withoutTimeout = 8 * time.Second
 
-// until polls until done returns true, and fails the test after a minute.
-func until(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	for end := time.Now().Add(time.Minute); !done(); <-look.C {
-		if time.Now().After(end) {
-			t.Fatal("waited in vain until " + what)
-		}
-	}
-}
+func (c *cluster) status(i int) client.Status { return readStatus[client.Status](c.node(i)) }
 
-func (c *cluster) status(i int) (s client.Status) {
+func readStatus[S api.Status | client.Status](n *drystone.Node) (s S) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = c.node(i).Read(ctx, "status", nil, &s) // the status stays zero if the node does not respond
+	_ = n.Read(ctx, "status", nil, &s) // the status stays zero if the node does not respond
 	return s
 }
 
-// leader waits until some nodes, or all if none are named, follow the same leader.
-func (c *cluster) leader(among ...int) (leader int) {
+// leader waits until the given nodes, or all running nodes, follow the same leader.
+func (c *cluster) leader(among ...int) int {
 	c.t.Helper()
-	if len(among) == 0 {
-		among = c.all()
-	}
-	until(c.t, "there is a leader", func() bool {
-		first := c.status(among[0])
-		leader = int(first.LeaderID) - 1
-		for _, i := range among[1:] {
-			if s := c.status(i); s.LeaderID != first.LeaderID || s.Term != first.Term {
-				return false
-			}
-		}
-		return slices.Contains(among, leader)
-	})
-	return leader
-}
-
-// settle waits until all nodes have applied the same entries, and compares their state hashes.
-func (c *cluster) settle() {
-	c.t.Helper()
-	var first client.Status
-	until(c.t, "all nodes have applied the same", func() bool {
-		first = c.status(0)
-		equal := first.Applied > 0 && first.Applied == first.LastIndex
-		for _, i := range c.others(0) {
-			s := c.status(i)
-			equal = equal && s.Applied == first.Applied
-			if equal && s.StateHash != first.StateHash {
-				c.t.Fatalf("after entry %d, node %d differs from node 0", s.Applied, i)
-			}
-		}
-		return equal
-	})
+	return indexOf(c.Leader(idsOf(among)...))
 }
 
 func within(t *testing.T, timeout time.Duration) context.Context {
@@ -191,7 +145,7 @@ func callUntilDone[In, Out any](
 	ctx context.Context, c *cluster, o *drystone.Operation[In, Out], key string, in In,
 ) (out Out, err error) {
 	for {
-		n := c.node(rand.N(len(c.nodes)))
+		n := c.node(rand.N(len(c.Members)))
 		with := client.CallOptions{WriteOptions: client.WriteOptions{Key: key}}
 		once, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 		out, err = o.Call(once, n.With(with), in)

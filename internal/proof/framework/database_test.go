@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
@@ -102,7 +103,7 @@ func (c *databases) db(i int) *database { return &c.dbs[i] }
 func (c *databases) commit(command string) {
 	c.t.Helper()
 	key := fmt.Sprint("key", c.proposed.Add(1))
-	until(c.t, "a command is applied", func() bool {
+	poll.Eventually(c.t, "a command is applied", func() bool {
 		_, err := c.db(0).log.ProposeOnce(c.t.Context(), key, []byte(command))
 		return err == nil
 	})
@@ -113,7 +114,7 @@ func (c *databases) propose(command string) {
 	c.t.Helper()
 	c.commit(command)
 	for _, i := range c.all() {
-		until(c.t, "a node has applied it", func() bool {
+		poll.Eventually(c.t, "a node has applied it", func() bool {
 			return c.db(i).log.Sync(c.t.Context()) == nil
 		})
 	}
@@ -131,7 +132,7 @@ func (c *databases) wantStop(i int, reason string) {
 	c.t.Helper()
 	stopped := make(chan error, 1)
 	go func(n *drystone.Node) { stopped <- n.Wait() }(c.node(i))
-	until(c.t, "a node stops", func() bool { return len(stopped) > 0 })
+	poll.Eventually(c.t, "a node stops", func() bool { return len(stopped) > 0 })
 	if err := <-stopped; err == nil || !strings.Contains(err.Error(), reason) {
 		c.t.Fatalf("node %d has stopped with %v, want %q", i, err, reason)
 	}
@@ -259,7 +260,7 @@ func TestRecoverKeepsLaterCommands(t *testing.T) {
 	wantCommand(t, 0, "Keep the old directories", "recover", older, "--confirm", s.Origin.Cluster)
 	c.start(c.all()...)
 	c.propose("!")
-	c.settle()
+	c.Converge()
 	if got := c.db(2).String(); !strings.HasSuffix(got, "late!") {
 		t.Errorf("a new node has %q", got)
 	}
@@ -281,7 +282,7 @@ func TestRecoverRefusesOutdatedDatabase(t *testing.T) {
 	current := db.position
 	db.position = outdated
 	c.start(1)
-	until(t, "the node is quarantined", func() bool {
+	poll.Eventually(t, "the node is quarantined", func() bool {
 		return c.node(1).Status().Health == "quarantined"
 	})
 	c.stop(1)
@@ -290,7 +291,7 @@ func TestRecoverRefusesOutdatedDatabase(t *testing.T) {
 
 	db.position = current
 	c.start(1)
-	until(t, "the node has loaded", func() bool { return c.node(1).Status().Applied > 0 })
+	poll.Eventually(t, "the node has loaded", func() bool { return c.node(1).Status().Applied > 0 })
 	c.stop(1)
 	wantCommand(t, 0, "holds the data", "recover", dir, "--confirm", cluster)
 }
@@ -302,7 +303,7 @@ func TestDivergedDatabaseStops(t *testing.T) {
 	db := c.db(2)
 	db.with(func() { db.state = []byte("edited") })
 	c.commit("b")
-	until(t, "the node replies differently", func() bool { return db.String() == "editedb" })
+	poll.Eventually(t, "the node replies differently", func() bool { return db.String() == "editedb" })
 	c.stop(2) // a node compares soon after its start, and otherwise every 30 s
 	c.start(2)
 	c.wantStop(2, "has diverged from the majority")
@@ -311,7 +312,7 @@ func TestDivergedDatabaseStops(t *testing.T) {
 	db.position = nil
 	c.start(2)
 	c.propose("c")
-	if c.settle(); db.String() != "abc" {
+	if c.Converge(); db.String() != "abc" {
 		t.Errorf("the node has %q", db)
 	}
 }

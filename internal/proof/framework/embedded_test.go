@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // wantRemoved checks that a node stops by itself, because it was removed.
@@ -21,7 +22,7 @@ func wantRemoved(t *testing.T, n *drystone.Node) {
 	t.Helper()
 	stopped := make(chan error, 1)
 	go func() { stopped <- n.Wait() }()
-	until(t, "the removed node stops", func() bool { return len(stopped) > 0 })
+	poll.Eventually(t, "the removed node stops", func() bool { return len(stopped) > 0 })
 	err, health := <-stopped, n.Status().Health
 	if !errors.Is(err, drystone.ErrRemoved) || health != "quarantined" ||
 		!strings.Contains(fmt.Sprint(err), "node 3 was removed") {
@@ -31,7 +32,7 @@ func wantRemoved(t *testing.T, n *drystone.Node) {
 
 // checkRemoval removes the last node, and restarts it. running counts the workers or loops.
 func checkRemoval(t *testing.T, c *cluster, running *atomic.Int32) {
-	until(t, "node 3 is removed", func() bool {
+	poll.Eventually(t, "node 3 is removed", func() bool {
 		m, err := c.node(0).RemoveMember(t.Context(), 3)
 		return err == nil && len(m.Members) == 2
 	})
@@ -40,7 +41,7 @@ func checkRemoval(t *testing.T, c *cluster, running *atomic.Int32) {
 			c.start(2) // without a Close before it
 		}
 		wantRemoved(t, c.node(2))
-		until(t, "its work has ended", func() bool { return running.Load() == 2 })
+		poll.Eventually(t, "its work has ended", func() bool { return running.Load() == 2 })
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
@@ -80,7 +81,7 @@ func snapshotAfter(t *testing.T, n *drystone.Node, write func()) {
 	t.Helper()
 	write()
 	index := n.Status().Applied
-	until(t, "there is a snapshot", func() bool {
+	poll.Eventually(t, "there is a snapshot", func() bool {
 		write()
 		return n.Status().SnapshotIndex >= index
 	})
@@ -112,7 +113,7 @@ func TestFreezeDoesNotStopWrites(t *testing.T) {
 	})
 	unblock := sync.OnceFunc(func() { close(release) })
 	defer unblock()
-	until(t, "a snapshot and a measurement have begun", func() bool {
+	poll.Eventually(t, "a snapshot and a measurement have begun", func() bool {
 		w.set(t, "early")
 		return blocked.Load() == 2
 	})
@@ -120,7 +121,9 @@ func TestFreezeDoesNotStopWrites(t *testing.T) {
 		w.set(t, "late")
 		unblock()
 	})
-	until(t, "the state is measured", func() bool { return w.log.Node().Status().DataBytes == 4 })
+	poll.Eventually(t, "the state is measured", func() bool {
+		return w.log.Node().Status().DataBytes == 4
+	})
 	w.log.Close()
 	if w.saves.Load() != 0 || w.frozen.Load() != w.released.Load() {
 		t.Errorf("the loop got Save %d times and Freeze %d times, and released %d views",
@@ -139,7 +142,7 @@ func TestFreezeAndSaveReadEachOthersSnapshots(t *testing.T) {
 		}
 		previous = fmt.Sprint("state ", i)
 		w.set(t, previous)
-		until(t, "the snapshot has the last entry", func() bool {
+		poll.Eventually(t, "the snapshot has the last entry", func() bool {
 			s := w.log.Node().Status()
 			return s.SnapshotIndex == s.Applied
 		})
@@ -156,7 +159,7 @@ func TestFreezeWithoutQuotaOnlyForSnapshots(t *testing.T) {
 	for w.log.Node().Status().Applied < 35 {
 		w.set(t, "seven b")
 	}
-	until(t, "the snapshot has measured the state", func() bool {
+	poll.Eventually(t, "the snapshot has measured the state", func() bool {
 		return w.log.Node().Status().DataBytes == 7
 	})
 	if w.frozen.Load() != 1 {
@@ -275,7 +278,9 @@ func checkFailedEncoder(t *testing.T, start starter, failure, flag string) {
 	}
 	set("fixed")
 	warningtest.ExpectGone(t, warning.SnapshotFailing, observed)
-	until(t, "the retry has saved a snapshot", func() bool { return n.Status().SnapshotIndex > 0 })
+	poll.Eventually(t, "the retry has saved a snapshot", func() bool {
+		return n.Status().SnapshotIndex > 0
+	})
 }
 
 // The encoder of OpenDiskLog runs only for a follower that needs the whole state.
@@ -303,10 +308,10 @@ func TestFailedEncoderDelaysAFollower(t *testing.T) {
 	warns := func() bool {
 		return strings.Contains(c.node(c.leader(0, 1)).Status().Warning, "cannot encode it")
 	}
-	until(t, "the leader warns", warns)
+	poll.Eventually(t, "the leader warns", warns)
 	c.commit("b")
 	fixed.Store(true)
-	until(t, "the follower has caught up", func() bool {
+	poll.Eventually(t, "the follower has caught up", func() bool {
 		return strings.HasSuffix(c.db(2).String(), "b") && !warns()
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
@@ -66,7 +67,7 @@ func (j *joiners) found(o *drystone.Options) *drystone.Node {
 	j.t.Helper()
 	n := j.start(o)
 	once := n.With(client.CallOptions{WriteOptions: client.WriteOptions{Key: "first"}})
-	until(j.t, "the founder accepts a write", func() bool {
+	poll.Eventually(j.t, "the founder accepts a write", func() bool {
 		_, err := j.add.Call(j.ctx, once, 100)
 		return err == nil
 	})
@@ -78,7 +79,7 @@ func (j *joiners) addMember(at *drystone.Node, id uint64, peer string) (
 	m client.Members, refusal *drystone.Error,
 ) {
 	j.t.Helper()
-	until(j.t, "AddMember is decided", func() bool {
+	poll.Eventually(j.t, "AddMember is decided", func() bool {
 		var err error
 		m, err = at.AddMember(j.ctx, id, peer)
 		refusal, _ = errors.AsType[*drystone.Error](err)
@@ -91,14 +92,14 @@ func (j *joiners) addMember(at *drystone.Node, id uint64, peer string) (
 // awaitVoter waits until a node is a voter with an ID and a name, and has the founder's state.
 func (j *joiners) awaitVoter(n *drystone.Node, id uint64, name string) {
 	j.t.Helper()
-	until(j.t, "the node is the voter "+name, func() bool {
+	poll.Eventually(j.t, "the node is the voter "+name, func() bool {
 		s := n.Status()
 		return s.NodeID == id && s.Name == name && !s.Joint &&
 			slices.ContainsFunc(s.Members, func(m client.Member) bool {
 				return m.ID == id && m.Name == name && m.Voter
 			})
 	})
-	until(j.t, "the node has the founder's state", func() bool {
+	poll.Eventually(j.t, "the node has the founder's state", func() bool {
 		sum, err := j.add.Call(j.ctx, n, 0)
 		return err == nil && sum == 100
 	})
@@ -106,7 +107,7 @@ func (j *joiners) awaitVoter(n *drystone.Node, id uint64, name string) {
 
 func (j *joiners) awaitReason(n *drystone.Node, text string) {
 	j.t.Helper()
-	until(j.t, "the status has the reason "+text, func() bool {
+	poll.Eventually(j.t, "the status has the reason "+text, func() bool {
 		return strings.Contains(n.Status().Reason, text)
 	})
 }
@@ -184,7 +185,7 @@ func TestJoinByNameAfterReplacementAndRemoval(t *testing.T) {
 	j.wantRefusal(refusal, "member_exists", "member replace 7")
 	j.awaitReason(n, "member remove 7")
 	n.Close()
-	until(t, "the ID is vacant", func() bool {
+	poll.Eventually(t, "the ID is vacant", func() bool {
 		m, err := founder.ReplaceMember(j.ctx, 7)
 		return err == nil && m.InvitedNames["x"] == 7
 	})
@@ -194,7 +195,7 @@ func TestJoinByNameAfterReplacementAndRemoval(t *testing.T) {
 
 	// The members dial the address of node 7, but that does not admit a node of another name.
 	other := j.start(&drystone.Options{Name: "y", Join: true, Peer: o.Peer})
-	until(t, "the member is removed", func() bool {
+	poll.Eventually(t, "the member is removed", func() bool {
 		_, err := founder.RemoveMember(j.ctx, 7)
 		return err == nil
 	})
@@ -251,11 +252,11 @@ func TestJoinOfLogsWaits(t *testing.T) {
 			o := drystone.Options{Name: "two", Join: true}
 			founder, joiner := start(&drystone.Options{}), start(&o)
 			j.wantWaiting(joiner.Node())
-			until(t, "the node is added", func() bool {
+			poll.Eventually(t, "the node is added", func() bool {
 				m, err := founder.Node().AddMember(j.ctx, 0, o.Peer)
 				return err == nil && m.Added == 2
 			})
-			until(t, "it accepts a write", func() bool {
+			poll.Eventually(t, "it accepts a write", func() bool {
 				reply, err := joiner.ProposeOnce(j.ctx, "key", []byte("a"))
 				return err == nil && string(reply) == "a"
 			})
@@ -283,7 +284,7 @@ func TestJoinChecksTheCertificateOfTheMember(t *testing.T) {
 	n := j.start(&o)
 	for _, flags := range [][]string{nil, newCA()} {
 		stranger := j.found(&drystone.Options{Flags: flags})
-		until(t, "the stranger is refused for its TLS settings", func() bool {
+		poll.Eventually(t, "the stranger is refused for its TLS settings", func() bool {
 			_, refusal := j.addMember(stranger, 0, o.Peer)
 			j.wantRefusal(refusal, "member_unreachable", "")
 			return strings.Contains(refusal.Detail, "TLS")
@@ -340,7 +341,7 @@ func TestNameOfTwoFoundersIsRegisteredOnce(t *testing.T) {
 		o.Name = "twin"
 		return app.Start(o)
 	})
-	until(t, "one founder has the name, and the other warns", func() bool {
+	poll.Eventually(t, "one founder has the name, and the other warns", func() bool {
 		a, b := c.node(0).Status(), c.node(1).Status()
 		return a.Name+b.Name == "twin" && strings.Contains(a.Warning+b.Warning, "belongs to node")
 	})
@@ -380,7 +381,7 @@ func TestJoinCompletesALoneFounder(t *testing.T) {
 	warningtest.Expect(t, warning.ListedNotMember, warningtest.InProcess(founder, "", &log))
 
 	j.awaitVoter(j.start(&options[2]), 3, "")
-	until(t, "the warning ends", func() bool {
+	poll.Eventually(t, "the warning ends", func() bool {
 		return !strings.Contains(founder.Status().Warning, "--cluster")
 	})
 }

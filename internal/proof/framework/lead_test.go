@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
@@ -156,7 +157,7 @@ func TestLargePlainMapIsNamed(t *testing.T) {
 		if _, err := fill.Call(within(t, time.Minute), n, size); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "the warning "+want, func() bool {
+		poll.Eventually(t, "the warning "+want, func() bool {
 			s := n.Status()
 			return s.Warning == want || want != "" &&
 				strings.HasPrefix(s.Warning, want) && strings.Contains(s.Warning, "drystone.Map")

@@ -67,7 +67,7 @@ func (h *history) use(ctx context.Context, c *tables, id int) {
 	for i := 0; ctx.Err() == nil; i++ {
 		in := asked{put: put{Key: fmt.Sprint(rand.N(3))}, get: rand.N(3) == 0}
 		in.Value, in.Version = fmt.Sprintf("%d.%d", id, i), seen[in.Key]
-		at, call := c.at(rand.N(len(c.nodes))), time.Since(h.began)
+		at, call := c.at(rand.N(len(c.Members))), time.Since(h.began)
 		once, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		var out written
 		var err error
@@ -129,7 +129,7 @@ func TestLinearizableUnderFaults(t *testing.T) {
 		}
 		c.heal()
 		c.impose(unreliable, c.all(), c.all())
-		some := rand.Perm(len(c.nodes))[:1+rand.N(3)]
+		some := rand.Perm(len(c.Members))[:1+rand.N(3)]
 		if round%2 == 0 {
 			c.cutOff(some...)
 		} else {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // table is a state that its program applies itself: values by key, each with a version.
@@ -138,8 +139,8 @@ func (c *tables) add(i int, key string) int {
 // agree checks that all nodes have the same rows.
 func (c *tables) agree() {
 	c.t.Helper()
-	c.settle()
-	for i := range c.nodes {
+	c.Converge()
+	for i := range c.Members {
 		t := c.at(i)
 		t.mu.Lock()
 		if !maps.Equal(t.rows, c.at(0).rows) {
@@ -261,7 +262,7 @@ func TestLogAllNodesRestart(t *testing.T) {
 	t.Parallel()
 	c := newTables(t, 3)
 	for round := range 2 {
-		for i := range c.nodes {
+		for i := range c.Members {
 			if version := c.add(i, "x"); version != 3*round+i+1 {
 				t.Fatalf("round %d: node %d makes version %d", round, i, version)
 			}
@@ -332,7 +333,8 @@ func TestLogSnapshots(t *testing.T) {
 		all.Wait()
 		for _, i := range rest {
 			var newest os.FileInfo
-			until(t, "a snapshot has made the log short", func() bool { // it is written beside the log
+			// The snapshot is written in the background.
+			poll.Eventually(t, "a snapshot has made the log short", func() bool {
 				files, err := filepath.Glob(filepath.Join(c.options[i].Dir, "snap-*"))
 				if err != nil || len(files) == 0 {
 					return false
@@ -417,7 +419,7 @@ func TestLogProposeOnce(t *testing.T) {
 	c := newTables(t, 3)
 	command, want := `{"Key":"x","Version":-1}`, `{"Value":"","Version":1,"Done":true}`
 	for range 2 {
-		for i := range c.nodes {
+		for i := range c.Members {
 			got, err := c.at(i).log.ProposeOnce(t.Context(), "id-1", []byte(command))
 			if err != nil || string(got) != want {
 				t.Errorf("node %d answers %s, %v", i, got, err)

@@ -21,6 +21,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/proof/pipenet"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -157,7 +158,7 @@ func formGrowAndFailOver(t *testing.T, places []place) {
 		t.Fatal(err)
 	}
 	addOne(joiner)
-	until(t, "the new node votes", func() bool {
+	poll.Eventually(t, "the new node votes", func() bool {
 		return slices.ContainsFunc(joiner.Status().Members, func(m client.Member) bool {
 			return m.Name == "newcomer" && m.Voter && m.Peer == places[3].address
 		})
@@ -167,7 +168,7 @@ func formGrowAndFailOver(t *testing.T, places []place) {
 	}
 
 	leader := -1
-	until(t, "a leader", func() bool {
+	poll.Eventually(t, "a leader", func() bool {
 		leader = slices.IndexFunc(nodes, func(n *drystone.Node) bool {
 			return n.Status().Role == "leader"
 		})
@@ -291,7 +292,7 @@ func TestNetworkAdvertisedAddress(t *testing.T) {
 		}
 		defer n.Close()
 	}
-	until(t, "a write at the new node", func() bool {
+	poll.Eventually(t, "a write at the new node", func() bool {
 		return errorOnly(add.Call(ctx, n, 1)) == nil
 	})
 	members, err := n.Members(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // Nodes can be mounted in the user's own HTTP servers. Clients and the command line discover all of
@@ -65,7 +66,7 @@ func TestNodeMounted(t *testing.T) {
 		!strings.Contains(e.Next, "`jobs member list`") {
 		t.Errorf("the advice has no command of this program: %#v", err)
 	}
-	until(t, "the cluster is healthy", func() bool {
+	poll.Eventually(t, "the cluster is healthy", func() bool {
 		return exec.CommandContext(ctx, "jobs", "--endpoints", urls[0], "status", "--check").Run() == nil
 	})
 	known := slices.Sorted(slices.Values(c.Endpoints()))
@@ -107,7 +108,7 @@ func TestNodeReadyAfterCatchingUp(t *testing.T) {
 		})
 		return app.Start(o)
 	})
-	c.settle()
+	c.Converge()
 	c.stop(2)
 	if err := c.node(0).Write(t.Context(), "work", nil, nil); err != nil {
 		t.Fatal(err)
@@ -118,7 +119,7 @@ func TestNodeReadyAfterCatchingUp(t *testing.T) {
 		c.node(2).ServeHTTP(answer, httptest.NewRequest("GET", "http://localhost/readyz", nil))
 		return answer.Code == http.StatusOK
 	}
-	until(t, "the node has heard how far the others are", func() bool {
+	poll.Eventually(t, "the node has heard how far the others are", func() bool {
 		s, _ := serverOf(c.node(2)).Node().Status(t.Context(), 0)
 		return s.StaleMs != api.NeverHeardMs
 	})
@@ -126,7 +127,7 @@ func TestNodeReadyAfterCatchingUp(t *testing.T) {
 		t.Error("it is ready before it has executed the log")
 	}
 	goOn()
-	until(t, "it is ready", ready)
+	poll.Eventually(t, "it is ready", ready)
 }
 
 // A node can join a running cluster, and then serves reads and writes.

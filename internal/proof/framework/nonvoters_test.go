@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/ports"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // withNonVoter returns the options of a cluster's only voter, and of a non-voter that joins it.
@@ -59,12 +60,12 @@ func TestNonVoterOfEachKindOfService(t *testing.T) {
 			first, second := withNonVoter(t)
 			closing(t)(open(first))
 			replica := closing(t)(open(second))
-			until(t, "it is a non-voter", func() bool {
+			poll.Eventually(t, "it is a non-voter", func() bool {
 				m, _ := replica.Members(t.Context())
 				return slices.ContainsFunc(m.Members, func(m client.Member) bool { return m.NonVoter })
 			})
 			var m client.Members
-			until(t, "it is promoted", func() bool {
+			poll.Eventually(t, "it is promoted", func() bool {
 				m, err = replica.PromoteMember(t.Context(), 2)
 				return err == nil
 			})
@@ -88,7 +89,7 @@ func TestNonVoterOnDiskCopiesTheDatabase(t *testing.T) {
 		want += "a"
 	}
 	closing(t)(replica.open(second))
-	until(t, "the non-voter forwards a write", func() bool {
+	poll.Eventually(t, "the non-voter forwards a write", func() bool {
 		_, err := replica.log.ProposeOnce(t.Context(), "once", []byte("b"))
 		return err == nil
 	})

@@ -336,7 +336,7 @@ func TestCallRetryIsExecutedOnce(t *testing.T) {
 	if n, err := s.left.Call(ctx, c.node(0), nil); err != nil || n != callers*calls {
 		t.Errorf("%d jobs are there, %v", n, err)
 	}
-	c.settle()
+	c.Converge()
 }
 
 // Every blocked caller gets a job across leader changes, and a canceled call takes none.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -73,7 +74,7 @@ func TestMainCommands(t *testing.T) {
 	if !strings.Contains(d.Banner(), "curl -d '\"hello\"' http://") {
 		t.Errorf("the banner proposes nothing: %s", d.Banner())
 	}
-	until(t, "status --check finds the cluster healthy", func() bool {
+	poll.Eventually(t, "status --check finds the cluster healthy", func() bool {
 		output, status := run("status --check")
 		return status == 0 && strings.Contains(output, "ok: node ")
 	})
@@ -158,7 +159,7 @@ func TestMainRestartWithOldRelease(t *testing.T) {
 	if err == nil || !strings.Contains(string(output), "node 1 exited during startup") {
 		t.Errorf("%v: %s", err, output)
 	}
-	until(t, "the leader is killed", func() bool {
+	poll.Eventually(t, "the leader is killed", func() bool {
 		output, _ := run("dev", "kill", "Leader")
 		return strings.Contains(string(output), " is killed")
 	})

@@ -12,7 +12,7 @@ import (
 // loseMajority stops a cluster, empties all directories but one, and recovers that one.
 func (c *cluster) loseMajority(survivor int) {
 	c.t.Helper()
-	c.settle()
+	c.Converge()
 	clusterID := c.node(survivor).Status().ClusterID
 	c.stop(c.all()...)
 	for _, i := range c.others(survivor) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // TestLogRepairsItself: OpenLog succeeds on a damaged directory, refuses calls until a majority
@@ -30,7 +31,7 @@ func TestLogRepairsItself(t *testing.T) {
 		t.Errorf("a quarantined node answers %v", err)
 	}
 	c.start(1)
-	until(t, "the node is repaired", func() bool { return c.status(2).Health == "ok" })
+	poll.Eventually(t, "the node is repaired", func() bool { return c.status(2).Health == "ok" })
 	if version := c.add(2, "key0"); version != 4 {
 		t.Errorf("the fourth write of a key has version %d", version)
 	}

@@ -36,7 +36,7 @@ func TestLogRetryByRequestID(t *testing.T) {
 	for _, originalFirst := range []bool{false, true} {
 		c := newTables(t, 3)
 		leader := c.leader()
-		for c.nodes[leader].Load().Status().ClusterVersion < 5 {
+		for c.node(leader).Status().ClusterVersion < 5 {
 			c.add(leader, "x")
 		}
 		c.add(leader, "x")
@@ -75,7 +75,7 @@ func TestLogRetryByRequestID(t *testing.T) {
 						t.Errorf("the retry of %s: %v", failure.RequestID, err)
 					}
 				} else {
-					proposeOverHTTP(c.nodes[other].Load(), failure.RequestID, command(i))
+					proposeOverHTTP(c.node(other), failure.RequestID, command(i))
 				}
 			})
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -107,7 +108,7 @@ func TestUpgradeRolling(t *testing.T) {
 	}
 	use(0, 1, 2)
 	needsUpgrade := &drystone.Error{Code: "needs_upgrade"}
-	for i := range c.nodes {
+	for i := range c.Members {
 		c.stop(i)
 		use(c.others(i)...)
 		upgraded[i] = true
@@ -125,7 +126,7 @@ func TestUpgradeRolling(t *testing.T) {
 			t.Errorf("what an old member lacks is answered with %v and %v", err, fault)
 		}
 		// A caller with the new release can use the common features at any node.
-		for j := range c.nodes {
+		for j := range c.Members {
 			sum++
 			if b, err := book2.Call(ctx, c.node(j), booking2{To: "a", By: 1}); err != nil || b.Sum != sum {
 				t.Errorf("a caller of the next release hears of node %d: %v instead of %d, %v", j, b, sum, err)
@@ -137,7 +138,7 @@ func TestUpgradeRolling(t *testing.T) {
 		c.start(2)
 		use(2)
 	}
-	until(t, "all know the new program", func() bool {
+	poll.Eventually(t, "all know the new program", func() bool {
 		_, err := closing.Call(ctx, c.node(0), "nobody")
 		return !errors.Is(err, needsUpgrade)
 	})
@@ -151,14 +152,14 @@ func TestUpgradeRolling(t *testing.T) {
 	if old, err := book.Call(ctx, c.node(1), booking{"upgrades", 1}); err != nil || old.Sum != 2 {
 		t.Errorf("a caller who lacks a field of the result gets %v, %v", old, err)
 	}
-	c.settle()
+	c.Converge()
 	c.stop(c.all()...)
 	c.start(c.all()...)
 	use(0, 1, 2)
 	if got, err := closing.Call(ctx, c.node(2), "a"); err != nil || got != sum {
 		t.Errorf("closed with %d instead of %d, %v", got, sum, err)
 	}
-	c.settle()
+	c.Converge()
 }
 
 type votes struct{ For map[string]int }
@@ -192,31 +193,31 @@ func TestUpgradeFixesPanickedWrite(t *testing.T) {
 		err = c.node(at).Write(ctx, "vote", "anna", &n)
 		return n, err
 	}
-	for i := range c.nodes {
+	for i := range c.Members {
 		if _, err := vote(i); !errors.Is(err, &drystone.Error{Code: "panicked"}) {
 			t.Fatalf("a vote that panics answers %v", err)
 		}
 	}
-	until(t, "all nodes have told the log", func() bool {
+	poll.Eventually(t, "all nodes have told the log", func() bool {
 		told := 0
-		for i := range c.nodes {
+		for i := range c.Members {
 			s := c.status(i)
 			told += int(s.Op)
 		}
 		return told >= 3*(3+3+9) // announcements, votes, and each node's report of each vote
 	})
 	app = after
-	for i := range c.nodes {
+	for i := range c.Members {
 		c.stop(i)
 		c.start(i)
 	}
-	c.settle()
-	for i := range c.nodes {
+	c.Converge()
+	for i := range c.Members {
 		if n, err := vote(i); err != nil || n != i+1 {
 			t.Errorf("vote %d of the fixed release gives %d, %v", i+1, n, err)
 		}
 	}
-	c.settle()
+	c.Converge()
 }
 
 // An upgrade panicked. Nodes get a release that fixes it one by one, and none of them stops.
@@ -247,20 +248,20 @@ func TestUpgradeFixesPanickedUpgrade(t *testing.T) {
 	})
 	votes := func(want int) {
 		t.Helper()
-		until(t, "the state has its version", func() bool {
+		poll.Eventually(t, "the state has its version", func() bool {
 			n := 0
 			err := c.node(0).Write(t.Context(), "vote", "upgraded", &n)
 			return err == nil && n == want
 		})
 	}
-	until(t, "the nodes warn, and have told of the panic", func() bool {
+	poll.Eventually(t, "the nodes warn, and have told of the panic", func() bool {
 		s := c.status(0)
 		return s.Op >= 3+3 && strings.Contains(s.Warning, "to version 2 panicked")
 	})
 	warningtest.Expect(t, warning.UpgradePanicked, warningtest.InProcess(c.node(0), "", &logs[0]))
 	votes(1)
 	app = release(true)
-	for i := range c.nodes {
+	for i := range c.Members {
 		c.stop(i)
 		c.start(i)
 		if i < 2 {
@@ -268,9 +269,9 @@ func TestUpgradeFixesPanickedUpgrade(t *testing.T) {
 		}
 	}
 	votes(13)
-	c.settle()
+	c.Converge()
 	c.stop(c.all()...)
-	for i := range c.nodes {
+	for i := range c.Members {
 		if err := c.node(i).Wait(); err != nil {
 			t.Errorf("node %d has ended: %v", i, err)
 		}
@@ -334,7 +335,7 @@ func TestUpgradeSince(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer n.Close()
-		until(t, "the application is at version 2", func() bool {
+		poll.Eventually(t, "the application is at version 2", func() bool {
 			return n.Write(t.Context(), "vote", name, &sum) == nil
 		})
 		return sum
@@ -423,7 +424,7 @@ func TestUpgradeStartsWithoutAnnouncement(t *testing.T) {
 	if err := c.node(0).Write(within(t, time.Minute), "write", nil, &saw); err != nil || saw != 2 {
 		t.Errorf("the first write sees version %d, %v", saw, err)
 	}
-	until(t, "that member has the same state", func() bool {
+	poll.Eventually(t, "that member has the same state", func() bool {
 		want := c.status(0)
 		got, _ := silent.Status(t.Context(), 0)
 		return want.Applied > 0 && got.Applied == want.Applied && got.StateHash == want.StateHash
@@ -469,12 +470,12 @@ func TestUpgradeAfterRemoval(t *testing.T) {
 	c := releases(t, versions)
 	c.restartWith(versions, 2, 0, 1)
 	c.stop(2)
-	until(t, "node 3 is removed", func() bool {
+	poll.Eventually(t, "node 3 is removed", func() bool {
 		c.node(0).ServeHTTP(httptest.NewRecorder(),
 			httptest.NewRequest("DELETE", "http://localhost/v1/members/3", nil))
 		return len(c.status(0).Members) == 2
 	})
-	until(t, "the new write is admitted", func() bool {
+	poll.Eventually(t, "the new write is admitted", func() bool {
 		return c.node(0).Write(t.Context(), "new-write", nil, nil) == nil
 	})
 }
@@ -512,7 +513,7 @@ func TestUpgradeHoldAllowsRollback(t *testing.T) {
 	c.restartWith(versions, 2, c.all()...)
 	hold(false)
 	sees("new-write", 2)
-	c.settle()
+	c.Converge()
 }
 
 // A node with an old release refuses a feature of the next one with needs_upgrade. A name that no
@@ -574,7 +575,7 @@ func TestUpgradeOldNodeRefusesNewCalls(t *testing.T) {
 	c.stop(1)
 	upgraded[1] = true
 	c.start(1)
-	until(t, "the other node has told what it knows", func() bool {
+	poll.Eventually(t, "the other node has told what it knows", func() bool {
 		status, _ := ask(news[0])
 		return status == http.StatusServiceUnavailable
 	})
@@ -594,7 +595,7 @@ func TestUpgradeOldNodeRefusesNewCalls(t *testing.T) {
 	c.stop(0)
 	upgraded[0] = true
 	c.start(0)
-	until(t, "all nodes know it", func() bool {
+	poll.Eventually(t, "all nodes know it", func() bool {
 		status, _ := ask(news[0])
 		return status == http.StatusOK
 	})
@@ -659,7 +660,7 @@ func TestUpgradeOutdatedReleaseStops(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			until(t, "the data is there", func() bool {
+			poll.Eventually(t, "the data is there", func() bool {
 				var s struct {
 					SnapshotIndex uint64 `json:"snapshot_index"`
 				}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
@@ -93,16 +94,5 @@ func output(c *exec.Cmd) (string, error) {
 // eventually calls try until it succeeds.
 func eventually(t *testing.T, what string, try func() error) {
 	t.Helper()
-	timeout := time.After(waitTimeout)
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-time.After(250 * time.Millisecond):
-		case <-timeout:
-			t.Fatalf("timed out waiting until %s: %v", what, err)
-		}
-	}
+	poll.Succeeds(t, what, try, poll.Every(250*time.Millisecond), poll.Within(waitTimeout))
 }

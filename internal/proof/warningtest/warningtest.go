@@ -17,10 +17,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
-
-// timeout bounds only failures.
-const timeout = time.Minute
 
 // Node is a running node, as its operator sees it.
 type Node struct {
@@ -66,12 +64,12 @@ func InProcess(handler http.Handler, token string, log *Log) Node {
 func Expect(t testing.TB, kind warning.Kind, n Node) (message string) {
 	t.Helper()
 	line := regexp.MustCompile(`warning(=|":")` + string(kind) + `\b`)
-	await(t, n, "the log lacks the warning "+string(kind), func() bool {
+	await(t, n, "the log has the warning "+string(kind), func() bool {
 		return line.MatchString(n.Log())
 	})
-	await(t, n, "the metrics lack the warning "+string(kind), func() bool { return gauge(n, kind, 1) })
+	await(t, n, "the metrics have the warning "+string(kind), func() bool { return gauge(n, kind, 1) })
 	var s api.Status
-	await(t, n, "the status lacks the warning "+string(kind), func() bool {
+	await(t, n, "the status has the warning "+string(kind), func() bool {
 		s, message = status(n, kind)
 		return message != ""
 	})
@@ -91,7 +89,7 @@ func Expect(t testing.TB, kind warning.Kind, n Node) (message string) {
 // ExpectGone waits until the node's metrics and status show no warning of a kind.
 func ExpectGone(t testing.TB, kind warning.Kind, n Node) {
 	t.Helper()
-	await(t, n, "the node still has the warning "+string(kind), func() bool {
+	await(t, n, "the node clears the warning "+string(kind), func() bool {
 		s, message := status(n, kind)
 		return s.NodeID != 0 && message == "" && gauge(n, kind, 0)
 	})
@@ -114,13 +112,10 @@ func status(n Node, kind warning.Kind) (s api.Status, message string) {
 	return s, ""
 }
 
-func await(t testing.TB, n Node, failure string, done func() bool) {
+// await polls a condition, and reports the node's status and log on a timeout.
+func await(t testing.TB, n Node, condition string, done func() bool) {
 	t.Helper()
-	poll := time.NewTicker(20 * time.Millisecond)
-	defer poll.Stop()
-	for end := time.Now().Add(timeout); !done(); <-poll.C {
-		if time.Now().After(end) {
-			t.Fatalf("%s\nstatus: %s\nlog:\n%s", failure, n.Get("/v1/status"), n.Log())
-		}
-	}
+	poll.Eventually(t, condition, done, poll.Every(20*time.Millisecond), poll.Report(func() any {
+		return fmt.Sprintf("status: %s\nlog:\n%s", n.Get("/v1/status"), n.Log())
+	}))
 }

@@ -79,7 +79,7 @@ func hear(t *testing.T, s *Server, query string, wishes map[string]func(happenin
 // Any node tells what all of them do: an election, what becomes of a write, and who is down.
 func TestEventsOfACluster(t *testing.T) {
 	defer http.DefaultClient.CloseIdleConnections()
-	servers := three(t)
+	servers := newCluster(t).StartAll()
 	slowly := time.NewTicker(100 * time.Millisecond) // a busy node does not tell of each request
 	defer slowly.Stop()
 	for range 5 {
@@ -121,7 +121,7 @@ func TestEventsOfACluster(t *testing.T) {
 // A recording goes on when the node that tells it dies. It has each event once, in its order.
 func TestRecord(t *testing.T) {
 	defer http.DefaultClient.CloseIdleConnections()
-	servers := three(t)
+	servers := newCluster(t).StartAll()
 	post(t, "http://"+servers[0].Address()+"/v1/stacks/s/push", "x")
 	var addresses []string
 	for _, s := range servers {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/proof/localcluster"
 )
 
 // breakable starts a cluster that makes faults. Nobody stands by himself within the election
@@ -18,19 +19,21 @@ import (
 func breakable(t *testing.T, election, diskTimeout time.Duration) *broken {
 	t.Helper()
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	b := &broken{t, three(t, func(c *node.Config) {
+	b := &broken{t: t, Cluster: newCluster(t, func(c *node.Config) {
 		c.Faults, c.Election, c.DiskTimeout = true, election, diskTimeout
 	})}
+	b.StartAll()
 	post(t, b.url(1)+"/v1/stacks/s/push", "a")
 	return b
 }
 
+// broken is a cluster that accepts requests to inject faults.
 type broken struct {
-	t       *testing.T
-	servers []*Server
+	*localcluster.Cluster[*Server]
+	t *testing.T
 }
 
-func (b *broken) url(id uint64) string { return "http://" + b.servers[id-1].Address() }
+func (b *broken) url(id uint64) string { return "http://" + b.Node(id).Address() }
 
 // ask sends a request about faults to a node, which takes it, and returns the reply.
 func (b *broken) ask(id uint64, method, path, body string) string {
@@ -60,25 +63,10 @@ func (b *broken) try(id uint64, method, path, body string) (status int, text str
 	return reply.StatusCode, string(all)
 }
 
-// until waits until a node is as it should be.
-func (b *broken) until(id uint64, what string, ok func(api.Status) bool) {
-	b.t.Helper()
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	var s api.Status
-	for end := time.Now().Add(patience); time.Now().Before(end); <-look.C {
-		var err error
-		if s, err = b.servers[id-1].Node().Status(b.t.Context(), 0); err == nil && ok(s) {
-			return
-		}
-	}
-	b.t.Fatalf("not before the test gave up: %s: %+v", what, s)
-}
-
 // leader returns the node that leads, and the others.
 func (b *broken) leader() (leader uint64, others [2]uint64) {
 	b.t.Helper()
-	b.until(1, "a leader is known", func(s api.Status) bool {
+	b.Await(1, "a leader is known", func(s api.Status) bool {
 		leader = s.LeaderID
 		return leader > 0
 	})
@@ -105,16 +93,16 @@ func TestCutOffLeader(t *testing.T) {
 	if reply.StatusCode == http.StatusOK {
 		t.Error("a leader without followers has committed a write")
 	}
-	b.until(others[0], "another leads", func(s api.Status) bool {
+	b.Await(others[0], "another leads", func(s api.Status) bool {
 		return s.LeaderID > 0 && s.LeaderID != old
 	})
 	post(t, b.url(others[0])+"/v1/stacks/s/push", "b")
-	b.until(old, "the old leader has given up", func(s api.Status) bool { return s.LeaderID == 0 })
+	b.Await(old, "the old leader has given up", func(s api.Status) bool { return s.LeaderID == 0 })
 	b.ask(old, "DELETE", "", "")
-	b.until(old, "it follows", func(s api.Status) bool {
+	b.Await(old, "it follows", func(s api.Status) bool {
 		return s.LeaderID > 0 && s.LeaderID != old && s.Health == api.HealthOK
 	})
-	hear(t, b.servers[old-1], "?local=true&past_ms=600000", map[string]func(happening) bool{
+	hear(t, b.Node(old), "?local=true&past_ms=600000", map[string]func(happening) bool{
 		"the cut lost messages": func(h happening) bool { return h.Kind == "lost" && h.From == int(old) },
 		"entries were removed":  func(h happening) bool { return h.Rule == "AE.3" },
 	})
@@ -127,7 +115,7 @@ func TestStalledDisk(t *testing.T) {
 	old, others := b.leader()
 	made := b.ask(others[0], "POST", "", fmt.Sprintf(`{"disk":%d,"stall_ms":600000}`, old))
 	post(t, b.url(others[0])+"/v1/stacks/s/push", "b")
-	b.until(others[0], "another leads", func(s api.Status) bool {
+	b.Await(others[0], "another leads", func(s api.Status) bool {
 		return s.LeaderID > 0 && s.LeaderID != old
 	})
 	var list struct{ Faults []api.Fault }
@@ -135,7 +123,7 @@ func TestStalledDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.ask(others[1], "DELETE", "/"+list.Faults[0].ID, "")
-	b.until(old, "the disk works", func(s api.Status) bool { return s.Health == api.HealthOK })
+	b.Await(old, "the disk works", func(s api.Status) bool { return s.Health == api.HealthOK })
 }
 
 // One message is lost, and nothing else. The write arrives all the same.
@@ -146,7 +134,7 @@ func TestDroppedMessage(t *testing.T) {
 		fmt.Sprintf(`{"id":"one","link":[%d,%d],"drop":1,"type":"AppendEntries"}`, leader, others[1]))
 	post(t, b.url(leader)+"/v1/stacks/s/push", "b")
 	lost := 0
-	hear(t, b.servers[others[0]-1], "?past_ms=600000", map[string]func(happening) bool{
+	hear(t, b.Node(others[0]), "?past_ms=600000", map[string]func(happening) bool{
 		"a message was lost": func(h happening) bool {
 			if h.Kind == "lost" {
 				lost++
@@ -158,11 +146,11 @@ func TestDroppedMessage(t *testing.T) {
 		},
 	})
 	var applied uint64
-	b.until(leader, "it is applied", func(s api.Status) bool {
+	b.Await(leader, "it is applied", func(s api.Status) bool {
 		applied = s.Applied
 		return s.Applied == s.LastIndex
 	})
-	b.until(others[1], "it has arrived", func(s api.Status) bool { return s.Applied >= applied })
+	b.Await(others[1], "it has arrived", func(s api.Status) bool { return s.Applied >= applied })
 	if left := b.ask(leader, "GET", "", ""); lost != 1 || !strings.HasPrefix(left, `{"faults":[]`) {
 		t.Errorf("%d messages were lost, and there is %s", lost, left)
 	}
@@ -176,8 +164,8 @@ func TestFiredElection(t *testing.T) {
 	fire := func(id uint64) { // a node that has just won refuses
 		b.try(others[0], "POST", "", fmt.Sprintf(`{"clock":%d,"fire":"election"}`, id))
 	}
-	b.until(others[0], "another leads", func(first api.Status) bool {
-		second, _ := b.servers[others[1]-1].Node().Status(t.Context(), 0)
+	b.Await(others[0], "another leads", func(first api.Status) bool {
+		second, _ := b.Node(others[1]).Node().Status(t.Context(), 0)
 		for _, s := range []api.Status{first, second} {
 			if s.LeaderID == old { // a heartbeat that was in flight may have reset its timer
 				fire(s.NodeID)

@@ -15,9 +15,12 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/proof/localcluster"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/protocol/web"
@@ -62,54 +65,50 @@ func start(t *testing.T, c Config) *Server {
 // post sends a body until a node takes it, and returns the reply.
 func post(t *testing.T, url, body string) string {
 	t.Helper()
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	for end := time.Now().Add(patience); time.Now().Before(end); <-look.C {
+	var reply []byte
+	poll.Eventually(t, url+" accepts a request", func() bool {
 		r, err := http.Post(url, "", strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
-		reply, err := io.ReadAll(r.Body)
-		r.Body.Close()
+		defer r.Body.Close()
+		reply, err = io.ReadAll(r.Body)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.StatusCode != http.StatusServiceUnavailable {
-			return string(reply)
-		}
-	}
-	t.Fatalf("%s takes no requests", url)
-	return ""
+		return r.StatusCode != http.StatusServiceUnavailable
+	})
+	return string(reply)
 }
 
-// three starts a cluster.
-func three(t *testing.T, change ...func(*node.Config)) (servers []*Server) {
-	t.Helper()
-	cluster := map[uint64]string{}
-	var configs []Config
-	for id := range uint64(3) {
-		peers := listen(t)
-		cluster[id+1] = peers.Addr().String()
-		configs = append(configs, Config{HTTP: "127.0.0.1:0",
-			Application: storeapi.Application, Routes: storehttp.Routes,
-			Node: node.Config{
-				ID: id + 1, Cluster: cluster, PeerListener: peers, Dir: t.TempDir(),
-				Machine: func() statemachine.Machine { return store.New() },
-			}})
-	}
-	for _, c := range configs {
-		for _, f := range change {
-			f(&c.Node)
-		}
-		servers = append(servers, start(t, c))
-	}
-	return servers
+// newCluster returns a cluster of three servers, none of which runs yet.
+func newCluster(t *testing.T, changes ...func(*node.Config)) *localcluster.Cluster[*Server] {
+	return localcluster.New(t, 3, localcluster.Driver[*Server]{
+		Start: func(m localcluster.Member) (*Server, error) {
+			c := Config{
+				HTTP: "127.0.0.1:0", Application: storeapi.Application, Routes: storehttp.Routes,
+				Node: node.Config{
+					ID: m.ID, Cluster: m.Peers, PeerListen: m.Peer, Dir: m.Dir,
+					Machine: func() statemachine.Machine { return store.New() },
+				},
+			}
+			for _, change := range changes {
+				change(&c.Node)
+			}
+			return Start(c)
+		},
+		Stop: func(s *Server) { s.Close(t.Context()) },
+		Status: func(s *Server) api.Status {
+			status, _ := s.Node().Status(t.Context(), 0)
+			return status
+		},
+	})
 }
 
 // Three nodes in one process are a cluster. Each ends by itself, and the others go on.
 func TestSeveralInOneProcess(t *testing.T) {
 	defer http.DefaultClient.CloseIdleConnections()
-	servers := three(t)
+	servers := newCluster(t).StartAll()
 	for i, s := range servers {
 		reply := post(t, "http://"+s.Address()+"/v1/stacks/s/push", "x")
 		if want := `{"size":` + string(rune('1'+i)); !strings.HasPrefix(reply, want) {

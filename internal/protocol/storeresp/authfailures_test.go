@@ -18,6 +18,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/protocol/web"
@@ -125,7 +126,7 @@ func TestEveryFailedLoginIsCountedOnce(t *testing.T) {
 			if n.exchange(ports[protocol], config, request); reason != "" {
 				want[series]++
 			}
-			n.await(series, func() bool { return n.authFailures()[series] >= want[series] })
+			poll.Eventually(t, series, func() bool { return n.authFailures()[series] >= want[series] })
 			if got := n.authFailures(); fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Fatalf("after %.80q the counts are %v, not %v", request, got, want)
 			}

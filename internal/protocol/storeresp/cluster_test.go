@@ -8,16 +8,16 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
+	"github.com/drystone-store/drystone/internal/proof/localcluster"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
@@ -36,21 +36,17 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster {
-	c, dir, members := &cluster{t: t}, t.TempDir(), map[uint64]string{}
+	c := &cluster{t: t}
 	version := uint64(api.ClusterVersion)
-	free, err := ports.Free(size)
-	c.must(err)
-	for i, port := range free {
-		members[uint64(i+1)] = ports.Loopback(port)
-	}
-	for id := uint64(1); id <= uint64(size); id++ {
+	start := func(m localcluster.Member) (*server.Server, error) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		c.must(err)
+		c.resp = append(c.resp, l.Addr().String())
 		config := server.Config{
 			HTTP: "127.0.0.1:0", Application: storeapi.Application, Routes: storehttp.Routes,
 			RESP: l, NewRESP: storeresp.New,
 			Node: node.Config{
-				ID: id, Dir: filepath.Join(dir, fmt.Sprint(id)), Cluster: members, PeerListen: members[id],
+				ID: m.ID, Dir: m.Dir, Cluster: m.Peers, PeerListen: m.Peer,
 				Logger:  slog.New(slog.DiscardHandler),
 				Machine: func() statemachine.Machine { return store.New() },
 			},
@@ -62,16 +58,13 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 			version = api.PreviousVersion
 		}
 		version = cmp.Or(config.Node.MaxClusterVersion, version)
-		s, err := server.Start(config)
-		c.must(err)
-		t.Cleanup(func() { s.Close(context.Background()) })
-		c.nodes, c.resp = append(c.nodes, s), append(c.resp, l.Addr().String())
+		return server.Start(config)
 	}
-	for _, s := range c.nodes {
-		c.await("the cluster version", func() bool {
-			return statusOf(s).ClusterVersion == version
-		})
-	}
+	servers := localcluster.New(t, size, localcluster.Driver[*server.Server]{
+		Start: start, Stop: func(s *server.Server) { s.Close(context.Background()) }, Status: statusOf,
+	})
+	c.nodes = servers.StartAll()
+	servers.AwaitVersion(version)
 	return c
 }
 
@@ -86,15 +79,6 @@ func statusOf(s *server.Server) api.Status {
 func (c *cluster) must(err error) {
 	if c.t.Helper(); err != nil {
 		c.t.Fatal(err)
-	}
-}
-
-func (c *cluster) await(what string, done func() bool) {
-	c.t.Helper()
-	for end, again := time.Now().Add(timeout), time.Tick(2*time.Millisecond); !done(); <-again {
-		if time.Now().After(end) {
-			c.t.Fatal("timed out waiting for", what)
-		}
 	}
 }
 
@@ -177,7 +161,7 @@ func (c client) do(command ...string) respclient.Reply {
 // awaitBlocked waits until so many clients of this client's node are blocked.
 func (c client) awaitBlocked(count int) {
 	c.cluster.t.Helper()
-	c.cluster.await("blocked clients", func() bool {
+	poll.Eventually(c.cluster.t, "blocked clients", func() bool {
 		return strings.Contains(c.do("INFO", "clients").Text, fmt.Sprintf("blocked_clients:%d\r", count))
 	})
 	c.do("TIME") // they have joined their queues by the end of a linearizable read

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
@@ -68,7 +69,7 @@ func TestTokens(t *testing.T) {
 func TestOutcomesWithoutAMajority(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	leader := -1
-	c.await("a leader", func() bool {
+	poll.Eventually(t, "a leader", func() bool {
 		leader = slices.IndexFunc(c.nodes, func(s *server.Server) bool {
 			return statusOf(s).Role == "leader"
 		})

@@ -3,6 +3,8 @@ package storeresp_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 func TestDatabasesAreSeparate(t *testing.T) {
@@ -18,7 +20,7 @@ func TestDatabasesAreSeparate(t *testing.T) {
 	r.run("ONCE a INCR n; ONCE a INCR n; SELECT 3; ONCE a INCR n", ":1; :1; +OK; -ERR …ONCE key…",
 		"SET k three; FLUSHDB; DBSIZE; RESET; GET k", `+OK; +OK; :0; +RESET; "zero"`,
 		"FLUSHDB; SELECT 15; DBSIZE; PEXPIRE k 1", "+OK; +OK; :3; :1")
-	c.await("the list's expiry", func() bool { return r.do("EXISTS", "k").Text == "0" })
+	poll.Eventually(t, "the list's expiry", func() bool { return r.do("EXISTS", "k").Text == "0" })
 	r.run("SELECT 0; SET k 1; SELECT 1; FLUSHALL; SELECT 15; DBSIZE", "+OK; +OK; +OK; +OK; +OK; :0")
 	c.http("GET /v1/kv/k", "", "404 …")
 }

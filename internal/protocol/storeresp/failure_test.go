@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
@@ -53,7 +54,7 @@ func TestWatchedOnceCanBeRetried(t *testing.T) {
 func TestOnceWithRequestID(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	c.connect(0).run("SET warm 1", "+OK")
-	c.await("the cluster version", func() bool {
+	poll.Eventually(t, "the cluster version", func() bool {
 		return statusOf(c.nodes[0]).ClusterVersion >= api.RetryByIDSince
 	})
 	// The node sends no later write, so the result stays in its session.
@@ -187,7 +188,7 @@ func TestLargeRequestsFitASmallBudget(t *testing.T) {
 	r.expect("a MULTI above it", "+OK; -ERR …256.0 KiB…--max-inflight-bytes…; -EXECABORT …")
 	c.must(r.Send(append(with(500, "none", "BLPOP"), "0.001"), append(with(1000, "no", "BLPOP"), "0")))
 	r.expect("names to wait on", "*nil; -ERR …256.0 KiB…--max-inflight-bytes…")
-	c.await("the release of all memory", func() bool {
+	poll.Eventually(t, "the release of all memory", func() bool {
 		used, _ := c.nodes[0].Gateway().Budget().Usage()
 		return used == 0
 	})

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp"
 )
@@ -33,7 +34,7 @@ func TestHandoverHoldsBackWrites(t *testing.T) {
 	reader.awaitBlocked(1)
 
 	began := time.Now()
-	c.await("the handover", port.PrepareTransfer)
+	poll.Eventually(t, "the handover", port.PrepareTransfer)
 	stays.send("INCR stays")
 	leaves.send("INCR leaves")
 	leaves.halfClose()
@@ -59,9 +60,9 @@ func TestHandoverWaitsForWritesInFlight(t *testing.T) {
 	r := c.connect(0)
 	s.stall(t)
 	r.send("INCR n")
-	c.await("the write", s.stalled.Load)
+	poll.Eventually(t, "the write", s.stalled.Load)
 	began := time.Now()
-	c.await("the handover", port.PrepareTransfer)
+	poll.Eventually(t, "the handover", port.PrepareTransfer)
 	if waited := time.Since(began); waited < 2*time.Second {
 		t.Errorf("the master may change after %v, with a write in flight", waited)
 	}
@@ -78,7 +79,7 @@ func TestHandoverLetsAPipelineFinish(t *testing.T) {
 	port.PrepareTransfer()
 	time.Sleep(100 * time.Millisecond) // a new pipeline would be held back by now
 	r.send(" n")
-	c.await("the handover", port.PrepareTransfer)
+	poll.Eventually(t, "the handover", port.PrepareTransfer)
 	pipelinesMayGoOn := time.Since(began) < time.Second
 	if n := reader.do("GET", "n").String(); n != `"2"` && pipelinesMayGoOn {
 		t.Errorf("the master may change after %s of the pipeline's 2 writes", n)

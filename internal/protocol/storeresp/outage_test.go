@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store"
 )
@@ -61,7 +62,7 @@ func (c *cluster) awaitUndelivered(outcome string, count int) {
 // awaitMetric waits until a line of the first node's metrics ends with line.
 func (c *cluster) awaitMetric(line string) {
 	c.t.Helper()
-	c.await(line, func() bool {
+	poll.Eventually(c.t, line, func() bool {
 		reply, err := http.Get("http://" + c.nodes[0].Address() + "/metrics")
 		c.must(err)
 		defer reply.Body.Close()
@@ -80,7 +81,7 @@ func TestPopsOfAClientThatLeftAreReturned(t *testing.T) {
 			resume := s.stall(t)
 			left.send("LPOP l 2; LPOP l; LMPOP 2 none l RIGHT; SPOP s; ZPOPMAX z 2; " +
 				"ZMPOP 2 none z MAX COUNT 2; PING")
-			c.await("the pops", s.stalled.Load)
+			poll.Eventually(c.t, "the pops", s.stalled.Load)
 			left.halfClose()
 			left.expectClosed()
 			resume()
@@ -97,7 +98,7 @@ func TestPopWaitsLongerThanOtherWrites(t *testing.T) {
 	worker.run("RPUSH l a b; RPUSH purged a", ":2; :1")
 	resume := s.stall(t)
 	worker.send("LPOP l")
-	c.await("the pop", s.stalled.Load)
+	poll.Eventually(t, "the pop", s.stalled.Load)
 	single.send("INCR n")
 	mixed.run("LPOP l; LPOP purged; DEL purged; BLPOP l 0",
 		"-UNKNOWN The…; -UNKNOWN The…; -UNKNOWN The…; -UNKNOWN An earlier…")
@@ -112,7 +113,7 @@ func TestPopWaitsLongerThanOtherWrites(t *testing.T) {
 func TestHalfClosedClientGetsAReadyItem(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	for pop, want := range map[string]string{"LPOP l": `"a"`, "BLPOP l 0": `["l" "a"]`} {
-		c.await("a pop that takes less than a second", func() bool {
+		poll.Eventually(t, "a pop that takes less than a second", func() bool {
 			r := c.connect(0)
 			r.do("RPUSH", "l", "a")
 			r.send(pop)
@@ -136,7 +137,7 @@ func TestUnwrittenItemsAreReturned(t *testing.T) {
 	_, err := io.ReadFull(tcp, make([]byte, 1<<20+100)) // into the second item
 	c.must(err)
 	tcp.Close()
-	c.await("the return", func() bool { return r.do("LLEN", "l").Text != "0" })
+	poll.Eventually(t, "the return", func() bool { return r.do("LLEN", "l").Text != "0" })
 	items := r.do("LRANGE", "l", "0", "-1").Texts()
 	for i, item := range items {
 		if number := 15 - len(items) + i; number < 2 || item[:1] != fmt.Sprintf("%x", number) {
@@ -164,12 +165,14 @@ func TestWaitOutlastsAnOutage(t *testing.T) {
 	worker.send("BRPOP jobs 0")
 	r.awaitBlocked(1)
 	c.http(`POST /v1/faults {"cut":[1]}`, "", "20…")
-	c.await("the loss of the leader", func() bool { return statusOf(c.nodes[0]).LeaderID == 0 })
+	poll.Eventually(t, "the loss of the leader", func() bool {
+		return statusOf(c.nodes[0]).LeaderID == 0
+	})
 	r.send("LPUSH jobs a; PUBLISH news b")
 	left.send("SET withdrawn 1")
 	left.halfClose()
 	left.expectClosed()
-	c.await("a long outage", func() bool { return statusOf(c.nodes[0]).StaleMs > 5000 })
+	poll.Eventually(t, "a long outage", func() bool { return statusOf(c.nodes[0]).StaleMs > 5000 })
 	c.http("DELETE /v1/faults", "", "20…")
 	r.expect("writes in the outage", ":1; :1")
 	worker.expect("the worker", `["jobs" "a"]`)
@@ -189,7 +192,7 @@ func TestStopDoesNotTakeASlowCommitForSilence(t *testing.T) {
 		idle.run("SET n 0", "+OK")
 		resume := s.stall(t)
 		r.send("INCR n")
-		c.await("the write", s.stalled.Load)
+		poll.Eventually(t, "the write", s.stalled.Load)
 		r.send("INCR n")
 		go c.nodes[0].Close(context.Background())
 		idle.expectClosed()
@@ -206,7 +209,10 @@ func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	var status api.Status
-	c.await("a leader", func() bool { status = statusOf(c.nodes[0]); return status.LeaderID != 0 })
+	poll.Eventually(t, "a leader", func() bool {
+		status = statusOf(c.nodes[0])
+		return status.LeaderID != 0
+	})
 	leader := int(status.LeaderID - 1)
 	var pushed, popped atomic.Int64
 	var clients sync.WaitGroup
@@ -227,7 +233,7 @@ func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
 			}
 		})
 	}
-	c.await("some jobs", func() bool { return popped.Load() > 20 })
+	poll.Eventually(t, "some jobs", func() bool { return popped.Load() > 20 })
 	c.must(c.nodes[leader].Close(context.Background()))
 	clients.Wait()
 	c.connect((leader+1)%3).run("LLEN q", fmt.Sprint(":", pushed.Load()-popped.Load()))
@@ -252,7 +258,7 @@ func TestLargePopIsReturned(t *testing.T) {
 	_, err := io.ReadFull(tcp, make([]byte, 1))
 	c.must(err)
 	tcp.Close()
-	c.await("the return", func() bool { return r.do("LINDEX", "l", "10000").Text != "" })
+	poll.Eventually(t, "the return", func() bool { return r.do("LINDEX", "l", "10000").Text != "" })
 	items := r.do("LRANGE", "l", "0", "-1").Texts()
 	for i, got := range items {
 		if got != item(count-len(items)+i) {

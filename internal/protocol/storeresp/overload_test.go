@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 )
 
@@ -24,7 +25,7 @@ func TestOverloadIsWaitedOutByABlockingRead(t *testing.T) {
 			others.Set(budget.Size())
 			r.send(command)
 			node := warningtest.InProcess(c.nodes[0].Handler(), "", nil)
-			c.await("a refusal for overload", func() bool {
+			poll.Eventually(c.t, "a refusal for overload", func() bool {
 				return strings.Contains(node.Get("/metrics"), `code="overload"`)
 			})
 			others.Release()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store"
@@ -40,7 +41,7 @@ func (c client) fillList(name string, items int) {
 // are done. The list must have those items once and in order.
 func (c client) awaitRefilled(name string, items int) {
 	c.cluster.t.Helper()
-	c.cluster.await("the return", func() bool { return c.do("LLEN", name).Text != "0" })
+	poll.Eventually(c.cluster.t, "the return", func() bool { return c.do("LLEN", name).Text != "0" })
 	c.cluster.awaitMetric("undelivered_items_waiting 0")
 	back := c.do("LRANGE", name, "0", "-1").Texts()
 	for i, item := range back {
@@ -90,7 +91,7 @@ func TestReturnThatIsRefusedBlocksNoOther(t *testing.T) {
 	c.abandon("LPOP stuck 15")
 	c.match("the warning", warningtest.Expect(t, warning.ReturnsRefused, node), "…no_space…")
 	c.abandon("LPOP other 15")
-	c.await("the other return", func() bool { return r.do("LLEN", "other").Text != "0" })
+	poll.Eventually(t, "the other return", func() bool { return r.do("LLEN", "other").Text != "0" })
 	r.run("LLEN stuck; RPUSH small a; LPOP small", `:0; :1; "a"`)
 
 	s.refuses.Store(false)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
@@ -53,10 +54,10 @@ func TestTimeGoesOnInAnIdleCluster(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	r := c.connect(2)
 	r.run("LPUSH q a; PEXPIRE q 50; SET k v EX 1000", ":1; :1; +OK")
-	c.await("the list's expiry", func() bool { return r.do("EXISTS", "q").Text == "0" })
+	poll.Eventually(t, "the list's expiry", func() bool { return r.do("EXISTS", "q").Text == "0" })
 	c.http("GET /v1/stacks/q", "", "404 …")
 	first := r.do("PTTL", "k").Text
-	c.await("a shorter TTL", func() bool { return r.do("PTTL", "k").Text != first })
+	poll.Eventually(t, "a shorter TTL", func() bool { return r.do("PTTL", "k").Text != first })
 }
 
 func TestLimitsLeaveTheConnectionOpen(t *testing.T) {

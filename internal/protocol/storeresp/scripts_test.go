@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
@@ -130,7 +131,7 @@ func TestReadOnlyScriptSkipsTheLog(t *testing.T) {
 	mixed := evalRO(read) + "; " + evalRO(pastTrial+read) + "; " + evalRO(endless) + "; LLEN l"
 	r.run(mixed, `["a"]; ["a"]; `+undone+"; :1", evalRO(increment), "-ERR Write commands…",
 		"MULTI; "+mixed+"; EXEC", `+OK; …; …; …; …; [["a"] ["a"] -ERR … :1]`)
-	r.cluster.await("a later TIME", func() bool { return now() != began })
+	poll.Eventually(t, "a later TIME", func() bool { return now() != began })
 	if after := statusOf(r.cluster.nodes[0]).Applied; after != applied {
 		t.Errorf("the log has grown from %d to %d", applied, after)
 	}

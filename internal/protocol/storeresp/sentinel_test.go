@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
@@ -23,7 +24,7 @@ func advertiseNames(c *server.Config) {
 // awaitMaster waits until these nodes name a node. All are counted from 0.
 func (c *cluster) awaitMaster(master func() int, nodes ...int) {
 	c.t.Helper()
-	c.await("one master", func() bool {
+	poll.Eventually(c.t, "one master", func() bool {
 		want := fmt.Sprintf(`["node%d.invalid" "6379"]`, master()+1)
 		return !slices.ContainsFunc(nodes, func(node int) bool {
 			r := c.connect(node)
@@ -67,7 +68,7 @@ func TestSentinelReplies(t *testing.T) {
 		`+OK; ["master" :… []]; :1; -ERR timeout is neg…`,
 		"PUBLISH +switch-master m", "-ERR …reserved for Sentinel's events",
 		"MULTI; "+askMaster+"; EXEC", `+OK; +QUEUED; [["node2.invalid" "6379"]]`)
-	c.await("the other members", func() bool {
+	poll.Eventually(t, "the other members", func() bool {
 		return strings.Contains(root.do("SENTINEL", "master", "drystone").String(), `sentinels" "2"`)
 	})
 	root.run("SENTINEL sentinels drystone",
@@ -140,7 +141,7 @@ func TestSentinelKeepsMasterWhileWaiting(t *testing.T) {
 	c := startCluster(t, 2, func(c *server.Config) { advertiseNames(c); c.RESPWait = timeout })
 	c.elect(0, 0, 0, 1)
 	c.nodes[1].Close(context.Background())
-	c.await("no leader", func() bool { return statusOf(c.nodes[0]).LeaderID == 0 })
+	poll.Eventually(t, "no leader", func() bool { return statusOf(c.nodes[0]).LeaderID == 0 })
 	c.connect(0).run(askMaster, `["node1.invalid" "6379"]`)
 }
 

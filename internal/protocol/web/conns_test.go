@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
 // kept is a connection that a client keeps.
@@ -127,7 +129,7 @@ func TestWaitersLeaveRoom(t *testing.T) {
 	for _, k := range waiting {
 		k.conn.Close()
 	}
-	f.waitUntil("no connection is left", func() bool {
+	poll.Eventually(t, "no connection is left", func() bool {
 		f.client.CloseIdleConnections()
 		return f.conns.Usage().Open == 0
 	})
@@ -145,7 +147,7 @@ func TestStalledBodiesMakeRoom(t *testing.T) {
 	f.client.Transport.(*http.Transport).DisableKeepAlives = true
 	look := time.NewTicker(10 * time.Millisecond)
 	defer look.Stop()
-	f.waitUntil("all upload", func() bool { return f.conns.Usage().Uploading == 12 })
+	poll.Eventually(t, "all upload", func() bool { return f.conns.Usage().Uploading == 12 })
 	for began := time.Now(); ; <-look.C {
 		resp, err := f.client.Get("http://" + f.address + "/v1/stacks")
 		if err == nil {
@@ -175,17 +177,7 @@ func (f *front) wait(t *testing.T, n int) (waiting []*kept) {
 
 // waitFor returns once so many pops wait.
 func (f *front) waitFor(n int) {
-	f.waitUntil(fmt.Sprint(n, " pops wait"), func() bool { return f.conns.Usage().Waiting == n })
-}
-
-// waitUntil returns once something holds.
-func (f *front) waitUntil(what string, holds func() bool) {
-	look := time.NewTicker(time.Millisecond)
-	defer look.Stop()
-	for done, began := false, time.Now(); !done; <-look.C {
-		if time.Since(began) > 50*time.Second {
-			f.t.Fatal("waited in vain until " + what)
-		}
-		done = holds()
-	}
+	poll.Eventually(f.t, fmt.Sprint(n, " pops wait"), func() bool {
+		return f.conns.Usage().Waiting == n
+	})
 }

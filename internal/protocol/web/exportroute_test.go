@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
@@ -83,7 +84,7 @@ func TestExportKeepsItsMomentAndItsSlot(t *testing.T) {
 	if all, err := io.ReadAll(stream); err != nil || !bytes.Contains(all, []byte(`"before"`)) {
 		t.Errorf("the export lacks the old value: %v", err)
 	}
-	f.waitUntil("a free slot", func() bool { return f.tryDownload("/v1/export?db=1") == 200 })
+	poll.Eventually(t, "a free slot", func() bool { return f.tryDownload("/v1/export?db=1") == 200 })
 }
 
 func TestExportEnds(t *testing.T) {
