@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -49,7 +50,8 @@ func awaitWrite(t *testing.T, folder string, node uint64, write string) (string,
 	})
 	var lines [][]string
 	for line := range strings.Lines(out) {
-		if lines = append(lines, strings.Fields(line)); strings.HasSuffix(line, " "+write+"\n") {
+		lines = append(lines, strings.Fields(line))
+		if strings.HasSuffix(line, " "+write+"\n") {
 			break
 		}
 	}
@@ -366,7 +368,7 @@ func TestBackupRefusals(t *testing.T) {
 	wantExit(t, 0, "restore", samples+"subfolder", "--dir", target)
 	before := fileHashes(t, target)
 	wantExit(t, 1, "restore", samples+"full.backup", "--dir", target)
-	if !same(before, fileHashes(t, target)) {
+	if !maps.Equal(before, fileHashes(t, target)) {
 		t.Error("restore changed a directory that holds data")
 	}
 }

@@ -173,7 +173,7 @@ func (c *capacityRun) write(
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	for range 4 {
-		conn := c.dialRESP(c.Node(1))
+		conn := dialRESP(c.t, c.Node(1))
 		clients.Go(func() {
 			defer func() { conn.Close() }()
 			for sent := []byte(nil); ctx.Err() == nil && !c.t.Failed(); sent = sent[:0] {
@@ -189,7 +189,7 @@ func (c *capacityRun) write(
 				// The small form shares its machine with other tests, so a write may time out.
 				for try := 0; try < 20 && *capacityMiB == 0 && errors.Is(err, errBusy); try++ {
 					conn.Close()
-					conn = c.dialRESP(c.Node(1))
+					conn = dialRESP(c.t, c.Node(1))
 					err = sendPipeline(conn, sent, c.batch)
 				}
 				if err != nil {

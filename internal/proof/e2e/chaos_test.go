@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"flag"
 	"fmt"
 	"sync"
 	"testing"
@@ -9,6 +10,12 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
+)
+
+var (
+	chaosRuns  = flag.Int("chaos.runs", 1, "runs of each TestChaos")
+	chaosKills = flag.Int("chaos.kills", 4, "SIGKILLs of the leader in one run of TestChaos, at least")
+	powerCuts  = flag.Int("power.cuts", 3, "times TestAllKilled kills all nodes together")
 )
 
 // TestChaosKillLeader: eight clients push keyed values through random nodes while the leader is

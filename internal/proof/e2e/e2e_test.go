@@ -33,13 +33,8 @@ import (
 )
 
 var (
-	chaosRuns  = flag.Int("chaos.runs", 1, "runs of each TestChaos")
-	chaosKills = flag.Int("chaos.kills", 4, "SIGKILLs of the leader in one run of TestChaos, at least")
-	powerCuts  = flag.Int("power.cuts", 3, "times TestAllKilled kills all nodes together")
-	failovers  = flag.Int("failovers", 3, "times TestHandOver stops the leader, TestFailover kills it")
-	engine     = flag.String("engine", "", "the --engine of every node")
-	rounds     = flag.Int("members.rounds", 1, "rounds of TestGrowReplaceShrink")
-	quiet      = flag.Bool("quiet", false, "nothing else runs here: judge by default timeouts")
+	engine = flag.String("engine", "", "the --engine of every node")
+	quiet  = flag.Bool("quiet", false, "nothing else runs here: judge by default timeouts")
 )
 
 // electionTimeout is a flag for tests that fail if there is an election. It is so long that a busy
@@ -62,6 +57,10 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	runTests(m)
+}
+
+func runTests(m *testing.M) {
 	flag.Parse()
 	if *engine != "" {
 		// The nodes read this flag from the environment, which they inherit.

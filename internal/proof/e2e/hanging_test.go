@@ -43,7 +43,8 @@ func buildWith(t *testing.T, file, replacement string) string {
 	if err := os.WriteFile(replace, overlay, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.Command("go", "build", "-overlay", replace, "-o", binary, "../../../cmd/drystone")
+	const program = "github.com/drystone-store/drystone/cmd/drystone"
+	build := exec.Command("go", "build", "-overlay", replace, "-o", binary, program)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build drystone: %v: %s", err, out)
 	}

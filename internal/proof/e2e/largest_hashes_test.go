@@ -70,7 +70,7 @@ func survivesLargest(t *testing.T, largest func() (setUp [][]string, requests []
 	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	setUp, requests := largest()
-	conn := c.dialRESP(c.Node(1))
+	conn := dialRESP(c.t, c.Node(1))
 	defer conn.Close()
 	for end := time.Now().Add(proc.Timeout); len(setUp) > 0; {
 		if reply, err := conn.Do(setUp[0]...); err == nil && reply.ErrorCode() == "" {

@@ -26,7 +26,7 @@ func TestLargestSubscribers(t *testing.T) {
 	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	connect := func(command ...string) *respclient.Conn {
-		conn := c.dialRESP(c.Node(1))
+		conn := dialRESP(c.t, c.Node(1))
 		t.Cleanup(func() { conn.Close() })
 		conn.SetDeadline(time.Now().Add(10 * time.Minute))
 		if reply, err := conn.Do(command...); err != nil || reply.ErrorCode() != "" {

@@ -52,7 +52,7 @@ func TestLargestFitsAnIdleNode(t *testing.T) {
 		var got string
 		// A machine that is busy with other tests may need more than the deadline of a command.
 		for end := time.Now().Add(proc.Timeout); time.Now().Before(end); {
-			conn := c.dialRESP(c.Node(1))
+			conn := dialRESP(c.t, c.Node(1))
 			conn.Do("SET", "small", "twenty bytes of value")
 			io.WriteString(conn, r.sent)
 			reply, err := conn.Receive()
@@ -70,10 +70,11 @@ func TestLargestFitsAnIdleNode(t *testing.T) {
 	}
 }
 
-func (c limited) dialRESP(n *proc.Node) *respclient.Conn {
+func dialRESP(t *testing.T, n *proc.Node) *respclient.Conn {
+	t.Helper()
 	conn, err := respclient.Dial(n.RESP, proc.Timeout)
 	if err != nil {
-		c.t.Fatal(err)
+		t.Fatal(err)
 	}
 	return conn
 }

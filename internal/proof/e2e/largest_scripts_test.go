@@ -213,7 +213,7 @@ func (c limited) untilOverRESP(
 	n *proc.Node, name string, try func(*respclient.Conn) (done bool, _ error),
 ) {
 	poll.Succeeds(c.t, fmt.Sprintf("%.100s", name), func() error {
-		conn := c.dialRESP(n)
+		conn := dialRESP(c.t, n)
 		done, err := try(conn)
 		conn.Close()
 		if done || c.t.Failed() {

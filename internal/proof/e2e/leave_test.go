@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptrace"
@@ -16,6 +17,9 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
+
+var failovers = flag.Int("failovers", 3,
+	"times TestHandOver stops the leader, TestFailover kills it")
 
 // TestHandOver: the leader is told to stop while a client writes every 5 ms through the other
 // nodes. The leader hands over leadership first, so no write fails.

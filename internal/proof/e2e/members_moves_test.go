@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/slow"
 )
+
+var rounds = flag.Int("members.rounds", 1, "rounds of TestGrowReplaceShrink")
 
 // TestGrowReplaceShrink: a cluster grows from one node to five, each of the five is replaced, and
 // it shrinks to three. The leader is removed as well. Meanwhile clients read and write through all

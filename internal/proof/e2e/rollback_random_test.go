@@ -196,7 +196,7 @@ func (r *randomRequests) sendRedis(n *proc.Node) {
 		}
 		commands = append(commands, arguments)
 	}
-	conn := limited{t: r.t}.dialRESP(n)
+	conn := dialRESP(r.t, n)
 	defer conn.Close()
 	conn.Send(commands...)
 	for range commands {

@@ -82,9 +82,8 @@ func rollBack(t *testing.T, release string, version uint64) {
 	awaitClusterVersion(c, version)
 
 	if version < api.RefusalsSince {
-		status, body := sendWithin("60s", c.Node(1), rawRequest{
-			"PUT", "/v1/settings", `{"max_script_steps":200000001}`, "",
-		})
+		status, body := callOnce(nil, "", "PUT", c.Node(1).URL()+"/v1/settings",
+			`{"max_script_steps":200000001}`)
 		if !strings.Contains(body, "needs_upgrade") {
 			t.Errorf("a setting that the older release cannot decode gets %d %s", status, body)
 		}

@@ -107,7 +107,8 @@ func (p *pushers) check(c *client.Client) {
 	}
 	for id, count := range p.counts {
 		for i := range count.Load() {
-			if want++; found[fmt.Sprint(id, "-", i)] != 1 {
+			want++
+			if found[fmt.Sprint(id, "-", i)] != 1 {
 				p.t.Errorf("%d-%d is on the stack %d times", id, i, found[fmt.Sprint(id, "-", i)])
 			}
 		}
@@ -133,7 +134,9 @@ func secureClient(t *testing.T, n *proc.Node, config *tls.Config, token string) 
 // callOnce sends one request on a new connection, without a retry.
 func callOnce(config *tls.Config, token, method, url, body string) (status int, reply string) {
 	r, _ := http.NewRequest(method, url, strings.NewReader(body))
-	r.Header.Set("Authorization", "Bearer "+token)
+	if token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
 	r.Header.Set("Drystone-Timeout", "60s")
 	if strings.HasPrefix(body, "{") {
 		r.Header.Set("Content-Type", "application/json")

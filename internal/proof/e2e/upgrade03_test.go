@@ -64,7 +64,7 @@ func wantHashesRefused(t *testing.T, n *proc.Node) {
 		}
 	}
 	poll.Eventually(t, "a pipeline of which only HSET is refused", func() bool {
-		conn := limited{t: t}.dialRESP(n)
+		conn := dialRESP(t, n)
 		defer conn.Close()
 		conn.Send(set, get)
 		first, _ := conn.Receive()

@@ -53,7 +53,7 @@ func TestWho(t *testing.T) {
 	write("root changeSettings -", `PUT /v1/settings {"max_sessions":77}`)
 	write(`"-" deleteStack open`, "DELETE /v1/stacks/open")
 
-	conn := limited{t: t}.dialRESP(n)
+	conn := dialRESP(t, n)
 	defer conn.Close()
 	pipeline := func(text string, lines ...string) {
 		var commands [][]string
