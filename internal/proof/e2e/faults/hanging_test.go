@@ -1,0 +1,110 @@
+package faults
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/e2e"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+)
+
+// hangable builds a drystone in which one function is replaced (testdata/hanging): its fdatasync
+// can be controlled by hold and slowDown. With -disk.strace it returns the unchanged binary,
+// which strace controls.
+func hangable(t *testing.T) string {
+	t.Helper()
+	if *diskStrace {
+		return proc.Binary(t)
+	}
+	real := "datasync_other.go"
+	if runtime.GOOS == "linux" {
+		real = "datasync_linux.go"
+	}
+	return e2e.BuildWith(t, filepath.Join("../../../storage/disk", real),
+		"testdata/hanging/datasync.go")
+}
+
+// hold makes every fdatasync of a node hang until release is called, or two minutes are over.
+func hold(t *testing.T, n *proc.Node) (release func()) {
+	t.Helper()
+	if *diskStrace {
+		return strace(t, n, 2*time.Minute)
+	}
+	f, err := os.Create(n.Dir + ".disk")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_UN); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// slowDown makes every fdatasync of a node take longer from now on.
+func slowDown(t *testing.T, n *proc.Node, pause time.Duration) {
+	t.Helper()
+	if *diskStrace {
+		t.Cleanup(strace(t, n, pause))
+		return
+	}
+	if err := os.WriteFile(n.Dir+".disk", []byte(pause.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// strace delays the start of each fdatasync of a node, and returns once that is so. end ends the
+// delay, also for calls that are waiting.
+func strace(t *testing.T, n *proc.Node, late time.Duration) (end func()) {
+	t.Helper()
+	log, err := os.Create(filepath.Join(t.TempDir(), "strace"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	inject := "inject=fdatasync:delay_enter=" + strconv.FormatInt(late.Microseconds(), 10)
+	cmd := exec.Command("strace", "-f", "-p", strconv.Itoa(n.Pid()), "-e", "trace=fdatasync", "-e",
+		inject)
+	cmd.Stderr = log
+	if err := cmd.Start(); err != nil {
+		t.Fatalf("%v (apt-get install strace)", err)
+	}
+	ended := make(chan struct{})
+	go func() {
+		// It ends by a signal, or with the process.
+		_ = cmd.Wait()
+		close(ended)
+	}()
+	end = func() {
+		_ = cmd.Process.Signal(syscall.SIGTERM)
+		<-ended
+	}
+	t.Cleanup(end)
+	pace := time.NewTicker(time.Millisecond)
+	defer pace.Stop()
+	for size := int64(0); size == 0; {
+		select {
+		case <-pace.C:
+		case <-ended:
+			text, _ := os.ReadFile(log.Name())
+			t.Fatalf("strace: %v: %s", cmd.ProcessState, text)
+		}
+		// It writes its first line once it is attached.
+		info, err := os.Stat(log.Name())
+		if err != nil {
+			t.Fatal(err)
+		}
+		size = info.Size()
+	}
+	return end
+}

@@ -1,0 +1,38 @@
+package operations
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/proof/e2e"
+	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/warningtest"
+)
+
+func watched(n *proc.Node) warningtest.Node { return warningtest.Node{Get: n.Get, Log: n.Log} }
+
+func TestWarningOfLowMemory(t *testing.T) {
+	n := proc.Start(t, proc.Options{
+		Nodes: 1, Env: []string{"GOMEMLIMIT=64MiB"},
+		Flags: []string{"--max-data-bytes=0", "--unsafe-no-fsync", "--log-format=json"},
+	}).Node(1)
+	e2e.Fill(t, n.URL(), "jobs", 49<<20, 256<<10)
+	warningtest.Expect(t, warning.MemoryLow, watched(n))
+}
+
+func TestHangUpIsIgnored(t *testing.T) {
+	n := proc.Start(t, proc.Options{Nodes: 1}).Node(1)
+	if err := syscall.Kill(n.Pid(), syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	poll.Eventually(t, "the log line", func() bool {
+		return strings.Contains(n.Log(), "ignoring SIGHUP")
+	})
+	e2e.MustCall(t, "PUT", n.URL()+"/v1/stacks/s", "create", "")
+	if status := n.Stop(); status != 0 {
+		t.Errorf("the node exits with %d", status)
+	}
+}

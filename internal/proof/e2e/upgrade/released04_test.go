@@ -1,0 +1,110 @@
+package upgrade
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/e2e"
+	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/proof/slow"
+)
+
+// TestReleasedRefusals04 replays a log of scripts that call commands which release 0.4 lacks, and
+// of transactions that exceed its limits. A release that lets one of them pass changes stored data.
+func TestReleasedRefusals04(t *testing.T) {
+	t.Parallel()
+	want := expected{Applied: 125, Op: 91, StateHash: "b5f2ad1d35c856ce"} // as release 0.4 replays it
+	want.checkReplay(t, proc.Release04, "refusals", "n1")
+}
+
+// TestReleasedExports04: each backup file of release 0.4 has the content that it exported from it.
+func TestReleasedExports04(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	proc.ReleasedBackups(t, proc.Release04, dir)
+	wantExport(t, dir, "file", "export")
+	for _, format := range []string{"state-8-store-5", "state-8-store-6", "state-8-store-7"} {
+		wantExport(t, dir, "formats/"+format, "formats/"+format)
+	}
+}
+
+// wantExport checks that the export of the file BACKUP.backup in dir equals EXPORT.jsonl.
+func wantExport(t *testing.T, dir, backup, export string, flags ...string) {
+	t.Helper()
+	want, err := os.ReadFile(filepath.Join(dir, export+".jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := append([]string{"export", filepath.Join(dir, backup+".backup")}, flags...)
+	if e2e.WantExit(t, 0, args...) != string(want) {
+		t.Errorf("the export of %s.backup differs from %s.jsonl", backup, export)
+	}
+}
+
+// TestExportAtVersion5: a cluster of release 0.4 can leave for Redis, and refuses groups whole.
+func TestExportAtVersion5(t *testing.T) {
+	slow.Only(t)
+	t.Parallel()
+	old := proc.ReleasedAt(t, proc.Release04).Binary
+	at := "--endpoints=" + proc.Start(t, proc.Options{Nodes: 1, Binary: old}).Node(1).URL()
+	e2e.WantExit(t, 0, "push", "q", "v", at)
+	for binary, want := range map[string]string{old: "unknown field", proc.Binary(t): "version 6"} {
+		cmd := exec.CommandContext(t.Context(), binary, "import", at)
+		cmd.Stdin = strings.NewReader(`{"type":"stream","name":"s","entries":[]}
+			{"type":"stream","name":"s","group":{"name":"g","last_id":"0-0"},"consumers":[]}`)
+		if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("import: %v: %s, want %q", err, out, want)
+		}
+	}
+	want := respclient.Encode([]string{"SELECT", "0"}, []string{"RPUSH", "q", "v"})
+	if got := e2e.WantExit(t, 0, "export", "--format=resp", at); got != string(want) {
+		t.Errorf("the export is %q, want %q", got, want)
+	}
+}
+
+// expectedV5 is the data that needs cluster version 5. Its strings are as in expectedRedis.
+type expectedV5 struct {
+	Objects recordedObjects
+	Delayed map[string][]delayedItem
+	Flushed []string `json:"flushed_scripts"`
+	Scripts []struct {
+		Command []any
+		Reply   any
+	}
+	Once []recordedOnce
+}
+
+// recordedOnce is a write whose last command has ONCE, and its reply.
+type recordedOnce struct {
+	Commands [][]any
+	Reply    any
+}
+
+type delayedItem struct {
+	ID, Deliveries uint64
+	Value          string
+}
+
+func (want *expectedV5) check(t *testing.T, n *proc.Node) {
+	for _, script := range want.Scripts {
+		wantRedis(t, n, script.Reply, script.Command)
+	}
+	for _, sha := range want.Flushed {
+		wantRedis(t, n, []any{0.0}, []any{"SCRIPT", "EXISTS", sha})
+	}
+	for _, once := range want.Once {
+		wantRedis(t, n, once.Reply, once.Commands...)
+	}
+	want.Objects.check(t, n, "/v5/")
+	for stack, items := range want.Delayed {
+		var got struct{ Delayed []delayedItem }
+		if read(t, e2e.Route(n, "stacks", stack)+"/delayed", &got); !slices.Equal(got.Delayed, items) {
+			t.Errorf("%q has the delayed items %v, and had %v", stack, got.Delayed, items)
+		}
+	}
+}
