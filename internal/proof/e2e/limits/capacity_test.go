@@ -51,7 +51,6 @@ func TestCapacity(t *testing.T) {
 	}
 	o := e2e.StableLeader()
 	o.Nodes, o.RESP, o.Binary = *capacityNodes, true, withMemory(t, proc.Binary(t), mib)
-	t.Parallel()
 	for _, shape := range []dataShape{
 		{"keys", "SET NAME VALUE", "SET NAME VALUE", 16, 1000},
 		{"values", "SET NAME VALUE", "SET NAME VALUE", 1 << 20, 1},

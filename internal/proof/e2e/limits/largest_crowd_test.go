@@ -72,7 +72,6 @@ func TestLargestCrowd(t *testing.T) {
 		slow.Lacks(t, "file descriptors for a crowd")
 	}
 	binary, certs := withMemory(t, proc.Binary(t), 512), proc.NewCerts(t)
-	t.Parallel()
 	for _, secure := range []bool{false, true} {
 		o := proc.Options{Nodes: 1, RESP: true, Binary: binary}
 		c := crowded{token: certs.Token}

@@ -68,7 +68,6 @@ func TestLargestOnHashes(t *testing.T) {
 func survivesLargest(t *testing.T, largest func() (setUp [][]string, requests []respRequest)) {
 	o := e2e.StableLeader()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	setUp, requests := largest()
 	conn := e2e.DialRESP(c.t, c.Node(1))

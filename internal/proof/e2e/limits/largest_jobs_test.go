@@ -28,7 +28,6 @@ var allLargestJobs = flag.Bool("largest.jobs", false,
 // accepts. Its first consumer leaves, and the second one must get it, once.
 func TestLargestJobs(t *testing.T) {
 	slow.Only(t)
-	t.Parallel()
 	type setup struct{ memoryMiB, maxValueMiB int } // 0: the default for that memory
 	setups := []setup{{512, 0}}
 	if *allLargestJobs {

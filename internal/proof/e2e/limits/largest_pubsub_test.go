@@ -24,7 +24,6 @@ func TestLargestSubscribers(t *testing.T) {
 	slow.Only(t)
 	o := e2e.StableLeader()
 	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	connect := func(command ...string) *respclient.Conn {
 		conn := e2e.DialRESP(c.t, c.Node(1))
@@ -70,7 +69,6 @@ func TestLargestOfPubSub(t *testing.T) {
 	slow.Only(t)
 	o := e2e.StableLeader()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	numbered := func(command string, count int, format string) string {
 		arguments := strings.Fields(command)

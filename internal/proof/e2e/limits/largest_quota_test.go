@@ -23,7 +23,6 @@ func TestLargestAtTheQuota(t *testing.T) {
 	o := e2e.StableLeader()
 	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // some of the transactions take seconds
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	n := c.Node(1)
 	conn, err := respclient.Dial(n.RESP, 10*proc.Timeout)

@@ -21,7 +21,6 @@ func TestLargestOverRESP(t *testing.T) {
 	slow.Only(t)
 	o := e2e.StableLeader()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	for _, r := range largestOverRESP() {
 		t.Run(r.name, func(t *testing.T) {
@@ -40,7 +39,6 @@ func TestLargestOverRESP(t *testing.T) {
 func TestLargestFitsAnIdleNode(t *testing.T) {
 	slow.Only(t)
 	o := proc.Options{Nodes: 1, RESP: true, Binary: withMemory(t, proc.Binary(t), 512)}
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	c.fill()
 	for _, r := range []struct{ name, sent, want string }{

@@ -149,7 +149,6 @@ func TestLargestScripts(t *testing.T) {
 	if *largestClients < 200 { // the small form takes as much memory, but less time
 		o.Flags = append(o.Flags, "--max-script-steps", "3000000")
 	}
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	var sent atomic.Int64
 	for kind, all := range runaways() {

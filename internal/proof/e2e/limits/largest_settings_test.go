@@ -42,7 +42,6 @@ func TestLargestOfTheSettings(t *testing.T) {
 	o := e2e.StableLeader()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), *largestMiB)
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // so that no request gives up early
-	t.Parallel()
 	c := limited{proc.Start(t, o), t}
 	settings := c.Node(1).WaitStatus("the settings", func(s api.Status) bool {
 		return s.Settings.MaxScriptSteps == api.NewClusterSteps && s.ClusterVersion >= api.RefusalsSince

@@ -35,7 +35,6 @@ func TestLargest(t *testing.T) {
 	slow.Only(t)
 	o := e2e.StableLeader()
 	o.Binary = withMemory(t, proc.Binary(t), 512)
-	t.Parallel() // only now: a fork while the script is being written would make it busy
 	c := limited{proc.Start(t, o), t}
 	for _, operation := range native.Operations.All {
 		if c.fill(); operation.Name == "delayed" {

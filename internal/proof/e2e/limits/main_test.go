@@ -1,5 +1,6 @@
 // Package limits tests nodes at the limits of their memory, quota and throughput. A test that fills
-// gigabytes or all cores belongs here.
+// gigabytes or all cores belongs here, and does not call t.Parallel, so that only one such
+// test runs at a time.
 //
 // Flags make the tests longer. In this directory, with TEST_SLOW=1 in the environment:
 //
