@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // The Go client and the front understand each other: any name, any bytes.
@@ -119,14 +120,14 @@ func TestClientOnBadDays(t *testing.T) {
 // lost on the way, no leader.
 type badDays struct {
 	http.Transport
-	service *local
+	service *webtest.Service
 	day     int
 }
 
 func (b *badDays) RoundTrip(r *http.Request) (*http.Response, error) {
 	b.day++
 	kind := b.day % 5
-	b.service.With(func(s *local) {
+	b.service.With(func(s *webtest.Service) {
 		// Rarely what makes the client pause: for as long as it is asked to, a second.
 		s.Lose, s.Refuse = b.day%20 == 1, ""
 		if b.day%20 == 11 {

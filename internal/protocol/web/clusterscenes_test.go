@@ -4,32 +4,33 @@ import (
 	"net/http"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // follows is a follower of node 3, which was paused: it has not been heard for a while.
-func follows(s *local) {
+func follows(s *webtest.Service) {
 	s.View.NodeID, s.View.LeaderID, s.View.Role = 2, 3, "follower"
 	s.View.Members = contact(9_000, -1, 9_000)
 }
 
 // minority is a node that hears nobody, while the others may go on.
-func minority(s *local) {
+func minority(s *webtest.Service) {
 	leaderless(contact(-1, 9_000, 9_000))(s)
 	s.View.Role = "pre_candidate"
 }
 
-func with(days ...func(*local)) func(*local) {
-	return func(s *local) {
+func with(days ...func(*webtest.Service)) func(*webtest.Service) {
+	return func(s *webtest.Service) {
 		for _, d := range days {
 			d(s)
 		}
 	}
 }
 
-func losing(s *local) { s.Lose = true }
+func losing(s *webtest.Service) { s.Lose = true }
 
-func quarantinedFor(reason string) func(*local) {
-	return func(s *local) {
+func quarantinedFor(reason string) func(*webtest.Service) {
+	return func(s *webtest.Service) {
 		s.Refuse = api.CodeQuarantined
 		s.View.NodeID, s.View.Health, s.View.Reason = 3, api.HealthQuarantined, reason
 	}
@@ -49,14 +50,14 @@ var clusterScenes = []scene{
 	{"paused_leader_keyed", with(follows, losing), pushing(keyed, "k1")},
 	{"paused_leader_unkeyed", with(follows, losing), pushing()},
 	{"paused_leader_read", with(follows, refusing(api.CodeNoLeader)), get("/v1/stacks/jobs/top")},
-	{"just_elected_status_waits", func(s *local) { s.View.Commit = 7 },
+	{"just_elected_status_waits", func(s *webtest.Service) { s.View.Commit = 7 },
 		get("/v1/status?applied=7", "Drystone-Timeout", "20ms")},
-	{"just_elected_far_behind", func(s *local) { s.View.StaleMs = api.NeverHeardMs }, get("/readyz")},
-	{"draining_readyz", func(s *local) {}, func(f *front) answer {
+	{"just_elected_far_behind", func(s *webtest.Service) { s.View.StaleMs = api.NeverHeardMs }, get("/readyz")},
+	{"draining_readyz", func(s *webtest.Service) {}, func(f *front) answer {
 		f.api.Gateway().Drain()
 		return f.call("GET", "/readyz", nil)
 	}},
-	{"bootstrapping_readyz", func(s *local) {
+	{"bootstrapping_readyz", func(s *webtest.Service) {
 		s.View.Health = api.HealthBootstrapping
 		s.View.Reason = "bootstrap is waiting for node 2, node 3: a new cluster forms once all " +
 			"nodes in --cluster have connected to each other"
@@ -65,33 +66,33 @@ var clusterScenes = []scene{
 		"the cluster; if the old one is lost, run `drystone member replace 3`"), pushing()},
 	{"removed", quarantinedFor("node 3 was removed from the cluster"), get("/v1/stacks/jobs")},
 	{"removed_while_writing", with(quarantinedFor("node 3 was removed from the cluster"),
-		func(s *local) { s.Refuse, s.Lose = "", true }), pushing(keyed, "k1")},
-	{"stopped_needs_upgrade", func(s *local) {
+		func(s *webtest.Service) { s.Refuse, s.Lose = "", true }), pushing(keyed, "k1")},
+	{"stopped_needs_upgrade", func(s *webtest.Service) {
 		s.View.Health = api.HealthNeedsUpgrade
 		s.View.Reason = "the node has stopped: entry 7 needs a later version"
 	}, get("/readyz")},
-	{"disk_full", func(s *local) {
+	{"disk_full", func(s *webtest.Service) {
 		s.Refuse = api.CodeNoSpace
 		s.View.Health = api.HealthDiskFull
 		s.View.Reason = "the disk with d is full: this node rejects writes, and resumes automatically " +
 			"once space is available. Free disk space, or delete data that is no longer needed"
 	}, pushing(keyed, "k1")},
 	{"disks_full_elsewhere", refusing(api.CodeNoSpace), pushing()},
-	{"disk_stalled", func(s *local) {
+	{"disk_stalled", func(s *webtest.Service) {
 		s.Refuse, s.View.LeaderID = api.CodeNoLeader, 0
 		s.View.Health, s.View.Reason = api.HealthDiskStalled, "a write to d has been stalled for 3s"
 	}, pushing()},
 	{"overload_read", refusing(api.CodeOverload), get("/v1/stacks/jobs")},
 	{"overload_old_call", refusing(api.CodeOverload), curling("/sPush", "1,10")},
 	{"stale_read", minority, func(f *front) answer {
-		f.service.With(func(s *local) { s.Refuse = "" })
+		f.service.With(func(s *webtest.Service) { s.Refuse = "" })
 		f.create("jobs")
 		return f.call("GET", "/v1/stacks/jobs/size?consistency=stale", nil)
 	}},
 
 	{"settled_by_a_repeat", losing, func(f *front) answer {
 		pushing(keyed, "k1")(f)
-		f.service.With(func(s *local) { s.Lose = false })
+		f.service.With(func(s *webtest.Service) { s.Lose = false })
 		return pushing(keyed, `"k1"`)(f)
 	}},
 	{"replayed", fine, func(f *front) answer {
@@ -111,7 +112,7 @@ var clusterScenes = []scene{
 	}},
 	{"replayed_after_the_retention", fine, func(f *front) answer {
 		pushing(keyed, "k1")(f)
-		f.service.With(func(s *local) { s.LogTime += 600_001 })
+		f.service.With(func(s *webtest.Service) { s.LogTime += 600_001 })
 		return pushing(keyed, "k1")(f)
 	}},
 
@@ -132,7 +133,7 @@ var clusterScenes = []scene{
 		return f.curl("/v1/stacks/jobs/push?create=false", "10")
 	}},
 	{"delete_missing", fine, asking("DELETE", "/v1/stacks/jobs", "")},
-	{"wrong_type_read", func(s *local) { s.Reply = wrongType }, get("/v1/stacks/jobs/top")},
+	{"wrong_type_read", func(s *webtest.Service) { s.Reply = wrongType }, get("/v1/stacks/jobs/top")},
 	{"bad_name_empty", fine, get("/v1/stacks//top")},
 	{"not_found_slash", fine, asking("POST", "/v1/stacks/a/b/push", "")},
 	{"unknown_error_code", fine, get("/errors/nonsense")},

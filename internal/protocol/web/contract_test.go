@@ -2,8 +2,11 @@ package web_test
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
@@ -16,9 +19,10 @@ type contract struct {
 
 	busy   sync.WaitGroup
 	mu     sync.Mutex
+	exempt []string // the path templates of routes that the test has added
 	broken []string
-	met    map[string]bool // operation and response
-	seen   [][]byte        // each exchange in the order of their ends, as golden files have it
+	met    map[string]bool // the responses that have occurred, as "OPERATION STATUS"
+	seen   [][]byte        // the finished exchanges, in the format of golden files
 }
 
 func newContract(front *web.API) *contract {
@@ -33,17 +37,17 @@ func (c *contract) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r.Body = sent
 	}
 	reply := &recorder{ResponseWriter: w}
-	c.front.ServeHTTP(reply, r) // a reply that ends in a panic is none
-	c.look(r, sent.kept.Bytes(), answer{reply.status, reply.header, reply.body.String()})
+	c.front.ServeHTTP(reply, r) // if the handler panics, there is no reply to check
+	c.look(r, sent.kept.Bytes(), answer{status: reply.status, header: reply.header, body: reply.body.String()})
 }
 
 func (c *contract) look(r *http.Request, sent []byte, a answer) {
 	c.mu.Lock()
 	c.seen = append(c.seen, append(append(goldenRequest(r, sent), "\n--> "...), a.golden()...))
 	c.mu.Unlock()
-	path := web.SentPath(r.URL)
-	if c.front.HasRoute(path) && !whole.HasRoute(path) {
-		return // a route of the test's own
+	path := sentPath(r.URL)
+	if c.isExempt(path) {
+		return
 	}
 	o, response, err := served().check(r, sent, a)
 	c.mu.Lock()
@@ -108,3 +112,20 @@ func (r *recorder) Write(p []byte) (int, error) {
 
 // Unwrap is for http.ResponseController.
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
+
+// skip exempts a route, such as "GET /a/{name}", that a test has added and openapi.json lacks.
+func (c *contract) skip(route string) {
+	_, path, _ := strings.Cut(route, " ")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.exempt = append(c.exempt, path)
+}
+
+func (c *contract) isExempt(path string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.exempt, func(template string) bool { return matches(template, path) })
+}
+
+// sentPath returns the path of a URL with the escapes that the client has used.
+func sentPath(u *url.URL) string { return cmp.Or(u.RawPath, u.EscapedPath(), "/") }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
@@ -33,7 +32,7 @@ type documented struct {
 	id, method, path string
 	old              bool // errors are one line of text
 	at               string
-	parameters       []string // where they stand
+	parameters       []string // their JSON pointers
 	responses        map[string]string
 }
 
@@ -167,9 +166,12 @@ func (d *document) find(method, path string) (*documented, []string) {
 			continue
 		}
 		if o.path != best {
-			best, methods, found = o.path, nil, nil
+			best = o.path
+			methods = nil
+			found = nil
 		}
-		if methods = append(methods, o.method); o.method == "GET" {
+		methods = append(methods, o.method)
+		if o.method == "GET" {
 			methods = append(methods, "HEAD")
 		}
 		if o.method == method {
@@ -290,7 +292,7 @@ func (d *document) checkRequest(o *documented, r *http.Request, body []byte) err
 // check holds an exchange against the document, and returns the operation and the response that it
 // was an instance of, if it was one.
 func (d *document) check(r *http.Request, sent []byte, a answer) (*documented, string, error) {
-	o, methods := d.find(r.Method, web.SentPath(r.URL))
+	o, methods := d.find(r.Method, sentPath(r.URL))
 	head := r.Method == http.MethodHead
 	problems := "/components/responses/"
 	switch {

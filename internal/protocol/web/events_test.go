@@ -99,7 +99,7 @@ func TestEventsOfAbsentNodes(t *testing.T) {
 	dead.Close()
 	old := httptest.NewServer(http.NotFoundHandler())
 	defer old.Close()
-	f.service.With(func(s *local) {
+	f.service.With(func(s *webtest.Service) {
 		s.View.Members = []api.MemberStatus{
 			{ID: 1}, {ID: 2, HTTP: dead.Addr().String()}, {ID: 3, HTTP: frozen.Addr().String()},
 			{ID: 4, HTTP: old.URL + "/"}, {ID: 5},

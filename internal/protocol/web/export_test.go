@@ -10,10 +10,7 @@ import (
 // Most tests use the routes of the store, whose package imports this one. So they are external
 // tests, and reach the internals through this file.
 
-var (
-	SentPath = sentPath
-	ParseKey = parseKey
-)
+var ParseKey = parseKey
 
 const FlushInterval = flushInterval
 

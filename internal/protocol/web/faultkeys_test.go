@@ -36,7 +36,7 @@ func (f *front) fillFaultReplies() {
 
 // faultCluster is three nodes that call each other in memory.
 type faultCluster struct {
-	services [3]*local
+	services [3]*webtest.Service
 	fronts   [3]*web.API // nil: the node is down
 }
 
@@ -51,7 +51,7 @@ func newFaultCluster() *faultCluster {
 // start starts a node, without faults and stored replies.
 func (c *faultCluster) start(id int) {
 	s := webtest.New()
-	s.With(func(s *local) {
+	s.With(func(s *webtest.Service) {
 		s.View.NodeID, s.View.Members = uint64(id), nil
 		for n := range uint64(3) {
 			s.View.Members = append(s.View.Members,
@@ -79,7 +79,7 @@ func (c *faultCluster) call(id int, request, key string) answer {
 		strings.NewReader(strings.TrimSpace(parts[2])))
 	r.Header.Set(keyed, key)
 	c.fronts[id-1].ServeHTTP(w, r)
-	return answer{w.Code, w.Header(), w.Body.String()}
+	return answer{status: w.Code, header: w.Header(), body: w.Body.String()}
 }
 
 func (c *faultCluster) count() (n int) {

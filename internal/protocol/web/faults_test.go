@@ -19,13 +19,13 @@ import (
 
 // others are the nodes beside the one that is tested: node 2 answers, and node 3 is dead.
 type neighbours struct {
-	service *local
+	service *webtest.Service
 	front   *web.API
 }
 
 func newNeighbours() *neighbours {
 	o := &neighbours{service: webtest.New()}
-	o.service.With(func(s *local) { s.View.NodeID = 2 })
+	o.service.With(func(s *webtest.Service) { s.View.NodeID = 2 })
 	o.front = webtest.NewAPI(o.service)
 	return o
 }
@@ -67,7 +67,7 @@ func listOf(t *testing.T, a answer) (l faultList) {
 // A fault is made at the node that carries it out. Any node lists and ends it.
 func TestFaults(t *testing.T) {
 	f := newFront(t)
-	made := func(s *local) (ids []string) {
+	made := func(s *webtest.Service) (ids []string) {
 		for _, a := range s.Faults() {
 			ids = append(ids, a.ID)
 		}
@@ -133,7 +133,7 @@ func TestNoFault(t *testing.T) {
 		t.Errorf("made %+v", made)
 	}
 	f.json("POST", "/v1/faults", `{"cut":[1,9]}`).wantProblem(t, 404, "no_such_member", "not_applied")
-	f.service.With(func(s *local) { s.Faultless = true })
+	f.service.With(func(s *webtest.Service) { s.Faultless = true })
 	f.json("POST", "/v1/faults", `{"cut":[1]}`).wantProblem(t, 404, "not_found", "not_applied")
 }
 
@@ -158,6 +158,6 @@ var faultScenes = []scene{
 	{"fault_refused", fine, asking("POST", "/v1/faults", `{"clock":1,"fire":"election"}`)},
 	{"fault_refused_process", fine, asking("POST", "/v1/faults", `{"node":3,"do":"kill"}`)},
 	{"node_silent", fine, asking("POST", "/v1/faults", `{"disk":3,"stall_ms":5000}`)},
-	{"no_faults", func(s *local) { s.Faultless = true }, asking("GET", "/v1/faults", "")},
+	{"no_faults", func(s *webtest.Service) { s.Faultless = true }, asking("GET", "/v1/faults", "")},
 	{"bad_request_fault", fine, asking("POST", "/v1/faults", `{"disk":1,"loss":0.5}`)},
 }

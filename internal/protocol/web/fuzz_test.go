@@ -23,7 +23,7 @@ import (
 // second.
 type inMemory struct {
 	t       testing.TB
-	service *local
+	service *webtest.Service
 	api     *web.API
 	log     bytes.Buffer
 	ctx     context.Context
@@ -59,7 +59,7 @@ func (m *inMemory) ask(text string) (*http.Request, answer, bool) {
 	}
 	w := httptest.NewRecorder()
 	m.api.ServeHTTP(w, r.WithContext(m.ctx))
-	return r, answer{w.Code, w.Result().Header, w.Body.String()}, true
+	return r, answer{status: w.Code, header: w.Result().Header, body: w.Body.String()}, true
 }
 
 // call is ask for requests that are well-formed. Lines are those of the header.
@@ -160,12 +160,12 @@ func wellSaid(t *testing.T, r *http.Request, a answer) (p problemBody) {
 }
 
 // weather is what a request may meet.
-var weather = []func(*local){
-	fine, func(s *local) { s.Lose = true }, refusing(api.CodeNoLeader), refusing(api.CodeOverload),
+var weather = []func(*webtest.Service){
+	fine, func(s *webtest.Service) { s.Lose = true }, refusing(api.CodeNoLeader), refusing(api.CodeOverload),
 	refusing(api.CodeQuarantined), leaderless(webtest.Contact(0, -1, 9000)),
-	func(s *local) { s.View.Commit = 1 << 40 },
+	func(s *webtest.Service) { s.View.Commit = 1 << 40 },
 	adminRefuses(api.CodeUnsafeChange, "2 of 3 answer"),
-	func(s *local) { // values of any size
+	func(s *webtest.Service) { // values of any size
 		settings := api.DefaultSettings()
 		settings.MaxValueBytes = 1 << 63
 		s.Set(settings)

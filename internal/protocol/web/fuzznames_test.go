@@ -151,7 +151,7 @@ func FuzzPeersWords(f *testing.F) {
 			return
 		}
 		m := newInMemory(t)
-		m.service.With(func(s *local) { s.Admin, s.Refuse = r, r.Code })
+		m.service.With(func(s *webtest.Service) { s.Admin, s.Refuse = r, r.Code })
 		a := m.call("DELETE", "/v1/members/2", "")
 		if r.Code == "" {
 			if a.status != 200 || !json.Valid([]byte(a.body)) {

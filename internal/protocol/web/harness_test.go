@@ -24,16 +24,13 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
-// local is a node without a cluster.
-type local = webtest.Service
-
 // front is a served front, called over a real connection.
 type front struct {
 	t       testing.TB
-	service *local
+	service *webtest.Service
 	others  *neighbours
 	api     *web.API
-	held    *contract // every exchange is held against openapi.json
+	held    *contract // checks every exchange against openapi.json
 	address string
 	conns   *gateway.Connections
 	log     *bytes.Buffer
@@ -42,7 +39,7 @@ type front struct {
 	descriptors atomic.Int64 // the process's limit, as the connection budget sees it
 }
 
-// The outcomes, as replies have them.
+// The outcomes, as they appear in replies.
 const notApplied, applied, unknown = "not_applied", "applied", "unknown"
 
 // app is the application that the tests run.
@@ -67,7 +64,8 @@ func newFrontWith(t *testing.T, c gateway.Config, hosts ...string) *front {
 		t.Fatal(err)
 	}
 	f.address = listener.Addr().String()
-	f.held, f.conns = newContract(f.api), gateway.NewConnections(func() int {
+	f.held = newContract(f.api)
+	f.conns = gateway.NewConnections(func() int {
 		return int(f.descriptors.Load())
 	}, log)
 	server := web.NewServer(f.held, f.api.IsHot, log)
@@ -91,6 +89,7 @@ func newFrontWith(t *testing.T, c gateway.Config, hosts ...string) *front {
 
 // handle adds a route, whose call is a write.
 func (f *front) handle(route string, h web.Handler) {
+	f.held.skip(route)
 	f.api.Handle(route, &operation.Description{}, h)
 }
 
@@ -138,7 +137,7 @@ func (f *front) call(method, path string, body []byte, headers ...string) answer
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	return answer{resp.StatusCode, resp.Header, string(got)}
+	return answer{status: resp.StatusCode, header: resp.Header, body: string(got)}
 }
 
 // json sends a body typed as JSON.
@@ -181,7 +180,7 @@ func (f *front) send(request string, last bool) answer {
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(resp.Body)
-	return answer{resp.StatusCode, resp.Header, string(body)}
+	return answer{status: resp.StatusCode, header: resp.Header, body: string(body)}
 }
 
 // want checks status and body.
@@ -192,7 +191,7 @@ func (a answer) want(t testing.TB, status int, body string) {
 	}
 }
 
-// problem is the body of an error, decoded.
+// problemBody is the body of an error, decoded.
 type problemBody struct {
 	Type, Title, Detail, Code, Outcome, Next string
 	Status                                   int

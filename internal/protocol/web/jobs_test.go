@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 func TestJobsNeedClusterVersion5(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) { s.View.ClusterVersion = api.JobsSince - 1 })
+	f.service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.JobsSince - 1 })
 	refused := func(method, path, body string) {
 		t.Helper()
 		f.json(method, path, body).wantProblem(t, 503, "needs_upgrade", "not_applied")

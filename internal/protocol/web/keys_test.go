@@ -3,6 +3,8 @@ package web_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // The life of a key, and of a decision, with every reply byte for byte.
@@ -165,7 +167,7 @@ var keyScenes = []scene{
 		f.curl("/v1/stacks/jobs/push", "1")
 		return f.call("PUT", "/v1/kv/jobs", []byte("red"))
 	}},
-	{"compacted", func(*local) {}, get("/v1/watch?from=99")},
+	{"compacted", func(*webtest.Service) {}, get("/v1/watch?from=99")},
 	{"json_as_a_value", fine, func(f *front) answer {
 		return f.json("PUT", "/v1/kv/color", `{"red":255}`)
 	}},

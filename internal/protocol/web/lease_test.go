@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // reserve reserves a value of a stack, and returns the number of its lease as text.
@@ -47,7 +49,7 @@ func TestLeaseRoutes(t *testing.T) {
 		{118, "ack", ``, 400, "bad_request"},
 		{118, "reserve", `{"lease_ms":0}`, 400, "bad_request"},
 	} {
-		f.service.With(func(l *local) { l.LogTime = s.logTime })
+		f.service.With(func(l *webtest.Service) { l.LogTime = s.logTime })
 		a := f.json("POST", "/v1/stacks/q/"+s.call, s.body)
 		if s.status >= 400 {
 			a.wantProblem(t, s.status, s.reply, "not_applied")
@@ -103,7 +105,7 @@ var leaseScenes = []scene{
 	{"lease_lost", fine, func(f *front) answer {
 		f.curl("/v1/stacks/jobs/push", "1")
 		f.json("POST", "/v1/stacks/jobs/reserve", `{"lease_ms":1000}`)
-		f.service.With(func(s *local) { s.LogTime = 1000 })
+		f.service.With(func(s *webtest.Service) { s.LogTime = 1000 })
 		return f.json("POST", "/v1/stacks/jobs/ack", `{"lease":3}`, "Idempotency-Key", "k")
 	}},
 }

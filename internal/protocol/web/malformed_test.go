@@ -70,7 +70,7 @@ func TestMalformedBetweenRequests(t *testing.T) {
 			t.Fatalf("reply %d: %v", i, err)
 		}
 		body, err := io.ReadAll(resp.Body)
-		a := answer{resp.StatusCode, resp.Header, string(body)}
+		a := answer{status: resp.StatusCode, header: resp.Header, body: string(body)}
 		switch {
 		case err != nil || a.status != want.status:
 			t.Errorf("reply %d: %v %d %.200q", i, err, a.status, a.body)

@@ -4,10 +4,11 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
-func adminRefuses(code api.Code, detail string) func(*local) {
-	return func(s *local) {
+func adminRefuses(code api.Code, detail string) func(*webtest.Service) {
+	return func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Code: code, Detail: detail, Outcome: api.NotApplied}
 	}
 }
@@ -39,11 +40,11 @@ var memberScenes = []scene{
 		asking("POST", "/v1/leader/transfer", `{"to":4}`)},
 	{"transfer_failed", adminRefuses(api.CodeTransferFailed, "node 2 did not take over"),
 		asking("POST", "/v1/leader/transfer", `{"to":2}`)},
-	{"outcome_unknown_member", func(s *local) {
+	{"outcome_unknown_member", func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
 			Detail: "the membership change has started, but a majority has not confirmed it yet"}
 	}, asking("POST", "/v1/members/2/replace", "")},
-	{"outcome_unknown_transfer", func(s *local) {
+	{"outcome_unknown_transfer", func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
 			Detail: "the leadership transfer has started, but there is no leader yet"}
 	}, func(f *front) answer {
@@ -57,7 +58,7 @@ var memberScenes = []scene{
 // TestMembers: each route asks for what it says, and answers with the members.
 func TestMembers(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) {
+	f.service.With(func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Outcome: api.Applied, Index: 7, Commit: 9, Term: 3, Leader: 1,
 			Members: []api.MemberStatus{{ID: 1, Peer: "p:1", Voter: true}}, Removed: []uint64{4}}
 	})
@@ -89,7 +90,7 @@ func TestMembers(t *testing.T) {
 		if at := got.header.Get("Drystone-Index"); at != "9" {
 			t.Errorf("%s %s reflects %s", c.method, c.path, at)
 		}
-		f.service.With(func(s *local) {
+		f.service.With(func(s *webtest.Service) {
 			if last := s.Admins[len(s.Admins)-1]; last != c.want {
 				t.Errorf("%s %s asks for %+v", c.method, c.path, last)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
@@ -99,7 +100,7 @@ func init() {
 
 // day is what may become of any request: something is wrong with the cluster, or with the request.
 type day struct {
-	cluster func(*local)
+	cluster func(*webtest.Service)
 	locked  bool   // the node requires a token
 	where   string // what is asked about instead; "full" is there
 	headers string // lines of the request's head
@@ -113,11 +114,11 @@ const reads = "queues dead " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
 
 var days = func() (all []day) {
-	admin := func(code api.Code, outcome api.Outcome) func(*local) {
-		return func(s *local) { s.Admin = api.AdminReply{Code: code, Outcome: outcome} }
+	admin := func(code api.Code, outcome api.Outcome) func(*webtest.Service) {
+		return func(s *webtest.Service) { s.Admin = api.AdminReply{Code: code, Outcome: outcome} }
 	}
 	for _, code := range []api.Code{"made_up", api.CodeNoLeader, api.CodeDraining} {
-		all = append(all, day{cluster: func(s *local) {
+		all = append(all, day{cluster: func(s *webtest.Service) {
 			admin(code, api.NotApplied)(s)
 			s.Refuse = code
 		}})
@@ -133,16 +134,16 @@ var days = func() (all []day) {
 		day{cluster: refusing(api.CodeOverload)},
 		day{cluster: refusing(api.CodeSessionExpired),
 			never: reads + " openSession freeRequest freeRequestInSession"},
-		day{cluster: func(s *local) { s.Lose = true }},
-		day{cluster: func(s *local) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
-		day{cluster: func(s *local) {
+		day{cluster: func(s *webtest.Service) { s.Lose = true }},
+		day{cluster: func(s *webtest.Service) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
+		day{cluster: func(s *webtest.Service) {
 			s.Reply = execution.EncodeReply(nil, execution.Reply{Code: execution.WrongType})
 		}, never: "queues " +
 			"checkImport listStacks listKeys listDecisions browse watch listObjects readObject"},
 		day{headers: "Last-Event-ID: 99999\r\n", only: "watch"},
-		day{cluster: func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") }},
-		day{cluster: func(s *local) { s.View.LeaderID = 0 }},
-		day{cluster: func(s *local) { s.Faultless = true }},
+		day{cluster: func(s *webtest.Service) { s.StatusErr = fmt.Errorf("the node has stopped") }},
+		day{cluster: func(s *webtest.Service) { s.View.LeaderID = 0 }},
+		day{cluster: func(s *webtest.Service) { s.Faultless = true }},
 		day{cluster: admin(api.CodeNoSuchMember, api.NotApplied), never: "listMembers addMember"},
 		day{cluster: admin(api.CodeUnsafeChange, api.NotApplied), never: reads},
 		day{cluster: admin(api.CodeOutcomeUnknown, api.Unknown), never: reads},
@@ -173,7 +174,7 @@ func TestEveryOperation(t *testing.T) {
 					lease := f.reserve("full")
 					f.call("PUT", "/v1/kv/full-key", []byte("7"))
 					f.call("POST", "/v1/decide/full-decision", []byte("x"))
-					f.service.With(func(s *local) {
+					f.service.With(func(s *webtest.Service) {
 						s.Admin = api.AdminReply{Outcome: api.Applied, Index: 7, Members: contact(0, 1)}
 						s.Made = []api.Fault{{ID: "a", Link: []uint64{1, 2}, Loss: 1}}
 						if d.cluster != nil {
@@ -183,7 +184,7 @@ func TestEveryOperation(t *testing.T) {
 					f.api.Gateway().SetTokens(nil, d.locked)
 					f.ask(strings.ReplaceAll(sample, "LEASE", lease), d)
 					f.api.Gateway().SetTokens(nil, false)
-					f.service.With(func(s *local) {
+					f.service.With(func(s *webtest.Service) {
 						s.Refuse, s.Lose, s.Reply, s.StatusErr, s.View.LeaderID = "", false, nil, nil, 1
 						s.Faultless = false
 					})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -16,17 +17,18 @@ func TestAnOperationWaitsForTheClustersVersion(t *testing.T) {
 	f := newFrontWith(t, gateway.Config{VersionTimeout: time.Millisecond})
 	later := *native.Operations.Write([]byte{byte(native.KindPush)})
 	later.Route, later.MinVersion = "POST /v9/{name}/push", 9
+	f.held.skip(later.Route)
 	storehttp.AddOperation(f.api, &later)
-	f.service.With(func(s *local) { s.View.ClusterVersion = 8 })
+	f.service.With(func(s *webtest.Service) { s.View.ClusterVersion = 8 })
 	p := f.curl("/v9/a/push", "1").wantProblem(t, 503, "needs_upgrade", "not_applied")
 	if !strings.Contains(p.Detail, "until every member") || f.service.Ops() != 1 {
 		t.Errorf("%s; %d requests took effect", p.Detail, f.service.Ops())
 	}
-	f.service.With(func(s *local) { s.View.LeaderID = 0 })
+	f.service.With(func(s *webtest.Service) { s.View.LeaderID = 0 })
 	f.curl("/v9/a/push", "1").wantProblem(t, 503, "no_leader", "not_applied")
-	f.service.With(func(s *local) { s.View.ClusterVersion = 0 })
+	f.service.With(func(s *webtest.Service) { s.View.ClusterVersion = 0 })
 	f.curl("/v9/a/push", "1").wantProblem(t, 503, "bootstrapping", "not_applied")
-	f.service.With(func(s *local) { s.View.ClusterVersion = 9 })
+	f.service.With(func(s *webtest.Service) { s.View.ClusterVersion = 9 })
 	if a := f.curl("/v9/a/push", "1"); a.status != 200 || !strings.HasPrefix(a.body, `{"size":1,`) {
 		t.Errorf("once all know it: %d %s", a.status, a.body)
 	}

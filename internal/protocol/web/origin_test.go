@@ -3,6 +3,8 @@ package web_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 func TestForeignHosts(t *testing.T) {
@@ -84,7 +86,7 @@ func TestCrossOrigin(t *testing.T) {
 // The page of a member may use this node, under exactly the address that the member advertises.
 func TestOriginsOfMembers(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) {
+	f.service.With(func(s *webtest.Service) {
 		s.View.Members = contact(0, 0, 0)
 		s.View.Members[1].HTTP = "https://Two.example:443"
 		s.View.Members[2].HTTP = "three.example; script-src *"

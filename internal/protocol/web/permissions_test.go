@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -86,7 +87,7 @@ func (f *front) sendAs(name, sample string) answer {
 func (f *front) wantAccess(name, sample string, want int) {
 	f.t.Helper()
 	activity := func() (n int) {
-		f.service.With(func(s *local) { n = int(s.Index) + len(s.Reads) })
+		f.service.With(func(s *webtest.Service) { n = int(s.Index) + len(s.Reads) })
 		return n
 	}
 	before := activity()
@@ -116,7 +117,7 @@ func TestPermissionMatrix(t *testing.T) {
 			t.Errorf("%s needs the role %s, and openapi.json has %v", o.id, needs, documented)
 		}
 		f := newFront(t)
-		f.service.With(func(s *local) { s.Admin.Members = contact(0, 1) })
+		f.service.With(func(s *webtest.Service) { s.Admin.Members = contact(0, 1) })
 		f.requireTokens(everyGrant()...)
 		requests := []string{sample}
 		if rest, ok := strings.CutPrefix(sample, "GET "); ok {
@@ -262,7 +263,7 @@ func TestUnauthenticatedLearnsNothing(t *testing.T) {
 
 func TestReadinessRevealsOnlyItsCode(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) { s.View.Health, s.View.Reason = "quarantined", "/data is bad" })
+	f.service.With(func(s *webtest.Service) { s.View.Health, s.View.Reason = "quarantined", "/data is bad" })
 	f.requireTokens(rootGrant)
 	for name, detailed := range map[string]bool{"": false, "root": true} {
 		a := f.sendAs(name, "GET /readyz")
@@ -274,7 +275,7 @@ func TestReadinessRevealsOnlyItsCode(t *testing.T) {
 
 func TestOnlyAdminSeesFlags(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) { s.View.Flags = map[string]string{"dir": "/data"} })
+	f.service.With(func(s *webtest.Service) { s.View.Flags = map[string]string{"dir": "/data"} })
 	f.requireTokens(everyGrant()...)
 	for _, g := range everyGrant() {
 		a := f.sendAs(g.Name, "GET /v1/status")

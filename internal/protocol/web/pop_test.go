@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 const popJobs = "/v1/stacks/jobs/pop"
@@ -65,10 +66,10 @@ func TestPopOfOneWhoLeft(t *testing.T) {
 func TestPopThatCannotWait(t *testing.T) {
 	f := newFront(t)
 	for _, code := range []api.Code{api.CodeNoLeader, api.CodeDraining} {
-		f.service.With(func(s *local) { s.Refuse = code })
+		f.service.With(func(s *webtest.Service) { s.Refuse = code })
 		f.json("POST", popJobs, `{"wait_ms":60000}`).wantProblem(t, 503, string(code), "not_applied")
 	}
-	f.service.With(func(s *local) { s.Refuse, s.Lose = "", true })
+	f.service.With(func(s *webtest.Service) { s.Refuse, s.Lose = "", true })
 	f.json("POST", "/v1/stacks/jobs/push", `{"values":["10","20"]}`)
 	f.json("POST", popJobs, `{"wait_ms":60000}`).wantProblem(t, 409, "outcome_unknown", "unknown")
 	f.json("POST", popJobs, `{"wait_ms":60000}`, "Idempotency-Key", "k").

@@ -11,10 +11,12 @@ import (
 
 var contact = webtest.Contact
 
-func refusing(code api.Code) func(*local) { return func(s *local) { s.Refuse = code } }
+func refusing(code api.Code) func(*webtest.Service) {
+	return func(s *webtest.Service) { s.Refuse = code }
+}
 
-func leaderless(members []api.MemberStatus) func(*local) {
-	return func(s *local) {
+func leaderless(members []api.MemberStatus) func(*webtest.Service) {
+	return func(s *webtest.Service) {
 		s.Refuse, s.View.LeaderID, s.View.Members = api.CodeNoLeader, 0, members
 		s.View.Health = api.HealthNoLeader
 	}
@@ -36,7 +38,7 @@ func curling(path, body string) func(*front) answer {
 	return func(f *front) answer { return f.curl(path, body) }
 }
 
-func fine(*local) {}
+func fine(*webtest.Service) {}
 
 var wrongType = execution.EncodeReply(nil, execution.Reply{Code: execution.WrongType})
 
@@ -74,12 +76,12 @@ var refusals = []scene{
 		return f.raw("POST /v1/stacks/jobs/push HTTP/1.1\r\nHost: localhost\r\n" +
 			"Drystone-Timeout: 60ms\r\nContent-Length: 100\r\n\r\nslow")
 	}},
-	{"outcome_unknown_keyed", func(s *local) { s.Lose = true }, pushing("Idempotency-Key", "k1")},
-	{"outcome_unknown_unkeyed", func(s *local) {
+	{"outcome_unknown_keyed", func(s *webtest.Service) { s.Lose = true }, pushing("Idempotency-Key", "k1")},
+	{"outcome_unknown_unkeyed", func(s *webtest.Service) {
 		s.Lose = true
 		s.View.LeaderID, s.View.Members = 0, contact(0, -1, 9000)
 	}, pushing()},
-	{"wrong_type", func(s *local) {
+	{"wrong_type", func(s *webtest.Service) {
 		s.Reply = wrongType
 	}, pushing()},
 	{"value_too_large", fine, curling("/v1/stacks/jobs/push", strings.Repeat("x", 1<<20+1))},
@@ -95,49 +97,49 @@ var refusals = []scene{
 	{"internal", fine, get("/panic")},
 	{"no_leader_alone", leaderless(contact(0, -1, -1)), pushing()},
 	{"no_leader_elects", leaderless(contact(0, 20, 5)), pushing()},
-	{"no_leader_just_silent", func(s *local) {
+	{"no_leader_just_silent", func(s *webtest.Service) {
 		leaderless(contact(0, 20, 700))(s)
 		s.View.SilentMs = 600
 	}, pushing()},
 	{"no_leader_one_silent", leaderless(contact(0, 20, 5_000)), pushing()},
 	{"no_leader_silent_majority", leaderless(contact(0, 5_000, 3_000, -1, 10)), get("/v1/stacks")},
-	{"no_leader_answer", func(s *local) {
+	{"no_leader_answer", func(s *webtest.Service) {
 		s.Refuse, s.View.LeaderID, s.View.Members = api.CodeNoLeader, 2, contact(0, 10, 60_000)
 	}, get("/v1/stacks/jobs")},
 	{"no_leader_too_stale", leaderless(contact(0, -1, -1)),
 		get("/v1/stacks/jobs?consistency=stale&max_stale=500ms")},
 	{"deadline_passed", refusing(api.CodeExpired), pushing()},
 	{"draining", refusing(api.CodeDraining), pushing()},
-	{"draining_status", func(s *local) { s.Hasty = true }, func(f *front) answer {
+	{"draining_status", func(s *webtest.Service) { s.Hasty = true }, func(f *front) answer {
 		f.api.Gateway().Drain()
 		return f.call("GET", "/v1/status?applied=99", nil)
 	}},
-	{"draining_outcome_unknown", func(s *local) { s.Lose = true }, func(f *front) answer {
+	{"draining_outcome_unknown", func(s *webtest.Service) { s.Lose = true }, func(f *front) answer {
 		f.api.Gateway().Drain()
 		return pushing("Idempotency-Key", "k1")(f)
 	}},
-	{"bootstrapping", func(s *local) {
+	{"bootstrapping", func(s *webtest.Service) {
 		s.Refuse = api.CodeBootstrapping
 		s.View.Reason = "bootstrap is waiting for node 2, node 3"
 	}, pushing()},
-	{"quarantined", func(s *local) {
+	{"quarantined", func(s *webtest.Service) {
 		s.Refuse, s.View.Reason = api.CodeQuarantined, "segment 4 is damaged at byte 4096"
 	}, get("/v1/stacks/jobs")},
 	{"needs_upgrade", refusing(api.CodeNeedsUpgrade), pushing()},
 	{"behind", fine, get("/v1/stacks/jobs?min_index=99")},
-	{"behind_stale", func(s *local) { s.View.LeaderID, s.View.Members = 0, contact(0, -1, -1) },
+	{"behind_stale", func(s *webtest.Service) { s.View.LeaderID, s.View.Members = 0, contact(0, -1, -1) },
 		get("/v1/stacks/jobs?consistency=stale&min_index=99")},
 	{"behind_status", fine, get("/v1/status?applied=99", "Drystone-Timeout", "20ms")},
 	{"unnamed_code", refusing("made_up"), pushing()},
-	{"no_leader_status_fails", func(s *local) {
+	{"no_leader_status_fails", func(s *webtest.Service) {
 		s.Refuse, s.StatusErr = api.CodeNoLeader, fmt.Errorf("down")
 	}, pushing()},
-	{"status_fails", func(s *local) { s.StatusErr = fmt.Errorf("the node has stopped") },
+	{"status_fails", func(s *webtest.Service) { s.StatusErr = fmt.Errorf("the node has stopped") },
 		get("/v1/status")},
 	{"line_no_such_stack", fine, curling("/sPop", "1")},
 	{"line_bad_request", fine, curling("/sPush", "1")},
 	{"line_no_leader", leaderless(contact(0, -1, -1)), curling("/sPush", "1,10")},
-	{"line_outcome_unknown", func(s *local) { s.Lose = true }, curling("/sPush", "1,10")},
+	{"line_outcome_unknown", func(s *webtest.Service) { s.Lose = true }, curling("/sPush", "1,10")},
 	{"line_method_not_allowed", fine, get("/sPop")},
 	{"line_cross_origin", fine, func(f *front) answer {
 		return f.curl("/sPush", "1,10", "Origin", "null")

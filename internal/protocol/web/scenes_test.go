@@ -12,13 +12,14 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // scene is what a user meets on a bad day: each request of it and each reply to it are in a golden
 // file of its name.
 type scene struct {
 	name string
-	day  func(*local) // what is wrong with the cluster
+	day  func(*webtest.Service) // what is wrong with the cluster
 	ask  func(*front) answer
 }
 

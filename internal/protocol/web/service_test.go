@@ -37,11 +37,17 @@ var take = operation.Description{
 	},
 }
 
+// addOperation serves an operation of a service, which openapi.json does not describe.
+func addOperation(f *front, op operation.Description) {
+	f.held.skip("POST /v1/" + op.Name)
+	f.api.AddOperation(op)
+}
+
 // app calls an operation of an application, which openapi.json does not have here.
 func (f *front) app(c operation.Description, body, timeout string) answer {
 	f.t.Helper()
 	if !f.api.HasRoute("/v1/" + c.Name) {
-		f.api.AddOperation(c)
+		addOperation(f, c)
 	}
 	return f.curl("/v1/"+c.Name, body, "Drystone-Timeout", timeout)
 }
@@ -100,7 +106,7 @@ func TestCallWaits(t *testing.T) {
 // Nothing is taken for a client who has closed its half of the connection while it waited.
 func TestCallLeft(t *testing.T) {
 	f := newFront(t)
-	f.api.AddOperation(take)
+	addOperation(f, take)
 	a := f.halfClosed("POST /v1/take HTTP/1.1\r\nHost: localhost\r\nContent-Length: 6\r\n\r\n\"jobs\"")
 	if a.status != http.StatusServiceUnavailable || !strings.Contains(a.body, "half-closed") {
 		t.Errorf("%d %s", a.status, a.body)
@@ -127,9 +133,9 @@ func TestInputInParameters(t *testing.T) {
 			FormatResult: func([]byte) ([]byte, *operation.Refusal) { return []byte(sent), nil },
 		}
 	}
-	f.api.AddOperation(echo("count", `{"type":"integer"}`))
-	f.api.AddOperation(echo("list", `{"type":["array","null"],"items":{"type":"integer"}}`))
-	f.api.AddOperation(echo("find", `{"type":"object","properties":{"Name":{"type":"string"},
+	addOperation(f, echo("count", `{"type":"integer"}`))
+	addOperation(f, echo("list", `{"type":["array","null"],"items":{"type":"integer"}}`))
+	addOperation(f, echo("find", `{"type":"object","properties":{"Name":{"type":"string"},
 		"limit":{"anyOf":[{"type":"null"},{"type":"integer"}]},"all":{"type":"boolean"},
 		"tags":{"type":"array"},"max_stale":{"type":"string"}}}`))
 	for asked, want := range map[string]string{
@@ -162,7 +168,7 @@ func TestInputInParameters(t *testing.T) {
 		t.Error(p.Next)
 	}
 	f.call("POST", "/v1/count?value=1", []byte("2")).wantProblem(t, 400, "bad_request", "not_applied")
-	f.api.AddOperation(take)
+	addOperation(f, take)
 	p = f.call("POST", "/v1/take?value=1", nil).wantProblem(t, 400, "bad_parameter", "not_applied")
 	if !strings.Contains(p.Detail, "in the body") || p.Next != `Send an input such as "hello".` {
 		t.Errorf("%s %s", p.Detail, p.Next)
@@ -186,7 +192,7 @@ func TestInputInParameters(t *testing.T) {
 func TestOwnCodes(t *testing.T) {
 	f := newFront(t)
 	f.call("GET", "/errors/too_few", nil).wantProblem(t, 404, "not_found", "not_applied")
-	f.api.AddOperation(take)
+	addOperation(f, take)
 	a := f.call("GET", "/errors/too_few", nil)
 	for _, want := range []string{
 		"## too_few", "defined by this service. Status chosen by the service", "Nothing was changed",
@@ -217,7 +223,7 @@ func TestAdmissionAsksTheLog(t *testing.T) {
 // Whoever guesses at a parameter for the time to wait learns of the header.
 func TestTimeoutAsParameter(t *testing.T) {
 	f := newFront(t)
-	f.api.AddOperation(take)
+	addOperation(f, take)
 	for _, guess := range []string{"timeout=1s", "wait=1s"} {
 		a := f.curl("/v1/take?"+guess, `"jobs"`)
 		if a.status != http.StatusBadRequest || !strings.Contains(a.body, "Drystone-Timeout: 30s") {

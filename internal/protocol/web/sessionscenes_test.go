@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // open opens a session. Where that is the first thing that is done, its number is 2.
@@ -37,7 +38,7 @@ var sessionScenes = []scene{
 	{"session_expired", fine, func(f *front) answer {
 		f.open()
 		f.inSession(1, 0, "10")
-		f.service.With(func(s *local) { s.LogTime += 3_600_000 })
+		f.service.With(func(s *webtest.Service) { s.LogTime += 3_600_000 })
 		return f.inSession(1, 0, "10")
 	}},
 	{"session_expired_keepalive", fine, asking("POST", "/v1/sessions/99/keepalive", "")},
@@ -82,17 +83,17 @@ var sessionScenes = []scene{
 		f.open()
 		f.service.With(losing)
 		f.inSession(1, 0, "10")
-		f.service.With(func(s *local) { s.Lose = false })
+		f.service.With(func(s *webtest.Service) { s.Lose = false })
 		f.call("GET", request+"2%2F1", nil)
 		return f.inSession(1, 0, "10")
 	}},
-	{"no_room_for_the_reply", func(*local) {}, func(f *front) answer {
+	{"no_room_for_the_reply", func(*webtest.Service) {}, func(f *front) answer {
 		f.set(func(s *api.Settings) { s.MaxRequestsBytes = 1 })
 		return pushing(keyed, "k1")(f)
 	}},
 
 	{"request_absent", fine, get(request + "k1")},
-	{"request_pending", func(s *local) { s.Pending = true }, get(request + "k1")},
+	{"request_pending", func(s *webtest.Service) { s.Pending = true }, get(request + "k1")},
 	{"request_applied", fine, func(f *front) answer {
 		pushing(keyed, "k1")(f)
 		f.call("POST", "/v1/stacks/jobs/pop", nil, keyed, "k2")
@@ -107,7 +108,7 @@ var sessionScenes = []scene{
 	}},
 	{"request_settled_by_a_fence", losing, func(f *front) answer {
 		pushing()(f) // 1.1.2
-		f.service.With(func(s *local) { s.Lose = false })
+		f.service.With(func(s *webtest.Service) { s.Lose = false })
 		return f.call("POST", request+"1.1.2/fence", nil)
 	}},
 	{"request_settled_and_its_result_gone", fine, func(f *front) answer {

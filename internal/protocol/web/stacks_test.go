@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // The life of a stack, with every reply byte for byte.
@@ -246,7 +247,7 @@ func TestReadOptions(t *testing.T) {
 // The Go client takes a response without Drystone-Index for that of another kind of server.
 func TestStaleReadBeforeFirstEntry(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) { s.Index = 0 })
+	f.service.With(func(s *webtest.Service) { s.Index = 0 })
 	a := f.call("GET", "/v1/stacks?consistency=stale", nil)
 	if h := a.header; a.status != 200 || h.Get("Drystone-Index") != "0" ||
 		h.Get("Drystone-Term") != "3" || h.Get("Drystone-Stale-Ms") != "7" {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // The status has every field of the contract, also on a node that knows nothing yet.
@@ -35,7 +36,7 @@ func TestStatus(t *testing.T) {
 	if a.header.Get("Drystone-Index") != "1" || a.header.Get("Drystone-Term") != "3" {
 		t.Errorf("headers %v", a.header)
 	}
-	f.service.With(func(s *local) { s.View = api.Status{} })
+	f.service.With(func(s *webtest.Service) { s.View = api.Status{} })
 	if s := check(f.call("GET", "/v1/status", nil)); s["version"] != "test" {
 		t.Errorf("version %v", s["version"])
 	}
@@ -60,17 +61,17 @@ func TestHealth(t *testing.T) {
 	f := newFront(t)
 	for _, c := range []struct {
 		name string
-		day  func(*local)
+		day  func(*webtest.Service)
 		code string // "": ready
 	}{
 		{"ok", fine, ""},
-		{"degraded", func(s *local) { s.View.Health = api.HealthDegraded }, ""},
-		{"a little behind", func(s *local) { s.View.StaleMs = 90 }, ""},
-		{"far behind", func(s *local) { s.View.SilentMs, s.View.StaleMs = 600, 90_000 }, "behind"},
-		{"no leader", func(s *local) { s.View.LeaderID = 0 }, "no_leader"},
-		{"bootstrapping", func(s *local) { s.View.Health = api.HealthBootstrapping }, "bootstrapping"},
-		{"quarantined", func(s *local) { s.View.Health = api.HealthQuarantined }, "quarantined"},
-		{"needs upgrade", func(s *local) { s.View.Health = api.HealthNeedsUpgrade }, "quarantined"},
+		{"degraded", func(s *webtest.Service) { s.View.Health = api.HealthDegraded }, ""},
+		{"a little behind", func(s *webtest.Service) { s.View.StaleMs = 90 }, ""},
+		{"far behind", func(s *webtest.Service) { s.View.SilentMs, s.View.StaleMs = 600, 90_000 }, "behind"},
+		{"no leader", func(s *webtest.Service) { s.View.LeaderID = 0 }, "no_leader"},
+		{"bootstrapping", func(s *webtest.Service) { s.View.Health = api.HealthBootstrapping }, "bootstrapping"},
+		{"quarantined", func(s *webtest.Service) { s.View.Health = api.HealthQuarantined }, "quarantined"},
+		{"needs upgrade", func(s *webtest.Service) { s.View.Health = api.HealthNeedsUpgrade }, "quarantined"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFront(t)

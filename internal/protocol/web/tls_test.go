@@ -45,7 +45,7 @@ func TestTokenFromTLSIsForwardedOverTLS(t *testing.T) {
 		{"http", "", "https://b:1", "https://b:1"},
 	} {
 		service, others := webtest.New(), make(forwarded, 1)
-		service.With(func(s *local) { s.View.Members = []api.MemberStatus{{ID: 2, HTTP: c.advertised}} })
+		service.With(func(s *webtest.Service) { s.View.Members = []api.MemberStatus{{ID: 2, HTTP: c.advertised}} })
 		r := httptest.NewRequest(http.MethodGet, c.scheme+"://localhost/v1/faults", nil)
 		if c.token != "" {
 			r.Header.Set("Authorization", "Bearer "+c.token)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
@@ -103,7 +104,7 @@ var txnScenes = []scene{
 		const get = `{"do":"get","key":"big"}`
 		return f.json("POST", "/v1/txn", `{"then":[`+strings.Repeat(get+",", 16)+get+`]}`)
 	}},
-	{"results_withheld", func(s *local) {
+	{"results_withheld", func(s *webtest.Service) {
 		s.Reply = store.New().WithheldReply(byte(native.KindTxn))
 	}, func(f *front) answer {
 		return f.json("POST", "/v1/txn", `{"then":[{"do":"listKeys"}]}`)

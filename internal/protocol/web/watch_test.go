@@ -10,6 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // watcher reads the events of a watch.
@@ -133,7 +134,7 @@ func TestBadWatches(t *testing.T) {
 			wantProblem(t, 400, "bad_request", "not_applied")
 	}
 	f.call("GET", "/v1/watch?from=r", nil).wantProblem(t, 400, "bad_parameter", "not_applied")
-	f.service.With(func(s *local) { s.Refuse = api.CodeNoLeader })
+	f.service.With(func(s *webtest.Service) { s.Refuse = api.CodeNoLeader })
 	f.call("GET", "/v1/watch", nil).wantProblem(t, 503, "no_leader", "not_applied")
 }
 
@@ -156,7 +157,7 @@ func TestWatchFromTheFuture(t *testing.T) {
 	f := newFront(t)
 	f.call("GET", "/v1/watch", nil, "Last-Event-ID", "2").
 		wantProblem(t, 410, "compacted", "not_applied")
-	f.service.With(func(s *local) {
+	f.service.With(func(s *webtest.Service) {
 		if last := s.Reads[len(s.Reads)-1]; last.Consistency != api.Linearizable {
 			t.Error("it was refused without a linearizable read, though the node may only lag")
 		}

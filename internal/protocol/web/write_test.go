@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // A repeat under the same key gets the first reply byte for byte, whatever happened in between,
@@ -87,7 +88,7 @@ func replayed(t *testing.T, send func(*front, ...string) answer, id string, who,
 	f.curl("/v1/stacks/a/push", "in between")
 	f.curl("/v1/stacks/empty/push", "in between")
 	f.call("PUT", "/v1/stacks/later", nil)
-	f.service.With(func(s *local) { s.View.LeaderID, s.View.Term = 2, 9 })
+	f.service.With(func(s *webtest.Service) { s.View.LeaderID, s.View.Term = 2, 9 })
 	before := f.service.Ops()
 	repeat := send(f, again...)
 	if repeat.status != first.status || repeat.body != first.body {
@@ -134,7 +135,7 @@ func TestKeyOfAnotherCommand(t *testing.T) {
 // 504 may be repeated blindly, and is only said to those for whom that is safe.
 func TestUnknownOutcome(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) { s.Lose = true })
+	f.service.With(func(s *webtest.Service) { s.Lose = true })
 	p := f.curl("/v1/stacks/a/push", "1", "Idempotency-Key", "k").
 		wantProblem(t, 504, "outcome_unknown", "unknown")
 	if !*p.RetrySafe || p.RequestID != "k" {
@@ -144,7 +145,7 @@ func TestUnknownOutcome(t *testing.T) {
 	if *p.RetrySafe || p.RequestID != "1.1.3" {
 		t.Errorf("without a key: %+v", p)
 	}
-	f.service.With(func(s *local) { s.Lose = false })
+	f.service.With(func(s *webtest.Service) { s.Lose = false })
 	a := f.curl("/v1/stacks/a/push", "1", "Idempotency-Key", "k")
 	a.want(t, 200, "{\"size\":1,\"index\":2}\n")
 	if a.header.Get("Idempotency-Replayed") != "true" {
@@ -154,9 +155,9 @@ func TestUnknownOutcome(t *testing.T) {
 
 func TestUnknownOutcomeRetriedByID(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) { s.Lose = true })
+	f.service.With(func(s *webtest.Service) { s.Lose = true })
 	id := f.curl("/v1/stacks/a/push", "1").wantProblem(t, 409, "outcome_unknown", "unknown").RequestID
-	f.service.With(func(s *local) { s.Lose = false })
+	f.service.With(func(s *webtest.Service) { s.Lose = false })
 	for _, key := range []string{id, `"` + id + `"`, id} {
 		a := f.curl("/v1/stacks/a/push", "1", "Idempotency-Key", key)
 		a.want(t, 200, "{\"size\":1,\"index\":2}\n")
@@ -172,10 +173,10 @@ func TestUnknownOutcomeRetriedByID(t *testing.T) {
 func TestEveryWriteIsNamed(t *testing.T) {
 	f := newFront(t)
 	for _, key := range []string{"", "mine"} {
-		for _, day := range []func(*local){
-			fine, func(s *local) { s.Lose = true }, refusing(api.CodeNoLeader), refusing(api.CodeOverload),
+		for _, day := range []func(*webtest.Service){
+			fine, func(s *webtest.Service) { s.Lose = true }, refusing(api.CodeNoLeader), refusing(api.CodeOverload),
 		} {
-			f.service.With(func(s *local) { s.Lose, s.Refuse = false, ""; day(s) })
+			f.service.With(func(s *webtest.Service) { s.Lose, s.Refuse = false, ""; day(s) })
 			var headers []string
 			if key != "" {
 				headers = []string{"Idempotency-Key", key}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // No write route ignores Content-Range, or an ETag that it cannot check.
@@ -81,7 +82,7 @@ func TestIfMatchList(t *testing.T) {
 // Members of release 0.2 cannot decode a list, so it stays out of the log while there may be one.
 func TestIfMatchListWaitsForTheClusterVersion(t *testing.T) {
 	f := newFront(t)
-	f.service.With(func(s *local) { s.View.ClusterVersion = api.MatchListsSince - 1 })
+	f.service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.MatchListsSince - 1 })
 	tag := f.call("PUT", "/v1/kv/k", []byte("a")).header.Get("ETag")
 	f.call("DELETE", "/v1/kv/k", nil, "If-Match", `"r1", `+tag).
 		wantProblem(t, 503, "needs_upgrade", "not_applied")
