@@ -116,7 +116,7 @@ race() {
 suite_race() {
 	race -skip TestReleasedService ./client $(printf './internal/%s ' proof/framework node node/transport \
 		service/application gateway gateway/budget command/logqueue protocol/server protocol/storeresp \
-		protocol/pubsub protocol/watch protocol/web protocol/web/http1)
+		protocol/pubsub protocol/watch protocol/storehttp protocol/web protocol/web/http1)
 }
 
 # suite_raceall leaves out only what has no goroutines that share memory, or runs other programs.

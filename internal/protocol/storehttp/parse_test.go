@@ -11,8 +11,6 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// The routes are tested over HTTP in package web, against openapi.json.
-
 // A name that came by another protocol may not be UTF-8, and is then listed in base64.
 func TestListBinaryName(t *testing.T) {
 	got := string(appendStack(nil, "\xff", 3, &webjson.Pieces{}))

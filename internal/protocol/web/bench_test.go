@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/node/sockets"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/proof/rafttest"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/protocol/web"
@@ -63,7 +64,7 @@ var hotRequests = []struct {
 // one again. The function itself does not allocate.
 func repeatRequest(t testing.TB, i int) func() {
 	node, log := &repeater{Service: webtest.New()}, slog.New(slog.DiscardHandler)
-	a := web.New(gateway.New(node, gateway.Config{Application: *app}),
+	a := web.New(gateway.New(node, gateway.Config{Application: *apitest.Application}),
 		web.Config{Routes: storehttp.Routes})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -11,13 +11,14 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // The Go client and the front understand each other: any name, any bytes.
 func TestClient(t *testing.T) {
-	f := newFront(t)
-	c, err := client.New(client.Options{Endpoints: []string{f.address}})
+	f := apitest.Start(t)
+	c, err := client.New(client.Options{Endpoints: []string{f.Address}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +74,7 @@ func TestClient(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	s, err := c.Status(ctx, client.StatusOptions{})
-	if err != nil || s.NodeID != 1 || s.Applied != f.service.Index {
+	if err != nil || s.NodeID != 1 || s.Applied != f.Service.Index {
 		t.Errorf("%+v, %v", s, err)
 	}
 }
@@ -84,7 +85,7 @@ func TestClientCodes(t *testing.T) {
 		client.CodeUnreachable, client.CodeNoAnswer, client.CodeCancelled, client.CodeNotDrystone,
 		client.CodeOtherCluster,
 	} {
-		if e, ok := app.Explain(code); !ok || len(e.Statuses) > 0 {
+		if e, ok := apitest.Application.Explain(code); !ok || len(e.Statuses) > 0 {
 			t.Errorf("%s: %+v", code, e)
 		}
 	}
@@ -92,9 +93,9 @@ func TestClientCodes(t *testing.T) {
 
 // The answer is lost again and again, and yet each push takes effect once.
 func TestClientOnBadDays(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	c, _ := client.New(client.Options{
-		Endpoints: []string{f.address}, HTTP: &http.Client{Transport: &badDays{service: f.service}},
+		Endpoints: []string{f.Address}, HTTP: &http.Client{Transport: &badDays{service: f.Service}},
 	})
 	defer c.Close()
 	const pushes = 16

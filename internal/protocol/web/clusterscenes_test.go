@@ -1,9 +1,8 @@
 package web_test
 
 import (
-	"net/http"
-
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
@@ -36,26 +35,24 @@ func quarantinedFor(reason string) func(*webtest.Service) {
 	}
 }
 
-const keyed = "Idempotency-Key"
-
-func (f *front) create(name string) { f.call(http.MethodPut, "/v1/stacks/"+name, nil) }
-
 // clusterScenes are scenes of what a cluster goes through, and of requests that are repeated.
 var clusterScenes = []scene{
-	{"minority_push", minority, pushing(keyed, "k1")},
+	{"minority_push", minority, pushing(apitest.KeyHeader, "k1")},
 	{"minority_read", minority, get("/v1/stacks/jobs/top")},
 	{"minority_readyz", minority, get("/readyz")},
 	{"minority_livez", minority, get("/livez")},
 	{"minority_old_call", minority, curling("/sTop", "1")},
-	{"paused_leader_keyed", with(follows, losing), pushing(keyed, "k1")},
+	{"paused_leader_keyed", with(follows, losing), pushing(apitest.KeyHeader, "k1")},
 	{"paused_leader_unkeyed", with(follows, losing), pushing()},
-	{"paused_leader_read", with(follows, refusing(api.CodeNoLeader)), get("/v1/stacks/jobs/top")},
+	{"paused_leader_read", with(follows, apitest.Refusing(api.CodeNoLeader)),
+		get("/v1/stacks/jobs/top")},
 	{"just_elected_status_waits", func(s *webtest.Service) { s.View.Commit = 7 },
 		get("/v1/status?applied=7", "Drystone-Timeout", "20ms")},
-	{"just_elected_far_behind", func(s *webtest.Service) { s.View.StaleMs = api.NeverHeardMs }, get("/readyz")},
-	{"draining_readyz", func(s *webtest.Service) {}, func(f *front) answer {
-		f.api.Gateway().Drain()
-		return f.call("GET", "/readyz", nil)
+	{"just_elected_far_behind", func(s *webtest.Service) { s.View.StaleMs = api.NeverHeardMs },
+		get("/readyz")},
+	{"draining_readyz", func(s *webtest.Service) {}, func(f *apitest.Server) apitest.Reply {
+		f.API.Gateway().Drain()
+		return f.Call("GET", "/readyz", nil)
 	}},
 	{"bootstrapping_readyz", func(s *webtest.Service) {
 		s.View.Health = api.HealthBootstrapping
@@ -66,7 +63,7 @@ var clusterScenes = []scene{
 		"the cluster; if the old one is lost, run `drystone member replace 3`"), pushing()},
 	{"removed", quarantinedFor("node 3 was removed from the cluster"), get("/v1/stacks/jobs")},
 	{"removed_while_writing", with(quarantinedFor("node 3 was removed from the cluster"),
-		func(s *webtest.Service) { s.Refuse, s.Lose = "", true }), pushing(keyed, "k1")},
+		func(s *webtest.Service) { s.Refuse, s.Lose = "", true }), pushing(apitest.KeyHeader, "k1")},
 	{"stopped_needs_upgrade", func(s *webtest.Service) {
 		s.View.Health = api.HealthNeedsUpgrade
 		s.View.Reason = "the node has stopped: entry 7 needs a later version"
@@ -76,69 +73,71 @@ var clusterScenes = []scene{
 		s.View.Health = api.HealthDiskFull
 		s.View.Reason = "the disk with d is full: this node rejects writes, and resumes automatically " +
 			"once space is available. Free disk space, or delete data that is no longer needed"
-	}, pushing(keyed, "k1")},
-	{"disks_full_elsewhere", refusing(api.CodeNoSpace), pushing()},
+	}, pushing(apitest.KeyHeader, "k1")},
+	{"disks_full_elsewhere", apitest.Refusing(api.CodeNoSpace), pushing()},
 	{"disk_stalled", func(s *webtest.Service) {
 		s.Refuse, s.View.LeaderID = api.CodeNoLeader, 0
 		s.View.Health, s.View.Reason = api.HealthDiskStalled, "a write to d has been stalled for 3s"
 	}, pushing()},
-	{"overload_read", refusing(api.CodeOverload), get("/v1/stacks/jobs")},
-	{"overload_old_call", refusing(api.CodeOverload), curling("/sPush", "1,10")},
-	{"stale_read", minority, func(f *front) answer {
-		f.service.With(func(s *webtest.Service) { s.Refuse = "" })
-		f.create("jobs")
-		return f.call("GET", "/v1/stacks/jobs/size?consistency=stale", nil)
+	{"overload_read", apitest.Refusing(api.CodeOverload), get("/v1/stacks/jobs")},
+	{"overload_old_call", apitest.Refusing(api.CodeOverload), curling("/sPush", "1,10")},
+	{"stale_read", minority, func(f *apitest.Server) apitest.Reply {
+		f.Service.With(func(s *webtest.Service) { s.Refuse = "" })
+		f.CreateStack("jobs")
+		return f.Call("GET", "/v1/stacks/jobs/size?consistency=stale", nil)
 	}},
 
-	{"settled_by_a_repeat", losing, func(f *front) answer {
-		pushing(keyed, "k1")(f)
-		f.service.With(func(s *webtest.Service) { s.Lose = false })
-		return pushing(keyed, `"k1"`)(f)
+	{"settled_by_a_repeat", losing, func(f *apitest.Server) apitest.Reply {
+		pushing(apitest.KeyHeader, "k1")(f)
+		f.Service.With(func(s *webtest.Service) { s.Lose = false })
+		return pushing(apitest.KeyHeader, `"k1"`)(f)
 	}},
-	{"replayed", fine, func(f *front) answer {
-		pushing(keyed, "k1")(f)
-		return pushing(keyed, "k1")(f)
+	{"replayed", fine, func(f *apitest.Server) apitest.Reply {
+		pushing(apitest.KeyHeader, "k1")(f)
+		return pushing(apitest.KeyHeader, "k1")(f)
 	}},
-	{"replayed_missing", fine, func(f *front) answer {
-		pop := func() answer { return f.call("POST", "/v1/stacks/jobs/pop", nil, keyed, "k1") }
+	{"replayed_missing", fine, func(f *apitest.Server) apitest.Reply {
+		pop := func() apitest.Reply {
+			return f.Call("POST", "/v1/stacks/jobs/pop", nil, apitest.KeyHeader, "k1")
+		}
 		pop()
-		f.create("jobs")
+		f.CreateStack("jobs")
 		return pop()
 	}},
-	{"replayed_old_call", fine, func(f *front) answer {
-		f.curl("/sCreate", "1")
-		f.curl("/sPush", "1,10", keyed, "k1")
-		return f.curl("/sPush", "1,10", keyed, "k1")
+	{"replayed_old_call", fine, func(f *apitest.Server) apitest.Reply {
+		f.Curl("/sCreate", "1")
+		f.Curl("/sPush", "1,10", apitest.KeyHeader, "k1")
+		return f.Curl("/sPush", "1,10", apitest.KeyHeader, "k1")
 	}},
-	{"replayed_after_the_retention", fine, func(f *front) answer {
-		pushing(keyed, "k1")(f)
-		f.service.With(func(s *webtest.Service) { s.LogTime += 600_001 })
-		return pushing(keyed, "k1")(f)
+	{"replayed_after_the_retention", fine, func(f *apitest.Server) apitest.Reply {
+		pushing(apitest.KeyHeader, "k1")(f)
+		f.Service.With(func(s *webtest.Service) { s.LogTime += 600_001 })
+		return pushing(apitest.KeyHeader, "k1")(f)
 	}},
 
-	{"empty_stack", fine, func(f *front) answer {
-		f.create("jobs")
-		f.call("POST", "/v1/stacks/jobs/pop", nil)
-		return f.call("GET", "/v1/stacks/jobs/top", nil)
+	{"empty_stack", fine, func(f *apitest.Server) apitest.Reply {
+		f.CreateStack("jobs")
+		f.Call("POST", "/v1/stacks/jobs/pop", nil)
+		return f.Call("GET", "/v1/stacks/jobs/top", nil)
 	}},
-	{"empty_stack_bytes", fine, func(f *front) answer {
-		f.create("jobs")
-		return f.call("POST", "/v1/stacks/jobs/pop", nil, "Accept", "application/octet-stream")
+	{"empty_stack_bytes", fine, func(f *apitest.Server) apitest.Reply {
+		f.CreateStack("jobs")
+		return f.Call("POST", "/v1/stacks/jobs/pop", nil, "Accept", "application/octet-stream")
 	}},
-	{"empty_stack_old_call", fine, func(f *front) answer {
-		f.curl("/sCreate", "1")
-		return f.curl("/sPop", "1")
+	{"empty_stack_old_call", fine, func(f *apitest.Server) apitest.Reply {
+		f.Curl("/sCreate", "1")
+		return f.Curl("/sPop", "1")
 	}},
-	{"push_must_exist", fine, func(f *front) answer {
-		return f.curl("/v1/stacks/jobs/push?create=false", "10")
+	{"push_must_exist", fine, func(f *apitest.Server) apitest.Reply {
+		return f.Curl("/v1/stacks/jobs/push?create=false", "10")
 	}},
 	{"delete_missing", fine, asking("DELETE", "/v1/stacks/jobs", "")},
 	{"wrong_type_read", func(s *webtest.Service) { s.Reply = wrongType }, get("/v1/stacks/jobs/top")},
 	{"bad_name_empty", fine, get("/v1/stacks//top")},
 	{"not_found_slash", fine, asking("POST", "/v1/stacks/a/b/push", "")},
 	{"unknown_error_code", fine, get("/errors/nonsense")},
-	{"broken_body", fine, func(f *front) answer {
-		return f.raw("POST /v1/stacks/jobs/push HTTP/1.1\r\nHost: localhost\r\n" +
+	{"broken_body", fine, func(f *apitest.Server) apitest.Reply {
+		return f.Raw("POST /v1/stacks/jobs/push HTTP/1.1\r\nHost: localhost\r\n" +
 			"Transfer-Encoding: chunked\r\n\r\nzz\r\n")
 	}},
 	{"patch", fine, asking("PATCH", "/v1/stacks/jobs", "")},

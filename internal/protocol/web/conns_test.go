@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
@@ -20,9 +21,9 @@ type kept struct {
 	r    *bufio.Reader
 }
 
-func (f *front) keep(t *testing.T) *kept {
+func keepConn(f *apitest.Server, t *testing.T) *kept {
 	t.Helper()
-	conn, err := net.Dial("tcp", f.address)
+	conn, err := net.Dial("tcp", f.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,8 +51,8 @@ func (k *kept) ask(path string) int {
 	return a.StatusCode
 }
 
-// allow sets how many descriptors the process may have, as far as the front knows.
-func (f *front) allow(n int) { f.descriptors.Store(int64(n)) }
+// allowDescriptors sets how many descriptors the process may have, as far as the front knows.
+func allowDescriptors(f *apitest.Server, n int) { f.Descriptors.Store(int64(n)) }
 
 // descriptors32 allow 12 connections at a time, and 4 that are told so.
 const descriptors32 = 32
@@ -59,12 +60,12 @@ const descriptors32 = 32
 // TestIdleConnectionsMakeRoom: those who keep a connection without need, or send half a request,
 // lose it to those who come. The one used last stays.
 func TestIdleConnectionsMakeRoom(t *testing.T) {
-	f := newFront(t)
-	f.allow(descriptors32)
-	used := f.keep(t)
+	f := apitest.Start(t)
+	allowDescriptors(f, descriptors32)
+	used := keepConn(f, t)
 	used.ask("/livez")
 	for i := range 40 {
-		k := f.keep(t)
+		k := keepConn(f, t)
 		if i%2 == 0 {
 			k.send("POST /v1/stacks/s/push HTTP/1.1\r\nHost: loc")
 		} else if got := k.ask("/livez"); got != 200 {
@@ -74,15 +75,15 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 			t.Fatalf("the connection in use is answered %d after %d others", got, i+1)
 		}
 	}
-	if n := f.conns.Usage().Open; n > 12 {
+	if n := f.Conns.Usage().Open; n > 12 {
 		t.Errorf("%d connections are open", n)
 	}
-	if n := strings.Count(f.log.String(), "too many connections"); n != 1 {
+	if n := strings.Count(f.Log.String(), "too many connections"); n != 1 {
 		t.Errorf("the log has %d lines about it", n)
 	}
-	f.allow(16) // lowered while the node runs
-	f.conns.Trim()
-	if n := f.conns.Usage().Open; n > 6 {
+	allowDescriptors(f, 16) // lowered while the node runs
+	f.Conns.Trim()
+	if n := f.Conns.Usage().Open; n > 6 {
 		t.Errorf("%d connections are open", n)
 	}
 }
@@ -90,15 +91,15 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 // TestBusyConnectionsStay: who waits for an answer gets it. Those who come are told why they aren't
 // served, but for whoever asks whether the node is alive.
 func TestBusyConnectionsStay(t *testing.T) {
-	f := newFront(t)
-	waiting := f.wait(t, 12)
-	f.allow(descriptors32)
-	f.client.Transport.(*http.Transport).DisableKeepAlives = true
-	f.call("GET", "/livez", nil).want(t, 200, "ok\n")
-	f.call("GET", "/v1/stacks", nil).wantProblem(t, 429, "overload", "not_applied")
-	f.allow(1000)
+	f := apitest.Start(t)
+	waiting := startWaiters(f, t, 12)
+	allowDescriptors(f, descriptors32)
+	f.Client.Transport.(*http.Transport).DisableKeepAlives = true
+	f.Call("GET", "/livez", nil).Want(t, 200, "ok\n")
+	f.Call("GET", "/v1/stacks", nil).WantProblem(t, 429, "overload", "not_applied")
+	allowDescriptors(f, 1000)
 	for range waiting {
-		f.curl("/v1/stacks/jobs/push", "x")
+		f.Curl("/v1/stacks/jobs/push", "x")
 	}
 	for i, k := range waiting {
 		if a, err := http.ReadResponse(k.r, nil); err != nil || a.StatusCode != 200 {
@@ -109,47 +110,47 @@ func TestBusyConnectionsStay(t *testing.T) {
 
 // TestWaitersLeaveRoom: pops that wait do not keep out the pushes that they wait for.
 func TestWaitersLeaveRoom(t *testing.T) {
-	f := newFront(t)
-	f.allow(descriptors32)
-	waiting := f.wait(t, 9)
-	f.call("POST", popJobs, []byte(`{"wait_ms":60000}`), "Content-Type", "application/json").
-		wantProblem(t, 429, "overload", "not_applied")
+	f := apitest.Start(t)
+	allowDescriptors(f, descriptors32)
+	waiting := startWaiters(f, t, 9)
+	f.Call("POST", "/v1/stacks/jobs/pop", []byte(`{"wait_ms":60000}`), "Content-Type", "application/json").
+		WantProblem(t, 429, "overload", "not_applied")
 	for range waiting {
-		f.curl("/v1/stacks/jobs/push", "x")
+		f.Curl("/v1/stacks/jobs/push", "x")
 	}
 	for i, k := range waiting {
 		if a, err := http.ReadResponse(k.r, nil); err != nil || a.StatusCode != 200 {
 			t.Errorf("the connection of waiting client %d: %v", i, err)
 		}
 	}
-	f.waitFor(0) // a reply arrives a moment before its place is free
+	awaitWaiters(f, 0) // a reply arrives a moment before its place is free
 	// Without a cluster, pops that race for an item answer that there is none, and items are left.
-	f.call("DELETE", "/v1/stacks/jobs", nil)
+	f.Call("DELETE", "/v1/stacks/jobs", nil)
 	// At the limit a new connection may be refused, or closed for the next one. So begin with none.
 	for _, k := range waiting {
 		k.conn.Close()
 	}
 	poll.Eventually(t, "no connection is left", func() bool {
-		f.client.CloseIdleConnections()
-		return f.conns.Usage().Open == 0
+		f.Client.CloseIdleConnections()
+		return f.Conns.Usage().Open == 0
 	})
-	f.wait(t, 9)
+	startWaiters(f, t, 9)
 }
 
 // TestStalledBodiesMakeRoom: who sends half a body, and then nothing, holds up nobody else.
 func TestStalledBodiesMakeRoom(t *testing.T) {
-	f := newFront(t)
-	f.allow(descriptors32)
+	f := apitest.Start(t)
+	allowDescriptors(f, descriptors32)
 	for range 12 {
-		f.keep(t).send("POST /v1/stacks/jobs/push HTTP/1.1\r\nHost: localhost\r\n" +
+		keepConn(f, t).send("POST /v1/stacks/jobs/push HTTP/1.1\r\nHost: localhost\r\n" +
 			"Drystone-Timeout: 60s\r\nContent-Length: 17\r\n\r\nhalf")
 	}
-	f.client.Transport.(*http.Transport).DisableKeepAlives = true
+	f.Client.Transport.(*http.Transport).DisableKeepAlives = true
 	look := time.NewTicker(10 * time.Millisecond)
 	defer look.Stop()
-	poll.Eventually(t, "all upload", func() bool { return f.conns.Usage().Uploading == 12 })
+	poll.Eventually(t, "all upload", func() bool { return f.Conns.Usage().Uploading == 12 })
 	for began := time.Now(); ; <-look.C {
-		resp, err := f.client.Get("http://" + f.address + "/v1/stacks")
+		resp, err := f.Client.Get("http://" + f.Address + "/v1/stacks")
 		if err == nil {
 			resp.Body.Close()
 			if resp.StatusCode == 200 {
@@ -162,22 +163,22 @@ func TestStalledBodiesMakeRoom(t *testing.T) {
 	}
 }
 
-// wait begins so many pops that wait, each over a connection of its own.
-func (f *front) wait(t *testing.T, n int) (waiting []*kept) {
+// startWaiters begins so many pops that wait, each over a connection of its own.
+func startWaiters(f *apitest.Server, t *testing.T, n int) (waiting []*kept) {
 	t.Helper()
 	for range n {
-		k := f.keep(t)
-		k.send("POST " + popJobs + " HTTP/1.1\r\nHost: localhost\r\n" +
+		k := keepConn(f, t)
+		k.send("POST " + "/v1/stacks/jobs/pop HTTP/1.1\r\nHost: localhost\r\n" +
 			"Content-Type: application/json\r\nContent-Length: 17\r\n\r\n{\"wait_ms\":60000}")
 		waiting = append(waiting, k)
 	}
-	f.waitFor(n)
+	awaitWaiters(f, n)
 	return waiting
 }
 
-// waitFor returns once so many pops wait.
-func (f *front) waitFor(n int) {
-	poll.Eventually(f.t, fmt.Sprint(n, " pops wait"), func() bool {
-		return f.conns.Usage().Waiting == n
+// awaitWaiters returns once so many pops wait.
+func awaitWaiters(f *apitest.Server, n int) {
+	poll.Eventually(f.T, fmt.Sprint(n, " pops wait"), func() bool {
+		return f.Conns.Usage().Waiting == n
 	})
 }

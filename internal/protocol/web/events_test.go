@@ -15,26 +15,27 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node/events"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
-// listen reads the data of events until one has the text, and returns the last id.
-func (f *front) listen(query, last, text string) (data []string, id string) {
-	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.t.Context(), 20*time.Second)
+// readEvents reads the data of events until one has the text, and returns the last id.
+func readEvents(f *apitest.Server, query, last, text string) (data []string, id string) {
+	f.T.Helper()
+	ctx, cancel := context.WithTimeout(f.T.Context(), 20*time.Second)
 	defer cancel()
-	url := "http://" + f.address + "/v1/events" + query
+	url := "http://" + f.Address + "/v1/events" + query
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		f.t.Fatal(err)
+		f.T.Fatal(err)
 	}
 	if last != "" {
 		r.Header.Set("Last-Event-ID", last)
 	}
-	reply, err := f.client.Do(r)
+	reply, err := f.Client.Do(r)
 	if err != nil {
-		f.t.Fatal(err)
+		f.T.Fatal(err)
 	}
 	defer reply.Body.Close()
 	for lines := bufio.NewScanner(reply.Body); lines.Scan(); {
@@ -48,45 +49,45 @@ func (f *front) listen(query, last, text string) (data []string, id string) {
 			}
 		}
 	}
-	f.t.Fatalf("%q never came; the last of %d is %q", text, len(data), data[max(0, len(data)-3):])
+	f.T.Fatalf("%q never came; the last of %d is %q", text, len(data), data[max(0, len(data)-3):])
 	return nil, ""
 }
 
 func TestEventsResume(t *testing.T) {
 	hub := events.NewHub(1)
-	f := newFrontWith(t, gateway.Config{Events: hub})
+	f := apitest.StartWith(t, gateway.Config{Events: hub})
 	tell := func(n int) { hub.Tell(events.Skipped{Count: uint64(n)}) }
 	tell(1)
 	tell(2)
-	_, id := f.listen("?local=true&past_ms=60000", "", `"count":2`)
+	_, id := readEvents(f, "?local=true&past_ms=60000", "", `"count":2`)
 	tell(3)
-	if data, _ := f.listen("?local=true", id, `"count":3`); len(data) != 1 {
+	if data, _ := readEvents(f, "?local=true", id, `"count":3`); len(data) != 1 {
 		t.Errorf("after %s comes %q", id, data)
 	}
 	for i := range 100_000 {
 		tell(i + 100)
 	}
-	data, _ := f.listen("?local=true", id, `"count":100099`)
+	data, _ := readEvents(f, "?local=true", id, `"count":100099`)
 	if data[0] != `{"node":1}` || len(data) > 100_000 {
 		t.Errorf("after %s, which is long ago, come %d events, first %s", id, len(data), data[0])
 	}
 	hub = events.NewHub(1) // the node has restarted
-	f = newFrontWith(t, gateway.Config{Events: hub})
+	f = apitest.StartWith(t, gateway.Config{Events: hub})
 	tell(7)
-	if data, _ := f.listen("?local=true", id, `"count":7`); data[0] != `{"node":1}` {
+	if data, _ := readEvents(f, "?local=true", id, `"count":7`); data[0] != `{"node":1}` {
 		t.Errorf("after a start comes %q", data)
 	}
 	for _, bad := range []string{"7", "1-x", "1-x-y", "1--2", "a-x-2", "1-x-2."} {
-		f.call("GET", "/v1/events", nil, "Last-Event-ID", bad).
-			wantProblem(t, 400, "bad_request", "not_applied")
+		f.Call("GET", "/v1/events", nil, "Last-Event-ID", bad).
+			WantProblem(t, 400, "bad_request", "not_applied")
 	}
 }
 
 // Of nodes that tell nothing the one that is asked says why: they are dead, frozen, or of an older
 // version.
 func TestEventsOfAbsentNodes(t *testing.T) {
-	f := newFrontWith(t, gateway.Config{Events: events.NewHub(1)})
-	f.api.Config().Others = httpclient.Direct.Transport
+	f := apitest.StartWith(t, gateway.Config{Events: events.NewHub(1)})
+	f.API.Config().Others = httpclient.Direct.Transport
 	frozen, err := net.Listen("tcp", "127.0.0.1:0") // the system takes connections for it
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +100,7 @@ func TestEventsOfAbsentNodes(t *testing.T) {
 	dead.Close()
 	old := httptest.NewServer(http.NotFoundHandler())
 	defer old.Close()
-	f.service.With(func(s *webtest.Service) {
+	f.Service.With(func(s *webtest.Service) {
 		s.View.Members = []api.MemberStatus{
 			{ID: 1}, {ID: 2, HTTP: dead.Addr().String()}, {ID: 3, HTTP: frozen.Addr().String()},
 			{ID: 4, HTTP: old.URL + "/"}, {ID: 5},
@@ -111,7 +112,7 @@ func TestEventsOfAbsentNodes(t *testing.T) {
 		`"node":4,"kind":"node","up":true,"paused":false,"health":"","reason":"node 4 runs an older`,
 		`"node":5,"kind":"node","up":false,"paused":false,"health":"","reason":"the address of node 5`,
 	} {
-		f.listen("", "", part)
+		readEvents(f, "", "", part)
 	}
 }
 

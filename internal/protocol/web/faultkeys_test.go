@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/idempotency"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
@@ -26,11 +27,11 @@ var faultReplySamples = []string{
 	"PUT /v1/faults/replies/new " + faultReply("a"), "PUT /v1/faults/replies/used " + faultReply("b"),
 }
 
-func (f *front) fillFaultReplies() {
+func fillFaultReplies(f *apitest.Server) {
 	record := strings.Replace(faultReply("a"), "[]",
 		`[{"id":"a","text":"`+strings.Repeat("x", idempotency.MaxBytes/9)+`"}]`, 1)
 	for i := range 9 {
-		f.json("PUT", fmt.Sprint("/v1/faults/replies/", i), record)
+		f.JSON("PUT", fmt.Sprint("/v1/faults/replies/", i), record)
 	}
 }
 
@@ -72,14 +73,14 @@ func (c *faultCluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (c *faultCluster) call(id int, request, key string) answer {
+func (c *faultCluster) call(id int, request, key string) apitest.Reply {
 	parts := strings.SplitN(request+" ", " ", 3)
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest(parts[0], "http://localhost"+parts[1],
 		strings.NewReader(strings.TrimSpace(parts[2])))
-	r.Header.Set(keyed, key)
+	r.Header.Set(apitest.KeyHeader, key)
 	c.fronts[id-1].ServeHTTP(w, r)
-	return answer{status: w.Code, header: w.Header(), body: w.Body.String()}
+	return apitest.Reply{Status: w.Code, Header: w.Header(), Body: w.Body.String()}
 }
 
 func (c *faultCluster) count() (n int) {
@@ -100,8 +101,8 @@ func TestFaultKeys(t *testing.T) {
 		listOf(t, c.call(1, lasting, "before"))
 		c.fronts[2] = nil
 		first := c.call(1, request, key)
-		if len(listOf(t, first).Faults) != 1 || first.header["Idempotency-Replayed"] != nil {
-			t.Errorf("%s: %v %s", request, first.header, first.body)
+		if len(listOf(t, first).Faults) != 1 || first.Header["Idempotency-Replayed"] != nil {
+			t.Errorf("%s: %v %s", request, first.Header, first.Body)
 		}
 		c.start(1)
 		c.start(3)
@@ -109,12 +110,12 @@ func TestFaultKeys(t *testing.T) {
 		listOf(t, c.call(1, lasting, "after"))
 		for id := 1; id <= 3; id++ {
 			retry := c.call(id, request, key)
-			retry.want(t, 200, first.body)
-			if retry.header.Get("Idempotency-Replayed") != "true" || c.count() != 1 {
-				t.Errorf("%s at node %d: %v, and %d faults last", request, id, retry.header, c.count())
+			retry.Want(t, 200, first.Body)
+			if retry.Header.Get("Idempotency-Replayed") != "true" || c.count() != 1 {
+				t.Errorf("%s at node %d: %v, and %d faults last", request, id, retry.Header, c.count())
 			}
 			c.call(id, `POST /v1/faults {"disk":3,"stall_ms":5}`, key).
-				wantProblem(t, 422, "key_reused", "not_applied")
+				WantProblem(t, 422, "key_reused", "not_applied")
 		}
 	}
 }
@@ -127,10 +128,10 @@ func TestFaultKeysAtOnce(t *testing.T) {
 	for i := range 12 {
 		all.Go(func() {
 			a := c.call(i%3+1, `POST /v1/faults {"link":[2,1],"loss":1}`, "k")
-			if a.status != 200 {
-				t.Errorf("%d %s", a.status, a.body)
+			if a.Status != 200 {
+				t.Errorf("%d %s", a.Status, a.Body)
 			}
-			if a.header["Idempotency-Replayed"] == nil {
+			if a.Header["Idempotency-Replayed"] == nil {
 				executed.Add(1)
 			}
 		})
@@ -141,13 +142,13 @@ func TestFaultKeysAtOnce(t *testing.T) {
 }
 
 func TestFaultWithManyNodes(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	cut := `{"cut":[2` + strings.Repeat(",1", api.MaxFaultNodes-1)
-	got := listOf(t, f.json("POST", "/v1/faults", cut+"]}")).Faults[0]
+	got := listOf(t, f.JSON("POST", "/v1/faults", cut+"]}")).Faults[0]
 	if got.Text != "No message passes between nodes 2 and 1 and the others." {
 		t.Errorf("%.200s", got.Text)
 	}
-	p := f.json("POST", "/v1/faults", cut+",1]}").wantProblem(t, 400, "bad_request", "not_applied")
+	p := f.JSON("POST", "/v1/faults", cut+",1]}").WantProblem(t, 400, "bad_request", "not_applied")
 	if !strings.Contains(p.Detail, "limit is 1000") {
 		t.Error(p.Detail)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
@@ -38,10 +39,11 @@ func newInMemory(t testing.TB) *inMemory {
 	settings := api.DefaultSettings()
 	settings.MaxValueBytes = smallValue
 	m.service.Set(settings)
-	m.api = webtest.NewAPIWith(m.service, gateway.Config{Application: *app}, web.Config{
-		Others: newNeighbours(),
-		Hosts:  []string{"node.example:80"}, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
-	})
+	m.api = webtest.NewAPIWith(m.service, gateway.Config{Application: *apitest.Application},
+		web.Config{
+			Others: apitest.NewPeers(),
+			Hosts:  []string{"node.example:80"}, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
+		})
 	// What waits, waits in vain.
 	m.service.Hasty = true
 	ctx, cancel := context.WithCancel(context.Background())
@@ -51,19 +53,19 @@ func newInMemory(t testing.TB) *inMemory {
 }
 
 // ask answers the request that stands in text, as HTTP has it; false if that is none.
-func (m *inMemory) ask(text string) (*http.Request, answer, bool) {
+func (m *inMemory) ask(text string) (*http.Request, apitest.Reply, bool) {
 	m.t.Helper()
 	r, err := http.ReadRequest(bufio.NewReader(strings.NewReader(text)))
 	if err != nil {
-		return nil, answer{}, false
+		return nil, apitest.Reply{}, false
 	}
 	w := httptest.NewRecorder()
 	m.api.ServeHTTP(w, r.WithContext(m.ctx))
-	return r, answer{status: w.Code, header: w.Result().Header, body: w.Body.String()}, true
+	return r, apitest.Reply{Status: w.Code, Header: w.Result().Header, Body: w.Body.String()}, true
 }
 
 // call is ask for requests that are well-formed. Lines are those of the header.
-func (m *inMemory) call(method, target, body string, lines ...string) answer {
+func (m *inMemory) call(method, target, body string, lines ...string) apitest.Reply {
 	m.t.Helper()
 	_, a, ok := m.ask(requestText(method, target, strings.Join(lines, "\r\n"), body))
 	if !ok {
@@ -90,79 +92,80 @@ func requestText(method, target, lines, body string) string {
 var plainCalls = []string{"/sCreate", "/sId", "/sPush", "/sPop", "/sTop", "/sSize"}
 
 // wellSaid checks what holds for every answer, and returns the problem that it is, if it is one.
-func wellSaid(t *testing.T, r *http.Request, a answer) (p problemBody) {
+func wellSaid(t *testing.T, r *http.Request, a apitest.Reply) (p apitest.Problem) {
 	t.Helper()
-	for name, values := range a.header {
+	for name, values := range a.Header {
 		for _, v := range values {
 			if strings.ContainsFunc(v, func(c rune) bool { return c < ' ' || c == 0x7f }) {
 				t.Errorf("the header %s is %q", name, v)
 			}
 		}
 	}
-	length := a.header.Get("Content-Length")
+	length := a.Header.Get("Content-Length")
 	switch {
-	case a.status == http.StatusNoContent:
-		if a.body != "" || length != "" {
-			t.Errorf("204 with a body: %q, length %s", a.body, length)
+	case a.Status == http.StatusNoContent:
+		if a.Body != "" || length != "" {
+			t.Errorf("204 with a body: %q, length %s", a.Body, length)
 		}
 	case r.Method == http.MethodHead:
-		if a.body != "" {
-			t.Errorf("HEAD has the body %q", a.body)
+		if a.Body != "" {
+			t.Errorf("HEAD has the body %q", a.Body)
 		}
-	case a.header.Get("Content-Type") == "text/event-stream":
-		if length != "" || !strings.HasSuffix(a.body, "\n\n") {
-			t.Errorf("these are no events: %q, length %s", a.body, length)
+	case a.Header.Get("Content-Type") == "text/event-stream":
+		if length != "" || !strings.HasSuffix(a.Body, "\n\n") {
+			t.Errorf("these are no events: %q, length %s", a.Body, length)
 		}
-	case a.header.Get("Content-Type") == "application/x-ndjson":
-		if !strings.HasSuffix(a.body, `"end":true}`+"\n") {
-			t.Errorf("the export is cut: %q", a.body)
+	case a.Header.Get("Content-Type") == "application/x-ndjson":
+		if !strings.HasSuffix(a.Body, `"end":true}`+"\n") {
+			t.Errorf("the export is cut: %q", a.Body)
 		}
-	case length != fmt.Sprint(len(a.body)):
-		t.Errorf("Content-Length is %s, of %d bytes", length, len(a.body))
-	case a.header.Get("Content-Type") == "application/json" && !json.Valid([]byte(a.body)):
-		t.Errorf("this is no JSON: %q", a.body)
+	case length != fmt.Sprint(len(a.Body)):
+		t.Errorf("Content-Length is %s, of %d bytes", length, len(a.Body))
+	case a.Header.Get("Content-Type") == "application/json" && !json.Valid([]byte(a.Body)):
+		t.Errorf("this is no JSON: %q", a.Body)
 	}
-	if a.status < 400 {
+	if a.Status < 400 {
 		return p
 	}
-	id := a.header.Get("Drystone-Request-Id")
+	id := a.Header.Get("Drystone-Request-Id")
 	if id == "" {
-		t.Errorf("an error without a request id: %v", a.header)
+		t.Errorf("an error without a request id: %v", a.Header)
 	}
 	switch path := r.URL.EscapedPath(); {
 	case r.Method == http.MethodHead:
 		return p
 	case slices.Contains(plainCalls, path):
-		code, text, _ := strings.Cut(a.body, ": ")
-		p.Code, p.Status = code, a.status
+		code, text, _ := strings.Cut(a.Body, ": ")
+		p.Code, p.Status = code, a.Status
 		if len(text) < 2 || strings.Index(text, "\n") != len(text)-1 {
-			t.Errorf("this is not one line: %q", a.body)
+			t.Errorf("this is not one line: %q", a.Body)
 		}
-		row, _ := app.Explain(code)
-		p.Outcome = notApplied
+		row, _ := apitest.Application.Explain(code)
+		p.Outcome = apitest.NotApplied
 		if strings.HasSuffix(text, "(outcome unknown, request "+id+")\n") {
-			p.Outcome = unknown
-		} else if len(row.Outcomes) > 0 && a.header.Get("Drystone-Index") != "" {
+			p.Outcome = apitest.Unknown
+		} else if len(row.Outcomes) > 0 && a.Header.Get("Drystone-Index") != "" {
 			p.Outcome = string(row.Outcomes[0])
 		}
 	default:
-		if err := json.Unmarshal([]byte(a.body), &p); err != nil {
-			t.Fatalf("%d %q is no problem: %v", a.status, a.body, err)
+		if err := json.Unmarshal([]byte(a.Body), &p); err != nil {
+			t.Fatalf("%d %q is no problem: %v", a.Status, a.Body, err)
 		}
-		a.wantProblem(t, a.status, p.Code, p.Outcome)
+		a.WantProblem(t, a.Status, p.Code, p.Outcome)
 	}
-	row, known := app.Explain(p.Code)
-	if !known || !slices.Contains(row.Statuses, a.status) ||
+	row, known := apitest.Application.Explain(p.Code)
+	if !known || !slices.Contains(row.Statuses, a.Status) ||
 		!slices.Contains(row.Outcomes, gateway.Outcome(p.Outcome)) {
-		t.Errorf("%d %s %s is not in the table of errors", a.status, p.Code, p.Outcome)
+		t.Errorf("%d %s %s is not in the table of errors", a.Status, p.Code, p.Outcome)
 	}
 	return p
 }
 
 // weather is what a request may meet.
 var weather = []func(*webtest.Service){
-	fine, func(s *webtest.Service) { s.Lose = true }, refusing(api.CodeNoLeader), refusing(api.CodeOverload),
-	refusing(api.CodeQuarantined), leaderless(webtest.Contact(0, -1, 9000)),
+	fine, func(s *webtest.Service) { s.Lose = true }, apitest.Refusing(api.CodeNoLeader),
+	apitest.Refusing(api.CodeOverload),
+	apitest.Refusing(api.CodeQuarantined), leaderless(webtest.Contact(0, -1, 9000)),
 	func(s *webtest.Service) { s.View.Commit = 1 << 40 },
 	adminRefuses(api.CodeUnsafeChange, "2 of 3 answer"),
 	func(s *webtest.Service) { // values of any size
@@ -221,15 +224,15 @@ func FuzzHTTP(f *testing.F) {
 		}
 		defer func() {
 			if t.Failed() {
-				t.Logf("asked %q\nanswered %d %v %q\nlogged %s", text, a.status, a.header, a.body, &m.log)
+				t.Logf("asked %q\nanswered %d %v %q\nlogged %s", text, a.Status, a.Header, a.Body, &m.log)
 			}
 		}()
 		p := wellSaid(t, r, a)
-		if a.status == http.StatusInternalServerError {
+		if a.Status == http.StatusInternalServerError {
 			t.Error("a fault of the server")
 		}
 		read := r.Method == http.MethodGet || r.Method == http.MethodHead
-		refused := p.Outcome == notApplied && a.header.Get("Drystone-Index") == ""
+		refused := p.Outcome == apitest.NotApplied && a.Header.Get("Drystone-Index") == ""
 		if m.service.Index != index && (read || refused) {
 			t.Error("it changed something")
 		}
@@ -237,24 +240,25 @@ func FuzzHTTP(f *testing.F) {
 			len(m.service.Admins) != asked {
 			t.Error("it was refused, and reached the members")
 		}
-		logged := m.service.Index != index || a.header.Get("Idempotency-Replayed") != ""
-		if logged && r.Header.Get("Idempotency-Key") != "" && (a.status < 400 || p.Outcome == applied) {
+		logged := m.service.Index != index || a.Header.Get("Idempotency-Replayed") != ""
+		if logged && r.Header.Get("Idempotency-Key") != "" &&
+			(a.Status < 400 || p.Outcome == apitest.Applied) {
 			m.repeated(t, text, a)
 		}
-		if a.status == http.StatusOK && a.header.Get("Idempotency-Replayed") == "" {
+		if a.Status == http.StatusOK && a.Header.Get("Idempotency-Replayed") == "" {
 			m.pushed(t, r, text)
 		}
 	})
 }
 
 // repeated asks once more, under the same key.
-func (m *inMemory) repeated(t *testing.T, text string, first answer) {
+func (m *inMemory) repeated(t *testing.T, text string, first apitest.Reply) {
 	t.Helper()
 	ops := m.service.Ops()
 	_, again, _ := m.ask(text)
-	again.want(t, first.status, first.body)
-	if again.header.Get("Idempotency-Replayed") != "true" || m.service.Ops() != ops {
-		t.Errorf("a repeat takes effect: %v", again.header)
+	again.Want(t, first.Status, first.Body)
+	if again.Header.Get("Idempotency-Replayed") != "true" || m.service.Ops() != ops {
+		t.Errorf("a repeat takes effect: %v", again.Header)
 	}
 }
 
@@ -272,5 +276,5 @@ func (m *inMemory) pushed(t *testing.T, r *http.Request, text string) {
 	var sent bytes.Buffer
 	sent.ReadFrom(again.Body)
 	top := m.call("GET", path+"/top", "", "Accept: application/octet-stream")
-	top.want(t, http.StatusOK, sent.String())
+	top.Want(t, http.StatusOK, sent.String())
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
@@ -31,18 +32,18 @@ func FuzzNames(f *testing.F) {
 			a := m.call("PUT", "/v1/stacks/"+everyByte(name), "")
 			switch {
 			case len(name) < 1 || len(name) > 512:
-				a.wantProblem(t, 400, "bad_name", notApplied)
+				a.WantProblem(t, 400, "bad_name", apitest.NotApplied)
 				continue
 			case slices.Contains(want, name):
-				a.want(t, 200, emptyStack(name)+"\n")
+				a.Want(t, 200, emptyStack(name)+"\n")
 				continue
 			}
-			a.want(t, 201, emptyStack(name)+"\n")
+			a.Want(t, 201, emptyStack(name)+"\n")
 			// As Go writes it, and as the legacy routes have it: the same stack.
 			m.call("GET", "/v1/stacks/"+url.PathEscape(name), "").
-				want(t, 200, emptyStack(name)+"\n")
+				Want(t, 200, emptyStack(name)+"\n")
 			if line := strings.TrimRight(name, "\r"); line == name {
-				m.call("POST", "/sId", name+"\n").want(t, 200, name+"\n")
+				m.call("POST", "/sId", name+"\n").Want(t, 200, name+"\n")
 			}
 			want = append(want, name)
 		}
@@ -50,7 +51,7 @@ func FuzzNames(f *testing.F) {
 		want = slices.DeleteFunc(want, func(s string) bool { return !strings.HasPrefix(s, prefix) })
 		if len(prefix) > 512 {
 			m.call("GET", "/v1/stacks?prefix="+url.QueryEscape(prefix), "").
-				wantProblem(t, 400, "bad_parameter", notApplied)
+				WantProblem(t, 400, "bad_parameter", apitest.NotApplied)
 			return
 		}
 		if got := m.list(t, prefix, 1+int(size%8), len(want)+1); !slices.Equal(got, want) {
@@ -70,8 +71,8 @@ func (m *inMemory) list(t *testing.T, prefix string, limit, most int) (all []str
 			Stacks         []struct{ Name, Encoding string }
 			Next, Encoding string
 		}
-		if err := json.Unmarshal([]byte(a.body), &page); err != nil || a.status != 200 {
-			t.Fatalf("%d %s: %v", a.status, a.body, err)
+		if err := json.Unmarshal([]byte(a.Body), &page); err != nil || a.Status != 200 {
+			t.Fatalf("%d %s: %v", a.Status, a.Body, err)
 		}
 		if len(page.Stacks) > limit {
 			t.Fatalf("a page of %d, at most %d", len(page.Stacks), limit)
@@ -154,26 +155,27 @@ func FuzzPeersWords(f *testing.F) {
 		m.service.With(func(s *webtest.Service) { s.Admin, s.Refuse = r, r.Code })
 		a := m.call("DELETE", "/v1/members/2", "")
 		if r.Code == "" {
-			if a.status != 200 || !json.Valid([]byte(a.body)) {
-				t.Errorf("%d %s", a.status, a.body)
+			if a.Status != 200 || !json.Valid([]byte(a.Body)) {
+				t.Errorf("%d %s", a.Status, a.Body)
 			}
 			return
 		}
-		for _, a := range []answer{a, m.call("POST", "/v1/stacks/a/push", "1")} {
-			var p problemBody
-			if err := json.Unmarshal([]byte(a.body), &p); err != nil {
-				t.Fatalf("%d %q is no problem: %v", a.status, a.body, err)
+		for _, a := range []apitest.Reply{a, m.call("POST", "/v1/stacks/a/push", "1")} {
+			var p apitest.Problem
+			if err := json.Unmarshal([]byte(a.Body), &p); err != nil {
+				t.Fatalf("%d %q is no problem: %v", a.Status, a.Body, err)
 			}
 			if p.Code != strings.ToValidUTF8(string(r.Code), "\ufffd") || p.Detail == "" || p.Title == "" {
-				t.Errorf("the problem of %q is %q", r.Code, a.body)
+				t.Errorf("the problem of %q is %q", r.Code, a.Body)
 			}
 		}
-		line := m.call("POST", "/sPush", "a,1").body
+		line := m.call("POST", "/sPush", "a,1").Body
 		if strings.Count(line, "\n") != 1 {
 			t.Errorf("more than a line: %q", line)
 		}
-		var p problemBody
-		if json.Unmarshal([]byte(a.body), &p); (p.Outcome == unknown) != (r.Outcome == api.Unknown) {
+		var p apitest.Problem
+		json.Unmarshal([]byte(a.Body), &p)
+		if (p.Outcome == apitest.Unknown) != (r.Outcome == api.Unknown) {
 			t.Errorf("outcome %v is said to be %s", r.Outcome, p.Outcome)
 		}
 	})

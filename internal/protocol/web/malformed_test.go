@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 )
 
 const toLocal = " HTTP/1.1\r\nHost: localhost\r\n"
@@ -28,31 +30,31 @@ var malformedScenes = []scene{
 		strings.Repeat("x", 80<<10) + "\r\n\r\n")},
 }
 
-func malformed(request string) func(*front) answer {
-	return func(f *front) answer {
-		a := f.raw(request)
-		f.held.mu.Lock()
-		defer f.held.mu.Unlock()
-		f.held.seen = append(f.held.seen, fmt.Appendf(nil, "%.100s\n--> %s",
-			strings.ReplaceAll(request, "\r\n", "\n"), a.golden()))
+func malformed(request string) func(*apitest.Server) apitest.Reply {
+	return func(f *apitest.Server) apitest.Reply {
+		a := f.Raw(request)
+		f.Contract.Mu.Lock()
+		defer f.Contract.Mu.Unlock()
+		f.Contract.Transcript = append(f.Contract.Transcript, fmt.Appendf(nil, "%.100s\n--> %s",
+			strings.ReplaceAll(request, "\r\n", "\n"), a.Golden()))
 		return a
 	}
 }
 
 func TestMalformed(t *testing.T) {
 	for _, s := range malformedScenes {
-		f := newFront(t)
+		f := apitest.Start(t)
 		a := s.ask(f)
-		a.wantProblem(t, max(a.status, 400), "malformed_request", "not_applied")
+		a.WantProblem(t, max(a.Status, 400), "malformed_request", "not_applied")
 	}
 }
 
 // What comes after whole requests on one connection is told from them, and a value that reads like
 // a refusal is a value.
 func TestMalformedBetweenRequests(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	value := strings.Repeat("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n", 1000)
-	conn, err := net.Dial("tcp", f.address)
+	conn, err := net.Dial("tcp", f.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,14 +72,14 @@ func TestMalformedBetweenRequests(t *testing.T) {
 			t.Fatalf("reply %d: %v", i, err)
 		}
 		body, err := io.ReadAll(resp.Body)
-		a := answer{status: resp.StatusCode, header: resp.Header, body: string(body)}
+		a := apitest.Reply{Status: resp.StatusCode, Header: resp.Header, Body: string(body)}
 		switch {
-		case err != nil || a.status != want.status:
-			t.Errorf("reply %d: %v %d %.200q", i, err, a.status, a.body)
+		case err != nil || a.Status != want.status:
+			t.Errorf("reply %d: %v %d %.200q", i, err, a.Status, a.Body)
 		case want.status == 400:
-			a.wantProblem(t, 400, "malformed_request", "not_applied")
-		case a.body != want.body:
-			t.Errorf("reply %d: %.200q", i, a.body)
+			a.WantProblem(t, 400, "malformed_request", "not_applied")
+		case a.Body != want.body:
+			t.Errorf("reply %d: %.200q", i, a.Body)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
@@ -13,12 +14,12 @@ func adminRefuses(code api.Code, detail string) func(*webtest.Service) {
 	}
 }
 
-func asking(method, path, body string) func(*front) answer {
-	return func(f *front) answer {
+func asking(method, path, body string) func(*apitest.Server) apitest.Reply {
+	return func(f *apitest.Server) apitest.Reply {
 		if body == "" {
-			return f.call(method, path, nil)
+			return f.Call(method, path, nil)
 		}
-		return f.json(method, path, body)
+		return f.JSON(method, path, body)
 	}
 }
 
@@ -47,9 +48,9 @@ var memberScenes = []scene{
 	{"outcome_unknown_transfer", func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown,
 			Detail: "the leadership transfer has started, but there is no leader yet"}
-	}, func(f *front) answer {
-		f.json("POST", "/v1/leader/transfer", `{"to":2}`, keyed, "k1")
-		return f.json("POST", "/v1/leader/transfer", `{}`, keyed, "k2")
+	}, func(f *apitest.Server) apitest.Reply {
+		f.JSON("POST", "/v1/leader/transfer", `{"to":2}`, apitest.KeyHeader, "k1")
+		return f.JSON("POST", "/v1/leader/transfer", `{}`, apitest.KeyHeader, "k2")
 	}},
 	{"bad_name_member", fine, asking("DELETE", "/v1/members/two", "")},
 	{"bad_request_member", fine, asking("POST", "/v1/members", `{"peer":"127.0.0.1:1"}`)},
@@ -57,8 +58,8 @@ var memberScenes = []scene{
 
 // TestMembers: each route asks for what it says, and answers with the members.
 func TestMembers(t *testing.T) {
-	f := newFront(t)
-	f.service.With(func(s *webtest.Service) {
+	f := apitest.Start(t)
+	f.Service.With(func(s *webtest.Service) {
 		s.Admin = api.AdminReply{Outcome: api.Applied, Index: 7, Commit: 9, Term: 3, Leader: 1,
 			Members: []api.MemberStatus{{ID: 1, Peer: "p:1", Voter: true}}, Removed: []uint64{4}}
 	})
@@ -84,13 +85,13 @@ func TestMembers(t *testing.T) {
 		{"POST", "/v1/leader/transfer", "", api.AdminRequest{Op: api.AdminTransfer}},
 	} {
 		got := asking(c.method, c.path, c.body)(f)
-		got.want(t, 200, `{"members":[{"id":1,"peer":"p:1","http":"","resp":"","voter":true,`+
+		got.Want(t, 200, `{"members":[{"id":1,"peer":"p:1","http":"","resp":"","voter":true,`+
 			`"match":null,"lag":null,"contact_ms":null}],"leader_id":1,"joint":false,"invited":[],`+
 			`"removed":[4],"index":9}`+"\n")
-		if at := got.header.Get("Drystone-Index"); at != "9" {
+		if at := got.Header.Get("Drystone-Index"); at != "9" {
 			t.Errorf("%s %s reflects %s", c.method, c.path, at)
 		}
-		f.service.With(func(s *webtest.Service) {
+		f.Service.With(func(s *webtest.Service) {
 			if last := s.Admins[len(s.Admins)-1]; last != c.want {
 				t.Errorf("%s %s asks for %+v", c.method, c.path, last)
 			}
@@ -99,10 +100,10 @@ func TestMembers(t *testing.T) {
 	for _, bad := range []string{
 		`{"id":0}`, `{"name":"a"}`, `{"name":"4","peer":"h:1"}`, `{"id":4,"name":"a","peer":"h:1"}`,
 	} {
-		f.json("POST", "/v1/members", bad).wantProblem(t, 400, "bad_request", "not_applied")
+		f.JSON("POST", "/v1/members", bad).WantProblem(t, 400, "bad_request", "not_applied")
 	}
 	for _, bad := range []string{"h", "h:", "h:0", "h:65536", "https://h:1", "h:1/x"} {
-		f.json("POST", "/v1/members", `{"id":4,"peer":"`+bad+`"}`).
-			wantProblem(t, 400, "bad_request", "not_applied")
+		f.JSON("POST", "/v1/members", `{"id":4,"peer":"`+bad+`"}`).
+			WantProblem(t, 400, "bad_request", "not_applied")
 	}
 }

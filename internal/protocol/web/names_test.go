@@ -1,14 +1,18 @@
 package web_test
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/url"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
+	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 )
 
 // names are any UTF-8: each of these is a stack of its own.
@@ -20,38 +24,38 @@ var names = []string{
 }
 
 func TestNames(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for i, name := range names {
 		path := "/v1/stacks/" + everyByte(name)
-		f.call("PUT", path, nil).want(t, 201, emptyStack(name)+"\n")
+		f.Call("PUT", path, nil).Want(t, 201, emptyStack(name)+"\n")
 		value := fmt.Sprint("value ", i)
-		if a := f.curl(path+"/push", value); a.status != 200 {
-			t.Errorf("%q: %d %s", name, a.status, a.body)
+		if a := f.Curl(path+"/push", value); a.Status != 200 {
+			t.Errorf("%q: %d %s", name, a.Status, a.Body)
 		}
 	}
 	for i, name := range names {
 		// Encoded as Go does it, and with every byte encoded: the same name.
 		for _, encoded := range []string{url.PathEscape(name), everyByte(name)} {
 			path := "/v1/stacks/" + encoded
-			a := f.raw("GET " + path + "/top HTTP/1.1\r\nHost: localhost\r\n\r\n")
-			a.want(t, 200, fmt.Sprintf("{\"value\":\"value %d\",\"empty\":false,\"size\":1}\n", i))
+			a := f.Raw("GET " + path + "/top HTTP/1.1\r\nHost: localhost\r\n\r\n")
+			a.Want(t, 200, fmt.Sprintf("{\"value\":\"value %d\",\"empty\":false,\"size\":1}\n", i))
 			var described struct{ Name string }
-			a = f.raw("GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n")
-			if err := json.Unmarshal([]byte(a.body), &described); err != nil || described.Name != name {
-				t.Errorf("%q is described as %q (%v)", name, a.body, err)
+			a = f.Raw("GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n")
+			if err := json.Unmarshal([]byte(a.Body), &described); err != nil || described.Name != name {
+				t.Errorf("%q is described as %q (%v)", name, a.Body, err)
 			}
 		}
 	}
 	// The list has each of them once, a page at a time.
 	seen, after := map[string]bool{}, ""
 	for pages := 0; pages < 100; pages++ {
-		a := f.call("GET", "/v1/stacks?limit=7&after="+url.QueryEscape(after), nil)
+		a := f.Call("GET", "/v1/stacks?limit=7&after="+url.QueryEscape(after), nil)
 		var list struct {
 			Stacks []struct{ Name string }
 			Next   string
 		}
-		if err := json.Unmarshal([]byte(a.body), &list); err != nil {
-			t.Fatalf("%s: %v", a.body, err)
+		if err := json.Unmarshal([]byte(a.Body), &list); err != nil {
+			t.Fatalf("%s: %v", a.Body, err)
 		}
 		for _, s := range list.Stacks {
 			if seen[s.Name] {
@@ -71,7 +75,7 @@ func TestNames(t *testing.T) {
 // A path counts as it was sent: which of its characters are escaped, and which should have been,
 // changes no name.
 func TestPathAsItWasSent(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for segment, name := range map[string]string{
 		"a|b%2Fsize": "a|b/size", "a%7Cb%2fsize": "a|b/size", `a"b%2Ftop`: `a"b/top`, "é%2Fpop": "é/pop",
 		"%C3%A9%2Fitems": "é/items", "a^%2Fb": "a^/b", "{a}%2F%2F": "{a}//", "a%252Fb|": "a%2Fb|",
@@ -79,19 +83,19 @@ func TestPathAsItWasSent(t *testing.T) {
 		"a%2Bb": "a+b", "<%3F>": "<?>", "`%23`": "`#`", "a%5C%2F\\": `a\/\`, "#": "#", "a:b@c": "a:b@c",
 	} {
 		for _, origin := range []string{"", "http://localhost", "HTTP://localhost:1"} {
-			a := f.raw("PUT " + origin + "/v1/stacks/" + segment + toLocal + "\r\n")
+			a := f.Raw("PUT " + origin + "/v1/stacks/" + segment + toLocal + "\r\n")
 			var made struct{ Name string }
-			if err := json.Unmarshal([]byte(a.body), &made); err != nil || made.Name != name {
-				t.Errorf("%s%s: %d %s, want the name %q", origin, segment, a.status, a.body, name)
+			if err := json.Unmarshal([]byte(a.Body), &made); err != nil || made.Name != name {
+				t.Errorf("%s%s: %d %s, want the name %q", origin, segment, a.Status, a.Body, name)
 			}
 		}
 	}
-	before := f.service.Ops()
+	before := f.Service.Ops()
 	for _, path := range []string{"//v1/stacks/a|%2F", "/v1//stacks/a|%2F", "/v1/stacks/a|%2F/",
 		"/v1/stacks//a|%2F", "/v1/stacks/|/../a", "/v1%2Fstacks/a|", "/V1/stacks/a|"} {
-		f.raw("PUT "+path+toLocal+"\r\n").wantProblem(t, 404, "not_found", "not_applied")
+		f.Raw("PUT "+path+toLocal+"\r\n").WantProblem(t, 404, "not_found", "not_applied")
 	}
-	if f.service.Ops() != before {
+	if f.Service.Ops() != before {
 		t.Error("a path that names no stack reached one")
 	}
 }
@@ -107,16 +111,25 @@ func everyByte(s string) string {
 // What the front calls an answer names nothing that the log knows: nobody is told that it was
 // fenced. A key of that form is one in quotes.
 func TestNamesOfTheFront(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for path, want := range map[string]int{"front-1x": 400, "%22front-1x%22": 200} {
-		if a := f.call("GET", "/v1/requests/"+path, nil); a.status != want {
-			t.Errorf("GET %s: %d %s", path, a.status, a.body)
+		if a := f.Call("GET", "/v1/requests/"+path, nil); a.Status != want {
+			t.Errorf("GET %s: %d %s", path, a.Status, a.Body)
 		}
-		if a := f.call("POST", "/v1/requests/"+path+"/fence", nil); a.status != want {
-			t.Errorf("fence of %s: %d %s", path, a.status, a.body)
+		if a := f.Call("POST", "/v1/requests/"+path+"/fence", nil); a.Status != want {
+			t.Errorf("fence of %s: %d %s", path, a.Status, a.Body)
 		}
 	}
 	if got := gateway.FormatRequestID(api.RequestID{Key: "front-1x"}); got != `"front-1x"` {
 		t.Errorf("the key front-1x is named %s", got)
 	}
+}
+
+// emptyStack returns the JSON that describes an empty stack.
+func emptyStack(name string) string {
+	if !utf8.ValidString(name) {
+		return `{"name":"` + base64.StdEncoding.EncodeToString([]byte(name)) +
+			`","size":0,"encoding":"base64"}`
+	}
+	return `{"name":` + string(webjson.AppendString(nil, name)) + `,"size":0}`
 }

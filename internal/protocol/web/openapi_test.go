@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -131,8 +132,8 @@ var days = func() (all []day) {
 		day{headers: "Content-Length: 1000\r\nDrystone-Timeout: 20ms\r\n"},
 		day{headers: "Idempotency-Key: used\r\n"}, day{headers: "If-None-Match: *\r\n"},
 		day{headers: "If-Match: \"r1\"\r\n", only: "getKey"},
-		day{cluster: refusing(api.CodeOverload)},
-		day{cluster: refusing(api.CodeSessionExpired),
+		day{cluster: apitest.Refusing(api.CodeOverload)},
+		day{cluster: apitest.Refusing(api.CodeSessionExpired),
 			never: reads + " openSession freeRequest freeRequestInSession"},
 		day{cluster: func(s *webtest.Service) { s.Lose = true }},
 		day{cluster: func(s *webtest.Service) { s.Lose = true }, headers: "Idempotency-Key: k\r\n"},
@@ -153,61 +154,61 @@ var days = func() (all []day) {
 // Each operation is met on every day there is: it answers as documented (the harness sees to
 // that), and everything that is documented comes to pass.
 func TestEveryOperation(t *testing.T) {
-	for _, o := range served().operations {
-		t.Run(o.id, func(t *testing.T) {
+	for _, o := range apitest.StoreDocument().Operations {
+		t.Run(o.ID, func(t *testing.T) {
 			t.Parallel()
-			if len(samples[o.id]) == 0 {
+			if len(samples[o.ID]) == 0 {
 				t.Fatal("no sample of it")
 			}
-			f := newFront(t)
-			f.call("PUT", "/v1/stacks/full", nil, "Idempotency-Key", "used")
-			f.json("PUT", "/v1/faults/replies/used", faultReply("a"))
-			f.open()
-			for _, sample := range samples[o.id] {
+			f := apitest.Start(t)
+			f.Call("PUT", "/v1/stacks/full", nil, "Idempotency-Key", "used")
+			f.JSON("PUT", "/v1/faults/replies/used", faultReply("a"))
+			openSession(f)
+			for _, sample := range samples[o.ID] {
 				for _, d := range days {
-					if slices.Contains(strings.Fields(d.never), o.id) ||
-						d.only != "" && d.only != o.id {
+					if slices.Contains(strings.Fields(d.never), o.ID) ||
+						d.only != "" && d.only != o.ID {
 						continue
 					}
-					f.call("PUT", "/v1/stacks/empty", nil)
-					f.json("POST", "/v1/stacks/full/push", `{"values":["x","x"]}`)
-					lease := f.reserve("full")
-					f.call("PUT", "/v1/kv/full-key", []byte("7"))
-					f.call("POST", "/v1/decide/full-decision", []byte("x"))
-					f.service.With(func(s *webtest.Service) {
+					f.Call("PUT", "/v1/stacks/empty", nil)
+					f.JSON("POST", "/v1/stacks/full/push", `{"values":["x","x"]}`)
+					lease := f.Reserve("full")
+					f.Call("PUT", "/v1/kv/full-key", []byte("7"))
+					f.Call("POST", "/v1/decide/full-decision", []byte("x"))
+					f.Service.With(func(s *webtest.Service) {
 						s.Admin = api.AdminReply{Outcome: api.Applied, Index: 7, Members: contact(0, 1)}
 						s.Made = []api.Fault{{ID: "a", Link: []uint64{1, 2}, Loss: 1}}
 						if d.cluster != nil {
 							d.cluster(s)
 						}
 					})
-					f.api.Gateway().SetTokens(nil, d.locked)
-					f.ask(strings.ReplaceAll(sample, "LEASE", lease), d)
-					f.api.Gateway().SetTokens(nil, false)
-					f.service.With(func(s *webtest.Service) {
+					f.API.Gateway().SetTokens(nil, d.locked)
+					sendSample(f, strings.ReplaceAll(sample, "LEASE", lease), d)
+					f.API.Gateway().SetTokens(nil, false)
+					f.Service.With(func(s *webtest.Service) {
 						s.Refuse, s.Lose, s.Reply, s.StatusErr, s.View.LeaderID = "", false, nil, nil, 1
 						s.Faultless = false
 					})
 				}
 			}
-			if o.id == "events" { // others wait, and there is no room for one more
-				f.allow(descriptors32)
-				f.wait(t, 9)
-				f.ask(samples[o.id][0], day{})
-				f.json("POST", "/v1/stacks/jobs/push", `{"values":["1","2","3","4","5","6","7","8","9"]}`)
+			if o.ID == "events" { // others wait, and there is no room for one more
+				allowDescriptors(f, descriptors32)
+				startWaiters(f, t, 9)
+				sendSample(f, samples[o.ID][0], day{})
+				f.JSON("POST", "/v1/stacks/jobs/push", `{"values":["1","2","3","4","5","6","7","8","9"]}`)
 			}
-			if o.id == "memberStatuses" {
-				f.api.FillCollections()
-				f.ask(samples[o.id][0], day{})
+			if o.ID == "memberStatuses" {
+				f.API.FillCollections()
+				sendSample(f, samples[o.ID][0], day{})
 			}
-			if strings.Contains(o.path, "/faults") && o.method != http.MethodGet {
-				f.fillFaultReplies()
-				f.ask(strings.Replace(samples[o.id][0], "new", "newer", 1),
+			if strings.Contains(o.Path, "/faults") && o.Method != http.MethodGet {
+				fillFaultReplies(f)
+				sendSample(f, strings.Replace(samples[o.ID][0], "new", "newer", 1),
 					day{headers: "Idempotency-Key: one-more\r\n"})
 			}
-			f.held.exchanges()
-			for _, status := range slices.Sorted(maps.Keys(o.responses)) {
-				if !f.held.met[o.id+" "+status] {
+			f.Contract.Exchanges()
+			for _, status := range slices.Sorted(maps.Keys(o.Responses)) {
+				if !f.Contract.Covered[o.ID+" "+status] {
 					t.Errorf("it never answers %s", status)
 				}
 			}
@@ -215,9 +216,9 @@ func TestEveryOperation(t *testing.T) {
 	}
 }
 
-// ask sends a sample as it is on a day.
-func (f *front) ask(sample string, d day) {
-	f.t.Helper()
+// sendSample sends a sample as it is on a day.
+func sendSample(f *apitest.Server, sample string, d day) {
+	f.T.Helper()
 	sample = strings.ReplaceAll(sample, "full", cmp.Or(d.where, "full"))
 	method, rest, _ := strings.Cut(sample, " ")
 	path, body, _ := strings.Cut(rest, " ")
@@ -239,28 +240,28 @@ func (f *front) ask(sample string, d day) {
 	if strings.HasPrefix(body, "{") || strings.HasPrefix(path, "/v1/") {
 		head += "Content-Type: application/json\r\n"
 	}
-	send := f.raw
+	send := f.Raw
 	// Those end when the client leaves.
 	if strings.HasPrefix(path, "/v1/watch") || strings.HasPrefix(path, "/v1/events") {
-		send = f.halfClosed
+		send = f.HalfClosed
 	}
 	send(method + " " + path + " HTTP/1.1\r\n" + head + "\r\n" + body)
 }
 
 // The document has the routes that the server has, and no others.
 func TestEveryRouteIsDocumented(t *testing.T) {
-	f := newFront(t)
-	routes := f.api.Routes()
+	f := apitest.Start(t)
+	routes := f.API.Routes()
 	var documented []string
-	for _, o := range served().operations {
+	for _, o := range apitest.StoreDocument().Operations {
 		var path strings.Builder
-		for segment := range strings.SplitSeq(o.path[1:], "/") {
+		for segment := range strings.SplitSeq(o.Path[1:], "/") {
 			if strings.HasPrefix(segment, "{") {
 				segment = "{}"
 			}
 			path.WriteString("/" + segment)
 		}
-		documented = append(documented, o.method+" "+path.String())
+		documented = append(documented, o.Method+" "+path.String())
 	}
 	slices.Sort(routes)
 	slices.Sort(documented)
@@ -268,20 +269,20 @@ func TestEveryRouteIsDocumented(t *testing.T) {
 		t.Errorf("the server has\n%s\nthe document has\n%s", strings.Join(routes, "\n"),
 			strings.Join(documented, "\n"))
 	}
-	f.call("GET", "/openapi.json", nil).want(t, 200, string(whole.OpenAPI()))
+	f.Call("GET", "/openapi.json", nil).Want(t, 200, string(apitest.StoreAPI.OpenAPI()))
 }
 
 // A parameter is taken if and only if it is documented: a refusal lists those that there are.
 func TestEveryParameterIsDocumented(t *testing.T) {
-	f := newFront(t)
-	d := served()
-	for _, o := range d.operations {
-		if !strings.HasPrefix(o.path, "/v1/") {
+	f := apitest.Start(t)
+	d := apitest.StoreDocument()
+	for _, o := range d.Operations {
+		if !strings.HasPrefix(o.Path, "/v1/") {
 			continue
 		}
 		var names []string
-		for _, at := range o.parameters {
-			if p, _ := d.resolve(at); p.(map[string]any)["in"] == "query" {
+		for _, at := range o.Parameters {
+			if p, _ := d.Resolve(at); p.(map[string]any)["in"] == "query" {
 				names = append(names, p.(map[string]any)["name"].(string))
 			}
 		}
@@ -289,12 +290,12 @@ func TestEveryParameterIsDocumented(t *testing.T) {
 		if len(names) > 0 {
 			want = `Unknown parameter "nonsense"; this route accepts ` + strings.Join(names, ", ") + "."
 		}
-		method, rest, _ := strings.Cut(samples[o.id][0], " ")
+		method, rest, _ := strings.Cut(samples[o.ID][0], " ")
 		path, _, _ := strings.Cut(rest, " ")
 		path, _, _ = strings.Cut(path, "?")
-		p := f.call(method, path+"?nonsense=1", nil).wantProblem(t, 400, "bad_parameter", "not_applied")
+		p := f.Call(method, path+"?nonsense=1", nil).WantProblem(t, 400, "bad_parameter", "not_applied")
 		if p.Detail != want {
-			t.Errorf("%s: %s", o.id, p.Detail)
+			t.Errorf("%s: %s", o.ID, p.Detail)
 		}
 	}
 }
@@ -302,10 +303,10 @@ func TestEveryParameterIsDocumented(t *testing.T) {
 // Every code of the table is documented under each of its statuses, every response and schema of
 // the components is used, and everything is described.
 func TestDocumentIsWhole(t *testing.T) {
-	d := served()
-	text := string(whole.OpenAPI())
+	d := apitest.StoreDocument()
+	text := string(apitest.StoreAPI.OpenAPI())
 	for _, kind := range []string{"parameters", "headers", "requestBodies", "responses", "schemas"} {
-		all, _ := d.resolve("/components/" + kind)
+		all, _ := d.Resolve("/components/" + kind)
 		for name := range all.(map[string]any) {
 			if !strings.Contains(text, `"#/components/`+kind+`/`+name+`"`) {
 				t.Errorf("nothing uses %s/%s", kind, name)
@@ -314,27 +315,27 @@ func TestDocumentIsWhole(t *testing.T) {
 	}
 	documented := map[string]bool{}
 	ids := map[string]bool{}
-	for _, o := range d.operations {
-		node, _ := d.resolve(o.at)
-		if s, _ := node.(map[string]any)["summary"].(string); s == "" || ids[o.id] {
-			t.Errorf("%s %s has no summary, or the id of another", o.method, o.path)
+	for _, o := range d.Operations {
+		node, _ := d.Resolve(o.Pointer)
+		if s, _ := node.(map[string]any)["summary"].(string); s == "" || ids[o.ID] {
+			t.Errorf("%s %s has no summary, or the id of another", o.Method, o.Path)
 		}
-		ids[o.id] = true
-		for status, at := range o.responses {
-			response, _ := d.resolve(at)
+		ids[o.ID] = true
+		for status, at := range o.Responses {
+			response, _ := d.Resolve(at)
 			if s, _ := response.(map[string]any)["description"].(string); s == "" {
 				t.Errorf("%s has no description", at)
 			}
-			schema, _ := d.resolve(at + "/content/application~1problem+json/schema/properties/code")
+			schema, _ := d.Resolve(at + "/content/application~1problem+json/schema/properties/code")
 			code, _ := json.Marshal(schema)
-			for _, e := range app.ErrorTable() {
+			for _, e := range apitest.Application.ErrorTable() {
 				if strings.Contains(string(code), `"`+string(e.Code)+`"`) {
 					documented[string(e.Code)+" "+status] = true
 				}
 			}
 		}
 	}
-	for _, e := range app.ErrorTable() {
+	for _, e := range apitest.Application.ErrorTable() {
 		for _, s := range e.Statuses {
 			switch {
 			case s == http.StatusMethodNotAllowed, s == http.StatusInternalServerError,

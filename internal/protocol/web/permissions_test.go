@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
@@ -36,19 +37,19 @@ var includedRoles = map[string]string{
 	"write": "metrics read write", "admin": "metrics backup read write admin",
 }
 
-func promisedRole(t *testing.T, o *documented) operation.Role {
-	if declared := native.Operations.Named(o.id); declared != nil {
+func promisedRole(t *testing.T, o *apitest.Operation) operation.Role {
+	if declared := native.Operations.Named(o.ID); declared != nil {
 		if declared.Read {
 			return operation.Reader
 		}
 		return operation.Writer
 	}
 	for _, p := range promisedRoles {
-		if regexp.MustCompile("^(" + p.route + ")$").MatchString(o.method + " " + o.path) {
+		if regexp.MustCompile("^(" + p.route + ")$").MatchString(o.Method + " " + o.Path) {
 			return p.role
 		}
 	}
-	t.Fatalf("promisedRoles lacks %s %s", o.method, o.path)
+	t.Fatalf("promisedRoles lacks %s %s", o.Method, o.Path)
 	return 0
 }
 
@@ -66,8 +67,8 @@ func everyGrant() (grants []auth.Grant) {
 }
 
 // sendAs sends "METHOD PATH [BODY]" with the token of a name, or without a token if name is "".
-func (f *front) sendAs(name, sample string) answer {
-	f.t.Helper()
+func sendAs(f *apitest.Server, name, sample string) apitest.Reply {
+	f.T.Helper()
 	method, rest, _ := strings.Cut(sample, " ")
 	path, body, _ := strings.Cut(rest, " ")
 	head := fmt.Sprintf("Host: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n",
@@ -75,28 +76,28 @@ func (f *front) sendAs(name, sample string) answer {
 	if name != "" {
 		head += "Authorization: Bearer secret-" + name + "\r\n"
 	}
-	a := f.halfClosed(method + " " + path + " HTTP/1.1\r\n" + head + "\r\n" + body) // ends streams
-	if text := fmt.Sprint(a.header, a.body, f.log); strings.Contains(text, "secret-") {
-		f.t.Errorf("%s: the token is in the response or the log: %s", sample, text)
+	a := f.HalfClosed(method + " " + path + " HTTP/1.1\r\n" + head + "\r\n" + body) // ends streams
+	if text := fmt.Sprint(a.Header, a.Body, f.Log); strings.Contains(text, "secret-") {
+		f.T.Errorf("%s: the token is in the response or the log: %s", sample, text)
 	}
 	return a
 }
 
 // wantAccess sends a request, and checks that it gets the status 401 or 403 without reaching the
 // node, or neither status if want is 0.
-func (f *front) wantAccess(name, sample string, want int) {
-	f.t.Helper()
+func wantAccess(f *apitest.Server, name, sample string, want int) {
+	f.T.Helper()
 	activity := func() (n int) {
-		f.service.With(func(s *webtest.Service) { n = int(s.Index) + len(s.Reads) })
+		f.Service.With(func(s *webtest.Service) { n = int(s.Index) + len(s.Reads) })
 		return n
 	}
 	before := activity()
-	switch a := f.sendAs(name, sample); {
-	case want == 0 && a.status != 401 && a.status != 403:
-	case a.status != want:
-		f.t.Errorf("%q, %s: got %d, want %d: %s", name, sample, a.status, want, a.body)
-	case activity() != before || a.header["Drystone-Index"] != nil:
-		f.t.Errorf("%q, %s: it reached the node, or revealed its index", name, sample)
+	switch a := sendAs(f, name, sample); {
+	case want == 0 && a.Status != 401 && a.Status != 403:
+	case a.Status != want:
+		f.T.Errorf("%q, %s: got %d, want %d: %s", name, sample, a.Status, want, a.Body)
+	case activity() != before || a.Header["Drystone-Index"] != nil:
+		f.T.Errorf("%q, %s: it reached the node, or revealed its index", name, sample)
 	}
 }
 
@@ -104,21 +105,21 @@ func (f *front) wantAccess(name, sample string, want int) {
 // guarantees that the document has all routes of the router.
 func TestPermissionMatrix(t *testing.T) {
 	cells := 0
-	for _, o := range served().operations {
-		needs, sample := promisedRole(t, o), strings.ReplaceAll(samples[o.id][0], "LEASE", "1")
-		if declared := native.Operations.Named(o.id); declared != nil || o.old {
+	for _, o := range apitest.StoreDocument().Operations {
+		needs, sample := promisedRole(t, o), strings.ReplaceAll(samples[o.ID][0], "LEASE", "1")
+		if declared := native.Operations.Named(o.ID); declared != nil || o.Legacy {
 			sample = strings.Replace(sample, "new", "full", 1)
 			if !strings.Contains(sample, "full") && declared.Narrow == nil {
-				t.Errorf("%s is not a list, and its sample names no object", o.id)
+				t.Errorf("%s is not a list, and its sample names no object", o.ID)
 			}
 		}
-		documented, _ := served().resolve(o.at + "/security/0/token/0")
+		documented, _ := apitest.StoreDocument().Resolve(o.Pointer + "/security/0/token/0")
 		if needs > operation.Anyone && documented != needs.String() {
-			t.Errorf("%s needs the role %s, and openapi.json has %v", o.id, needs, documented)
+			t.Errorf("%s needs the role %s, and openapi.json has %v", o.ID, needs, documented)
 		}
-		f := newFront(t)
-		f.service.With(func(s *webtest.Service) { s.Admin.Members = contact(0, 1) })
-		f.requireTokens(everyGrant()...)
+		f := apitest.Start(t)
+		f.Service.With(func(s *webtest.Service) { s.Admin.Members = contact(0, 1) })
+		f.RequireTokens(everyGrant()...)
 		requests := []string{sample}
 		if rest, ok := strings.CutPrefix(sample, "GET "); ok {
 			requests = append(requests, "HEAD "+rest)
@@ -134,18 +135,18 @@ func TestPermissionMatrix(t *testing.T) {
 				want = http.StatusForbidden
 			}
 			for _, r := range requests {
-				f.wantAccess(g.Name, r, want)
+				wantAccess(f, g.Name, r, want)
 				cells++
 			}
 		}
 	}
-	t.Logf("%d routes, %d requests", len(served().operations), cells)
+	t.Logf("%d routes, %d requests", len(apitest.StoreDocument().Operations), cells)
 }
 
 // Every operation is checked as a step of both branches, whichever is executed.
 func TestPermissionMatrixOfTransactions(t *testing.T) {
-	f := newFront(t)
-	f.requireTokens(everyGrant()...)
+	f := apitest.Start(t)
+	f.RequireTokens(everyGrant()...)
 	arguments := map[string]string{
 		"push": `,"values":["1"]`, "putKey": `,"value":"1"`, "decide": `,"value":"1"`,
 		"ack": `,"lease":1`, "nack": `,"lease":1`, "extend": `,"lease":1`, "cancel": `,"id":1`,
@@ -170,22 +171,22 @@ func TestPermissionMatrixOfTransactions(t *testing.T) {
 				fmt.Sprintf(`{%q:[{"do":%q,%q:%s%s}]}`, branch, o.Name, field, name, arguments[o.Name]))
 		}
 	}
-	f.wantAccess("writefu", `POST /v1/reserve {"stacks":["full","other"]}`, http.StatusForbidden)
+	wantAccess(f, "writefu", `POST /v1/reserve {"stacks":["full","other"]}`, http.StatusForbidden)
 	for _, body := range bodies {
-		f.wantAccess("writefu", "POST /v1/txn "+body, 0)
-		f.wantAccess("writeother", "POST /v1/txn "+body, http.StatusForbidden)
-		f.wantAccess("readfu", "POST /v1/txn "+body, http.StatusForbidden)
+		wantAccess(f, "writefu", "POST /v1/txn "+body, 0)
+		wantAccess(f, "writeother", "POST /v1/txn "+body, http.StatusForbidden)
+		wantAccess(f, "readfu", "POST /v1/txn "+body, http.StatusForbidden)
 	}
 }
 
 // A list, a list within a transaction, and a watch show only the names with the token's prefix.
 func TestPrefixNarrowsListsAndWatches(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for _, name := range []string{"mail.1", "shop", "shop.1", "shop.2", "shopping", "zoo"} {
-		f.call("PUT", "/v1/kv/"+name, []byte("x"))
-		f.call("PUT", "/v1/stacks/"+name+"s", nil)
+		f.Call("PUT", "/v1/kv/"+name, []byte("x"))
+		f.Call("PUT", "/v1/stacks/"+name+"s", nil)
 	}
-	f.requireTokens(shopGrant)
+	f.RequireTokens(apitest.ShopGrant)
 	names := regexp.MustCompile(`"(?:key|name|next)":"([^"]+)"`)
 	for sample, want := range map[string]string{
 		"GET /v1/kv":                   "shop.1 shop.2",
@@ -198,90 +199,92 @@ func TestPrefixNarrowsListsAndWatches(t *testing.T) {
 		"GET /v1/queues":               "shop.1s shop.2s",
 		`POST /v1/txn {"then":[{"do":"listKeys"},{"do":"listStacks"}]}`: "shop.1 shop.2 shop.1s shop.2s",
 	} {
-		a, got := f.sendAs("shop", sample), []string(nil)
-		for _, m := range names.FindAllStringSubmatch(a.body, -1) {
+		a, got := sendAs(f, "shop", sample), []string(nil)
+		for _, m := range names.FindAllStringSubmatch(a.Body, -1) {
 			got = append(got, m[1])
 		}
-		if a.status != 200 || strings.Join(got, " ") != want {
-			t.Errorf("%s: %d %s, want the names %q", sample, a.status, a.body, want)
+		if a.Status != 200 || strings.Join(got, " ") != want {
+			t.Errorf("%s: %d %s, want the names %q", sample, a.Status, a.Body, want)
 		}
 	}
 	for _, path := range []string{"/v1/kv", "/v1/stacks", "/v1/watch", "/v1/export"} {
-		f.wantAccess("shop", "GET "+path+"?prefix=shopp", http.StatusForbidden)
+		wantAccess(f, "shop", "GET "+path+"?prefix=shopp", http.StatusForbidden)
 	}
-	f.wantAccess("shop", "GET /v1/watch?key=sho", http.StatusForbidden)
-	f.wantAccess("shop", "GET /v1/watch?key=sho&queue=true", http.StatusForbidden)
+	wantAccess(f, "shop", "GET /v1/watch?key=sho", http.StatusForbidden)
+	wantAccess(f, "shop", "GET /v1/watch?key=sho&queue=true", http.StatusForbidden)
 
-	stream, received := f.stream("shop", "/v1/watch?from=1"), ""
+	stream, received := openStream(f, "shop", "/v1/watch?from=1"), ""
 	for buffer := make([]byte, 4096); !strings.Contains(received, "shop.2"); {
 		n, err := stream.Read(buffer)
 		if received += string(buffer[:n]); err != nil {
 			t.Fatal(err, received)
 		}
 	}
-	f.requireTokens()
+	f.RequireTokens()
 	rest, err := io.ReadAll(stream)
 	if received += string(rest); err != nil || len(names.FindAllString(received, -1)) != 2 {
 		t.Errorf("the watch received %q, %v", received, err)
 	}
 }
 
-// stream opens a stream with the token of a name.
-func (f *front) stream(name, path string) io.Reader {
-	f.t.Helper()
-	r, _ := http.NewRequestWithContext(f.t.Context(), "GET", "http://"+f.address+path, nil)
+// openStream opens a stream with the token of a name.
+func openStream(f *apitest.Server, name, path string) io.Reader {
+	f.T.Helper()
+	r, _ := http.NewRequestWithContext(f.T.Context(), "GET", "http://"+f.Address+path, nil)
 	r.Header.Set("Authorization", "Bearer secret-"+name)
-	reply, err := f.client.Do(r)
+	reply, err := f.Client.Do(r)
 	if err != nil || reply.StatusCode != http.StatusOK {
-		f.t.Fatal(reply, err)
+		f.T.Fatal(reply, err)
 	}
-	f.t.Cleanup(func() { reply.Body.Close() })
+	f.T.Cleanup(func() { reply.Body.Close() })
 	return reply.Body
 }
 
 // Without a token, nothing shows which routes and methods exist, and no body is awaited.
 func TestUnauthenticatedLearnsNothing(t *testing.T) {
-	f := newFront(t)
-	f.requireTokens(rootGrant)
+	f := apitest.Start(t)
+	f.RequireTokens(apitest.RootGrant)
 	var bodies []string
 	for _, request := range []string{
 		"GET /v1/status", "GET /v1/nothing", "OPTIONS /v1/kv", "OPTIONS *", "PATCH /v1/kv/a",
 		"DELETE /livez", "GET /v1/kv/%00?limit=x", "PUT /v1/kv/a",
 	} {
-		a := f.raw(request + " HTTP/1.1\r\nHost: localhost\r\nDrystone-Timeout: 60s\r\n" +
+		a := f.Raw(request + " HTTP/1.1\r\nHost: localhost\r\nDrystone-Timeout: 60s\r\n" +
 			"Content-Range: bytes 0-1/9\r\nContent-Length: 99999\r\n\r\n")
-		bodies = append(bodies, string(a.golden()))
+		bodies = append(bodies, string(a.Golden()))
 	}
 	if bodies = slices.Compact(bodies); len(bodies) != 1 || !strings.HasPrefix(bodies[0], "401") {
 		t.Errorf("the responses differ: %q", bodies)
 	}
 	// A client that sends a large body before it reads still gets the response.
 	large := strings.Repeat("x", 8<<20)
-	f.raw(fmt.Sprintf("PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s",
-		len(large), large)).wantProblem(t, 401, "unauthenticated", notApplied)
+	f.Raw(fmt.Sprintf("PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s",
+		len(large), large)).WantProblem(t, 401, "unauthenticated", apitest.NotApplied)
 }
 
 func TestReadinessRevealsOnlyItsCode(t *testing.T) {
-	f := newFront(t)
-	f.service.With(func(s *webtest.Service) { s.View.Health, s.View.Reason = "quarantined", "/data is bad" })
-	f.requireTokens(rootGrant)
+	f := apitest.Start(t)
+	f.Service.With(func(s *webtest.Service) {
+		s.View.Health, s.View.Reason = "quarantined", "/data is bad"
+	})
+	f.RequireTokens(apitest.RootGrant)
 	for name, detailed := range map[string]bool{"": false, "root": true} {
-		a := f.sendAs(name, "GET /readyz")
-		if a.status != 503 || strings.Contains(a.body, "/data") != detailed {
-			t.Errorf("%q: %d %s", name, a.status, a.body)
+		a := sendAs(f, name, "GET /readyz")
+		if a.Status != 503 || strings.Contains(a.Body, "/data") != detailed {
+			t.Errorf("%q: %d %s", name, a.Status, a.Body)
 		}
 	}
 }
 
 func TestOnlyAdminSeesFlags(t *testing.T) {
-	f := newFront(t)
-	f.service.With(func(s *webtest.Service) { s.View.Flags = map[string]string{"dir": "/data"} })
-	f.requireTokens(everyGrant()...)
+	f := apitest.Start(t)
+	f.Service.With(func(s *webtest.Service) { s.View.Flags = map[string]string{"dir": "/data"} })
+	f.RequireTokens(everyGrant()...)
 	for _, g := range everyGrant() {
-		a := f.sendAs(g.Name, "GET /v1/status")
-		if strings.Contains(a.body, `"flags":{}`) == (g.Role == operation.Admin) ||
-			a.header.Get("Drystone-Role") != g.Role.String() {
-			t.Errorf("%s: %v %s", g.Name, a.header, a.body)
+		a := sendAs(f, g.Name, "GET /v1/status")
+		if strings.Contains(a.Body, `"flags":{}`) == (g.Role == operation.Admin) ||
+			a.Header.Get("Drystone-Role") != g.Role.String() {
+			t.Errorf("%s: %v %s", g.Name, a.Header, a.Body)
 		}
 	}
 }
@@ -289,27 +292,27 @@ func TestOnlyAdminSeesFlags(t *testing.T) {
 // Keys, sessions and node-assigned IDs belong to the token's name. An admin also sees the requests
 // that were made without a token.
 func TestPermissionMatrixOfRequestIDs(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	write := func(name string) map[string]string {
 		id := func(headers ...string) string {
-			a := f.curl("/v1/stacks/shop.s/push", "1", as(name, headers...)...)
-			if a.status != 200 || a.header["Idempotency-Replayed"] != nil {
+			a := f.Curl("/v1/stacks/shop.s/push", "1", apitest.As(name, headers...)...)
+			if a.Status != 200 || a.Header["Idempotency-Replayed"] != nil {
 				t.Fatalf("%s %v: %v", name, headers, a)
 			}
-			id := a.header.Get("Drystone-Request-Id")
-			if own := f.sendAs(name, "GET /v1/requests/"+id); !strings.Contains(own.body, `"size"`) {
-				t.Errorf("%s looks up its request %s: %s", name, id, own.body)
+			id := a.Header.Get("Drystone-Request-Id")
+			if own := sendAs(f, name, "GET /v1/requests/"+id); !strings.Contains(own.Body, `"size"`) {
+				t.Errorf("%s looks up its request %s: %s", name, id, own.Body)
 			}
 			return id
 		}
-		session := regexp.MustCompile(`\d+`).FindString(f.sendAs(name, "POST /v1/sessions").body)
+		session := regexp.MustCompile(`\d+`).FindString(sendAs(f, name, "POST /v1/sessions").Body)
 		return map[string]string{
 			"key": id("Idempotency-Key", "key-"+name), "node": id(),
 			"session": id("Drystone-Session", session, "Drystone-Seq", "1"),
 		}
 	}
 	owned := map[string]map[string]string{"none": write("none")}
-	f.requireTokens(shopGrant, mailGrant, rootGrant)
+	f.RequireTokens(apitest.ShopGrant, apitest.MailGrant, apitest.RootGrant)
 	callers := []string{"shop", "mail", "root"}
 	for _, name := range callers {
 		owned[name] = write(name)
@@ -333,41 +336,41 @@ func TestPermissionMatrixOfRequestIDs(t *testing.T) {
 					case kind == "key":
 						want = step.otherKey
 					}
-					if a := f.sendAs(caller, fmt.Sprintf(step.request, id)); !strings.Contains(a.body, want) {
-						t.Errorf("%s, "+step.request+" of %s: %s, want %s", caller, id, owner, a.body, want)
+					if a := sendAs(f, caller, fmt.Sprintf(step.request, id)); !strings.Contains(a.Body, want) {
+						t.Errorf("%s, "+step.request+" of %s: %s, want %s", caller, id, owner, a.Body, want)
 					}
 				}
 			}
 		}
 	}
 	session, _, _ := strings.Cut(owned["shop"]["session"], "/")
-	foreign := f.sendAs("mail", "DELETE /v1/sessions/"+session)
-	foreign.wantProblem(t, 410, "session_expired", notApplied)
-	if !strings.Contains(foreign.body, "another name") {
-		t.Errorf("the error does not mention the token's name: %s", foreign.body)
+	foreign := sendAs(f, "mail", "DELETE /v1/sessions/"+session)
+	foreign.WantProblem(t, 410, "session_expired", apitest.NotApplied)
+	if !strings.Contains(foreign.Body, "another name") {
+		t.Errorf("the error does not mention the token's name: %s", foreign.Body)
 	}
 
 	// An admin's fence of an unknown key holds for its own requests and for those without a token.
-	f.sendAs("root", "POST /v1/requests/late/fence").want(t, 200, `{"outcome":"fenced"}`+"\n")
-	f.api.Gateway().SetTokens(auth.Tokens{auth.HashOf("secret-root"): rootGrant}, false)
+	sendAs(f, "root", "POST /v1/requests/late/fence").Want(t, 200, `{"outcome":"fenced"}`+"\n")
+	f.API.Gateway().SetTokens(auth.Tokens{auth.HashOf("secret-root"): apitest.RootGrant}, false)
 	for _, name := range []string{"root", "none"} {
-		f.curl("/v1/stacks/s/push", "1", as(name, "Idempotency-Key", "late")...).
-			wantProblem(t, 410, "fenced", notApplied)
+		f.Curl("/v1/stacks/s/push", "1", apitest.As(name, "Idempotency-Key", "late")...).
+			WantProblem(t, 410, "fenced", apitest.NotApplied)
 	}
 }
 
 func TestFaultKeysBelongToTheTokenName(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	inject := func(name, key string) bool {
-		a := f.json("POST", "/v1/faults?local=1", `{"disk":1,"stall_ms":9}`,
-			as(name, "Idempotency-Key", key)...)
-		if a.status != 200 {
+		a := f.JSON("POST", "/v1/faults?local=1", `{"disk":1,"stall_ms":9}`,
+			apitest.As(name, "Idempotency-Key", key)...)
+		if a.Status != 200 {
 			t.Fatal(a)
 		}
-		return a.header["Idempotency-Replayed"] != nil
+		return a.Header["Idempotency-Replayed"] != nil
 	}
 	inject("none", "early")
-	f.requireTokens(rootGrant, auth.Grant{Name: "second", Role: operation.Admin})
+	f.RequireTokens(apitest.RootGrant, auth.Grant{Name: "second", Role: operation.Admin})
 	got := []bool{
 		inject("root", "k"), inject("root", "k"), inject("second", "k"), inject("root", "early"),
 	}

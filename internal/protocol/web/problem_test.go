@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 )
 
@@ -30,16 +31,16 @@ func writeFile(t *testing.T, name string, data []byte) {
 func TestErrorsPage(t *testing.T) {
 	const file = "../../../docs/reference/errors.md"
 	if *update {
-		writeFile(t, file, []byte(web.ErrorsPage(app)))
+		writeFile(t, file, []byte(web.ErrorsPage(apitest.Application)))
 	}
-	if page, _ := os.ReadFile(file); string(page) != web.ErrorsPage(app) {
+	if page, _ := os.ReadFile(file); string(page) != web.ErrorsPage(apitest.Application) {
 		t.Errorf("%s differs from the table (-update writes it anew)", file)
 	}
-	f := newFront(t)
-	f.call("GET", "/errors", nil).want(t, 200, web.ErrorsPage(app))
-	for _, e := range app.ErrorTable() {
-		f.call("GET", "/errors/"+string(e.Code), nil).want(t, 200, e.Markdown())
-		if !strings.Contains(web.ErrorsPage(app), "\n## "+string(e.Code)+"\n") {
+	f := apitest.Start(t)
+	f.Call("GET", "/errors", nil).Want(t, 200, web.ErrorsPage(apitest.Application))
+	for _, e := range apitest.Application.ErrorTable() {
+		f.Call("GET", "/errors/"+string(e.Code), nil).Want(t, 200, e.Markdown())
+		if !strings.Contains(web.ErrorsPage(apitest.Application), "\n## "+string(e.Code)+"\n") {
 			t.Errorf("the page has no section for %s", string(e.Code))
 		}
 	}
@@ -53,22 +54,22 @@ func TestTableOfErrors(t *testing.T) {
 		api.CodeBootstrapping, api.CodeQuarantined, api.CodeOutcomeUnknown,
 		api.CodeTooManySessions, api.CodeFenced, api.CodeReplyForgotten, api.CodeWindowFull,
 	} {
-		if _, ok := app.Explain(string(code)); !ok {
+		if _, ok := apitest.Application.Explain(string(code)); !ok {
 			t.Errorf("%s is not explained", code)
 		}
 	}
-	if _, ok := app.Explain("nonsense"); ok {
+	if _, ok := apitest.Application.Explain("nonsense"); ok {
 		t.Error("nonsense is explained")
 	}
 	last := 0
-	for _, e := range app.ErrorTable() {
+	for _, e := range apitest.Application.ErrorTable() {
 		for _, s := range []string{string(e.Code), e.Title, e.Cause, e.Effect, e.Next} {
 			if s == "" {
 				t.Errorf("%s: something is left out", string(e.Code))
 			}
 		}
 		for _, o := range e.Outcomes {
-			if !slices.Contains([]string{notApplied, applied, unknown}, string(o)) {
+			if !slices.Contains([]string{apitest.NotApplied, apitest.Applied, apitest.Unknown}, string(o)) {
 				t.Errorf("%s: outcome %q", string(e.Code), o)
 			}
 		}
@@ -86,8 +87,8 @@ func TestTableOfErrors(t *testing.T) {
 // The type of a problem leads to its explanation, also where somebody's own server has the front
 // below a path.
 func TestTypeBelowAPath(t *testing.T) {
-	f := newFront(t)
-	ours := http.StripPrefix("/our", f.api)
+	f := apitest.Start(t)
+	ours := http.StripPrefix("/our", f.API)
 	ask := func(method, path string) string {
 		t.Helper()
 		r := httptest.NewRequest(method, path, nil)

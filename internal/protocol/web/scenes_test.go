@@ -2,8 +2,6 @@ package web_test
 
 import (
 	"bytes"
-	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
@@ -20,7 +19,7 @@ import (
 type scene struct {
 	name string
 	day  func(*webtest.Service) // what is wrong with the cluster
-	ask  func(*front) answer
+	ask  func(*apitest.Server) apitest.Reply
 }
 
 var scenes = slices.Concat(refusals, memberScenes, clusterScenes, sessionScenes, callScenes,
@@ -35,12 +34,12 @@ func TestScenes(t *testing.T) {
 		}
 		names[s.name] = true
 		t.Run(s.name, func(t *testing.T) {
-			f := newFront(t)
-			f.handle("GET /panic", func(*web.Exchange) { panic("boom") })
-			f.service.With(s.day)
+			f := apitest.Start(t)
+			f.Handle("GET /panic", func(*web.Exchange) { panic("boom") })
+			f.Service.With(s.day)
 			s.ask(f)
 			var got []byte
-			for _, e := range f.held.exchanges() {
+			for _, e := range f.Contract.Exchanges() {
 				got = append(got, e...)
 			}
 			file := filepath.Join("testdata", "scenes", s.name+".txt")
@@ -96,7 +95,7 @@ func TestScenesInWords(t *testing.T) {
 			}
 		}
 	}
-	for _, e := range app.ErrorTable() {
+	for _, e := range apitest.Application.ErrorTable() {
 		if len(e.Statuses) > 0 && !met[string(e.Code)] {
 			t.Errorf("no scene shows %s", string(e.Code))
 		}
@@ -104,49 +103,4 @@ func TestScenesInWords(t *testing.T) {
 	if problems < 60 {
 		t.Errorf("only %d problems", problems)
 	}
-}
-
-// ownID is what differs from run to run: the name that a front gives to a request of its own.
-var ownID = regexp.MustCompile(`front-[0-9a-z]+`)
-
-// ownURL is in what a user is told to type.
-var ownURL = regexp.MustCompile(`http://127\.0\.0\.1:[0-9]+/`)
-
-// goldenHeaders are those of a reply that clients act on.
-var goldenHeaders = []string{"Content-Type", "Retry-After", "Allow", "Deprecation", "Link",
-	"Drystone-Request-Id", "Drystone-Index", "Drystone-Term", "Drystone-Stale-Ms", "Drystone-Empty",
-	"Idempotency-Replayed", "Www-Authenticate"}
-
-func (a answer) golden() []byte {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "%d %s\n", a.status, http.StatusText(a.status))
-	for _, name := range goldenHeaders {
-		if v := a.header.Get(name); v != "" {
-			fmt.Fprintf(&b, "%s: %s\n", name, v)
-		}
-	}
-	b.WriteString("\n" + a.body)
-	return ownURL.ReplaceAll(ownID.ReplaceAll(b.Bytes(), []byte("front-…")), []byte("http://NODE/"))
-}
-
-// goldenRequest is a request without what every client adds by itself.
-func goldenRequest(r *http.Request, body []byte) []byte {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s %.100s\n", r.Method, r.RequestURI)
-	if !strings.HasPrefix(r.Host, "127.0.0.1:") {
-		fmt.Fprintf(&b, "Host: %s\n", r.Host)
-	}
-	for _, name := range sortedKeys(r.Header) {
-		if name != "User-Agent" && name != "Accept-Encoding" && name != "Content-Length" {
-			fmt.Fprintf(&b, "%s: %s\n", name, strings.Join(r.Header[name], ", "))
-		}
-	}
-	if len(body) > 0 {
-		fmt.Fprintf(&b, "\n%.60s", body)
-		if len(body) > 60 {
-			fmt.Fprintf(&b, "… (%d bytes)", len(body))
-		}
-		b.WriteByte('\n')
-	}
-	return b.Bytes()
 }

@@ -11,28 +11,29 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 )
 
 // A panic of a handler ends its request and nothing else; what it says depends on how far the
 // request had come.
 func TestPanics(t *testing.T) {
-	f := newFront(t)
-	f.handle("POST /early", func(*web.Exchange) { panic("early") })
-	f.handle("POST /late", func(x *web.Exchange) {
+	f := apitest.Start(t)
+	f.Handle("POST /early", func(*web.Exchange) { panic("early") })
+	f.Handle("POST /late", func(x *web.Exchange) {
 		if x.BeginWrite() && x.Do([]byte{0}) {
 			panic("late")
 		}
 	})
-	f.handle("GET /half", func(x *web.Exchange) {
+	f.Handle("GET /half", func(x *web.Exchange) {
 		io.WriteString(x.Writer(), strings.Repeat("half", 10_000))
 		panic("half")
 	})
-	f.call("POST", "/early", nil).wantProblem(t, 500, "internal", "not_applied")
-	f.call("POST", "/late", nil).wantProblem(t, 409, "outcome_unknown", "unknown")
-	f.call("POST", "/late", nil, "Idempotency-Key", "k").
-		wantProblem(t, 504, "outcome_unknown", "unknown")
-	resp, err := f.client.Get("http://" + f.address + "/half")
+	f.Call("POST", "/early", nil).WantProblem(t, 500, "internal", "not_applied")
+	f.Call("POST", "/late", nil).WantProblem(t, 409, "outcome_unknown", "unknown")
+	f.Call("POST", "/late", nil, "Idempotency-Key", "k").
+		WantProblem(t, 504, "outcome_unknown", "unknown")
+	resp, err := f.Client.Get("http://" + f.Address + "/half")
 	if err == nil {
 		_, err = io.ReadAll(resp.Body)
 		resp.Body.Close()
@@ -41,18 +42,18 @@ func TestPanics(t *testing.T) {
 		t.Error("half a reply looks like a whole one")
 	}
 	for _, word := range []string{"early", "late", "half", "server_test.go", "request_id=k"} {
-		if !strings.Contains(f.log.String(), word) {
+		if !strings.Contains(f.Log.String(), word) {
 			t.Errorf("the log does not say %q", word)
 		}
 	}
-	f.call("GET", "/livez", nil).want(t, 200, "ok\n")
+	f.Call("GET", "/livez", nil).Want(t, 200, "ok\n")
 }
 
 // A connection serves one request after another, after refusals that left a body unread, and after
 // a handler that went on past the deadline that its body had.
 func TestConnectionIsKept(t *testing.T) {
-	f := newFront(t)
-	f.handle("POST /long", func(x *web.Exchange) {
+	f := apitest.Start(t)
+	f.Handle("POST /long", func(x *web.Exchange) {
 		if _, ok := x.ReadBody(gateway.Raw); !ok {
 			return
 		}
@@ -65,7 +66,7 @@ func TestConnectionIsKept(t *testing.T) {
 			x.Failf(gateway.CodeInternal, "The client seems to have left.")
 		}
 	})
-	conn, err := net.Dial("tcp", f.address)
+	conn, err := net.Dial("tcp", f.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,47 +95,47 @@ func TestConnectionIsKept(t *testing.T) {
 
 // The body has the time that the request has, and no more.
 func TestSlowBody(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	began := time.Now()
 	for _, head := range []string{
 		"Content-Length: 10\r\n\r\nslow", "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n",
 	} {
-		f.raw("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\nDrystone-Timeout: 50ms\r\n"+head).
-			wantProblem(t, 408, "body_timeout", "not_applied")
+		f.Raw("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\nDrystone-Timeout: 50ms\r\n"+head).
+			WantProblem(t, 408, "body_timeout", "not_applied")
 	}
 	if took := time.Since(began); took > 5*time.Second {
 		t.Errorf("it took %v", took)
 	}
-	f.raw("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\n"+
+	f.Raw("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\n"+
 		"Transfer-Encoding: chunked\r\n\r\nzz\r\n").
-		wantProblem(t, 400, "bad_request", "not_applied")
+		WantProblem(t, 400, "bad_request", "not_applied")
 }
 
 // A body that is still on its way when the node shuts down is not waited for: its request is
 // refused, and not cut off without a word.
 func TestDrainWithBodiesUnderWay(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	reads := make(chan struct{})
-	f.handle("POST /body", func(x *web.Exchange) {
+	f.Handle("POST /body", func(x *web.Exchange) {
 		reads <- struct{}{}
 		if _, ok := x.ReadBody(gateway.Raw); ok {
 			x.Send(200, web.TextType, []byte("ok\n"))
 		}
 	})
 	began := time.Now()
-	got := make(chan answer)
+	got := make(chan apitest.Reply)
 	send := func(head string) {
-		go func() { got <- f.raw("POST /body HTTP/1.1\r\nHost: localhost\r\n" + head) }()
+		go func() { got <- f.Raw("POST /body HTTP/1.1\r\nHost: localhost\r\n" + head) }()
 		<-reads
 	}
 	const late, lateChunks = "Content-Length: 10\r\n\r\nslow",
 		"Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n"
 	send(late)
 	send(lateChunks)
-	f.api.Gateway().Drain()
+	f.API.Gateway().Drain()
 	send(late) // who comes now is told the same
 	for range 3 {
-		(<-got).wantProblem(t, 503, "draining", "not_applied")
+		(<-got).WantProblem(t, 503, "draining", "not_applied")
 	}
 	if took := time.Since(began); took > 5*time.Second {
 		t.Errorf("it took %v", took)
@@ -144,7 +145,7 @@ func TestDrainWithBodiesUnderWay(t *testing.T) {
 // Whoever sends a body that nobody asked for is answered all the same, whether the rest of it
 // comes or not.
 func TestUnreadBody(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	const slow = "Host: localhost\r\nDrystone-Timeout: 50ms\r\nContent-Length: 10\r\n"
 	for request, status := range map[string]int{
 		"POST /nowhere HTTP/1.1\r\n" + slow:                                           404,
@@ -159,27 +160,27 @@ func TestUnreadBody(t *testing.T) {
 		"POST /sPush HTTP/1.1\r\nContent-Type: application/json\r\n" + slow:           408,
 		"POST /v1/stacks/a/push?x=1 HTTP/1.1\r\nX: the parameter is wrong\r\n" + slow: 400,
 	} {
-		if a := f.raw(request + "\r\nabc"); a.status != status {
-			t.Errorf("%q: %d %s", request, a.status, a.body)
+		if a := f.Raw(request + "\r\nabc"); a.Status != status {
+			t.Errorf("%q: %d %s", request, a.Status, a.Body)
 		}
-		if a := f.raw(request + "Expect: 100-continue\r\n\r\n"); a.status != status && status != 408 {
-			t.Errorf("%q, which waits: %d %s", request, a.status, a.body)
+		if a := f.Raw(request + "Expect: 100-continue\r\n\r\n"); a.Status != status && status != 408 {
+			t.Errorf("%q, which waits: %d %s", request, a.Status, a.Body)
 		}
 	}
 	// Most clients send all they have before they look for an answer.
 	const size = 10 << 20
-	f.raw(fmt.Sprintf("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n"+
+	f.Raw(fmt.Sprintf("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n"+
 		"\r\n", size)+strings.Repeat("x", size)).
-		wantProblem(t, 413, "value_too_large", "not_applied")
-	f.raw(fmt.Sprintf("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\n"+
+		WantProblem(t, 413, "value_too_large", "not_applied")
+	f.Raw(fmt.Sprintf("POST /v1/stacks/a/push HTTP/1.1\r\nHost: localhost\r\n"+
 		"Idempotency-Key: a b\r\nContent-Length: %d\r\n\r\n", size)+strings.Repeat("x", size)).
-		wantProblem(t, 400, "bad_idempotency_key", "not_applied")
+		WantProblem(t, 400, "bad_idempotency_key", "not_applied")
 }
 
 // A client that has said all may close its half of the connection, and still waits for the answer.
 func TestHalfClosed(t *testing.T) {
-	f := newFront(t)
-	f.handle("POST /half", func(x *web.Exchange) {
+	f := apitest.Start(t)
+	f.Handle("POST /half", func(x *web.Exchange) {
 		if !x.Begin() {
 			return
 		}
@@ -188,7 +189,7 @@ func TestHalfClosed(t *testing.T) {
 		defer cancel()
 		x.Send(200, web.TextType, fmt.Appendf(nil, "%v", ctx.Err()))
 	})
-	conn, err := net.Dial("tcp", f.address)
+	conn, err := net.Dial("tcp", f.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,31 +211,31 @@ func TestServerLimits(t *testing.T) {
 		s.ErrorLog == nil {
 		t.Errorf("%+v", s)
 	}
-	f := newFront(t)
-	a := f.raw("GET /livez HTTP/1.1\r\nHost: localhost\r\nX: " + strings.Repeat("x", 80<<10) +
+	f := apitest.Start(t)
+	a := f.Raw("GET /livez HTTP/1.1\r\nHost: localhost\r\nX: " + strings.Repeat("x", 80<<10) +
 		"\r\n\r\n")
-	if a.status != http.StatusRequestHeaderFieldsTooLarge {
-		t.Errorf("a header of 80 KiB: %d", a.status)
+	if a.Status != http.StatusRequestHeaderFieldsTooLarge {
+		t.Errorf("a header of 80 KiB: %d", a.Status)
 	}
 }
 
 // The deadline that the service sees is the caller's, less what the way back takes.
 func TestDeadlineReachesTheService(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for given, most := range map[string]time.Duration{
 		"10s": 9950 * time.Millisecond, "60": 59950 * time.Millisecond, "400ms": 360 * time.Millisecond,
 	} {
 		for _, ask := range []func(){
-			func() { f.curl("/v1/stacks/a/push", "1", "Drystone-Timeout", given) },
-			func() { f.call("GET", "/v1/stacks/a", nil, "Drystone-Timeout", given) },
+			func() { f.Curl("/v1/stacks/a/push", "1", "Drystone-Timeout", given) },
+			func() { f.Call("GET", "/v1/stacks/a", nil, "Drystone-Timeout", given) },
 		} {
-			if ask(); f.service.Left > most || f.service.Left < most-time.Second {
-				t.Errorf("%s: the service has %v", given, f.service.Left)
+			if ask(); f.Service.Left > most || f.Service.Left < most-time.Second {
+				t.Errorf("%s: the service has %v", given, f.Service.Left)
 			}
 		}
 	}
-	f.call("GET", "/v1/stacks/a", nil)
-	if left := f.service.Left; left > 9950*time.Millisecond || left < 8*time.Second {
+	f.Call("GET", "/v1/stacks/a", nil)
+	if left := f.Service.Left; left > 9950*time.Millisecond || left < 8*time.Second {
 		t.Errorf("by default the service has %v", left)
 	}
 }
@@ -248,18 +249,18 @@ func TestReplyThatNobodyReads(t *testing.T) {
 		x.Send(http.StatusOK, web.TextType, reply)
 		sent <- struct{}{}
 	}
-	f := newFront(t)
-	f.handle("GET /large", large)
+	f := apitest.Start(t)
+	f.Handle("GET /large", large)
 	for range 2 {
-		if a := f.call("GET", "/large", nil); len(a.body) != len(reply) {
-			t.Errorf("%d bytes of %d", len(a.body), len(reply))
+		if a := f.Call("GET", "/large", nil); len(a.Body) != len(reply) {
+			t.Errorf("%d bytes of %d", len(a.Body), len(reply))
 		}
 		<-sent
 	}
-	f = newFront(t)
-	f.handle("GET /large", large)
-	f.api.SetWriteTimeout(time.Millisecond)
-	conn, err := net.Dial("tcp", f.address)
+	f = apitest.Start(t)
+	f.Handle("GET /large", large)
+	f.API.SetWriteTimeout(time.Millisecond)
+	conn, err := net.Dial("tcp", f.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -274,8 +275,8 @@ func TestReplyThatNobodyReads(t *testing.T) {
 
 // Someone's own routes are served like ours: guarded, with parameters, identity and errors.
 func TestOwnRoutes(t *testing.T) {
-	f := newFront(t)
-	f.handle("POST /v1/mine/{name}", func(x *web.Exchange) {
+	f := apitest.Start(t)
+	f.Handle("POST /v1/mine/{name}", func(x *web.Exchange) {
 		name, ok := x.Name(0)
 		if !ok || !x.BeginWrite() {
 			return
@@ -291,15 +292,15 @@ func TestOwnRoutes(t *testing.T) {
 		x.Header().Set("X-Mine", "yes")
 		x.Send(200, web.TextType, []byte(name+"="+string(body)))
 	})
-	a := f.curl("/v1/mine/a%2Fb", "c")
-	a.want(t, 200, "a/b=c")
-	if a.header.Get("X-Mine") != "yes" {
-		t.Errorf("headers %v", a.header)
+	a := f.Curl("/v1/mine/a%2Fb", "c")
+	a.Want(t, 200, "a/b=c")
+	if a.Header.Get("X-Mine") != "yes" {
+		t.Errorf("headers %v", a.Header)
 	}
-	f.call("POST", "/v1/mine/a", nil).wantProblem(t, 400, "empty_body", "not_applied")
-	f.call("GET", "/v1/mine/a", nil).wantProblem(t, 405, "method_not_allowed", "not_applied")
-	f.curl("/v1/mine/a", "c", "Origin", "http://evil.example").
-		wantProblem(t, 403, "cross_origin", "not_applied")
-	f.curl("/v1/mine/a", "c", "Idempotency-Key", "").
-		wantProblem(t, 400, "bad_idempotency_key", "not_applied")
+	f.Call("POST", "/v1/mine/a", nil).WantProblem(t, 400, "empty_body", "not_applied")
+	f.Call("GET", "/v1/mine/a", nil).WantProblem(t, 405, "method_not_allowed", "not_applied")
+	f.Curl("/v1/mine/a", "c", "Origin", "http://evil.example").
+		WantProblem(t, 403, "cross_origin", "not_applied")
+	f.Curl("/v1/mine/a", "c", "Idempotency-Key", "").
+		WantProblem(t, 400, "bad_idempotency_key", "not_applied")
 }

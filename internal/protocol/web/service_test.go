@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
@@ -38,50 +39,54 @@ var take = operation.Description{
 }
 
 // addOperation serves an operation of a service, which openapi.json does not describe.
-func addOperation(f *front, op operation.Description) {
-	f.held.skip("POST /v1/" + op.Name)
-	f.api.AddOperation(op)
+func addOperation(f *apitest.Server, op operation.Description) {
+	f.Contract.Skip("POST /v1/" + op.Name)
+	f.API.AddOperation(op)
 }
 
-// app calls an operation of an application, which openapi.json does not have here.
-func (f *front) app(c operation.Description, body, timeout string) answer {
-	f.t.Helper()
-	if !f.api.HasRoute("/v1/" + c.Name) {
+// callOperation calls an operation of an application, which openapi.json does not have here.
+func callOperation(f *apitest.Server, c operation.Description, body, timeout string) apitest.Reply {
+	f.T.Helper()
+	if !f.API.HasRoute("/v1/" + c.Name) {
 		addOperation(f, c)
 	}
-	return f.curl("/v1/"+c.Name, body, "Drystone-Timeout", timeout)
+	return f.Curl("/v1/"+c.Name, body, "Drystone-Timeout", timeout)
 }
 
 var callScenes = []scene{
-	{"not_ready", fine, func(f *front) answer { return f.app(take, `"jobs"`, "100ms") }},
-	{"reentrant_call", refusing(api.CodeReentrant), func(f *front) answer {
-		return f.app(take, `"jobs"`, "1s")
+	{"not_ready", fine, func(f *apitest.Server) apitest.Reply {
+		return callOperation(f, take, `"jobs"`, "100ms")
 	}},
-	{"application_bad_body", fine, func(f *front) answer { return f.app(take, "", "1s") }},
-	{"application_refused", fine, func(f *front) answer {
+	{"reentrant_call", apitest.Refusing(api.CodeReentrant), func(f *apitest.Server) apitest.Reply {
+		return callOperation(f, take, `"jobs"`, "1s")
+	}},
+	{"application_bad_body", fine, func(f *apitest.Server) apitest.Reply {
+		return callOperation(f, take, "", "1s")
+	}},
+	{"application_refused", fine, func(f *apitest.Server) apitest.Reply {
 		lost := take
 		lost.Waits = false
-		return f.app(lost, `"jobs"`, "1s")
+		return callOperation(f, lost, `"jobs"`, "1s")
 	}},
 	{"application_refused_plainly", fine, ends("refused", 409, "There are none.")},
 	{"application_panicked", fine, ends("panicked", 500, "take panicked, and nothing was changed.")},
-	{"application_needs_upgrade", fine, func(f *front) answer {
+	{"application_needs_upgrade", fine, func(f *apitest.Server) apitest.Reply {
 		later := take
 		later.Admit = func([]byte, func([]byte) []byte) *operation.Refusal {
 			return &operation.Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it yet"}
 		}
-		return f.app(later, `"jobs"`, "1s")
+		return callOperation(f, later, `"jobs"`, "1s")
 	}},
 }
 
 // ends calls an operation that ends with an error.
-func ends(code string, status int, detail string) func(*front) answer {
-	return func(f *front) answer {
+func ends(code string, status int, detail string) func(*apitest.Server) apitest.Reply {
+	return func(f *apitest.Server) apitest.Reply {
 		c := take
 		c.Waits, c.FormatResult = false, func([]byte) ([]byte, *operation.Refusal) {
 			return nil, &operation.Refusal{Status: status, Code: code, Title: "It ended", Detail: detail}
 		}
-		return f.app(c, `"jobs"`, "1s")
+		return callOperation(f, c, `"jobs"`, "1s")
 	}
 }
 
@@ -105,21 +110,21 @@ func TestCallWaits(t *testing.T) {
 
 // Nothing is taken for a client who has closed its half of the connection while it waited.
 func TestCallLeft(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	addOperation(f, take)
-	a := f.halfClosed("POST /v1/take HTTP/1.1\r\nHost: localhost\r\nContent-Length: 6\r\n\r\n\"jobs\"")
-	if a.status != http.StatusServiceUnavailable || !strings.Contains(a.body, "half-closed") {
-		t.Errorf("%d %s", a.status, a.body)
+	a := f.HalfClosed("POST /v1/take HTTP/1.1\r\nHost: localhost\r\nContent-Length: 6\r\n\r\n\"jobs\"")
+	if a.Status != http.StatusServiceUnavailable || !strings.Contains(a.Body, "half-closed") {
+		t.Errorf("%d %s", a.Status, a.Body)
 	}
-	f.curl("/v1/stacks/jobs/push", "a")
-	if a := f.app(take, `"jobs"`, "1s"); a.status != http.StatusOK {
-		t.Errorf("%d %s", a.status, a.body)
+	f.Curl("/v1/stacks/jobs/push", "a")
+	if a := callOperation(f, take, `"jobs"`, "1s"); a.Status != http.StatusOK {
+		t.Errorf("%d %s", a.Status, a.Body)
 	}
 }
 
 // The input of a read by GET is after the ?: fields by their names, and anything else as value.
 func TestInputInParameters(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	echo := func(name, input string) operation.Description {
 		var sent string
 		return operation.Description{
@@ -146,7 +151,7 @@ func TestInputInParameters(t *testing.T) {
 		"find?tags=[1]&max_stale=1s":             `{"tags":[1]}`,
 		"find?name=it%27s+%3Cme%3E":              `{"Name":"it's <me>"}`,
 	} {
-		f.call("GET", "/v1/"+asked, nil).want(t, 200, want+"\n")
+		f.Call("GET", "/v1/"+asked, nil).Want(t, 200, want+"\n")
 	}
 	for asked, want := range map[string]string{
 		"count?value=x":         `The parameter value is "x": expected an integer, such as 5.`,
@@ -158,26 +163,26 @@ func TestInputInParameters(t *testing.T) {
 		"find?name=never":       "That is no duration.",
 		"find?consistency=none": "must be linearizable or stale",
 	} {
-		p := f.call("GET", "/v1/"+asked, nil).wantProblem(t, 400, "bad_parameter", "not_applied")
+		p := f.Call("GET", "/v1/"+asked, nil).WantProblem(t, 400, "bad_parameter", "not_applied")
 		if !strings.Contains(p.Detail, want) {
 			t.Errorf("%s: %s\n  instead of %s", asked, p.Detail, want)
 		}
 	}
-	p := f.call("GET", "/v1/find", nil).wantProblem(t, 400, "bad_json", "not_applied")
+	p := f.Call("GET", "/v1/find", nil).WantProblem(t, 400, "bad_json", "not_applied")
 	if !strings.HasSuffix(p.Next, " /v1/find?Name=hello&all=true&limit=5&tags=%5B%5D.") {
 		t.Error(p.Next)
 	}
-	f.call("POST", "/v1/count?value=1", []byte("2")).wantProblem(t, 400, "bad_request", "not_applied")
+	f.Call("POST", "/v1/count?value=1", []byte("2")).WantProblem(t, 400, "bad_request", "not_applied")
 	addOperation(f, take)
-	p = f.call("POST", "/v1/take?value=1", nil).wantProblem(t, 400, "bad_parameter", "not_applied")
+	p = f.Call("POST", "/v1/take?value=1", nil).WantProblem(t, 400, "bad_parameter", "not_applied")
 	if !strings.Contains(p.Detail, "in the body") || p.Next != `Send an input such as "hello".` {
 		t.Errorf("%s %s", p.Detail, p.Next)
 	}
-	p = f.call("GET", "/v1/find/x", nil).wantProblem(t, 404, "not_found", "not_applied")
+	p = f.Call("GET", "/v1/find/x", nil).WantProblem(t, 404, "not_found", "not_applied")
 	if !strings.HasSuffix(p.Next, " /v1/count, /v1/list, /v1/find, /v1/take.") {
 		t.Error(p.Next)
 	}
-	document := strings.Join(strings.Fields(string(f.api.OpenAPI())), "")
+	document := strings.Join(strings.Fields(string(f.API.OpenAPI())), "")
 	for _, want := range []string{
 		`{"name":"limit","in":"query","schema":{"anyOf":[{"type":"null"},{"type":"integer"}]}}`,
 		`{"name":"tags","in":"query","content":{"application/json":{"schema":{"type":"array"}}}}`,
@@ -190,15 +195,15 @@ func TestInputInParameters(t *testing.T) {
 
 // An application has codes of its own, which nobody else can explain.
 func TestOwnCodes(t *testing.T) {
-	f := newFront(t)
-	f.call("GET", "/errors/too_few", nil).wantProblem(t, 404, "not_found", "not_applied")
+	f := apitest.Start(t)
+	f.Call("GET", "/errors/too_few", nil).WantProblem(t, 404, "not_found", "not_applied")
 	addOperation(f, take)
-	a := f.call("GET", "/errors/too_few", nil)
+	a := f.Call("GET", "/errors/too_few", nil)
 	for _, want := range []string{
 		"## too_few", "defined by this service. Status chosen by the service", "Nothing was changed",
 	} {
-		if !strings.Contains(a.body, want) {
-			t.Errorf("%s does not say %q", a.body, want)
+		if !strings.Contains(a.Body, want) {
+			t.Errorf("%s does not say %q", a.Body, want)
 		}
 	}
 }
@@ -206,28 +211,28 @@ func TestOwnCodes(t *testing.T) {
 // Whether all members have an operation is asked of the log: the state of a node that has just
 // started may know of none.
 func TestAdmissionAsksTheLog(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	c := take
 	c.Admit = func(_ []byte, ask func([]byte) []byte) *operation.Refusal {
 		ask(native.EncodeQuery(nil, native.ListStacks{}))
 		return &operation.Refusal{Status: 503, Code: "needs_upgrade", Title: "Not all nodes have it yet"}
 	}
-	f.app(c, `"jobs"`, "1s").wantProblem(t, 503, "needs_upgrade", "not_applied")
-	if r := f.service.Reads; len(r) != 1 || r[0].Consistency != api.Linearizable {
+	callOperation(f, c, `"jobs"`, "1s").WantProblem(t, 503, "needs_upgrade", "not_applied")
+	if r := f.Service.Reads; len(r) != 1 || r[0].Consistency != api.Linearizable {
 		t.Errorf("it was asked by %+v", r)
 	}
-	minority(f.service)
-	f.app(c, `"jobs"`, "1s").wantProblem(t, 503, "no_leader", "not_applied")
+	minority(f.Service)
+	callOperation(f, c, `"jobs"`, "1s").WantProblem(t, 503, "no_leader", "not_applied")
 }
 
 // Whoever guesses at a parameter for the time to wait learns of the header.
 func TestTimeoutAsParameter(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	addOperation(f, take)
 	for _, guess := range []string{"timeout=1s", "wait=1s"} {
-		a := f.curl("/v1/take?"+guess, `"jobs"`)
-		if a.status != http.StatusBadRequest || !strings.Contains(a.body, "Drystone-Timeout: 30s") {
-			t.Errorf("%s: %d %s", guess, a.status, a.body)
+		a := f.Curl("/v1/take?"+guess, `"jobs"`)
+		if a.Status != http.StatusBadRequest || !strings.Contains(a.Body, "Drystone-Timeout: 30s") {
+			t.Errorf("%s: %d %s", guess, a.Status, a.Body)
 		}
 	}
 }

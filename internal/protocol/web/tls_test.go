@@ -10,21 +10,22 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // plainToTLSPort moves the front to a port with TLS, and sends a plain request there.
-func plainToTLSPort(f *front) answer {
+func plainToTLSPort(f *apitest.Server) apitest.Reply {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		f.t.Fatal(err)
+		f.T.Fatal(err)
 	}
 	log := slog.New(slog.DiscardHandler)
-	server := web.NewServer(f.api, f.api.IsHot, log)
-	go server.Serve(f.api.ListenTLS(listener, f.conns, &tls.Config{}))
-	f.t.Cleanup(func() { server.Close() })
-	f.address = listener.Addr().String()
+	server := web.NewServer(f.API, f.API.IsHot, log)
+	go server.Serve(f.API.ListenTLS(listener, f.Conns, &tls.Config{}))
+	f.T.Cleanup(func() { server.Close() })
+	f.Address = listener.Addr().String()
 	return malformed("GET /v1/status" + toLocal + "\r\n")(f)
 }
 
@@ -45,12 +46,15 @@ func TestTokenFromTLSIsForwardedOverTLS(t *testing.T) {
 		{"http", "", "https://b:1", "https://b:1"},
 	} {
 		service, others := webtest.New(), make(forwarded, 1)
-		service.With(func(s *webtest.Service) { s.View.Members = []api.MemberStatus{{ID: 2, HTTP: c.advertised}} })
+		service.With(func(s *webtest.Service) {
+			s.View.Members = []api.MemberStatus{{ID: 2, HTTP: c.advertised}}
+		})
 		r := httptest.NewRequest(http.MethodGet, c.scheme+"://localhost/v1/faults", nil)
 		if c.token != "" {
 			r.Header.Set("Authorization", "Bearer "+c.token)
 		}
-		webtest.NewAPIWith(service, gateway.Config{Application: *app}, web.Config{Others: others}).
+		webtest.NewAPIWith(service, gateway.Config{Application: *apitest.Application},
+			web.Config{Others: others}).
 			ServeHTTP(httptest.NewRecorder(), r)
 		close(others)
 		if got := <-others; got != c.want {

@@ -6,19 +6,21 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 )
 
 // Requests as people type them and programs save them, and the same in the form of the documents.
 func TestTypedInOtherWays(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	const a = "/v1/stacks/a"
-	send := func(method, path, body string, headers ...string) func() answer {
-		return func() answer { return f.call(method, path, []byte(body), headers...) }
+	send := func(method, path, body string, headers ...string) func() apitest.Reply {
+		return func() apitest.Reply { return f.Call(method, path, []byte(body), headers...) }
 	}
 	typed := []string{"Content-Type", "application/json"}
 	as := func(kind string) []string { return []string{"Content-Type", kind} }
 	push := `{"values":["1","2"],"end":"bottom"}`
-	for what, ask := range map[string]func() answer{
+	for what, ask := range map[string]func() apitest.Reply{
 		"as documented":    send("POST", a+"/push", push, typed...),
 		"byte-order mark":  send("POST", a+"/push", "\ufeff"+push, typed...),
 		"lines of Windows": send("POST", a+"/push", "{\r\n"+push[1:]+"\r\n", typed...),
@@ -31,29 +33,29 @@ func TestTypedInOtherWays(t *testing.T) {
 		"a timeout in words": send("POST", a+"/push", push,
 			append(typed, "Drystone-Timeout", "10 Seconds")...),
 	} {
-		f.call("DELETE", a, nil)
-		f.call("PUT", a, nil)
-		if got := ask(); got.status != 200 || !strings.HasPrefix(got.body, `{"size":2,`) {
-			t.Errorf("%s: %d %s", what, got.status, got.body)
+		f.Call("DELETE", a, nil)
+		f.Call("PUT", a, nil)
+		if got := ask(); got.Status != 200 || !strings.HasPrefix(got.Body, `{"size":2,`) {
+			t.Errorf("%s: %d %s", what, got.Status, got.Body)
 		}
-		f.call("GET", a+"/top?consistency=Stale&max_stale=1+min&min_index=+1", nil).
-			want(t, 200, `{"value":"1","empty":false,"size":2}`+"\n")
+		f.Call("GET", a+"/top?consistency=Stale&max_stale=1+min&min_index=+1", nil).
+			Want(t, 200, `{"value":"1","empty":false,"size":2}`+"\n")
 	}
 	for _, kinds := range [][]string{
 		append(typed, typed...), as("application/json, application/json"),
 		as("application/json; charset='utf-8'"),
 	} {
-		if got := f.call("POST", a+"/push", []byte(push), kinds...); !strings.Contains(got.body, "size") {
-			t.Errorf("%q: %d %s", kinds, got.status, got.body)
+		if got := f.Call("POST", a+"/push", []byte(push), kinds...); !strings.Contains(got.Body, "size") {
+			t.Errorf("%q: %d %s", kinds, got.Status, got.Body)
 		}
 	}
-	f.call("GET", a+"/size", nil).want(t, 200, `{"size":8}`+"\n")
-	f.call("GET", "/errors/NO-LEADER", nil).want(t, 200, f.call("GET", "/errors/no_leader", nil).body)
+	f.Call("GET", a+"/size", nil).Want(t, 200, `{"size":8}`+"\n")
+	f.Call("GET", "/errors/NO-LEADER", nil).Want(t, 200, f.Call("GET", "/errors/no_leader", nil).Body)
 }
 
 // A text in another encoding is refused by its name, and none of it is stored.
 func TestOtherEncodings(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	wide := func(s string, low, high int) string {
 		var b []byte
 		for _, u := range utf16.Encode([]rune(s)) {
@@ -70,7 +72,7 @@ func TestOtherEncodings(t *testing.T) {
 		"{\x00\x00\x00}\x00\x00\x00": "UTF-32LE", "\x00\x00\xfe\xff\x00\x00\x00{": "UTF-32BE",
 		`{"values":["` + "\xe9" + `"]}`: "Latin-1", `{"values":["\n` + "\xe9" + `"]}`: "Latin-1",
 	} {
-		p := f.json("POST", "/v1/stacks/a/push", body).wantProblem(t, 400, "bad_json", "not_applied")
+		p := f.JSON("POST", "/v1/stacks/a/push", body).WantProblem(t, 400, "bad_json", "not_applied")
 		if !strings.Contains(p.Detail, name) {
 			t.Errorf("%q: %s, want %s", body, p.Detail, name)
 		}
@@ -79,9 +81,9 @@ func TestOtherEncodings(t *testing.T) {
 
 // Where JSON alone is taken, a body of another type gets the line to type instead.
 func TestUntypedOptions(t *testing.T) {
-	f := newFront(t)
-	f.curl("/v1/stacks/it's/push", "1")
-	at := "http://" + f.address
+	f := apitest.Start(t)
+	f.Curl("/v1/stacks/it's/push", "1")
+	at := "http://" + f.Address
 	for _, c := range []struct{ method, path, body, line string }{
 		{"POST", "/v1/stacks/a%2Fb/pop", `{"count":2}`, `--json '{"count":2}' ` + at + `/v1/stacks/a%2Fb/pop`},
 		{"POST", "/v1/stacks/it's/pop", `{"end":"it's"}`,
@@ -100,15 +102,15 @@ func TestUntypedOptions(t *testing.T) {
 		for _, kind := range []string{
 			"application/x-www-form-urlencoded", "multipart/form-data; boundary=x", "text/json", "/",
 		} {
-			a := f.call(c.method, c.path, []byte(c.body), "Content-Type", kind)
-			p := a.wantProblem(t, 415, "unsupported_media_type", "not_applied")
+			a := f.Call(c.method, c.path, []byte(c.body), "Content-Type", kind)
+			p := a.WantProblem(t, 415, "unsupported_media_type", "not_applied")
 			if _, line, _ := strings.Cut(p.Next, "`curl "); line != c.line+"`" {
 				t.Errorf("%s %s %s: %s, want %s", c.method, c.path, c.body, p.Next, c.line)
 			}
 		}
 	}
-	p := f.call("POST", "/v1/stacks/a/push", []byte("x"), "Content-Type", "multipart/form-data").
-		wantProblem(t, 415, "unsupported_media_type", "not_applied")
+	p := f.Call("POST", "/v1/stacks/a/push", []byte("x"), "Content-Type", "multipart/form-data").
+		WantProblem(t, 415, "unsupported_media_type", "not_applied")
 	if want := "`curl --data-binary @FILE " + at + "/v1/stacks/a/push`"; !strings.HasSuffix(p.Next, want) {
 		t.Errorf("%s, want %s", p.Next, want)
 	}
@@ -116,12 +118,12 @@ func TestUntypedOptions(t *testing.T) {
 
 // What a user is told to type goes to the path at which somebody's own server has the front.
 func TestTypedBelowAPath(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	r := httptest.NewRequest("POST", "/our/v1/stacks/a/pop", strings.NewReader("x"))
 	r.Host = "localhost"
 	r.Header.Set("Content-Type", "text/json")
 	w := httptest.NewRecorder()
-	http.StripPrefix("/our", f.api).ServeHTTP(w, r)
+	http.StripPrefix("/our", f.API).ServeHTTP(w, r)
 	if !strings.Contains(w.Body.String(), "localhost/our/v1/stacks/a/pop") {
 		t.Error(w.Body)
 	}

@@ -1,19 +1,20 @@
-package web_test
+package storehttp_test
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 func TestJobsNeedClusterVersion5(t *testing.T) {
-	f := newFront(t)
-	f.service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.JobsSince - 1 })
+	f := apitest.Start(t)
+	f.Service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.JobsSince - 1 })
 	refused := func(method, path, body string) {
 		t.Helper()
-		f.json(method, path, body).wantProblem(t, 503, "needs_upgrade", "not_applied")
+		f.JSON(method, path, body).WantProblem(t, 503, "needs_upgrade", "not_applied")
 	}
 	for _, c := range [][2]string{
 		{"push", `"values":["1"],"delay_ms":1`}, {"push", `"values":["1"],"at":"2100-01-01T00:00:00Z"`},
@@ -27,7 +28,7 @@ func TestJobsNeedClusterVersion5(t *testing.T) {
 	refused("POST", "/v1/reserve", `{"stacks":["q"]}`)
 	refused("POST", "/v1/txn", `{"then":[{"do":"reserve","stacks":["q"]}]}`)
 	refused("POST", "/v1/txn", `{"then":[{"do":"delayed","stack":"q"}]}`)
-	if a := f.curl("/v1/stacks/q/push?delay=0", "1"); a.status != 200 {
-		t.Errorf("a push without a delay gets %s", a.body)
+	if a := f.Curl("/v1/stacks/q/push?delay=0", "1"); a.Status != 200 {
+		t.Errorf("a push without a delay gets %s", a.Body)
 	}
 }

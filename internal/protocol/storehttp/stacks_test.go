@@ -1,4 +1,4 @@
-package web_test
+package storehttp_test
 
 import (
 	"fmt"
@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 // The life of a stack, with every reply byte for byte.
 func TestStackRoutes(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	steps := []struct {
 		method, path, kind, body string
 		status                   int
@@ -67,36 +68,36 @@ func TestStackRoutes(t *testing.T) {
 		{"DELETE", "/v1/stacks/a", "json", "{}", 200, `{"deleted":true}`},
 	}
 	for _, s := range steps {
-		var a answer
+		var a apitest.Reply
 		switch s.kind {
 		case "json":
-			a = f.json(s.method, s.path, s.body)
+			a = f.JSON(s.method, s.path, s.body)
 		case "curl":
-			a = f.curl(s.path, s.body)
+			a = f.Curl(s.path, s.body)
 		default:
-			a = f.call(s.method, s.path, nil)
+			a = f.Call(s.method, s.path, nil)
 		}
-		if a.status != s.status || a.body != s.reply+"\n" {
-			t.Errorf("%s %s %s: got %d %q, want %d %q", s.method, s.path, s.body, a.status, a.body,
+		if a.Status != s.status || a.Body != s.reply+"\n" {
+			t.Errorf("%s %s %s: got %d %q, want %d %q", s.method, s.path, s.body, a.Status, a.Body,
 				s.status, s.reply)
 		}
-		if a.header.Get("Content-Type") != "application/json" || a.header.Get("Drystone-Index") == "" {
-			t.Errorf("%s %s: headers %v", s.method, s.path, a.header)
+		if a.Header.Get("Content-Type") != "application/json" || a.Header.Get("Drystone-Index") == "" {
+			t.Errorf("%s %s: headers %v", s.method, s.path, a.Header)
 		}
-		read := a.header.Get("Drystone-Term") == "3" && a.header.Get("Drystone-Request-Id") == ""
+		read := a.Header.Get("Drystone-Term") == "3" && a.Header.Get("Drystone-Request-Id") == ""
 		if read != (s.method == "GET") {
-			t.Errorf("%s %s: the headers are not those of its kind: %v", s.method, s.path, a.header)
+			t.Errorf("%s %s: the headers are not those of its kind: %v", s.method, s.path, a.Header)
 		}
 	}
-	if f.service.Deadlines != len(steps) {
-		t.Errorf("%d of %d calls had a deadline", f.service.Deadlines, len(steps))
+	if f.Service.Deadlines != len(steps) {
+		t.Errorf("%d of %d calls had a deadline", f.Service.Deadlines, len(steps))
 	}
 }
 
 // A value comes as raw bytes to whoever names them, and prefers them to JSON if it names that.
 func TestAccept(t *testing.T) {
-	f := newFront(t)
-	f.curl("/v1/stacks/a/push", "10")
+	f := apitest.Start(t)
+	f.Curl("/v1/stacks/a/push", "10")
 	for accept, raw := range map[string]bool{
 		"application/octet-stream":                         true,
 		"Application/Octet-Stream; q=1":                    true,
@@ -108,15 +109,15 @@ func TestAccept(t *testing.T) {
 		"*/*":                                              false,
 		"text/html":                                        false,
 	} {
-		a := f.call("GET", "/v1/stacks/a/top", nil, "Accept", accept)
-		if a.status != 200 || (a.body == "10") != raw {
-			t.Errorf("Accept: %s: %d %s", accept, a.status, a.body)
+		a := f.Call("GET", "/v1/stacks/a/top", nil, "Accept", accept)
+		if a.Status != 200 || (a.Body == "10") != raw {
+			t.Errorf("Accept: %s: %d %s", accept, a.Status, a.Body)
 		}
 	}
 }
 
 func TestMissingStack(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for _, c := range []struct{ method, path, outcome string }{
 		{"GET", "/v1/stacks/none", "not_applied"},
 		{"GET", "/v1/stacks/none/top", "not_applied"},
@@ -130,7 +131,7 @@ func TestMissingStack(t *testing.T) {
 		if strings.Contains(c.path, "push") {
 			body = []byte("x")
 		}
-		p := f.call(c.method, c.path, body).wantProblem(t, 404, "no_such_stack", c.outcome)
+		p := f.Call(c.method, c.path, body).WantProblem(t, 404, "no_such_stack", c.outcome)
 		if !strings.Contains(p.Detail, `"none"`) || !*p.RetrySafe {
 			t.Errorf("%s %s: %+v", c.method, c.path, p)
 		}
@@ -139,76 +140,76 @@ func TestMissingStack(t *testing.T) {
 
 // Bytes go in and come out unchanged, whichever way they are written.
 func TestValuesAreBytes(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for _, value := range []string{
 		"plain", " spaces and\ttabs ", "two\nlines\r\n", "{\"json\":1}", "quote\" and \\",
 		"é 😀 \u2028",
 		"\x00\x01\x1f\x7f", "\xff\xfe\x00", "half \xc3", "100%", "a=b&c=d", strings.Repeat("x", 1<<16),
 	} {
-		f.curl("/v1/stacks/v/push", value).want(t, 200,
-			fmt.Sprintf("{\"size\":1,\"index\":%d}\n", f.service.Index))
-		a := f.call("GET", "/v1/stacks/v/top", nil, "Accept", "application/octet-stream")
-		a.want(t, 200, value)
-		if a.header.Get("Content-Type") != "application/octet-stream" {
-			t.Errorf("raw bytes are typed %q", a.header.Get("Content-Type"))
+		f.Curl("/v1/stacks/v/push", value).Want(t, 200,
+			fmt.Sprintf("{\"size\":1,\"index\":%d}\n", f.Service.Index))
+		a := f.Call("GET", "/v1/stacks/v/top", nil, "Accept", "application/octet-stream")
+		a.Want(t, 200, value)
+		if a.Header.Get("Content-Type") != "application/octet-stream" {
+			t.Errorf("raw bytes are typed %q", a.Header.Get("Content-Type"))
 		}
-		f.call("POST", "/v1/stacks/v/pop", nil, "Accept", "text/html, application/octet-stream;q=0.9").
-			want(t, 200, value)
+		f.Call("POST", "/v1/stacks/v/pop", nil, "Accept", "text/html, application/octet-stream;q=0.9").
+			Want(t, 200, value)
 	}
-	empty := f.call("POST", "/v1/stacks/v/pop", nil, "Accept", "application/octet-stream")
-	empty.want(t, 204, "")
-	if empty.header.Get("Drystone-Empty") != "true" {
-		t.Errorf("headers %v", empty.header)
+	empty := f.Call("POST", "/v1/stacks/v/pop", nil, "Accept", "application/octet-stream")
+	empty.Want(t, 204, "")
+	if empty.Header.Get("Drystone-Empty") != "true" {
+		t.Errorf("headers %v", empty.Header)
 	}
-	f.call("GET", "/v1/stacks/v/top", nil, "Accept", "application/octet-stream").want(t, 204, "")
-	f.call("POST", "/v1/stacks/none/pop", nil, "Accept", "application/octet-stream").
-		wantProblem(t, 404, "no_such_stack", "applied")
+	f.Call("GET", "/v1/stacks/v/top", nil, "Accept", "application/octet-stream").Want(t, 204, "")
+	f.Call("POST", "/v1/stacks/none/pop", nil, "Accept", "application/octet-stream").
+		WantProblem(t, 404, "no_such_stack", "applied")
 }
 
 // What is not UTF-8 is base64, and so is everything else in its object; requests may say the same.
 // An empty encoding is none.
 func TestBase64(t *testing.T) {
-	f := newFront(t)
-	f.json("POST", "/v1/stacks/plain/push", `{"values":["dGV4dA=="],"encoding":""}`).
-		want(t, 200, "{\"size\":1,\"index\":2}\n")
-	f.call("GET", "/v1/stacks/plain/top", nil).
-		want(t, 200, "{\"value\":\"dGV4dA==\",\"empty\":false,\"size\":1}\n")
-	f.json("POST", "/v1/stacks/b/push", `{"values":["dGV4dA==","/w=="],"encoding":"base64"}`).
-		want(t, 200, "{\"size\":2,\"index\":3}\n")
-	f.call("GET", "/v1/stacks/b/top", nil).
-		want(t, 200, "{\"value\":\"/w==\",\"empty\":false,\"size\":2,\"encoding\":\"base64\"}\n")
-	f.call("GET", "/v1/stacks/b/items", nil).
-		want(t, 200, "{\"values\":[\"/w==\",\"dGV4dA==\"],\"size\":2,\"encoding\":\"base64\"}\n")
-	f.json("POST", "/v1/stacks/b/pop", `{"count":2}`).want(t, 200, "{\"values\":[\"/w==\","+
+	f := apitest.Start(t)
+	f.JSON("POST", "/v1/stacks/plain/push", `{"values":["dGV4dA=="],"encoding":""}`).
+		Want(t, 200, "{\"size\":1,\"index\":2}\n")
+	f.Call("GET", "/v1/stacks/plain/top", nil).
+		Want(t, 200, "{\"value\":\"dGV4dA==\",\"empty\":false,\"size\":1}\n")
+	f.JSON("POST", "/v1/stacks/b/push", `{"values":["dGV4dA==","/w=="],"encoding":"base64"}`).
+		Want(t, 200, "{\"size\":2,\"index\":3}\n")
+	f.Call("GET", "/v1/stacks/b/top", nil).
+		Want(t, 200, "{\"value\":\"/w==\",\"empty\":false,\"size\":2,\"encoding\":\"base64\"}\n")
+	f.Call("GET", "/v1/stacks/b/items", nil).
+		Want(t, 200, "{\"values\":[\"/w==\",\"dGV4dA==\"],\"size\":2,\"encoding\":\"base64\"}\n")
+	f.JSON("POST", "/v1/stacks/b/pop", `{"count":2}`).Want(t, 200, "{\"values\":[\"/w==\","+
 		"\"dGV4dA==\"],\"empty\":false,\"size\":0,\"index\":4,\"encoding\":\"base64\"}\n")
-	f.json("POST", "/v1/stacks/b/push", `{"values":["","\u0000","\ud83d\ude00"]}`).
-		want(t, 200, "{\"size\":3,\"index\":5}\n")
-	f.call("GET", "/v1/stacks/b/items", nil).
-		want(t, 200, "{\"values\":[\"😀\",\"\\u0000\",\"\"],\"size\":3}\n")
+	f.JSON("POST", "/v1/stacks/b/push", `{"values":["","\u0000","\ud83d\ude00"]}`).
+		Want(t, 200, "{\"size\":3,\"index\":5}\n")
+	f.Call("GET", "/v1/stacks/b/items", nil).
+		Want(t, 200, "{\"values\":[\"😀\",\"\\u0000\",\"\"],\"size\":3}\n")
 }
 
 // A value of no bytes must be meant: as JSON, or typed as bytes.
 func TestEmptyValue(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	const path = "/v1/stacks/e/push"
-	f.call("POST", path, nil).wantProblem(t, 400, "empty_body", "not_applied")
-	f.curl(path, "").wantProblem(t, 400, "empty_body", "not_applied")
-	f.json("POST", path, "").wantProblem(t, 400, "empty_body", "not_applied")
-	f.json("POST", path, `{"values":[""]}`).want(t, 200, "{\"size\":1,\"index\":2}\n")
-	f.call("POST", path, []byte{}, "Content-Type", "application/octet-stream").
-		want(t, 200, "{\"size\":2,\"index\":3}\n")
+	f.Call("POST", path, nil).WantProblem(t, 400, "empty_body", "not_applied")
+	f.Curl(path, "").WantProblem(t, 400, "empty_body", "not_applied")
+	f.JSON("POST", path, "").WantProblem(t, 400, "empty_body", "not_applied")
+	f.JSON("POST", path, `{"values":[""]}`).Want(t, 200, "{\"size\":1,\"index\":2}\n")
+	f.Call("POST", path, []byte{}, "Content-Type", "application/octet-stream").
+		Want(t, 200, "{\"size\":2,\"index\":3}\n")
 	head := "POST " + path + " HTTP/1.1\r\nHost: localhost\r\n" +
 		"Content-Type: application/octet-stream\r\n"
-	f.raw(head+"\r\n").wantProblem(t, 400, "empty_body", "not_applied")
-	f.raw(head+"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n").
-		want(t, 200, "{\"size\":3,\"index\":4}\n")
-	f.call("GET", "/v1/stacks/e/top", nil).
-		want(t, 200, "{\"value\":\"\",\"empty\":false,\"size\":3}\n")
+	f.Raw(head+"\r\n").WantProblem(t, 400, "empty_body", "not_applied")
+	f.Raw(head+"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n").
+		Want(t, 200, "{\"size\":3,\"index\":4}\n")
+	f.Call("GET", "/v1/stacks/e/top", nil).
+		Want(t, 200, "{\"value\":\"\",\"empty\":false,\"size\":3}\n")
 }
 
 func TestReadOptions(t *testing.T) {
-	f := newFront(t)
-	f.curl("/v1/stacks/a/push", "1")
+	f := apitest.Start(t)
+	f.Curl("/v1/stacks/a/push", "1")
 	for _, c := range []struct {
 		query string
 		want  api.ReadOptions
@@ -230,15 +231,15 @@ func TestReadOptions(t *testing.T) {
 		},
 	} {
 		for _, path := range []string{"", "/top", "/size", "/items"} {
-			a := f.call("GET", "/v1/stacks/a"+path+c.query, nil)
-			got := f.service.Reads[len(f.service.Reads)-1]
+			a := f.Call("GET", "/v1/stacks/a"+path+c.query, nil)
+			got := f.Service.Reads[len(f.Service.Reads)-1]
 			c.want.MaxReply = api.SmallReply
-			stale := a.header.Get("Drystone-Stale-Ms")
-			if a.status != 200 || got != c.want || (stale == "7") != (c.want.Consistency == api.Stale) {
-				t.Errorf("%s%s: %d, asked %+v, stale %q", path, c.query, a.status, got, stale)
+			stale := a.Header.Get("Drystone-Stale-Ms")
+			if a.Status != 200 || got != c.want || (stale == "7") != (c.want.Consistency == api.Stale) {
+				t.Errorf("%s%s: %d, asked %+v, stale %q", path, c.query, a.Status, got, stale)
 			}
-			if a.header.Get("Drystone-Index") != "2" || a.header.Get("Drystone-Term") != "3" {
-				t.Errorf("headers %v", a.header)
+			if a.Header.Get("Drystone-Index") != "2" || a.Header.Get("Drystone-Term") != "3" {
+				t.Errorf("headers %v", a.Header)
 			}
 		}
 	}
@@ -246,24 +247,25 @@ func TestReadOptions(t *testing.T) {
 
 // The Go client takes a response without Drystone-Index for that of another kind of server.
 func TestStaleReadBeforeFirstEntry(t *testing.T) {
-	f := newFront(t)
-	f.service.With(func(s *webtest.Service) { s.Index = 0 })
-	a := f.call("GET", "/v1/stacks?consistency=stale", nil)
-	if h := a.header; a.status != 200 || h.Get("Drystone-Index") != "0" ||
+	f := apitest.Start(t)
+	f.Service.With(func(s *webtest.Service) { s.Index = 0 })
+	a := f.Call("GET", "/v1/stacks?consistency=stale", nil)
+	if h := a.Header; a.Status != 200 || h.Get("Drystone-Index") != "0" ||
 		h.Get("Drystone-Term") != "3" || h.Get("Drystone-Stale-Ms") != "7" {
-		t.Errorf("status %d, headers %v", a.status, h)
+		t.Errorf("status %d, headers %v", a.Status, h)
 	}
 }
 
 // A wait that has timed out is answered by a read, and its error has the headers of that read.
 func TestTermAfterWaitTimesOut(t *testing.T) {
-	f := newFront(t)
-	a := f.json("POST", "/v1/stacks/a/pop", `{"wait_ms":1}`)
-	if a.wantProblem(t, 404, "no_such_stack", notApplied); a.header.Get("Drystone-Term") != "3" {
-		t.Errorf("the error has the headers %v", a.header)
+	f := apitest.Start(t)
+	a := f.JSON("POST", "/v1/stacks/a/pop", `{"wait_ms":1}`)
+	a.WantProblem(t, 404, "no_such_stack", apitest.NotApplied)
+	if a.Header.Get("Drystone-Term") != "3" {
+		t.Errorf("the error has the headers %v", a.Header)
 	}
-	f.call("PUT", "/v1/stacks/a", nil)
-	if a = f.json("POST", "/v1/stacks/a/pop", `{"wait_ms":1}`); a.header["Drystone-Term"] != nil {
-		t.Errorf("the empty reply has the headers %v", a.header)
+	f.Call("PUT", "/v1/stacks/a", nil)
+	if a = f.JSON("POST", "/v1/stacks/a/pop", `{"wait_ms":1}`); a.Header["Drystone-Term"] != nil {
+		t.Errorf("the empty reply has the headers %v", a.Header)
 	}
 }

@@ -1,4 +1,4 @@
-package web_test
+package apitest
 
 import (
 	"bytes"
@@ -17,50 +17,50 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
-// document is openapi.json, to hold exchanges against.
-type document struct {
+// Document is a parsed openapi.json, against which exchanges are validated.
+type Document struct {
 	root       map[string]any
-	operations []*documented
+	Operations []*Operation
 
 	mu       sync.Mutex
 	compiler *jsonschema.Compiler
 	compiled map[string]*jsonschema.Schema
 }
 
-// documented is one method of one path.
-type documented struct {
-	id, method, path string
-	old              bool // errors are one line of text
-	at               string
-	parameters       []string // their JSON pointers
-	responses        map[string]string
+// Operation is one method of one path.
+type Operation struct {
+	ID, Method, Path string
+	Legacy           bool // errors are one line of text
+	Pointer          string
+	Parameters       []string // their JSON pointers
+	Responses        map[string]string
 }
 
-// documentAt is the name by which the compiler of schemas knows the document.
-const documentAt = "mem:///openapi.json"
+// documentURL is the URL under which the schema compiler stores the document.
+const documentURL = "mem:///openapi.json"
 
-// whole says what a front with the store says of itself.
-var whole = webtest.NewAPI(webtest.New())
+// StoreAPI is an API with the store's routes, and without routes that tests have added.
+var StoreAPI = webtest.NewAPI(webtest.New())
 
-// served is the document that a front with the store serves.
-var served = sync.OnceValue(func() *document {
-	d, err := readDocument(whole.OpenAPI())
+// StoreDocument returns the document that StoreAPI serves.
+var StoreDocument = sync.OnceValue(func() *Document {
+	d, err := readDocument(StoreAPI.OpenAPI())
 	if err != nil {
 		panic(err)
 	}
 	return d
 })
 
-func readDocument(text []byte) (*document, error) {
+func readDocument(text []byte) (*Document, error) {
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	if err != nil {
 		return nil, err
 	}
-	d := &document{
+	d := &Document{
 		root: value.(map[string]any), compiler: jsonschema.NewCompiler(),
 		compiled: map[string]*jsonschema.Schema{},
 	}
-	if err := d.compiler.AddResource(documentAt, value); err != nil {
+	if err := d.compiler.AddResource(documentURL, value); err != nil {
 		return nil, err
 	}
 	paths := d.root["paths"].(map[string]any)
@@ -72,23 +72,24 @@ func readDocument(text []byte) (*document, error) {
 			if method == "parameters" {
 				continue
 			}
-			o := &documented{
-				method: strings.ToUpper(method), path: path, at: at + "/" + method,
-				responses: map[string]string{},
+			o := &Operation{
+				Method: strings.ToUpper(method), Path: path, Pointer: at + "/" + method,
+				Responses: map[string]string{},
 			}
 			node := item[method].(map[string]any)
-			o.id = node["operationId"].(string)
-			o.old = node["tags"].([]any)[0] == "calls of old"
-			o.parameters = append(slices.Clone(shared), d.list(o.at+"/parameters")...)
+			o.ID = node["operationId"].(string)
+			o.Legacy = node["tags"].([]any)[0] == "calls of old"
+			o.Parameters = append(slices.Clone(shared), d.list(o.Pointer+"/parameters")...)
 			for _, status := range sortedKeys(node["responses"].(map[string]any)) {
-				_, o.responses[status] = d.resolve(o.at + "/responses/" + status)
+				_, o.Responses[status] = d.Resolve(o.Pointer + "/responses/" + status)
 			}
-			d.operations = append(d.operations, o)
+			d.Operations = append(d.Operations, o)
 		}
 	}
 	return d, nil
 }
 
+// sortedKeys returns the keys of a map in ascending order.
 func sortedKeys[V any, M ~map[string]V](m M) (keys []string) {
 	for k := range m {
 		keys = append(keys, k)
@@ -97,13 +98,13 @@ func sortedKeys[V any, M ~map[string]V](m M) (keys []string) {
 	return keys
 }
 
+// pointerEscape escapes a key for use in a JSON pointer.
 func pointerEscape(s string) string {
 	return strings.NewReplacer("~", "~0", "/", "~1").Replace(s)
 }
 
-// resolve finds what stands at a pointer, following $ref, and where that is; nil when nothing is
-// there.
-func (d *document) resolve(at string) (any, string) {
+// Resolve returns the value at a JSON pointer, or nil, and the pointer after following $ref.
+func (d *Document) Resolve(at string) (any, string) {
 	var value any = d.root
 	for step := range strings.SplitSeq(at[1:], "/") {
 		key := strings.NewReplacer("~1", "/", "~0", "~").Replace(step)
@@ -120,31 +121,31 @@ func (d *document) resolve(at string) (any, string) {
 	}
 	if m, ok := value.(map[string]any); ok {
 		if ref, ok := m["$ref"].(string); ok && !strings.HasPrefix(ref, "#/components/schemas") {
-			return d.resolve(ref[1:])
+			return d.Resolve(ref[1:])
 		}
 	}
 	return value, at
 }
 
-// list are the places of an array's items.
-func (d *document) list(at string) (places []string) {
-	items, _ := d.resolve(at)
+// list returns the JSON pointers of an array's items.
+func (d *Document) list(at string) (places []string) {
+	items, _ := d.Resolve(at)
 	array, _ := items.([]any)
 	for i := range array {
-		_, place := d.resolve(fmt.Sprintf("%s/%d", at, i))
+		_, place := d.Resolve(fmt.Sprintf("%s/%d", at, i))
 		places = append(places, place)
 	}
 	return places
 }
 
-// validate holds a value against the schema at a place.
-func (d *document) validate(at string, value any) error {
+// Validate validates a value against the schema at a JSON pointer.
+func (d *Document) Validate(at string, value any) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	schema := d.compiled[at]
 	if schema == nil {
 		var err error
-		if schema, err = d.compiler.Compile(documentAt + "#" + at); err != nil {
+		if schema, err = d.compiler.Compile(documentURL + "#" + at); err != nil {
 			return err
 		}
 		d.compiled[at] = schema
@@ -152,29 +153,28 @@ func (d *document) validate(at string, value any) error {
 	return schema.Validate(value)
 }
 
-// find is the operation that a request is for; with nil, the methods that the path has: none when
-// it is not in the document.
-func (d *document) find(method, path string) (*documented, []string) {
+// find returns the operation for a request, or nil, and the documented methods of its path.
+func (d *Document) find(method, path string) (*Operation, []string) {
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}
 	best := ""
 	var methods []string
-	var found *documented
-	for _, o := range d.operations {
-		if !matches(o.path, path) || best != "" && o.path != best && strings.Contains(o.path, "{") {
+	var found *Operation
+	for _, o := range d.Operations {
+		if !matches(o.Path, path) || best != "" && o.Path != best && strings.Contains(o.Path, "{") {
 			continue
 		}
-		if o.path != best {
-			best = o.path
+		if o.Path != best {
+			best = o.Path
 			methods = nil
 			found = nil
 		}
-		methods = append(methods, o.method)
-		if o.method == "GET" {
+		methods = append(methods, o.Method)
+		if o.Method == "GET" {
 			methods = append(methods, "HEAD")
 		}
-		if o.method == method {
+		if o.Method == method {
 			found = o
 		}
 	}
@@ -195,62 +195,62 @@ func matches(template, path string) bool {
 	return true
 }
 
-// general are headers that any reply may have.
-var general = []string{"Content-Type", "Content-Length", "Date", "X-Content-Type-Options",
+// commonHeaders are headers that any reply may have.
+var commonHeaders = []string{"Content-Type", "Content-Length", "Date", "X-Content-Type-Options",
 	"Connection", "Cache-Control", "Vary",
 	"Access-Control-Allow-Origin", "Access-Control-Expose-Headers"}
 
-// checkReply holds a reply against the response at a place.
-func (d *document) checkReply(at string, a answer, head bool) error {
-	headers, _ := d.resolve(at + "/headers")
+// checkReply validates a reply against the response at a JSON pointer.
+func (d *Document) checkReply(at string, a Reply, head bool) error {
+	headers, _ := d.Resolve(at + "/headers")
 	known, _ := headers.(map[string]any)
-	if known["Cache-Control"] == nil && a.header.Get("Cache-Control") != "no-store" {
-		return fmt.Errorf("it may be cached: Cache-Control is %q", a.header["Cache-Control"])
+	if known["Cache-Control"] == nil && a.Header.Get("Cache-Control") != "no-store" {
+		return fmt.Errorf("it may be cached: Cache-Control is %q", a.Header["Cache-Control"])
 	}
-	for name := range a.header {
-		if known[name] == nil && !slices.Contains(general, name) {
+	for name := range a.Header {
+		if known[name] == nil && !slices.Contains(commonHeaders, name) {
 			return fmt.Errorf("the header %s is not documented", name)
 		}
 	}
 	for _, name := range sortedKeys(known) {
 		place := at + "/headers/" + name
-		header, place := d.resolve(place)
-		values := a.header[name]
+		header, place := d.Resolve(place)
+		values := a.Header[name]
 		switch {
 		case len(values) == 0 && header.(map[string]any)["required"] == true:
 			return fmt.Errorf("the header %s is missing", name)
 		case len(values) == 0:
 			continue
 		}
-		err := d.validate(place+"/schema", values[0])
-		if err != nil && d.validate(place+"/schema", json.Number(values[0])) != nil {
+		err := d.Validate(place+"/schema", values[0])
+		if err != nil && d.Validate(place+"/schema", json.Number(values[0])) != nil {
 			return fmt.Errorf("the header %s: %w", name, err)
 		}
 	}
-	content, _ := d.resolve(at + "/content")
-	media, _, _ := mime.ParseMediaType(a.header.Get("Content-Type"))
+	content, _ := d.Resolve(at + "/content")
+	media, _, _ := mime.ParseMediaType(a.Header.Get("Content-Type"))
 	switch {
-	case content == nil && a.body != "":
+	case content == nil && a.Body != "":
 		return fmt.Errorf("a body where none is documented")
 	case content == nil || head:
 		return nil
 	case content.(map[string]any)[media] == nil:
 		return fmt.Errorf("a body of type %q is not documented", media)
 	}
-	var value any = a.body
+	var value any = a.Body
 	if strings.HasSuffix(media, "/json") || strings.HasSuffix(media, "+json") {
 		var err error
-		if value, err = jsonschema.UnmarshalJSON(strings.NewReader(a.body)); err != nil {
+		if value, err = jsonschema.UnmarshalJSON(strings.NewReader(a.Body)); err != nil {
 			return err
 		}
 	}
-	return d.validate(at+"/content/"+pointerEscape(media)+"/schema", value)
+	return d.Validate(at+"/content/"+pointerEscape(media)+"/schema", value)
 }
 
-// checkRequest holds a request that was taken against what the document says may be sent.
-func (d *document) checkRequest(o *documented, r *http.Request, body []byte) error {
-	for _, at := range o.parameters {
-		p, _ := d.resolve(at)
+// checkRequest validates the parameters and body of a request that the server has accepted.
+func (d *Document) checkRequest(o *Operation, r *http.Request, body []byte) error {
+	for _, at := range o.Parameters {
+		p, _ := d.Resolve(at)
 		name := p.(map[string]any)["name"].(string)
 		var values []string
 		switch p.(map[string]any)["in"] {
@@ -260,8 +260,8 @@ func (d *document) checkRequest(o *documented, r *http.Request, body []byte) err
 			values = r.Header[name]
 		}
 		for _, v := range values {
-			err := d.validate(at+"/schema", words.Keyword(v)) // any letter case will do
-			if err != nil && d.validate(at+"/schema", json.Number(words.Keyword(v))) != nil {
+			err := d.Validate(at+"/schema", words.Keyword(v)) // any letter case will do
+			if err != nil && d.Validate(at+"/schema", json.Number(words.Keyword(v))) != nil {
 				return fmt.Errorf("the parameter %s: %w", name, err)
 			}
 		}
@@ -270,9 +270,9 @@ func (d *document) checkRequest(o *documented, r *http.Request, body []byte) err
 	if media != "application/json" || len(body) == 0 {
 		return nil
 	}
-	_, at := d.resolve(o.at + "/requestBody")
+	_, at := d.Resolve(o.Pointer + "/requestBody")
 	at += "/content/" + pointerEscape(media) + "/schema"
-	if schema, _ := d.resolve(at); schema == nil {
+	if schema, _ := d.Resolve(at); schema == nil {
 		return nil // where one line of text is wanted, the type says nothing
 	}
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(bytes.TrimPrefix(body, []byte("\ufeff"))))
@@ -286,81 +286,81 @@ func (d *document) checkRequest(o *documented, r *http.Request, body []byte) err
 			}
 		}
 	}
-	return d.validate(at, value)
+	return d.Validate(at, value)
 }
 
-// check holds an exchange against the document, and returns the operation and the response that it
-// was an instance of, if it was one.
-func (d *document) check(r *http.Request, sent []byte, a answer) (*documented, string, error) {
+// check validates an exchange. It returns the documented operation and response status that match,
+// if there are any.
+func (d *Document) check(r *http.Request, sent []byte, a Reply) (*Operation, string, error) {
 	o, methods := d.find(r.Method, sentPath(r.URL))
 	head := r.Method == http.MethodHead
 	problems := "/components/responses/"
 	switch {
-	case r.Method == http.MethodOptions && a.header["Access-Control-Allow-Methods"] != nil:
+	case r.Method == http.MethodOptions && a.Header["Access-Control-Allow-Methods"] != nil:
 		return nil, "", nil // a browser's preflight request is no operation
-	case o == nil && a.status == http.StatusForbidden && isOld(r.URL.Path):
+	case o == nil && a.Status == http.StatusForbidden && isLegacy(r.URL.Path):
 		return nil, "", d.checkReply(problems+"ErrorLine", a, head)
-	case o == nil && a.status == http.StatusForbidden:
+	case o == nil && a.Status == http.StatusForbidden:
 		return nil, "", d.checkReply(problems+"Forbidden", a, head)
-	case o == nil && a.status == http.StatusUnauthorized:
+	case o == nil && a.Status == http.StatusUnauthorized:
 		return nil, "", d.checkReply(problems+"Unauthenticated", a, head)
-	case methods == nil && a.status == http.StatusNotFound:
+	case methods == nil && a.Status == http.StatusNotFound:
 		return nil, "", d.checkReply(problems+"NotFound", a, head)
 	case methods == nil:
 		return nil, "", fmt.Errorf("the path is not in the document")
 	case o == nil:
-		if allow := strings.Join(methods, ", "); a.header.Get("Allow") != allow || a.status != 405 {
+		if allow := strings.Join(methods, ", "); a.Header.Get("Allow") != allow || a.Status != 405 {
 			return nil, "", fmt.Errorf("the document has %s here; Allow has %s", allow,
-				a.header.Get("Allow"))
+				a.Header.Get("Allow"))
 		}
-		a.header = a.header.Clone()
-		a.header.Del("Allow")
-		if isOld(r.URL.Path) {
+		a.Header = a.Header.Clone()
+		a.Header.Del("Allow")
+		if isLegacy(r.URL.Path) {
 			return nil, "", d.checkReply(problems+"ErrorLine", a, head)
 		}
 		return nil, "", d.checkProblem("", a, head)
 	}
-	key := fmt.Sprint(a.status)
-	if o.responses[key] == "" {
+	key := fmt.Sprint(a.Status)
+	if o.Responses[key] == "" {
 		key = key[:1] + "XX"
 	}
-	at := o.responses[key]
+	at := o.Responses[key]
 	if at == "" {
 		return o, "", fmt.Errorf("the status is not documented")
 	}
 	if err := d.checkReply(at, a, head); err != nil {
 		return o, "", err
 	}
-	if a.status >= 400 && !o.old {
-		return o, key, d.checkProblem(o.id, a, head)
+	if a.Status >= 400 && !o.Legacy {
+		return o, key, d.checkProblem(o.ID, a, head)
 	}
-	if a.status < 400 {
+	if a.Status < 400 {
 		return o, key, d.checkRequest(o, r, sent)
 	}
 	return o, key, nil
 }
 
-func isOld(path string) bool {
-	o, _ := served().find("POST", path)
-	return o != nil && o.old
+func isLegacy(path string) bool {
+	o, _ := StoreDocument().find("POST", path)
+	return o != nil && o.Legacy
 }
 
-// checkProblem wants a problem to say of itself what the reply around it says, and no code with a
-// status or an outcome that the table of errors doesn't know.
-func (d *document) checkProblem(operation string, a answer, head bool) error {
+// checkProblem checks that an error's body agrees with the reply's status and headers, and with the
+// table of errors.
+func (d *Document) checkProblem(operation string, a Reply, head bool) error {
 	if head {
 		return nil
 	}
-	var p problemBody
-	if err := json.Unmarshal([]byte(a.body), &p); err != nil {
+	var p Problem
+	if err := json.Unmarshal([]byte(a.Body), &p); err != nil {
 		return err
 	}
-	if p.Status != a.status || p.Type != "/errors/"+p.Code ||
-		p.RequestID != a.header.Get("Drystone-Request-Id") {
+	if p.Status != a.Status || p.Type != "/errors/"+p.Code ||
+		p.RequestID != a.Header.Get("Drystone-Request-Id") {
 		return fmt.Errorf("the problem does not agree with its reply")
 	}
-	e, known := app.Explain(p.Code)
-	if !known && a.status != http.StatusInternalServerError {
+	e, known := Application.Explain(p.Code)
+	if !known && a.Status != http.StatusInternalServerError {
 		return fmt.Errorf("the code %s is not in the table of errors", p.Code)
 	}
 	if known && (!slices.Contains(e.Statuses, p.Status) || !slices.Contains(e.Outcomes,

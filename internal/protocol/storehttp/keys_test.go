@@ -1,16 +1,16 @@
-package web_test
+package storehttp_test
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 )
 
 // The life of a key, and of a decision, with every reply byte for byte.
 func TestKeyRoutes(t *testing.T) {
-	f := newFront(t)
-	f.curl("/v1/stacks/s/push", "1")
+	f := apitest.Start(t)
+	f.Curl("/v1/stacks/s/push", "1")
 	for _, s := range []struct {
 		request, headers string // a body that begins with { is typed as JSON
 		status           int
@@ -68,20 +68,20 @@ func TestKeyRoutes(t *testing.T) {
 		if strings.HasPrefix(body, "{") {
 			headers = append(headers, "Content-Type", "application/json")
 		}
-		a := f.call(strings.TrimSpace(request), path, data, headers...)
+		a := f.Call(strings.TrimSpace(request), path, data, headers...)
 		switch want := s.reply; {
 		case s.status >= 400:
 			outcome := "applied"
 			if request == "GET " {
 				outcome = "not_applied"
 			}
-			a.wantProblem(t, s.status, want, outcome)
+			a.WantProblem(t, s.status, want, outcome)
 		case strings.HasPrefix(want, "{"):
-			a.want(t, s.status, want+"\n")
+			a.Want(t, s.status, want+"\n")
 		default:
-			a.want(t, s.status, want)
+			a.Want(t, s.status, want)
 		}
-		if got := strings.Trim(a.header.Get("ETag"), `"`); got != s.tag {
+		if got := strings.Trim(a.Header.Get("ETag"), `"`); got != s.tag {
 			t.Errorf("%s: the ETag is %q, not %q", s.request, got, s.tag)
 		}
 	}
@@ -89,86 +89,59 @@ func TestKeyRoutes(t *testing.T) {
 
 // What a write expects of a key is one thing, and in a form that a key can meet.
 func TestBadConditions(t *testing.T) {
-	f := newFront(t)
-	before := f.service.Ops()
+	f := apitest.Start(t)
+	before := f.Service.Ops()
 	for _, headers := range [][]string{
 		{"If-Match", "*", "If-None-Match", "*"}, {"If-None-Match", `"r3"`}, {"If-Match", "3"},
 		{"If-Match", `"r3", *`}, {"If-Match", `"r3", x`}, {"If-Match", `"r3" "r4"`}, {"If-Match", ","},
 		{"If-Match", `"x"`}, {"If-Match", "r03"}, {"If-Match", "r-3"},
 		{"If-Match", "r99999999999999999999"}, {"If-Match", ""}, {"If-None-Match", ""},
 	} {
-		f.call("PUT", "/v1/kv/k", []byte("a"), headers...).
-			wantProblem(t, 400, "bad_request", "not_applied")
+		f.Call("PUT", "/v1/kv/k", []byte("a"), headers...).
+			WantProblem(t, 400, "bad_request", "not_applied")
 	}
 	for _, ttl := range []string{"0", "-1s", "soon", ""} {
-		f.call("PUT", "/v1/kv/k?ttl="+ttl, []byte("a")).
-			wantProblem(t, 400, "bad_parameter", "not_applied")
+		f.Call("PUT", "/v1/kv/k?ttl="+ttl, []byte("a")).
+			WantProblem(t, 400, "bad_parameter", "not_applied")
 	}
-	f.call("PUT", "/v1/kv/k", []byte(`{"color":"red"}`), "Content-Type", "application/json").
-		wantProblem(t, 400, "unknown_field", "not_applied")
-	f.json("PUT", "/v1/kv/k", `{}`).wantProblem(t, 400, "bad_request", "not_applied")
-	f.json("POST", "/v1/kv/k/incr", `{"by":1.5}`).wantProblem(t, 400, "bad_request", "not_applied")
-	f.json("POST", "/v1/kv/k/incr", `{"by":9223372036854775808}`).
-		wantProblem(t, 400, "bad_request", "not_applied")
-	if after := f.service.Ops(); after != before {
+	f.Call("PUT", "/v1/kv/k", []byte(`{"color":"red"}`), "Content-Type", "application/json").
+		WantProblem(t, 400, "unknown_field", "not_applied")
+	f.JSON("PUT", "/v1/kv/k", `{}`).WantProblem(t, 400, "bad_request", "not_applied")
+	f.JSON("POST", "/v1/kv/k/incr", `{"by":1.5}`).WantProblem(t, 400, "bad_request", "not_applied")
+	f.JSON("POST", "/v1/kv/k/incr", `{"by":9223372036854775808}`).
+		WantProblem(t, 400, "bad_request", "not_applied")
+	if after := f.Service.Ops(); after != before {
 		t.Errorf("%d requests took effect", after-before)
 	}
 }
 
 // A write that cannot look at a condition refuses it, and is not done as if there were none.
 func TestConditionsOfOtherWrites(t *testing.T) {
-	f := newFront(t)
-	f.call("PUT", "/v1/stacks/s", nil, "If-None-Match", "*").want(t, 201, `{"name":"s","size":0}`+"\n")
-	before := f.service.Ops()
+	f := apitest.Start(t)
+	f.Call("PUT", "/v1/stacks/s", nil, "If-None-Match", "*").Want(t, 201, `{"name":"s","size":0}`+"\n")
+	before := f.Service.Ops()
 	for _, c := range [][4]string{
 		{"POST", "/v1/kv/n/incr", "If-Match", `"r1"`}, {"POST", "/v1/kv/n/incr", "If-None-Match", "*"},
 		{"POST", "/v1/txn", "If-Match", "*"}, {"DELETE", "/v1/stacks/s", "If-Match", `"r1"`},
 	} {
-		f.call(c[0], c[1], nil, c[2], c[3]).wantProblem(t, 400, "bad_request", "not_applied")
+		f.Call(c[0], c[1], nil, c[2], c[3]).WantProblem(t, 400, "bad_request", "not_applied")
 	}
-	if after := f.service.Ops(); after != before {
+	if after := f.Service.Ops(); after != before {
 		t.Errorf("%d requests took effect", after-before)
 	}
-	f.call("DELETE", "/v1/stacks/s", nil, "If-Match", "*").want(t, 200, `{"deleted":true}`+"\n")
+	f.Call("DELETE", "/v1/stacks/s", nil, "If-Match", "*").Want(t, 200, `{"deleted":true}`+"\n")
 }
 
 // A repeat of a write gets the first reply, with its ETag.
 func TestARepeatedPut(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for range 2 {
-		a := f.call("PUT", "/v1/kv/k", []byte("a"), "Idempotency-Key", "once", "If-None-Match", "*")
-		a.want(t, 200, `{"revision":"r2"}`+"\n")
-		if a.header.Get("ETag") != `"r2"` {
-			t.Errorf("the ETag is %s", a.header.Get("ETag"))
+		a := f.Call("PUT", "/v1/kv/k", []byte("a"), "Idempotency-Key", "once", "If-None-Match", "*")
+		a.Want(t, 200, `{"revision":"r2"}`+"\n")
+		if a.Header.Get("ETag") != `"r2"` {
+			t.Errorf("the ETag is %s", a.Header.Get("ETag"))
 		}
 	}
-	f.call("GET", "/v1/requests/once", nil).
-		want(t, 200, `{"outcome":"applied","result":{"revision":"r2","index":2}}`+"\n")
-}
-
-var keyScenes = []scene{
-	{"no_such_key", fine, get("/v1/kv/color")},
-	{"no_such_key_in_the_log", fine, func(f *front) answer {
-		return f.call("DELETE", "/v1/kv/color", nil)
-	}},
-	{"undecided", fine, get("/v1/decide/leader")},
-	{"revision_mismatch", fine, func(f *front) answer {
-		return f.call("PUT", "/v1/kv/color", []byte("red"), "If-Match", `"r7"`)
-	}},
-	{"not_a_number", fine, func(f *front) answer {
-		f.call("PUT", "/v1/kv/count", []byte("7\n"))
-		return f.call("POST", "/v1/kv/count/incr", nil)
-	}},
-	{"overflow", fine, func(f *front) answer {
-		f.call("PUT", "/v1/kv/count", []byte("9223372036854775807"))
-		return f.call("POST", "/v1/kv/count/incr", nil)
-	}},
-	{"wrong_type_of_a_key", fine, func(f *front) answer {
-		f.curl("/v1/stacks/jobs/push", "1")
-		return f.call("PUT", "/v1/kv/jobs", []byte("red"))
-	}},
-	{"compacted", func(*webtest.Service) {}, get("/v1/watch?from=99")},
-	{"json_as_a_value", fine, func(f *front) answer {
-		return f.json("PUT", "/v1/kv/color", `{"red":255}`)
-	}},
+	f.Call("GET", "/v1/requests/once", nil).
+		Want(t, 200, `{"outcome":"applied","result":{"revision":"r2","index":2}}`+"\n")
 }

@@ -1,15 +1,16 @@
-package web_test
+package storehttp_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 )
 
 // The seed's README, call by call.
 func TestLegacyRoutes(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	const (
 		badPush  = "bad_request: the body must be a stack name, a comma and a value, such as 1,10\n"
 		noName   = "empty_body: the body must be the name of a stack, such as 1\n"
@@ -59,60 +60,60 @@ func TestLegacyRoutes(t *testing.T) {
 		{"/sSize", "1", 200, "1\n"},
 	}
 	for _, s := range steps {
-		a := f.curl(s.call, s.body)
-		if a.status != s.status || a.body != s.reply {
-			t.Errorf("%s %q: got %d %q, want %d %q", s.call, s.body, a.status, a.body, s.status, s.reply)
+		a := f.Curl(s.call, s.body)
+		if a.Status != s.status || a.Body != s.reply {
+			t.Errorf("%s %q: got %d %q, want %d %q", s.call, s.body, a.Status, a.Body, s.status, s.reply)
 		}
-		h := a.header
+		h := a.Header
 		if h.Get("Deprecation") != "@1793491200" || !strings.HasPrefix(h.Get("Link"), "</v1/stacks") ||
 			!strings.HasSuffix(h.Get("Link"), `>; rel="successor-version"`) {
 			t.Errorf("%s %q: headers %v", s.call, s.body, h)
 		}
 		switch {
-		case a.status == 204:
+		case a.Status == 204:
 			if h.Get("Drystone-Empty") != "true" {
 				t.Errorf("%s: headers %v", s.call, h)
 			}
 		case h.Get("Content-Type") != "text/plain; charset=utf-8":
 			t.Errorf("%s: typed %q", s.call, h.Get("Content-Type"))
 		}
-		if strings.Count(a.body, "\n") > 1 {
-			t.Errorf("%s: more than a line: %q", s.call, a.body)
+		if strings.Count(a.Body, "\n") > 1 {
+			t.Errorf("%s: more than a line: %q", s.call, a.Body)
 		}
 	}
 	for name, path := range map[string]string{"1": "1", "a/b": "a%2Fb"} {
-		link := f.curl("/sCreate", name).header.Get("Link")
+		link := f.Curl("/sCreate", name).Header.Get("Link")
 		if link != "</v1/stacks/"+path+`>; rel="successor-version"` {
 			t.Errorf("Link is %s", link)
 		}
 	}
 	// What is compressed is not what was meant to be on the stack.
 	for _, call := range []string{"/sCreate", "/sId", "/sPush", "/sPop", "/sTop", "/sSize"} {
-		if a := f.curl(call, "1,50", "Content-Encoding", "gzip"); a.status != 415 ||
-			a.body != "unsupported_media_type: The Content-Encoding is \"gzip\"; send the body "+
+		if a := f.Curl(call, "1,50", "Content-Encoding", "gzip"); a.Status != 415 ||
+			a.Body != "unsupported_media_type: The Content-Encoding is \"gzip\"; send the body "+
 				"uncompressed.\n" {
-			t.Errorf("%s, compressed: %d %q", call, a.status, a.body)
+			t.Errorf("%s, compressed: %d %q", call, a.Status, a.Body)
 		}
 	}
 	// They are the same stacks.
-	f.call("GET", "/v1/stacks/1/top", nil).
-		want(t, 200, "{\"value\":\"40\",\"empty\":false,\"size\":1}\n")
+	f.Call("GET", "/v1/stacks/1/top", nil).
+		Want(t, 200, "{\"value\":\"40\",\"empty\":false,\"size\":1}\n")
 }
 
 func TestLegacyRoutesMethods(t *testing.T) {
-	f := newFront(t)
+	f := apitest.Start(t)
 	for _, call := range []string{"/sCreate", "/sId", "/sPush", "/sPop", "/sTop", "/sSize"} {
 		for _, method := range []string{"GET", "PUT", "DELETE", "PATCH", "OPTIONS"} {
-			a := f.call(method, call, nil)
-			if a.status != 405 || a.header.Get("Allow") != "POST" || strings.Count(a.body, "\n") != 1 ||
-				a.header.Get("Deprecation") == "" {
-				t.Errorf("%s %s: %d %v %q", method, call, a.status, a.header, a.body)
+			a := f.Call(method, call, nil)
+			if a.Status != 405 || a.Header.Get("Allow") != "POST" || strings.Count(a.Body, "\n") != 1 ||
+				a.Header.Get("Deprecation") == "" {
+				t.Errorf("%s %s: %d %v %q", method, call, a.Status, a.Header, a.Body)
 			}
 		}
-		f.service.With(refusing(api.CodeNoLeader))
-		if a := f.curl(call, "1,10"); a.status != 503 || !strings.HasPrefix(a.body, "no_leader: ") {
-			t.Errorf("%s without a leader: %d %q", call, a.status, a.body)
+		f.Service.With(apitest.Refusing(api.CodeNoLeader))
+		if a := f.Curl(call, "1,10"); a.Status != 503 || !strings.HasPrefix(a.Body, "no_leader: ") {
+			t.Errorf("%s without a leader: %d %q", call, a.Status, a.Body)
 		}
-		f.service.With(refusing(""))
+		f.Service.With(apitest.Refusing(""))
 	}
 }

@@ -1,4 +1,4 @@
-package web_test
+package storehttp_test
 
 import (
 	"encoding/json"
@@ -8,15 +8,13 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
-	"github.com/drystone-store/drystone/internal/store"
-	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/proof/apitest"
 )
 
 // Transactions, with every reply byte for byte.
 func TestTransactions(t *testing.T) {
-	f := newFront(t)
-	f.call("PUT", "/v1/kv/cfg", []byte("a"))
+	f := apitest.Start(t)
+	f.Call("PUT", "/v1/kv/cfg", []byte("a"))
 	for _, c := range []struct{ body, reply string }{
 		{`{}`, `{"succeeded":true,"results":[],"index":3}`},
 		{`{"if":[{"key":"cfg","revision":"r2"},{"key":"lock","exists":false},{"stack":"jobs","size":0}],` +
@@ -35,38 +33,38 @@ func TestTransactions(t *testing.T) {
 			`{"succeeded":true,"results":[{"revision":"r6"},{"value":"/w==","revision":"r6","encoding":"base64"},` +
 				`{"size":2,"index":6},{"value":-2}],"index":6}`},
 	} {
-		f.json("POST", "/v1/txn", c.body).want(t, 200, c.reply+"\n")
+		f.JSON("POST", "/v1/txn", c.body).Want(t, 200, c.reply+"\n")
 	}
 }
 
 // A step that cannot be done is named, and nothing is done. A repeat hears the same, and so does
 // who asks later.
 func TestAStepThatCannotBeDone(t *testing.T) {
-	f := newFront(t)
-	f.call("PUT", "/v1/kv/a", []byte("x"))
+	f := apitest.Start(t)
+	f.Call("PUT", "/v1/kv/a", []byte("x"))
 	const body = `{"then":[{"do":"delete","key":"a"},{"do":"incr","key":"b"},{"do":"pop","stack":"c"}]}`
 	for range 2 {
-		a := f.json("POST", "/v1/txn", body, "Idempotency-Key", "k")
-		p := a.wantProblem(t, 404, "no_such_stack", "applied")
-		if !strings.Contains(a.body, `,"step":3}`) || p.Detail != `Step 3: There is no stack "c".` {
-			t.Errorf("it answers %s", a.body)
+		a := f.JSON("POST", "/v1/txn", body, "Idempotency-Key", "k")
+		p := a.WantProblem(t, 404, "no_such_stack", "applied")
+		if !strings.Contains(a.Body, `,"step":3}`) || p.Detail != `Step 3: There is no stack "c".` {
+			t.Errorf("it answers %s", a.Body)
 		}
 	}
-	f.json("POST", "/v1/txn", `{"then":[{"do":"get","name":"d"}]}`).
-		wantProblem(t, 404, "undecided", "applied")
-	if a := f.call("GET", "/v1/requests/k", nil); !strings.Contains(a.body, `,"step":3}`) {
-		t.Errorf("later it answers %s", a.body)
+	f.JSON("POST", "/v1/txn", `{"then":[{"do":"get","name":"d"}]}`).
+		WantProblem(t, 404, "undecided", "applied")
+	if a := f.Call("GET", "/v1/requests/k", nil); !strings.Contains(a.Body, `,"step":3}`) {
+		t.Errorf("later it answers %s", a.Body)
 	}
-	f.call("GET", "/v1/kv/a", nil).want(t, 200, "x")
-	f.json("POST", "/v1/txn", `{"then":[{"do":"push","stack":"s","values":["a","`+"\xc3\xa9"+`"]}]}`,
+	f.Call("GET", "/v1/kv/a", nil).Want(t, 200, "x")
+	f.JSON("POST", "/v1/txn", `{"then":[{"do":"push","stack":"s","values":["a","`+"\xc3\xa9"+`"]}]}`,
 		"Idempotency-Key", "l")
-	f.call("GET", "/v1/requests/l", nil).want(t, 200,
+	f.Call("GET", "/v1/requests/l", nil).Want(t, 200,
 		`{"outcome":"applied","result":{"succeeded":true,"results":[{"size":2,"index":6}],"index":6}}`+"\n")
 }
 
 func TestBadTransactions(t *testing.T) {
-	f := newFront(t)
-	before := f.service.Ops()
+	f := apitest.Start(t)
+	before := f.Service.Ops()
 	for body, says := range map[string]string{
 		`{"then":[{"do":"fly"}]}`:                                         `Unknown operation "fly"`,
 		`{"then":[{"do":"size","stack":"a"},{"do":"put","key":"a"}]}`:     "Item 2 of then: The step has no value",
@@ -88,33 +86,20 @@ func TestBadTransactions(t *testing.T) {
 		`{"if":[{"key":"a","revision":"12"}]}`:           "The revision is",
 		`{"then":[` + strings.Repeat(`{"do":"listKeys"},`, 128) + `{"do":"listKeys"}]}`: "Item 129 of then: The list may have at most 128",
 	} {
-		a := f.json("POST", "/v1/txn", body)
-		if a.status != 400 || !strings.Contains(strings.ReplaceAll(a.body, `\"`, `"`), says) {
-			t.Errorf("%.100s: %d %s", body, a.status, a.body)
+		a := f.JSON("POST", "/v1/txn", body)
+		if a.Status != 400 || !strings.Contains(strings.ReplaceAll(a.Body, `\"`, `"`), says) {
+			t.Errorf("%.100s: %d %s", body, a.Status, a.Body)
 		}
 	}
-	if after := f.service.Ops(); after != before {
+	if after := f.Service.Ops(); after != before {
 		t.Errorf("%d requests took effect", after-before)
 	}
 }
 
-var txnScenes = []scene{
-	{"results_too_large", fine, func(f *front) answer {
-		f.call("PUT", "/v1/kv/big", []byte(strings.Repeat("x", 1<<20)))
-		const get = `{"do":"get","key":"big"}`
-		return f.json("POST", "/v1/txn", `{"then":[`+strings.Repeat(get+",", 16)+get+`]}`)
-	}},
-	{"results_withheld", func(s *webtest.Service) {
-		s.Reply = store.New().WithheldReply(byte(native.KindTxn))
-	}, func(f *front) answer {
-		return f.json("POST", "/v1/txn", `{"then":[{"do":"listKeys"}]}`)
-	}},
-}
-
 func TestTransactionWithoutABody(t *testing.T) {
-	f := newFront(t)
-	f.call("POST", "/v1/txn", nil).wantProblem(t, 400, "empty_body", "not_applied")
-	f.json("POST", "/v1/txn", "").wantProblem(t, 400, "empty_body", "not_applied")
+	f := apitest.Start(t)
+	f.Call("POST", "/v1/txn", nil).WantProblem(t, 400, "empty_body", "not_applied")
+	f.JSON("POST", "/v1/txn", "").WantProblem(t, 400, "empty_body", "not_applied")
 }
 
 // The schemas of steps and results refuse what is mistyped. The harness checks that they allow all
@@ -134,7 +119,8 @@ func TestTransactionSchemas(t *testing.T) {
 				t.Fatal(err)
 			}
 			var invalid *jsonschema.ValidationError
-			if err := served().validate("/components/schemas/"+schema, value); !errors.As(err, &invalid) {
+			if err := apitest.StoreDocument().Validate("/components/schemas/"+schema, value); !errors.As(err,
+				&invalid) {
 				t.Errorf("%s as a %s: %v", text, schema, err)
 			}
 		}
