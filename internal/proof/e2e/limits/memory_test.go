@@ -189,7 +189,7 @@ func (p producers) report(when string) {
 // TestDivergedStoreNodeEnds restarts one node with a binary that pushes each value twice.
 func TestDivergedStoreNodeEnds(t *testing.T) {
 	slow.Only(t)
-	const file, push = "../../../store/native/push.go", "x.Push(k, c.End, c.Values)"
+	const file, push = "../../../store/native/push.go", "x.Push(stack, c.End, c.Values)"
 	source, err := os.ReadFile(file)
 	if err != nil || !strings.Contains(string(source), push) {
 		t.Fatalf("%s does not contain %s: %v", file, push, err)
