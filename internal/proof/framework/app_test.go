@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/service/application"
@@ -174,6 +175,7 @@ func TestDivergenceStopsMinority(t *testing.T) {
 	for _, wrong := range []string{"", "eve", "somebody that nobody votes for"} {
 		app := drystone.New[votes]("votes")
 		application.Of(app).CompareInterval = 50 * time.Millisecond
+		var apps [3]*drystone.App[votes]
 		c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 			app := *app
 			drystone.Write(&app, "vote", func(v *votes, _ *drystone.Context, name string) (int, error) {
@@ -185,8 +187,15 @@ func TestDivergenceStopsMinority(t *testing.T) {
 				}
 				return v.For[name], nil
 			})
+			apps[i] = &app
 			return app.Start(o)
 		})
+		// Until every node has announced its release, a comparison covers only the results of writes.
+		// If the last comparison began that early, it would miss a difference in the state alone.
+		c.AwaitVersion(api.ClusterVersion)
+		for i, m := range c.Members {
+			announce(t.Context(), apps[i], c.node(i), m.ID)
+		}
 		// A call takes at most 10 s. On a busy machine, new nodes can need longer than that while they
 		// preallocate their logs.
 		vote := func(i int, name string) {
