@@ -74,7 +74,7 @@ func (c *Call) newAttempt() *node.Attempt {
 	a.LateResult = c.protocol.LateResult
 	a.PutsBack = c.protocol.PutsBack
 	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
-		a.Request.MaxReply = api.SmallReply
+		a.Request.MaxReply = api.SmallReply // this also makes the request a trial
 	} else if op.MayRunLong && c.gateway.clusterVersion.Load() >= api.RefusalsSince {
 		// Use the cached version, because hasVersion reloads it while an upgrade is on hold.
 		a.Request.BeginTrial()

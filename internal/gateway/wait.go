@@ -12,7 +12,7 @@ import (
 // A blocking call, such as a pop of an empty stack, waits in the node's wait queue (package host).
 // It enters the log only when it can proceed. While it waits, it holds no memory for its reply.
 
-// MaxWait is the maximum of Call.Wait.
+// MaxWait is the longest time for which a call may block (Call.Wait).
 const MaxWait = 24 * time.Hour
 
 // lastAttemptMargin applies to a service's blocking write: with less time than this left

@@ -277,5 +277,5 @@ func TestCallerLeaves(t *testing.T) {
 func waiting(n *Node) int {
 	n.pending.mu.Lock()
 	defer n.pending.mu.Unlock()
-	return n.pending.open.count
+	return n.pending.attempts.count
 }

@@ -19,7 +19,7 @@ type pending struct {
 	now func() uint64 // the node's clock
 
 	mu       sync.Mutex
-	open     ticketTable
+	attempts ticketTable
 	finished *Attempt    // the attempts that unlock will wake
 	timer    *time.Timer // runs expireReads
 	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
@@ -30,7 +30,7 @@ type pending struct {
 // add assigns a ticket to an attempt, and adds its request to e, the next input of the event loop.
 func (p *pending) add(a *Attempt, e *host.Events) {
 	p.mu.Lock()
-	p.open.add(a)
+	p.attempts.add(a)
 	if a.Read != nil && a.Wait == nil {
 		submittedAt := a.deadline - a.TimeoutMs
 		p.expireBy(a.deadline, submittedAt)
@@ -54,7 +54,7 @@ func (p *pending) abandon(a *Attempt, cancelled bool) (mustCancel bool) {
 	p.mu.Lock()
 	defer p.unlock()
 	switch {
-	case p.open.find(a.ticket) == nil:
+	case p.attempts.find(a.ticket) == nil:
 		return false
 	case a.Read != nil && a.Wait != nil:
 		p.refuse(a, api.CodeExpired)
@@ -73,7 +73,7 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 	p.mu.Lock()
 	defer p.unlock()
 	for i := range writes {
-		if a := p.open.find(writes[i].Ticket); a != nil {
+		if a := p.attempts.find(writes[i].Ticket); a != nil {
 			a.Result = writes[i].Result
 			if a.Result.Outcome == api.Unknown && a.LateResult != nil {
 				p.keepLateCallback(a)
@@ -82,7 +82,7 @@ func (p *pending) answer(writes []replica.Answer, reads []replica.ReadAnswer) {
 		}
 	}
 	for i := range reads {
-		if a := p.open.find(reads[i].Ticket); a != nil {
+		if a := p.attempts.find(reads[i].Ticket); a != nil {
 			a.Read.Result = reads[i].Result
 			p.finish(a)
 		}
@@ -109,7 +109,7 @@ func (p *pending) deliverLate(results []api.Result) {
 func (p *pending) close() {
 	p.mu.Lock()
 	defer p.unlock()
-	for a := range p.open.all() {
+	for a := range p.attempts.all() {
 		if a.Read != nil {
 			p.refuse(a, api.CodeDraining)
 		} else {
@@ -127,7 +127,7 @@ func (p *pending) close() {
 func (p *pending) empty() bool {
 	p.mu.Lock()
 	defer p.unlock()
-	return p.open.count == 0
+	return p.attempts.count == 0
 }
 
 // wanted reports whether the result of a read is still needed: either its caller is still waiting,
@@ -136,7 +136,7 @@ func (p *pending) wanted(t replica.Ticket) bool {
 	p.mu.Lock()
 	defer p.unlock()
 	_, own := host.OwnRead(t)
-	return own || p.open.find(t) != nil
+	return own || p.attempts.find(t) != nil
 }
 
 // expireReads refuses the reads whose timeout has passed, and sets the timer for the next one.
@@ -145,7 +145,7 @@ func (p *pending) expireReads() {
 	defer p.unlock()
 	now := p.now()
 	p.expireAt = 0
-	for a := range p.open.all() {
+	for a := range p.attempts.all() {
 		if a.Read == nil || a.Wait != nil {
 			continue
 		}
@@ -189,7 +189,7 @@ func (p *pending) refuse(a *Attempt, code api.Code) {
 
 // finish ends an attempt that has its result. unlock wakes its Submit.
 func (p *pending) finish(a *Attempt) {
-	p.open.remove(a)
+	p.attempts.remove(a)
 	a.nextFinished = p.finished
 	p.finished = a
 }

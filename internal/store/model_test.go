@@ -272,7 +272,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 		}
 		var moments []moment
 		s, other, m := store.New(), store.New(), model.NewStore()
-		s.Profile(&alwaysSlow{})
+		s.SetProfiler(&alwaysSlow{})
 		ctx, ops := *testContext, uint64(0)
 		ctx.Version = uint64(rapid.IntRange(3, api.ClusterVersion).Draw(rt, "version"))
 		redisShare := rapid.IntRange(0, 3).Draw(rt, "quarters of the writes over the Redis protocol")

@@ -90,7 +90,7 @@ func finishRedis(
 	if ctx.PrefersRope && outcome.Refusal == statemachine.NotRefused && outcome.Cost > minRopeBytes {
 		outcome.LongReply = reply.Rope(minRopeBytes)
 	}
-	if x.Scripts.Stopped {
+	if x.Scripts.TrialExceeded {
 		outcome.Refusal = statemachine.OutOfSteps
 	}
 	return outcome

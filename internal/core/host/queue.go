@@ -120,7 +120,7 @@ func (qs *waitQueues) onApplied(entries []statemachine.EntryDone) {
 		for _, o := range d.Offers {
 			qs.offer(d.Index, o)
 		}
-		for _, id := range d.Settled {
+		for _, id := range d.Resolved {
 			qs.resolve(d.Index, id)
 		}
 	}

@@ -59,7 +59,9 @@ type State struct {
 
 // StateOf is what others may see of a state.
 func StateOf(s *statemachine.State) *State {
-	a := &State{Point: s.Point(), Hash: s.Hash(), Sessions: s.Sessions(), Requests: s.Requests()}
+	a := &State{
+		Point: s.Point(), Hash: s.Hash(), Sessions: s.Sessions(), Requests: s.StoredRequests(),
+	}
 	a.Settings, a.SettingsSet = s.Settings()
 	a.Used, a.Room = s.KeysRoom()
 	a.DataBytes, _ = s.DataBytes()

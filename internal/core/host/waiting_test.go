@@ -63,7 +63,7 @@ func TestWaitIsNotExecutedAfterItsKeyExpired(t *testing.T) {
 	a := newAlone(t)
 	x := a.take("k", 1000)
 	a.host.callers.queues.onApplied([]statemachine.EntryDone{{
-		Index: 1 << 40, Settled: []api.RequestID{{Key: "k"}},
+		Index: 1 << 40, Resolved: []api.RequestID{{Key: "k"}},
 	}})
 	a.run()
 	a.wants(x, "deadline_passed")

@@ -7,7 +7,7 @@ import "github.com/drystone-store/drystone/internal/base/codec"
 type Decoder[S, R any] struct {
 	scratch   codec.Scratch
 	arguments []Argument       // indexed by Operation.slot; nil until the operation is decoded
-	current   *Operation[S, R] // whose argument has not been released; may be nil
+	current   *Operation[S, R] // the operation of the last Decode; nil after Release
 }
 
 // Decode is like Operation.Decode, but the argument is valid only until Release, which the caller
@@ -37,7 +37,8 @@ func (d *Decoder[S, R]) Release() {
 	}
 }
 
-// slot returns the operation's index in Decoder.arguments. A read may have the kind of a write.
+// slot returns the operation's index in Decoder.arguments. Each kind has two slots, because a read
+// and a write may have the same kind number.
 func (o *Operation[S, R]) slot() int {
 	if o.Read {
 		return 2*int(o.Kind) + 1

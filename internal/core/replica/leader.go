@@ -201,7 +201,7 @@ func (r *Replica) propose() {
 	}
 	if !r.fenced {
 		r.proposeSettings()
-		r.proposeOwedQuota()
+		r.proposeOwedSettings()
 		r.takeOwn()
 	}
 	// Own requests are cut only now, so that they share one batch. Half of the entry is theirs.

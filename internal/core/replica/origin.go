@@ -23,13 +23,14 @@ type origin struct {
 	inFlight     []outBatch // the sent batches without a result, with consecutive numbers
 	sentCount    int        // how many batches in flight have gone to the current leader
 	lastBatch    uint64     // the number of the newest batch
-	serial       uint64     // the serial of the newest request
+	serial       uint64     // the serial number of the newest request; see Submit
 	hasSettings  bool       // the stream has a request with the cluster's initial settings
-	quotaOwed    bool       // that request omits newer settings, because a member was not connected
+	settingsOwed bool       // that request omits newer settings, because a member was not connected
 	lastAnswered uint64     // the number of the newest batch whose answers Ready has returned
-	// orphans are the serials, ascending, of applied writes whose callers got an unknown outcome. The
-	// next batch asks the cluster to keep their results.
-	orphans []uint64
+	// serialsToKeep lists, in ascending order, the applied writes whose callers got an unknown
+	// outcome. The next batch asks the cluster to keep their results, so that the callers can look
+	// them up.
+	serialsToKeep []uint64
 
 	sentAt      uint64 // when a batch was last sent or finished, in monotonic ms
 	retryMs     uint64 // the backoff before the batches are sent again
@@ -85,9 +86,8 @@ func (r *Replica) Submit(t Ticket, q api.Request, timeoutMs uint64) uint64 {
 	return q.Serial
 }
 
-// mayCut reports whether a new batch may be made. A log must begin with the cluster's settings,
-// so a node sends nothing until the log holds a command, or its own stream begins with the
-// settings.
+// mayCut reports whether cut may make a new batch. A log must begin with the cluster's settings, so
+// a node sends nothing until the log holds a command, or its own stream begins with the settings.
 func (r *Replica) mayCut() bool {
 	o := &r.origin
 	return (r.settled || o.hasSettings) && o.unsent.len() > 0 && r.now >= r.nextBatchAt()
@@ -111,7 +111,7 @@ func (r *Replica) proposeSettings() {
 	}
 	o.hasSettings = true
 	settings := r.config.Settings.AtVersion(r.agreedVersion())
-	o.quotaOwed = r.agreedVersion() == 0 && settings != r.config.Settings
+	o.settingsOwed = r.agreedVersion() == 0 && settings != r.config.Settings
 	// This request has no serial, because it overtakes the queued requests, and serials must ascend.
 	request := &api.Request{
 		Kind: api.SettingsCommand,
@@ -123,15 +123,15 @@ func (r *Replica) proposeSettings() {
 	o.unsent.pushFront(request, waiter{deadline: never, internal: true})
 }
 
-// proposeOwedQuota completes the settings of a new cluster, if proposeSettings could not tell
+// proposeOwedSettings completes the settings of a new cluster, if proposeSettings could not tell
 // whether all members know the newer ones. It does so before the cluster version is raised, so no
 // operator can have changed them.
-func (r *Replica) proposeOwedQuota() {
+func (r *Replica) proposeOwedSettings() {
 	o := &r.origin
-	if !o.quotaOwed || r.agreedVersion() == 0 {
+	if !o.settingsOwed || r.agreedVersion() == 0 {
 		return
 	}
-	o.quotaOwed = false
+	o.settingsOwed = false
 	flags := r.config.Settings.AtVersion(r.raise())
 	owed := api.Settings{
 		MaxDataBytes:   flags.MaxDataBytes,
@@ -172,7 +172,7 @@ func (r *Replica) cut(limit int, admitted int64) (b outBatch, count int) {
 		Boot:     r.config.Boot,
 		Number:   b.number,
 		Ack:      o.lastAnswered,
-		Keep:     o.orphans,
+		Keep:     o.serialsToKeep,
 		Admitted: admitted,
 		Requests: requests,
 	})
@@ -184,7 +184,7 @@ func (r *Replica) markSent(b outBatch, count int) {
 	o := &r.origin
 	b.waiters = slices.Clone(o.unsent.waiters[:count])
 	o.unsent.remove(0, count)
-	o.orphans = nil
+	o.serialsToKeep = nil
 	o.lastBatch = b.number
 	o.inFlight = append(o.inFlight, b)
 	o.sentCount++
@@ -342,8 +342,8 @@ func (r *Replica) finish(results []api.Result) {
 		}
 		// It is better to stop than to give a caller the result of another request.
 		assert(results[i].Serial == w.serial, "a result of another request")
-		if w.orphan {
-			o.orphans = append(o.orphans, w.serial)
+		if w.gotUnknown {
+			o.serialsToKeep = append(o.serialsToKeep, w.serial)
 			r.out.LateResults = append(r.out.LateResults, results[i])
 		}
 		result := results[i]
@@ -381,7 +381,7 @@ func (r *Replica) answerWith(w *waiter, a Answer) {
 	if w.answered || w.internal {
 		return
 	}
-	w.answered, w.orphan = true, a.Result.Outcome == api.Unknown
+	w.answered, w.gotUnknown = true, a.Result.Outcome == api.Unknown
 	a.Ticket, a.Result.Serial = w.ticket, w.serial
 	r.out.Answers = append(r.out.Answers, a)
 }

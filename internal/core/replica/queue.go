@@ -19,12 +19,12 @@ const (
 
 // waiter is the caller that waits for the result of a write.
 type waiter struct {
-	ticket   Ticket
-	serial   uint64
-	deadline uint64 // in monotonic ms, or never
-	answered bool   // the caller has its answer, although its request may still be in a batch
-	internal bool   // the replica has made the request itself, and needs no answer
-	orphan   bool   // the caller's answer was an unknown outcome
+	ticket     Ticket
+	serial     uint64
+	deadline   uint64 // in monotonic ms, or never
+	answered   bool   // the caller has its answer, although its request may still be in a batch
+	internal   bool   // the replica has made the request itself, and needs no answer
+	gotUnknown bool   // the caller's answer was an unknown outcome
 }
 
 // unsentQueue holds the writes that are not in a batch yet, in order of arrival. A batch is encoded

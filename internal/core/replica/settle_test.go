@@ -51,7 +51,7 @@ func TestAnUnknownOutcomeIsKept(t *testing.T) {
 		w.expect(o, api.Applied, "")
 	}
 	w.settle()
-	if n.replica.Waits(orphan.named()) || len(n.replica.origin.orphans) > 0 {
+	if n.replica.Waits(orphan.named()) || len(n.replica.origin.serialsToKeep) > 0 {
 		t.Error("it waits after its result came out, or its node goes on to speak of it")
 	}
 	for _, other := range w.nodes {
@@ -95,7 +95,7 @@ func TestAFenceReachesTheWaiter(t *testing.T) {
 	}, 0)
 	l.pump()
 	w.leave(l, fence)
-	w.until(1000, "the fence", func() bool { return l.state.Requests() == 1 })
+	w.until(1000, "the fence", func() bool { return l.state.StoredRequests() == 1 })
 	w.expectFate(l, o, api.FateFenced)
 	w.isolate(n.id, false)
 	w.until(5000, "an answer", o.done)

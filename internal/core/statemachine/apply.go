@@ -57,7 +57,7 @@ func (s *State) applyCommandEntry(entry *api.Entry) (own []BatchDone, skipped []
 	s.setVersion(max(oldVersion, entry.Raise))
 	wallClockChanged := s.advanceClocks(entry)
 	s.upgradeFrom(oldVersion)
-	s.succeed(entry)
+	s.succeed(entry) // has an effect only at the first entry after a restore from a backup
 
 	s.evictExpired()
 	s.expireMachineData(wallClockChanged)
@@ -81,7 +81,7 @@ func (s *State) finishEntry(done *EntryDone) {
 	done.Hash = s.ComparedHash()
 
 	done.Offers = s.offers
-	done.Settled = s.resolvedRequests
+	done.Resolved = s.resolvedRequests
 	s.offers = nil
 	s.resolvedRequests = nil
 }

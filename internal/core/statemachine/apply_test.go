@@ -160,13 +160,13 @@ func TestARefusalIsNotStored(t *testing.T) {
 	bad := keyed("k", "not settings")
 	bad.Kind = api.SettingsCommand
 	bad.Command = []byte{1}
-	if got := r.do(1, bad); got.Code != api.CodeBadCommand || r.Requests() != 0 {
-		t.Fatalf("%q, and %d are stored", got.Code, r.Requests())
+	if got := r.do(1, bad); got.Code != api.CodeBadCommand || r.StoredRequests() != 0 {
+		t.Fatalf("%q, and %d are stored", got.Code, r.StoredRequests())
 	}
 	late := keyed("k", "push")
 	late.BudgetMs = 1
 	r.apply(100, api.Batch{Node: 2, Boot: 1, Number: 1, Requests: []api.Request{late}})
-	if r.Requests() != 0 || r.Point().Op != 0 {
+	if r.StoredRequests() != 0 || r.Point().Op != 0 {
 		t.Fatal("a refusal left something")
 	}
 	wantResult(t, r.do(200, keyed("k", "push")), api.Applied, "", "3/1@200 push")

@@ -10,7 +10,7 @@ import (
 // its results in an Outcome.
 type Context struct {
 	Index    uint64 // the index of the log entry
-	Op       uint64 // the op of the command; in any other call, the last op that was applied
+	Op       uint64 // the command's sequence number (its op); outside Apply, the last applied op
 	LogTime  uint64 // ms since the cluster began; all expiry uses this clock
 	Settings api.Settings
 	Members  []uint64 // the node IDs of the cluster; nil without Options.Members
@@ -38,11 +38,11 @@ type Context struct {
 	// EntryFull means that earlier commands have used up the entry's steps, so that only a cheap
 	// command may run.
 	EntryFull bool
-	// PrefersRope means that the caller stores a long reply as a rope, so that Outcome.LongReply
-	// saves a copy.
+	// PrefersRope means that the caller stores a long reply in pieces (api.Rope). A machine then
+	// saves a copy if it returns Outcome.LongReply.
 	PrefersRope bool
 
-	// The generator of Rand, which is derived from Op on first use.
+	// The state of the random number generator. Rand seeds it from Op at its first call.
 	isSeeded bool
 	source   rand.PCG
 	random   *rand.Rand

@@ -19,10 +19,10 @@ type EntryDone struct {
 	// Requests are numbered from 0 through all batches of the entry.
 	Skipped []uint32
 
-	// Offers and Settled wake the requests that are blocked at this node. They are empty until the
+	// Offers and Resolved wake the requests that are blocked at this node. They are empty until the
 	// first api.WaitQuery.
-	Offers  []Offer         // the offers from the machine's outcomes
-	Settled []api.RequestID // the requests that the entry has executed or fenced
+	Offers   []Offer         // the offers from the machine's outcomes
+	Resolved []api.RequestID // the requests that the entry has executed or fenced
 
 	Steps int64  // the sum of Outcome.Steps over the entry's commands
 	Hash  uint64 // State.ComparedHash after the entry

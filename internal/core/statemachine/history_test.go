@@ -263,8 +263,8 @@ func TestASnapshotIsTheStateOfItsMoment(t *testing.T) {
 				rt.Fatalf("entry %d: the hash differs after a restore", half+i+1)
 			}
 		}
-		if c.Requests() != a.Requests() || c.RequestsBytes() != a.RequestsBytes() {
-			rt.Fatalf("%d and %d stored replies", a.Requests(), c.Requests())
+		if c.StoredRequests() != a.StoredRequests() || c.RequestsBytes() != a.RequestsBytes() {
+			rt.Fatalf("%d and %d stored replies", a.StoredRequests(), c.StoredRequests())
 		}
 	})
 }

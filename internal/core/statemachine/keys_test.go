@@ -15,7 +15,7 @@ func TestAKeyIsRememberedForTheRetention(t *testing.T) {
 	if again := r.do(1099, keyed("k", "x")); !again.Replayed || again.Op != first.Op {
 		t.Fatalf("a millisecond early: %+v", again)
 	}
-	if _, found := r.LookupKey("me", "k"); !found || r.Requests() != 1 {
+	if _, found := r.LookupKey("me", "k"); !found || r.StoredRequests() != 1 {
 		t.Fatal("it is forgotten early")
 	}
 	// A repeat does not prolong it.
@@ -23,7 +23,7 @@ func TestAKeyIsRememberedForTheRetention(t *testing.T) {
 	if again.Replayed || again.Op != first.Op+1 {
 		t.Fatalf("after the retention: %+v", again)
 	}
-	if got, _ := r.LookupKey("me", "k"); got.Op != again.Op || r.Requests() != 1 {
+	if got, _ := r.LookupKey("me", "k"); got.Op != again.Op || r.StoredRequests() != 1 {
 		t.Fatalf("the new row is %+v", got)
 	}
 }
@@ -88,8 +88,8 @@ func TestAFullTableRefusesNewKeysOnly(t *testing.T) {
 	if stored < rows-2 || stored > rows+1 {
 		t.Fatalf("%d rows were stored", stored)
 	}
-	if b := r.RequestsBytes(); b > rows*(256+20)+256 || r.Requests() != uint64(stored) {
-		t.Fatalf("%d rows take %d bytes", r.Requests(), b)
+	if b := r.RequestsBytes(); b > rows*(256+20)+256 || r.StoredRequests() != uint64(stored) {
+		t.Fatalf("%d rows take %d bytes", r.StoredRequests(), b)
 	}
 	if got := r.do(1009, keyed("key  0", "x")); !got.Replayed {
 		t.Fatalf("a known key came to %+v", got)
@@ -97,8 +97,8 @@ func TestAFullTableRefusesNewKeysOnly(t *testing.T) {
 	if got := r.do(1009, keyed("new", "x")); got.Code != api.CodeTableFull {
 		t.Fatalf("a new key came to %+v", got)
 	}
-	if got := r.do(1010, keyed("new", "x")); got.Outcome != api.Applied || r.Requests() != 1 {
-		t.Fatalf("after the retention it came to %+v, of %d", got, r.Requests())
+	if got := r.do(1010, keyed("new", "x")); got.Outcome != api.Applied || r.StoredRequests() != 1 {
+		t.Fatalf("after the retention it came to %+v, of %d", got, r.StoredRequests())
 	}
 }
 
@@ -113,15 +113,15 @@ func TestWhatIsDueIsGoneBeforeItIsEvicted(t *testing.T) {
 		b.Requests = append(b.Requests, keyed(fmt.Sprintf("%4d", i), "x"))
 	}
 	r.apply(10, b)
-	if r.Requests() != rows {
-		t.Fatalf("%d rows", r.Requests())
+	if r.StoredRequests() != rows {
+		t.Fatalf("%d rows", r.StoredRequests())
 	}
 	last := fmt.Sprintf("%4d", rows-1)
 	got := r.do(1010, keyed(last, "y"))
 	if got.Outcome != api.Applied || got.Replayed {
 		t.Fatalf("a key that is due came to %+v", got)
 	}
-	if n := r.Requests(); n < 2 || n > rows {
+	if n := r.StoredRequests(); n < 2 || n > rows {
 		t.Fatalf("one entry left %d rows", n)
 	}
 	if row, _ := r.LookupKey("me", last); row.Op != got.Op {
@@ -135,8 +135,8 @@ func TestWhatIsDueIsGoneBeforeItIsEvicted(t *testing.T) {
 		for range rows / 1000 {
 			r.apply(1011)
 		}
-		if row, _ := r.LookupKey("me", last); row.Op != got.Op || r.Requests() != 1 {
-			t.Fatalf("the key is %+v, of %d", row, r.Requests())
+		if row, _ := r.LookupKey("me", last); row.Op != got.Op || r.StoredRequests() != 1 {
+			t.Fatalf("the key is %+v, of %d", row, r.StoredRequests())
 		}
 	}
 }

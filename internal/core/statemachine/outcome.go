@@ -2,8 +2,9 @@ package statemachine
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// Outcome is the result of one call of a Machine. Most machines set only Reply. The State copies
-// Reply and Offers before the next call, so the machine may reuse their memory.
+// Outcome is the result of one call of a Machine. It is not the outcome that a client sees
+// (applied, not applied or unknown). Most machines set only Reply. The State copies Reply and
+// Offers before the next call, so the machine may reuse their memory.
 type Outcome struct {
 	// Reply is the encoded reply to a command or query.
 	Reply []byte

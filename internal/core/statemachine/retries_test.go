@@ -234,8 +234,8 @@ func TestRetryByIDWakes(t *testing.T) {
 		c := newRetrying(t, api.RetryByIDSince)
 		c.Answer(api.WaitQuery, nil)
 		done := c.apply(0, api.Batch{Node: 1, Boot: thisBoot, Number: 1, Requests: []api.Request{r}})
-		if !slices.Contains(done.Settled, firstID.Alias()) {
-			t.Errorf("kind %d wakes %v", r.Kind, done.Settled)
+		if !slices.Contains(done.Resolved, firstID.Alias()) {
+			t.Errorf("kind %d wakes %v", r.Kind, done.Resolved)
 		}
 	}
 }

@@ -25,7 +25,7 @@ type Rules struct {
 
 	// Services.
 	CommandLists       bool // a request can be an api.CommandList
-	ExactEncoding      bool // services use the extended encoding and hash of package exact
+	ExactEncoding      bool // services encode and hash their state in package exact's newer format
 	ComparesOnlyVoters bool // non-voters do not count when the states of replicas are compared
 }
 

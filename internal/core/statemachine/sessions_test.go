@@ -118,15 +118,15 @@ func TestAnAcknowledgementCountsUpToWhatWasExecuted(t *testing.T) {
 	r := limited(t, roomy)
 	wantCode(t, r.do(1, inSession(2, 1, 99, "x")), "")
 	wantCode(t, r.do(1, inSession(2, 3, 0, "x")), "")
-	if r.Requests() != 2 {
-		t.Fatalf("%d replies are stored", r.Requests())
+	if r.StoredRequests() != 2 {
+		t.Fatalf("%d replies are stored", r.StoredRequests())
 	}
 	// It frees 1 and, by what it says of it, 2.
 	wantCode(t, r.do(1, inSession(2, 4, 99, "x")), "")
 	wantCode(t, r.do(1, inSession(2, 2, 0, "x")), api.CodeReplyForgotten)
 	wantCode(t, r.do(1, inSession(2, 3, 0, "x")), api.CodeReplyForgotten)
-	if got := r.do(1, inSession(2, 4, 0, "x")); !got.Replayed || r.Requests() != 1 {
-		t.Fatalf("the one that was not acknowledged came to %+v, of %d", got, r.Requests())
+	if got := r.do(1, inSession(2, 4, 0, "x")); !got.Replayed || r.StoredRequests() != 1 {
+		t.Fatalf("the one that was not acknowledged came to %+v, of %d", got, r.StoredRequests())
 	}
 }
 
@@ -210,8 +210,8 @@ func TestTheCapHoldsWithoutEviction(t *testing.T) {
 		t.Fatalf("%d are refused, %d open", refused, r.Sessions())
 	}
 	// What was refused left nothing, of which only its key would be known.
-	if r.Point().Op != 1+100 || r.Requests() != 99 {
-		t.Fatalf("op %d, %d replies", r.Point().Op, r.Requests())
+	if r.Point().Op != 1+100 || r.StoredRequests() != 99 {
+		t.Fatalf("op %d, %d replies", r.Point().Op, r.StoredRequests())
 	}
 	wantCode(t, r.do(1, inSession(2, 1, 0, "x")), "")
 	// What is due makes room by the same entry.
@@ -245,7 +245,7 @@ func TestRepliesOfSessionsAreBounded(t *testing.T) {
 	wantCode(t, r.do(1, inSession(2, 5, 1, "x")), "")
 	wantCode(t, r.do(1, keyed("k", "x")), api.CodeTableFull)
 	r.do(1, closeSession(2))
-	if r.RequestsBytes() != 0 || r.Requests() != 0 {
+	if r.RequestsBytes() != 0 || r.StoredRequests() != 0 {
 		t.Fatalf("a session that was closed left %d bytes", r.RequestsBytes())
 	}
 }

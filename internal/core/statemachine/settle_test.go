@@ -76,7 +76,7 @@ func TestAFreedKeyMayBeUsedAnew(t *testing.T) {
 		t.Fatalf("it is %v", s)
 	}
 	wantFate(t, r, id, api.FateAbsent, "")
-	if r.RequestsBytes() != bytes || r.Requests() != 0 {
+	if r.RequestsBytes() != bytes || r.StoredRequests() != 0 {
 		t.Fatalf("%d bytes are left", r.RequestsBytes())
 	}
 	if got := r.do(3, keyed("k", "other")); got.Outcome != api.Applied || got.Replayed {
@@ -268,8 +268,8 @@ func TestWhatMustNotComeInASession(t *testing.T) {
 		wantCode(t, r.do(1, api.Request{Kind: kind}), api.CodeBadCommand)
 	}
 	wantCode(t, r.do(1, api.Request{Kind: api.OpenSession, Command: []byte{1}}), api.CodeBadCommand)
-	if r.Point().Op != 2 || r.Requests() != 0 {
-		t.Fatalf("op %d, %d replies", r.Point().Op, r.Requests())
+	if r.Point().Op != 2 || r.StoredRequests() != 0 {
+		t.Fatalf("op %d, %d replies", r.Point().Op, r.StoredRequests())
 	}
 }
 
@@ -312,7 +312,7 @@ func TestFencesOfNodesAreBounded(t *testing.T) {
 	r.apply(2, serials(5, 1, 0, 1))
 	wantCode(t, r.do(61_000, fenceOf(ofNode(5, 4097))), api.CodeTooManyFences)
 	wantCode(t, r.do(61_001, fenceOf(ofNode(5, 4097))), "")
-	if r.Requests() != 1 {
-		t.Fatalf("%d are fenced", r.Requests())
+	if r.StoredRequests() != 1 {
+		t.Fatalf("%d are fenced", r.StoredRequests())
 	}
 }

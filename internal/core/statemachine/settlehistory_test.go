@@ -82,9 +82,10 @@ func drawSettling(t *rapid.T, r *api.Request) {
 
 // compareSettled asks for the fate of everything that a history may have named.
 func compareSettled(t *rapid.T, r *replica, m *logmodel.Log) {
-	if r.Sessions() != m.Sessions() || r.Requests() != m.Rows() || r.RequestsBytes() != m.Bytes() {
+	if r.Sessions() != m.Sessions() || r.StoredRequests() != m.Rows() ||
+		r.RequestsBytes() != m.Bytes() {
 		t.Fatalf("%d sessions, %d requests of %d bytes, not %d, %d of %d", r.Sessions(),
-			r.Requests(), r.RequestsBytes(), m.Sessions(), m.Rows(), m.Bytes())
+			r.StoredRequests(), r.RequestsBytes(), m.Sessions(), m.Rows(), m.Bytes())
 	}
 	var ids []api.RequestID
 	for _, scope := range []string{"", "me"} {

@@ -40,15 +40,15 @@ func TestASlotRemembersItsLastRequest(t *testing.T) {
 			t.Errorf("%v: %+v", q.Identity, got)
 		}
 	}
-	if r.Requests() != 3 {
-		t.Errorf("%d rows of 3 slots", r.Requests())
+	if r.StoredRequests() != 3 {
+		t.Errorf("%d rows of 3 slots", r.StoredRequests())
 	}
 	wantCode(t, r.do(12, keyed(slotA+"7", "x")), api.CodeReplyForgotten)
 	wantFate(t, r, api.RequestID{Scope: "me", Key: slotA + "7"}, api.FateForgotten, "")
 	wantFate(t, r, api.RequestID{Scope: "me", Key: slotB + "4"}, api.FateAbsent, "")
 	r.apply(1012)
-	if r.Requests() != 0 {
-		t.Errorf("%d rows after the retention", r.Requests())
+	if r.StoredRequests() != 0 {
+		t.Errorf("%d rows after the retention", r.StoredRequests())
 	}
 }
 
@@ -64,8 +64,8 @@ func TestKeysThatAreNoSlots(t *testing.T) {
 			t.Errorf("%s: %+v", key, got)
 		}
 	}
-	if r.Requests() != 9 {
-		t.Errorf("%d rows", r.Requests())
+	if r.StoredRequests() != 9 {
+		t.Errorf("%d rows", r.StoredRequests())
 	}
 
 	r = limited(t, roomy)
@@ -152,7 +152,7 @@ func TestSlotsInAFullTable(t *testing.T) {
 	wantCode(t, r.do(10, keyed(slotB+"2", "x")), "")
 	wantCode(t, r.do(10, keyed(slotA+"300", "x")), "")
 	wantCode(t, r.do(1010, keyed(slotB+"3", "x")), "")
-	if r.Requests() != 1 {
-		t.Errorf("%d rows", r.Requests())
+	if r.StoredRequests() != 1 {
+		t.Errorf("%d rows", r.StoredRequests())
 	}
 }

@@ -141,9 +141,9 @@ func (s *State) configure(config []byte) {
 // Config returns the encoded membership as of Point. It must not be changed.
 func (s *State) Config() []byte { return s.config }
 
-// Requests returns the number of stored replies and request fences. Expired replies count until
-// they are evicted.
-func (s *State) Requests() uint64 {
+// StoredRequests returns the number of stored replies and request fences. Expired replies count
+// until they are evicted.
+func (s *State) StoredRequests() uint64 {
 	rows := s.keys.Len() + s.slots.Len() + btree.Len(&s.kept.byAge) + len(s.fences.rows)
 	return uint64(rows) + s.clients.replies
 }

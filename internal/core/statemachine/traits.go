@@ -22,8 +22,8 @@ type Traits struct {
 	// not ready, and waits at its node (api.Wait). It is woken by an Offer under one of its names or,
 	// if it has no names, after any entry.
 	MustWait func(command []byte) bool
-	// Lists means that the machine takes the commands of an api.CommandList. It must understand them
-	// all, and must not return a Refusal.
+	// Lists means that the machine accepts an api.CommandList, which is one request with several
+	// commands. Such a machine must understand every command, and must never return a Refusal.
 	Lists bool
 
 	// Upgrades and restored clusters.
@@ -40,8 +40,9 @@ type Traits struct {
 	// UsesScriptLimits means that the machine obeys api.Settings.MaxScriptSteps. A new cluster
 	// version may then raise the default of that setting.
 	UsesScriptLimits bool
-	// Succeed is called at the first entry of a restored cluster, when Context.Op has been raised. It
-	// returns the offers that its changes cause.
+	// Succeed is called when a cluster that was restored from a backup becomes the successor of the
+	// old cluster: at its first entry, after Context.Op has been raised. It returns the offers that
+	// its changes cause.
 	Succeed func(ctx *Context) []Offer
 	// Recognizes reports whether a command is this machine's, and not another application's. It is
 	// called only for restored data that does not name its application.

@@ -18,8 +18,9 @@ func TestATryThatMustWaitIsNothing(t *testing.T) {
 	try := keyed("k", "b")
 	try.Try = true
 	wantResult(t, r.do(2, try), api.NotApplied, api.CodeMustWait, "")
-	if r.Point().Op != op || r.Requests() != 0 {
-		t.Fatalf("op went from %d to %d, and %d replies are stored", op, r.Point().Op, r.Requests())
+	if r.Point().Op != op || r.StoredRequests() != 0 {
+		t.Fatalf("op went from %d to %d, and %d replies are stored",
+			op, r.Point().Op, r.StoredRequests())
 	}
 	if waits := r.Answer(api.WaitQuery, []byte("b")); !slices.Equal(waits, []byte{1}) {
 		t.Fatalf("asked whether it must wait: %d", waits)
@@ -88,7 +89,7 @@ func TestAnAcknowledgementMayJump(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(done.Settled) != 1 {
-		t.Errorf("whoever waits is told of one request: %v", done.Settled)
+	if len(done.Resolved) != 1 {
+		t.Errorf("whoever waits is told of one request: %v", done.Resolved)
 	}
 }

@@ -68,7 +68,7 @@ func (c *conn) retryThroughOutage(
 ) *gateway.Error {
 	lastRetryAt := time.Now().Add(p.timeout - 2*retryBackoff)
 	for {
-		e := c.doOnce(ctx, call, p)
+		e := c.doWithoutRetry(ctx, call, p)
 		if e == nil || !c.retries(p, e) || time.Now().After(lastRetryAt) {
 			return e
 		}
@@ -78,9 +78,9 @@ func (c *conn) retryThroughOutage(
 	}
 }
 
-// doOnce runs a call without a retry. It refuses a pop if the node already has too many undelivered
-// items to put back.
-func (c *conn) doOnce(ctx context.Context, call *gateway.Call, p policy) *gateway.Error {
+// doWithoutRetry runs a call without a retry. It refuses a pop if the node already has too many
+// undelivered items to put back.
+func (c *conn) doWithoutRetry(ctx context.Context, call *gateway.Call, p policy) *gateway.Error {
 	returns := &c.server.returns
 	if p.putsBack && returns.isFull() {
 		return errManyReturns

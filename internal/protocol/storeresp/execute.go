@@ -20,7 +20,7 @@ import (
 type commandGroup struct {
 	span
 	watched []redis.Watch
-	atomic  bool          // the group is a MULTI; otherwise a write may stop before its last step
+	atomic  bool          // the group is a MULTI; a pipeline may end before its last step
 	key     string        // the idempotency key, or ""
 	wait    time.Duration // how long the command may block
 }
@@ -58,7 +58,7 @@ func (c *conn) flushPipeline() {
 		}
 		result, e := c.execute(&group)
 		switch {
-		case result.mustSplit, e != nil && group.count() > 1 && mayConcernOnlySome(e):
+		case result.mustSplit, e != nil && group.count() > 1 && maySucceedIfSplit(e):
 			splitUntil = rest.to
 		case e != nil:
 			c.fail(group.span, e)
@@ -72,9 +72,9 @@ func (c *conn) flushPipeline() {
 	c.pipeline.reset()
 }
 
-// mayConcernOnlySome reports whether some commands of a refused group may succeed if they are sent
+// maySucceedIfSplit reports whether some commands of a refused group may succeed if they are sent
 // alone. For example, a pop succeeds while the memory is full.
-func mayConcernOnlySome(e *gateway.Error) bool {
+func maySucceedIfSplit(e *gateway.Error) bool {
 	return e.Outcome == gateway.NotApplied &&
 		(e.Code == api.CodeNoSpace || e.Code == api.CodeNeedsUpgrade)
 }
@@ -108,7 +108,7 @@ func (c *conn) runAlone(p *plan, key string) error {
 	}
 	if p.Destination != "" && p.WaitMs > redis.DoomedWaitMs &&
 		c.hasNonListType(p.Destination, api.Stale) && c.hasNonListType(p.Destination, api.Linearizable) {
-		p.Doom()
+		p.FailAfterShortWait()
 	}
 	own.add(p.Format, c.command)
 	if p.Blocks {

@@ -179,6 +179,6 @@ func (s *Server) listenTo(m statemachine.Machine) {
 	if machine, ok := m.(*store.Store); ok {
 		s.hub.Skipped() // it may replace another one
 		machine.Listen(s.hub)
-		machine.Profile(&s.slow)
+		machine.SetProfiler(&s.slow)
 	}
 }

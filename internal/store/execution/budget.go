@@ -23,14 +23,15 @@ type Budget struct {
 
 	// OutOfMemory is set if the last charge for a copy or for memory exceeded the memory limit.
 	OutOfMemory bool
-	// Walking is set for an operation that scans the names. Its cost counts extra steps.
-	Walking bool
+	// ScansNames is set for an operation that scans the names of the keyspace, such as SCAN. Its cost
+	// is also charged as steps, at the rate WalkCostPerStep.
+	ScansNames bool
 	// InScript is set for the operations of a script.
 	InScript bool
 	// InTransaction is set for the commands of a MULTI.
 	InTransaction bool
-	// Whole makes a pop fail at a limit, instead of taking fewer items than Redis would.
-	Whole bool
+	// AllOrNothing makes a pop fail at a limit, instead of taking fewer items than Redis would.
+	AllOrNothing bool
 
 	// Stream is set for a read of a frozen copy of the store. Such a read delays no entry, so its
 	// work and its reply have no limits.

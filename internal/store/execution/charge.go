@@ -49,7 +49,7 @@ func (x *Execution) ChargeWork(unit WorkUnit, amount int) bool {
 	case Cost:
 		// Unlike the other units, cost counts even if it exceeds the limit.
 		x.Cost += amount
-		if x.Walking {
+		if x.ScansNames {
 			x.steps += amount / WalkCostPerStep
 		}
 		if x.Cost > x.limit.baseCost && !x.hasSteps(0) {

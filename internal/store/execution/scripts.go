@@ -4,9 +4,9 @@ package execution
 type Scripts struct {
 	// Trial marks a first attempt with few steps, which cannot delay other clients for long.
 	Trial bool
-	// Stopped is set when a trial reaches a limit. The caller then undoes the script: it refuses a
-	// write as a whole, ends a pipeline before the script, or repeats a read on a frozen copy.
-	Stopped bool
+	// TrialExceeded is set when a trial reaches a limit. The store then refuses a write as a whole,
+	// ends a pipeline before the script, or runs a read again on a frozen copy.
+	TrialExceeded bool
 	// Changed is set if the last script has changed the store.
 	Changed bool
 

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// SampleCount reads a count that can be negated.
+// SampleCount parses the count of a random sample, which may be negative. It rejects math.MinInt64,
+// whose absolute value overflows.
 func (p *Parser) SampleCount(argument []byte) int64 {
 	count := p.Integer(argument)
 	if count == math.MinInt64 {
@@ -17,10 +18,8 @@ func (p *Parser) SampleCount(argument []byte) int64 {
 	return count
 }
 
-// This file has the commands that combine sorted sets. Redis checks the types of their sources
-// before their options.
-
-// SourceNames reads a number and so many keys, and returns the arguments behind them too.
+// SourceNames parses "numkeys key [key ...]". It returns the keys, and the arguments that follow
+// them.
 func (p *Parser) SourceNames(a [][]byte) (names, options [][]byte) {
 	count := p.Integer(a[0])
 	if count < 1 {
@@ -36,7 +35,8 @@ func (p *Parser) SourceNames(a [][]byte) (names, options [][]byte) {
 
 var aggregates = map[string]Aggregate{"sum": Sum, "min": Minimum, "max": Maximum}
 
-// CombineOptions reads WEIGHTS and AGGREGATE into c, and WITHSCORES if the result is returned.
+// CombineOptions parses WEIGHTS and AGGREGATE into c. It accepts WITHSCORES only if returned is
+// true, which means that the command returns its result instead of storing it.
 func (p *Parser) CombineOptions(c *CombineScored, a [][]byte, returned bool) (withScores bool) {
 	for count := len(c.From); len(a) > 0 && p.Err == nil; {
 		known := false
@@ -136,7 +136,8 @@ func (p *Parser) bound(by Order, argument []byte) (b Bound) {
 
 const errInvalidID ReplyError = "ERR Invalid stream ID specified as stream command argument"
 
-// StreamID reads an ID. If that has only a time, its sequence number is seq.
+// StreamID parses a stream ID of the form "ms-seq". If the argument is only "ms", the sequence
+// number is seq.
 func (p *Parser) StreamID(argument []byte, seq uint64) StreamID {
 	const maxBytes = 127
 	if len(argument) > maxBytes {
@@ -157,8 +158,9 @@ func (p *Parser) StreamID(argument []byte, seq uint64) StreamID {
 	return StreamID{Ms: number(ms), Seq: seq}
 }
 
-// IdBound reads an end of a range, and returns the first or the last ID within it.
-func (p *Parser) IdBound(argument []byte, upper bool) (id StreamID) {
+// StreamIDBound parses the lower or upper bound of a range of stream IDs. It returns the bound as
+// an inclusive ID.
+func (p *Parser) StreamIDBound(argument []byte, upper bool) (id StreamID) {
 	text, open := bytes.CutPrefix(argument, []byte("("))
 	switch {
 	case Is(argument, "-"):

@@ -41,9 +41,11 @@ type Replies interface {
 	Each(w ReplyWriter, write func(ReplyWriter, []byte))
 	// LogTime returns the leader's log time at a read, if that is known, and otherwise 0.
 	LogTime() uint64
-	// Calendar returns api.ReadResult.Calendar at a read, and otherwise 0.
+	// Calendar returns the leader's wall-clock time at log time 0, in Unix ms, if a read has received
+	// that correction (api.ReadResult.Calendar). Otherwise it returns 0.
 	Calendar() uint64
-	// Receivers returns how many subscriptions of this node match the last step, a Publish.
+	// Receivers returns how many subscriptions at this node match the message that the last step has
+	// published.
 	Receivers() int
 	// CursorOf returns the cursor of SCAN for a name, or 0 for "".
 	CursorOf(name string) uint64

@@ -16,8 +16,8 @@ func MayHaveGuard(command []byte) bool {
 	return len(rest) >= 2 && rest[1] != 0
 }
 
-// WithGuard sets WithoutGuard for an operation whose argument has a DropGuard method, and returns
-// o.
+// WithGuard declares that the operation o has a guard: it sets o.WithoutGuard, and returns o. The
+// operation's argument must have a DropGuard method.
 func WithGuard(o *execution.Operation) *execution.Operation {
 	o.WithoutGuard = func(command []byte) []byte {
 		if o.Read || !MayHaveGuard(command) {

@@ -8,7 +8,8 @@ import (
 // This file has the code that only entries of older cluster versions run. Skip it unless you work
 // on upgrades. The golden logs pin its results.
 
-// removeRanksV5 removes a part of an object at the prices of cluster version 5.
+// removeRanksV5 removes the members of d whose ranks are in s, and charges the prices of cluster
+// version 5.
 func removeRanksV5(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	pay := func(member, _ string) bool { return x.ChargeWork(execution.Cost, len(member)) }
 	switch {
@@ -23,8 +24,8 @@ func removeRanksV5(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	return execution.OK
 }
 
-// rebuildWithout is removeRanksV5 at the cost of the members that stay, so that one command can cut
-// a huge object down to a few.
+// rebuildWithout removes the ranks s by rebuilding d from its other members. It charges only for
+// those members, so that one command can trim a huge object to a few members.
 func rebuildWithout(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	if !x.ChargeWork(execution.Members, TreeCount(d)*(d.Len()-s.len())) {
 		return execution.TooManyMembers

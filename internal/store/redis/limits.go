@@ -44,7 +44,7 @@ func ConfiguredLimits(x *Execution, ctx *statemachine.Context, baseCost int) exe
 		Cost:         baseCost,
 		Steps:        int(settings.MaxScriptSteps),
 		MemoryBytes:  int(settings.MaxScriptBytes),
-		ReplyBytes:   RoomOfWrite(x, ctx),
+		ReplyBytes:   WriteReplyLimit(x, ctx),
 		StretchReply: x.Rules.StretchedReplies,
 	}
 }
@@ -55,8 +55,8 @@ func PipelineLimits(x *Execution, ctx *statemachine.Context) execution.Limits {
 	return execution.Limits{Cost: maxCost, ReplyBytes: MaxPipelineRoom}
 }
 
-// RoomOfWrite returns the size limit of the reply to a write or a script.
-func RoomOfWrite(x *Execution, ctx *statemachine.Context) int {
+// WriteReplyLimit returns the size limit of the reply to a write or a script.
+func WriteReplyLimit(x *Execution, ctx *statemachine.Context) int {
 	if !x.Rules.StepPrices {
 		return baseReplyLimit(ctx)
 	}

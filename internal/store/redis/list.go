@@ -122,7 +122,7 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 			break
 		}
 	}
-	if count == 0 || count < wanted && (x.Whole || x.Overdrawn(0)) {
+	if count == 0 || count < wanted && (x.AllOrNothing || x.Overdrawn(0)) {
 		return Reply{Code: execution.ResultsTooLarge}
 	} else if count > 1 && !mayTakeReturned(x, k, count) {
 		return Reply{Code: execution.TooCostly}
@@ -144,7 +144,7 @@ func takeItems(
 ) (jobs []execution.TakenJob) {
 	x.Values.Reset()
 	room := max(x.Room(), minJobsRoom)
-	for i := uint64(0); i < count && (room > 0 || x.Whole); i++ {
+	for i := uint64(0); i < count && (room > 0 || x.AllOrNothing); i++ {
 		item := x.Take(k, end)
 		x.Values.Add(item.Value)
 		if (item.Job != keyspace.Job{} || item.Deliveries() > 0) && reportsTaken(x) {

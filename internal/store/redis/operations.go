@@ -17,8 +17,8 @@ type (
 	Reply     = execution.Reply
 )
 
-// The kinds that only Redis has, of writes and reads. Logs store them, with
-// execution.RedisBit. Package native has 40 and 41.
+// The kinds of the writes and reads that only Redis has. The log stores these numbers, with
+// execution.RedisBit set. The numbers 40 and 41 are taken by package native.
 const (
 	kindSetKey    execution.Kind = 15
 	kindSetKeys   execution.Kind = 16

@@ -41,18 +41,21 @@ type Plan struct {
 
 	Blocks bool  // the command waits until there is an item, if MayBlock
 	WaitMs int64 // the timeout of a command that blocks
-	// Destination is the name to which a move that blocks will push, or "". See Doom.
+	// Destination is the list to which a blocking move, such as BLMOVE, will push, or "". See
+	// FailAfterShortWait.
 	Destination string
-	// Sequel, if set, runs after the step, which must run alone. If Format has written no reply,
-	// Sequel adds the next step to an empty plan. It is set only if MayBlock.
+	// Sequel plans the follow-up call of a command that may need several calls; it may be nil. The
+	// connection executes the plan's step in a call of its own, and then passes an empty plan to
+	// Sequel. Sequel adds a step if Format has not written a reply yet. It is set only if MayBlock.
 	Sequel func(*Plan)
 }
 
 // Parser reads the arguments of a command, for a plan or a handler.
 type Parser struct {
 	Name string // the command's name, in lower case
-	// Err is the first error of its methods, so their callers need not check each of them. A
-	// ReplyError is the command's reply; any other means that it cannot even be queued.
+	// Err is the first error of the Parser's methods, so that a caller needs only one check. A
+	// ReplyError becomes the command's reply. Any other error rejects the command before it is
+	// queued.
 	Err error
 
 	Strings *codec.Strings // allocates the strings of a script in chunks; nil for a connection
@@ -164,10 +167,11 @@ func formatMove(timedOut func(ReplyWriter)) Format {
 	}
 }
 
-// DoomedWaitMs is how long a move waits for an item if its destination is not a list. Redis would
-// wait on, and then fail. Here a later client may take the item first, which would hide the
-// mistake.
+// DoomedWaitMs is how long a blocking move waits if its destination is not a list. Redis would wait
+// until an item arrives, and then fail. Here another client may take that item first, so a long
+// wait could hide the error.
 const DoomedWaitMs = 1000
 
-// Doom shortens the wait of a move whose Destination is not a list, and makes it end in an error.
-func (p *Plan) Doom() { p.WaitMs, p.Format = DoomedWaitMs, formatDoomedMove }
+// FailAfterShortWait makes a blocking move time out after DoomedWaitMs, with the error WRONGTYPE.
+// Call it if Destination is not a list.
+func (p *Plan) FailAfterShortWait() { p.WaitMs, p.Format = DoomedWaitMs, formatDoomedMove }

@@ -20,7 +20,8 @@ const (
 
 // These prices apply under Rules.StepPrices, to work and memory that Editor.Cost does not cover.
 // BenchmarkWorstInputs checks them, and docs/internals/lua.md lists them. Each may* function below
-// charges its price, and reports whether the command may go on.
+// charges its price, and reports whether the command may go on. A returned item is an item that was
+// delivered, and has come back to its list.
 const (
 	NameSteps     = 120  // for each name that a command sets, deletes or gives a deadline
 	LookUpSteps   = 20   // for each name that DEL does not find, and each digest of SCRIPT EXISTS
@@ -28,11 +29,11 @@ const (
 	PageSteps     = 1000 // for starting a scan, which merges the first names of each type
 	StoreSteps    = 40   // for each tree to which a STORE command adds a member
 	SourceSteps   = 40   // for each set that is combined, because a packed set is copied
-	VisitSteps    = 10   // for each name of a scan, and each item of a search among returned items
+	VisitSteps    = 10   // for each name that a scan visits, and each list item that mayVisit charges
 	SortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
 	drawSteps     = 80   // for each member of SPOP
 
-	runsPerStep = 3 // how many of a list's runs of ages are copied for one step
+	runsPerStep = 3 // one step pays for copying this many runs; see mayBeginRuns
 
 	// A tree with more than cachedMembers misses the CPU cache, so each change costs uncachedSteps.
 	cachedMembers, uncachedSteps = 4096, 30

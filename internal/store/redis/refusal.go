@@ -90,7 +90,8 @@ func (r Refusal) Reply() Reply {
 	}
 }
 
-// exceeded returns the refusal at a setting. what is the subject of its sentence.
+// exceeded returns the refusal for a limit that a setting controls. The message begins with what,
+// such as "a reply".
 func exceeded(limit Limit, settings api.Settings, what string) Refusal {
 	settings = settings.WithScriptLimits()
 	value, advice := settings.MaxValueBytes, "store less"
@@ -142,12 +143,10 @@ func FinishWrite(x *Execution, ctx *statemachine.Context, r *Reply) {
 	}
 	endTrial(x, ctx, r)
 	x.Scripts.Steps += int64(x.StepsUsed())
-	if r.Code.ExceedsLimits() && !x.Scripts.Stopped {
+	if r.Code.ExceedsLimits() && !x.Scripts.TrialExceeded {
 		*r = Refuse(*r, ctx.Settings, x.OutOfMemory)
 	}
 }
-
-// This file describes slow and refused commands for the operator. It has no effect on entries.
 
 // SubscriptionsLimit is the limit on the subscriptions at one node.
 const SubscriptionsLimit Limit = "subscriptions"
@@ -158,7 +157,8 @@ var Limits = []Limit{
 	LeasesLimit, BugLimit, SubscriptionsLimit,
 }
 
-// LimitOfErrorText returns the limit whose constant error message begins a text, or "".
+// LimitOfErrorText returns the limit that has caused an error message, or "". It recognizes only
+// messages that begin with one of the constant error strings.
 func LimitOfErrorText(text string) Limit {
 	begins := func(e ReplyError) bool { return strings.HasPrefix(text, string(e)) }
 	for e, limit := range limitsOfErrors { // none is a prefix of another

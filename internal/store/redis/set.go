@@ -132,7 +132,7 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 		}
 		x.Values.Add(member)
 	}
-	if n := len(x.Values.All); n == 0 || n < wanted && (x.Whole || x.Overdrawn(0)) {
+	if n := len(x.Values.All); n == 0 || n < wanted && (x.AllOrNothing || x.Overdrawn(0)) {
 		return Reply{Code: execution.ResultsTooLarge}
 	}
 	for _, member := range x.Values.All {

@@ -179,7 +179,7 @@ func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 		}
 		return code == execution.OK
 	})
-	if code != execution.OK && (count == 0 || x.Whole || x.Overdrawn(0)) {
+	if code != execution.OK && (count == 0 || x.AllOrNothing || x.Overdrawn(0)) {
 		return Reply{Code: code}
 	}
 	d.DeleteRange(Ranks{0, d.Len()}.Page(0, uint64(count), c.Highest).From, count)

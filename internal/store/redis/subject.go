@@ -8,14 +8,15 @@ import (
 	"github.com/drystone-store/drystone/internal/base/resp"
 )
 
-// Subject identifies a command without its values. Its strings are short, and may be empty.
+// Subject identifies a command in reports for the operator, without its values. Its strings are
+// short, and may be empty.
 type Subject struct {
-	Script string // the digest
-	Key    string // the first
+	Script string // the digest of the command's script
+	Key    string // the command's first key
 }
 
-// SubjectIn returns the subject in the command's arguments, with its name. They may be the Head
-// of a resp.DroppedError.
+// SubjectIn returns the subject of a command. a holds the command's name and arguments, which may
+// be truncated (the Head of a resp.DroppedError).
 func (c *Command) SubjectIn(a [][]byte) (s Subject) {
 	first := int(c.Keys.First)
 	switch {
@@ -25,7 +26,7 @@ func (c *Command) SubjectIn(a [][]byte) (s Subject) {
 	case strings.HasPrefix(c.Name, "eval"):
 		if strings.HasPrefix(c.Name, "evalsha") {
 			s.Script = Lowered(a[1])
-		} else if len(a[1]) != resp.HeadBytes { // or the text may have been cut
+		} else if len(a[1]) != resp.HeadBytes { // a script of exactly this length may be truncated
 			s.Script = DigestOf(a[1])
 		}
 		if keys, _ := ParseInteger(a[2]); keys > 0 {

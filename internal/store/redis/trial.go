@@ -37,7 +37,7 @@ func LimitTrial(x *Execution, ctx *statemachine.Context, requestBytes int) {
 	limits := ConfiguredLimits(x, ctx, costLimitInEntry(x, ctx, maxTrialCost))
 	limits.Steps = min(limits.Steps, limits.Cost/trialCostPerStep+trialStepsPerByte*requestBytes)
 	x.SetLimits(limits)
-	x.Whole = true
+	x.AllOrNothing = true
 }
 
 // endTrial marks a trial for a retry if the full limits could change its reply.
@@ -45,6 +45,6 @@ func endTrial(x *Execution, ctx *statemachine.Context, r *Reply) {
 	reachedLimit := r.Code.ExceedsLimits() ||
 		r.Code == execution.Refused && (LimitOf(r) == StepsLimit || x.OutOfMemory)
 	if reachedLimit && isTrial(x, ctx) && !x.Overdrawn(0) {
-		x.Scripts.Stopped = true
+		x.Scripts.TrialExceeded = true
 	}
 }

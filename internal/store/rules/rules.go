@@ -50,7 +50,7 @@ type Rules struct {
 	JobDetails        bool // items have job IDs, errors and ages, and stacks can be paused
 	RecordsAcks       bool // the store keeps a bounded record of acknowledged leases
 	ExactQueueAge     bool // a queue's age considers all items, not only those at its two ends
-	DeadLetterReplies bool // requeue reports the remaining dead letters, and nack a blocked one
+	DeadLetterReplies bool // requeue reports remaining dead letters; nack reports a blocked one
 	ReturnsPops       bool // an undelivered item is put back, unless its key was deleted since
 	ReturnsPopDetails bool // an undelivered item gets back its job and its key's deadline
 

@@ -262,7 +262,7 @@ func (s *Service) Status(ctx context.Context, applied uint64) (api.Status, error
 		v.Applied, v.StateHash = s.Index, fmt.Sprintf("%016x", s.state.Hash())
 		v.Op = s.state.Point().Op
 		v.Settings, _ = s.state.Settings()
-		v.Requests, v.Sessions = s.state.Requests(), s.state.Sessions()
+		v.Requests, v.Sessions = s.state.StoredRequests(), s.state.Sessions()
 		if v.Commit == 0 {
 			v.Commit = s.Index
 		}

@@ -89,7 +89,8 @@ func (c *Call) run(h Handler, arguments [][]byte) {
 	h(c, arguments)
 }
 
-// Require ends the handler with the parser's error if there is one, or else with a code unless ok.
+// Require ends the handler if an earlier argument was invalid, or if ok is false. The reply is the
+// parser's error in the first case, and code in the second.
 func (c *Call) Require(ok bool, code execution.Code) {
 	if c.Err == nil && !ok {
 		c.reply.Code = code
@@ -128,14 +129,15 @@ func (c *Call) PayCopy(bytes int) {
 // Rules returns the rules of the entry that the handler runs in.
 func (c *Call) Rules() *rules.Rules { return c.unchecked.Rules }
 
-// allowed returns a name if it is within the caller's prefix, whatever keys the row declares.
+// allowed returns name as a string, or ends the handler if name is outside the token's prefix. It
+// does not rely on the key positions that the command table declares.
 func (c *Call) allowed(name []byte) string {
 	c.Fail(redis.CheckPrefix(string(name), c.prefix))
 	c.Check(execution.OK)
 	return string(name)
 }
 
-// destination is like Allowed, for a name that the handler will write.
+// destination is like allowed, for a name that the handler will write.
 func (c *Call) destination(name []byte) string {
 	c.Expect(c.writes, redis.ErrReadOnly)
 	return c.allowed(name)
@@ -148,15 +150,16 @@ func (c *Call) Text(name []byte) []byte {
 	return o.Value
 }
 
-// Dict returns an object to be read, which is empty if the name is absent.
+// Dict returns a hash, set, sorted set or stream for reading. The result is empty if the name is
+// absent.
 func (c *Call) Dict(of keyspace.Type, name []byte) *keyspace.Dict {
 	d, code := redis.DictToSearch(c.unchecked, of, c.allowed(name))
 	c.Check(code)
 	return &d
 }
 
-// Replace stores the members that fill adds in place of whatever has a name, and returns their
-// number. Without members it deletes the name.
+// Replace overwrites name with a new object, whose members fill adds. It returns the number of
+// members. If fill adds none, Replace deletes the name.
 func (c *Call) Replace(of keyspace.Type, name []byte, fill func(add func(m, v string) bool)) int {
 	x, to := c.unchecked, c.destination(name)
 	d, code := redis.DictToReplace(x, of, to)
@@ -183,5 +186,6 @@ func (c *Call) store(d *keyspace.Dict, member, value string) {
 // MustWrite is the code with which EndPoll ends a handler.
 const MustWrite = execution.RevisionMismatch
 
-// EndPoll must precede the first change by the handler of a polled command.
+// EndPoll ends the handler with MustWrite if it runs as a read (Request.Polls). A handler that can
+// run as a read must call EndPoll before its first change.
 func (c *Call) EndPoll() { c.Require(!c.polls, MustWrite) }

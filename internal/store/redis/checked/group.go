@@ -17,7 +17,8 @@ const (
 	ListSteps    = 30  // for each group, consumer or pending entry that a search visits
 )
 
-// maxReadAtQuota bounds the entries of a read at the quota, so that their growth is admitted.
+// maxReadAtQuota limits the entries that a consumer group reads at once while the data is at its
+// quota. Each entry becomes pending and so adds data, and the quota allows only a little growth.
 const maxReadAtQuota = 1000
 
 // Group is a consumer group with its stream, either of which may be absent.
@@ -61,9 +62,10 @@ func (c *Call) IdleSince(logTime int64) int64 { return max(c.LogTime()-logTime, 
 // UnixMsAt converts a log time into a Unix time in ms.
 func (c *Call) UnixMsAt(logTime int64) int64 { return int64(c.ctx.UnixMsAt(uint64(logTime))) }
 
-// MayDeliver pays for the delivery of an entry that follows some others. At a limit it returns
-// false if the command may deliver fewer entries, and otherwise ends the handler. A command with a
-// COUNT may deliver fewer in a MULTI or a script too.
+// MayDeliver charges for delivering a stream entry to a consumer; others is the number of entries
+// that the command has delivered so far. At a limit, it returns false if the command may stop
+// early, and otherwise ends the handler. In a MULTI or a script, only a command with a COUNT may
+// stop early.
 func (c *Call) MayDeliver(consumer, entry string, others int, hasCount bool) bool {
 	const headerBytes = 4 * keyspace.MaxNameBytes
 	c.EndPoll()
@@ -73,14 +75,15 @@ func (c *Call) MayDeliver(consumer, entry string, others int, hasCount bool) boo
 	}
 	paid := x.ChargeWork(execution.Steps, PendingSteps+len(consumer)/redis.CostPerStep) &&
 		x.ChargeBytes(execution.Stored, keyspace.PendingBytes)
-	if others > 0 && !x.Whole && !x.InScript {
+	if others > 0 && !x.AllOrNothing && !x.InScript {
 		return paid && x.Room() > len(entry)+headerBytes
 	}
 	c.Require(paid, execution.TooCostly)
 	return true
 }
 
-// hasSpareRoom reports whether a command with a COUNT should add so many bytes to its reply.
+// hasSpareRoom reports whether the reply to a command with a COUNT has space for an optional entry
+// of the given size.
 func (c *Call) hasSpareRoom(bytes int) bool {
 	return !c.unchecked.Stretches() || bytes <= c.unchecked.SpareRoom()
 }
@@ -93,18 +96,20 @@ func (c *Call) MaxNewEntries() uint64 {
 	return math.MaxUint64
 }
 
-// PayForDropping pays for the pending entries of a deleted consumer. A command on its own may pass
-// the limit, because it cannot be split, and each of the entries has cost more when it was added.
+// PayForDropping charges for deleting the pending entries of a consumer. A command that runs alone
+// may exceed the step limit: it cannot be split, and adding the entries has cost more than deleting
+// them does.
 func (c *Call) PayForDropping(entries int) {
 	x := c.unchecked
 	if !x.ChargeWork(execution.Steps, entries*dropSteps) {
-		c.Require(!x.Whole && !x.InScript, execution.TooCostly)
+		c.Require(!x.AllOrNothing && !x.InScript, execution.TooCostly)
 		x.Scripts.Steps += int64(entries * dropSteps)
 	}
 }
 
-// Acknowledged lets the request use the quota's reserve for draining.
-func (c *Call) Acknowledged() { c.unchecked.Effect.Took = true }
+// MarkAcknowledged records that the command has acknowledged entries. Like a pop, the request may
+// then use the part of the quota that is reserved for draining queues.
+func (c *Call) MarkAcknowledged() { c.unchecked.Effect.Took = true }
 
 // ReplyID adds the ID of a stream entry to the reply.
 func (c *Call) ReplyID(member string) { c.ReplyBulk(redis.StreamIDOf(member).Text()) }
@@ -118,7 +123,8 @@ func (c *Call) ReplyEntry(member, entry string) {
 	c.emit(append(append(element, member...), entry...))
 }
 
-// ReplyHeader begins an array or a map of a write, whose length the result sets later.
+// ReplyHeader calls begin to start an array or a map whose length is not known yet. The handler
+// must call setLength later. Only a write may use ReplyHeader, because a read may stream its reply.
 func (c *Call) ReplyHeader(begin func(int)) (setLength func(int)) {
 	at := len(c.reply.Values)
 	begin(0)

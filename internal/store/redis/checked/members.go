@@ -17,7 +17,8 @@ func (c *Call) Sample(d *keyspace.Dict, count int, distinct bool) iter.Seq2[stri
 	if distinct && count == d.Len() {
 		return d.From(0)
 	}
-	// A View has no limit of its own, and the data does not bound this count.
+	// A read from a dispatch.View has no limit on its work, and a sample with repetitions can be
+	// larger than the object. So limit the count here.
 	c.Require(count <= max(redis.MaxMembers, x.StepsLeft()/execution.MemberSteps),
 		execution.TooManyMembers)
 	c.Require(!distinct || x.ChargeBytes(execution.Temporary, count*redis.DrawBytes),
@@ -32,7 +33,7 @@ func (c *Call) Sample(d *keyspace.Dict, count int, distinct bool) iter.Seq2[stri
 	}
 }
 
-// Sources returns sorted sets and sets to be combined, in the order of their names.
+// Sources looks up the sets and sorted sets that a command combines, in the order of the arguments.
 func (c *Call) Sources(names [][]byte) []redis.WeightedSource {
 	c.PaySteps(len(names) * redis.SourceSteps)
 	for _, name := range names {
@@ -132,7 +133,8 @@ func (r *ScoredReply) Send(withScores bool) {
 		})
 }
 
-// ReplyMembers replies with the count members of a sequence from a hash or a sorted set.
+// ReplyMembers adds members of a hash or a sorted set to the reply. The iterator must yield exactly
+// count members.
 func (c *Call) ReplyMembers(
 	of keyspace.Type, count int, withValues bool, members iter.Seq2[string, string],
 ) {

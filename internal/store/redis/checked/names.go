@@ -17,7 +17,7 @@ func (c *Call) TypeOf(name []byte) keyspace.Type {
 // Database returns the number of the selected database.
 func (c *Call) Database() int { return c.unchecked.Database() }
 
-// seed returns another number for each random choice. In a write it is the same on all replicas.
+// seed returns a new random seed at each call. In a write, all replicas get the same seeds.
 func (c *Call) seed() uint64 {
 	x := c.unchecked
 	x.Scripts.Draws++
@@ -32,7 +32,8 @@ func (c *Call) RandomName() string {
 	})
 }
 
-// toReplace returns an object that the command may replace or delete, and pays for that.
+// toReplace looks up an object that the command will replace or delete, and charges for its
+// removal.
 func (c *Call) toReplace(name []byte) keyspace.Object {
 	o := redis.LookUp(c.unchecked, c.destination(name))
 	c.Require(keyspace.ValidName(name), execution.BadRequest)
@@ -43,7 +44,8 @@ func (c *Call) toReplace(name []byte) keyspace.Object {
 }
 
 // Duplicate copies an object with its deadline to another name or database, and reports whether it
-// has. The copy of a list has only the waiting items, and that of a decision is a key.
+// made a copy. The copy of a list has only the waiting items. The copy of a decision is an ordinary
+// key.
 func (c *Call) Duplicate(source, name []byte, database int, replace bool) bool {
 	x := c.unchecked
 	from, members := redis.LookUp(x, c.allowed(source)), (*keyspace.Dict)(nil)
@@ -92,7 +94,8 @@ func (c *Call) duplicateDict(from *keyspace.Dict, name string) {
 }
 
 func (c *Call) duplicateGroup(from *keyspace.Group, stream *keyspace.Dict) {
-	// A pending entry is in two trees, and a group or a consumer may begin two.
+	// Charge for two trees: a pending entry is stored in two, and a group or a consumer may create
+	// two.
 	pay := func(bytes int) {
 		c.PaySteps(2 * (execution.MemberSteps + redis.StoreSteps))
 		c.PayCopy(keyspace.PendingBytes + bytes)

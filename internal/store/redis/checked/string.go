@@ -13,9 +13,9 @@ func (c *Call) TextToChange(name []byte) []byte {
 	return o.Value
 }
 
-// Overwrite puts bytes at an offset of a string, which it pads with zeros, and returns its length.
-// Snapshots and watchers share the stored value, so a change before its end pays for a whole copy,
-// unless the request has one already.
+// Overwrite writes patch at an offset of a string, fills any gap with zeros, and returns the new
+// length. Snapshots and watchers share the stored value. So a change of existing bytes is charged
+// for a copy of the whole string, unless the request has already copied it.
 func (c *Call) Overwrite(name []byte, offset int, patch []byte) int {
 	x := c.unchecked
 	o, code := redis.StringToChange(x, c.destination(name))
@@ -42,7 +42,8 @@ func (c *Call) Overwrite(name []byte, offset int, patch []byte) int {
 	return length
 }
 
-// ReplaceByText stores a string in place of whatever has a name. An empty one deletes the name.
+// ReplaceByText overwrites name with a string, whatever its old type. An empty value deletes the
+// name.
 func (c *Call) ReplaceByText(name, value []byte) {
 	o := c.toReplace(name)
 	c.Require(!execution.TooLong(c.ctx, value), execution.TooLarge)

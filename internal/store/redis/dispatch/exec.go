@@ -43,7 +43,7 @@ func (c *Exec) Written() []string {
 // DropGuard removes the watched names, because a retry may have watched them at another op.
 func (c *Exec) DropGuard() { c.Watched = nil }
 
-// ReadExec is an Exec of queries alone, as one read.
+// ReadExec is an Exec whose steps are all reads. It does not go through the log.
 type ReadExec struct{ Exec }
 
 // DatabaseOfStep returns the database of a step: its own if it names one, or else that of its Exec.
@@ -63,12 +63,12 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 		x.SetLimits(redis.PipelineLimits(x, ctx))
 		x.Effect.Pipeline = true
 		x.Scripts.Trial = true
-		x.Whole = true
+		x.AllOrNothing = true
 	}
 	if c.Pipelined || !x.Rules.Refusals {
 		return execSteps(x, ctx, &c, false)
 	}
-	x.Whole, x.InTransaction = true, true
+	x.AllOrNothing, x.InTransaction = true, true
 	before := x.Checkpoint()
 	r := execSteps(x, ctx, &c, false)
 	if r.Code == execution.Refused {
@@ -104,13 +104,13 @@ func execSteps(x *Execution, ctx *statemachine.Context, c *Exec, readOnly bool) 
 			execStep(x, ctx, step, readOnly, &r)
 		}
 		if r.Code.ExceedsLimits() {
-			if readOnly || x.Overdrawn(0) || x.Scripts.Stopped && !c.Pipelined {
+			if readOnly || x.Overdrawn(0) || x.Scripts.TrialExceeded && !c.Pipelined {
 				return Reply{Code: r.Code}
 			} else if c.Pipelined {
 				break
 			}
 		}
-		if x.Whole && !c.Pipelined && redis.LimitOf(&r) != "" {
+		if x.AllOrNothing && !c.Pipelined && redis.LimitOf(&r) != "" {
 			r = redis.Refuse(r, ctx.Settings, x.OutOfMemory)
 			r.Refusal.Step = uint64(i)
 			return r
@@ -128,14 +128,14 @@ func execPipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r
 	budget := x.Budget
 	cost := x.Cost
 	execStep(x, ctx, step, false, r)
-	if x.Scripts.Stopped && x.Scripts.Changed && !x.Overdrawn(0) {
+	if x.Scripts.TrialExceeded && x.Scripts.Changed && !x.Overdrawn(0) {
 		budget.Scripts.Steps += x.Scripts.Steps // counts earlier scripts twice, as released versions do
 		x.Budget, x.Cost = budget, cost
 		x.RollBack(before)
 	} else {
 		x.Release(before)
 	}
-	x.Scripts.Stopped = false
+	x.Scripts.TrialExceeded = false
 }
 
 // execStep executes a step, and sets r to its reply.
@@ -149,7 +149,7 @@ func execStep(x *Execution, ctx *statemachine.Context, step []byte, readOnly boo
 		return
 	}
 	price, perStep := redis.PriceOf(o)
-	x.Walking = perStep != redis.CostPerStep
+	x.ScansNames = perStep != redis.CostPerStep
 	if x.ChargeWork(execution.Cost, keyspace.TouchCost) &&
 		x.ChargeWork(execution.Steps, price+redis.SurchargeOf(o)) {
 		lap := StartLap(x, o, step)

@@ -23,10 +23,11 @@ var Commands = slices.Concat(planned.Commands, handlers.Commands, scripting.Comm
 // Operations declares the operations of the Redis protocol. They follow Redis's rules where those
 // differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
 //
-// Their first byte has execution.RedisBit. The shared ones are otherwise encoded like their
-// counterparts in native.Operations, and have the same replies, so a retry may use either protocol.
+// Their first byte has execution.RedisBit. An operation that HTTP has too is otherwise encoded as
+// in native.Operations, and has the same reply, so a retry may use either protocol.
 //
-// Each is atomic by itself: it checks everything, its limits too, before it changes anything.
+// Each operation is atomic: it makes all checks, including those of its limits, before its first
+// change.
 var Operations = newOperations(declareExec(),
 	redis.DeclareRead(redis.KindReadExec, "readExec", readExec))
 

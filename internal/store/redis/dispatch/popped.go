@@ -8,15 +8,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// PoppedBy returns what the pops in an applied command or pipeline have taken, in order.
+// PoppedBy returns the items that an applied command or pipeline has popped, in order, so that the
+// node can put them back if the client has left.
 func PoppedBy(command, reply []byte, op uint64) (all []redis.Popped) {
 	steps, replies := [][]byte{command}, [][]byte{reply}
 	if a, _ := StepOf(command).Decode(command); execution.KindOf(StepOf(command)) == redis.KindExec {
 		r, _ := execution.DecodeReply(reply) // this node has encoded both
 		steps, replies = a.(*Exec).Steps, r.Values
 	}
-	// The steps share one op. A purge with that op came after a pop, unless an earlier step may have
-	// made it.
+	// An item is not put back if its name was deleted after Popped.Op. All steps share one op, so the
+	// op cannot order a pop and a deletion in the same pipeline. Assume that the deletion came later,
+	// unless a step before the pop may have written the name.
 	written, anyWritten := map[string]bool{}, false
 	for i, reply := range replies {
 		switch o := StepOf(steps[i]); {

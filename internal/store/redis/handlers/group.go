@@ -142,7 +142,7 @@ func xgroupSetID(c *checked.Call, a [][]byte) {
 	g := groupOfStream(c, a, errNoStream)
 	rejectSubcommandIf(c, len(a) > 5)
 	if g.Read = read; redis.Is(a[2], "-") || redis.Is(a[2], "+") {
-		g.LastID = c.IdBound(a[2], false).Member()
+		g.LastID = c.StreamIDBound(a[2], false).Member()
 	} else {
 		g.LastID = groupPosition(c, g, a[2])
 	}
@@ -204,7 +204,7 @@ func xack(c *checked.Call, a [][]byte) {
 	}
 	if g.PendingCount() < before {
 		c.SaveGroup(g)
-		c.Acknowledged()
+		c.MarkAcknowledged()
 	}
 	c.ReplyInteger(before - g.PendingCount())
 }

@@ -128,7 +128,7 @@ func xclaim(c *checked.Call, a [][]byte) {
 func xautoclaim(c *checked.Call, a [][]byte) {
 	const errCount, visitsPerCount, maxVisits = "ERR COUNT must be > 0", 10, 100_000
 	k := newClaim(c, a, "ERR Invalid min-idle-time argument for XAUTOCLAIM")
-	start, count := c.IdBound(a[4], false), int64(100)
+	start, count := c.StreamIDBound(a[4], false), int64(100)
 	for o := a[5:]; len(o) > 0; o = o[1:] {
 		if len(o) > 1 && redis.Is(o[0], "count") {
 			count, o = c.IntegerFrom(1, o[1], errCount), o[1:]

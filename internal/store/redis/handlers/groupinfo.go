@@ -216,8 +216,8 @@ func xpending(c *checked.Call, a [][]byte) {
 		c.RejectIf(len(o) < 3, redis.ErrSyntax)
 	}
 	limit := c.Integer(o[2])
-	from := c.IdBound(o[0], false).Member()
-	to := c.IdBound(o[1], true).Member()
+	from := c.StreamIDBound(o[0], false).Member()
+	to := c.StreamIDBound(o[1], true).Member()
 	g := existingGroup(c, a)
 	all := g.PendingFrom(from)
 	if len(o) > 3 {

@@ -149,8 +149,8 @@ func planXRange(reverse bool) redis.PlanFunc {
 		if reverse {
 			low, high = high, low
 		}
-		q.Min = p.IdBound(low, false)
-		q.Max = p.IdBound(high, true)
+		q.Min = p.StreamIDBound(low, false)
+		q.Max = p.StreamIDBound(high, true)
 		q.Count = math.MaxUint64
 		for o := range slices.Chunk(a[4:], 2) {
 			if len(o) == 2 && redis.Is(o[0], "count") {

@@ -43,6 +43,8 @@ func planMGet(p *redis.Plan, a [][]byte) {
 	}
 }
 
+// formatValues writes an array with the value of each step. It writes null for a name that is
+// absent or is not a string.
 func formatValues(f *redis.Formatter) {
 	f.Array(f.Left())
 	for f.Left() > 0 {

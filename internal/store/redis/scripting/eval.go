@@ -101,7 +101,7 @@ func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) R
 	if c.Role > operation.Admin {
 		return Reply{Code: execution.BadRequest}
 	} else if !mayBegin(x, ctx, runSteps) {
-		return stopScript(x, ctx, errRequestSteps)
+		return retryOrRefuse(x, ctx, errRequestSteps)
 	}
 	script := x.Script(c.Digest)
 	if script == nil {
@@ -132,7 +132,7 @@ func newScript(x *Execution, ctx *statemachine.Context, text []byte) (
 	if keyspace.ScriptSize(text) > keyspace.MaxScriptBytes {
 		return nil, limitReply(x, ctx, redis.ErrLongScript)
 	} else if !mayBegin(x, ctx, lua.CompileCost(len(text)).Steps) {
-		return nil, stopScript(x, ctx, errRequestSteps)
+		return nil, retryOrRefuse(x, ctx, errRequestSteps)
 	}
 	script := &keyspace.Script{Digest: redis.DigestOf(text), Text: string(text)}
 	if err := Compile(script); err != nil {
@@ -163,7 +163,7 @@ func (c *LoadScript) Record(r *codec.Record) { r.Bytes(&c.Text) }
 
 func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply) {
 	if !mayBegin(x, ctx, runSteps+int64(len(c.Text)/hashedPerStep)) {
-		return stopScript(x, ctx, errRequestSteps)
+		return retryOrRefuse(x, ctx, errRequestSteps)
 	}
 	script := x.Script(redis.DigestOf(c.Text))
 	if script == nil {

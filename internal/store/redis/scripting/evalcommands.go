@@ -109,7 +109,7 @@ func planScriptLoad(p *redis.Plan, a [][]byte) {
 	}
 	digest := redis.DigestOf(a[2])
 	p.Fail(p.Cache.Load(digest, a[2]))
-	// the query checks the cluster version
+	// The empty query only makes the gateway check that the cluster version has scripts.
 	p.StepOf(findOperation, FindScripts{}, func(f *redis.Formatter) {
 		if !f.Failed(f.Next()) {
 			f.String(digest)

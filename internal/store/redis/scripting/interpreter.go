@@ -81,9 +81,9 @@ func (in *interpreter) run(
 		return encodedReply(x, in.result.Bytes())
 	}
 	if !in.undoesRequest {
-		limit = explainLimit(limit, in.limits, ctx.Settings)
+		limit = explainLimitV5(limit, in.limits, ctx.Settings)
 	}
-	return stopScript(x, ctx, limit)
+	return retryOrRefuse(x, ctx, limit)
 }
 
 // begin sets the limits and the random seed of a run.
@@ -95,7 +95,7 @@ func (in *interpreter) begin(ctx *statemachine.Context, access redis.Access, rea
 		readOnly:       readOnly,
 		undoesRequest:  x.Rules.Refusals,
 		limits:         limitsOfRun(x, ctx),
-		maxReplyBytes:  redis.RoomOfWrite(x, ctx),
+		maxReplyBytes:  redis.WriteReplyLimit(x, ctx),
 		maxResultBytes: x.Room(),
 	}
 	if x.Effect.Pipeline {
@@ -115,7 +115,7 @@ func (in *interpreter) interpretAndCharge(p *program, c *Eval) (limit error) {
 	x := in.x
 	requestCost := x.Cost
 	in.requestBudget = x.Budget
-	x.Whole = x.Whole || in.undoesRequest
+	x.AllOrNothing = x.AllOrNothing || in.undoesRequest
 
 	limit = in.interpret(p, c)
 

@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// LimitOfScriptError returns the limit that has ended a script with an error, or "". Before cluster
-// version api.RefusalsSince only the text shows that.
+// LimitOfScriptError returns the limit that has caused a script's error message, or "". Before
+// cluster version api.RefusalsSince, a reply names its limit only in that message.
 func LimitOfScriptError(text string) redis.Limit {
 	begins := func(e redis.ReplyError) bool { return strings.HasPrefix(text, string(e)) }
 	exceeded := begins("ERR the script exceeded its limit of ")
@@ -23,9 +23,9 @@ func LimitOfScriptError(text string) redis.Limit {
 	return redis.LimitOfErrorText(text)
 }
 
-// explainLimit returns the error message for a script that has reached a limit, in cluster version
-// 5.
-func explainLimit(err error, limits lua.Cost, settings api.Settings) error {
+// explainLimitV5 returns the error message for a script that has reached a limit, in cluster
+// version 5.
+func explainLimitV5(err error, limits lua.Cost, settings api.Settings) error {
 	const text = "ERR the script exceeded its limit of %d %s, and was undone; do less in each call, " +
 		"or raise the setting max-script-%[2]s"
 	switch {

@@ -29,8 +29,8 @@ const (
 	runSteps        = 200  // for starting a script; charged to the request, not to the script
 	checkpointSteps = 1500 // for a script's first write outside a trial; charged to the request
 
-	commandSteps  = 30
-	argumentSteps = 8
+	commandSteps  = 30 // for each redis.call
+	argumentSteps = 8  // for each argument of a redis.call
 	elementSteps  = 8  // for each element of a reply that is converted to or from Lua
 	floatSteps    = 40 // to format a number that is not an integer
 
@@ -76,10 +76,11 @@ func limitsOfRun(x *Execution, ctx *statemachine.Context) lua.Cost {
 	return lua.Cost{Steps: steps, Bytes: int64(settings.MaxScriptBytes)}
 }
 
-// stopScript returns the reply to a script that has reached a limit. It marks a trial for a retry.
-func stopScript(x *Execution, ctx *statemachine.Context, limit error) Reply {
+// retryOrRefuse returns the reply to a script that has reached a limit. It marks a trial for a
+// retry with the full limits, and refuses any other run.
+func retryOrRefuse(x *Execution, ctx *statemachine.Context, limit error) Reply {
 	if x.Scripts.Trial {
-		x.Scripts.Stopped = true
+		x.Scripts.TrialExceeded = true
 		return Reply{Code: execution.TooCostly}
 	}
 	return limitReply(x, ctx, limit)

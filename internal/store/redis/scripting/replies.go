@@ -123,9 +123,8 @@ func (*stepReplies) CursorOf(name string) uint64 {
 	return keyspace.CursorOf(name)
 }
 
-// formatValues writes an array with the value of each step. Another type is null, like an absent
-// name.
-// encodedValueBytes returns the length in RESP of the value that formatValues writes for a step.
+// encodedValueBytes returns the length in RESP of one value in the reply to MGET. It must match
+// formatValues in package planned.
 func encodedValueBytes(r *Reply, resp3 bool) int {
 	switch text := redis.StoreErrors[r.Code]; {
 	case text != "" && r.Code != execution.WrongType:

@@ -11,7 +11,7 @@ import (
 )
 
 // scriptTable has the commands that scripts can name: all commands on data, and the scripts' own
-// forms of PING, SELECT and a few others. It decides an entry's effect, so LookUp hides the
+// forms of PING, SELECT and a few others. It decides an entry's effect, so lookUp hides the
 // commands that are newer than the entry's cluster version.
 var scriptTable = newScriptTable()
 
@@ -58,7 +58,7 @@ type scriptRow struct {
 // maxKeptRows bounds scriptCommand.rows, because a name can be in any mix of upper and lower case.
 const maxKeptRows = 128
 
-// LookUp finds the command in c.arguments, checks that a script may call it, and sets c.row.
+// lookUp finds the command in c.arguments, checks that a script may call it, and sets c.row.
 func (c *scriptCommand) lookUp() (*redis.Command, error) {
 	a := c.arguments
 	c.row = c.rows[string(a[0])]
