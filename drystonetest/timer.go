@@ -60,7 +60,7 @@ func (h *run) forgets() string {
 	}
 	for range tries {
 		at.Op += again.Expire(&at).ExtraOps
-if due > 0 && again.Due() != next {
+		if due > 0 && again.Due() != next {
 			return "" // it draws its times, from Context.Rand
 		}
 	}
