@@ -15,7 +15,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/e2e"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
@@ -115,22 +114,10 @@ func (want *expectedV6) check(t *testing.T, n *proc.Node, restored bool) {
 }
 
 func (want *expectedV6) checkStreams(t *testing.T, n *proc.Node) {
-	n.WaitStatus("the cluster version", func(s api.Status) bool {
-		return s.ClusterVersion == api.ClusterVersion
-	})
 	for place, stream := range want.Streams {
 		database, name, _ := strings.Cut(place, " ")
-		call, key := inDatabase(t, n, database), charactersToBytes(name)
-		// Release 0.5 has recorded lags that include deleted entries. From cluster version 7 on, a
-		// known lag is the number of entries after the last delivered ID.
-		stream = maps.Clone(stream)
-		for label, group := range stream {
-			if strings.HasPrefix(label, "group ") && group[2] != nil {
-				unread := call("XRANGE", key, "("+group[0].(string), "+").Elements
-				stream[label] = []any{group[0], group[1], float64(len(unread))}
-			}
-		}
-		if diff := cmp.Diff(stream, readStream(call, key)); diff != "" {
+		got := readStream(inDatabase(t, n, database), charactersToBytes(name))
+		if diff := cmp.Diff(stream, got); diff != "" {
 			t.Errorf("the stream %q differs (-recorded +now):\n%s", place, diff)
 		}
 	}

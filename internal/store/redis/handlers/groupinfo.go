@@ -10,8 +10,8 @@ import (
 )
 
 // streamCounters has what Redis derives a group's count of read entries from. Clients see when that
-// count is unknown, so these are Redis's rules. In Redis 7.0 a known count can be wrong, as
-// after a trim past the group. So from api.GroupLagSince on, the numbers come from ranks.
+// count is unknown, so these are Redis's rules. In Redis 7.0 a known count is wrong after a trim
+// past the group. With the rule ExactGroupLag, the next read corrects the count.
 type streamCounters struct {
 	added, length int64
 	first, last   string
@@ -64,10 +64,12 @@ func replyPosition(c *checked.Call, g *keyspace.Group, s *streamCounters) {
 	if s.added == 0 || !s.staysValid(read, g.LastID) {
 		read = s.addedUpTo(g.LastID)
 	}
+	// Between the two ends, the lag follows the counters, which XSETID and ENTRIESREAD may have set.
+	isAtAnEnd := g.LastID < s.first || g.Waiting() == 0
 	replyField(c, "lag")
 	if read == keyspace.UnknownRead {
 		c.ReplyNull()
-	} else if c.Rules().ExactGroupLag {
+	} else if c.Rules().ExactGroupLag && isAtAnEnd {
 		c.ReplyInteger(g.Waiting())
 	} else {
 		c.ReplyInt64(s.added - read)

@@ -35,17 +35,29 @@ func TestGroupLagAfterATrim(t *testing.T) {
 	}
 }
 
+func TestGroupLagFollowsCountersThatWereSet(t *testing.T) {
+	s := newGroupStore(t, 10, 1)
+	s.MustDo(groupWords("xreadgroup group g a count 1 streams s >"))
+	s.MustDo(groupWords("xsetid s 99999999999999-0 entriesadded 1000"))
+	if got, want := describeGroup(s), "lag 999, read 1"; got != want {
+		t.Errorf("%q, want %q as in Redis", got, want)
+	}
+}
+
 func TestGroupLagIsExactOrUnknown(t *testing.T) {
 	const check = `local g = call('xinfo', 'groups', 's')[1]
 local left = #call('xrange', 's', '(' .. g[8], '+')
 local full = call('xinfo', 'stream', 's', 'full')[18][1]
 if g[12] ~= full[8] or g[12] and g[12] ~= left then call('del', 's') end`
+	// A position that a client sets by hand has a count of its own until the next read.
+	const thenRead = ") for _ = 1, 13 do call('xadd', 's', '1-*', 'f', 'v') end " +
+		"call('xreadgroup', 'group', 'g', 'a', 'count', 1, 'streams', 's', '>'"
 	steps := []string{
 		"'xadd', 's', '1-*', 'f', 'v'", "'xadd', 's', '1-*', 'f', 'v'", "'xdel', 's', '1-N'",
 		"'xadd', 's', 'maxlen', 2, '1-*', 'f', 'v'", "'xtrim', 's', 'minid', '1-N'",
 		"'xreadgroup', 'group', 'g', 'a', 'count', 2, 'streams', 's', '>'",
-		"'xgroup', 'setid', 's', 'g', '1-N', 'entriesread', 3",
-		"'xclaim', 's', 'g', 'a', 0, '1-0', 'lastid', '1-N'",
+		"'xgroup', 'setid', 's', 'g', '1-N', 'entriesread', 3" + thenRead,
+		"'xclaim', 's', 'g', 'a', 0, '1-0', 'lastid', '1-N'" + thenRead,
 	}
 	for seed := range uint64(30) {
 		s, random := redistest.NewStore(t), rand.New(rand.NewPCG(seed, 0))

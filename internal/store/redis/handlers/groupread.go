@@ -161,7 +161,8 @@ func (d *delivery) readNew(count uint64, noAck bool) {
 		if !d.admit(entry) {
 			return false
 		}
-		if g.LastID, d.seen = id, true; counters.staysValid(g.Read, id) {
+		g.LastID, d.seen = id, true
+		if counters.staysValid(g.Read, id) {
 			g.Read++
 		} else {
 			g.Read = counters.addedUpTo(id)
