@@ -20,13 +20,15 @@ func (c *Call) recordMetrics(elapsed time.Duration) {
 		return
 	}
 	outcome, code := c.outcomeAndCode()
-	parts, atLimit := c.protocol.Parts, c.protocol.partsAtLimit
+	parts := c.protocol.Parts
+	atLimit := c.protocol.partsAtLimit
 	if len(parts) == 0 {
 		observe(c.Operation.Name, outcome, code, elapsed, 1)
 	}
 	for i := 0; i < len(parts); {
 		// Consecutive parts with the same operation are counted together.
-		part, count := parts[i], 1
+		part := parts[i]
+		count := 1
 		for atLimit == nil && i+count < len(parts) && parts[i+count] == part {
 			count++
 		}

@@ -19,10 +19,11 @@ type ProtocolOptions struct {
 
 	// SharedClaim is the memory reservation with which the protocol has read the request. The call
 	// uses it for the reply too: with a second claim, a request could wait for memory that it holds
-	// itself. Finish restores the claim's size, except after a blocking wait, which releases it.
+	// itself. Finish restores the claim's original size, unless a blocking wait has released the
+	// claim.
 	SharedClaim *budget.Claim
-	// QueuesForMemory makes the call wait for the byte budget for as long as the budget's queue moves,
-	// in addition to its timeout. Otherwise the call waits for half of its remaining time.
+	// QueuesForMemory makes the call wait for the byte budget beyond its timeout, as long as the
+	// budget's queue makes progress. Otherwise the call waits for half of its remaining time.
 	QueuesForMemory bool
 
 	// PutsBack marks a write that returns an undelivered item to the store; see node.Attempt.
@@ -35,14 +36,15 @@ type ProtocolOptions struct {
 	// Such a client may have resent the request, so the gateway makes no further attempt.
 	ClientGaveUp func(waited time.Duration) bool
 	// WithdrawAfter, if not 0, lets the context of Do cancel the call of a network client. A blocking
-	// write that has not slept yet is cancelled only if it is older than this duration.
+	// write that has not yet slept in the wait queue is cancelled only if the write is older than
+	// this duration.
 	WithdrawAfter time.Duration
 
 	// OutageTolerance is the minimum time for which a blocked call keeps waiting at a node that has
 	// lost contact with the leader.
 	OutageTolerance time.Duration
-	// OnSleep runs each time a blocking call is found not ready. It runs in the node's event loop, and
-	// must not block.
+	// OnSleep runs each time a blocking call cannot proceed, and goes to sleep in the wait queue. It
+	// runs in the node's event loop, and must not block.
 	OnSleep func()
 	// OnWake runs each time a write that was blocked is about to be sent to the log. It returns the
 	// code with which to refuse the write, or "" to let it proceed. It must not block.
@@ -52,8 +54,8 @@ type ProtocolOptions struct {
 // defaultProtocolOptions is shared by all calls that set no options. It is never modified.
 var defaultProtocolOptions ProtocolOptions
 
-// SetProtocolOptions makes the call use o until Finish. o.SharedClaim must be set by now, and the
-// other fields before Do.
+// SetProtocolOptions makes the call use o until Finish. o.SharedClaim must be set before this call,
+// and the other fields before Do.
 func (c *Call) SetProtocolOptions(o *ProtocolOptions) {
 	c.protocol = o
 	if o.SharedClaim != nil {

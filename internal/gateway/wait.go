@@ -30,7 +30,7 @@ func (c *Call) wait(ctx context.Context) {
 	if !c.passesChecks(ctx) {
 		return
 	}
-	c.chargeNames()
+	c.chargeAwaitedNames()
 	release, e := c.ReserveWait()
 	if e != nil {
 		e.AtWaitLimit = true
@@ -45,7 +45,7 @@ func (c *Call) wait(ctx context.Context) {
 	case c.Operation.Probe != nil:
 		c.waitForValue(ctx)
 	case c.Operation.Empty != nil:
-		c.waitForEntries(ctx)
+		c.waitForStreamEntries(ctx)
 	case c.Operation.Read:
 		c.waitToRead(ctx)
 	default:
@@ -53,9 +53,10 @@ func (c *Call) wait(ctx context.Context) {
 	}
 }
 
-// chargeNames charges the connection for the names on which a call of the store waits, because the
-// wait releases the claim on its body. The Redis protocol has its own budget for that.
-func (c *Call) chargeNames() {
+// chargeAwaitedNames charges the connection for the memory of the names on which a call of the
+// store waits. The request body's memory claim does not cover the names, because waiting releases
+// that claim. The Redis protocol accounts for this memory itself.
+func (c *Call) chargeAwaitedNames() {
 	const waitQueueBytes = 256 // the memory that one name takes in the wait queue
 	if conn, op := c.caller.Conn, c.Operation; conn != nil && op.Probe != nil && !op.Pipelined {
 		names := inputCopies*len(c.Encoded) + waitQueueBytes*len(c.awaitedNames())
@@ -94,9 +95,9 @@ func (c *Call) waitForValue(ctx context.Context) {
 	}
 }
 
-// waitForEntries runs a blocking read of the store, such as XREAD on a stream. It waits for up to
-// Call.Wait until the read finds something.
-func (c *Call) waitForEntries(ctx context.Context) {
+// waitForStreamEntries runs a blocking read of the store, such as XREAD on a stream. It waits for
+// up to Call.Wait until the read finds something.
+func (c *Call) waitForStreamEntries(ctx context.Context) {
 	c.bodyClaim = 0
 	until := time.Now().Add(c.Wait)
 	for {
@@ -108,7 +109,8 @@ func (c *Call) waitForEntries(ctx context.Context) {
 		case a.Code() == api.CodeMustWait:
 			c.execute(ctx) // the wait has timed out; read once more, because this node may be stale
 		default:
-			// A large reply is read again, and its entries may have been deleted by then.
+			// If the reply was too large, escalate repeats the read. The stream entries may have been
+			// deleted by then, and in that case the call waits again.
 			c.escalate(ctx, a)
 			c.resolve(a)
 			foundNothing = c.Err == nil && c.Operation.Empty(c.Result.Reply)
@@ -121,9 +123,9 @@ func (c *Call) waitForEntries(ctx context.Context) {
 	}
 }
 
-// blockOnNames submits an attempt that blocks on the call's names until a time, and then restarts
-// the call's timeout. It returns the finished attempt, which does not block if it is resubmitted.
-// The caller must release the attempt.
+// blockOnNames submits an attempt that blocks on the call's names until the given time, and then
+// restarts the call's timeout. It returns the finished attempt, which does not block if it is
+// resubmitted. The caller must release the attempt.
 func (c *Call) blockOnNames(ctx context.Context, until time.Time) *node.Attempt {
 	c.claim().Release()
 	a := c.newAttempt()
@@ -137,7 +139,7 @@ func (c *Call) blockOnNames(ctx context.Context, until time.Time) *node.Attempt 
 	return a
 }
 
-// waitOptionsForNames returns the options for blocking on the call's names until a time.
+// waitOptionsForNames returns the options for blocking on the call's names until the given time.
 func (c *Call) waitOptionsForNames(until time.Time) *api.Wait {
 	queues := operation.QueueNames(operation.DatabaseOf(c.Encoded), c.awaitedNames())
 	w := &api.Wait{
@@ -261,7 +263,8 @@ func (c *Call) waitToRead(ctx context.Context) {
 		if c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
 			return
 		}
-		c.Result, c.Err = Result{}, nil
+		c.Result = Result{}
+		c.Err = nil
 		c.holdReply(0)
 	}
 }
@@ -282,7 +285,7 @@ func (c *Call) waitError(ctx context.Context, code api.Code) *Error {
 	waited := code == api.CodeExpired || code == api.CodeMustWait
 	switch {
 	case waited && ctx.Err() == context.DeadlineExceeded:
-		// The timer of an in-process caller has fired before the node's.
+		// The timer of an in-process caller has fired before the node's timer.
 	case ctx.Err() != nil:
 		return c.cancelledError()
 	case code != api.CodeMustWait:

@@ -157,7 +157,7 @@ func (a *applier) flush() {
 func (a *applier) answer(queries []replica.Query) {
 	n := a.node
 	for i := range queries {
-		if q := &queries[i]; n.pending.wanted(q.Ticket) { // or else its deadline has passed meanwhile
+		if q := &queries[i]; n.pending.needsResult(q.Ticket) { // false if the read has timed out
 			r := replica.ReadAnswer{Ticket: q.Ticket, Result: a.Answer(q)}
 			if _, own := host.OwnRead(q.Ticket); own {
 				n.call(func() { n.host.TakeOwnRead(r) })

@@ -14,7 +14,7 @@ type Attempt struct {
 	// Submit sets these fields, to match the result to the caller and wake it.
 	ticket       replica.Ticket
 	deadline     uint64   // in ms on the node's clock
-	done         bell     // rings when the attempt has its result
+	done         bell     // wakes Submit when the attempt has its result
 	nextFinished *Attempt // links the list pending.finished
 
 	TimeoutMs uint64    // counted from Submit; a blocking attempt uses Wait.TimeoutMs instead
@@ -22,8 +22,8 @@ type Attempt struct {
 	// Read is nil if the attempt is a write. The fields below it are used only by a write.
 	Read *ReadPart
 
-	// PutsBack marks a write that returns an undelivered item to the store. The item alone may have
-	// api.MaxRequestBytes, so the write may be larger than that by api.PutBackSlack.
+	// PutsBack marks a write that returns an undelivered item to the store. The item alone may be as
+	// large as api.MaxRequestBytes, so the write may be larger than that by api.PutBackSlack.
 	PutsBack bool
 	// LateResult, if not nil, receives the result of a write that Submit has returned with an unknown
 	// outcome. It runs in the node's event loop when the write is applied, and must not block.
@@ -107,7 +107,7 @@ func (a *Attempt) Code() api.Code {
 	return a.Result.Code
 }
 
-// isTooLarge reports whether a write exceeds the size of a message between nodes.
+// isTooLarge reports whether a write exceeds the size limit of a message between nodes.
 func (a *Attempt) isTooLarge() bool {
 	maxBytes := api.MaxRequestBytes
 	if a.PutsBack {

@@ -33,7 +33,7 @@ func (n *Node) Impose(ctx context.Context, a api.Fault) (refusal string) {
 		}
 		return ""
 	}
-	m, code := n.serving()
+	m, code := n.servingMember()
 	if code != "" {
 		return "the node is not participating in its cluster yet"
 	}

@@ -48,8 +48,9 @@ func (p *pending) add(a *Attempt, e *host.Events) {
 }
 
 // abandon is called when the context of a Submit has ended. It fails an unfinished read, and
-// reports whether the event loop must cancel the attempt. If the context has only timed out, that
-// is needed only for a blocking attempt, because the event loop times out the others itself.
+// reports whether the event loop must cancel the attempt. cancelled is false if the context has
+// only timed out. Then only a blocking attempt must be cancelled, because the event loop times out
+// other attempts itself.
 func (p *pending) abandon(a *Attempt, cancelled bool) (mustCancel bool) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -130,9 +131,9 @@ func (p *pending) empty() bool {
 	return p.attempts.count == 0
 }
 
-// wanted reports whether the result of a read is still needed: either its caller is still waiting,
-// or package host issued the read for its own use.
-func (p *pending) wanted(t replica.Ticket) bool {
+// needsResult reports whether the result of a read is still needed: either its caller is still
+// waiting, or package host issued the read for its own use.
+func (p *pending) needsResult(t replica.Ticket) bool {
 	p.mu.Lock()
 	defer p.unlock()
 	_, own := host.OwnRead(t)
@@ -187,14 +188,15 @@ func (p *pending) refuse(a *Attempt, code api.Code) {
 	p.finish(a)
 }
 
-// finish ends an attempt that has its result. unlock wakes its Submit.
+// finish ends an attempt that has its result. The next call of unlock wakes the attempt's caller.
 func (p *pending) finish(a *Attempt) {
 	p.attempts.remove(a)
 	a.nextFinished = p.finished
 	p.finished = a
 }
 
-// unlock releases mu, and then wakes the finished attempts. Their callers soon need mu again.
+// unlock releases mu, and then wakes the finished attempts. This order avoids contention, because
+// the woken callers soon lock mu again.
 func (p *pending) unlock() {
 	a := p.finished
 	p.finished = nil

@@ -10,7 +10,7 @@ import (
 // bits of a ticket are its slot in the table, and a ticket whose slot is occupied is skipped. So
 // the attempts of one batch lie side by side, and need no hashing. The zero value is empty.
 type ticketTable struct {
-	slots      []*Attempt // the length is a power of two, and at most half are occupied
+	slots      []*Attempt // the length is a power of two, and at most half of the slots are occupied
 	count      int
 	lastTicket replica.Ticket
 }
@@ -42,7 +42,7 @@ func (t *ticketTable) grow() {
 	}
 }
 
-// find returns the attempt with a ticket, or nil.
+// find returns the attempt with the given ticket, or nil.
 func (t *ticketTable) find(ticket replica.Ticket) *Attempt {
 	if t.count == 0 {
 		return nil
@@ -58,7 +58,7 @@ func (t *ticketTable) remove(a *Attempt) {
 	t.count--
 }
 
-// all yields the attempts. The caller may remove them meanwhile.
+// all yields the attempts. The caller may remove attempts during the iteration.
 func (t *ticketTable) all() iter.Seq[*Attempt] {
 	return func(yield func(*Attempt) bool) {
 		for _, a := range t.slots {

@@ -20,9 +20,9 @@ type protocol struct {
 		x *execution.Execution, ctx *statemachine.Context, o *execution.Operation, reply *execution.Reply,
 	) statemachine.Outcome
 
-	// skipsEmptyOffers wakes blocked requests only for objects that still have items when the
-	// command ends. In Redis, a blocked client does not notice items that a transaction pushes and
-	// pops. Imports need this check too, because it finds the type of each object.
+	// skipsEmptyOffers wakes blocked requests only for objects that still have items when the command
+	// ends. In Redis, a blocked client does not notice items that a transaction pushes and pops.
+	// Imports need this check too, because the check also looks up the type of each object.
 	skipsEmptyOffers bool
 }
 
@@ -72,7 +72,7 @@ func beginRedis(
 	}
 }
 
-// minRopeBytes is the size from which the reply to a Redis write is not encoded in one piece.
+// minRopeBytes is the size above which the reply to a Redis write is encoded in pieces (api.Rope).
 const minRopeBytes = 1 << 20
 
 func finishRedis(

@@ -12,7 +12,7 @@ type Decoder[S, R any] struct {
 
 // Decode is like Operation.Decode, but the argument is valid only until Release, which the caller
 // must call before the next Decode. The argument's strings stay valid, but share their memory with
-// others: see codec.Strings.
+// other decoded strings: see codec.Strings.
 func (d *Decoder[S, R]) Decode(o *Operation[S, R], encoded []byte) (Argument, error) {
 	if o == nil {
 		return nil, codec.ErrMalformed

@@ -201,11 +201,11 @@ func (r *Replica) propose() {
 	}
 	if !r.fenced {
 		r.proposeSettings()
-		r.proposeOwedSettings()
+		r.proposeOmittedSettings()
 		r.takeOwn()
 	}
 	// Own requests are cut only now, so that they share one batch. Half of the entry is theirs.
-	own, limit := r.mayCut() && !r.fenced, r.config.MaxEntryBytes
+	own, limit := r.mayCutBatch() && !r.fenced, r.config.MaxEntryBytes
 	if own {
 		limit -= r.maxBatchBytes()
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// unpacedBatches is how many batches may be in flight without pacing. On a slow network, more may
-// follow at intervals (pace.go). New requests wait for the next batch.
+// unpacedBatches is how many batches may be in flight without pacing. On a slow network, more
+// batches may follow at intervals (pace.go). New requests wait for the next batch.
 const unpacedBatches = 4
 
 // retryMaxFactor is the longest backoff between copies of a batch, as a multiple of RetryMs.
@@ -19,17 +19,17 @@ const retryMaxFactor = 16
 // machine applies its numbered batches in order and once each, so a batch may be sent any number
 // of times, to any leader. The node resends a batch until it has applied that batch itself.
 type origin struct {
-	unsent       unsentQueue
-	inFlight     []outBatch // the sent batches without a result, with consecutive numbers
-	sentCount    int        // how many batches in flight have gone to the current leader
-	lastBatch    uint64     // the number of the newest batch
-	serial       uint64     // the serial number of the newest request; see Submit
-	hasSettings  bool       // the stream has a request with the cluster's initial settings
-	settingsOwed bool       // that request omits newer settings, because a member was not connected
-	lastAnswered uint64     // the number of the newest batch whose answers Ready has returned
+	unsent          unsentQueue
+	inFlight        []outBatch // the sent batches without a result, with consecutive numbers
+	sentCount       int        // how many batches in flight have gone to the current leader
+	lastBatch       uint64     // the number of the newest batch
+	serial          uint64     // the serial number of the newest request; see Submit
+	hasSettings     bool       // the stream has a request with the cluster's initial settings
+	settingsOmitted bool       // the initial settings omit newer fields; see proposeOmittedSettings
+	lastAnswered    uint64     // the number of the newest batch whose answers Ready has returned
 	// serialsToKeep lists, in ascending order, the applied writes whose callers got an unknown
 	// outcome. The next batch asks the cluster to keep their results, so that the callers can look
-	// them up.
+	// the results up.
 	serialsToKeep []uint64
 
 	sentAt      uint64 // when a batch was last sent or finished, in monotonic ms
@@ -38,35 +38,36 @@ type origin struct {
 	hasOffset   bool   // the leader has reported its clock, so clockOffset is valid
 	clockOffset uint64 // a lower bound of the leader's clock minus this node's clock, modulo 2^64
 	lastOffset  uint64 // the latest measurement of clockOffset
-	lastSkipped uint64 // the newest batch that was skipped because an earlier batch was missing
+	lastSkipped uint64 // the newest batch that was skipped behind a missing batch
 	resentFrom  uint64 // the oldest batch in flight when fillGap last resent the stream
 }
 
 // outBatch is a batch that has been sent, and so may be in a leader's log.
 type outBatch struct {
-	number    uint64
-	encoded   []byte // immutable: transports and other replicas may hold it
-	encodedAt uint64
-	waiters   []waiter // one for each request, in the same order
-	givenUp   api.Code // why giveUp has replaced the requests with no-ops, or ""
-	bytes     int      // counted against MaxInflightBytes
+	number       uint64
+	encoded      []byte   // immutable: transports and other replicas may hold it
+	encodedAt    uint64   // when the batch was encoded, in monotonic ms
+	waiters      []waiter // one for each request, in the same order
+	giveUpReason api.Code // why giveUp has replaced the requests with no-ops, or ""
+	bytes        int      // the memory that counts against Config.MaxInflightBytes
 }
 
-// decoded decodes a batch that this node has encoded or already validated.
-func decoded(encoded []byte) api.Batch {
+// mustDecodeBatch decodes a batch that this node has encoded or already validated.
+func mustDecodeBatch(encoded []byte) api.Batch {
 	b, err := api.DecodeBatch(encoded)
 	assert(err == nil, "a node cannot read a batch that it holds")
 	return b
 }
 
 // Submit queues a write for the next batch, and returns its serial, which identifies the write
-// until the node restarts. The answer comes once in Effects.Answers, at the latest with the first
-// Tick after timeoutMs; 0 means no timeout. Submit sets q.Serial and q.BudgetMs. The caller must
-// not modify q.Command afterwards.
+// until the node restarts. The write gets exactly one answer in Effects.Answers, at the latest with
+// the first Tick after timeoutMs; 0 means no timeout. Submit sets q.Serial and q.BudgetMs. The
+// caller must not modify q.Command afterwards.
 func (r *Replica) Submit(t Ticket, q api.Request, timeoutMs uint64) uint64 {
 	o := &r.origin
 	o.serial++
-	q.Serial, q.BudgetMs = o.serial, 0
+	q.Serial = o.serial
+	q.BudgetMs = 0
 	w := &waiter{ticket: t, serial: q.Serial, deadline: r.deadline(timeoutMs)}
 	size := requestBytes(&q)
 	switch {
@@ -86,9 +87,10 @@ func (r *Replica) Submit(t Ticket, q api.Request, timeoutMs uint64) uint64 {
 	return q.Serial
 }
 
-// mayCut reports whether cut may make a new batch. A log must begin with the cluster's settings, so
-// a node sends nothing until the log holds a command, or its own stream begins with the settings.
-func (r *Replica) mayCut() bool {
+// mayCutBatch reports whether cut may make a new batch. A log must begin with the cluster's
+// settings, so a node sends nothing until the log holds a command, or its own stream begins with
+// the settings.
+func (r *Replica) mayCutBatch() bool {
 	o := &r.origin
 	return (r.settled || o.hasSettings) && o.unsent.len() > 0 && r.now >= r.nextBatchAt()
 }
@@ -103,7 +105,8 @@ func (r *Replica) nextBatchAt() uint64 {
 	return r.pace.nextAt(1+len(batches)-unpacedBatches, batches[len(batches)-1].encodedAt)
 }
 
-// proposeSettings puts the settings into the stream of the first leader, before everything else.
+// proposeSettings queues the cluster's initial settings ahead of all other requests of the first
+// leader.
 func (r *Replica) proposeSettings() {
 	o := &r.origin
 	if r.settled || o.hasSettings || r.fenced {
@@ -111,7 +114,7 @@ func (r *Replica) proposeSettings() {
 	}
 	o.hasSettings = true
 	settings := r.config.Settings.AtVersion(r.agreedVersion())
-	o.settingsOwed = r.agreedVersion() == 0 && settings != r.config.Settings
+	o.settingsOmitted = r.agreedVersion() == 0 && settings != r.config.Settings
 	// This request has no serial, because it overtakes the queued requests, and serials must ascend.
 	request := &api.Request{
 		Kind: api.SettingsCommand,
@@ -123,35 +126,36 @@ func (r *Replica) proposeSettings() {
 	o.unsent.pushFront(request, waiter{deadline: never, internal: true})
 }
 
-// proposeOwedSettings completes the settings of a new cluster, if proposeSettings could not tell
-// whether all members know the newer ones. It does so before the cluster version is raised, so no
-// operator can have changed them.
-func (r *Replica) proposeOwedSettings() {
+// proposeOmittedSettings proposes the initial settings that proposeSettings had to omit, because
+// some member had not yet reported which cluster version it supports. It runs before the cluster
+// version is raised, so no operator can have changed these settings.
+func (r *Replica) proposeOmittedSettings() {
 	o := &r.origin
-	if !o.settingsOwed || r.agreedVersion() == 0 {
+	if !o.settingsOmitted || r.agreedVersion() == 0 {
 		return
 	}
-	o.settingsOwed = false
+	o.settingsOmitted = false
 	flags := r.config.Settings.AtVersion(r.raise())
-	owed := api.Settings{
+	omitted := api.Settings{
 		MaxDataBytes:   flags.MaxDataBytes,
 		MaxScriptSteps: flags.MaxScriptSteps, MaxScriptBytes: flags.MaxScriptBytes,
 	}
-	if owed == (api.Settings{}) {
+	if omitted == (api.Settings{}) {
 		return
 	}
 	o.serial++
 	request := &api.Request{
 		Kind: api.SettingsCommand, Serial: o.serial,
-		Command: api.EncodeSettings(nil, api.SettingsChange{Keep: api.KeepAll, Settings: owed}),
+		Command: api.EncodeSettings(nil, api.SettingsChange{Keep: api.KeepAll, Settings: omitted}),
 	}
 	r.inflightBytes += requestBytes(request)
 	o.unsent.pushBack(request, waiter{serial: o.serial, deadline: never, internal: true})
 }
 
-// cut encodes the first unsent requests, up to limit bytes, as the next batch, and returns how
-// many it has taken. They stay in the queue until the caller passes the batch to markSent, so the
-// caller may also discard the batch.
+// cut encodes the first unsent requests, up to limit bytes, as the next batch, and returns the
+// number of requests in the batch. The requests stay in the queue until the caller passes the batch
+// to markSent, so the caller may also discard the batch. admitted becomes api.Batch.Admitted; a
+// follower passes 0, because the leader sets that field.
 func (r *Replica) cut(limit int, admitted int64) (b outBatch, count int) {
 	o := &r.origin
 	count, size := o.unsent.nextBatchSize(limit)
@@ -166,7 +170,7 @@ func (r *Replica) cut(limit int, admitted int64) (b outBatch, count int) {
 	b = outBatch{number: o.lastBatch + 1, encodedAt: r.now, bytes: size}
 	// Ack lets the cluster drop the results of earlier batches, except for the results listed in
 	// Keep.
-	encodedBytes := 64 + size - count*(requestOverheadBytes-requestHeadBytes)
+	encodedBytes := 64 + size - count*(requestOverheadBytes-requestHeaderBytes)
 	b.encoded = api.EncodeBatch(make([]byte, 0, encodedBytes), api.Batch{
 		Node:     uint64(r.config.ID),
 		Boot:     r.config.Boot,
@@ -204,7 +208,7 @@ func (r *Replica) sendForwards() {
 	for ; o.sentCount < len(o.inFlight); o.sentCount++ {
 		r.sendForward(to, &o.inFlight[o.sentCount])
 	}
-	for r.mayCut() {
+	for r.mayCutBatch() {
 		b, count := r.cut(r.maxBatchBytes(), 0)
 		r.markSent(b, count)
 		r.sendForward(to, &b)
@@ -216,15 +220,17 @@ func (r *Replica) sendForward(to raft.NodeID, b *outBatch) {
 	r.send(to, api.Forward{Batch: b.encoded, EncodedAt: b.encodedAt + r.origin.clockOffset})
 }
 
-// learnClock records a measurement of how far the leader's clock is ahead. A measurement is too
-// low by the time that its message was in transit, so the greater of the last two is used.
-func (o *origin) learnClock(ahead uint64) {
+// recordClockOffset records a measurement of how far the leader's clock is ahead. A measurement is
+// too low by the time that its message was in transit, so clockOffset is the greater of the last
+// two measurements.
+func (o *origin) recordClockOffset(ahead uint64) {
 	last := o.lastOffset
 	o.lastOffset = ahead
 	if o.hasOffset && int64(last-ahead) > 0 {
 		ahead = last
 	}
-	o.hasOffset, o.clockOffset = true, ahead
+	o.hasOffset = true
+	o.clockOffset = ahead
 }
 
 // maxBatchBytes limits a batch to half an entry, so that an entry can hold both the leader's
@@ -244,19 +250,23 @@ func (r *Replica) rerouteBatches() {
 // within the backoff. A leader needs no such timer, because its batches are in its own log.
 func (r *Replica) retryBatches() {
 	o := &r.origin
-	elsewhere := r.route.leader != 0 && r.route.leader != r.config.ID
-	if !elsewhere || len(o.inFlight) == 0 || r.now-o.sentAt < o.retryMs || r.delaysLargeRetry() {
+	hasRemoteLeader := r.route.leader != 0 && r.route.leader != r.config.ID
+	if !hasRemoteLeader || len(o.inFlight) == 0 || r.now-o.sentAt < o.retryMs ||
+		r.delaysLargeRetry() {
 		return
 	}
-	o.sentCount, o.blocked = 0, false
+	o.sentCount = 0
+	o.blocked = false
 	o.retryMs = min(2*o.retryMs, retryMaxFactor*r.config.RetryMs)
 }
 
-// delaysLargeRetry reports whether large batches need more time for their results. Each copy would
-// take memory at all nodes, and the result may only be waiting behind a long request.
+// delaysLargeRetry reports whether resending must wait because the batches in flight are large.
+// Each resent copy would take memory at all nodes, and the first copy may only be waiting behind a
+// long request.
 func (r *Replica) delaysLargeRetry() bool {
 	const bytesPerRetry = 4 << 20
-	o, bytes := &r.origin, uint64(0)
+	o := &r.origin
+	bytes := uint64(0)
 	for i := range o.inFlight {
 		bytes += uint64(len(o.inFlight[i].encoded))
 	}
@@ -265,8 +275,9 @@ func (r *Replica) delaysLargeRetry() bool {
 }
 
 // onRefusal handles the leader's refusal of a batch. No more batches are sent until retryMs has
-// passed or the leader changes: they would be skipped behind the missing batch, and a request
-// that stays unsent can still be refused with a certain outcome.
+// passed or the leader changes, because the state machine would skip the batches after the missing
+// one. Also, an unsent request can still be reported as not applied, whereas a sent request may
+// have an unknown outcome.
 func (r *Replica) onRefusal(from raft.NodeID, m api.Refusal) {
 	o := &r.origin
 	r.observe()
@@ -280,13 +291,14 @@ func (r *Replica) onRefusal(from raft.NodeID, m api.Refusal) {
 	case api.CodeNoSpace:
 		r.onNoSpace(m.Number)
 		return
-	case api.CodeNeedsUpgrade: // the leader would refuse every copy
+	case api.CodeNeedsUpgrade: // resending the same requests would be refused again
 		at := int(m.Number - o.inFlight[0].number)
 		o.inFlight[at].giveUp(m.Code)
 		o.sentCount = min(o.sentCount, at)
 		return
 	}
-	o.blocked, o.sentAt = true, r.now
+	o.blocked = true
+	o.sentAt = r.now
 }
 
 // onBatchDone handles the result of applying a batch that this node has sent since its start.
@@ -347,25 +359,27 @@ func (r *Replica) finish(results []api.Result) {
 			r.out.LateResults = append(r.out.LateResults, results[i])
 		}
 		result := results[i]
-		if b.givenUp != "" && (result.Code == api.CodeBadCommand || result.Code == api.CodeFenced) {
+		if b.giveUpReason != "" &&
+			(result.Code == api.CodeBadCommand || result.Code == api.CodeFenced) {
 			// The log has only a no-op in place of the request, so report why the batch was given up.
-			result = notApplied(b.givenUp)
+			result = notApplied(b.giveUpReason)
 		}
 		a := Answer{Result: result}
 		if result.Code == api.CodeFenced && !w.answered {
-			a.Fenced = &Fenced{Request: decoded(b.encoded).Requests[i], Until: w.deadline}
+			a.Fenced = &Fenced{Request: mustDecodeBatch(b.encoded).Requests[i], Until: w.deadline}
 		}
 		r.answerWith(w, a)
 	}
 	r.inflightBytes -= b.bytes
 	o.inFlight = slices.Delete(o.inFlight, 0, 1)
 	o.sentCount = max(o.sentCount-1, 0)
-	o.sentAt, o.retryMs = r.now, r.config.RetryMs
+	o.sentAt = r.now
+	o.retryMs = r.config.RetryMs
 	o.blocked = o.blocked && len(o.inFlight) > 0
 }
 
-// fence ends the stream for good. The log has a batch from a later start of this node, so no
-// batch of this process will be applied.
+// fence permanently stops this node's writes. The log has a batch from a later start of this node,
+// so no batch of this process will be applied.
 func (r *Replica) fence() {
 	r.fenced = true
 	for len(r.origin.inFlight) > 0 {
@@ -374,15 +388,17 @@ func (r *Replica) fence() {
 	r.refuseUnsent(api.CodeQuarantined, func(*api.Request, *waiter) bool { return true })
 }
 
-// answer gives a caller its outcome, if it still waits.
+// answer adds a write's result to Effects.Answers, unless its caller already has an answer.
 func (r *Replica) answer(w *waiter, result api.Result) { r.answerWith(w, Answer{Result: result}) }
 
 func (r *Replica) answerWith(w *waiter, a Answer) {
 	if w.answered || w.internal {
 		return
 	}
-	w.answered, w.gotUnknown = true, a.Result.Outcome == api.Unknown
-	a.Ticket, a.Result.Serial = w.ticket, w.serial
+	w.answered = true
+	w.gotUnknown = a.Result.Outcome == api.Unknown
+	a.Ticket = w.ticket
+	a.Result.Serial = w.serial
 	r.out.Answers = append(r.out.Answers, a)
 }
 

@@ -11,10 +11,10 @@ const (
 	never = ^uint64(0)
 	// requestOverheadBytes is the memory of a waiting write or read, in addition to its content.
 	requestOverheadBytes = 128
-	// requestHeadBytes estimates the largest encoded header of a request in a batch.
-	requestHeadBytes = 24
-	// idleCapacity is the largest capacity, in requests, that an empty queue keeps.
-	idleCapacity = 1 << 14
+	// requestHeaderBytes estimates the largest encoded header of a request in a batch.
+	requestHeaderBytes = 24
+	// maxIdleCapacity is the largest capacity, in requests, that an empty queue keeps.
+	maxIdleCapacity = 1 << 14
 )
 
 // waiter is the caller that waits for the result of a write.
@@ -70,7 +70,7 @@ func (q *unsentQueue) nextBatchSize(maxBytes int) (count, bytes int) {
 func (q *unsentQueue) remove(from, to int) {
 	q.requests = slices.Delete(q.requests, from, to)
 	q.waiters = slices.Delete(q.waiters, from, to)
-	if q.len() == 0 && cap(q.requests) > idleCapacity {
+	if q.len() == 0 && cap(q.requests) > maxIdleCapacity {
 		*q = unsentQueue{}
 	}
 }
@@ -80,7 +80,8 @@ func (r *Replica) refuseUnsent(code api.Code, matches func(*api.Request, *waiter
 	q := &r.origin.unsent
 	remaining := 0
 	for i := range q.requests {
-		request, w := &q.requests[i], &q.waiters[i]
+		request := &q.requests[i]
+		w := &q.waiters[i]
 		if matches(request, w) {
 			r.inflightBytes -= requestBytes(request)
 			r.answer(w, notApplied(code))
@@ -95,8 +96,8 @@ func (r *Replica) refuseUnsent(code api.Code, matches func(*api.Request, *waiter
 	q.remove(remaining, q.len())
 }
 
-// Waits reports whether the write with an ID is at this replica and has no result yet. It scans all
-// such writes.
+// Waits reports whether the write with the given ID is at this replica and has no result yet. It
+// scans all unfinished writes.
 func (r *Replica) Waits(id api.RequestID) bool {
 	hasID := func(q api.Request) bool {
 		return q.Identity.RequestID() == id ||
@@ -106,11 +107,12 @@ func (r *Replica) Waits(id api.RequestID) bool {
 	}
 	o := &r.origin
 	for i := range o.inFlight {
-		if slices.ContainsFunc(decoded(o.inFlight[i].encoded).Requests, hasID) {
+		if slices.ContainsFunc(mustDecodeBatch(o.inFlight[i].encoded).Requests, hasID) {
 			return true
 		}
 	}
-	// The host may resubmit a write that was refused because a request fence named its serial.
+	// A write that a request fence has refused still counts: the fence may have been meant for
+	// another request, and the host then resubmits the write.
 	mayBeResubmitted := func(a Answer) bool { return a.Fenced != nil && hasID(a.Fenced.Request) }
 	return slices.ContainsFunc(o.unsent.requests, hasID) ||
 		slices.ContainsFunc(r.out.Answers, mayBeResubmitted)

@@ -8,13 +8,13 @@ import (
 
 // TestQueueForgets: an empty queue does not keep the room that a flood needed.
 func TestQueueForgets(t *testing.T) {
-	q := queueOfLength(2 * idleCapacity)
+	q := queueOfLength(2 * maxIdleCapacity)
 	q.remove(0, q.len()-1)
-	if q.len() != 1 || cap(q.requests) < idleCapacity {
+	if q.len() != 1 || cap(q.requests) < maxIdleCapacity {
 		t.Errorf("%d are left, with room for %d", q.len(), cap(q.requests))
 	}
 	q.remove(0, 1)
-	if capacity := max(cap(q.requests), cap(q.waiters)); capacity > idleCapacity {
+	if capacity := max(cap(q.requests), cap(q.waiters)); capacity > maxIdleCapacity {
 		t.Errorf("room for %d is kept", capacity)
 	}
 }

@@ -193,7 +193,7 @@ func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 	round := &r.reads.round
 	if m.OK && m.ID > r.reads.routeID { // also when it was given up, where the way is long
-		r.origin.learnClock(m.Clock - r.now)
+		r.origin.recordClockOffset(m.Clock - r.now)
 	}
 	if m.ID != round.id || round.id == 0 {
 		return

@@ -70,7 +70,7 @@ func (r *Replica) sendBack() {
 		return
 	}
 	l.queue = slices.DeleteFunc(l.queue, func(h held) bool {
-		if b := decoded(h.encoded); r.allFit(&b, r.space.cluster) {
+		if b := mustDecodeBatch(h.encoded); r.allFit(&b, r.space.cluster) {
 			return false
 		}
 		l.queueBytes -= len(h.encoded)
@@ -86,24 +86,24 @@ func (r *Replica) sendBack() {
 // spare gives up a batch that was sent if there is no room for it. A copy of what it was may still
 // come out first, so its callers are answered when either does.
 func (r *Replica) spare(b *outBatch) {
-	if was := decoded(b.encoded); !r.allFit(&was, r.space.cluster) {
+	if was := mustDecodeBatch(b.encoded); !r.allFit(&was, r.space.cluster) {
 		b.giveUp(api.CodeNoSpace)
 	}
 }
 
 // giveUp makes a batch that was sent do nothing, for a reason that its callers are told.
 func (b *outBatch) giveUp(why api.Code) {
-	if b.givenUp != "" {
+	if b.giveUpReason != "" {
 		return
 	}
-	was := decoded(b.encoded)
+	was := mustDecodeBatch(b.encoded)
 	for i := range was.Requests {
 		if q := &was.Requests[i]; q.Kind != api.SettingsCommand {
 			owner := api.Identity{Scope: q.Identity.Scope} // may still ask for the outcome
 			*q = api.Request{Identity: owner, Kind: api.KeepSession, Serial: q.Serial}
 		}
 	}
-	b.encoded, b.givenUp = api.EncodeBatch(nil, was), why
+	b.encoded, b.giveUpReason = api.EncodeBatch(nil, was), why
 }
 
 // givenUp says whether a request is what giveUp leaves: without a session, it is a bad command.
@@ -116,10 +116,10 @@ func givenUp(q *api.Request) bool {
 func (r *Replica) onNoSpace(number uint64) {
 	o := &r.origin
 	first := int(number - o.inFlight[0].number)
-	if o.inFlight[first].givenUp != "" {
+	if o.inFlight[first].giveUpReason != "" {
 		return // an earlier copy was refused
 	}
-	b := decoded(o.inFlight[first].encoded)
+	b := mustDecodeBatch(o.inFlight[first].encoded)
 	// A large request may be all that has no room: the small ones go on. But the batch must not fit,
 	// or it would be resent and refused without a pause.
 	s := r.space.cluster

@@ -8,10 +8,10 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// Apply applies the log's next entry, with the same effect on every replica. It fails only if it
-// cannot decode the entry, with api.ErrNeedsUpgrade or a *DamagedEntryError, and then has changed
-// nothing. If the machine panics, Apply panics with a *MachinePanic. The caller must not change the
-// returned results, because the State keeps them for Lookup.
+// Apply applies the log's next entry, with the same effect on every replica. If it cannot decode
+// the entry, it changes nothing and returns api.ErrNeedsUpgrade or a *DamagedEntryError. It returns
+// no other errors. If the machine panics, Apply panics with a *MachinePanic. The caller must not
+// change the returned results, because the State keeps them for Lookup.
 func (s *State) Apply(index, term uint64, kind EntryKind, data []byte) (EntryDone, error) {
 	assert(index == s.point.Index+1, "an entry is not the log's next")
 	assert(term >= s.point.Term, "the terms of a log never fall")
@@ -68,7 +68,7 @@ func (s *State) applyCommandEntry(entry *api.Entry) (own []BatchDone, skipped []
 	return own, skipped
 }
 
-// finishEntry reports the state after the entry in done, and hands over the entry's wake-ups.
+// finishEntry copies the state's Point and hash into done, and moves the entry's wake-ups there.
 func (s *State) finishEntry(done *EntryDone) {
 	s.point.Due = s.nextDeadline()
 	done.LogTime = s.point.LogTime
@@ -101,7 +101,7 @@ func (s *State) runBatches() ([]BatchDone, []uint32) {
 // results of this node's own batches, and the positions of all requests that were not executed.
 func (s *State) applyBatches() (own []BatchDone, skipped []uint32) {
 	deliver := s.delivery()
-	var position uint32 // of the request in the entry
+	var position uint32 // the request's position, counted through all batches of the entry
 	for i := range s.scratch.batches {
 		b := &s.scratch.batches[i]
 		done := BatchDone{Number: b.Number}
@@ -168,7 +168,8 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 		print = s.fingerprint(r)
 		earlierResult, isDuplicate = s.lookUpByIdentity(r, print)
 	} else if s.keys.retries.mayHave(b.Node, b.Boot, r.Serial) && s.isOriginal(r) {
-		// The request has no idempotency key, but a retry under its request ID may have overtaken it.
+		// The request has no idempotency key, but a retry that uses the request's ID as its key may
+		// have been applied first.
 		earlierResult, isDuplicate = s.recallRetry(r, b)
 	}
 	if isDuplicate {

@@ -9,7 +9,7 @@ import (
 // advanceClocks takes the log time and any correction of the wall clock from an entry.
 func (s *State) advanceClocks(entry *api.Entry) (wallClockChanged bool) {
 	p := &s.point
-	// A new leader's stamp may be earlier than the old leader's, but log time never goes back.
+	// A new leader's timestamp may be earlier than the old leader's, but log time never goes back.
 	p.LogTime = max(p.LogTime, entry.Stamp)
 	if entry.Calendar == 0 || entry.Calendar == p.Calendar {
 		return false
@@ -26,13 +26,15 @@ func (s *State) advanceClocks(entry *api.Entry) (wallClockChanged bool) {
 // out when it is as old as the retention of stored replies: the reply to an earlier copy may be
 // gone by then, so a duplicate could not be detected.
 func (s *State) hasTimedOut(r *api.Request, b *api.Batch) bool {
-	now, retention := s.point.LogTime, s.settings.RequestRetentionMs
+	now := s.point.LogTime
+	retention := s.settings.RequestRetentionMs
 	return r.BudgetMs != 0 &&
-		(overdue(now, b.Admitted, r.BudgetMs) || overdue(now+1, b.Admitted, retention))
+		(isOverdue(now, b.Admitted, r.BudgetMs) || isOverdue(now+1, b.Admitted, retention))
 }
 
-// overdue reports whether log time has passed admitted + budgetMs. A budget of 0 is no deadline.
-func overdue(logTime uint64, admitted int64, budgetMs uint64) bool {
+// isOverdue reports whether log time has passed admitted + budgetMs. A budgetMs of 0 means no
+// deadline. admitted is the log time from which the timeout counts (api.Batch.Admitted).
+func isOverdue(logTime uint64, admitted int64, budgetMs uint64) bool {
 	if budgetMs == 0 {
 		return false
 	}

@@ -27,8 +27,8 @@ type Context struct {
 	ClockFloor uint64
 	// ReadTime is the leader's log time at a query, or 0 if the time is not known.
 	ReadTime uint64
-	// ReadCalendar is, at a query, the leader's correction of the wall clock that the log still lacks
-	// (api.ReadAnswer.Calendar), and otherwise 0.
+	// ReadCalendar is the leader's corrected value of Point.Calendar, if the log does not have that
+	// correction yet (api.ReadAnswer.Calendar). It is set only during a query, and is otherwise 0.
 	ReadCalendar uint64
 
 	// Allowance is the limit on Outcome.Cost for a machine with Metering; 0 means no limit.
@@ -39,7 +39,7 @@ type Context struct {
 	// command may run.
 	EntryFull bool
 	// PrefersRope means that the caller stores a long reply in pieces (api.Rope). A machine then
-	// saves a copy if it returns Outcome.LongReply.
+	// avoids copying the reply by returning Outcome.LongReply.
 	PrefersRope bool
 
 	// The state of the random number generator. Rand seeds it from Op at its first call.
@@ -83,15 +83,15 @@ func (c *Context) WithOp(op uint64) *Context {
 
 // SteadyNow is like Now, but never goes back in a machine with Expiry.UsesWallClock, from cluster
 // version api.ScriptsSince on. After the wall clock was set back, SteadyNow runs at half speed
-// until the wall clock has caught up. If it stood still, so would rate limiters. The one exception
-// is described at dropClockFloor.
+// until the wall clock has caught up. It does not stand still, because that would stall rate
+// limiters. It can go back once, at an upgrade; see dropClockFloor.
 func (c *Context) SteadyNow() uint64 {
 	logTime := max(c.LogTime, c.ReadTime)
 	return max(c.Now+logTime-c.LogTime, c.UnixMsAt(logTime), c.ClockFloor+logTime/2)
 }
 
-// UnixMsAt converts a log time to wall-clock time, in ms since 1970. At a query it includes
-// ReadCalendar.
+// UnixMsAt converts a log time to wall-clock time, in ms since 1970. During a query it applies the
+// correction in ReadCalendar.
 func (c *Context) UnixMsAt(logTime uint64) uint64 {
 	if c.ReadCalendar > 0 {
 		return c.ReadCalendar + logTime

@@ -7,7 +7,8 @@ import "io"
 // numbers only from its Context, and never depends on the iteration order of a map.
 type Machine interface {
 	// Apply executes a command. It must not change ctx or command, which are valid only during the
-	// call. It reports a client's mistake in the reply. A panic stops the node and names the entry.
+	// call. It reports a client's mistake in the reply. A panic stops the node, with a message that
+	// identifies the entry.
 	Apply(ctx *Context, command []byte) Outcome
 	// Query answers a read without changing the state. It never runs concurrently with Apply.
 	Query(ctx *Context, query []byte) Outcome
@@ -18,7 +19,7 @@ type Machine interface {
 	// verifies the rest of the stream. After an error, the machine's state is not used again.
 	Restore(r io.Reader) error
 	// Traits returns the machine's optional features. They must be the same at every call, and stay
-	// valid after Restore. A machine that embeds another and overrides one of its traits needs a
-	// Traits of its own, because the embedded one returns the embedded functions.
+	// valid after Restore. If a machine embeds another machine and overrides one of its methods, it
+	// must also override Traits. Otherwise the traits would still call the embedded machine's method.
 	Traits() Traits
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // A machine bounds the work of one command, but an entry holds the commands of many clients. Two
-// counters bound their sum: State.batchCost in bytes, and State.stepsInEntry in steps. Once a
+// counters bound the total work: State.batchCost in bytes, and State.stepsInEntry in steps. Once a
 // counter has reached its limit, only cheap commands run, and the others are refused with
 // api.CodeOverload. A later entry has new budgets, so a retry can succeed.
 //
@@ -61,8 +61,9 @@ func (s *State) mayRunLong(command []byte) bool {
 	return mayRunLong != nil && s.rules.LongCommands && mayRunLong(command)
 }
 
-// Shorten returns a request whose command is replaced by a part of it. The allowance grows with a
-// command's length, so Shorten raises MaxReply to keep the allowance the same.
+// Shorten returns r with its command replaced by part, such as the first steps of a pipeline. The
+// allowance grows with a command's length, so Shorten raises MaxReply to keep the allowance the
+// same.
 func Shorten(r api.Request, part []byte) api.Request {
 	if r.MaxReply > 0 {
 		r.MaxReply = min(r.MaxReply+2*uint64(len(r.Command)-len(part)), math.MaxInt32)

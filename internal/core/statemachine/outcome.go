@@ -11,8 +11,8 @@ type Outcome struct {
 	// LongReply replaces Reply if a command's reply is too long to be built in one piece. Only a
 	// machine with Metering may set it.
 	LongReply *api.Rope
-	// View is for a query whose reply would take too long to build between two entries. It is a
-	// frozen copy of the machine's data, from which the caller at this node reads the reply itself.
+	// View is a frozen copy of the machine's data. A query returns it if building the reply would
+	// delay the next entry for too long. The caller then builds the reply from the copy.
 	View any
 
 	// Refusal is the reason why the machine has undone the command, or NotRefused.
@@ -47,7 +47,7 @@ const (
 
 // Offer announces new data for blocked requests (Traits.MustWait). Offers are not replicated state.
 type Offer struct {
-	Name   string // the name on which the requests wait
+	Name   string // the name, such as a stack's, on which the requests wait
 	Count  int    // how many requests the new data may satisfy
 	Class  uint8  // which kind of request can use the data; see api.Wait.Class
 	Paused bool   // the queue is paused, so requests with api.Wait.Pausable stay asleep

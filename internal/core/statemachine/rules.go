@@ -7,15 +7,16 @@ package statemachine
 // RulesOf, and every branch for a false flag.
 type Rules struct {
 	// Deduplication.
-	Slots            bool // an idempotency key can name a slot; see slots.go
+	Slots            bool // successive writes can reuse one stored reply's row; see slots.go
 	ScopedRequestIDs bool // a request ID belongs to the token that made the request; see owners.go
 	RetriesByID      bool // a request ID works as an idempotency key; see retries.go
-	IgnoresGuards    bool // a retry may have another guard; see Deduplication.WithoutGuard
-	// KeyOverheadBytes is the size that an idempotency key counts besides its name and its reply.
+	IgnoresGuards    bool // a retry's guard may differ; see Deduplication.WithoutGuard
+	// KeyOverheadBytes is the fixed size that each stored reply counts, besides its idempotency key
+	// and its content.
 	KeyOverheadBytes uint64
 
 	// Time.
-	Expiry      bool // an entry begins with the machine's deadlines that have passed
+	Expiry      bool // each entry first handles the machine's expired deadlines
 	SteadyClock bool // Context.SteadyNow does not go back with the wall clock
 
 	// Limits.

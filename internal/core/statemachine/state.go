@@ -8,7 +8,7 @@ import (
 
 // Point is a state's position in the log, with its clocks and its cluster version at that position.
 type Point struct {
-	Index, Term uint64 // of the last applied entry
+	Index, Term uint64 // the position of the last applied entry
 	Op          uint64 // the sequence number of the last executed request
 	LogTime     uint64 // ms since the cluster began
 	Version     uint64 // the cluster version (api.ClusterVersion); 0 stands for 1
@@ -62,14 +62,14 @@ type State struct {
 
 	// The tables that detect duplicates.
 	keys    keyTable       // stored replies by idempotency key
-	slots   keyTable       // the latest stored reply of each slot
+	slots   keyTable       // the latest stored reply of each slot; see slots.go
 	clients clientSessions // stored replies by client session and sequence number
 	nodes   nodeSessions   // the results of each node's batches, until the node acknowledges them
 	kept    keptTable      // the results of requests whose clients got an unknown outcome
 	evicted evictionMarks  // the request IDs whose kept results may have been evicted early
 	fences  nodeFences     // the request IDs that must never be executed
 
-	hasScopedIDs bool   // a request ID has had a scope, so snapshots need format 6
+	hasScopedIDs bool   // some request ID was tied to a token, so snapshots need format 6
 	hasRetryData bool   // data for retries by request ID was stored, so snapshots need format 8
 	epoch        uint64 // counts snapshots; a row from an earlier epoch is copied before it changes
 
@@ -97,7 +97,8 @@ type State struct {
 func New(m Machine, o Options) *State {
 	assert(m != nil, "a State needs a Machine")
 	s := newState(o)
-	s.machine, s.traits = m, m.Traits()
+	s.machine = m
+	s.traits = m.Traits()
 	s.traits.check()
 	return s
 }
@@ -107,13 +108,16 @@ func newState(o Options) *State {
 	s := &State{options: o, settings: api.DefaultSettings()}
 	s.setVersion(0)
 	s.configure(clone(o.Config))
-	s.keys, s.kept = newKeyTable(mixB), newKeptTable()
-	s.slots, s.clients = newKeyTable(mixC), newClientSessions()
+	s.keys = newKeyTable(mixB)
+	s.kept = newKeptTable()
+	s.slots = newKeyTable(mixC)
+	s.clients = newClientSessions()
 	return s
 }
 
-// reportResolved notes for EntryDone that a request was executed or fenced, so that a blocked
-// duplicate of it is woken. A session ID with Seq 0 means that the whole client session has ended.
+// reportResolved notes for EntryDone that a request was executed or fenced, so that the node wakes
+// any blocked duplicate of the request. A session ID with Seq 0 means that the whole client session
+// has ended.
 func (s *State) reportResolved(id api.RequestID) {
 	if s.reportsWakeUps {
 		s.resolvedRequests = append(s.resolvedRequests, id)

@@ -2,8 +2,8 @@ package statemachine
 
 import "github.com/drystone-store/drystone/internal/base/persistent/btree"
 
-// Hash returns the hash of everything replicated, in constant time. Equal states have equal
-// hashes; the machine's own part is covered if it has Hashing.Hash.
+// Hash returns the hash of everything replicated, in constant time. Equal states have equal hashes.
+// The hash includes the machine's data only if the machine sets Hashing.Hash.
 func (s *State) Hash() uint64 {
 	return s.tablesHash(s.machineHash())
 }

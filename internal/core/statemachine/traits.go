@@ -17,10 +17,10 @@ type Traits struct {
 	Deduplication Deduplication
 	Prescan       Prescan
 
-	// MustWait reports whether a command or query would block now, as a pop waits for an item. It must
-	// not change the state. Nothing waits in the log: a request with Request.Try is refused if it is
-	// not ready, and waits at its node (api.Wait). It is woken by an Offer under one of its names or,
-	// if it has no names, after any entry.
+	// MustWait reports whether a command or query would block now, as a pop on an empty stack does.
+	// It must not change the state. Nothing waits in the log: a request with Request.Try is refused
+	// if it is not ready, and waits at its node (api.Wait). It is woken by an Offer under one of its
+	// names or, if it has no names, after any entry.
 	MustWait func(command []byte) bool
 	// Lists means that the machine accepts an api.CommandList, which is one request with several
 	// commands. Such a machine must understand every command, and must never return a Refusal.
@@ -28,10 +28,11 @@ type Traits struct {
 
 	// Upgrades and restored clusters.
 
-	// Understands is for a machine whose later versions add commands. A node that does not understand
-	// a command stops applying before the entry that holds it, and needs an upgrade; otherwise its
-	// replies would differ from those of newer nodes. It must depend on the command alone, because
-	// other goroutines call it too.
+	// Understands reports whether this version of the machine can execute a command. A machine needs
+	// it if later versions add commands. A node that does not understand a command stops applying
+	// before the entry that holds it, and needs an upgrade; otherwise its replies would differ from
+	// those of newer nodes. The result must depend on the command alone, because other goroutines
+	// call Understands too.
 	Understands func(command []byte) bool
 	// Lacks returns an error that explains why the machine does not understand a command.
 	Lacks func(command []byte) error
@@ -40,9 +41,9 @@ type Traits struct {
 	// UsesScriptLimits means that the machine obeys api.Settings.MaxScriptSteps. A new cluster
 	// version may then raise the default of that setting.
 	UsesScriptLimits bool
-	// Succeed is called when a cluster that was restored from a backup becomes the successor of the
-	// old cluster: at its first entry, after Context.Op has been raised. It returns the offers that
-	// its changes cause.
+	// Succeed makes a restored cluster the successor of the cluster that wrote the backup. It is
+	// called at the first entry after the restore, once Context.Op has been raised. It returns the
+	// offers that its changes cause.
 	Succeed func(ctx *Context) []Offer
 	// Recognizes reports whether a command is this machine's, and not another application's. It is
 	// called only for restored data that does not name its application.
@@ -74,7 +75,7 @@ type Traits struct {
 	// Prefetch loads the data for the next requests of a batch into the CPU's cache. It returns how
 	// many requests it has covered, at least one.
 	Prefetch func(requests []api.Request) (covered int)
-	// Builtin means that the machine runs no code of a service, which could block for any time. The
+	// Builtin means that the machine runs no user code, and so never blocks indefinitely. The
 	// goroutine of a peer's connection may then apply entries.
 	Builtin bool
 	// Run is for a machine whose Apply must be called on a goroutine of its own. It calls work on that
@@ -95,8 +96,9 @@ type Hashing struct {
 	Diverged func() bool
 }
 
-// Expiry is for a machine with deadlines, such as the end of a lease. Every entry begins with the
-// deadlines that have passed. If no request arrives, the leader appends an entry for them.
+// Expiry is for a machine with deadlines, such as the end of a lease. Every entry first handles the
+// deadlines that have passed. If no request arrives, the leader appends an entry just for that
+// purpose.
 type Expiry struct {
 	// Due returns the log time of the earliest deadline in ms, or 0 if there is no deadline. It is
 	// called after each entry.
@@ -115,8 +117,9 @@ type Expiry struct {
 // its Context. The State stores its long replies as ropes.
 type Metering struct {
 	// WithheldReply returns the substitute for a reply that is longer than MaxDeliveredBytes. The
-	// substitute reports that the command was executed. WithheldReply returns nil if the reply's first
-	// byte shows that the settings have already bounded it; that reply is delivered.
+	// substitute reports that the command was executed. WithheldReply receives the reply's first
+	// byte. It returns nil if the settings already limit the size of that kind of reply, and the
+	// reply is then delivered in full.
 	WithheldReply func(firstByte byte) []byte
 	// MayRunLong reports whether a command can take many steps; see Options.BeforeLong.
 	MayRunLong func(command []byte) bool
@@ -127,8 +130,8 @@ func (m *Metering) isEnabled() bool { return m.WithheldReply != nil }
 // Quota provides the size of the data for the setting MaxDataBytes. A machine either keeps count of
 // its size (Bytes and ExemptByKind), or lets its node measure it (Measure and SavedBytes).
 type Quota struct {
-	// Bytes returns the size of the data, in constant time and equally on every replica. The machine
-	// then enforces the quota in Apply, with the refusal OverQuota.
+	// Bytes returns the size of the data, in constant time and with the same result on every replica.
+	// The machine then enforces the quota in Apply, with the refusal OverQuota.
 	Bytes func(clusterVersion uint64) uint64
 	// ExemptByKind reports whether a command is accepted at the quota in cluster version 4, in which
 	// the State enforces the quota.
@@ -154,7 +157,7 @@ type Deduplication struct {
 	WithoutGuard func(command []byte) []byte
 }
 
-// Prescan is for commands that a machine needs to see before it applies the entries ahead of them.
+// Prescan lets a machine see selected commands early, before the preceding entries are applied.
 type Prescan struct {
 	// Prefix selects the commands by their first bytes.
 	Prefix string

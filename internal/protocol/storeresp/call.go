@@ -12,7 +12,8 @@ import (
 // runCall passes a call to the gateway, and follows the call's outage policy. It returns nil, the
 // error for the client, or errHangUp.
 func (c *conn) runCall(call *gateway.Call, p policy) *gateway.Error {
-	s, began := c.server, time.Now()
+	s := c.server
+	began := time.Now()
 	endsWithClient := p.putsBack || p.waits
 	if p.takesItems && s.stopping.Load() {
 		return c.park()
@@ -78,8 +79,8 @@ func (c *conn) retryThroughOutage(
 	}
 }
 
-// doWithoutRetry runs a call without a retry. It refuses a pop if the node already has too many
-// undelivered items to put back.
+// doWithoutRetry runs a call once. It refuses a pop if the node already has too many undelivered
+// items to put back.
 func (c *conn) doWithoutRetry(ctx context.Context, call *gateway.Call, p policy) *gateway.Error {
 	returns := &c.server.returns
 	if p.putsBack && returns.isFull() {
@@ -93,7 +94,7 @@ func (c *conn) doWithoutRetry(ctx context.Context, call *gateway.Call, p policy)
 }
 
 // doBlocking runs a call that may block, until the client leaves or the node ends the connection.
-// It reports whether the call is a write that has slept.
+// It reports whether the call is a write that was woken from the wait queue.
 func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.Error) {
 	c.flush() // if this fails, the next read of the socket fails too
 	c.holdBuffers()
@@ -126,7 +127,8 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	}
 	waitEnds := time.Now().Add(call.Wait)
 	e = c.retryThroughOutage(ctx, call, p)
-	for pendingHandover != nil && awaitEnd(ctx, pendingHandover) && !c.server.stopping.Load() {
+	for pendingHandover != nil && awaitHandoverEnd(ctx, pendingHandover) &&
+		!c.server.stopping.Load() {
 		pendingHandover = c.beginWokenWrite()
 		if pendingHandover == nil {
 			call.Wait = max(time.Until(waitEnds), time.Millisecond)
@@ -145,8 +147,9 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	return woken, e
 }
 
-// awaitEnd reports whether a handover has ended before ctx.
-func awaitEnd(ctx context.Context, h *handover) bool {
+// awaitHandoverEnd waits for the end of a planned change of the master. It returns false if ctx has
+// ended.
+func awaitHandoverEnd(ctx context.Context, h *handover) bool {
 	select {
 	case <-ctx.Done():
 	case <-h.lasting.Done():

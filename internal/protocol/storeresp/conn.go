@@ -394,7 +394,7 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 		p.discard()
 		into.addError(err, c.command)
 		err = nil
-	} else if (p.Blocks || p.Sequel != nil) && !c.multi.open {
+	} else if (p.Blocks || p.FollowUp != nil) && !c.multi.open {
 		c.command.calls.Add(1)
 		c.runBlocking(p, err)
 		return

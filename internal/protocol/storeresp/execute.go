@@ -25,10 +25,10 @@ type commandGroup struct {
 	wait    time.Duration // how long the command may block
 }
 
-// groupResult describes how far conn.execute has got with a group.
+// groupResult reports which commands of a group conn.execute has answered.
 type groupResult struct {
-	answered  int  // how many commands, from the first on, have their reply
-	undone    bool // a MULTI had no effect, because a watched name changed or it reached a limit
+	answered  int  // the number of leading commands whose replies were written
+	undone    bool // a MULTI had no effect: a watched key changed, or a limit was reached
 	mustSplit bool // no command was answered, and each must be sent in a call of its own
 }
 
@@ -43,8 +43,8 @@ var (
 	}()
 )
 
-// flushPipeline executes the commands that have arrived, and writes their replies. It divides them
-// into groups, and usually needs only one.
+// flushPipeline executes the commands that have arrived, and writes their replies. It divides the
+// commands into groups; usually they all fit into one group.
 func (c *conn) flushPipeline() {
 	rest := c.pipeline.all()
 	if rest.to == 0 {
@@ -131,12 +131,12 @@ func (c *conn) runAlone(p *plan, key string) error {
 	return nil
 }
 
-// runBlocking answers a command that may block, or needs a follow-up call (redis.Plan.Sequel).
+// runBlocking answers a command that may block, or needs a follow-up call (redis.Plan.FollowUp).
 // err is the error from planning the command, or nil.
 func (c *conn) runBlocking(p *plan, err error) {
 	blocks := p.Blocks
 	if err == nil {
-		err = c.runWithSequel(p)
+		err = c.runWithFollowUp(p)
 	} else {
 		p.discard()
 		c.flushPipeline()
@@ -150,20 +150,21 @@ func (c *conn) runBlocking(p *plan, err error) {
 	}
 }
 
-// runWithSequel is runAlone, followed by the command's redis.Plan.Sequel.
-func (c *conn) runWithSequel(p *plan) error {
+// runWithFollowUp is runAlone, followed by the command's redis.Plan.FollowUp.
+func (c *conn) runWithFollowUp(p *plan) error {
 	first := *p
-	if err := c.runAlone(p, ""); err != nil || first.Sequel == nil || c.closing {
+	if err := c.runAlone(p, ""); err != nil || first.FollowUp == nil || c.closing {
 		return err
 	}
 	p = c.newPlan(&c.pipeline, first.Name)
-	p.arguments, p.content = first.arguments, first.content
-	first.Sequel(&p.Plan)
+	p.arguments = first.arguments
+	p.content = first.content
+	first.FollowUp(&p.Plan)
 	if p.Err != nil || p.Format == nil {
 		p.discard()
 		return p.Err
 	}
-	return c.runWithSequel(p)
+	return c.runWithFollowUp(p)
 }
 
 // execute sends a group to the gateway as one call. Unless the call fails, execute writes the
@@ -202,8 +203,8 @@ func (c *conn) execute(group *commandGroup) (groupResult, *gateway.Error) {
 	return groupResult{}, e
 }
 
-// checkSendable returns an error if the connection is ending, or refuses the rest of a pipeline.
-// For a write, it also waits for the end of a planned change of the master.
+// checkSendable returns an error if the connection is ending, or is refusing the rest of a
+// pipeline. For a write, it also waits for the end of a planned change of the master.
 func (c *conn) checkSendable(group *commandGroup, p policy) *gateway.Error {
 	switch {
 	case c.outbox.muted, p.putsBack && c.out.Err() != nil:
@@ -315,7 +316,7 @@ func (c *conn) finish(call *gateway.Call, group *commandGroup) {
 	if c.callOptions.Parts != nil {
 		first, _ := group.stepRange()
 		if done := c.format.step - first; call.Err == nil && !group.atomic && done > 0 {
-			c.callOptions.Parts = c.callOptions.Parts[:done] // the next call counts the other steps
+			c.callOptions.Parts = c.callOptions.Parts[:done] // the next call's metrics count the rest
 		}
 	}
 	if c.format.tracksPops && len(call.Result.Reply) > resp.FreeBytes {
@@ -351,7 +352,7 @@ func (c *conn) read(query any, role operation.Role, consistency api.Consistency)
 	return c.readIn(c.database(), query, role, consistency)
 }
 
-// readIn is like read, in any database.
+// readIn is like read, but queries the given database instead of the selected one.
 func (c *conn) readIn(database int, query any, role operation.Role, consistency api.Consistency) (
 	_ execution.Reply, ok bool,
 ) {
@@ -360,7 +361,8 @@ func (c *conn) readIn(database int, query any, role operation.Role, consistency 
 	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
 	defer call.Finish()
 	call.SetAnyTimeout(c.defaultPolicy().timeout)
-	call.Operation, call.Encoded = &description, dispatch.EncodeIn(nil, database, query)
+	call.Operation = &description
+	call.Encoded = dispatch.EncodeIn(nil, database, query)
 	call.Options.Consistency = consistency
 	if call.Do(context.Background()) != nil {
 		return execution.Reply{}, false

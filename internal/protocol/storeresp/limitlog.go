@@ -93,7 +93,7 @@ func (c *conn) recordIfLimit(arguments [][]byte, err error) {
 		return
 	}
 	if limit, cmd := redis.LimitOfError(err), c.command; limit != "" {
-		c.recordRefusal(limit, cmd.Name, func() redis.Subject { return cmd.SubjectIn(arguments) })
+		c.recordRefusal(limit, cmd.Name, func() redis.Subject { return cmd.FindSubject(arguments) })
 	}
 }
 

@@ -261,7 +261,7 @@ func clientList(p *plan, a [][]byte) {
 	case len(a) > 3 && redis.Is(a[2], "id"):
 		ids := map[int64]bool{}
 		for _, id := range a[3:] {
-			ids[p.IntegerFrom(1, id, "ERR Invalid client ID")] = true
+			ids[p.IntegerAtLeast(1, id, "ERR Invalid client ID")] = true
 		}
 		all = slices.DeleteFunc(all, func(other *conn) bool { return !ids[other.id] })
 	case len(a) != 2:

@@ -62,7 +62,7 @@ func (s *Server) handOver(ctx context.Context) {
 	defer h.end()
 	s.stopping.Store(true)
 	if !isLeader || s.transferLeadership(ctx) {
-		awaitEnd(ctx, h)
+		awaitHandoverEnd(ctx, h)
 	}
 }
 

@@ -3,22 +3,23 @@ package execution
 // Budget bounds the work, the memory and the reply of one command. The two protocols use it
 // differently:
 //
-//   - An HTTP operation works first, and stops early when Fits or Overdrawn report a limit. If it
-//     ends overdrawn, the store rolls it back.
+//   - An HTTP operation works first, and stops early when Fits or Overdrawn report a limit. If its
+//     cost exceeds the allowance, the store rolls it back.
 //   - A Redis operation can be part of a pipeline, which continues without it. So it calls
 //     ChargeWork and ChargeBytes before it changes anything. Call SetLimits first.
 type Budget struct {
 	allowance int // the limit that the command's batch puts on Editor.Cost; 0 means no limit
 	limit     thresholds
 
-	// The counters. Editor.Cost is one more, because the keyspace adds to it directly.
+	// These fields count the resources that the command has used. The cost is counted in
+	// keyspace.Editor.Cost instead, because the keyspace adds to it directly.
 	steps          int // work that neither Editor.Cost nor touchedMembers covers
 	touchedMembers int
 	CopiedBytes    int // the size of the stored values that the command has written again
 	memoryLeft     int // the bytes that the command may still allocate
 	returnedBytes  int // the size of the elements in a Redis reply
 	replyBytesLeft int // negative if the first value alone exceeded the limit on the reply
-	largestElement int // the size of the largest element of a reply that may stretch
+	largestElement int // the size of the reply's largest element, if it may stretch; see Headroom
 	Scripts        Scripts
 
 	// OutOfMemory is set if the last charge for a copy or for memory exceeded the memory limit.
@@ -38,7 +39,7 @@ type Budget struct {
 	Stream *Stream
 }
 
-// Stream receives the reply of a read element by element.
+// Stream receives the reply of a read element by element. It is unrelated to Redis's stream type.
 type Stream struct {
 	Each    func(element []byte) bool // receives an element, and reports whether to continue
 	Stopped func() bool               // reports whether the client has stopped reading
@@ -59,7 +60,7 @@ type Limits struct {
 	StretchReply bool
 }
 
-// thresholds holds the values that a charge compares the counters with. No charge changes them.
+// thresholds holds the limits on the counters of a Budget. Charging never changes these limits.
 type thresholds struct {
 	// Work is allowed if it stays within the base limit of its unit, or else within totalSteps.
 	baseCost, baseMembers, baseSteps int
@@ -79,7 +80,7 @@ const (
 	// tree takes as long as copying this many bytes.
 	CostPerMember = 8192
 
-	// minMemory is the number of bytes that a write may allocate, however low the setting is.
+	// minMemory is the number of bytes that a write may allocate, however low max_script_bytes is.
 	minMemory = 32 << 20
 )
 

@@ -19,7 +19,8 @@ type ByteUse uint8
 const (
 	// Stored bytes stay in the keyspace after the command.
 	Stored ByteUse = iota
-	// Temporary bytes are freed when the operation ends. They must fit, but do not add up.
+	// Temporary bytes are freed when the operation ends. They must fit into the remaining memory, but
+	// are not deducted from it.
 	Temporary
 	// Copied bytes belong to a stored value that the command writes again, as APPEND does.
 	Copied
@@ -125,7 +126,7 @@ func (x *Execution) StepsLeft() int {
 	return max(withinBase, withinTotal, 0)
 }
 
-// hasSteps reports whether the request stays below its total step limit with extra more steps.
+// hasSteps reports whether the request stays below its total step limit after adding extra steps.
 func (x *Execution) hasSteps(extra int) bool {
 	return x.StepsUsed()+int(x.Scripts.SharedSteps)+extra < x.limit.totalSteps
 }

@@ -71,19 +71,20 @@ func (x *Execution) EmitJoined(r *Reply, head, tail string) bool {
 const Headroom = 1 << 20
 
 // AllowStretch lets the reply stretch beyond replyLimit, until the next call of SetLimits or
-// BeginInScript. replyLimit must be at least Headroom, and Room must be its unused part.
+// BeginInScript. replyLimit must be at least Headroom, and Room must return the unused part of
+// replyLimit.
 func (b *Budget) AllowStretch(replyLimit int) {
 	b.limit.unstretchedReply = replyLimit
 	b.largestElement = 0
 }
 
-// Stretches reports whether the reply may stretch. If not, a request whose reply is too large is
-// usually retried with a higher limit.
-func (b *Budget) Stretches() bool { return b.limit.unstretchedReply > 0 }
+// MayStretch reports whether the reply's limit may grow for an oversized element (see Headroom). If
+// not, a request whose reply is too large is usually retried with a higher limit.
+func (b *Budget) MayStretch() bool { return b.limit.unstretchedReply > 0 }
 
 // Stretch raises the limit on the reply, if that is allowed and an element of this size needs it.
 func (b *Budget) Stretch(bytes int) {
-	if !b.Stretches() || bytes <= b.largestElement {
+	if !b.MayStretch() || bytes <= b.largestElement {
 		return
 	}
 	currentLimit := max(b.limit.unstretchedReply, b.largestElement+Headroom)
@@ -91,8 +92,8 @@ func (b *Budget) Stretch(bytes int) {
 	b.largestElement = bytes
 }
 
-// Largest returns the size of the largest element of a reply that may stretch.
-func (b *Budget) Largest() int { return b.largestElement }
+// LargestElement returns the size of the largest element of a reply that may stretch.
+func (b *Budget) LargestElement() int { return b.largestElement }
 
 // SpareRoom returns the bytes available for optional elements, as in a read with COUNT. It reserves
 // Headroom for the rest of a MULTI. In a script it also reserves half of the script's memory.

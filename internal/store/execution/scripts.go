@@ -14,8 +14,8 @@ type Scripts struct {
 	SharedSteps int64 // the steps that count towards the limit which the scripts of a MULTI share
 	Written     int64 // the bytes that the scripts have written
 
-	Draws uint64 // the number of random commands so far, also outside scripts; it varies their seeds
-	Nonce uint64 // gives each query its own random seed; 0 for a write
+	RandomDraws uint64 // counts random commands, even outside scripts, so that each gets a new seed
+	Nonce       uint64 // gives each query its own random seed; 0 for a write
 }
 
 // BeginInScript resets the counters and sets the limits for one operation of a script. memoryBytes

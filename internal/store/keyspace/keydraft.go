@@ -32,7 +32,7 @@ type Patch struct {
 
 // CanPatch reports whether Patch accepts an object.
 func (e *Editor) CanPatch(o *Object) bool {
-	return e.Rules.Drafts && o.Type == Key && o.CopyBytes < len(o.Value)
+	return e.Rules.CopiesOnce && o.Type == Key && o.CopyBytes < len(o.Value)
 }
 
 // PatchCopyBytes returns how many bytes Patch copies or adds for a value of a new length, besides

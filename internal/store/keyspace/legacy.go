@@ -10,7 +10,7 @@ import (
 
 // expireAll is Expire before cluster version 4, where an entry expires everything that is due. Keys
 // expire in the order of their deadlines. Leases then end from the newest to the oldest, so that no
-// returning item has to pass another.
+// item has to move past another item as it returns to its stack.
 func (e *Editor) expireAll() {
 	var keys, leases []string
 	for due := range e.due.All() {

@@ -22,7 +22,7 @@ func purgeRow(name string) (row, hash uint64) {
 // NotePurge records that the command purges a name. Its type is 0 if it is absent, as it is after
 // the pop of its last item.
 func (e *Editor) NotePurge(name string, of Type) {
-	if e.Rules.ReturnsPops && (of == 0 || of == Stack || of == Set || of == SortedSet) {
+	if e.Rules.PutsBackPops && (of == 0 || of == Stack || of == Set || of == SortedSet) {
 		row, hash := purgeRow(name)
 		e.setDeletion(row, hash)
 		e.setDeletion(row+1, e.Op)
@@ -30,7 +30,7 @@ func (e *Editor) NotePurge(name string, of Type) {
 }
 
 func (e *Editor) noteFlush() {
-	if e.Rules.ReturnsPops && !e.pristine() {
+	if e.Rules.PutsBackPops && !e.pristine() {
 		e.setDeletion(lastFlushRow, e.Op)
 	}
 }

@@ -35,9 +35,11 @@ func (p *Parser) SourceNames(a [][]byte) (names, options [][]byte) {
 
 var aggregates = map[string]Aggregate{"sum": Sum, "min": Minimum, "max": Maximum}
 
-// CombineOptions parses WEIGHTS and AGGREGATE into c. It accepts WITHSCORES only if returned is
-// true, which means that the command returns its result instead of storing it.
-func (p *Parser) CombineOptions(c *CombineScored, a [][]byte, returned bool) (withScores bool) {
+// CombineOptions parses WEIGHTS and AGGREGATE into c. It accepts WITHSCORES only if returnsResult
+// is true, which means that the command returns its result instead of storing it.
+func (p *Parser) CombineOptions(
+	c *CombineScored, a [][]byte, returnsResult bool,
+) (withScores bool) {
 	for count := len(c.From); len(a) > 0 && p.Err == nil; {
 		known := false
 		switch {
@@ -46,11 +48,12 @@ func (p *Parser) CombineOptions(c *CombineScored, a [][]byte, returned bool) (wi
 			for _, weight := range a[1 : 1+count] {
 				c.Weights = c.Weights.With(p.Score(weight, "ERR weight value is not a float"))
 			}
-			known, a = true, a[1+count:]
+			known = true
+			a = a[1+count:]
 		case len(a) > 1 && Is(a[0], "aggregate"):
 			c.Aggregate, known = aggregates[Lowered(a[1])]
 			a = a[2:]
-		case returned && Is(a[0], "withscores"):
+		case returnsResult && Is(a[0], "withscores"):
 			known = true
 			withScores = true
 			a = a[1:]
@@ -62,32 +65,37 @@ func (p *Parser) CombineOptions(c *CombineScored, a [][]byte, returned bool) (wi
 	return withScores
 }
 
-// SortedRange reads the key, the bounds and the options of ZRANGE. WITHSCORES is valid only if the
-// range is returned.
-func (p *Parser) SortedRange(a [][]byte, implied Order, reverse, returned bool) ReadInterval {
-	q, general := ReadInterval{Reverse: reverse}, implied == ByRank && !reverse
+// SortedRange parses the key, the bounds and the options of ZRANGE and its variants. implied and
+// reverse give the order that the command's name implies, as in ZREVRANGEBYSCORE. WITHSCORES is
+// valid only if returnsResult is true.
+func (p *Parser) SortedRange(
+	a [][]byte, implied Order, reverse, returnsResult bool,
+) ReadInterval {
+	q := ReadInterval{Reverse: reverse}
+	isZRange := implied == ByRank && !reverse
 	by := implied
 	skip := int64(0)
 	count := int64(-1)
 	for o := a[3:]; len(o) > 0; o = o[1:] {
 		switch {
-		case returned && Is(o[0], "withscores"):
+		case returnsResult && Is(o[0], "withscores"):
 			q.WithScores = true
 		case Is(o[0], "limit") && len(o) > 2:
 			skip = p.Integer(o[1])
 			count = p.Integer(o[2])
 			o = o[2:]
-		case general && !q.Reverse && Is(o[0], "rev"):
+		case isZRange && !q.Reverse && Is(o[0], "rev"):
 			q.Reverse = true
-		case general && by == ByRank && Is(o[0], "byscore"):
+		case isZRange && by == ByRank && Is(o[0], "byscore"):
 			by = ByScore
-		case general && by == ByRank && Is(o[0], "bylex"):
+		case isZRange && by == ByRank && Is(o[0], "bylex"):
 			by = ByMember
 		default:
 			p.Fail(ErrSyntax)
 		}
 	}
-	low, high := a[1], a[2]
+	low := a[1]
+	high := a[2]
 	switch {
 	case by == ByRank && count != -1:
 		p.Fail(ReplyError("ERR syntax error, LIMIT is only supported in combination with either " +
@@ -111,15 +119,18 @@ func (p *Parser) Interval(name []byte, by Order, low, high []byte) Interval {
 	return Interval{Name: p.StringOf(name), By: by, Min: p.bound(by, low), Max: p.bound(by, high)}
 }
 
+// bound parses one end of a range of a sorted set. A leading "(" excludes the bound itself.
 func (p *Parser) bound(by Order, argument []byte) (b Bound) {
 	if by == ByRank {
 		return Bound{Rank: p.Integer(argument)}
 	}
 	text, open := strings.CutPrefix(string(argument), "(")
-	switch b.Open = open; {
+	b.Open = open
+	switch {
 	case by == ByScore:
 		var ok bool
-		if b.Score, _, ok = ParseDouble(strings.TrimLeft(text, Spaces)); !ok && text != "" {
+		b.Score, _, ok = ParseDouble(strings.TrimLeft(text, Spaces))
+		if !ok && text != "" {
 			p.Fail(ReplyError("ERR min or max is not a float"))
 		}
 	case open || strings.HasPrefix(text, "["):
@@ -167,13 +178,15 @@ func (p *Parser) StreamIDBound(argument []byte, upper bool) (id StreamID) {
 	case Is(argument, "+"):
 		id = MaxStreamID
 	case upper:
-		if id = p.StreamID(text, math.MaxUint64); open && id == (StreamID{}) {
+		id = p.StreamID(text, math.MaxUint64)
+		if open && id == (StreamID{}) {
 			p.Fail(ReplyError("ERR invalid end ID for the interval"))
 		} else if open {
 			id = id.previous()
 		}
 	default:
-		if id = p.StreamID(text, 0); open && id == MaxStreamID {
+		id = p.StreamID(text, 0)
+		if open && id == MaxStreamID {
 			p.Fail(ReplyError("ERR invalid start ID for the interval"))
 		} else if open {
 			id = id.Next()
@@ -184,7 +197,7 @@ func (p *Parser) StreamIDBound(argument []byte, upper bool) (id StreamID) {
 
 // TimeoutMs reads the timeout of the option BLOCK, in ms.
 func (p *Parser) TimeoutMs(argument []byte) int64 {
-	ms := p.IntegerFrom(math.MinInt64, argument, "ERR timeout is not an integer or out of range")
+	ms := p.IntegerAtLeast(math.MinInt64, argument, "ERR timeout is not an integer or out of range")
 	if ms < 0 {
 		p.Fail(ReplyError("ERR timeout is negative"))
 	} else if ms == 0 || ms > ForeverMs {

@@ -119,7 +119,7 @@ func (t Table) Named(name []byte) *Command {
 		return nil
 	}
 	for i, b := range name {
-		lowered[i] = lower(b)
+		lowered[i] = lowerASCII(b)
 	}
 	return t[string(lowered[:len(name)])]
 }

@@ -10,7 +10,7 @@
 //
 //   - planned has the older commands, whose plans use the operations of this package.
 //   - checked gives a handler its access to the data.
-//   - handlers has the newer commands, each of which is a row and a function.
+//   - handlers has the newer commands, each of which is a table row and a function.
 //   - scripting runs Lua scripts, which call the commands of planned and handlers.
 //   - dispatch joins all their tables, and executes transactions and pipelines.
 package redis

@@ -35,7 +35,7 @@ type Replies interface {
 	// Next returns the reply to the next step, which is valid until the next call, and the number of
 	// its elements.
 	Next() (r *Reply, elements int)
-	// ChargeElements charges the caller for the elements of the last reply, unless it has paid.
+	// ChargeElements charges the caller for the elements of the last reply, at most once.
 	ChargeElements()
 	// Each writes the elements of the last reply.
 	Each(w ReplyWriter, write func(ReplyWriter, []byte))
@@ -47,7 +47,7 @@ type Replies interface {
 	// Receivers returns how many subscriptions at this node match the message that the last step has
 	// published.
 	Receivers() int
-	// CursorOf returns the cursor of SCAN for a name, or 0 for "".
+	// CursorOf returns the SCAN cursor that stands for a name, or 0 if the name is empty.
 	CursorOf(name string) uint64
 }
 
@@ -94,7 +94,7 @@ func (f *Formatter) Failed(r *Reply) bool {
 	return text != ""
 }
 
-// Skip drops the other replies of the current command.
+// Skip drops the remaining replies of the current command.
 func (f *Formatter) Skip() {
 	for f.Left() > 0 {
 		f.Next()
@@ -144,7 +144,8 @@ func WriteScore(w ReplyWriter, score []byte) {
 	w.Double(AppendScore(w.Scratch(), DecodeScore(score)))
 }
 
-// WriteEntry writes an element of the reply to ReadEntries.
+// WriteEntry writes a stream entry as its ID and its fields. element comes from the reply to a
+// ReadEntries operation.
 func WriteEntry(w ReplyWriter, element []byte) {
 	d := codec.NewDecoder(element[StreamIDBytes:])
 	count := d.Count(1)

@@ -6,7 +6,8 @@ import (
 )
 
 // guarded is the argument of a write with a guard. A guard is the part of a write in which a retry
-// may differ from the first attempt, so deduplication ignores it. It must be encoded first.
+// may differ from the first attempt, so deduplication ignores it. The guard must be the first field
+// of the encoded argument.
 type guarded interface{ DropGuard() }
 
 // MayHaveGuard returns false if an encoded write certainly has no guard. It is much cheaper than
@@ -16,9 +17,9 @@ func MayHaveGuard(command []byte) bool {
 	return len(rest) >= 2 && rest[1] != 0
 }
 
-// WithGuard declares that the operation o has a guard: it sets o.WithoutGuard, and returns o. The
-// operation's argument must have a DropGuard method.
-func WithGuard(o *execution.Operation) *execution.Operation {
+// DeclareGuard declares that the operation o has a guard: it sets o.WithoutGuard, and returns o.
+// The operation's argument must have a DropGuard method.
+func DeclareGuard(o *execution.Operation) *execution.Operation {
 	o.WithoutGuard = func(command []byte) []byte {
 		if o.Read || !MayHaveGuard(command) {
 			return nil

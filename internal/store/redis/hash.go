@@ -69,7 +69,7 @@ func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply)
 		return Reply{Code: execution.TooLarge}
 	case !x.ChargeWork(execution.Members, len(c.Elements)/width):
 		return Reply{Code: execution.TooManyMembers}
-	case !mayAdd(x, &d, len(c.Elements)/width):
+	case !chargeAdd(x, &d, len(c.Elements)/width):
 		return Reply{Code: execution.TooCostly}
 	}
 	before, changed := d.Len(), false

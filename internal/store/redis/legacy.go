@@ -55,7 +55,7 @@ func mayTakeV5(x *Execution, k *keyspace.List, end keyspace.End, count uint64) b
 }
 
 // emitEntriesV5 is emitEntries up to cluster version 5, where a script does not pay for decoding an
-// entry, and every limit has the same code.
+// entry, and every limit is reported as ResultsTooLarge.
 func emitEntriesV5(x *Execution, r *Reply, d *keyspace.Dict, s Ranks, reverse bool) execution.Code {
 	emit := func(id, entry string) bool {
 		return x.ChargeWork(execution.Cost, len(entry)) && x.EmitJoined(r, id, entry)
@@ -66,8 +66,8 @@ func emitEntriesV5(x *Execution, r *Reply, d *keyspace.Dict, s Ranks, reverse bo
 	return execution.OK
 }
 
-// unionMembersV5 returns the members that a union of sorted sets pays for in advance, up to cluster
-// version 5.
-func unionMembersV5(sources []WeightedSource) int {
+// unionChargeV5 returns the number of members for which a union of sorted sets is charged in
+// advance, up to cluster version 5.
+func unionChargeV5(sources []WeightedSource) int {
 	return sortedTrees * min(totalLen(sources), MaxMembers+1)
 }

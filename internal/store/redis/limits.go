@@ -7,15 +7,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Some Redis commands take time in proportion to a list or to the keyspace. These limits on their
-// cost bound how long one request delays the next entry. The limits of writes decide an entry's
-// effect, so changing them needs a cluster version.
+// Some Redis commands take time in proportion to the size of a list or of the keyspace. The limits
+// below bound how long one request can delay the next log entry. The limits on writes decide an
+// entry's effect, so changing them needs a new cluster version.
 const (
 	// MaxWriteCost is the cost that a write or a whole MULTI may reach, however low the settings are.
 	MaxWriteCost = 256 << 20
 	// MaxMembers is the number of members that a write may touch, however low the settings are.
 	MaxMembers = MaxWriteCost / execution.CostPerMember
-	// maxReadCost is the cost limit of a read. A costlier read is answered from a View.
+	// maxReadCost is the cost limit of a read. A costlier read is answered from a frozen copy of the
+	// store (dispatch.View).
 	maxReadCost = 32 << 20
 
 	// A pipeline ends before the command that exceeds this cost or this reply size.
@@ -36,8 +37,8 @@ func SetLimits(x *Execution, ctx *statemachine.Context, o *execution.Operation) 
 	}
 }
 
-// ConfiguredLimits returns limits that allow baseCost, and beyond it the steps and the memory of
-// the cluster's settings.
+// ConfiguredLimits returns the limits on steps and memory from the cluster's settings. A request
+// may reach baseCost however low those settings are.
 func ConfiguredLimits(x *Execution, ctx *statemachine.Context, baseCost int) execution.Limits {
 	settings := ctx.Settings.WithScriptLimits()
 	return execution.Limits{

@@ -84,7 +84,7 @@ func pushList(x *Execution, ctx *statemachine.Context, c native.Push) Reply {
 		return Reply{Code: execution.TooLarge}
 	case code == execution.WrongType, code != execution.OK && c.MustExist:
 		return Reply{Code: code}
-	case !mayBeginRuns(x, k, 1):
+	case !chargeNewRuns(x, k, 1):
 		return Reply{Code: execution.TooCostly}
 	}
 	created := k == nil
@@ -124,7 +124,7 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 	}
 	if count == 0 || count < wanted && (x.AllOrNothing || x.Overdrawn(0)) {
 		return Reply{Code: execution.ResultsTooLarge}
-	} else if count > 1 && !mayTakeReturned(x, k, count) {
+	} else if count > 1 && !chargeTakeReturned(x, k, count) {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
@@ -263,7 +263,7 @@ func move(x *Execution, _ *statemachine.Context, c Move) Reply {
 		return Reply{Code: execution.WrongType}
 	case !x.ChargeBytes(execution.Returned, len(from.At(c.FromEnd))):
 		return Reply{Code: execution.ResultsTooLarge}
-	case !mayRewriteJob(x, from), !mayBeginRuns(x, to, 1):
+	case !chargeJobRewrite(x, from), !chargeNewRuns(x, to, 1):
 		return Reply{Code: execution.TooCostly}
 	}
 	from = x.Change(from)
@@ -350,7 +350,7 @@ func find(x *Execution, _ *statemachine.Context, q Find) (r Reply) {
 			index = k.Size() - compared
 		}
 		equal, affordable := compare(x, item, q.Value)
-		if !affordable || !mayVisit(x, k) {
+		if !affordable || !chargeVisit(x, k) {
 			return Reply{Code: execution.TooCostly}
 		}
 		if equal {

@@ -26,9 +26,9 @@ func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) boo
 	if x.EditsInBulk(k, count) {
 		steps, runs = bulkMoveSteps, 1
 	}
-	return mayTakeReturned(x, k, count) &&
+	return chargeTakeReturned(x, k, count) &&
 		x.ChargeWork(execution.Steps, steps*int(count)) &&
-		mayBeginRuns(x, k, runs) &&
+		chargeNewRuns(x, k, runs) &&
 		chargeItems(x, k, end, count, keyspace.TouchCost)
 }
 
@@ -56,7 +56,7 @@ func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
 	}
 	if !mayTake(x, k, c.End, c.Skip+c.Count) ||
 		!x.ChargeBytes(execution.Stored, k.DetailBytes(c.Skip+c.Count)) ||
-		!mayBeginRuns(x, k, 1) {
+		!chargeNewRuns(x, k, 1) {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
@@ -138,7 +138,7 @@ func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, coun
 			unpaid += len(item)
 		}
 		if unpaid > maxUnpaid {
-			if !x.ChargeWork(execution.Cost, unpaid) || !mayVisit(x, k) {
+			if !x.ChargeWork(execution.Cost, unpaid) || !chargeVisit(x, k) {
 				return 0, 0, 0, execution.TooCostly
 			}
 			unpaid = 0
@@ -218,7 +218,7 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 // setInPlace replaces the item above so many others in a list without slots.
 func setInPlace(x *Execution, k *keyspace.List, height uint64, item string) Reply {
 	if !x.ChargeWork(execution.Cost, keyspace.TouchCost+len(k.Above(height))+len(item)) ||
-		!mayRewriteJob(x, k) {
+		!chargeJobRewrite(x, k) {
 		return Reply{Code: execution.TooCostly}
 	}
 	x.SetItem(x.Change(k), int(height), item)

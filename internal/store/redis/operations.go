@@ -55,6 +55,7 @@ var TypeOperations = slices.Concat(sharedOperations, stringOperations, listOpera
 var dataOperations = operation.NewSet(
 	slices.Concat(TypeOperations, NameOperations, PubsubOperations, DatabaseOperations)...)
 
+// sharedOperations has the Redis forms of the operations that HTTP also offers.
 var sharedOperations = []*execution.Operation{
 	DeclareWrite(native.KindPush, "push", pushList, 0),
 	DeclareWait(native.KindPop, "pop", canPopList, popList),
@@ -74,6 +75,7 @@ const (
 	Scripted
 )
 
+// argument constrains a type parameter to *In, which must implement operation.Argument.
 type argument[In any] interface {
 	*In
 	operation.Argument
@@ -118,7 +120,7 @@ func DeclareRead[In any, P argument[In]](
 	return o
 }
 
-// DeclareWait declares a write that takes items, and may block until there are some.
+// DeclareWait declares a write that takes items, and may block until items are available.
 func DeclareWait[In any, P argument[In]](
 	kind execution.Kind, name string,
 	ready func(*Execution, In) bool, do func(*Execution, *statemachine.Context, In) Reply,
@@ -130,7 +132,7 @@ func DeclareWait[In any, P argument[In]](
 		byte(kind)|execution.RedisBit, ready, do, zero, d)
 }
 
-// SinceVersion keeps operations out of the log before a cluster version, and returns them.
+// SinceVersion sets the cluster version that the operations require, and returns the operations.
 func SinceVersion(version uint64, operations ...*execution.Operation) []*execution.Operation {
 	for _, o := range operations {
 		o.MinVersion = version

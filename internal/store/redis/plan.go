@@ -26,7 +26,8 @@ type Caller interface {
 	NameOfCursor(cursor uint64) string
 }
 
-// Plan is a command that is being turned into steps, which are operations, and a Format.
+// Plan collects the result of parsing a command: the operations to execute (its steps), and the
+// Format that will write its reply.
 type Plan struct {
 	Parser
 	Caller   Caller
@@ -44,10 +45,11 @@ type Plan struct {
 	// Destination is the list to which a blocking move, such as BLMOVE, will push, or "". See
 	// FailAfterShortWait.
 	Destination string
-	// Sequel plans the follow-up call of a command that may need several calls; it may be nil. The
+	// FollowUp plans the follow-up call of a command that may need several calls; it may be nil. The
 	// connection executes the plan's step in a call of its own, and then passes an empty plan to
-	// Sequel. Sequel adds a step if Format has not written a reply yet. It is set only if MayBlock.
-	Sequel func(*Plan)
+	// FollowUp. FollowUp adds a step if Format has not written a reply yet. It is set only if
+	// MayBlock.
+	FollowUp func(*Plan)
 }
 
 // Parser reads the arguments of a command, for a plan or a handler.
@@ -61,8 +63,8 @@ type Parser struct {
 	Strings *codec.Strings // allocates the strings of a script in chunks; nil for a connection
 }
 
-// StringOf returns an argument as a string. In a script it shares its memory with others, like a
-// string from an execution.Decoder.
+// StringOf returns an argument as a string. In a script the string shares an allocation with other
+// strings, like a string from an execution.Decoder.
 func (p *Parser) StringOf(argument []byte) string {
 	if p.Strings == nil {
 		return string(argument)
@@ -77,7 +79,7 @@ func (p *Parser) Fail(err error) {
 	}
 }
 
-// Step adds the operation on data that takes this type of argument; see StepOf.
+// Step is like StepOf, but finds the operation by the type of argument.
 func (p *Plan) Step(argument any, f Format) { p.StepOf(dataOperations.Of(argument), argument, f) }
 
 // StepOf adds an operation with its argument, if the caller may use it, and sets the format.
@@ -96,11 +98,12 @@ func (p *Plan) StoredValue(argument []byte) []byte {
 
 // Integer returns an integer argument.
 func (p *Parser) Integer(argument []byte) int64 {
-	return p.IntegerFrom(math.MinInt64, argument, errNotAnInteger)
+	return p.IntegerAtLeast(math.MinInt64, argument, errNotAnInteger)
 }
 
-// IntegerFrom returns an integer argument. It fails with err if that is invalid or below minimum.
-func (p *Parser) IntegerFrom(minimum int64, argument []byte, err ReplyError) int64 {
+// IntegerAtLeast returns an integer argument. It fails with err if the argument is not an integer
+// or below minimum.
+func (p *Parser) IntegerAtLeast(minimum int64, argument []byte, err ReplyError) int64 {
 	n, ok := ParseInteger(argument)
 	if !ok || n < minimum {
 		p.Fail(err)
@@ -108,7 +111,7 @@ func (p *Parser) IntegerFrom(minimum int64, argument []byte, err ReplyError) int
 	return n
 }
 
-// End reads LEFT or RIGHT.
+// End parses LEFT or RIGHT, and returns that end of a list.
 func (p *Parser) End(argument []byte) keyspace.End {
 	if Is(argument, "right") {
 		return keyspace.Bottom
@@ -128,14 +131,14 @@ func Is(argument []byte, word string) bool {
 		return false
 	}
 	for i, b := range argument {
-		if lower(b) != word[i] {
+		if lowerASCII(b) != word[i] {
 			return false
 		}
 	}
 	return true
 }
 
-func lower(b byte) byte {
+func lowerASCII(b byte) byte {
 	if 'A' <= b && b <= 'Z' {
 		return b + 'a' - 'A'
 	}
@@ -150,9 +153,10 @@ type ScriptCache interface {
 	Flush()
 }
 
+// The formats of a blocking move, such as BLMOVE. They differ in their reply after a timeout.
 var (
-	FormatAwaitedMove = formatMove(ReplyWriter.NullArray)
-	formatDoomedMove  = formatMove(func(w ReplyWriter) { w.Error(ErrWrongType) })
+	FormatBlockingMove  = formatMove(ReplyWriter.NullArray)
+	formatWrongTypeMove = formatMove(func(w ReplyWriter) { w.Error(ErrWrongType) })
 )
 
 func formatMove(timedOut func(ReplyWriter)) Format {
@@ -174,4 +178,7 @@ const DoomedWaitMs = 1000
 
 // FailAfterShortWait makes a blocking move time out after DoomedWaitMs, with the error WRONGTYPE.
 // Call it if Destination is not a list.
-func (p *Plan) FailAfterShortWait() { p.WaitMs, p.Format = DoomedWaitMs, formatDoomedMove }
+func (p *Plan) FailAfterShortWait() {
+	p.WaitMs = DoomedWaitMs
+	p.Format = formatWrongTypeMove
+}

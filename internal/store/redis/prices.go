@@ -19,9 +19,9 @@ const (
 )
 
 // These prices apply under Rules.StepPrices, to work and memory that Editor.Cost does not cover.
-// BenchmarkWorstInputs checks them, and docs/internals/lua.md lists them. Each may* function below
-// charges its price, and reports whether the command may go on. A returned item is an item that was
-// delivered, and has come back to its list.
+// BenchmarkWorstInputs checks them, and docs/internals/lua.md lists them. Each charge function
+// below, except ChargeParsing, reports whether the command may go on. A
+// returned item is an item that was delivered, and has come back to its list.
 const (
 	NameSteps     = 120  // for each name that a command sets, deletes or gives a deadline
 	LookUpSteps   = 20   // for each name that DEL does not find, and each digest of SCRIPT EXISTS
@@ -29,19 +29,20 @@ const (
 	PageSteps     = 1000 // for starting a scan, which merges the first names of each type
 	StoreSteps    = 40   // for each tree to which a STORE command adds a member
 	SourceSteps   = 40   // for each set that is combined, because a packed set is copied
-	VisitSteps    = 10   // for each name that a scan visits, and each list item that mayVisit charges
+	VisitSteps    = 10   // for each name that a scan visits; see also chargeVisit
 	SortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
 	drawSteps     = 80   // for each member of SPOP
 
-	runsPerStep = 3 // one step pays for copying this many runs; see mayBeginRuns
+	runsPerStep = 3 // one step pays for copying this many runs; see chargeNewRuns
 
 	// A tree with more than cachedMembers misses the CPU cache, so each change costs uncachedSteps.
-	cachedMembers, uncachedSteps = 4096, 30
+	cachedMembers = 4096
+	uncachedSteps = 30
 
 	memberBytes    = 80  // for each tree to which a member is added, besides its content
 	DrawBytes      = 48  // for each distinct random member, until the command ends
 	sourceBytes    = 160 // for each input of ZUNION, ZINTER or ZDIFF, until the command ends
-	SortBytes      = 128 // for each member that ZUNION, ZINTER or ZDIFF returns, until it ends
+	SortBytes      = 128 // for each member that ZUNION, ZINTER or ZDIFF holds for its reply
 	GroupCopyBytes = 384 // for a copied group or consumer, besides the price of a pending entry
 )
 
@@ -58,58 +59,60 @@ func SurchargeOf(o *execution.Operation) int {
 	return 0
 }
 
-// mayChange charges the surcharge for adding or deleting members in a large tree. The caller has
+// chargeChange charges the surcharge for adding or deleting members in a large tree. The caller has
 // already charged the members themselves.
-func mayChange(x *Execution, d *keyspace.Dict, members int) bool {
+func chargeChange(x *Execution, d *keyspace.Dict, members int) bool {
 	return d.Len()+members <= cachedMembers ||
 		x.ChargeWork(execution.Steps, members*TreeCount(d)*uncachedSteps)
 }
 
-// mayAdd charges like mayChange, plus the memory for new members. Their content is free, because
-// the size of the request bounds it.
-func mayAdd(x *Execution, d *keyspace.Dict, members int) bool {
-	return mayChange(x, d, members) &&
+// chargeAdd charges like chargeChange, plus the memory for new members. Their content is free,
+// because the size of the request bounds it.
+func chargeAdd(x *Execution, d *keyspace.Dict, members int) bool {
+	return chargeChange(x, d, members) &&
 		x.ChargeBytes(execution.Stored, members*TreeCount(d)*memberBytes)
 }
 
-// MayStore charges for adding a member of the given size to the result of a STORE command.
-func MayStore(x *Execution, result *keyspace.Dict, bytes int) bool {
+// ChargeStore charges for adding a member of the given size to the result of a STORE command.
+func ChargeStore(x *Execution, result *keyspace.Dict, bytes int) bool {
 	trees := TreeCount(result)
 	return x.ChargeBytes(execution.Copied, bytes) &&
 		x.ChargeBytes(execution.Stored, trees*memberBytes) &&
 		x.ChargeWork(execution.Steps, trees*StoreSteps)
 }
 
-// MayRemove charges for deleting, replacing or renaming an object. Only a list has a price: its
-// leases and returned items must be visited.
-func MayRemove(x *Execution, o *keyspace.Object) bool {
+// ChargeRemoval charges for deleting, replacing or renaming an object. Only a list has a price: the
+// command must visit the list's leases and returned items.
+func ChargeRemoval(x *Execution, o *keyspace.Object) bool {
 	return o.List == nil || x.ChargeWork(execution.Steps, x.DeliveryRows(o.Name)*deliverySteps)
 }
 
-// mayTakeReturned charges for taking items from a list that may have been delivered before, and so
-// have delivery records.
-func mayTakeReturned(x *Execution, k *keyspace.List, items uint64) bool {
+// chargeTakeReturned charges for the delivery records of items that are taken from a list. An item
+// may have such a record if it was delivered before.
+func chargeTakeReturned(x *Execution, k *keyspace.List, items uint64) bool {
 	returned := k.Slots() + k.JobRows() + x.ReturnedItems(k.Name(), int(items))
 	return x.ChargeWork(execution.Steps, min(returned, int(items))*deliverySteps)
 }
 
-// mayBeginRuns charges for adding count runs of ages to a list, which may be nil. A run is a range
-// of items with the same arrival time, and adding a run copies the other runs.
-func mayBeginRuns(x *Execution, k *keyspace.List, count uint64) bool {
+// chargeNewRuns charges for adding count runs to the list k, which may be nil. A list records the
+// ages of its items as runs: ranges of items with the same arrival time. Adding a run copies the
+// existing runs.
+func chargeNewRuns(x *Execution, k *keyspace.List, count uint64) bool {
 	return k == nil || k.ExtraRuns() < runsPerStep ||
 		x.ChargeWork(execution.Steps, min(int(count), k.ExtraRuns())*k.ExtraRuns()/runsPerStep)
 }
 
-// mayRewriteJob charges for moving or replacing the job details of one item, if the list has any.
-func mayRewriteJob(x *Execution, k *keyspace.List) bool {
+// chargeJobRewrite charges for moving or replacing the job details of one item, if the list has
+// any.
+func chargeJobRewrite(x *Execution, k *keyspace.List) bool {
 	bytes := k.DetailBytes(1)
 	return bytes == 0 ||
 		x.ChargeWork(execution.Steps, deliverySteps) &&
 			x.ChargeBytes(execution.Stored, bytes)
 }
 
-// mayVisit charges for one more item of a search, if the list keeps returned items in a tree.
-func mayVisit(x *Execution, k *keyspace.List) bool {
+// chargeVisit charges for one more item of a search, if the list keeps returned items in a tree.
+func chargeVisit(x *Execution, k *keyspace.List) bool {
 	return k.Slots() == 0 || x.ChargeWork(execution.Steps, VisitSteps)
 }
 

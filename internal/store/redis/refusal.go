@@ -11,10 +11,10 @@ import (
 
 // A program that is written for Redis does not expect our limits. So from cluster version
 // api.RefusalsSince on, a refusal that Redis would not make undoes the whole script or MULTI, and a
-// script cannot catch it. Its reply has the code Refused, the error's text as its value, and the
-// details in Reply.Refusal.
+// script cannot catch it. The reply to such a request has the code Refused, the error's text as its
+// value, and the details in Reply.Refusal.
 
-// Limit names a limit that Redis does not have. It is a label of a metric.
+// Limit names a limit that Redis does not have. Metrics use the name as a label.
 type Limit string
 
 // The limits. The first three are settings.
@@ -90,20 +90,23 @@ func (r Refusal) Reply() Reply {
 	}
 }
 
-// exceeded returns the refusal for a limit that a setting controls. The message begins with what,
-// such as "a reply".
-func exceeded(limit Limit, settings api.Settings, what string) Refusal {
+// settingRefusal returns the refusal for a limit that a setting controls. The message begins with
+// subject, such as "a reply".
+func settingRefusal(limit Limit, settings api.Settings, subject string) Refusal {
 	settings = settings.WithScriptLimits()
-	value, advice := settings.MaxValueBytes, "store less"
+	value := settings.MaxValueBytes
+	advice := "store less"
 	switch limit {
 	case StepsLimit:
-		value, advice = settings.MaxScriptSteps, "do less in each call"
+		value = settings.MaxScriptSteps
+		advice = "do less in each call"
 	case BytesLimit:
-		value, advice = settings.MaxScriptBytes, "read or write less in each call"
+		value = settings.MaxScriptBytes
+		advice = "read or write less in each call"
 	}
 	return Refusal{limit, fmt.Sprintf("ERR %s exceeded the limit that %s sets (%d), so the whole "+
 		"request was undone; %s, or raise it with: drystone settings set %[2]s N",
-		what, limit, value, advice)}
+		subject, limit, value, advice)}
 }
 
 // RefusalOf returns the refusal for the reply of an operation that has reached a limit.
@@ -112,13 +115,13 @@ func RefusalOf(r *Reply, settings api.Settings, outOfMemory bool) Refusal {
 	case r.Code == execution.Refused:
 		return Refusal{limit, string(r.Values[0])}
 	case limit == BytesLimit:
-		return exceeded(limit, settings, "a reply")
+		return settingRefusal(limit, settings, "a reply")
 	case limit == StepsLimit && outOfMemory:
-		return exceeded(BytesLimit, settings, "the memory in use")
+		return settingRefusal(BytesLimit, settings, "the memory in use")
 	case limit == StepsLimit:
-		return exceeded(limit, settings, "the work")
+		return settingRefusal(limit, settings, "the work")
 	case limit == ValueLimit:
-		return exceeded(limit, settings, "a value")
+		return settingRefusal(limit, settings, "a value")
 	default:
 		return FixedRefusal(limit, StoreErrors[r.Code])
 	}
@@ -135,8 +138,9 @@ func Refuse(r Reply, settings api.Settings, outOfMemory bool) Reply {
 	return RefusalOf(&r, settings, outOfMemory).Reply()
 }
 
-// FinishWrite adds the steps of a request's plain commands to its total. If the request has reached
-// a limit, it marks a trial for a retry, or else replaces the reply with a refusal.
+// FinishWrite adds the steps used outside scripts to the request's total. If a trial has reached a
+// limit, FinishWrite marks it for a retry. If any other request has, FinishWrite replaces its reply
+// with a refusal.
 func FinishWrite(x *Execution, ctx *statemachine.Context, r *Reply) {
 	if !x.Rules.Refusals {
 		return
@@ -161,7 +165,7 @@ var Limits = []Limit{
 // messages that begin with one of the constant error strings.
 func LimitOfErrorText(text string) Limit {
 	begins := func(e ReplyError) bool { return strings.HasPrefix(text, string(e)) }
-	for e, limit := range limitsOfErrors { // none is a prefix of another
+	for e, limit := range limitsOfErrors { // the order is irrelevant: no error is a prefix of another
 		if begins(e) {
 			return limit
 		}

@@ -30,7 +30,7 @@ const (
 func maxUnits(version uint64, settings api.Settings) int {
 	r := rules.Of(version)
 	switch {
-	case !r.ReturnsPops, r.ReturnsPopDetails:
+	case !r.PutsBackPops, r.PutsBackDetails:
 		return MaxMembers
 	case settings.WithScriptLimits().MaxScriptSteps < ampleSteps:
 		return minTrialUnits
@@ -95,7 +95,7 @@ func (p *Popped) Split(version uint64, settings api.Settings) (parts []Popped) {
 // PopsPerReturn returns how many of the first pops fit one request. That is at least one. The pops
 // come from Split.
 func PopsPerReturn(pops []Popped, version uint64, settings api.Settings) int {
-	if !rules.Of(version).ReturnsPops {
+	if !rules.Of(version).PutsBackPops {
 		return 1
 	}
 	size, units := 0, 0

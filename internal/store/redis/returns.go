@@ -99,7 +99,7 @@ func (p *Popped) Inverse() any {
 }
 
 func returnPops(x *Execution, ctx *statemachine.Context, c Return) (r Reply) {
-	if x.Rules.ReturnsPopDetails {
+	if x.Rules.PutsBackDetails {
 		// The size of the request bounds its work, so a trial's low limits do not apply.
 		x.SetLimits(execution.Limits{Cost: MaxWriteCost, ReplyBytes: x.Room()})
 	} else if c.hasDetails() {
@@ -166,7 +166,7 @@ func (p *Popped) restoreJobs(x *Execution) bool {
 // reportsTaken reports whether the reply to a pop has Reply.Taken. No node puts back the items of a
 // script or a MULTI.
 func reportsTaken(x *Execution) bool {
-	return x.Rules.ReturnsPopDetails && !x.InScript && !x.InTransaction
+	return x.Rules.PutsBackDetails && !x.InScript && !x.InTransaction
 }
 
 // taken returns the Reply.Taken of a pop from a key with a deadline, or with 0 for none.

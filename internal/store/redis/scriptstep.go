@@ -7,7 +7,8 @@ import (
 
 // ScriptCaller has the methods that a plan needs from a script, besides those of Caller.
 type ScriptCaller interface {
-	// StepCache returns the memory for the command's first step, or nil if it has a step already.
+	// StepCache returns the memory for the command's first step, or nil if the command already has a
+	// step.
 	StepCache() *StepCache
 	// AddScriptStep is like Caller.AddStep, for a step that has its prices already.
 	AddScriptStep(step *ScriptStep) error

@@ -121,8 +121,8 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 	}
 	seed := ctx.Op
 	if x.Rules.FreshRandomSeeds {
-		seed = statemachine.Mix(seed, x.Scripts.Draws)
-		x.Scripts.Draws++
+		seed = statemachine.Mix(seed, x.Scripts.RandomDraws)
+		x.Scripts.RandomDraws++
 	}
 	x.Values.Reset()
 	for rank := range DrawRanks(seed, d.Len(), wanted, true) {

@@ -73,7 +73,7 @@ func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
 		return Reply{Code: code}
 	}
 	code = c.each(x, func(member string) execution.Code {
-		if !MayStore(x, &d, len(member)) {
+		if !ChargeStore(x, &d, len(member)) {
 			return execution.TooCostly
 		}
 		d.Set(member, "")

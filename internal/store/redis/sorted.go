@@ -91,7 +91,7 @@ func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 		return Reply{Code: execution.TooLarge}
 	case !x.ChargeWork(execution.Members, TreeCount(&d)*len(c.Members)):
 		return Reply{Code: execution.TooManyMembers}
-	case !mayAdd(x, &d, len(c.Members)):
+	case !chargeAdd(x, &d, len(c.Members)):
 		return Reply{Code: execution.TooCostly}
 	}
 	for i := range c.Members {

@@ -112,7 +112,7 @@ type storedResult struct {
 	d *keyspace.Dict
 }
 
-func (r storedResult) Admit(member string) bool { return MayStore(r.x, r.d, len(member)) }
+func (r storedResult) Admit(member string) bool { return ChargeStore(r.x, r.d, len(member)) }
 
 func (r storedResult) Add(member string, score float64) { r.d.Set(member, StoredScore(score)) }
 
@@ -155,7 +155,7 @@ func (a Aggregate) unite(
 ) execution.Code {
 	legacy, touched := !x.Rules.StepPrices, totalLen(sources)/2
 	if legacy {
-		touched = unionMembersV5(sources)
+		touched = unionChargeV5(sources)
 	}
 	if !x.ChargeWork(execution.Members, touched) {
 		return execution.TooManyMembers

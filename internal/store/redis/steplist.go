@@ -15,7 +15,7 @@ type StepList struct {
 // MaxExecSteps bounds the steps of an Exec.
 const MaxExecSteps = 1 << 17
 
-// Watch is a name that must not have changed since an op.
+// Watch is a name that must not have changed since the op at which the client sent WATCH.
 type Watch struct {
 	Name     string
 	Op       uint64

@@ -169,7 +169,7 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 	for _, p := range q.From {
 		d, code := dict(x, keyspace.Stream, p.Name)
 		s := p.rest(&d).Page(0, cmp.Or(q.Count, math.MaxUint64), false)
-		if q.Count > 0 && x.Stretches() && x.Stream == nil { // a View streams all entries
+		if q.Count > 0 && x.MayStretch() && x.Stream == nil { // a View streams all entries
 			s = fitting(x, &d, s, r.Size == 0)
 		}
 		switch {

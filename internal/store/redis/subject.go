@@ -15,9 +15,9 @@ type Subject struct {
 	Key    string // the command's first key
 }
 
-// SubjectIn returns the subject of a command. a holds the command's name and arguments, which may
-// be truncated (the Head of a resp.DroppedError).
-func (c *Command) SubjectIn(a [][]byte) (s Subject) {
+// FindSubject returns the subject of a command. The slice a holds the command's name and
+// arguments, which may be truncated (the Head of a resp.DroppedError).
+func (c *Command) FindSubject(a [][]byte) (s Subject) {
 	first := int(c.Keys.First)
 	switch {
 	case len(a) < 3:

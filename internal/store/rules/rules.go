@@ -6,7 +6,8 @@
 // value instead of comparing versions.
 //
 // At the current version every boolean rule is true. To follow a current entry, skip the branches
-// for a false rule, versions.go in this package, and the files named legacy.go in the others.
+// for a false rule, versions.go in this package, and the files named legacy.go in the store's other
+// packages.
 package rules
 
 import "github.com/drystone-store/drystone/internal/core/api"
@@ -35,12 +36,12 @@ type Rules struct {
 	// The quota.
 	QuotaByEffect      bool // a write at the quota is checked by its effect, not by its kind
 	SmallStackDiscount bool // a stack of at most one item counts fewer bytes
-	SmallReserve       bool // workers can register and take locks at the quota
+	SmallReserve       bool // a reserve lets workers register and take locks at the quota
 
 	// The keyspace.
 	TracksChanges  bool // each name records the op of its last change, for WATCH
 	LongValues     bool // a long string is stored apart from its row, so APPEND need not copy it
-	Drafts         bool // a request copies a long string once, however often it changes it
+	CopiesOnce     bool // a request copies a long string once, however often it changes it
 	ScanAnchors    bool // SCAN finds the name of a cursor in an index
 	StreamCounters bool // a stream records its number of added entries and its highest deleted ID
 	ScriptLRU      bool // the script cache evicts the least recently used script
@@ -50,9 +51,9 @@ type Rules struct {
 	JobDetails        bool // items have job IDs, errors and ages, and stacks can be paused
 	RecordsAcks       bool // the store keeps a bounded record of acknowledged leases
 	ExactQueueAge     bool // a queue's age considers all items, not only those at its two ends
-	DeadLetterReplies bool // requeue reports remaining dead letters; nack reports a blocked one
-	ReturnsPops       bool // an undelivered item is put back, unless its key was deleted since
-	ReturnsPopDetails bool // an undelivered item gets back its job and its key's deadline
+	DeadLetterReplies bool // requeue and nack report the dead letters that they did not move
+	PutsBackPops      bool // an undelivered item is put back, unless its key was deleted since
+	PutsBackDetails   bool // an undelivered item gets back its job and its key's deadline
 
 	// Redis commands.
 	SetsItemInPlace      bool // LSET replaces an item without moving its neighbours
@@ -78,7 +79,8 @@ const (
 	// MaxValues is the current value of Rules.MaxPushValues.
 	MaxValues = 10_000
 
-	// This many IDs fit into execution.Headroom, whatever entries precede them in the reply.
+	// maxDroppedIDs is low enough for the IDs to fit into execution.Headroom. So the reply to
+	// XAUTOCLAIM has space for the IDs, however large its stream entries are.
 	maxDroppedIDs = 10_000
 )
 

@@ -35,7 +35,7 @@ func build(version uint64) Rules {
 
 		TracksChanges:  version >= api.BoundedSince,
 		LongValues:     version >= api.IncrementalSince,
-		Drafts:         version >= api.DraftsSince,
+		CopiesOnce:     version >= api.DraftsSince,
 		ScanAnchors:    version >= api.IncrementalSince,
 		StreamCounters: version >= api.GroupsSince,
 		ScriptLRU:      version >= api.ScriptUsesSince,
@@ -45,8 +45,8 @@ func build(version uint64) Rules {
 		RecordsAcks:       version >= api.AcksSince,
 		ExactQueueAge:     version >= api.OldestSince,
 		DeadLetterReplies: version >= api.DeadRepliesSince,
-		ReturnsPops:       version >= api.ReturnsSince,
-		ReturnsPopDetails: version >= api.ReturnDetailsSince,
+		PutsBackPops:      version >= api.ReturnsSince,
+		PutsBackDetails:   version >= api.ReturnDetailsSince,
 
 		SetsItemInPlace:      version >= api.IncrementalSince,
 		CountsWithoutScan:    version >= api.IncrementalSince,

@@ -14,12 +14,14 @@ type (
 	Reply     = execution.Reply
 )
 
-// Handler is the function of a command, for connections and scripts alike. It gets the arguments
-// after the command's name, and must not keep them.
+// Handler implements a command, for connections and scripts alike. It gets the arguments after the
+// command's name, and must not keep them.
 //
-// It needs no error handling: a method of Call does not return if an argument was invalid, a name
-// is forbidden or has another type, or a limit is reached. A limit undoes the command, so a handler
-// may pay and reply after a change. Any other error must come before the first change and reply.
+// A handler needs no error handling: a method of Call ends the handler with a panic if an argument
+// was invalid, a name is forbidden or has the wrong type, or a limit is reached. Reaching a limit
+// undoes the command, so a handler may charge the budget and build its reply after it has changed
+// data. Other errors undo nothing, so a handler must detect them before it changes data or begins
+// its reply.
 type Handler func(c *Call, a [][]byte)
 
 // Call is one run of a handler, and its only access to the data.
@@ -30,7 +32,8 @@ type Call struct {
 	polls  bool // see Request.Polls
 	reply  Reply
 	ctx    *statemachine.Context
-	// unchecked reaches every name. It is unexported so that handlers cannot use it.
+	// unchecked gives access to all data, without the checks of Call. It is unexported so that
+	// handlers cannot use it.
 	unchecked *Execution
 }
 
@@ -42,7 +45,7 @@ type Request struct {
 	Command   *redis.Command
 	Arguments [][]byte // without the command's name
 	Prefix    string   // the caller's token allows only names with this prefix
-	Polls     bool     // the run is a read, which ends with MustWrite before its first change
+	Polls     bool     // run the handler as a read, which ends with MustWrite instead of writing
 }
 
 // Run runs a handler, and returns its reply.
@@ -69,7 +72,7 @@ func Run(x *Execution, ctx *statemachine.Context, h Handler, r Request) Reply {
 	return c.reply
 }
 
-// runOrUndo undoes a handler that reaches a limit.
+// runOrUndo runs a handler, and rolls its changes back if it reaches a limit.
 func (c *Call) runOrUndo(h Handler, arguments [][]byte) {
 	before := c.unchecked.Checkpoint()
 	c.run(h, arguments)
@@ -103,7 +106,8 @@ func (c *Call) Require(ok bool, code execution.Code) {
 // Check ends the handler if the code is not OK, or if an argument was invalid.
 func (c *Call) Check(code execution.Code) { c.Require(code == execution.OK, code) }
 
-// Expect ends the handler with an error unless ok.
+// Expect ends the handler with err if ok is false. An earlier error of the parser also ends the
+// handler, and takes precedence.
 func (c *Call) Expect(ok bool, err redis.ReplyError) {
 	if !ok {
 		c.Fail(err)
@@ -129,23 +133,23 @@ func (c *Call) PayCopy(bytes int) {
 // Rules returns the rules of the entry that the handler runs in.
 func (c *Call) Rules() *rules.Rules { return c.unchecked.Rules }
 
-// allowed returns name as a string, or ends the handler if name is outside the token's prefix. It
+// checkName returns name as a string, or ends the handler if name is outside the token's prefix. It
 // does not rely on the key positions that the command table declares.
-func (c *Call) allowed(name []byte) string {
+func (c *Call) checkName(name []byte) string {
 	c.Fail(redis.CheckPrefix(string(name), c.prefix))
 	c.Check(execution.OK)
 	return string(name)
 }
 
-// destination is like allowed, for a name that the handler will write.
-func (c *Call) destination(name []byte) string {
+// checkDestination is like checkName, for a name that the handler will write.
+func (c *Call) checkDestination(name []byte) string {
 	c.Expect(c.writes, redis.ErrReadOnly)
-	return c.allowed(name)
+	return c.checkName(name)
 }
 
 // Text returns the value of a string, which is empty if the name is absent.
 func (c *Call) Text(name []byte) []byte {
-	o := redis.LookUp(c.unchecked, c.allowed(name))
+	o := redis.LookUp(c.unchecked, c.checkName(name))
 	c.Require(o.Type == 0 || redis.IsString(&o), execution.WrongType)
 	return o.Value
 }
@@ -153,15 +157,16 @@ func (c *Call) Text(name []byte) []byte {
 // Dict returns a hash, set, sorted set or stream for reading. The result is empty if the name is
 // absent.
 func (c *Call) Dict(of keyspace.Type, name []byte) *keyspace.Dict {
-	d, code := redis.DictToSearch(c.unchecked, of, c.allowed(name))
+	d, code := redis.DictToSearch(c.unchecked, of, c.checkName(name))
 	c.Check(code)
 	return &d
 }
 
-// Replace overwrites name with a new object, whose members fill adds. It returns the number of
-// members. If fill adds none, Replace deletes the name.
+// Replace overwrites name with a new object, and calls fill to add the members. Replace returns the
+// number of members. If fill adds none, Replace deletes the name.
 func (c *Call) Replace(of keyspace.Type, name []byte, fill func(add func(m, v string) bool)) int {
-	x, to := c.unchecked, c.destination(name)
+	x := c.unchecked
+	to := c.checkDestination(name)
 	d, code := redis.DictToReplace(x, of, to)
 	c.Check(code)
 	fill(func(member, value string) bool {
@@ -176,16 +181,16 @@ func (c *Call) Replace(of keyspace.Type, name []byte, fill func(add func(m, v st
 	return d.Len()
 }
 
-// store pays for a member of a new object, and adds it.
+// store charges for a member of a new object, and adds it.
 func (c *Call) store(d *keyspace.Dict, member, value string) {
 	c.Require(c.unchecked.ChargeWork(execution.Members, redis.TreeCount(d)), execution.TooManyMembers)
-	c.Require(redis.MayStore(c.unchecked, d, len(member)+len(value)), execution.TooCostly)
+	c.Require(redis.ChargeStore(c.unchecked, d, len(member)+len(value)), execution.TooCostly)
 	d.Set(member, value)
 }
 
-// MustWrite is the code with which EndPoll ends a handler.
+// MustWrite is the reply code of a handler that ran as a read, but needs to change data.
 const MustWrite = execution.RevisionMismatch
 
-// EndPoll ends the handler with MustWrite if it runs as a read (Request.Polls). A handler that can
-// run as a read must call EndPoll before its first change.
-func (c *Call) EndPoll() { c.Require(!c.polls, MustWrite) }
+// RequireWrite ends the handler with MustWrite if it runs as a read (Request.Polls). A handler that
+// can run as a read must call RequireWrite before its first change.
+func (c *Call) RequireWrite() { c.Require(!c.polls, MustWrite) }

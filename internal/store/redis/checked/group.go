@@ -28,7 +28,8 @@ type Group struct {
 	Exists bool
 }
 
-// Group looks a group up. Earlier results of Group and Dict become invalid.
+// Group looks up a consumer group of the stream at key. Earlier results of Group and Dict become
+// invalid.
 func (c *Call) Group(key []byte, name string) (g Group) {
 	c.unchecked.ReleaseDicts()
 	g.Stream = c.Dict(keyspace.Stream, key)
@@ -46,14 +47,14 @@ func (c *Call) SaveGroup(g Group) {
 
 // RequireCreatable ends the handler unless a stream may be created under an absent name.
 func (c *Call) RequireCreatable(key []byte) {
-	_, code := redis.DictToChange(c.unchecked, keyspace.Stream, c.allowed(key))
+	_, code := redis.DictToChange(c.unchecked, keyspace.Stream, c.checkName(key))
 	c.Check(code)
 }
 
-// RejectIf ends the handler with an error if a condition holds, or with an earlier error.
+// RejectIf ends the handler with err if condition is true. It is the opposite of Expect.
 func (c *Call) RejectIf(condition bool, err redis.ReplyError) { c.Expect(!condition, err) }
 
-// LogTime returns the log time, which for a read is the leader's.
+// LogTime returns the current log time. A read uses the leader's log time if that is later.
 func (c *Call) LogTime() int64 { return int64(max(c.ctx.LogTime, c.ctx.ReadTime)) }
 
 // IdleSince returns the ms that have passed since a log time.
@@ -62,20 +63,20 @@ func (c *Call) IdleSince(logTime int64) int64 { return max(c.LogTime()-logTime, 
 // UnixMsAt converts a log time into a Unix time in ms.
 func (c *Call) UnixMsAt(logTime int64) int64 { return int64(c.ctx.UnixMsAt(uint64(logTime))) }
 
-// MayDeliver charges for delivering a stream entry to a consumer; others is the number of entries
-// that the command has delivered so far. At a limit, it returns false if the command may stop
-// early, and otherwise ends the handler. In a MULTI or a script, only a command with a COUNT may
-// stop early.
-func (c *Call) MayDeliver(consumer, entry string, others int, hasCount bool) bool {
+// ChargeDelivery charges for delivering a stream entry to a consumer; delivered is the number of
+// entries that the command has delivered so far. At a limit, it returns false if the command may
+// stop early, and otherwise ends the handler. In a MULTI or a script, only a command with a COUNT
+// may stop early.
+func (c *Call) ChargeDelivery(consumer, entry string, delivered int, hasCount bool) bool {
 	const headerBytes = 4 * keyspace.MaxNameBytes
-	c.EndPoll()
+	c.RequireWrite()
 	x := c.unchecked
-	if others > 0 && hasCount && !c.hasSpareRoom(redis.RoomOfEntry(x, entry)) {
+	if delivered > 0 && hasCount && !c.hasSpareRoom(redis.RoomOfEntry(x, entry)) {
 		return false
 	}
 	paid := x.ChargeWork(execution.Steps, PendingSteps+len(consumer)/redis.CostPerStep) &&
 		x.ChargeBytes(execution.Stored, keyspace.PendingBytes)
-	if others > 0 && !x.AllOrNothing && !x.InScript {
+	if delivered > 0 && !x.AllOrNothing && !x.InScript {
 		return paid && x.Room() > len(entry)+headerBytes
 	}
 	c.Require(paid, execution.TooCostly)
@@ -85,10 +86,10 @@ func (c *Call) MayDeliver(consumer, entry string, others int, hasCount bool) boo
 // hasSpareRoom reports whether the reply to a command with a COUNT has space for an optional entry
 // of the given size.
 func (c *Call) hasSpareRoom(bytes int) bool {
-	return !c.unchecked.Stretches() || bytes <= c.unchecked.SpareRoom()
+	return !c.unchecked.MayStretch() || bytes <= c.unchecked.SpareRoom()
 }
 
-// MaxNewEntries returns how many entries a read of a stream may make pending.
+// MaxNewEntries returns how many new stream entries one read may deliver to a consumer group.
 func (c *Call) MaxNewEntries() uint64 {
 	if c.ctx.Settings.AtQuota(c.unchecked.Bytes()) {
 		return maxReadAtQuota
@@ -96,10 +97,10 @@ func (c *Call) MaxNewEntries() uint64 {
 	return math.MaxUint64
 }
 
-// PayForDropping charges for deleting the pending entries of a consumer. A command that runs alone
-// may exceed the step limit: it cannot be split, and adding the entries has cost more than deleting
-// them does.
-func (c *Call) PayForDropping(entries int) {
+// PayForDeletingPending charges for deleting the pending entries of a consumer. A command that runs
+// alone may exceed the step limit: it cannot be split, and adding the entries has cost more than
+// deleting them does.
+func (c *Call) PayForDeletingPending(entries int) {
 	x := c.unchecked
 	if !x.ChargeWork(execution.Steps, entries*dropSteps) {
 		c.Require(!x.AllOrNothing && !x.InScript, execution.TooCostly)

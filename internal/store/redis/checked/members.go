@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Sample pays for count random members of an object, and returns them with their values.
+// Sample charges for count random members of an object, and returns them with their values.
 func (c *Call) Sample(d *keyspace.Dict, count int, distinct bool) iter.Seq2[string, string] {
 	x := c.unchecked
 	if distinct && count == d.Len() {
@@ -37,14 +37,15 @@ func (c *Call) Sample(d *keyspace.Dict, count int, distinct bool) iter.Seq2[stri
 func (c *Call) Sources(names [][]byte) []redis.WeightedSource {
 	c.PaySteps(len(names) * redis.SourceSteps)
 	for _, name := range names {
-		c.allowed(name)
+		c.checkName(name)
 	}
 	all, code := redis.SourcesOf(c.unchecked, names)
 	c.Check(code)
 	return all
 }
 
-// CountCommon returns how many members are in all sources, up to a limit unless that is 0.
+// CountCommon returns how many members are in all sources. It stops counting at limit; 0 means no
+// limit.
 func (c *Call) CountCommon(sources []redis.WeightedSource, limit int64) (count int64) {
 	redis.SortBySize(sources)
 	f := redis.SetFilter{X: c.unchecked, InAll: true}
@@ -66,7 +67,8 @@ func (c *Call) CountCommon(sources []redis.WeightedSource, limit int64) (count i
 // Difference yields the members that only the first source has, with their scores.
 func (c *Call) Difference(sources []redis.WeightedSource) iter.Seq2[string, float64] {
 	return func(yield func(string, float64) bool) {
-		f, first := redis.SetFilter{X: c.unchecked, Seen: map[string]bool{}}, sources[0]
+		f := redis.SetFilter{X: c.unchecked, Seen: map[string]bool{}}
+		first := sources[0]
 		redis.SortBySize(sources[1:])
 		for _, s := range sources[1:] {
 			if s.Len() < first.Len() && len(f.Seen)+s.Len() <= redis.MaxSeenMembers {
@@ -91,7 +93,8 @@ func (c *Call) Combine(
 	c.Check(how.Combine(c.unchecked, sources, result))
 }
 
-// ScoredReply is a ScoredResult that becomes a reply. It shares its members with the sources.
+// ScoredReply collects the result of ZUNION, ZINTER or ZDIFF for a reply. It implements
+// redis.ScoredResult, and does not copy the members' strings.
 type ScoredReply struct {
 	Call     *Call
 	admitted int
@@ -103,7 +106,8 @@ type scoredMember struct {
 	score  float64
 }
 
-// Admit charges for one more member, and reports whether the limits allow it.
+// Admit charges for holding and sorting one more member of the result. It returns false if the
+// request has reached a limit.
 func (r *ScoredReply) Admit(member string) bool {
 	x := r.Call.unchecked
 	r.admitted++

@@ -11,7 +11,7 @@ import (
 
 // TypeOf returns the type of a name, or 0 if it is absent.
 func (c *Call) TypeOf(name []byte) keyspace.Type {
-	return redis.LookUp(c.unchecked, c.allowed(name)).Type
+	return redis.LookUp(c.unchecked, c.checkName(name)).Type
 }
 
 // Database returns the number of the selected database.
@@ -20,11 +20,11 @@ func (c *Call) Database() int { return c.unchecked.Database() }
 // seed returns a new random seed at each call. In a write, all replicas get the same seeds.
 func (c *Call) seed() uint64 {
 	x := c.unchecked
-	x.Scripts.Draws++
-	return statemachine.Mix(statemachine.Mix(x.Op, x.Scripts.Nonce), x.Scripts.Draws)
+	x.Scripts.RandomDraws++
+	return statemachine.Mix(statemachine.Mix(x.Op, x.Scripts.Nonce), x.Scripts.RandomDraws)
 }
 
-// RandomName returns a name within the caller's prefix, or "".
+// RandomName returns a random existing name within the token's prefix, or "" if it finds none.
 func (c *Call) RandomName() string {
 	c.PaySteps(2 * redis.PageSteps)
 	return c.unchecked.RandomName(c.prefix, c.seed(), func(bytes int) {
@@ -32,13 +32,13 @@ func (c *Call) RandomName() string {
 	})
 }
 
-// toReplace looks up an object that the command will replace or delete, and charges for its
+// lookUpToReplace looks up an object that the command will replace or delete, and charges for its
 // removal.
-func (c *Call) toReplace(name []byte) keyspace.Object {
-	o := redis.LookUp(c.unchecked, c.destination(name))
+func (c *Call) lookUpToReplace(name []byte) keyspace.Object {
+	o := redis.LookUp(c.unchecked, c.checkDestination(name))
 	c.Require(keyspace.ValidName(name), execution.BadRequest)
 	c.Require(!o.Permanent, execution.WrongType)
-	c.Require(redis.MayRemove(c.unchecked, &o), execution.TooCostly)
+	c.Require(redis.ChargeRemoval(c.unchecked, &o), execution.TooCostly)
 	c.PaySteps(redis.NameSteps)
 	return o
 }
@@ -48,7 +48,8 @@ func (c *Call) toReplace(name []byte) keyspace.Object {
 // key.
 func (c *Call) Duplicate(source, name []byte, database int, replace bool) bool {
 	x := c.unchecked
-	from, members := redis.LookUp(x, c.allowed(source)), (*keyspace.Dict)(nil)
+	from := redis.LookUp(x, c.checkName(source))
+	var members *keyspace.Dict
 	if from.Type.IsDict() {
 		members = c.Dict(from.Type, source)
 	}
@@ -57,11 +58,11 @@ func (c *Call) Duplicate(source, name []byte, database int, replace bool) bool {
 	if c.TypeOf(name) != 0 && !replace || from.Type == 0 {
 		return false
 	}
-	to := c.toReplace(name)
+	to := c.lookUpToReplace(name)
 	c.Require(replace || !redis.HasHidden(x, to.List), execution.WrongType)
 	if redis.IsString(&from) {
 		c.PayCopy(len(from.Value))
-		x.ReplaceByKey(&to, bytes.Clone(from.Value), from.Expires) // the value may be part of a row
+		x.ReplaceByKey(&to, bytes.Clone(from.Value), from.Expires) // the value may alias a stored row
 		return true
 	}
 	if to.Type != 0 || redis.HasHidden(x, to.List) {
@@ -94,15 +95,16 @@ func (c *Call) duplicateDict(from *keyspace.Dict, name string) {
 }
 
 func (c *Call) duplicateGroup(from *keyspace.Group, stream *keyspace.Dict) {
-	// Charge for two trees: a pending entry is stored in two, and a group or a consumer may create
-	// two.
+	// Each copy is charged for two trees: a pending entry is stored in two trees, and a group or a
+	// consumer may create two trees.
 	pay := func(bytes int) {
 		c.PaySteps(2 * (execution.MemberSteps + redis.StoreSteps))
 		c.PayCopy(keyspace.PendingBytes + bytes)
 	}
 	pay(redis.GroupCopyBytes + len(from.Name))
 	g, _ := stream.Group(from.Name)
-	g.LastID, g.Read = from.LastID, from.Read
+	g.LastID = from.LastID
+	g.Read = from.Read
 	for name, consumer := range from.Consumers() {
 		pay(redis.GroupCopyBytes + len(name))
 		g.SetConsumer(name, consumer.SeenAt)

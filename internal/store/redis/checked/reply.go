@@ -37,7 +37,7 @@ func (c *Call) ReplyNullArray() { replyElement(c, 'N', "") }
 // ReplyArray begins an array in the reply. Its elements must follow.
 func (c *Call) ReplyArray(elements int) { replyElement(c, '*', strconv.Itoa(elements)) }
 
-// ReplyMap begins a map in the reply. Its keys and values must follow in turn.
+// ReplyMap begins a map in the reply. Its keys and values must follow alternately.
 func (c *Call) ReplyMap(pairs int) { replyElement(c, '%', strconv.Itoa(pairs)) }
 
 // replyPairs begins an array of pairs, which is flat in RESP2, as for WITHSCORES. Each pair is a
@@ -59,7 +59,7 @@ func replyElement[T string | []byte](c *Call, kind byte, content T) {
 }
 
 // emit adds an element to the reply: a byte for its type, followed by its content. So a stored
-// reply belongs to neither version of RESP, and a View can stream a large one.
+// reply is independent of the RESP version, and a dispatch.View can stream a large reply.
 func (c *Call) emit(element []byte) {
 	if stream := c.unchecked.Stream; stream == nil {
 		c.reply.Values = append(c.reply.Values, element)

@@ -8,7 +8,7 @@ import (
 
 // TextToChange is like Text, for a string that Overwrite may change or create.
 func (c *Call) TextToChange(name []byte) []byte {
-	o, code := redis.StringToChange(c.unchecked, c.destination(name))
+	o, code := redis.StringToChange(c.unchecked, c.checkDestination(name))
 	c.Check(code)
 	return o.Value
 }
@@ -18,9 +18,10 @@ func (c *Call) TextToChange(name []byte) []byte {
 // for a copy of the whole string, unless the request has already copied it.
 func (c *Call) Overwrite(name []byte, offset int, patch []byte) int {
 	x := c.unchecked
-	o, code := redis.StringToChange(x, c.destination(name))
+	o, code := redis.StringToChange(x, c.checkDestination(name))
 	c.Check(code)
-	old, length := len(o.Value), max(len(o.Value), offset+len(patch))
+	old := len(o.Value)
+	length := max(len(o.Value), offset+len(patch))
 	c.Require(uint64(length) <= c.ctx.Settings.MaxValueBytes, execution.TooLarge)
 	c.PaySteps(redis.NameSteps)
 	if offset >= old {
@@ -45,7 +46,7 @@ func (c *Call) Overwrite(name []byte, offset int, patch []byte) int {
 // ReplaceByText overwrites name with a string, whatever its old type. An empty value deletes the
 // name.
 func (c *Call) ReplaceByText(name, value []byte) {
-	o := c.toReplace(name)
+	o := c.lookUpToReplace(name)
 	c.Require(!execution.TooLong(c.ctx, value), execution.TooLarge)
 	if len(value) > 0 {
 		c.unchecked.ReplaceByKey(&o, value, 0)

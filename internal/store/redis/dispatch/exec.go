@@ -13,14 +13,15 @@ import (
 )
 
 // Exec executes operations of Redis in order, as one request. A step that fails changes nothing,
-// and the others go on, unless it has reached a limit. Reply.Values has the encoded reply to each
-// step. If a watched name has changed, no step is executed, and the code is RevisionMismatch.
+// and the later steps still run, unless the failed step has reached a limit. Reply.Values has the
+// encoded reply to each step. If a watched name has changed, no step is executed, and the code is
+// RevisionMismatch.
 type Exec redis.StepList
 
 // Record encodes or decodes the request.
 func (c *Exec) Record(r *codec.Record) { (*redis.StepList)(c).Record(r) }
 
-// Names returns the watched names, and those of all steps.
+// Names returns the watched names, and the names that the steps use.
 func (c *Exec) Names() (names []string) {
 	for _, w := range c.Watched {
 		names = append(names, w.Name)
@@ -46,7 +47,8 @@ func (c *Exec) DropGuard() { c.Watched = nil }
 // ReadExec is an Exec whose steps are all reads. It does not go through the log.
 type ReadExec struct{ Exec }
 
-// DatabaseOfStep returns the database of a step: its own if it names one, or else that of its Exec.
+// DatabaseOfStep returns the database of a step. A step that names no database uses ofExec, the
+// database of the enclosing Exec.
 func DatabaseOfStep(step []byte, ofExec int) int {
 	if own := operation.DatabaseOf(step); own != 0 {
 		return own
@@ -68,7 +70,8 @@ func exec(x *Execution, ctx *statemachine.Context, c Exec) Reply {
 	if c.Pipelined || !x.Rules.Refusals {
 		return execSteps(x, ctx, &c, false)
 	}
-	x.AllOrNothing, x.InTransaction = true, true
+	x.AllOrNothing = true
+	x.InTransaction = true
 	before := x.Checkpoint()
 	r := execSteps(x, ctx, &c, false)
 	if r.Code == execution.Refused {
@@ -130,7 +133,8 @@ func execPipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r
 	execStep(x, ctx, step, false, r)
 	if x.Scripts.TrialExceeded && x.Scripts.Changed && !x.Overdrawn(0) {
 		budget.Scripts.Steps += x.Scripts.Steps // counts earlier scripts twice, as released versions do
-		x.Budget, x.Cost = budget, cost
+		x.Budget = budget
+		x.Cost = cost
 		x.RollBack(before)
 	} else {
 		x.Release(before)

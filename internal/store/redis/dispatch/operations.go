@@ -23,8 +23,8 @@ var Commands = slices.Concat(planned.Commands, handlers.Commands, scripting.Comm
 // Operations declares the operations of the Redis protocol. They follow Redis's rules where those
 // differ from HTTP's (docs/reference/redis.md): for example, a stack without items is absent.
 //
-// Their first byte has execution.RedisBit. An operation that HTTP has too is otherwise encoded as
-// in native.Operations, and has the same reply, so a retry may use either protocol.
+// Their first byte has execution.RedisBit. Apart from that bit, an operation that HTTP also offers
+// is encoded as in native.Operations, and has the same reply, so a retry may use either protocol.
 //
 // Each operation is atomic: it makes all checks, including those of its limits, before its first
 // change.
@@ -54,11 +54,11 @@ func newOperations(execs ...*execution.Operation) *execution.Set {
 func declareExec() *execution.Operation {
 	o := redis.DeclareWrite(redis.KindExec, "exec", exec, 0)
 	o.Reply = []string{"succeeded", "results", "index"}
-	return redis.WithGuard(o)
+	return redis.DeclareGuard(o)
 }
 
 // WriteOf returns the operation of an encoded write, or nil. For a command with a handler, it
-// returns the operation of the command's row.
+// returns the operation that the command's row in the command table declares.
 func WriteOf(command []byte) *execution.Operation {
 	return handlers.RowWriteOf(Operations.Write(command), command)
 }
@@ -73,8 +73,9 @@ func findOperationIn(set *execution.Set, encoded []byte) *execution.Operation {
 	return set.Read(encoded)
 }
 
-// WithoutGuard returns a command without the part in which a retry may differ, or nil if it has
-// none: an Exec without its watched names, an Eval without its text, or Words without the prefix.
+// WithoutGuard returns a command without the part in which a retry may differ, or nil if the
+// command has no such part. That part is the watched names of an Exec, the script's text of an
+// Eval, or the token's prefix of a handlers.Words.
 func WithoutGuard(command []byte) []byte {
 	if !redis.MayHaveGuard(command) { // every node calls this for nearly every write
 		return nil
@@ -86,7 +87,8 @@ func WithoutGuard(command []byte) []byte {
 	return o.WithoutGuard(command)
 }
 
-// EncodeIn appends the encoded operation with an argument, in a database.
+// EncodeIn appends to dst an encoded command for the given database. The type of argument selects
+// the operation.
 func EncodeIn(dst []byte, database int, argument any) []byte {
 	return Operations.Encode(operation.AppendDatabase(dst, database), argument)
 }

@@ -11,20 +11,24 @@ import (
 // PoppedBy returns the items that an applied command or pipeline has popped, in order, so that the
 // node can put them back if the client has left.
 func PoppedBy(command, reply []byte, op uint64) (all []redis.Popped) {
-	steps, replies := [][]byte{command}, [][]byte{reply}
+	steps := [][]byte{command}
+	replies := [][]byte{reply}
 	if a, _ := StepOf(command).Decode(command); execution.KindOf(StepOf(command)) == redis.KindExec {
-		r, _ := execution.DecodeReply(reply) // this node has encoded both
-		steps, replies = a.(*Exec).Steps, r.Values
+		r, _ := execution.DecodeReply(reply) // cannot fail: this node encoded the command and the reply
+		steps = a.(*Exec).Steps
+		replies = r.Values
 	}
 	// An item is not put back if its name was deleted after Popped.Op. All steps share one op, so the
 	// op cannot order a pop and a deletion in the same pipeline. Assume that the deletion came later,
 	// unless a step before the pop may have written the name.
-	written, anyWritten := map[string]bool{}, false
+	written := map[string]bool{}
+	anyWritten := false
 	for i, reply := range replies {
 		switch o := StepOf(steps[i]); {
 		case redis.IsPop(o):
 			p := poppedByStep(steps[i], reply)
-			if p.Op = op - 1; anyWritten || written[p.Name] {
+			p.Op = op - 1
+			if anyWritten || written[p.Name] {
 				p.Op = op
 			}
 			if len(p.Elements) > 0 {
@@ -48,9 +52,11 @@ func poppedByStep(step, reply []byte) redis.Popped {
 	}
 	switch a, _ := StepOf(step).Decode(step); c := a.(type) {
 	case *native.Pop:
-		p.Typed, p.End = redis.Typed{Name: c.Stack, Type: keyspace.Stack}, c.End
+		p.Typed = redis.Typed{Name: c.Stack, Type: keyspace.Stack}
+		p.End = c.End
 	case *redis.PopAny:
-		p.Typed, p.End = redis.Typed{Name: r.Name, Type: keyspace.Stack}, c.End
+		p.Typed = redis.Typed{Name: r.Name, Type: keyspace.Stack}
+		p.End = c.End
 	case *redis.PopMembers:
 		p.Typed = redis.Typed{Name: c.Name, Type: keyspace.Set}
 	case *redis.PopScored:

@@ -9,7 +9,7 @@ import (
 )
 
 func readBitOffset(c *checked.Call, argument []byte) int64 {
-	offset := c.IntegerFrom(0, argument, redis.ErrBitOffset)
+	offset := c.IntegerAtLeast(0, argument, redis.ErrBitOffset)
 	c.Expect(offset <= redis.MaxBitOffset, redis.ErrBitOffset)
 	return offset
 }

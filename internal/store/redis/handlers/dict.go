@@ -39,7 +39,7 @@ func randomMember(c *checked.Call, d *keyspace.Dict) {
 
 // sInterCard runs SINTERCARD numkeys key… [LIMIT limit].
 func sInterCard(c *checked.Call, a [][]byte) {
-	count := c.IntegerFrom(1, a[0], redis.ErrNoKeys)
+	count := c.IntegerAtLeast(1, a[0], redis.ErrNoKeys)
 	c.Expect(count < int64(len(a)), "ERR Number of keys can't be greater than number of args")
 	limit, sources := readLimitOption(c, a[1+count:]), c.Sources(a[1:1+count])
 	for _, s := range sources {

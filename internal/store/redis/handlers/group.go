@@ -179,7 +179,7 @@ func xgroupDelConsumer(c *checked.Call, a [][]byte) {
 	consumer, found := g.Consumer(string(a[2]))
 	pending := consumer.PendingCount()
 	if pending < g.PendingCount() {
-		c.PayForDropping(pending)
+		c.PayForDeletingPending(pending)
 	}
 	if found {
 		g.DeleteConsumer(consumer)

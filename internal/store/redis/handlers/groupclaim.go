@@ -29,7 +29,7 @@ type claim struct {
 }
 
 func newClaim(c *checked.Call, a [][]byte, invalidIdle redis.ReplyError) claim {
-	minIdle := c.IntegerFrom(math.MinInt64, a[3], invalidIdle)
+	minIdle := c.IntegerAtLeast(math.MinInt64, a[3], invalidIdle)
 	d := delivery{c: c, consumer: storedName(c, a[2])}
 	return claim{delivery: d, minIdle: minIdle, deliveries: -1}
 }
@@ -41,7 +41,7 @@ func (k *claim) try(id string) (dropped bool) {
 	entry, exists := k.g.Stream.Get(id)
 	switch {
 	case !exists && pending:
-		k.c.EndPoll()
+		k.c.RequireWrite()
 		k.changed = true
 		return k.g.DeletePending(id)
 	case !exists, !pending && !k.force, pending && k.c.IdleSince(p.DeliveredAt) < k.minIdle:
@@ -74,7 +74,8 @@ func (k *claim) readOptions(a [][]byte) {
 	lastID := ""
 	number := func(option redis.ReplyError) int64 {
 		a = a[1:]
-		return c.IntegerFrom(math.MinInt64, a[0], "ERR Invalid "+option+" option argument for XCLAIM")
+		return c.IntegerAtLeast(math.MinInt64, a[0],
+			"ERR Invalid "+option+" option argument for XCLAIM")
 	}
 	for ; len(a) > 0 && c.Err == nil; a = a[1:] {
 		switch more := len(a) > 1; {
@@ -131,7 +132,7 @@ func xautoclaim(c *checked.Call, a [][]byte) {
 	start, count := c.StreamIDBound(a[4], false), int64(100)
 	for o := a[5:]; len(o) > 0; o = o[1:] {
 		if len(o) > 1 && redis.Is(o[0], "count") {
-			count, o = c.IntegerFrom(1, o[1], errCount), o[1:]
+			count, o = c.IntegerAtLeast(1, o[1], errCount), o[1:]
 			c.RejectIf(count > math.MaxInt64/redis.StreamIDBytes, errCount)
 		} else {
 			c.RejectIf(!redis.Is(o[0], "justid"), redis.ErrSyntax)

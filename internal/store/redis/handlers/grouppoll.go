@@ -27,7 +27,7 @@ const (
 
 var (
 	pollOperation       = declarePoll()
-	awaitGroupOperation = redis.WithGuard(declareAwaitGroup())
+	awaitGroupOperation = redis.DeclareGuard(declareAwaitGroup())
 	probeOperation      = redis.DeclareRead(kindProbeGroups, "probeGroups", probeGroups)
 )
 
@@ -162,12 +162,12 @@ func (s *poller) planPoll(p *redis.Plan) {
 	for i, argument := range s.words.Arguments {
 		s.words.Arguments[i] = bytes.Clone(argument)
 	}
-	p.Blocks, p.Sequel = s.waitMs > 0, s.planNext
+	p.Blocks, p.FollowUp = s.waitMs > 0, s.planNext
 	p.StepOf(pollOperation, Poll{s.words}, s.format)
 }
 
 func (s *poller) planWrite(p *redis.Plan) {
-	p.Blocks, p.Sequel = s.waitMs > 0, s.planNext
+	p.Blocks, p.FollowUp = s.waitMs > 0, s.planNext
 	p.Err, p.Format = p.Caller.AddStep(s.write, s.words), s.format
 }
 

@@ -134,7 +134,7 @@ func (d *delivery) begin(g checked.Group) {
 
 // admit pays for one more entry, and reports whether the command may go on.
 func (d *delivery) admit(entry string) bool {
-	if d.full = !d.c.MayDeliver(d.consumer, entry, d.entries, d.hasCount); !d.full {
+	if d.full = !d.c.ChargeDelivery(d.consumer, entry, d.entries, d.hasCount); !d.full {
 		d.entries, d.changed = d.entries+1, true
 	}
 	return !d.full
@@ -146,7 +146,7 @@ func (d *delivery) assign(id string, at int64, deliveries uint64) {
 
 func (d *delivery) end() {
 	if d.seen {
-		d.c.EndPoll()
+		d.c.RequireWrite()
 		d.g.SetConsumer(d.consumer, d.c.LogTime())
 	}
 	if d.seen || d.changed {

@@ -133,7 +133,7 @@ func (r *row) declare() *execution.Operation {
 	o.MinVersion = max(r.Since, api.HandlersSince)
 	o.Frees = r.Flags&redis.Frees != 0
 	o.Judged = true
-	return redis.WithGuard(&o)
+	return redis.DeclareGuard(&o)
 }
 
 // commandsOf returns the commands of some rows. The subcommands of one parent must be adjacent.

@@ -56,7 +56,7 @@ func zInterCard(c *checked.Call, a [][]byte) {
 func readLimitOption(c *checked.Call, a [][]byte) (limit int64) {
 	for ; len(a) > 0; a = a[2:] {
 		c.Expect(len(a) > 1 && redis.Is(a[0], "limit"), redis.ErrSyntax)
-		limit = c.IntegerFrom(0, a[1], "ERR LIMIT can't be negative")
+		limit = c.IntegerAtLeast(0, a[1], "ERR LIMIT can't be negative")
 	}
 	return limit
 }

@@ -55,7 +55,7 @@ func planPop(end keyspace.End) redis.PlanFunc {
 		case 2:
 			redis.AddStep(p, c, formatValue)
 		case 3:
-			c.Count = uint64(p.IntegerFrom(0, a[2], "ERR value is out of range, must be positive"))
+			c.Count = uint64(p.IntegerAtLeast(0, a[2], "ERR value is out of range, must be positive"))
 			redis.AddStep(p, c, formatPopped)
 		default:
 			p.Fail(redis.ReplyError(redis.WrongArity(p.Name).Error()))
@@ -127,7 +127,7 @@ func addPopAny(p *redis.Plan, a [][]byte) (c redis.PopAny) {
 
 // readMultiPop reads numkeys key… end [COUNT count].
 func readMultiPop(p *redis.Plan, a [][]byte, readEnd func([]byte)) (_ [][]byte, count uint64) {
-	names := p.IntegerFrom(1, a[0], redis.ErrNoKeys)
+	names := p.IntegerAtLeast(1, a[0], redis.ErrNoKeys)
 	if p.Err != nil || names >= int64(len(a)-1) {
 		p.Fail(redis.ErrSyntax)
 		return nil, 0
@@ -135,7 +135,7 @@ func readMultiPop(p *redis.Plan, a [][]byte, readEnd func([]byte)) (_ [][]byte, 
 	readEnd(a[1+names])
 	count, options := 1, a[2+names:]
 	if len(options) >= 2 && redis.Is(options[0], "count") {
-		count = uint64(p.IntegerFrom(1, options[1], "ERR count should be greater than 0"))
+		count = uint64(p.IntegerAtLeast(1, options[1], "ERR count should be greater than 0"))
 		options = options[2:]
 	}
 	if len(options) > 0 {
@@ -159,7 +159,7 @@ func addMove(p *redis.Plan, from, to []byte, fromEnd, toEnd keyspace.End, timeou
 	if len(timeout) > 0 {
 		readTimeout(p, timeout[0])
 		if p.MayBlock {
-			f, p.Destination = redis.FormatAwaitedMove, p.StringOf(to)
+			f, p.Destination = redis.FormatBlockingMove, p.StringOf(to)
 		}
 	}
 	redis.AddStep(p, redis.Move{
@@ -252,9 +252,9 @@ func planLPos(p *redis.Plan, a [][]byte) {
 			}
 			q.Skip--
 		case redis.Is(a[0], "count"):
-			q.Count, f = uint64(p.IntegerFrom(0, a[1], "ERR COUNT can't be negative")), formatIndexes
+			q.Count, f = uint64(p.IntegerAtLeast(0, a[1], "ERR COUNT can't be negative")), formatIndexes
 		case redis.Is(a[0], "maxlen"):
-			q.MaxItems = uint64(p.IntegerFrom(0, a[1], "ERR MAXLEN can't be negative"))
+			q.MaxItems = uint64(p.IntegerAtLeast(0, a[1], "ERR MAXLEN can't be negative"))
 		default:
 			p.Fail(redis.ErrSyntax)
 		}

@@ -49,7 +49,7 @@ func planSPop(p *redis.Plan, a [][]byte) {
 	case 2:
 		redis.AddStep(p, redis.PopMembers{Name: p.StringOf(a[1]), Count: 1}, formatValue)
 	case 3:
-		count := p.IntegerFrom(0, a[2], "ERR value is out of range, must be positive")
+		count := p.IntegerAtLeast(0, a[2], "ERR value is out of range, must be positive")
 		redis.AddStep(p, redis.PopMembers{Name: p.StringOf(a[1]), Count: uint64(count)}, formatMembers)
 	default:
 		p.Fail(redis.ErrSyntax)

@@ -157,7 +157,7 @@ func planZPop(highest bool) redis.PlanFunc {
 		if len(a) > 3 {
 			p.Fail(redis.ErrSyntax)
 		} else if len(a) == 3 {
-			c.Count = uint64(p.IntegerFrom(0, a[2], "ERR value is out of range, must be positive"))
+			c.Count = uint64(p.IntegerAtLeast(0, a[2], "ERR value is out of range, must be positive"))
 			f = formatScored
 		}
 		redis.AddStep(p, c, f)

@@ -80,7 +80,7 @@ func awaitEntries(p *redis.Plan, q redis.ReadStreams, waitMs int64) {
 			rest[0].After, rest[0].AtEnd = redis.StreamIDOf(id), false
 		})
 	})
-	p.Blocks, p.Sequel = true, func(p *redis.Plan) {
+	p.Blocks, p.FollowUp = true, func(p *redis.Plan) {
 		if q.Count == 0 {
 			q.Count = redis.WokenCount
 		}

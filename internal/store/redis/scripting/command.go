@@ -66,7 +66,8 @@ func (c *scriptCommand) execute() {
 
 // executeSteps executes the steps of the plan, and leaves their replies in c.replies.
 func (c *scriptCommand) executeSteps() {
-	// The values of an MGET share the limit on one reply, which counts their length in RESP.
+	// MGET has one step for each key, and these steps share one limit on the reply's size. replyBytes
+	// is the size of the reply so far, as RESP would encode it.
 	replyBytes := 0
 	if c.plan.ValuePerStep {
 		replyBytes = resp.HeaderBytes(len(c.steps))
@@ -100,7 +101,8 @@ func (c *scriptCommand) readArguments() error {
 	}
 	memory := slices.Grow(c.argumentBytes, size+redis.MaxNumberBytes*len(values))
 	arguments := slices.Grow(c.arguments, len(values))[:len(values)]
-	c.argumentBytes, c.arguments = memory, arguments
+	c.argumentBytes = memory
+	c.arguments = arguments
 	free := memory[:cap(memory)]
 	for i := range values {
 		var length int
@@ -111,7 +113,8 @@ func (c *scriptCommand) readArguments() error {
 		} else {
 			return redis.ReplyError("ERR Lua redis lib command arguments must be strings or integers")
 		}
-		arguments[i], free = free[:length:length], free[length:]
+		arguments[i] = free[:length:length]
+		free = free[length:]
 	}
 	c.argumentBytes = c.argumentBytes[:cap(c.argumentBytes)-len(free)]
 	return nil
@@ -197,7 +200,8 @@ func (c *scriptCommand) AddScriptStep(step *redis.ScriptStep) error {
 // executeStep executes one operation, sets its reply, and charges the script for the work. Earlier
 // operations of the command have used replyBytes of its reply.
 func (c *scriptCommand) executeStep(step *redis.ScriptStep, replyBytes int, reply *Reply) {
-	x, s := c.x, c.state
+	x := c.x
+	s := c.state
 	x.ReleaseDicts()
 	s.Step(step.Price)
 	if c.undoesRequest {
@@ -212,7 +216,7 @@ func (c *scriptCommand) executeStep(step *redis.ScriptStep, replyBytes int, repl
 
 	step.Operation.DoInto(x, c.ctx, step.Argument, reply)
 
-	if largest := x.Largest(); largest > 0 {
+	if largest := x.LargestElement(); largest > 0 {
 		replyLimit += max(largest+execution.Headroom-c.maxReplyBytes, 0)
 		c.raiseLimitsFor(largest)
 	}
@@ -230,9 +234,10 @@ func (c *scriptCommand) executeStep(step *redis.ScriptStep, replyBytes int, repl
 	reply.Kind = execution.KindOf(step.Operation)
 }
 
-// limitOperation sets the limits of the next operation just above the script's remaining budget, so
-// a pop that takes fewer items because of them also ends the script. It returns the size limit of
-// the operation's reply, and whether the script's remaining steps have lowered that limit.
+// limitOperation sets the limits of the next operation just above the script's remaining budget. So
+// if these limits cut a pop short, the script has also exceeded its own budget, and ends.
+// limitOperation returns the size limit of the operation's reply, and whether the script's
+// remaining steps have lowered that limit.
 func (c *scriptCommand) limitOperation(
 	step *redis.ScriptStep, replyBytes int,
 ) (replyLimit int, limitedBySteps bool) {
@@ -246,7 +251,7 @@ func (c *scriptCommand) limitOperation(
 	} else {
 		c.x.BeginInScript(stepsLeft, min(maxCost, redis.MaxWriteCost), 0, replyLimit)
 	}
-	if c.requestBudget.Stretches() && !c.x.Scripts.Trial && !limitedBySteps {
+	if c.requestBudget.MayStretch() && !c.x.Scripts.Trial && !limitedBySteps {
 		c.x.AllowStretch(c.maxReplyBytes)
 	}
 	return replyLimit, limitedBySteps
@@ -277,6 +282,8 @@ func (*scriptCommand) CheckHashValue(int) error { return nil }
 
 func (c *scriptCommand) UnixMs() int64 { return int64(c.ctx.Now) }
 
+// NameOfCursor returns "", so that the store resolves the SCAN cursor. A script must not depend on
+// the cursors that one node has cached.
 func (*scriptCommand) NameOfCursor(uint64) string { return "" }
 
 // Seed returns a random seed that is the same on every replica, and differs for each command.

@@ -30,7 +30,7 @@ const (
 )
 
 var (
-	evalOperation = redis.WithGuard(redis.DeclareWrite(kindEval, "eval", eval,
+	evalOperation = redis.DeclareGuard(redis.DeclareWrite(kindEval, "eval", eval,
 		redis.ReturnsValues|redis.Scripted))
 	readEvalOperation = declareReadEval()
 	loadOperation     = redis.DeclareWrite(kindLoadScript, "loadScript", loadScript,
@@ -100,7 +100,7 @@ func readEval(x *Execution, ctx *statemachine.Context, q ReadEval) Reply {
 func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) Reply {
 	if c.Role > operation.Admin {
 		return Reply{Code: execution.BadRequest}
-	} else if !mayBegin(x, ctx, runSteps) {
+	} else if !chargeStart(x, ctx, runSteps) {
 		return retryOrRefuse(x, ctx, errRequestSteps)
 	}
 	script := x.Script(c.Digest)
@@ -131,7 +131,7 @@ func newScript(x *Execution, ctx *statemachine.Context, text []byte) (
 ) {
 	if keyspace.ScriptSize(text) > keyspace.MaxScriptBytes {
 		return nil, limitReply(x, ctx, redis.ErrLongScript)
-	} else if !mayBegin(x, ctx, lua.CompileCost(len(text)).Steps) {
+	} else if !chargeStart(x, ctx, lua.CompileCost(len(text)).Steps) {
 		return nil, retryOrRefuse(x, ctx, errRequestSteps)
 	}
 	script := &keyspace.Script{Digest: redis.DigestOf(text), Text: string(text)}
@@ -162,7 +162,7 @@ type LoadScript struct {
 func (c *LoadScript) Record(r *codec.Record) { r.Bytes(&c.Text) }
 
 func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply) {
-	if !mayBegin(x, ctx, runSteps+int64(len(c.Text)/hashedPerStep)) {
+	if !chargeStart(x, ctx, runSteps+int64(len(c.Text)/hashedPerStep)) {
 		return retryOrRefuse(x, ctx, errRequestSteps)
 	}
 	script := x.Script(redis.DigestOf(c.Text))

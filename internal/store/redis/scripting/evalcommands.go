@@ -22,8 +22,9 @@ var Commands = evalCommands(evalPlans{
 // evalPlans has the plans of the commands that compile or run a script.
 type evalPlans struct{ eval, evalSHA, readEval, readEvalSHA, load redis.PlanFunc }
 
-// evalCommands returns the rows of EVAL, SCRIPT and their relatives. The plans are a parameter
-// because they depend on the interpreter, whose own command table has these rows too.
+// evalCommands returns the command table's rows for SCRIPT, and for EVAL and its variants. The
+// plans are a parameter to avoid an initialization cycle: the plans refer to the interpreter, and
+// the interpreter's own table (scriptTable) includes these rows.
 func evalCommands(plans evalPlans) []*redis.Command {
 	return []*redis.Command{
 		redis.Row("eval", -3, redis.Writes|redis.NotInScript, redis.NoKeys, plans.eval).
@@ -45,13 +46,14 @@ func evalCommands(plans evalPlans) []*redis.Command {
 
 const errNoScript redis.ReplyError = "NOSCRIPT No matching script. Please use EVAL."
 
-// planEval plans EVAL script numkeys [key…] [arg…], and its relatives. If the token may only read,
+// planEval plans EVAL script numkeys [key…] [arg…], and its variants. If the token may only read,
 // the script always runs as a read.
 func planEval(hasText, readOnly bool) redis.PlanFunc {
 	return func(p *redis.Plan, a [][]byte) {
 		c := Eval{HasText: hasText, Access: p.Caller.Access()}
 		if hasText {
-			c.Text, c.Digest = checkScriptText(p, a[1]), redis.DigestOf(a[1])
+			c.Text = checkScriptText(p, a[1])
+			c.Digest = redis.DigestOf(a[1])
 		} else {
 			c.Digest = redis.Lowered(a[1])
 			if len(a[1]) != 2*sha1.Size {
@@ -64,10 +66,11 @@ func planEval(hasText, readOnly bool) redis.PlanFunc {
 		case keys > int64(len(a)-3):
 			p.Fail(redis.ReplyError("ERR Number of keys can't be greater than number of args"))
 		default:
-			c.Keys, c.Args = a[3:3+keys], a[3+keys:]
+			c.Keys = a[3 : 3+keys]
+			c.Args = a[3+keys:]
 		}
 		if cached := c.Role == operation.Reader && usesCache(p); cached && hasText {
-			_ = p.Cache.Load(c.Digest, c.Text) // the query runs without the cache, or reports the error
+			_ = p.Cache.Load(c.Digest, c.Text) // on failure, the query still has the script's text
 		} else if cached {
 			c.Text, c.HasText = p.Cache.Get(c.Digest)
 		}

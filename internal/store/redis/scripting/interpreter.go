@@ -32,7 +32,8 @@ type scriptRun struct {
 	maxReplyBytes  int // the size limit of the reply to one command, in bytes
 	maxResultBytes int // the size limit of the script's result, in bytes
 
-	// requestBudget saves the request's budget while each command of the script has its own.
+	// requestBudget saves the request's budget while each command of the script runs with a separate
+	// budget.
 	requestBudget execution.Budget
 	// checkpoint is the data before the script's first write. It is nil until then, and in a trial.
 	checkpoint *keyspace.Checkpoint
@@ -128,8 +129,8 @@ func (in *interpreter) interpretAndCharge(p *program, c *Eval) (limit error) {
 	return limit
 }
 
-// interpret writes the script's result or error to in.result, or returns the limit that has ended
-// it.
+// interpret writes the script's result or error to in.result, or returns the error for the limit
+// that has ended the script.
 func (in *interpreter) interpret(p *program, c *Eval) (limit error) {
 	// An uncaught panic would crash every node, and again whenever a node replays the entry.
 	defer func() {
@@ -173,8 +174,8 @@ func (in *interpreter) beforeWrite() {
 }
 
 // raiseLimitsFor lets the script handle an oversized element that a command has returned. It raises
-// the limits on later replies, on the script's memory, and on its result. The memory gets space for
-// three copies, because a script may decode the element and return it.
+// the limits on later replies, on the script's memory, and on its result. The memory limit allows
+// for three copies of the element, because a script may decode the element and return it.
 func (in *interpreter) raiseLimitsFor(bytes int) {
 	in.maxReplyBytes = max(in.maxReplyBytes, bytes+execution.Headroom)
 	in.state.RaiseBytes(3 * int64(bytes))
@@ -182,7 +183,8 @@ func (in *interpreter) raiseLimitsFor(bytes int) {
 	in.maxResultBytes = in.requestBudget.Room()
 }
 
-// countWritten counts bytes that the script has stored, and ends it if the request stores too much.
+// countWritten counts bytes that the script has stored, and ends the script if the request stores
+// too much.
 func (in *interpreter) countWritten(bytes int) {
 	scripts := &in.x.Scripts
 	scripts.Written += int64(bytes)

@@ -22,8 +22,9 @@ const (
 	ownSteps      = 20_000
 	requestFactor = 4
 
-	// minWrittenBytes is how much the scripts of a request may write, unless half of the setting
-	// max_script_bytes is more. The data and the watchers each keep a copy.
+	// minWrittenBytes is the number of bytes that the scripts of a request may always write. The
+	// limit is half of the setting max_script_bytes if that is more: half, because the keyspace and
+	// the watchers each keep a copy.
 	minWrittenBytes = 32 << 20
 
 	runSteps        = 200  // for starting a script; charged to the request, not to the script
@@ -49,9 +50,9 @@ const (
 		"is too large, so the script was undone; read less in each call"
 )
 
-// mayBegin charges the steps for starting or compiling a script, and reports whether the request
+// chargeStart charges the steps for starting or compiling a script, and reports whether the request
 // may go on.
-func mayBegin(x *Execution, ctx *statemachine.Context, steps int64) bool {
+func chargeStart(x *Execution, ctx *statemachine.Context, steps int64) bool {
 	scripts := &x.Scripts
 	scripts.Changed = false
 	setting := ctx.Settings.WithScriptLimits().MaxScriptSteps

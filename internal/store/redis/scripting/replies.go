@@ -21,7 +21,8 @@ type stepReplies struct {
 }
 
 // savedReply is a copy of a reply whose memory the next step will reuse. Only GetString and
-// Describe occur in commands with several steps, so it has only their results.
+// Describe occur in commands with several steps, so savedReply has only the fields that these two
+// operations set.
 type savedReply struct {
 	code      execution.Code
 	hasValue  bool

@@ -11,8 +11,8 @@ import (
 )
 
 // scriptTable has the commands that scripts can name: all commands on data, and the scripts' own
-// forms of PING, SELECT and a few others. It decides an entry's effect, so lookUp hides the
-// commands that are newer than the entry's cluster version.
+// forms of PING, SELECT and a few others. The table affects the result of applying an entry, so
+// lookUp hides the commands that are newer than the entry's cluster version.
 var scriptTable = newScriptTable()
 
 // forbiddenCommands lists the commands that scripts may not call, because their results depend on a
@@ -21,8 +21,9 @@ const forbiddenCommands = `multi exec discard watch unwatch once hello auth rese
 	cluster info client config function command subscribe unsubscribe psubscribe punsubscribe
 	sentinel role wait`
 
-// forbiddenArities has the arities of forbiddenCommands, unless they take any arguments. Redis
-// checks the arity first, and from cluster version api.RefusalsSince on, so does a script.
+// forbiddenArities has the arities of forbiddenCommands, except for the commands that take any
+// number of arguments. Redis checks the arity first, and from cluster version api.RefusalsSince on,
+// so does a script.
 var forbiddenArities = map[string]int{
 	"multi": 1, "exec": 1, "discard": 1, "unwatch": 1, "reset": 1, "readonly": 1, "readwrite": 1,
 	"role": 1, "wait": 3, "watch": -2, "auth": -2, "cluster": -2, "client": -2, "config": -2,
@@ -114,7 +115,8 @@ func planScriptTime(p *redis.Plan, _ [][]byte) {
 	p.Format = func(f *redis.Formatter) { f.Time(int64(p.Script.(*scriptCommand).ctx.SteadyNow())) }
 }
 
-// scriptPubSub is PUBSUB for a script, which sees no subscribers. A connection has its own.
+// scriptPubSub is PUBSUB for a script, which sees no subscribers. Connections have a separate
+// implementation.
 var scriptPubSub = redis.Container("pubsub",
 	redis.Row("pubsub|channels", -2, 0, redis.NoKeys, func(p *redis.Plan, _ [][]byte) {
 		p.Format = func(f *redis.Formatter) { f.Array(0) }
