@@ -125,7 +125,15 @@ func tamper(t *testing.T, path string) (complete bool) {
 	} {
 		h := read(t, path)
 		slices.Reverse(h.Ops)
-		i := slices.IndexFunc(h.Ops, func(op history.Op) bool { return x.at(&op) })
+		attempts := map[string]int{}
+		for _, op := range h.Ops {
+			attempts[op.Key]++
+		}
+		i := slices.IndexFunc(h.Ops, func(op history.Op) bool {
+			// A changed answer to a retried write violates check.Repeats instead.
+			isRetried := op.Key != "" && attempts[op.Key] > 1
+			return x.at(&op) && !(isRetried && x.property == check.Linearizable)
+		})
 		slices.Reverse(h.Ops)
 		if i < 0 {
 			t.Logf("%s: the history has no such operation", x.name)
