@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 var (
@@ -25,6 +26,7 @@ var (
 // TestLargestBatches runs the libraries' bulk operations at the default limits. The limits are
 // counts, so one node is enough.
 func TestLargestBatches(t *testing.T) {
+	slow.Nightly(t)
 	n := proc.Start(t, proc.Options{Nodes: 1, RESP: true}).Node(1)
 	n.WaitStatus("the cluster version", func(s api.Status) bool {
 		return s.ClusterVersion == api.ClusterVersion

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [e2e, clients, lint, simulator, commands, framework, unit, browser, race]
+        part: [e2e, lint, simulator, clients, framework, commands, unit, race, browser]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}

@@ -127,7 +127,7 @@ func TestTarball(t *testing.T) {
 }
 
 func TestVersionFromGit(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	slow.Needs(t, "git")
 	t.Parallel()
 	tree, tool := t.TempDir(), filepath.Join(t.TempDir(), "dist")

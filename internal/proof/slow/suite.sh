@@ -72,9 +72,9 @@ suite_unit() {
 	unrun=$(($(tests_in $long $examples $modules | wc -l) - $(tests_in $sampled | grep -cxE "$sample")))
 }
 
-suite_simulator() { TEST_SLOW=1 gotest $simulator || result=1; }
+suite_simulator() { TEST_SLOW=1 gotest -p 2 $simulator || result=1; }
 
-suite_e2e() { TEST_SLOW=1 gotest $e2e || result=1; }
+suite_e2e() { TEST_SLOW=1 gotest -p 3 $e2e || result=1; }
 
 suite_framework() {
 	TEST_SLOW=1 gotest $framework || result=1
@@ -85,7 +85,7 @@ suite_framework() {
 
 # suite_commands also runs the tests that call slow.Only in the packages of the part "unit".
 suite_commands() {
-	TEST_SLOW=1 gotest $commands || result=1
+	TEST_SLOW=1 gotest -p 2 $commands || result=1
 	for dir in $(directories ./... | except $long); do
 		tests=$(find "$dir" -maxdepth 1 -name '*_test.go' -exec cat {} + |
 			awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ { print name }' | paste -s -d '|' -)

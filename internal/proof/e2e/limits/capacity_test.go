@@ -44,7 +44,7 @@ const eightFields = "HSET NAME a VALUE b VALUE c VALUE d VALUE e VALUE f VALUE g
 // beside a slow backup, adds a member while the writes go on, and restarts all nodes. No node ends,
 // and no write is refused. Without -capacity.mib, it lowers the quota first.
 func TestCapacity(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	mib := *capacityMiB
 	if mib == 0 {
 		mib = 512

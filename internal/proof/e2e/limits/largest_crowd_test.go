@@ -67,7 +67,7 @@ func stalledRequests(token string) []stalled {
 // the byte budget, with and without a token and TLS. A node of 512 MiB does not end, answers an
 // ordinary client meanwhile, and closes the connections that show no token.
 func TestLargestCrowd(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	if sockets.Descriptors() < *largestConnections+1000 {
 		slow.Lacks(t, "file descriptors for a crowd")
 	}

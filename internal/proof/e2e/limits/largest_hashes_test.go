@@ -61,7 +61,7 @@ func largestOnHashes() (setUp [][]string, requests []respRequest) {
 
 // TestLargestOnHashes is TestLargestOverRESP for hashes, sets and bit fields.
 func TestLargestOnHashes(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	survivesLargest(t, largestOnHashes)
 }
 

@@ -19,7 +19,7 @@ import (
 // every write in the form that adds most, with names of 500 bytes. The data stays within the
 // ceiling, workers go on, and the node restarts under the same limit.
 func TestLargestAtTheQuota(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	o := e2e.StableLeader()
 	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // some of the transactions take seconds

@@ -18,7 +18,7 @@ import (
 
 // TestLargestOverRESP is TestLargest for the port of the Redis protocol.
 func TestLargestOverRESP(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	o := e2e.StableLeader()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}

@@ -143,7 +143,7 @@ func repeatOverRESP(ctx context.Context, n *proc.Node, send func(*respclient.Con
 // for floods of large texts. No such script changes any data. The full form is
 // -largest.clients 200 -largest.for 10s.
 func TestLargestScripts(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	o := e2e.StableLeader()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	if *largestClients < 200 { // the small form takes as much memory, but less time

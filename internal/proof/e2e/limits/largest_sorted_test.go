@@ -58,6 +58,6 @@ func largestOnSorted() (setUp [][]string, requests []respRequest) {
 
 // TestLargestOnSorted is TestLargestOverRESP for sorted sets and streams.
 func TestLargestOnSorted(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	survivesLargest(t, largestOnSorted)
 }

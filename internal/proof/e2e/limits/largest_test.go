@@ -32,7 +32,7 @@ var (
 // from many clients that read slowly or never, to three nodes that have 512 MiB each. No node ends,
 // an ordinary client is answered meanwhile, and all nodes restart under the same limit.
 func TestLargest(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	o := e2e.StableLeader()
 	o.Binary = withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
