@@ -139,13 +139,13 @@ func (r *Replica) onForward(from raft.NodeID, m api.Forward) {
 	var id batchID
 	id.node, id.boot, id.number = api.BatchName(m.Batch)
 	if id.node != uint64(from) || id.boot == 0 || id.number == 0 {
-		return // it is damaged, or not from whom it says
+		return // the batch is damaged, or names another sender
 	}
 	r.observe()
-	// All of it is decoded: in the log, what this version cannot read would stop every replica.
+	// Decode the whole batch, because an unreadable batch in the log would stop every replica.
 	b, err := api.DecodeBatch(m.Batch)
 	legible := err == nil && (r.config.Understands == nil || r.config.Understands(&b))
-	// Clocks that differ in speed may make it a little less than nothing.
+	// The elapsed time may be slightly negative, because clocks differ in speed.
 	elapsed := int64(r.now - m.EncodedAt)
 	switch {
 	case r.lead == nil:
@@ -174,7 +174,7 @@ func (r *Replica) refuse(id batchID, c api.Code) {
 	})
 }
 
-// takeOwn queues what of the own stream is not in this leadership's log yet.
+// takeOwn queues this node's own batches that it has not yet proposed in this term.
 func (r *Replica) takeOwn() {
 	o, l := &r.origin, r.lead
 	for ; o.sentCount < len(o.inFlight); o.sentCount++ {
@@ -204,7 +204,7 @@ func (r *Replica) propose() {
 		r.proposeOmittedSettings()
 		r.takeOwn()
 	}
-	// Own requests are cut only now, so that they share one batch. Half of the entry is theirs.
+	// The leader's own requests get half of the entry. They are cut only now, to share one batch.
 	own, limit := r.mayCutBatch() && !r.fenced, r.config.MaxEntryBytes
 	if own {
 		limit -= r.maxBatchBytes()
@@ -221,7 +221,7 @@ func (r *Replica) propose() {
 		batches = append(batches, h.encoded)
 		count, size = count+1, size+len(h.encoded)
 	}
-	// Nothing is cut past older batches that do not fit: it would come out before its turn.
+	// A new batch must not overtake older batches of this node that did not fit into the entry.
 	own = own && !slices.ContainsFunc(l.queue[count:], func(h held) bool {
 		return h.batchID == r.own(h.number)
 	})
@@ -232,7 +232,7 @@ func (r *Replica) propose() {
 		batches = append(batches, b.encoded)
 		size += len(b.encoded)
 	}
-	// Nothing of a new cluster goes before its settings, with which the first batch begins.
+	// A new cluster raises its version no earlier than its first batch, which has the settings.
 	raise := uint64(0)
 	if r.settled || len(batches) > 0 {
 		raise = r.raise()
@@ -257,7 +257,7 @@ func (r *Replica) propose() {
 	entry := api.EncodeEntry(make([]byte, 0, size+32+8*len(batches)), content)
 	r.touched = true
 	if r.engine.Propose(entry) != nil {
-		// It hands over, or leads no more, as observe will notice. All stays unsent until the next tick.
+		// The node is transferring or has lost the leadership. The batches wait for the next tick.
 		l.stalled = true
 		return
 	}

@@ -210,7 +210,7 @@ func (s *State) applyRequest(r *api.Request, b *api.Batch) api.Result {
 }
 
 // lookUpByIdentity returns the result for a request whose idempotency key, or whose sequence number
-// in a client session, was used before. The key may be the request ID of a write without a key.
+// in a client session, was used before. An earlier write's request ID also works as a key.
 func (s *State) lookUpByIdentity(r *api.Request, print fingerprint) (api.Result, bool) {
 	result, found := s.recall(r, print)
 	original, isRetry := s.originalOf(keyID{r.Identity.Scope, r.Identity.Key})

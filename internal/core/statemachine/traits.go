@@ -106,9 +106,9 @@ type Expiry struct {
 	// Expire handles all deadlines up to Context.LogTime, and returns Outcome.ExtraOps and Offers. A
 	// machine with Metering may leave some deadlines to later entries, from cluster version 4 on.
 	Expire func(ctx *Context) Outcome
-	// UsesWallClock means that deadlines may also refer to Context.Now, which leaps ahead of log time
-	// after all nodes were down. While there is any deadline, the leader then appends an entry to
-	// correct the wall clock, and Expire runs at each correction.
+	// UsesWallClock means that deadlines may also be wall-clock times (Context.Now). Log time stops
+	// while all nodes are down. So if any deadline exists, the leader appends an entry to correct the
+	// wall clock, and Expire runs at each correction.
 	UsesWallClock bool
 }
 

@@ -11,8 +11,8 @@ type Budget struct {
 	allowance int // the limit that the command's batch puts on Editor.Cost; 0 means no limit
 	limit     thresholds
 
-	// These fields count the resources that the command has used. The cost is counted in
-	// keyspace.Editor.Cost instead, because the keyspace adds to it directly.
+	// These fields count the resources that the command has used. One more counter, Editor.Cost,
+	// belongs to the keyspace, which adds to it directly.
 	steps          int // work that neither Editor.Cost nor touchedMembers covers
 	touchedMembers int
 	CopiedBytes    int // the size of the stored values that the command has written again

@@ -61,8 +61,8 @@ func (x *Execution) EmitJoined(r *Reply, head, tail string) bool {
 	return true
 }
 
-// Headroom is the space that a stretched reply has besides its largest element. Changing it needs a
-// cluster version.
+// Headroom is the number of bytes for the rest of a reply whose limit was raised ("stretched") to
+// fit one large element. Changing it needs a cluster version.
 //
 // All stored data must be readable, but a stream entry or an item can exceed the limit on a reply:
 // an entry has many values, and the settings may have been lowered since the write. So the limit

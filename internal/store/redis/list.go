@@ -124,7 +124,7 @@ func popList(x *Execution, _ *statemachine.Context, c native.Pop) Reply {
 	}
 	if count == 0 || count < wanted && (x.AllOrNothing || x.Overdrawn(0)) {
 		return Reply{Code: execution.ResultsTooLarge}
-	} else if count > 1 && !chargeTakeReturned(x, k, count) {
+	} else if count > 1 && !chargeDeliveries(x, k, count) {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)

@@ -26,7 +26,7 @@ func mayTake(x *Execution, k *keyspace.List, end keyspace.End, count uint64) boo
 	if x.EditsInBulk(k, count) {
 		steps, runs = bulkMoveSteps, 1
 	}
-	return chargeTakeReturned(x, k, count) &&
+	return chargeDeliveries(x, k, count) &&
 		x.ChargeWork(execution.Steps, steps*int(count)) &&
 		chargeNewRuns(x, k, runs) &&
 		chargeItems(x, k, end, count, keyspace.TouchCost)

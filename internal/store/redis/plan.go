@@ -155,11 +155,11 @@ type ScriptCache interface {
 
 // The formats of a blocking move, such as BLMOVE. They differ in their reply after a timeout.
 var (
-	FormatBlockingMove  = formatMove(ReplyWriter.NullArray)
-	formatWrongTypeMove = formatMove(func(w ReplyWriter) { w.Error(ErrWrongType) })
+	FormatBlockingMove  = newMoveFormat(ReplyWriter.NullArray)
+	formatWrongTypeMove = newMoveFormat(func(w ReplyWriter) { w.Error(ErrWrongType) })
 )
 
-func formatMove(timedOut func(ReplyWriter)) Format {
+func newMoveFormat(timedOut func(ReplyWriter)) Format {
 	return func(f *Formatter) {
 		switch r := f.Next(); {
 		case f.Failed(r):

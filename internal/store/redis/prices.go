@@ -87,9 +87,9 @@ func ChargeRemoval(x *Execution, o *keyspace.Object) bool {
 	return o.List == nil || x.ChargeWork(execution.Steps, x.DeliveryRows(o.Name)*deliverySteps)
 }
 
-// chargeTakeReturned charges for the delivery records of items that are taken from a list. An item
+// chargeDeliveries charges for the delivery records of items that are taken from a list. An item
 // may have such a record if it was delivered before.
-func chargeTakeReturned(x *Execution, k *keyspace.List, items uint64) bool {
+func chargeDeliveries(x *Execution, k *keyspace.List, items uint64) bool {
 	returned := k.Slots() + k.JobRows() + x.ReturnedItems(k.Name(), int(items))
 	return x.ChargeWork(execution.Steps, min(returned, int(items))*deliverySteps)
 }

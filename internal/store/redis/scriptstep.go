@@ -7,12 +7,12 @@ import (
 
 // ScriptCaller has the methods that a plan needs from a script, besides those of Caller.
 type ScriptCaller interface {
-	// StepCache returns the memory for the command's first step, or nil if the command already has a
-	// step.
-	StepCache() *StepCache
+	// FirstStepCache returns the memory for the command's first step, or nil if the command already
+	// has a step.
+	FirstStepCache() *StepCache
 	// AddScriptStep is like Caller.AddStep, for a step that has its prices already.
 	AddScriptStep(step *ScriptStep) error
-	// AbortsAtLimits reports whether an argument above a limit ends the script.
+	// AbortsAtLimits reports whether a limit error in planning aborts the script, despite pcall.
 	AbortsAtLimits() bool
 }
 
@@ -49,7 +49,7 @@ func (c *StepCache) Release() {
 func AddStep[In any, P argument[In]](p *Plan, in In, f Format) {
 	var cache *StepCache
 	if p.Script != nil && p.Err == nil {
-		cache = p.Script.StepCache()
+		cache = p.Script.FirstStepCache()
 	}
 	if cache == nil {
 		p.Step(in, f)

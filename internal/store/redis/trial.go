@@ -7,8 +7,8 @@ import (
 
 // A trial is a first attempt at a request, with low limits, so that a slow request cannot delay the
 // other requests of its entry. A write that reaches these limits is undone, and its node retries it
-// with the full limits. Once an entry has used up its steps, all its remaining writes are trials.
-// Changing these limits needs a cluster version.
+// with the full limits. Once an entry has used up its steps, its remaining Redis writes are trials,
+// and its scripts are postponed. Changing these limits needs a cluster version.
 const (
 	maxTrialCost     = 8 << 20
 	maxFullEntryCost = 1 << 20 // replaces maxTrialCost once the entry has used up its steps

@@ -165,7 +165,7 @@ func (c *scriptCommand) AddStep(o *execution.Operation, argument any) error {
 	return c.AddScriptStep(new(redis.NewScriptStep(o, o.Argument(argument))))
 }
 
-func (c *scriptCommand) StepCache() *redis.StepCache {
+func (c *scriptCommand) FirstStepCache() *redis.StepCache {
 	if len(c.steps) > 0 {
 		return nil
 	}
