@@ -65,7 +65,7 @@ func replyPosition(c *checked.Call, g *keyspace.Group, s *streamCounters) {
 		read = s.addedUpTo(g.LastID)
 	}
 	// Between the two ends, the lag follows the counters, which XSETID and ENTRIESREAD may have set.
-	isAtAnEnd := g.LastID < s.first || g.Waiting() == 0
+	isAtAnEnd := s.length == 0 || g.LastID < s.first || g.LastID >= s.last
 	replyField(c, "lag")
 	if read == keyspace.UnknownRead {
 		c.ReplyNull()
