@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [e2e, lint, simulator, clients, framework, commands, unit, race, browser]
+        part: [e2e, lint, clients, simulator, unit, framework, browser, commands, race]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}
