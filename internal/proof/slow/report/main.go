@@ -15,7 +15,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 )
 
 func main() {
@@ -51,14 +50,14 @@ func run(durationsPath string, command []string) error {
 
 // event is a line of `go test -json`; see `go doc test2json`.
 type event struct {
-	Time                          time.Time
 	Action, Package, Test, Output string
+
+	Elapsed float64 // seconds, without parallel subtests and without the wait for a turn
 }
 
-// summarize reads events to their end, and writes a line to durations for each top-level test.
+// summarize reads events to their end, and writes a line to durations for each test and subtest.
 func summarize(events io.Reader, out, durations io.Writer) {
 	pending := map[string][]event{} // by package: the output of the tests that have not passed
-	started := map[string]time.Time{}
 	lines := bufio.NewReader(events)
 	for {
 		line, err := lines.ReadBytes('\n')
@@ -72,8 +71,6 @@ func summarize(events io.Reader, out, durations io.Writer) {
 		switch e.Action {
 		case "build-output":
 			fmt.Fprint(out, e.Output)
-		case "run", "cont": // a parallel test does not count its wait for a turn
-			started[e.Package+e.Test] = e.Time
 		case "output":
 			if e.Output != "PASS\n" && !strings.HasPrefix(e.Output, "=== ") {
 				pending[e.Package] = append(pending[e.Package], e)
@@ -87,9 +84,8 @@ func summarize(events io.Reader, out, durations io.Writer) {
 				isOwn := func(o event) bool { return o.Test == e.Test }
 				pending[e.Package] = slices.DeleteFunc(pending[e.Package], isOwn)
 			}
-			if e.Action != "skip" && !strings.Contains(e.Test, "/") {
-				seconds := e.Time.Sub(started[e.Package+e.Test]).Seconds()
-				fmt.Fprintf(durations, "%7.1f s  %s %s\n", seconds, path.Base(e.Package), e.Test)
+			if e.Action != "skip" {
+				fmt.Fprintf(durations, "%7.1f s  %s %s\n", e.Elapsed, path.Base(e.Package), e.Test)
 			}
 		}
 	}

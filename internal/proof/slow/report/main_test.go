@@ -9,10 +9,8 @@ import (
 func TestSummaryKeepsFailures(t *testing.T) {
 	const events = `not JSON
 {"Action":"build-output","Output":"syntax error\n"}
-{"Action":"run","Package":"m/p","Test":"TestGood","Time":"2026-01-01T00:00:00Z"}
-{"Action":"cont","Package":"m/p","Test":"TestGood","Time":"2026-01-01T00:00:05Z"}
 {"Action":"output","Package":"m/p","Test":"TestGood","Output":"noise\n"}
-{"Action":"pass","Package":"m/p","Test":"TestGood","Time":"2026-01-01T00:00:07Z"}
+{"Action":"pass","Package":"m/p","Test":"TestGood","Elapsed":2}
 {"Action":"output","Package":"m/p","Test":"TestBad/case","Output":"wrong\n"}
 {"Action":"fail","Package":"m/p","Test":"TestBad/case"}
 {"Action":"output","Package":"m/p","Test":"TestHung","Output":"timed out\n"}
@@ -27,7 +25,7 @@ func TestSummaryKeepsFailures(t *testing.T) {
 	if want := "not JSON\nsyntax error\ntimed out\nwrong\nFAIL m/p\nok m/q\n"; out.String() != want {
 		t.Errorf("the summary is %q, want %q", &out, want)
 	}
-	if want := "    2.0 s  p TestGood\n"; durations.String() != want {
+	if want := "    2.0 s  p TestGood\n    0.0 s  p TestBad/case\n"; durations.String() != want {
 		t.Errorf("the durations are %q, want %q", &durations, want)
 	}
 }
