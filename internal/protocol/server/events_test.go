@@ -153,12 +153,16 @@ func TestRecord(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(file), "\n")
 	seen, last := map[string]bool{}, 0.0
+	previous := map[int]string{} // by node
 	for _, line := range lines[1:] {
 		var h happening
 		if err := json.Unmarshal([]byte(line), &h); err != nil {
 			t.Fatalf("%s: %v", line, err)
 		}
-		if seen[line] || h.At < last {
+		// A node can handle two equal messages in a row within one microsecond.
+		isEqualMessage := (h.Kind == "got" || h.Kind == "sent") && line == previous[h.Node]
+		previous[h.Node] = line
+		if seen[line] && !isEqualMessage || h.At < last {
 			t.Errorf("after %.3f comes %s", last, line)
 		}
 		seen[line], last = true, h.At
