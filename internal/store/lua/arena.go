@@ -117,6 +117,6 @@ func (s *State) StringOf(b []byte) Value { return s.String(s.texts.Of(b)) }
 
 // searchKey returns a string that is valid until the next call.
 func (s *State) searchKey(text string) Value {
-	s.key = stringBox{text: text}
+	s.key = stringBox{text: text, mark: newMark}
 	return Value{ref: &s.key}
 }

@@ -16,16 +16,17 @@ const (
 // parser builds the syntax tree by recursive descent. This file has scopes and statements.
 type parser struct {
 	lexer
-	function *functionSyntax
-	visible  map[string]*variable
-	nesting  int
-	steps    int32 // of the current statement so far
+	function  *functionSyntax
+	visible   map[string]*variable
+	constants map[string]Value // see stringConstant
+	nesting   int
+	steps     int32 // of the current statement so far
 }
 
 // parse returns the main function of a source, or panics with a syntaxError.
 func parse(source string) *functionSyntax {
 	main := &functionSyntax{variadic: true}
-	p := parser{lexer: lexer{source: source, line: 1}, function: main, visible: map[string]*variable{}}
+	p := parser{lexer: lexer{source: source, line: 1}, function: main, constants: map[string]Value{}, visible: map[string]*variable{}}
 	p.next()
 	main.body = p.block()
 	p.expect(endToken)
@@ -114,7 +115,7 @@ func (p *parser) closeScope(n int) {
 func (p *parser) resolve(name string) *expr {
 	v := p.visible[name]
 	if v == nil {
-		return p.node(expr{kind: globalExpr, data: name})
+		return p.node(expr{kind: globalExpr, data: p.stringConstant(name)})
 	}
 	v.used = true
 	if v.owner == p.function {

@@ -1,5 +1,7 @@
 package lua
 
+import "strings"
+
 // Precedences of the operators, from the weakest to the strongest.
 const (
 	orLevel = iota + 1
@@ -64,7 +66,7 @@ func (p *parser) literal(v Value) *expr {
 }
 
 func (p *parser) fieldName() *expr {
-	return p.node(expr{kind: constantExpr, data: String(p.name())})
+	return p.node(expr{kind: constantExpr, data: p.stringConstant(p.name())})
 }
 
 func (p *parser) expressions() (list []*expr) {
@@ -106,7 +108,7 @@ func (p *parser) operand() *expr {
 	case numberToken:
 		return p.literal(Number(p.token.number))
 	case stringToken:
-		return p.literal(String(p.token.text))
+		return p.literal(p.stringConstant(p.token.text))
 	case "{":
 		return p.constructor()
 	case "function":
@@ -243,4 +245,16 @@ func (p *parser) functionBody(line int32, method bool) *expr {
 	p.expectClosing("end", "function", line)
 	p.function = f.outer
 	return p.node(expr{kind: functionExpr, height: f.height, data: f})
+}
+
+// stringConstant returns the same value for all equal strings of a source, so that a search can
+// compare their addresses. It copies the text, so that a lookupCache does not keep the whole source
+// in memory.
+func (p *parser) stringConstant(text string) Value {
+	constant, found := p.constants[text]
+	if !found {
+		constant = String(strings.Clone(text))
+		p.constants[text] = constant
+	}
+	return constant
 }

@@ -7,7 +7,7 @@ const (
 	varargExpr
 	localExpr    // data is the *variable
 	upvalueExpr  // data is the *variable
-	globalExpr   // data is the name
+	globalExpr   // data is the name, as a Value
 	functionExpr // data is the *functionSyntax
 	tableExpr    // data is a []*expr of positional items and pairs
 	pairExpr     // [left] = right, in a table constructor

@@ -143,7 +143,6 @@ func (c *scriptCommand) release() {
 	if c.row != nil {
 		c.row.cache.Release()
 	}
-	clear(c.arguments)
 	clear(c.steps)
 	if cap(c.argumentBytes) > execution.MaxKeptBytes || len(c.arguments) > maxKeptArguments {
 		c.arguments = nil

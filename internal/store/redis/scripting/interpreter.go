@@ -141,8 +141,8 @@ func (in *interpreter) interpret(p *program, c *Eval) (limit error) {
 	}()
 	s := in.state
 	return s.Run(in.limits, func() {
-		s.SetGlobal("KEYS", newStringList(s, c.Keys))
-		s.SetGlobal("ARGV", newStringList(s, c.Args))
+		s.SetGlobal("KEYS", s.NewStringList(c.Keys))
+		s.SetGlobal("ARGV", s.NewStringList(c.Args))
 		var result lua.Value
 		if failure := s.TryCall(func() { result = s.Call(p.main) }); failure != nil {
 			in.writeFailure(failure, c.Digest)

@@ -52,7 +52,7 @@ const errUnknownInScript redis.ReplyError = "ERR Unknown Redis command called fr
 
 // scriptRow is a row of scriptTable, with the memory that one interpreter keeps for it.
 type scriptRow struct {
-	command *redis.Command
+	command redis.Command // a copy, so that a lookup touches less memory
 	cache   redis.StepCache
 }
 
@@ -70,10 +70,10 @@ func (c *scriptCommand) lookUp() (*redis.Command, error) {
 		} else if c.rows == nil || len(c.rows) == maxKeptRows {
 			c.rows = map[string]*scriptRow{}
 		}
-		c.row = &scriptRow{command: cmd}
+		c.row = &scriptRow{command: *cmd}
 		c.rows[string(a[0])] = c.row
 	}
-	cmd := c.row.command
+	cmd := &c.row.command
 	if cmd.Subcommands != nil && len(a) > 1 {
 		cmd = cmd.Subcommand(a[1])
 	}

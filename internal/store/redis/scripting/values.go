@@ -21,14 +21,6 @@ func newString(s *lua.State, b []byte) lua.Value {
 	return s.StringOf(b)
 }
 
-func newStringList(s *lua.State, elements [][]byte) lua.Value {
-	t := s.NewTable(len(elements), 0)
-	for _, element := range elements {
-		s.Append(t, newString(s, element))
-	}
-	return t.Value()
-}
-
 // newTaggedTable returns a table such as {ok = v}. Its tag names a RESP type that Lua lacks.
 func newTaggedTable(s *lua.State, tag string, v lua.Value) lua.Value {
 	t := s.NewTable(0, 1)

@@ -1,0 +1,26 @@
+package lua
+
+// lookupCache stores where the constants of scripts were found in frozen tables. Most searches are
+// of this kind, such as the two in "redis.call". Neither a constant nor a frozen table's keys can
+// change, so a result stays valid for all later runs. No count depends on the cache.
+type lookupCache [128]lookup
+
+type lookup struct {
+	table    *Table
+	key      *stringBox
+	position int
+}
+
+// find returns the position of a key among the entries of a frozen table, or -1. The key must be a
+// box that runs share.
+func (c *lookupCache) find(t *Table, key *stringBox) int {
+	cached := &c[key.hash%uint32(len(c))]
+	if cached.key == key && cached.table == t {
+		return cached.position
+	}
+	position := t.findString(key)
+	if position >= 0 {
+		*cached = lookup{table: t, key: key, position: position}
+	}
+	return position
+}
