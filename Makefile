@@ -144,8 +144,23 @@ prices: ## time for each step and heap for each counted byte of every Redis comm
 
 BENCH = $(GO) build -C bench -o out/peers ./peers && bench/out/peers
 
-bench-peers: build bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues, hashicorp/raft and a floor (Linux), 15 minutes; PEERS='-help'
-	$(BENCH) $(PEERS)
+# Unpacks the commit AGAINST into $$tree, which lasts for one line of a recipe.
+UNPACK = tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && git archive $(AGAINST) | tar -xC "$$tree"
+OTHER = $(if $(AGAINST),bench/out/against/$(notdir $(AGAINST)))
+
+# The binary of the commit AGAINST, and today's node program with the commit's library.
+bench-against:
+ifdef AGAINST
+	$(UNPACK) && $(GO) build -C "$$tree" -trimpath -o '$(CURDIR)/$(OTHER)' ./cmd/drystone && \
+	  (cd "$$tree/bench" && rm -rf library load node) && cp -R bench/library bench/load bench/node "$$tree/bench" && \
+	  $(GO) build -C "$$tree/bench" -trimpath -o '$(CURDIR)/$(OTHER).node' ./node
+endif
+
+.PHONY: bench-against
+
+bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 15 minutes; AGAINST=COMMIT PEERS=-help
+	$(GO) build -C bench -o out/node ./node
+	$(BENCH) $(if $(AGAINST),-against $(OTHER)) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod
 	$(GO) build -C bench/etcd -o ../out/etcd go.etcd.io/etcd/server/v3
@@ -165,8 +180,7 @@ record: build bench/out/.npm/node_modules ## record the logs of BullMQ's and asy
 replay: ## the applier's time and allocations for each recorded job; AGAINST=COMMIT takes turns with its applier; REPLAY=-help
 	$(GO) build -C bench -o out/replay ./replay
 ifdef AGAINST
-	tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && git archive $(AGAINST) | tar -xC "$$tree" && \
-	  rm -rf "$$tree/bench/replay" && cp -R bench/replay "$$tree/bench" && \
+	$(UNPACK) && rm -rf "$$tree/bench/replay" && cp -R bench/replay "$$tree/bench" && \
 	  $(GO) build -C "$$tree/bench" -o '$(CURDIR)/bench/out/replay-against' ./replay
 endif
 	bench/out/replay $(if $(AGAINST),-against bench/out/replay-against) $(REPLAY) bench/out/*.log
@@ -174,8 +188,8 @@ endif
 instructions: build bench/out/.npm/node_modules ## a node's instructions for a job of BullMQ, beside redis-server's (valgrind); INSTRUCTIONS=-help
 	$(BENCH) instructions $(INSTRUCTIONS)
 
-compare: build ## pushes per second and CPU per push: ./drystone against A=another-binary; COMPARE='-rounds 20'
-	$(BENCH) compare $(COMPARE) $(A)
+compare: build bench-against ## pushes per second and CPU per push: ./drystone against A=BINARY or AGAINST=COMMIT; COMPARE='-rounds 20'
+	$(BENCH) compare $(COMPARE) $(or $(A),$(OTHER))
 
 scale: ## memory, latency and restart time by number of keys and items: VALUES=1000000,10000000
 	$(BENCH) scale -values $(VALUES)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/client"
 )
 
@@ -18,7 +19,7 @@ type drystoneLog struct {
 	keys atomic.Uint64
 }
 
-func openDrystone(c Config) (replicatedLog, error) {
+func openDrystone(c Config) (Log, error) {
 	l, err := drystone.OpenLog(drystone.Options{
 		ID: uint64(c.Index + 1), Cluster: c.Peers, Dir: c.Dir,
 		// At full speed, distinct idempotency keys fill the default deduplication table in seconds.
@@ -29,16 +30,16 @@ func openDrystone(c Config) (replicatedLog, error) {
 		return nil, err
 	}
 	go func() {
-		s := state{}
+		s := State{}
 		for e := range l.Committed() {
 			var err error
 			switch {
 			case e.Restore != nil:
-				err = s.restore(e.Restore)
+				err = s.Restore(e.Restore)
 			case e.Save != nil:
-				_, err = e.Save.Write(s.snapshot())
+				_, err = e.Save.Write(s.Snapshot())
 			default:
-				s.apply(e.Command)
+				s.Apply(e.Command)
 			}
 			if err != nil {
 				log.Fatal(err)
@@ -49,8 +50,8 @@ func openDrystone(c Config) (replicatedLog, error) {
 	return &drystoneLog{Log: l}, nil
 }
 
-func (l *drystoneLog) propose(ctx context.Context, command []byte) error {
-	_, err := l.Propose(ctx, command)
+func (l *drystoneLog) Propose(ctx context.Context, command []byte) error {
+	_, err := l.Log.Propose(ctx, command)
 	return err
 }
 
@@ -61,7 +62,30 @@ func (l *drystoneLog) proposeOnce(ctx context.Context, command []byte) error {
 	return err
 }
 
-func (l *drystoneLog) leads(ctx context.Context) bool {
+// Producer proposes batches. Release 0.5 has none, so there it waits for each command.
+func (l *drystoneLog) Producer(size int) load.Call {
+	batcher, hasBatches := any(l.Log).(interface {
+		ProposeBatch(context.Context, string, [][]byte) ([][]byte, error)
+	})
+	commands := make([][]byte, size)
+	return func(ctx context.Context, key int) error {
+		for i := range commands {
+			commands[i] = newCommand((key + i) % load.Keys)
+		}
+		if hasBatches {
+			_, err := batcher.ProposeBatch(ctx, "", commands)
+			return err
+		}
+		for _, command := range commands {
+			if err := l.Propose(ctx, command); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func (l *drystoneLog) Leads(ctx context.Context) bool {
 	var status client.Status
 	return l.Node().Read(ctx, "status", nil, &status) == nil && status.Role == "leader"
 }

@@ -18,7 +18,7 @@ import (
 // write and one follower's are durable, it applies the batch and wakes the callers. There are no
 // elections, terms, checksums, timeouts, snapshots or recovery, and any error ends the process.
 
-func openFloor(c Config) (replicatedLog, error) {
+func openFloor(c Config) (Log, error) {
 	file, err := CreateRing(c.Dir)
 	if err != nil {
 		return nil, err
@@ -56,9 +56,9 @@ type floorLeader struct {
 	done     chan struct{} // closed when that batch is applied
 }
 
-func (l *floorLeader) leads(context.Context) bool { return true }
+func (l *floorLeader) Leads(context.Context) bool { return true }
 
-func (l *floorLeader) propose(_ context.Context, command []byte) error {
+func (l *floorLeader) Propose(_ context.Context, command []byte) error {
 	l.mu.Lock()
 	l.commands = append(l.commands, command...)
 	done := l.done
@@ -82,7 +82,7 @@ func (l *floorLeader) takeBatch(buffer []byte) (batch []byte, done chan struct{}
 
 func (l *floorLeader) replicate() error {
 	var (
-		s                = state{}
+		s                = State{}
 		batch            []byte
 		done             chan struct{}
 		sent, replicated uint64
@@ -120,7 +120,7 @@ func follow(listener net.Listener, file *Ring) error {
 	if err != nil {
 		return err
 	}
-	s, buffer, message := state{}, make([]byte, 8192*commandBytes), make([]byte, 8)
+	s, buffer, message := State{}, make([]byte, 8192*commandBytes), make([]byte, 8)
 	for durable := uint64(0); ; {
 		n, err := leader.Read(buffer)
 		if partial := n % commandBytes; err == nil && partial > 0 {
@@ -143,9 +143,9 @@ func follow(listener net.Listener, file *Ring) error {
 }
 
 // floorFollower is never asked to propose.
-type floorFollower struct{ replicatedLog }
+type floorFollower struct{ Log }
 
-func (floorFollower) leads(context.Context) bool { return false }
+func (floorFollower) Leads(context.Context) bool { return false }
 
 // Ring is a log file that is written once with zeros, and then overwritten again and again, so that
 // a durable write changes no metadata.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
+
+	"github.com/drystone-store/drystone/bench/load"
 )
 
 // hashicorpLog is hashicorp/raft with raft-wal, its fastest durable log store.
@@ -16,11 +18,11 @@ type hashicorpLog struct{ *raft.Raft }
 
 // openHashicorp starts a node with the library's defaults, or tuned for many callers: larger
 // batches, more of them in flight, and a cache from which a lagging follower is served.
-func openHashicorp(c Config, tuned bool) (replicatedLog, error) {
+func openHashicorp(c Config, tuned bool) (Log, error) {
 	config := raft.DefaultConfig()
 	config.LocalID, config.LogLevel = raft.ServerID(c.Peers[c.Index]), "error"
 	cacheEntries, inFlight := 2048, raft.DefaultMaxRPCsInFlight
-	var fsm raft.FSM = hashicorpFSM{state{}}
+	var fsm raft.FSM = hashicorpFSM{State{}}
 	if tuned {
 		config.MaxAppendEntries, config.BatchApplyCh = 1024, true
 		cacheEntries, inFlight = 32768, 16
@@ -58,24 +60,29 @@ func openHashicorp(c Config, tuned bool) (replicatedLog, error) {
 	return hashicorpLog{node}, err
 }
 
-func (l hashicorpLog) propose(_ context.Context, command []byte) error {
+func (l hashicorpLog) Propose(_ context.Context, command []byte) error {
 	return l.Apply(command, 0).Error()
 }
 
-func (l hashicorpLog) leads(context.Context) bool { return l.State() == raft.Leader }
+func (l hashicorpLog) Producer(size int) load.Call {
+	propose := func(command []byte) (raft.Future, error) { return l.Apply(command, 0), nil }
+	return SlidingWindow(size, propose, raft.Future.Error)
+}
 
-type hashicorpFSM struct{ state state }
+func (l hashicorpLog) Leads(context.Context) bool { return l.State() == raft.Leader }
+
+type hashicorpFSM struct{ state State }
 
 func (f hashicorpFSM) Apply(entry *raft.Log) any {
-	f.state.apply(entry.Data)
+	f.state.Apply(entry.Data)
 	return nil
 }
 
 func (f hashicorpFSM) Snapshot() (raft.FSMSnapshot, error) {
-	return hashicorpSnapshot(f.state.snapshot()), nil
+	return hashicorpSnapshot(f.state.Snapshot()), nil
 }
 
-func (f hashicorpFSM) Restore(snapshot io.ReadCloser) error { return f.state.restore(snapshot) }
+func (f hashicorpFSM) Restore(snapshot io.ReadCloser) error { return f.state.Restore(snapshot) }
 
 type batchingFSM struct{ raft.FSM }
 

@@ -5,57 +5,86 @@ package library
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"net/rpc"
 	"os"
 	"runtime"
 	"runtime/pprof"
 	"slices"
+	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
 )
 
 // Config describes one node.
 type Config struct {
-	Library string   // a key of libraries
+	Library string   // see Open
 	Index   int      // of this node in Peers
 	Peers   []string // host:port
 	Dir     string
 }
 
-// replicatedLog is a node of one library.
-type replicatedLog interface {
-	// propose returns when the command is durable on a majority and applied on this node.
-	propose(ctx context.Context, command []byte) error
-	leads(ctx context.Context) bool
+// Log is a node of one library.
+type Log interface {
+	// Propose returns when the command is durable on a majority and applied on this node.
+	Propose(ctx context.Context, command []byte) error
+	Leads(ctx context.Context) bool
 }
 
-var libraries = map[string]func(Config) (replicatedLog, error){
-	"drystone":        openDrystone,
-	"hashicorp":       func(c Config) (replicatedLog, error) { return openHashicorp(c, false) },
-	"hashicorp-tuned": func(c Config) (replicatedLog, error) { return openHashicorp(c, true) },
-	"floor":           openFloor,
+// OrderedLog is a Log on which one caller can have many commands in flight.
+type OrderedLog interface {
+	Log
+	// Producer returns a call that proposes size commands, which are applied in order.
+	Producer(size int) load.Call
 }
 
-// Open starts a node, which runs until the process is killed.
-func Open(c Config) (*Node, error) {
-	open := libraries[c.Library]
-	if open == nil {
-		return nil, fmt.Errorf("unknown library %q", c.Library)
+// Open starts a node of one of the libraries in this package.
+func Open(c Config) (Log, error) {
+	switch c.Library {
+	case "drystone":
+		return openDrystone(c)
+	case "hashicorp":
+		return openHashicorp(c, false)
+	case "hashicorp-tuned":
+		return openHashicorp(c, true)
+	case "floor":
+		return openFloor(c)
+	}
+	return nil, fmt.Errorf("unknown library %q", c.Library)
+}
+
+// Mode is the first argument of a node program. The address for RPCs and a Config in JSON follow.
+const Mode = "library-node"
+
+// Run runs a node until the process is killed.
+func Run(args []string, open func(Config) (Log, error)) {
+	var c Config
+	if len(args) != 3 || args[0] != Mode || json.Unmarshal([]byte(args[2]), &c) != nil {
+		log.Fatal("this program is a part of the benchmark; run: make bench-peers")
 	}
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
-		return nil, err
+		log.Fatal(err)
 	}
-	log, err := open(c)
-	return &Node{log: log}, err
+	l, err := open(c)
+	if err != nil {
+		log.Fatal(err)
+	}
+	n := &Node{log: l, stopCallers: func() {}}
+	log.Fatal(n.Serve(args[1]))
 }
 
 // Node has the methods that the benchmark calls by RPC. The zero value has no log to write to.
 type Node struct {
-	log     replicatedLog
+	log     Log
 	profile *os.File
+
+	turn            load.Turn
+	commandsPerCall int
+	stopCallers     func()
 }
 
 // Serve answers RPCs at an address until the process ends.
@@ -74,25 +103,42 @@ func (n *Node) Serve(address string) error {
 
 // Leads reports whether this node is the leader.
 func (n *Node) Leads(_ struct{}, leads *bool) error {
-	*leads = n.log.leads(context.Background())
+	*leads = n.log.Leads(context.Background())
 	return nil
 }
 
-// Write measures callers that propose commands.
-func (n *Node) Write(s load.Spec, sample *load.Sample) error {
-	*sample = measure(n.log.propose, s)
+// Workload is a load in the node's process.
+type Workload struct {
+	Operation string // "write", "ordered" for an OrderedLog, or "keyed" for drystone
+	InFlight  int    // the number of commands
+}
+
+// Prepare replaces the node's callers.
+func (n *Node) Prepare(w Workload, _ *struct{}) error {
+	n.stopCallers()
+	ctx, stop := context.WithCancel(context.Background())
+	n.stopCallers = stop
+	propose := n.log.Propose
+	if w.Operation == "keyed" {
+		propose = n.log.(*drystoneLog).proposeOnce
+	}
+	// The callers do not pass ctx on, since they would all contend for its channel.
+	calls := slices.Repeat([]load.Call{func(_ context.Context, key int) error {
+		return propose(context.Background(), newCommand(key))
+	}}, w.InFlight)
+	if w.Operation == "ordered" {
+		calls = []load.Call{n.log.(OrderedLog).Producer(w.InFlight)}
+	}
+	n.commandsPerCall = w.InFlight / len(calls)
+	n.turn = load.InTurns(ctx, calls)
 	return nil
 }
 
-// WriteOnce is like Write, with an idempotency key for each command. The library must be drystone.
-func (n *Node) WriteOnce(s load.Spec, sample *load.Sample) error {
-	*sample = measure(n.log.(*drystoneLog).proposeOnce, s)
-	return nil
-}
-
-func measure(propose func(context.Context, []byte) error, s load.Spec) load.Sample {
-	call := func(ctx context.Context, key int) error { return propose(ctx, newCommand(key)) }
-	return load.Measure(context.Background(), slices.Repeat([]load.Call{call}, s.Callers), s)
+// Turn is the [load.Turn] of the prepared callers.
+func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
+	*sample, err = n.turn(d)
+	sample.PerSecond *= float64(n.commandsPerCall)
+	return err
 }
 
 // LiveBytes returns the size of the heap after a garbage collection.

@@ -21,10 +21,11 @@ func newCommand(key int) []byte {
 	return command
 }
 
-// state is the state machine of every library: a map from keys to values.
-type state map[uint64][]byte
+// State is the state machine of every library: a map from keys to values.
+type State map[uint64][]byte
 
-func (s state) apply(command []byte) {
+// Apply executes a command.
+func (s State) Apply(command []byte) {
 	key, value := binary.LittleEndian.Uint64(command), command[keyBytes:]
 	if old, found := s[key]; found {
 		copy(old, value)
@@ -33,8 +34,8 @@ func (s state) apply(command []byte) {
 	s[key] = bytes.Clone(value)
 }
 
-// snapshot returns the commands that rebuild the state.
-func (s state) snapshot() []byte {
+// Snapshot returns the commands that rebuild the state.
+func (s State) Snapshot() []byte {
 	commands := make([]byte, 0, len(s)*commandBytes)
 	for key, value := range s {
 		commands = append(binary.LittleEndian.AppendUint64(commands, key), value...)
@@ -42,7 +43,8 @@ func (s state) snapshot() []byte {
 	return commands
 }
 
-func (s state) restore(snapshot io.Reader) error {
+// Restore replaces the state with a snapshot.
+func (s State) Restore(snapshot io.Reader) error {
 	commands, err := io.ReadAll(snapshot)
 	if err != nil {
 		return err
@@ -52,8 +54,8 @@ func (s state) restore(snapshot io.Reader) error {
 	return nil
 }
 
-func (s state) applyAll(commands []byte) {
+func (s State) applyAll(commands []byte) {
 	for command := range slices.Chunk(commands, commandBytes) {
-		s.apply(command)
+		s.Apply(command)
 	}
 }

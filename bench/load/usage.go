@@ -1,6 +1,7 @@
 package load
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,14 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// usage is what the processes of a cluster have used. Only Linux reports it; elsewhere it is zero.
-type usage struct {
+// Usage is what the processes of a cluster have used. Only Linux reports it; elsewhere it is zero.
+type Usage struct {
 	cpu, leaderCPU time.Duration
 	switches       int64
 	followerBytes  int64 // that the last follower has read
 }
 
-func readUsage(nodes []int) (u usage) {
+// ReadUsage returns the usage of processes so far. The leader is the first.
+func ReadUsage(nodes []int) (u Usage) {
 	for i, pid := range nodes {
 		u.cpu += cpuTime(pid)
 		if i == 0 {
@@ -25,19 +27,43 @@ func readUsage(nodes []int) (u usage) {
 		} else {
 			u.followerBytes = readCounter(fmt.Sprintf("/proc/%d/io", pid), "rchar:")
 		}
-		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is valid
-		for _, status := range threads {
-			u.switches += readCounter(status, "voluntary_ctxt_switches:", "nonvoluntary_ctxt_switches:")
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is valid
+		for _, thread := range threads {
+			u.switches += readCounter(thread+"/status",
+				"voluntary_ctxt_switches:", "nonvoluntary_ctxt_switches:")
 		}
 	}
 	return u
 }
 
-func (u *usage) addDifference(after, before usage) {
+// AddDifference adds the usage between two readings.
+func (u *Usage) AddDifference(after, before Usage) {
 	u.cpu += after.cpu - before.cpu
 	u.leaderCPU += after.leaderCPU - before.leaderCPU
 	u.switches += after.switches - before.switches
 	u.followerBytes += after.followerBytes - before.followerBytes
+}
+
+// SetUsage fills in the figures of the nodes, which have used u for count operations.
+func (s *Sample) SetUsage(u Usage, count float64) {
+	s.CPU = float64(u.cpu.Microseconds()) / count
+	s.LeaderCPU = float64(u.leaderCPU.Microseconds()) / count
+	s.Switches = float64(u.switches) / count
+	s.Bytes = float64(u.followerBytes) / count
+}
+
+// IsWorking reports whether a thread of the processes is runnable or waits for the disk.
+func IsWorking(pids []int) bool {
+	for _, pid := range pids {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is valid
+		for _, thread := range threads {
+			stat, _ := os.ReadFile(thread + "/stat") // the thread may have ended
+			if bytes.Contains(stat, []byte(") R ")) || bytes.Contains(stat, []byte(") D ")) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // CPUTime returns the CPU time that processes have used so far.

@@ -12,12 +12,7 @@ import (
 
 func declareAgainstFlag(o *options) {
 	flag.StringVar(&o.against, "against", "", "comma-separated other drystone binaries, which take "+
-		"turns with ours; each row is also compared with them, unless it runs in process")
-}
-
-// usesBinary reports whether a system's nodes are processes of the drystone binary.
-func usesBinary(system string) bool {
-	return strings.HasPrefix(system, "drystone") && system != "drystone-log"
+		"turns with ours; the rows in process use BINARY.node, a build of bench/node")
 }
 
 // against returns the plan with other drystone binaries as peers. Each experiment and row of
@@ -26,33 +21,51 @@ func (p plan) against(binaries []string) (plan, error) {
 	var suffixes []string
 	for _, binary := range binaries {
 		suffix := "@" + strings.ReplaceAll(filepath.Base(binary), " ", "-")
-		if _, err := exec.LookPath(binary); err != nil {
+		if !isProgram(binary) && !isProgram(binary+".node") {
 			return p, fmt.Errorf("-against: %s is not a program", binary)
 		} else if slices.Contains(suffixes, suffix) {
 			return p, fmt.Errorf("-against: two binaries have the name %s; rename one", suffix[1:])
 		}
 		suffixes = append(suffixes, suffix)
 	}
-	extended := p
-	extended.experiments, extended.rows = nil, nil
-	for _, e := range p.experiments {
-		extended.experiments = append(extended.experiments, e)
-		for i := 0; i < len(binaries) && usesBinary(e.name); i++ {
+	p.experiments = withBinaries(p.experiments, binaries, suffixes)
+	p.contenders = withBinaries(p.contenders, binaries, suffixes)
+	var extended []row
+	for i, r := range p.rows {
+		extended = append(extended, r)
+		if !isDrystone(r.ours.system()) || slices.ContainsFunc(p.rows[:i], r.hasSameFigure) {
+			continue
+		}
+		for _, suffix := range suffixes {
+			other := newRow(r.name+suffix, r.title, r.metric, noTarget,
+				string(r.ours), r.ours.system()+suffix+" "+r.ours.workload())
+			other.ofBuilds = true
+			extended = append(extended, other)
+		}
+	}
+	p.rows = extended
+	return p, nil
+}
+
+func withBinaries(experiments []experiment, binaries, suffixes []string) (all []experiment) {
+	for _, e := range experiments {
+		all = append(all, e)
+		for i := 0; i < len(binaries) && isDrystone(e.name); i++ {
 			run := func(ctx context.Context, t *trial) error {
 				o := *t.options
-				o.drystone, o.profileDir, t.options = binaries[i], "", &o
+				o.drystone = binaries[i]
+				o.nodeProgram = binaries[i] + ".node"
+				o.profileDir = ""
+				t.options = &o
 				return e.run(ctx, t)
 			}
-			extended.experiments = append(extended.experiments,
-				experiment{e.name + suffixes[i], e.nodes, run, e.workloads})
+			all = append(all, experiment{e.name + suffixes[i], e.nodes, run, e.workloads})
 		}
 	}
-	for _, r := range p.rows {
-		extended.rows = append(extended.rows, r)
-		for i := 0; i < len(binaries) && usesBinary(r.ours.system()); i++ {
-			extended.rows = append(extended.rows, newRow(r.name+suffixes[i], r.title, r.metric, noTarget,
-				string(r.ours), strings.Replace(string(r.ours), " ", suffixes[i]+" ", 1)))
-		}
-	}
-	return extended, nil
+	return all
+}
+
+func isProgram(path string) bool {
+	_, err := exec.LookPath(path)
+	return err == nil
 }

@@ -11,19 +11,21 @@ import (
 func TestAgainstRunsEachBinary(t *testing.T) {
 	ran := map[string]string{}
 	measure := func(_ context.Context, t *trial) error {
-		ran[t.name] = t.drystone
+		ran[t.name] = t.drystone + " " + t.nodeProgram
 		return t.keep("load", load.Sample{PerSecond: 1})
 	}
 	var p plan
-	for _, name := range []string{"drystone", "drystone-log"} {
+	for _, name := range []string{"drystone", "etcd"} {
 		p.rows = append(p.rows, newRow(name, name, throughput, noTarget, name+" load", ""))
 		p.experiments = append(p.experiments, experiment{name, 1, measure, []string{"load"}})
 	}
 	o := &options{
-		rounds: 2, progress: t.Output(), dataDir: t.TempDir(), systems: "drystone",
-		drystone: "ours", against: "/bin/sh",
+		rounds: 2, progress: t.Output(), dataDir: t.TempDir(),
+		drystone: "ours", nodeProgram: "node", against: "/bin/sh",
 	}
-	want := map[string]string{"drystone": "ours", "drystone@sh": "/bin/sh", "drystone-log": "ours"}
+	want := map[string]string{
+		"drystone": "ours node", "drystone@sh": "/bin/sh /bin/sh.node", "etcd": "ours node",
+	}
 	if err := run(t.Context(), o, p, t.Output()); err != nil || !maps.Equal(ran, want) {
 		t.Errorf("ran %v, want %v; error: %v", ran, want, err)
 	}

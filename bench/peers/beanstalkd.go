@@ -25,7 +25,7 @@ func measureBeanstalkd(ctx context.Context, t *trial) error {
 	if err != nil {
 		return fmt.Errorf("%w (it needs beanstalkd)", err)
 	}
-	return measureJobs(ctx, t, func(ctx context.Context, name string, callers int) (
+	offerJobs(t, func(ctx context.Context, name string, callers int) (
 		_ jobQueue, err error,
 	) {
 		tubes := make([]tube, 2*callers) // of the producers, and then of the workers
@@ -42,6 +42,7 @@ func measureBeanstalkd(ctx context.Context, t *trial) error {
 			},
 		}, err
 	})
+	return nil
 }
 
 // tube is a connection to one queue of beanstalkd.

@@ -1,9 +1,11 @@
-// The closed loop of jobs.go for BullMQ. It prints two samples: the warm-up and the measurement.
+// The closed loop of jobs.go for BullMQ. Each line of the input has the milliseconds of a turn, and
+// is answered with a sample, as by load.Turn.
+import { createInterface } from "node:readline";
 import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
 
 const [host, port] = process.argv[1].split(":");
-const [callers, valueBytes, warmUpMs, durationMs] = process.argv.slice(2).map(Number);
+const [callers, valueBytes] = process.argv.slice(2).map(Number);
 const connection = { host, port: +port };
 const warmUpJobs = 3000; // for Node's compiler
 
@@ -30,9 +32,9 @@ worker.on("error", (error) => {
   process.exit(1);
 });
 
-async function measure(minMs, minJobs) {
+async function takeTurn(total, minMs, minJobs) {
   const began = performance.now();
-  const latencies = [];
+  const { latencies } = total;
   async function produce(_, producer) {
     const data = String(producer).padEnd(valueBytes);
     while (performance.now() - began < minMs || latencies.length < minJobs) {
@@ -42,12 +44,18 @@ async function measure(minMs, minJobs) {
     }
   }
   await Promise.all(Array.from({ length: callers }, produce));
-  const seconds = (performance.now() - began) / 1000;
+  total.seconds += (performance.now() - began) / 1000;
+  const { seconds } = total;
   latencies.sort((a, b) => a - b);
   const [p50_ms, p99_ms] = [0.5, 0.99].map((share) => latencies[Math.floor(share * latencies.length)]);
   console.log(JSON.stringify({ seconds, per_second: latencies.length / seconds, p50_ms, p99_ms }));
 }
 
-await measure(warmUpMs, warmUpJobs);
-await measure(durationMs, 1);
+const measured = { seconds: 0, latencies: [] };
+let warm = false;
+for await (const ms of createInterface({ input: process.stdin })) {
+  if (warm) await takeTurn(measured, +ms, 1);
+  else await takeTurn({ seconds: 0, latencies: [] }, +ms, warmUpJobs);
+  warm = true;
+}
 await Promise.all([worker.close(), queue.close()]);

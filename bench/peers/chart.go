@@ -10,7 +10,15 @@ import (
 )
 
 // peerNames are the peers of the chart, by the beginning of their systems' names.
-var peerNames = map[string]string{"etcd": "etcd", "hashicorp": "hashicorp/raft"}
+var peerNames = map[string]string{
+	"etcd": "etcd", "hashicorp": "hashicorp/raft", "dragonboat": "dragonboat",
+}
+
+// peer returns "" if the baseline is none of peerNames.
+func (c comparison) peer() string {
+	name, _, _ := strings.Cut(c.baseline.system(), "-")
+	return peerNames[name]
+}
 
 // drawChart returns an SVG image with a bar for each row that compares throughput with a peer.
 func drawChart(all []comparison) []byte {
@@ -19,16 +27,16 @@ func drawChart(all []comparison) []byte {
 		top, step, bar     = 64, 28, 16
 		ink, grid, fill    = "#1f2328", "#d8dee4", "#4c8ed9"
 	)
-	peer := func(c comparison) string {
-		name, _, _ := strings.Cut(c.baseline.system(), "-")
-		return peerNames[name]
-	}
 	all = slices.DeleteFunc(slices.Clone(all), func(c comparison) bool {
-		return c.metric.unit != throughput.unit || peer(c) == ""
+		return c.metric.unit != throughput.unit || c.peer() == ""
 	})
 	highest := 1.0
-	for _, c := range all {
-		highest = max(highest, math.Ceil(slices.Max(c.ratios)))
+	for i := range all {
+		r := &all[i].ratio
+		if !r.hasMargin() {
+			r.margin = 0
+		}
+		highest = max(highest, math.Ceil(r.value+r.margin))
 	}
 	x := func(ratio float64) float64 { return left + ratio/highest*(width-left-right) }
 	bottom := float64(top + step*len(all))
@@ -44,8 +52,9 @@ func drawChart(all []comparison) []byte {
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%.0f" `+
 		`font-family="sans-serif" font-size="13" fill="%s">`+"\n", width, bottom+36, ink)
 	svg.WriteString(`<rect width="100%" height="100%" fill="white"/>` + "\n")
-	text(16, 26, ` font-size="16" font-weight="bold"`, "Throughput, as a multiple of the peer's")
-	text(16, 46, "", "Bar: median of the rounds. Line: lowest to highest.")
+	text(16, 26, ` font-size="16" font-weight="bold"`,
+		"Throughput, as a multiple of the fastest peer's")
+	text(16, 46, "", "The line is the 95 % confidence interval.")
 	for ratio := 0.0; ratio <= highest; ratio += math.Ceil(highest / 10) {
 		line(x(ratio), top, x(ratio), bottom, grid)
 		text(x(ratio), bottom+18, ` text-anchor="middle"`, fmt.Sprint(ratio, "×"))
@@ -54,9 +63,10 @@ func drawChart(all []comparison) []byte {
 		middle := float64(top + step*i + step/2)
 		text(left-10, middle+4, ` text-anchor="end"`, c.title)
 		fmt.Fprintf(&svg, `<rect x="%d" y="%.0f" width="%.1f" height="%d" fill="%s"/>`+"\n", left,
-			middle-bar/2, x(median(c.ratios))-left, bar, fill)
-		line(x(slices.Min(c.ratios)), middle, x(slices.Max(c.ratios)), middle, ink)
-		text(width-right+14, middle+4, "", fmt.Sprintf("%.1f × %s", median(c.ratios), peer(c)))
+			middle-bar/2, x(c.ratio.value)-left, bar, fill)
+		line(x(max(0, c.ratio.value-c.ratio.margin)), middle,
+			x(c.ratio.value+c.ratio.margin), middle, ink)
+		text(width-right+14, middle+4, "", fmt.Sprintf("%.1f × %s", c.ratio.value, c.peer()))
 	}
 	svg.WriteString("</svg>\n")
 	return svg.Bytes()

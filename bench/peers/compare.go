@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -11,35 +12,32 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
-	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
-// comparer compares two binaries. Each round starts three nodes of A, of B, and of A again, called
-// A'. A' differs from A only by chance, so a difference of B counts only if it is larger.
+// comparer compares two binaries, whose clusters take turns.
 type comparer struct {
 	a           string // B is the binary of the options
 	secure      bool   // B runs with --certs
 	connections counts
-	load        bench.Options
+	valueBytes  uint
+	keyed, pops bool
 	dataMiB     int // for backups
 }
 
 func compareMode(o *options) func(context.Context) error {
-	o.duration, o.warmUp = 4*time.Second, time.Second
-	c := &comparer{connections: counts{1, 64, 256}}
+	o.rounds = 6
+	o.duration = 1500 * time.Millisecond
+	c := &comparer{connections: counts{64}}
 	flag.Var(&c.connections, "connections", "comma-separated numbers of connections to measure")
-	flag.IntVar(&c.load.ValueBytes, "size", load.ValueBytes, "size of each value in bytes")
-	flag.BoolVar(&c.load.Keyed, "keyed", false, "give each request an idempotency key")
-	pops := flag.Bool("pops", false, "pop a value after each push")
+	flag.UintVar(&c.valueBytes, "size", load.ValueBytes, "size of each value in bytes")
+	flag.BoolVar(&c.keyed, "keyed", false, "give each request an idempotency key")
+	flag.BoolVar(&c.pops, "pops", false, "pop a value after each push")
 	flag.BoolVar(&c.secure, "tls", false, "run B with TLS and tokens, to measure their cost")
 	backup := flag.Bool("backup", false, "measure how backups slow down the writes of B; needs no A")
 	flag.IntVar(&c.dataMiB, "data", 100, "with -backup: MiB of data in the cluster")
 	setUsage("make compare A=BINARY COMPARE='FLAGS'\n"+
 		"Compares the speed of ./drystone, called B, with that of A.", nil)
 	return func(ctx context.Context) error {
-		if *pops {
-			c.load.Mix = bench.Mix{bench.Push: 1, bench.Pop: 1}
-		}
 		if *backup {
 			return run(ctx, o, c.backupPlan(), os.Stdout)
 		}
@@ -55,67 +53,78 @@ func (c *comparer) plan() (p plan) {
 	for _, n := range c.connections {
 		workload := fmt.Sprint("push/", n)
 		workloads = append(workloads, workload)
-		for _, r := range []row{{title: "pushes", metric: throughput}, {title: "CPU", metric: cpu}} {
-			for _, side := range []string{"B", "A'"} {
-				p.rows = append(p.rows, newRow(workload, r.title+", "+side+"/A", r.metric, noTarget,
-					side+" "+workload, "A "+workload))
-			}
+		for _, r := range []row{{title: "requests", metric: throughput}, {title: "CPU", metric: cpu}} {
+			r = newRow(workload, r.title+", B/A", r.metric, noTarget, "B "+workload, "A "+workload)
+			r.ofBuilds = true
+			p.rows = append(p.rows, r)
 		}
 	}
-	p.experiments = []experiment{
+	p.contenders = []experiment{
 		{"A", 3, c.side(c.a, false), workloads},
 		{"B", 3, c.side("", c.secure), workloads},
-		{"A'", 3, c.side(c.a, false), workloads},
 	}
+	p.maxMargin = 0.05
 	return p
 }
 
 func (c *comparer) side(binary string, secure bool) func(context.Context, *trial) error {
 	return func(ctx context.Context, t *trial) (err error) {
-		s := &drystoneServer{cluster: t.cluster, binary: binary}
+		s := &drystoneServer{cluster: t.cluster, binary: binary, keyed: c.keyed}
 		if secure {
 			err = s.serveSecurely(ctx)
 		} else {
 			err = s.serve(ctx)
 		}
-		for i := 0; i < len(t.workloads) && err == nil; i++ {
-			err = c.measure(ctx, t, s, t.workloads[i])
+		if err != nil {
+			return err
 		}
-		return err
+		t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+			calls, err := c.connect(ctx, s, workload)
+			return load.InTurns(ctx, calls), err
+		}
+		fill := func() error { return fillKeys(ctx, t.cluster, s) }
+		return warmUp(fill, func() error { return s.settle(ctx) })
 	}
 }
 
-// measure runs the load of `drystone bench`, whose connections take the nodes in turn. The leader
-// comes first, or a single connection would reach it in one round and a follower in another.
+// connect spreads the connections over the nodes. The leader comes first, or a single connection
+// would reach it in one cluster and a follower in another.
+func (c *comparer) connect(ctx context.Context, s *drystoneServer, workload string) (
+	calls []load.Call, _ error,
+) {
+	if err := s.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
+		return nil, err
+	}
+	item := bytes.Repeat([]byte("x"), int(c.valueBytes))
+	requests := []request{{"POST", "/v1/stacks/compare/push", item}}
+	if c.pops {
+		requests = append(requests, request{"POST", "/v1/stacks/compare/pop", nil})
+	}
+	_, connections := splitWorkload(workload)
+	for i := range connections {
+		call, err := s.connectBare(ctx, s.nodes[i%len(s.nodes)], 1, requests...)
+		if err != nil {
+			return nil, err
+		}
+		calls = append(calls, call...)
+	}
+	return calls, nil
+}
+
+// measure runs a workload without turns, and for long enough to span whole backups.
 func (c *comparer) measure(ctx context.Context, t *trial, s *drystoneServer, name string) error {
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
 	if err := s.awaitApplied(ctx); err != nil {
 		return err
 	}
-	o := c.load
-	_, o.Connections = splitWorkload(name)
-	o.Token, o.TLS, o.Timeout = s.credentials.Token, s.credentials.TLS, 10*time.Second
-	for _, n := range t.nodes {
-		o.Endpoints = append(o.Endpoints, n.HTTP)
-	}
-	if o.For = t.warmUp; o.For > 0 {
-		if _, err := bench.Run(ctx, o); err != nil {
-			return err
-		}
-	}
-	o.For = t.duration
-	before := load.CPUTime(t.pids()...)
-	r, err := bench.Run(ctx, o)
+	calls, err := c.connect(ctx, s, name)
 	if err != nil {
 		return err
 	}
-	if len(r.Errors) > 0 {
-		return fmt.Errorf("%s: operations failed: %v", name, r.Errors)
-	}
-	used := load.CPUTime(t.pids()...) - before
-	return t.keep(name, load.Sample{
-		Seconds: r.Seconds, PerSecond: r.Push.PerSecond, P50: r.Push.P50, P99: r.Push.P99,
-		CPU: float64(used.Microseconds()) / float64(r.Push.Count),
-	})
+	spec := t.spec(len(calls))
+	spec.For *= longFactor
+	return t.keep(name, load.Measure(ctx, calls, spec))
 }
 
 // backupPlan compares writes with and without backups, which go to the disk that the nodes use.
@@ -134,7 +143,7 @@ func (c *comparer) backupPlan() plan {
 
 func (c *comparer) measureBackups(ctx context.Context, t *trial) error {
 	const itemBytes = 256
-	l := large{t, &drystoneServer{cluster: t.cluster}}
+	l := large{t, &drystoneServer{cluster: t.cluster, keyed: c.keyed}}
 	if err := l.server.serve(ctx); err != nil {
 		return err
 	}
@@ -145,11 +154,12 @@ func (c *comparer) measureBackups(ctx context.Context, t *trial) error {
 		if err := c.measure(ctx, t, l.server, t.workloads[i]); err != nil {
 			return err
 		}
+		leader := t.nodes[0]
 		measured := make(chan error, 1)
 		go func() { measured <- c.measure(ctx, t, l.server, t.workloads[i+1]) }()
 		var err error
 		for err == nil && len(measured) == 0 {
-			if out, failure := exec.CommandContext(ctx, t.drystone, "--endpoints", t.nodes[0].HTTP,
+			if out, failure := exec.CommandContext(ctx, t.drystone, "--endpoints", leader.HTTP,
 				"backup", filepath.Join(t.dir, "backup")).CombinedOutput(); failure != nil {
 				err = fmt.Errorf("backup: %w: %s", failure, out)
 			}

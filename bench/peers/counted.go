@@ -46,7 +46,7 @@ func (l countedLoad) runAsynq(ctx context.Context, c *cluster, address string) e
 	defer workers.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	q, added := openAsynq(ctx, c, address, 8), make(chan struct{})
+	q, added := openAsynq(ctx, c, address, 8, new(sync.RWMutex)), make(chan struct{})
 	for phase, jobs := range []int{l.backlog, l.warmUp, l.jobs} {
 		if phase == 1 {
 			workers.Go(func() {

@@ -1,30 +1,27 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // The pages have blocks from <!-- NAME --> to <!-- /NAME -->, whose text is generated.
 const (
 	performancePage = "docs/reference/performance.md"
 	chartPath       = "docs/pictures/performance.svg"
-	benchPage       = "bench/README.md" // has the targets, and the figures of each series
 	readme          = "README.md"
 )
 
 // writeDocs puts the figures from files of results into the pages below root. Of several results
 // for a row, the last counts. A block for which the files have no results stays as it is.
-func writeDocs(root string, paths []string, stdout io.Writer) error {
+func writeDocs(root string, paths []string) error {
 	byName := map[string]comparison{}
-	blocks, benchBlocks := map[string]string{}, map[string]string{}
+	blocks := map[string]string{}
 	for _, path := range paths {
 		r, err := readResults(path)
 		if err != nil {
@@ -34,12 +31,12 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 			return fmt.Errorf("%s is from a trial with -scale %v: run it at full size", path, r.Scale)
 		}
 		for _, c := range r.comparisons() {
-			if len(c.ratios) > 0 {
+			if c.isComplete() {
 				byName[c.name] = c
 			}
 		}
 		if r.Delays > 0 {
-			benchBlocks["delays"] = formatDelays(*r)
+			blocks["delays"] = formatDelays(*r)
 		}
 		if m, ok := r.fitModel(); ok {
 			blocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
@@ -50,9 +47,6 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 	for _, row := range rows {
 		if c, found := byName[row.name]; found {
 			groups[row.group] = append(groups[row.group], c)
-			if c.missed() {
-				fmt.Fprintf(stdout, "%s misses its target: give the reason in %s\n", c.name, benchPage)
-			}
 		}
 	}
 	if all := groups[defaultGroup]; all != nil {
@@ -61,22 +55,16 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 		}
 		blocks["peers"] = formatBlock("![Throughput of drystone, as a multiple of each peer's]"+
 			"(../pictures/performance.svg)", formatRatios(all), formatCaptions(all))
-		benchBlocks["peers"] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
 	}
 	for _, group := range []string{jobsGroup, scriptsGroup} {
 		if all := groups[group]; all != nil {
 			blocks[group] = formatBlock(formatRatios(all), formatCaptions(all))
-			benchBlocks[group] = formatBlock(formatTargets(all), formatLatencies(all), formatCaptions(all))
 		}
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
 		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
-		benchBlocks["large"] = formatBlock(formatTargets(all), formatCaptions(all))
 	}
 	if err := replaceBlocks(filepath.Join(root, performancePage), blocks); err != nil {
-		return err
-	}
-	if err := replaceBlocks(filepath.Join(root, benchPage), benchBlocks); err != nil {
 		return err
 	}
 	if headline, ok := formatHeadline(byName); ok {
@@ -88,10 +76,10 @@ func writeDocs(root string, paths []string, stdout io.Writer) error {
 // formatDelays returns the rows about delayed items from a run of `make interference`.
 func formatDelays(r results) string {
 	r.plan = interferencePlan(0, 0, r.Delays, 0)
-	t := table{{"", "drystone", "ratio (lowest to highest)", "target"}}
+	t := table{{"", "drystone", "ratio to a tenth as many"}}
 	for _, c := range r.comparisons() {
 		cells := c.cells()
-		t = append(t, []string{c.title, cells[1], cells[4], cells[5]})
+		t = append(t, []string{c.title, cells[1], cells[4]})
 	}
 	return formatBlock(t.markdown(), r.caption())
 }
@@ -124,20 +112,19 @@ func (t table) markdown() string {
 	return strings.Join(slices.Insert(lines, 1, strings.Repeat("|---", len(t[0]))+"|"), "\n")
 }
 
+// formatRatios gives a figure of drystone once. Its further baselines follow in the next lines.
 func formatRatios(all []comparison) string {
-	t := table{{"", "drystone", "baseline", "which is", "ratio (lowest to highest)"}}
-	for _, c := range all {
-		t = append(t, c.cells()[:len(t[0])])
-	}
-	return t.markdown()
-}
-
-// formatTargets returns a table of the rows that have a target.
-func formatTargets(all []comparison) string {
-	t := table{{"row", "", "ratio (lowest to highest)", "target"}}
-	for _, c := range all {
-		if cells := c.cells(); c.target != noTarget {
-			t = append(t, []string{"`" + c.name + "`", c.title, cmp.Or(cells[4], cells[1]), cells[5]})
+	t := table{{"", "drystone", "baseline", "which is", "ratio"}}
+	for i, c := range all {
+		isSame := func(other comparison) bool { return c.run == other.run && c.hasSameFigure(other.row) }
+		if slices.ContainsFunc(all[:i], isSame) {
+			continue
+		}
+		t = append(t, c.cells())
+		for _, other := range all[i+1:] {
+			if isSame(other) {
+				t = append(t, append([]string{"", ""}, other.cells()[2:]...))
+			}
 		}
 	}
 	return t.markdown()
@@ -154,37 +141,37 @@ func formatCaptions(all []comparison) string {
 	return strings.Join(captions, "\n\n")
 }
 
-// formatLatencies returns a table of the series behind the rows of throughput.
-func formatLatencies(all []comparison) string {
-	runs := map[series]*results{}
-	for _, c := range all {
-		if c.metric.unit == throughput.unit {
-			runs[c.ours], runs[c.baseline] = c.run, c.run
-		}
-	}
-	t := table{{"system and workload", "per second", "p50", "p99", "CPU of all nodes, each"}}
-	for _, s := range standard.allSeries() {
-		if r := runs[s]; r != nil {
-			m := r.medians(s)
-			t = append(t, []string{string(s), formatNumber(m.PerSecond), formatNumber(m.P50) + " ms",
-				formatNumber(m.P99) + " ms", formatNumber(m.CPU) + " µs"})
-		}
-	}
-	return t.markdown()
-}
-
 // caption says how and where a run was made.
 func (r *results) caption() string {
+	rounds := 0
+	for _, samples := range r.Samples {
+		rounds = max(rounds, len(samples))
+	}
 	count := "one round"
-	if rounds := len(slices.Collect(maps.Values(r.Samples))[0]); rounds > 1 {
-		count = fmt.Sprint("medians of ", rounds, " rounds")
+	if rounds > 1 {
+		count = fmt.Sprint(rounds, " rounds")
 	}
 	text := fmt.Sprintf("`%s`: %s on %s, where a durable write takes %s ms.", r.Command, count,
 		r.Machine.Description, roughly(r.Machine.SyncMs))
 	if warning := r.Machine.warning(); warning != "" {
 		text += " " + warning
 	}
-	return text
+	return wrap(text, "")
+}
+
+// wrap breaks a paragraph into indented lines of at most 100 columns.
+func wrap(text, indent string) string {
+	const columns = 100
+	var lines []string
+	for word := range strings.FieldsSeq(text) {
+		last := len(lines) - 1
+		if last >= 0 && utf8.RuneCountInString(lines[last]+" "+word) <= columns {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, indent+word)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func formatHeadline(byName map[string]comparison) (_ string, ok bool) {
@@ -192,9 +179,11 @@ func formatHeadline(byName map[string]comparison) (_ string, ok bool) {
 	if push.run == nil || get.run == nil || log.run == nil {
 		return "", false
 	}
-	return fmt.Sprintf("\n  With 256 clients and three durable nodes sharing %d cores, it serves %s "+
-		"pushes a second, %.1f times etcd's puts, and %s linearizable gets, %.1f times etcd's.\n"+
-		"  In process it commits %s writes a second, %.1f times as many as hashicorp/raft.",
-		push.run.Machine.Cores, roughly(push.value), median(push.ratios), roughly(get.value),
-		median(get.ratios), roughly(log.value), median(log.ratios)), true
+	text := fmt.Sprintf("With 256 clients and three durable nodes sharing %d cores, it serves %s "+
+		"pushes a second, %.1f times etcd's puts, and %s linearizable gets, %.1f times etcd's. "+
+		"In process it commits %s writes a second, %.1f times as many as the fastest peer, %s.",
+		push.run.Machine.Cores, roughly(push.value), push.ratio.value, roughly(get.value),
+		get.ratio.value, roughly(log.value), log.ratio.value, log.peer())
+	const end = "<!--_/headline_-->" // takes the place of the block's end on the last line
+	return "\n" + strings.TrimSuffix(wrap(text+end, "  "), end), true
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +31,7 @@ type drystoneServer struct {
 	binary      string // if not that of the options
 	controlled  bool   // the nodes run in this program, and answer RPCs
 	resp        bool   // the nodes serve the Redis protocol too
+	keyed       bool   // each bare request has an idempotency key
 
 	proxies []string // if the nodes reach each other through proxies: their addresses, by node ID
 }
@@ -40,6 +42,15 @@ func measureDrystone(ctx context.Context, t *trial) error {
 		return err
 	}
 	return measureServer(ctx, t, s)
+}
+
+func measureIdleDrystone(ctx context.Context, t *trial) error {
+	s := &drystoneServer{cluster: t.cluster, resp: true}
+	if err := s.serve(ctx); err != nil {
+		return err
+	}
+	t.offerIdle()
+	return s.settle(ctx)
 }
 
 // measureSecureDrystone uses TLS for clients and between the nodes, and a token.
@@ -216,7 +227,11 @@ func (s *drystoneServer) prepare(
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
 		for _, r := range requests {
-			prepared := access.NewRequest(r.method, r.path, "", r.body)
+			keyPrefix := ""
+			if s.keyed {
+				keyPrefix = rand.Text()
+			}
+			prepared := access.NewRequest(r.method, r.path, keyPrefix, r.body)
 			each[i] = append(each[i], func(_ context.Context, key int) error {
 				prepared.SetNumber(key)
 				code, err := conn.Do(prepared)

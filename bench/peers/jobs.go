@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"sync"
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/client"
@@ -39,31 +38,24 @@ type jobQueue struct {
 // when ctx ends.
 type openQueue func(ctx context.Context, name string, callers int) (jobQueue, error)
 
-// measureJobs measures each workload on a new queue.
-func measureJobs(ctx context.Context, t *trial, open openQueue) error {
-	for _, workload := range t.workloads {
-		if err := t.measure(ctx, workload, func() (load.Sample, error) {
-			ctx, disconnect := context.WithCancel(ctx)
-			defer disconnect()
-			_, callers := splitWorkload(workload)
-			q, err := open(ctx, fmt.Sprint("jobs", callers), callers)
-			if err != nil {
-				return load.Sample{}, err
-			}
-			return q.measure(ctx, t.cluster, callers)
-		}); err != nil {
-			return err
+// offerJobs gives each workload a new queue.
+func offerJobs(t *trial, open openQueue) {
+	queues := 0
+	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+		_, callers := splitWorkload(workload)
+		queues++
+		q, err := open(ctx, fmt.Sprint("jobs", queues), callers)
+		if err != nil {
+			return nil, err
 		}
+		return q.start(ctx, t, callers)
 	}
-	return nil
 }
 
-// measure runs a closed loop: each producer pushes its next job when a worker has got the last.
+// start returns a closed loop: each producer pushes its next job when a worker has got the last.
 // So no backlog grows, and every job that counts is also reserved and acknowledged.
-func (q jobQueue) measure(ctx context.Context, c *cluster, callers int) (load.Sample, error) {
-	const warmUpJobs = 10 // of each producer
-	ctx, cancel := context.WithTimeout(ctx, c.timeout+c.warmUp+c.duration)
-	defer cancel()
+func (q jobQueue) start(ctx context.Context, t *trial, callers int) (load.Turn, error) {
+	const warmUpJobs = 2 // of each producer
 	ctx, stop := context.WithCancelCause(ctx)
 	calls, handled := make([]load.Call, callers), make([]chan struct{}, callers)
 	for i := range calls {
@@ -81,10 +73,7 @@ func (q jobQueue) measure(ctx context.Context, c *cluster, callers int) (load.Sa
 			}
 		}
 	}
-	var workers sync.WaitGroup
-	defer workers.Wait()
-	defer stop(nil)
-	workers.Go(func() {
+	t.clients.Go(func() {
 		stop(q.work(ctx, func(job []byte) {
 			producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // as formatted above
 			select {
@@ -94,10 +83,7 @@ func (q jobQueue) measure(ctx context.Context, c *cluster, callers int) (load.Sa
 			}
 		}))
 	})
-	if err := load.Each(ctx, calls, warmUpJobs*callers); err != nil {
-		return load.Sample{}, err
-	}
-	return load.Measure(ctx, calls, c.spec(callers)), context.Cause(ctx)
+	return load.InTurns(ctx, calls), load.Each(ctx, calls, warmUpJobs*callers)
 }
 
 // runWorkers repeats a step in each of some workers, until ctx ends or a step fails. It does not
@@ -131,7 +117,7 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
 		return err
 	}
-	return measureJobs(ctx, t, func(ctx context.Context, name string, callers int) (jobQueue, error) {
+	offerJobs(t, func(ctx context.Context, name string, callers int) (jobQueue, error) {
 		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
 			return jobQueue{}, err
 		}
@@ -149,4 +135,5 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 			},
 		}, err
 	})
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"log"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/drystone-store/drystone/bench/library"
 	"github.com/drystone-store/drystone/bench/load"
@@ -19,80 +20,75 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// The benchmark runs its own binary as a node, with one of these as the first argument, and the
-// address for RPCs as the second.
-const (
-	libraryMode = "library-node" // then a library.Config in JSON
-	storeMode   = "store-node"   // then drystone's arguments; unlike drystone, it can be profiled
-)
+// storeMode, as the first argument, makes this program a node of the store that can be profiled.
+// The address for RPCs and drystone's arguments follow.
+const storeMode = "store-node"
 
 // runIfNode does not return if this process was started as a node.
 func runIfNode() {
-	if len(os.Args) < 4 {
+	if len(os.Args) < 4 || os.Args[1] != storeMode {
 		return
 	}
-	switch mode, control, args := os.Args[1], os.Args[2], os.Args[3:]; mode {
-	case libraryMode:
-		var config library.Config
-		if err := json.Unmarshal([]byte(args[0]), &config); err != nil {
-			log.Fatal(err)
-		}
-		n, err := library.Open(config)
-		if err != nil {
-			log.Fatal(err)
-		}
-		log.Fatal(n.Serve(control))
-	case storeMode:
-		go func() { log.Fatal(new(library.Node).Serve(control)) }()
-		app := cli.App{
-			Name: "drystone", Version: "bench", Engines: cli.Engines{replica.Native},
-			Machine: func(*slog.Logger) statemachine.Machine { return store.New() },
-			API:     storeapi.Application, Routes: storehttp.Routes, RESP: storeresp.New,
-		}
-		os.Exit(command.Run(&app, args, os.Stdin, os.Stdout, os.Stderr))
+	control, args := os.Args[2], os.Args[3:]
+	go func() { log.Fatal(new(library.Node).Serve(control)) }()
+	app := cli.App{
+		Name: "drystone", Version: "bench", Engines: cli.Engines{replica.Native},
+		Machine: func(*slog.Logger) statemachine.Machine { return store.New() },
+		API:     storeapi.Application, Routes: storehttp.Routes, RESP: storeresp.New,
 	}
+	os.Exit(command.Run(&app, args, os.Stdin, os.Stdout, os.Stderr))
 }
 
-// measureLibrary returns the experiment for a library, whose callers run in the leader's process.
-// Its operations are "write", and for drystone "keyed".
-func measureLibrary(name string) func(context.Context, *trial) error {
-	return func(ctx context.Context, t *trial) error {
-		leads := func(n *node) (leads bool) {
-			return n.call(ctx, "Leads", struct{}{}, &leads) == nil && leads
-		}
-		peers := t.peers()
-		if err := t.start(ctx, func(n *node) []string {
-			config, _ := json.Marshal(library.Config{ // cannot fail for these types
-				Library: name, Index: int(n.ID - 1), Peers: peers, Dir: n.Dir,
-			})
-			return []string{t.self, libraryMode, n.control, string(config)}
-		}, leads); err != nil {
-			return err
-		}
-		fill := func() error {
-			spec := load.Spec{Callers: 1024, For: 2 * t.warmUp}
-			return t.nodes[0].call(ctx, "Write", spec, new(load.Sample))
-		}
-		settle := func() error { return nil }
-		if name == "drystone" {
-			settle = func() error { return awaitSpares(ctx, t.cluster) }
-		}
-		if err := warmUp(fill, settle); err != nil {
-			return err
-		}
-		for _, workload := range t.workloads {
-			if err := t.findLeader(ctx, leads); err != nil {
-				return err
-			}
-			if err := t.measure(ctx, workload, func() (sample load.Sample, err error) {
-				operation, callers := splitWorkload(workload)
-				method := map[string]string{"write": "Write", "keyed": "WriteOnce"}[operation]
-				err = t.nodes[0].call(ctx, method, t.spec(callers), &sample)
-				return sample, err
-			}); err != nil {
-				return err
-			}
-		}
-		return nil
+// libraryName is a library whose callers run in the leader's process.
+type libraryName string
+
+const drystoneLog libraryName = "drystone"
+
+// start is the experiment of a library. Its operations are idle and those of library.Workload.
+func (name libraryName) start(ctx context.Context, t *trial) error {
+	leads := func(n *node) (leads bool) {
+		return n.call(ctx, "Leads", struct{}{}, &leads) == nil && leads
 	}
+	program, peers := t.nodeProgram, t.peers()
+	if name == "dragonboat" {
+		program = t.dragonboat
+	}
+	if err := t.start(ctx, func(n *node) []string {
+		config, _ := json.Marshal(library.Config{ // cannot fail for these types
+			Library: string(name), Index: int(n.ID - 1), Peers: peers, Dir: n.Dir,
+		})
+		return []string{program, library.Mode, n.control, string(config)}
+	}, leads); err != nil {
+		return err
+	}
+	settle := func() error { return nil }
+	if name == drystoneLog {
+		settle = func() error { return awaitSpares(ctx, t.cluster) }
+	}
+	if t.workloads[0] == idle {
+		t.offerIdle()
+		return settle()
+	}
+	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+		if err := t.findLeader(ctx, leads); err != nil {
+			return nil, err
+		}
+		return t.nodes[0].prepareCallers(ctx, workload)
+	}
+	return warmUp(func() error {
+		turn, err := t.open(ctx, "write/1024")
+		if err == nil {
+			_, err = turn(2 * t.warmUp)
+		}
+		return err
+	}, settle)
+}
+
+func (n *node) prepareCallers(ctx context.Context, workload string) (load.Turn, error) {
+	var w library.Workload
+	w.Operation, w.InFlight = splitWorkload(workload)
+	return func(d time.Duration) (sample load.Sample, err error) {
+		err = n.call(ctx, "Turn", d, &sample)
+		return sample, err
+	}, n.call(ctx, "Prepare", w, nil)
 }

@@ -39,7 +39,7 @@ func measureNATS(ctx context.Context, t *trial) error {
 		}); err != nil {
 		return err
 	}
-	return measureJobs(ctx, t, func(ctx context.Context, name string, callers int) (jobQueue, error) {
+	offerJobs(t, func(ctx context.Context, name string, callers int) (jobQueue, error) {
 		var stream, consumer string
 		var last error // requests fail until the nodes have found each other
 		if err := t.await(ctx, "a stream and its consumer", func() bool {
@@ -70,6 +70,7 @@ func measureNATS(ctx context.Context, t *trial) error {
 			},
 		}, err
 	})
+	return nil
 }
 
 // dialNATS returns a connection that is closed when ctx ends.

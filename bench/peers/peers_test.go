@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/xml"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -11,12 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/bench/library"
 	"github.com/drystone-store/drystone/bench/load"
-	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
 func TestMain(m *testing.M) {
 	runIfNode()
+	if len(os.Args) > 1 && os.Args[1] == library.Mode {
+		library.Run(os.Args[1:], library.Open)
+	}
 	m.Run()
 }
 
@@ -25,11 +27,11 @@ func TestMain(m *testing.M) {
 func TestRound(t *testing.T) {
 	dir := t.TempDir()
 	o := &options{
-		systems: "drystone,hashicorp,floor",
-		rounds:  1, duration: 50 * time.Millisecond, progress: t.Output(),
+		systems: "drystone,hashicorp,floor", nodeProgram: os.Args[0],
+		rounds: 1, duration: 50 * time.Millisecond, progress: t.Output(),
 		dataDir: dir, profileDir: dir, resultsPath: filepath.Join(dir, "results.json"),
 	}
-	p, err := selectRows("push/64,client,failover,log/64,floor/64,jobs/nats/64")
+	p, err := selectRows("push/64,client,failover,log/64,ordered,floor/64,jobs/nats/64")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,25 +43,25 @@ func TestRound(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := r.comparisons()
-	if len(all) != 6 {
-		t.Errorf("%d of 6 rows have results", len(all))
+	if len(all) != 7 {
+		t.Errorf("%d of 7 rows have results", len(all))
 	}
 	for _, c := range all {
-		measured := strings.Contains(o.systems, c.baselines[0].system())
+		measured := c.ours.system() == "drystone-log"
 		if c.value <= 0 || (c.theirs > 0) != measured {
 			t.Errorf("%s: drystone has %v, and %q %v", c.name, c.value, c.baseline, c.theirs)
 		}
 	}
 	profiles, _ := filepath.Glob(filepath.Join(dir, "*.prof"))
 	left, _ := filepath.Glob(filepath.Join(dir, "drystone-peers-*"))
-	if len(profiles) != 8 || len(left) > 0 {
+	if len(profiles) != 10 || len(left) > 0 {
 		t.Errorf("profiles: %q; data left behind: %q", profiles, left)
 	}
 }
 
 // TestOtherPlans measures the rows of compare, scale and interference at small sizes.
 func TestOtherPlans(t *testing.T) {
-	c := &comparer{connections: []int{2}, load: bench.Options{ValueBytes: 1}}
+	c := &comparer{connections: []int{2}, valueBytes: 1, keyed: true, pops: true}
 	for name, p := range map[string]plan{
 		"compare":      c.plan(),
 		"scale":        scalePlan([]int{1000}, 100),
@@ -86,28 +88,34 @@ func TestOtherPlans(t *testing.T) {
 func TestEveryRowIsMeasured(t *testing.T) {
 	wanted, _ := selectSeries(rows, "")
 	for _, s := range wanted {
-		if !slices.Contains(standard.allSeries(), s) {
+		if !slices.ContainsFunc(slices.Concat(contenders, experiments), func(e experiment) bool {
+			return e.newTrial([]series{s}) != nil
+		}) {
 			t.Errorf("no experiment measures %q", s)
 		}
 	}
 }
 
 func withRates(rates ...float64) (samples []load.Sample) {
-	for _, rate := range rates {
-		samples = append(samples, load.Sample{PerSecond: rate})
+	for i, rate := range rates {
+		samples = append(samples, load.Sample{Round: i + 1, PerSecond: rate})
 	}
 	return samples
 }
 
-func TestRatiosAreWithinRoundsAndAgainstTheBestBaseline(t *testing.T) {
+func TestRatioPairsRoundsWithTheBestBaseline(t *testing.T) {
+	const ours series = "drystone-log write/64"
 	r := &results{plan: standard, Rows: []string{"log/64"}, Samples: map[series][]load.Sample{
-		"drystone-log write/64":    withRates(3000, 8000, 4000),
-		"hashicorp write/64":       withRates(1500, 1500, 1500),
-		"hashicorp-tuned write/64": withRates(1000, 4000, 4000),
+		ours: withRates(9000, 3000, 8000, 7000),
+		series("hashicorp write/64").beside(ours):  withRates(1500, 1500, 1500, 1500),
+		series("dragonboat write/64").beside(ours): withRates(0, 1000, 4000, 4000)[1:],
 	}}
-	want := []string{"in process, 64 callers", "4,000/s", "4,000/s", "hashicorp-tuned write/64",
-		"2.00 (1.00 to 3.00)", "≥ 2.8, missed"}
-	if got := r.comparisons()[0].cells(); !slices.Equal(got, want) {
+	want := []string{
+		"in process, 64 callers", "6,000/s", "3,000/s", "dragonboat write/64", "2.00 ± 0.83",
+		"≥ 3, missed",
+	}
+	c := r.comparisons()[0]
+	if got := append(c.cells(), c.verdict()); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -119,9 +127,11 @@ func madeUpResults() *results {
 	}
 	for _, row := range rows {
 		r.Rows = append(r.Rows, row.name)
-	}
-	for i, s := range standard.allSeries() {
-		r.Samples[s] = []load.Sample{{Seconds: 1, PerSecond: 1e5 / float64(i+5), P50: 1, P99: 2, CPU: 3}}
+		for i, s := range append([]series{row.ours}, row.baselines...) {
+			r.Samples[standard.nameSamples(row, s)] = []load.Sample{
+				{Seconds: 1, PerSecond: 1e5 / float64(i+1), P50: 1, P99: 2, CPU: 3},
+			}
+		}
 	}
 	for _, nodes := range clusterSizes {
 		followers := float64(nodes - 1)
@@ -167,7 +177,7 @@ func TestDocs(t *testing.T) {
 		return string(text)
 	}
 	must(os.MkdirAll(filepath.Join(root, filepath.Dir(chartPath)), 0o777))
-	for _, name := range []string{performancePage, benchPage, readme} {
+	for _, name := range []string{performancePage, readme} {
 		must(os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o777))
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		must(err)
@@ -175,48 +185,45 @@ func TestDocs(t *testing.T) {
 	}
 	r, saved := madeUpResults(), filepath.Join(root, "results.json")
 	must(r.save(saved))
-	must(writeDocs(root, []string{saved}, io.Discard))
-	page, notes := read(performancePage), read(benchPage)
-	for _, row := range rows {
-		if row.group != "nodes" && !strings.Contains(page, "| "+row.title+" |") {
-			t.Errorf("the page lacks the row %s", row.name)
-		}
-		has := strings.Contains(notes, "| `"+row.name+"` | "+row.title)
-		if has != (row.target != noTarget) {
-			t.Errorf("the row %s has the target %v; listed in %s: %v", row.name, row.target, benchPage, has)
+	must(writeDocs(root, []string{saved}))
+	page := read(performancePage)
+	for _, c := range r.comparisons() {
+		cells := strings.Join(c.cells()[2:], " | ")
+		if c.group != "nodes" && !strings.Contains(page, c.title+" | "+c.cells()[1]+" | "+cells) &&
+			!strings.Contains(page, "\n|  |  | "+cells) {
+			t.Errorf("the page lacks the row %s", c.name)
 		}
 	}
-	const rawRow = "| 1 ms | 2 ms | 3 µs |"
-	if !strings.Contains(notes, rawRow) || strings.Contains(page, rawRow) ||
-		strings.Contains(page, "target |") {
-		t.Errorf("targets and series belong only in %s:\n%s\n%s", benchPage, notes, page)
+	if strings.Contains(page, "missed") {
+		t.Errorf("the page has targets:\n%s", page)
 	}
 	if !strings.Contains(page, "(10 + 1 × followers) µs") ||
-		!strings.Contains(read(readme), "sharing 0 cores") {
+		!strings.Contains(read(readme), " dragonboat.<!-- /headline") {
 		t.Errorf("the model or the headline is missing:\n%s", page)
 	}
 	must(xml.Unmarshal([]byte(read(chartPath)), new(struct{})))
 
-	must(writeDocs(root, []string{saved}, io.Discard))
-	if read(performancePage) != page || read(benchPage) != notes {
+	must(writeDocs(root, []string{saved}))
+	if read(performancePage) != page {
 		t.Error("generating the page again changes it")
 	}
 
 	separate := &results{Scale: 1, Delays: 10, Rows: []string{"delays", "jobs/nats/64"},
 		Samples: map[series][]load.Sample{
-			"drystone-work jobs/64": withRates(7000), "nats jobs/64": withRates(1000),
-			"drystone-100-delays expiry": {{Late: 51}},
+			"drystone-work jobs/64":                     withRates(7000),
+			"nats jobs/64 beside drystone-work jobs/64": withRates(1000),
+			"drystone-100-delays expiry":                {{Late: 51}},
 		}}
 	must(separate.save(saved))
-	must(writeDocs(root, []string{saved}, io.Discard))
-	for _, want := range []string{"| `push/64` |", "| 7.00 |", "| 51 ms |  | ≤ 50, missed |"} {
-		if !strings.Contains(read(benchPage), want) {
-			t.Errorf("after a separate run, %s lacks %q", benchPage, want)
+	must(writeDocs(root, []string{saved}))
+	for _, want := range []string{"| etcd put/64 |", "| 7.00 |", "| 51 ms |  |"} {
+		if !strings.Contains(read(performancePage), want) {
+			t.Errorf("after a separate run, %s lacks %q", performancePage, want)
 		}
 	}
 	r.Scale = 0.1
 	must(r.save(saved))
-	if writeDocs(root, []string{saved}, io.Discard) == nil {
+	if writeDocs(root, []string{saved}) == nil {
 		t.Error("the figures of a trial are accepted")
 	}
 }

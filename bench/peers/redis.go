@@ -34,6 +34,22 @@ var redisTargets = map[string]float64{
 // redisLoad measures a trial's workloads. leader returns the address to use for the next one.
 type redisLoad func(ctx context.Context, t *trial, leader func() (string, error)) error
 
+// offerRedis returns the redisLoad of a contender.
+func offerRedis(
+	open func(ctx context.Context, t *trial, address, workload string) (load.Turn, error),
+) redisLoad {
+	return func(_ context.Context, t *trial, leader func() (string, error)) error {
+		t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+			address, err := leader()
+			if err != nil {
+				return nil, err
+			}
+			return open(ctx, t, address, workload)
+		}
+		return nil
+	}
+}
+
 // onRedis measures one redis-server that syncs each write before it replies.
 func (measure redisLoad) onRedis(ctx context.Context, t *trial) error {
 	err := startRedis(ctx, t.cluster, "redis-server", func(*node) []string { return nil })
@@ -95,39 +111,23 @@ func (measure redisLoad) onDrystone(ctx context.Context, t *trial) error {
 	})
 }
 
-// measureRedisPort measures each workload. redis-benchmark takes a count and not a duration, so a
-// first run, which is also the warm-up, finds the count.
-func measureRedisPort(ctx context.Context, t *trial, leader func() (string, error)) error {
-	for _, workload := range t.workloads {
-		address, err := leader()
-		if err != nil {
-			return err
-		}
-		if _, err := benchmarkRedis(ctx, address, "pset/50", 3*load.Keys); err != nil { // for GET
-			return err
-		}
-		if workload == redisMixed {
-			take := func() (load.Sample, error) { return measureRedisMixed(ctx, t.cluster, address) }
-			if err := t.measure(ctx, workload, take); err != nil {
-				return err
-			}
-			continue
-		}
-		first, err := benchmarkRedis(ctx, address, workload, 2*load.Keys)
-		if err != nil {
-			return err
-		}
-		if err := t.measure(ctx, workload, func() (load.Sample, error) {
-			count := max(1000, int(first.PerSecond*t.duration.Seconds()))
-			before := load.CPUTime(t.pids()...)
-			s, err := benchmarkRedis(ctx, address, workload, count)
-			s.CPU = float64((load.CPUTime(t.pids()...)-before)/time.Microsecond) / float64(count)
-			return s, err
-		}); err != nil {
-			return err
+// openRedisPort runs redis-benchmark for each turn. That takes a count and not a duration, so the
+// count follows from the rate of the last turn.
+func openRedisPort(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
+	t.minTurn = 500 * time.Millisecond // redis-benchmark connects anew
+	if strings.HasPrefix(workload, "get/") || workload == redisMixed {
+		if _, err := benchmarkRedis(ctx, address, "pset/50", 3*load.Keys); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	if workload == redisMixed {
+		return openRedisMixed(ctx, address)
+	}
+	last := load.Sample{PerSecond: 30_000} // a guess for the warm-up
+	return sumTurns(func(d time.Duration) (_ load.Sample, err error) {
+		last, err = benchmarkRedis(ctx, address, workload, max(2000, int(last.PerSecond*d.Seconds())))
+		return last, err
+	}), nil
 }
 
 func benchmarkRedis(ctx context.Context, address, workload string, count int) (
@@ -160,9 +160,7 @@ func benchmarkRedis(ctx context.Context, address, workload string, count int) (
 	return s, err
 }
 
-func measureRedisMixed(ctx context.Context, c *cluster, address string) (load.Sample, error) {
-	ctx, disconnect := context.WithTimeout(ctx, c.warmUp+c.duration+time.Minute)
-	defer disconnect()
+func openRedisMixed(ctx context.Context, address string) (load.Turn, error) {
 	const key = "$16\r\nkey:%012d\r\n" // as redis-benchmark has written them
 	var gets, sets [load.Keys][]byte
 	for i := range load.Keys {
@@ -174,7 +172,7 @@ func measureRedisMixed(ctx context.Context, c *cluster, address string) (load.Sa
 	for i := range callers {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		if err != nil {
-			return load.Sample{}, err
+			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
 		replies := bufio.NewReader(conn)
@@ -188,7 +186,7 @@ func measureRedisMixed(ctx context.Context, c *cluster, address string) (load.Sa
 		}
 		calls = append(calls, mix(i, sender(gets[:]), sender(sets[:])))
 	}
-	return load.Measure(ctx, calls, c.spec(callers)), nil
+	return load.InTurns(ctx, calls), nil
 }
 
 // skipRedisReply reads the reply to a GET or a SET, and returns an error if it is one.

@@ -28,11 +28,17 @@ func (r *results) print(w io.Writer) {
 	fmt.Fprintf(w, "\n%s; a durable write takes %s ms\n\n", r.Machine.Description,
 		formatNumber(r.Machine.SyncMs))
 	r.seriesTable().print(w)
-	t := table{{"row", "", "drystone", "baseline", "", "ratio (range)", "target"}}
+	t := table{{"row", "", "drystone", "baseline", "", "ratio (95 %)", "target"}}
+	noisy := false
 	for _, c := range r.comparisons() {
-		t = append(t, append([]string{c.name}, c.cells()...))
+		t = append(t, slices.Concat([]string{c.name}, c.cells(), []string{c.verdict()}))
+		noisy = noisy || r.plan.maxMargin > 0 && c.ratio.margin > r.plan.maxMargin*c.ratio.value
 	}
 	t.print(w)
+	if noisy {
+		fmt.Fprintf(w, "The machine was too noisy to tell a difference of %.0f %%. "+
+			"Stop other programs, or raise -rounds.\n", 100*r.plan.maxMargin)
+	}
 	if m, ok := r.fitModel(); ok {
 		m.fitTable(r).print(w)
 		m.parameterTable().print(w)
@@ -47,11 +53,17 @@ func (r *results) print(w io.Writer) {
 func (r *results) seriesTable() table {
 	t := table{{"medians", "per second", "p50 ms", "p99 ms", "CPU µs/op", "of which leader",
 		"switches/op", "seconds"}}
-	for _, s := range r.plan.allSeries() {
-		if len(r.Samples[s]) == 0 {
-			continue
+	var names []series
+	for _, row := range r.plan.rows {
+		for _, s := range append([]series{row.ours}, row.baselines...) {
+			name := r.plan.nameSamples(row, s)
+			if len(r.Samples[name]) > 0 && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
 		}
-		m, cells := r.medians(s), []string{string(s)}
+	}
+	for _, s := range names {
+		m, cells := r.medians(s), []string{s.String()}
 		figures := []float64{m.PerSecond, m.P50, m.P99, m.CPU, m.LeaderCPU, m.Switches, m.Seconds}
 		for _, v := range figures {
 			cells = append(cells, formatNumber(v))
@@ -61,29 +73,33 @@ func (r *results) seriesTable() table {
 	return t
 }
 
-// cells returns the title, drystone's figure, the baseline's figure and name, the ratio and the
-// target.
+// cells returns the title, drystone's figure, the baseline's figure and name, and the ratio.
 func (c comparison) cells() []string {
-	var theirs, ratio, target string
+	var theirs, ratio string
 	if c.baseline != "" {
 		theirs = formatNumber(c.theirs) + c.metric.unit
-		ratio = formatRatio(median(c.ratios))
-		if len(c.ratios) > 1 {
-			ratio += fmt.Sprintf(" (%s to %s)",
-				formatRatio(slices.Min(c.ratios)), formatRatio(slices.Max(c.ratios)))
-		}
-	}
-	if c.target != noTarget {
-		target = fmt.Sprint("≥ ", c.target)
-		if c.metric.lowerIsBetter {
-			target = fmt.Sprint("≤ ", c.target)
-		}
-		if c.missed() {
-			target += ", missed"
-		}
+		ratio = c.ratio.String()
 	}
 	ours := formatNumber(c.value) + c.metric.unit
-	return []string{c.title, ours, theirs, string(c.baseline), ratio, target}
+	return []string{c.title, ours, theirs, string(c.baseline), ratio}
+}
+
+// verdict returns the target and whether it is missed, or the mark of a regression.
+func (c comparison) verdict() string {
+	if c.regressed() {
+		return "WORSE than the other build"
+	}
+	if c.target == noTarget {
+		return ""
+	}
+	text := fmt.Sprint("≥ ", c.target)
+	if c.metric.lowerIsBetter {
+		text = fmt.Sprint("≤ ", c.target)
+	}
+	if c.missed() {
+		text += ", missed"
+	}
+	return text
 }
 
 func formatSample(s load.Sample) string {
@@ -99,13 +115,6 @@ func formatSample(s load.Sample) string {
 		text += fmt.Sprintf(", %d failed: %s", s.Failures, s.Failure)
 	}
 	return text
-}
-
-func formatRatio(ratio float64) string {
-	if ratio < 0.1 {
-		return fmt.Sprintf("%.3f", ratio)
-	}
-	return fmt.Sprintf("%.2f", ratio)
 }
 
 func formatNumber(v float64) string { return formatDigits(v, 3) }

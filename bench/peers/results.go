@@ -1,9 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 
@@ -12,17 +12,22 @@ import (
 
 // results is what one run has measured, and its file's format.
 type results struct {
-	Command string                   `json:"command"`
-	Scale   float64                  `json:"scale"`
-	Machine machine                  `json:"machine"`
-	Rows    []string                 `json:"rows"`
-	Delays  int                      `json:"delays,omitempty"` // see plan
-	Samples map[series][]load.Sample `json:"samples"`          // by round
+	Command  string                   `json:"command"`
+	Scale    float64                  `json:"scale"`
+	Machine  machine                  `json:"machine"`
+	Rows     []string                 `json:"rows"`
+	Delays   int                      `json:"delays,omitempty"` // see plan
+	Samples  map[series][]load.Sample `json:"samples"`          // by round; see series.beside
+	Failures []string                 `json:"failures,omitempty"`
 
 	plan plan
 }
 
+// save does nothing if path is empty.
 func (r *results) save(path string) error {
+	if path == "" {
+		return nil
+	}
 	data, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
 		return err
@@ -67,38 +72,56 @@ func (r *results) medians(s series) (m load.Sample) {
 type comparison struct {
 	row
 	run           *results
-	baseline      series    // empty if none was measured
-	value, theirs float64   // medians of ours and of the baseline
-	ratios        []float64 // by round; the values themselves if the row has no baselines
+	baseline      series  // empty if none was measured
+	value, theirs float64 // means of ours and of the baseline; without a baseline, the median
+	ratio         ratio
 }
 
 // compare evaluates a row. ok is false if its series of drystone was not measured.
 func (r *results) compare(row row) (c comparison, ok bool) {
-	ours := r.values(row.ours, row.metric)
-	if len(ours) == 0 {
+	values := r.values(row.ours, row.metric)
+	if len(values) == 0 {
 		return c, false
 	}
-	c = comparison{row: row, run: r, value: median(ours)}
-	if len(row.baselines) == 0 {
-		c.ratios = ours
-		if row.target == 0 { // it counts events that no round may have
-			c.value = slices.Max(ours)
-			c.ratios = []float64{c.value}
-		}
+	c = comparison{row: row, run: r, value: median(values)}
+	if row.target == 0 { // it counts events that no round may have
+		c.value = slices.Max(values)
 	}
 	for _, s := range row.baselines {
-		theirs := r.values(s, row.metric)
-		if len(theirs) != len(ours) {
+		ours, theirs := r.pairs(row, s)
+		if len(ours) == 0 {
 			continue
 		}
-		if m := median(theirs); c.baseline == "" || (m < c.theirs) == row.metric.lowerIsBetter {
-			c.baseline, c.theirs, c.ratios = s, m, nil
-			for round := range ours {
-				c.ratios = append(c.ratios, ours[round]/theirs[round])
-			}
+		estimate := estimateRatio(ours, theirs)
+		if c.baseline == "" || row.metric.isWorse(estimate.value, c.ratio.value) {
+			c = comparison{row, r, s, mean(ours), mean(theirs), estimate}
 		}
 	}
 	return c, true
+}
+
+// pairs returns a row's figures from the rounds that have measured both drystone and a baseline.
+func (r *results) pairs(row row, baseline series) (ours, theirs []float64) {
+	baseline = r.plan.nameSamples(row, baseline)
+	for _, our := range r.Samples[row.ours] {
+		for _, their := range r.Samples[baseline] {
+			if our.Round == their.Round {
+				ours = append(ours, row.metric.of(our))
+				theirs = append(theirs, row.metric.of(their))
+			}
+		}
+	}
+	return ours, theirs
+}
+
+// nameSamples returns the key in Samples for one of a row's series.
+func (p plan) nameSamples(row row, s series) series {
+	for _, e := range p.contenders {
+		if e.name == s.system() && slices.Contains(e.workloads, s.workload()) {
+			return s.beside(row.ours)
+		}
+	}
+	return s
 }
 
 // comparisons evaluates the rows that the run was asked for.
@@ -111,13 +134,31 @@ func (r *results) comparisons() (all []comparison) {
 	return all
 }
 
-// missed reports whether the median ratio is on the wrong side of the target.
+// isComplete reports whether the row has a baseline's figure, or needs none.
+func (c comparison) isComplete() bool { return c.baseline != "" || len(c.baselines) == 0 }
+
+// missed reports whether the ratio, or else the figure itself, is on the wrong side of the target.
 func (c comparison) missed() bool {
-	if c.target == noTarget || len(c.ratios) == 0 {
+	if c.target == noTarget || !c.isComplete() {
 		return false
 	}
-	order := cmp.Compare(median(c.ratios), c.target)
-	return order != 0 && (order > 0) == c.metric.lowerIsBetter
+	if c.baseline == "" {
+		return c.metric.isWorse(c.value, c.target)
+	}
+	return c.metric.isWorse(c.ratio.value, c.target)
+}
+
+// regressed reports whether drystone is worse than another build by more than the uncertainty.
+func (c comparison) regressed() bool {
+	return c.ofBuilds && c.baseline != "" && c.metric.isWorse(c.ratio.value, 1) &&
+		math.Abs(c.ratio.value-1) > c.ratio.margin
+}
+
+func (m metric) isWorse(a, b float64) bool {
+	if m.lowerIsBetter {
+		return a > b
+	}
+	return a < b
 }
 
 func median(values []float64) float64 {

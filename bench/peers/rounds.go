@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
 )
@@ -13,13 +16,15 @@ import (
 // plan is a set of rows, and the experiments that measure their series.
 type plan struct {
 	rows        []row
-	experiments []experiment
-	strict      bool // the run fails if a row misses its target
-	delays      int  // the flag -delays of `make interference`, from which its rows follow
+	experiments []experiment // each runs alone, and measures its workloads itself
+	contenders  []experiment // each only starts its cluster and sets trial.open, to take turns
+	maxMargin   float64      // if not 0, a larger uncertainty of a ratio is reported as noise
+	strict      bool         // the run fails if a row misses its target
+	delays      int          // the flag -delays of `make interference`, from which its rows follow
 }
 
 // standard has the rows that `make bench-peers` chooses from.
-var standard = plan{rows: rows, experiments: experiments}
+var standard = plan{rows: rows, experiments: experiments, contenders: contenders}
 
 // experiment starts a new cluster of one system, and measures workloads on it.
 type experiment struct {
@@ -31,52 +36,54 @@ type experiment struct {
 	workloads []string
 }
 
-var libraryWorkloads = []string{"write/1", "write/64", "write/256", "write/1024"}
+var libraryWorkloads = []string{
+	"write/1", "write/64", "write/256", "write/1024", "ordered/512", idle,
+}
 
-// experiments are in the order of a round, so that the two sides of a ratio are close in time.
-var experiments = append([]experiment{
+var contenders = append([]experiment{
+	{"drystone", 3, measureDrystone,
+		[]string{"push/1", "get/64", "get/256", "mixed/256", "push/64", "push/256", "client/64"}},
 	{"drystone-tls", 3, measureSecureDrystone, []string{"push/64", "push/256"}},
-	{"drystone", 3, measureDrystone, []string{
-		"push/1", "get/64", "get/256", "mixed/256", "push/64", "push/256", "client/64", failover,
-	}},
 	{"etcd", 3, measureEtcd,
-		[]string{"put/1", "get/64", "get/256", "mixed/256", "put/64", "put/256", failover}},
-	{"drystone-resp", 3, redisLoad(measureRedisPort).onDrystone, redisWorkloads},
-	{"redis", 1, redisLoad(measureRedisPort).onRedis, redisWorkloads},
-	{"drystone-set", 3, redisLoad(measureSets).onDrystone, []string{setWorkload}},
-	{"valkey-set", 3, redisLoad(measureSets).onValkey, []string{setWorkload}},
-	{"valkey-lua", 3, redisLoad(measureScripts).onValkey, scriptWorkloads},
-	{"drystone-lua", 3, redisLoad(measureScripts).onDrystone, scriptWorkloads},
-	{"redis-lua", 1, redisLoad(measureScripts).onRedis, scriptWorkloads},
+		[]string{"put/1", "get/64", "get/256", "mixed/256", "put/64", "put/256"}},
+	{"drystone-resp", 3, offerRedis(openRedisPort).onDrystone, redisWorkloads},
+	{"redis", 1, offerRedis(openRedisPort).onRedis, redisWorkloads},
+	{"drystone-set", 3, offerRedis(openSets).onDrystone, []string{setWorkload}},
+	{"valkey-set", 3, offerRedis(openSets).onValkey, []string{setWorkload}},
+	{"valkey-lua", 3, offerRedis(openScripts).onValkey, scriptWorkloads},
+	{"drystone-lua", 3, offerRedis(openScripts).onDrystone, scriptWorkloads},
+	{"redis-lua", 1, offerRedis(openScripts).onRedis, scriptWorkloads},
 	{"beanstalkd", 1, measureBeanstalkd, jobWorkloads},
 	{"drystone-work", 3, measureDrystoneJobs, jobWorkloads},
 	{"nats", 3, measureNATS, jobWorkloads},
-	{"hashicorp", 3, measureLibrary("hashicorp"), libraryWorkloads},
-	{"hashicorp-tuned", 3, measureLibrary("hashicorp-tuned"), libraryWorkloads},
-	{"drystone-log", 3, measureLibrary("drystone"),
-		slices.Concat(libraryWorkloads, []string{"keyed/1024"})},
-	{"floor", 3, measureLibrary("floor"), libraryWorkloads},
+	{"drystone-log", 3, drystoneLog.start, libraryWorkloads},
+	// These have clusters of their own: keys and stacks would burden the other workloads.
+	{"drystone-log-keyed", 3, drystoneLog.start, []string{"keyed/1024"}},
+	{"drystone-log-many", 3, drystoneLog.start, []string{"write/10000"}},
+	{"drystone-log-new", 3, drystoneLog.start, []string{idle}},
+	{"drystone-new", 3, measureIdleDrystone, []string{idle}},
+	{"dragonboat", 3, libraryName("dragonboat").start, libraryWorkloads},
+	{"hashicorp", 3, libraryName("hashicorp").start, libraryWorkloads},
+	{"hashicorp-tuned", 3, libraryName("hashicorp-tuned").start, libraryWorkloads},
+	{"floor", 3, libraryName("floor").start, []string{"write/64", "write/256", "write/1024"}},
+}, sizeExperiments()...)
+
+// experiments measure events and long phases, which cannot be cut into turns.
+var experiments = []experiment{
+	{"drystone", 3, measureDrystone, []string{failover}},
+	{"etcd", 3, measureEtcd, []string{failover}},
 	{"drystone-far", 3, measureFar, farWorkloads},
 	{"drystone-items", 3, onLarge(large.items), []string{"few", "many"}},
 	{"drystone-stacks", 3, onLarge(large.stacks), []string{"few", "many"}},
 	{"drystone-snapshot", 3, onLarge(large.snapshots), []string{"calm", "saving"}},
 	{"drystone-catch-up", 3, onLarge(large.catchUp), []string{"down", "during", "after"}},
 	{"drystone-elections", 3, onLarge(large.elections), []string{"load"}},
-}, sizeExperiments()...)
+}
 
 func sizeExperiments() (all []experiment) {
 	for _, nodes := range clusterSizes {
 		name := sizeSeries(nodes, 1).system()
 		all = append(all, experiment{name, nodes, measureDrystone, []string{"push/1", "push/256"}})
-	}
-	return all
-}
-
-func (p plan) allSeries() (all []series) {
-	for _, e := range p.experiments {
-		for _, workload := range e.workloads {
-			all = append(all, series(e.name+" "+workload))
-		}
 	}
 	return all
 }
@@ -89,12 +96,39 @@ func (s series) system() string {
 	return system
 }
 
+func (s series) workload() string {
+	_, workload, _ := strings.Cut(string(s), " ")
+	return workload
+}
+
+// beside returns the name for the samples of s from its turns with ours. A baseline may take turns
+// with several series, and a ratio must use the same turns on both sides.
+func (s series) beside(ours series) series {
+	if s == ours {
+		return s
+	}
+	return s + " beside " + ours
+}
+
+// String leaves out the part that beside adds.
+func (s series) String() string {
+	name, _, _ := strings.Cut(string(s), " beside ")
+	return name
+}
+
+func isDrystone(system string) bool { return strings.HasPrefix(system, "drystone") }
+
 // trial is one run of an experiment.
 type trial struct {
 	*cluster
 	name      string
 	workloads []string // those that the chosen rows need
 	samples   map[series]load.Sample
+
+	// open connects the callers of a contender's workload. They disconnect when ctx ends.
+	open    func(ctx context.Context, workload string) (load.Turn, error)
+	clients sync.WaitGroup // has the clients that take time to disconnect
+	minTurn time.Duration
 }
 
 func (t *trial) series(workload string) series { return series(t.name + " " + workload) }
@@ -109,7 +143,7 @@ func (t *trial) measure(
 		return err
 	}
 	var err error
-	if strings.HasPrefix(t.name, "drystone") && workload != failover {
+	if isDrystone(t.name) && workload != failover {
 		err = t.profile(ctx, string(t.series(workload)), run)
 	} else {
 		err = run()
@@ -132,49 +166,103 @@ func (t *trial) keep(workload string, sample load.Sample) error {
 	return nil
 }
 
-// runRound measures each of the wanted series once. Every other round runs the experiments in
-// reverse order, so that a drift of the machine's speed favors none.
-func (p plan) runRound(ctx context.Context, o *options, round int, wanted []series) (
-	map[series]load.Sample, error,
-) {
-	samples := map[series]load.Sample{}
-	order := slices.Clone(p.experiments)
-	if round%2 == 1 {
+// round measures each of the wanted series on a new cluster.
+type round struct {
+	*options
+	*results
+	number int // from 1
+	wanted []series
+
+	mu sync.Mutex // guards Failures and progress while clusters start
+}
+
+// run saves the results after each step. Every other round takes the experiments in reverse order,
+// so that a drift of the machine's speed favors none.
+func (r *round) run(ctx context.Context) error {
+	for _, e := range r.plan.contenders {
+		if contests := r.contests(e); contests != nil {
+			r.runContests(ctx, contests)
+			if err := cmp.Or(r.save(r.resultsPath), ctx.Err()); err != nil {
+				return err
+			}
+		}
+	}
+	order := slices.Clone(r.plan.experiments)
+	if r.number%2 == 0 {
 		slices.Reverse(order)
 	}
 	for _, e := range order {
-		t := &trial{name: e.name, samples: samples}
-		for _, workload := range e.workloads {
-			if slices.Contains(wanted, t.series(workload)) {
-				t.workloads = append(t.workloads, workload)
+		if t := e.newTrial(r.wanted); t != nil {
+			r.attempt(ctx, e.name, func() error { return r.runAlone(ctx, e, t) })
+			if err := cmp.Or(r.save(r.resultsPath), ctx.Err()); err != nil {
+				return err
 			}
 		}
-		if len(t.workloads) == 0 {
-			continue
-		}
-		// An election can spoil a measurement of any system. It should not cost the earlier rounds.
-		err := e.try(ctx, o, t)
-		if err != nil && ctx.Err() == nil {
-			fmt.Fprintf(o.progress, "%s: %v; trying once more\n", e.name, err)
-			err = e.try(ctx, o, t)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", e.name, err)
-		}
-		for _, workload := range t.workloads {
-			s := t.series(workload)
-			fmt.Fprintf(o.progress, "round %d: %s: %s\n", round+1, s, formatSample(samples[s]))
-		}
 	}
-	return samples, nil
+	return nil
 }
 
-func (e experiment) try(ctx context.Context, o *options, t *trial) (err error) {
+func (r *round) runAlone(ctx context.Context, e experiment, t *trial) error {
 	ctx, disconnect := context.WithCancel(ctx)
 	defer disconnect()
+	if err := e.start(ctx, r.options, t); err != nil {
+		return err
+	}
+	t.close()
+	for _, workload := range t.workloads {
+		r.add(t.series(workload), t.samples[t.series(workload)])
+	}
+	return nil
+}
+
+func (r *round) add(s series, sample load.Sample) {
+	sample.Round = r.number
+	r.Samples[s] = append(r.Samples[s], sample)
+	fmt.Fprintf(r.progress, "round %d: %s: %s\n", r.number, s, formatSample(sample))
+}
+
+// attempt reports whether a step has succeeded. It retries once, since an election can spoil a
+// measurement of any system. A second failure goes into the results.
+func (r *round) attempt(ctx context.Context, name string, step func() error) bool {
+	const attempts = 2
+	for n := 1; n <= attempts && ctx.Err() == nil; n++ {
+		err := step()
+		if err == nil || ctx.Err() != nil {
+			return err == nil
+		}
+		failure := fmt.Sprintf("round %d: %s: %v", r.number, name, err)
+		r.mu.Lock()
+		fmt.Fprintf(r.progress, "%s (attempt %d of %d)\n", failure, n, attempts)
+		if n == attempts {
+			r.Failures = append(r.Failures, failure)
+		}
+		r.mu.Unlock()
+	}
+	return false
+}
+
+// newTrial returns nil if the experiment has none of the wanted series.
+func (e experiment) newTrial(wanted []series) *trial {
+	t := &trial{name: e.name, samples: map[series]load.Sample{}}
+	for _, workload := range e.workloads {
+		if slices.Contains(wanted, t.series(workload)) {
+			t.workloads = append(t.workloads, workload)
+		}
+	}
+	if t.workloads == nil {
+		return nil
+	}
+	return t
+}
+
+// start runs the experiment on a new cluster. Unless it fails, the caller must close the trial.
+func (e experiment) start(ctx context.Context, o *options, t *trial) (err error) {
 	if t.cluster, err = newCluster(o, e.nodes); err != nil {
 		return err
 	}
-	defer t.close()
-	return errors.Join(e.run(ctx, t), t.checkRunning(), ctx.Err())
+	err = errors.Join(e.run(ctx, t), t.checkRunning(), ctx.Err())
+	if err != nil {
+		t.close()
+	}
+	return err
 }

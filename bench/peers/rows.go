@@ -16,6 +16,13 @@ type row struct {
 	ours               series
 	baselines          []series // the best one counts; with none, the row reports the metric itself
 	target             float64  // a bound on the ratio; noTarget for none
+	long               bool     // it runs for longer, to span snapshots or to narrow its interval
+	ofBuilds           bool     // the baseline is another build of drystone
+}
+
+// hasSameFigure reports whether two rows differ only in their baselines.
+func (r row) hasSameFigure(other row) bool {
+	return r.ours == other.ours && r.metric.unit == other.metric.unit
 }
 
 const noTarget = -1
@@ -30,6 +37,7 @@ type metric struct {
 var (
 	throughput = metric{"/s", false, func(s load.Sample) float64 { return s.PerSecond }}
 	cpu        = metric{" µs", true, func(s load.Sample) float64 { return s.CPU }}
+	coreShare  = metric{" % of a core", true, func(s load.Sample) float64 { return s.CPU / 1e4 }}
 	p50        = metric{" ms", true, func(s load.Sample) float64 { return s.P50 }}
 	p99        = metric{" ms", true, func(s load.Sample) float64 { return s.P99 }}
 	duration   = metric{" ms", true, func(s load.Sample) float64 { return s.Seconds * 1000 }}
@@ -44,7 +52,7 @@ var rows = slices.Concat(
 		perCallers(row{
 			name: "push/#", title: "HTTP push, # connections", metric: throughput,
 			ours: "drystone push/#", baselines: []series{"etcd put/#"},
-		}, targets{1: 2.5, 64: 4, 256: 4.5}),
+		}, targets{1: 2.5, 64: 4, 256: 4}),
 		perCallers(row{
 			name: "client/#", title: "push with the Go client, # callers", metric: throughput,
 			ours: "drystone client/#", baselines: []series{"etcd put/#"},
@@ -69,25 +77,7 @@ var rows = slices.Concat(
 			name: failover, title: "writes stopped by a killed leader", metric: duration, target: 0.05,
 			ours: "drystone failover", baselines: []series{"etcd failover"},
 		}},
-		perCallers(row{
-			name: "log/#", title: "in process, # callers", metric: throughput,
-			ours:      "drystone-log write/#",
-			baselines: []series{"hashicorp write/#", "hashicorp-tuned write/#"},
-		}, targets{64: 2.8, 256: 2.8, 1024: 2.5}),
-		[]row{{
-			name: "lone", title: "in process, p50 of a lone caller", metric: p50, target: 0.7,
-			ours:      "drystone-log write/1",
-			baselines: []series{"hashicorp write/1", "hashicorp-tuned write/1"},
-		}},
-		perCallers(row{
-			name: "keyed/#", title: "in process with keys, # callers", metric: throughput,
-			ours:      "drystone-log keyed/#",
-			baselines: []series{"hashicorp write/#", "hashicorp-tuned write/#"},
-		}, targets{1024: 1.6}),
-		perCallers(row{
-			name: "floor/#", title: "share of the floor, # callers", metric: throughput,
-			ours: "drystone-log write/#", baselines: []series{"floor write/#"},
-		}, targets{64: 0.85, 256: 0.55, 1024: 0.5}),
+		libraryRows,
 		redisRows(),
 		farRows,
 	),
@@ -116,6 +106,48 @@ var rows = slices.Concat(
 	}}),
 	inGroup("nodes", sizeRows()),
 )
+
+var libraryRows = slices.Concat(
+	perCallers(row{
+		name: "log/#", title: "in process, # callers", metric: throughput,
+		ours: "drystone-log write/#", baselines: libraryPeers("write/#"),
+	}, targets{64: 3, 256: 2.3}),
+	[]row{{
+		name: "log/1024", title: "in process, 1024 callers", metric: throughput, target: 1.7,
+		ours: "drystone-log write/1024", baselines: libraryPeers("write/1024"), long: true,
+	}, {
+		name: "p99/1024", title: "in process, p99 of 1024 callers", metric: p99, target: 1,
+		ours: "drystone-log write/1024", baselines: libraryPeers("write/1024"), long: true,
+	}, {
+		name: "keyed/1024", title: "in process with keys, 1024 callers", metric: throughput,
+		ours: "drystone-log-keyed keyed/1024", target: 1.25, long: true,
+		baselines: []series{"dragonboat write/1024", "hashicorp-tuned write/1024"},
+	}, {
+		name: "log/10000", title: "in process, 10000 callers", metric: throughput, target: 0.8,
+		ours: "drystone-log-many write/10000", baselines: []series{"drystone-log write/1024"},
+		long: true,
+	}, {
+		name: "ordered", title: "in process, one ordered producer", metric: throughput, target: 1.7,
+		ours: "drystone-log ordered/512", baselines: libraryPeers("ordered/512"),
+	}, {
+		name: "lone", title: "in process, p50 of a lone caller", metric: p50, target: 0.7,
+		ours: "drystone-log write/1", baselines: libraryPeers("write/1"),
+	}},
+	perCallers(row{
+		name: "floor/#", title: "share of the floor, # callers", metric: throughput,
+		ours: "drystone-log write/#", baselines: []series{"floor write/#"},
+	}, targets{64: 0.85, 256: 0.55, 1024: 0.5}),
+	[]row{
+		newRow("idle/log", "CPU of three idle nodes, in process", coreShare, 1.2,
+			"drystone-log-new idle", "hashicorp idle"),
+		newRow("idle/serve", "CPU of three idle nodes with a Redis port", coreShare, 1.2,
+			"drystone-new idle", "hashicorp idle"),
+	},
+)
+
+func libraryPeers(workload series) []series {
+	return []series{"dragonboat " + workload, "hashicorp " + workload, "hashicorp-tuned " + workload}
+}
 
 func inGroup(group string, lists ...[]row) []row {
 	all := slices.Concat(lists...)
@@ -165,7 +197,7 @@ func sizeRows() (all []row) {
 // selectRows returns the standard plan with only the rows that a list names: by name, by group, or
 // by the part before a slash.
 func selectRows(list string) (plan, error) {
-	p := plan{experiments: experiments}
+	p := plan{experiments: experiments, contenders: contenders}
 	names := strings.Split(list, ",")
 	matches := func(r row, name string) bool {
 		return name == r.name || name == r.group || strings.HasPrefix(r.name, name+"/")

@@ -1,18 +1,22 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os/exec"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/hibiken/asynq"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/drystone-store/drystone/bench/load"
 )
@@ -38,33 +42,71 @@ func scriptRows() (all []row) {
 	return all
 }
 
-// measureScripts measures each workload on a new queue.
-func measureScripts(ctx context.Context, t *trial, leader func() (string, error)) error {
-	for _, workload := range t.workloads {
-		address, err := leader()
-		if err != nil {
-			return err
-		}
-		if err := t.measure(ctx, workload, func() (load.Sample, error) {
-			if library, workers := splitWorkload(workload); library == "asynq" {
-				ctx, disconnect := context.WithCancel(ctx)
-				defer disconnect()
-				return openAsynq(ctx, t.cluster, address, workers).measure(ctx, t.cluster, scriptCallers)
-			}
-			return measureBullMQ(ctx, t.cluster, address)
-		}); err != nil {
-			return err
-		}
+func openScripts(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
+	library, workers := splitWorkload(workload)
+	if library == "bullmq" {
+		return openBullMQ(ctx, t, address)
 	}
-	return nil
+	// The workers poll an empty queue, which would load the machine during other systems' turns.
+	var gate sync.RWMutex
+	turn, err := openAsynq(ctx, t.cluster, address, workers, &gate).start(ctx, t, scriptCallers)
+	resume := func() {}
+	return func(d time.Duration) (load.Sample, error) {
+		resume()
+		sample, err := turn(d)
+		gate.Lock()
+		resume = sync.OnceFunc(gate.Unlock)
+		context.AfterFunc(ctx, resume)
+		return sample, err
+	}, err
+}
+
+// asynqConnection is an asynq.RedisConnOpt whose scripts wait while gate is locked.
+type asynqConnection struct {
+	asynq.RedisClientOpt
+	plainHook
+	gate  *sync.RWMutex
+	waits bool // it sends waitCommands
+}
+
+func (c asynqConnection) MakeRedisClient() any {
+	client := c.RedisClientOpt.MakeRedisClient().(*redis.Client)
+	client.AddHook(c)
+	if c.waits {
+		client.AddHook(waitHook{client: client})
+	}
+	return client
+}
+
+func (c asynqConnection) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, command redis.Cmder) error {
+		// Only scripts take the lock: a new connection's handshake runs within a script's hook.
+		if isScript(command) {
+			c.gate.RLock()
+			defer c.gate.RUnlock()
+		}
+		return next(ctx, command)
+	}
+}
+
+func isScript(command redis.Cmder) bool { return strings.HasPrefix(command.Name(), "eval") }
+
+// plainHook has the methods of a redis.Hook that leaves dialing and pipelines as they are.
+type plainHook struct{}
+
+func (plainHook) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (plainHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
 }
 
 // openAsynq returns a queue whose connections close when ctx ends.
-func openAsynq(ctx context.Context, c *cluster, address string, workers int) jobQueue {
-	plain := asynq.RedisClientOpt{Addr: address, PoolSize: scriptCallers}
-	var connection asynq.RedisConnOpt = plain
-	if c.clientsWait {
-		connection = waitingConnection{plain}
+func openAsynq(
+	ctx context.Context, c *cluster, address string, workers int, gate *sync.RWMutex,
+) jobQueue {
+	connection := asynqConnection{
+		RedisClientOpt: asynq.RedisClientOpt{Addr: address, PoolSize: scriptCallers},
+		gate:           gate, waits: c.clientsWait,
 	}
 	queue, producer := fmt.Sprint("jobs", workers), asynq.NewClient(connection)
 	context.AfterFunc(ctx, func() { producer.Close() })
@@ -102,22 +144,22 @@ func openAsynq(ctx context.Context, c *cluster, address string, workers int) job
 //go:embed bullmq.mjs
 var bullMQProgram string
 
-func measureBullMQ(ctx context.Context, c *cluster, address string) (s load.Sample, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout+c.warmUp+c.duration)
-	defer cancel()
-	p, err := startBullMQ(ctx, c, bullMQProgram, address,
-		c.warmUp.Milliseconds(), c.duration.Milliseconds(), c.clientsWait)
+func openBullMQ(ctx context.Context, t *trial, address string) (load.Turn, error) {
+	p, err := startBullMQ(ctx, t.cluster, bullMQProgram, address, t.clientsWait)
 	if err != nil {
-		return s, err
+		return nil, err
 	}
-	samples := json.NewDecoder(p.stdout)
-	warmUpErr := samples.Decode(&s)
-	all, leader := load.CPUTime(c.pids()...), load.CPUTime(c.pids()[0])
-	err = samples.Decode(&s)
-	jobs := s.PerSecond * s.Seconds
-	s.CPU = float64((load.CPUTime(c.pids()...) - all).Microseconds()) / jobs
-	s.LeaderCPU = float64((load.CPUTime(c.pids()[0]) - leader).Microseconds()) / jobs
-	return s, cmp.Or(p.wait(), warmUpErr, err)
+	wait := sync.OnceValue(p.wait)
+	t.clients.Go(func() { _ = wait() }) // the end of ctx kills it; a turn reports an earlier end
+	samples := bufio.NewScanner(p.stdout)
+	return func(d time.Duration) (s load.Sample, err error) {
+		fmt.Fprintln(p.stdin, d.Milliseconds())
+		if !samples.Scan() {
+			return s, cmp.Or(wait(), errors.New("node has ended early"))
+		}
+		err = json.Unmarshal(samples.Bytes(), &s)
+		return s, err
+	}, nil
 }
 
 // bullMQProcess is a running program of Node.js.

@@ -12,7 +12,7 @@ import (
 )
 
 // server is a running cluster that clients reach over the network. To add a peer, implement it, and
-// add an entry to experiments and rows that name the entry.
+// add an entry to contenders and rows that name the entry.
 type server interface {
 	// connect returns the calls of a number of callers, who send an operation to a node. Every server
 	// has the operations "put", "get" and "mixed". The connections close when ctx ends.
@@ -43,31 +43,29 @@ func splitWorkload(workload string) (operation string, callers int) {
 	return operation, callers
 }
 
-// measureServer warms a server up, and measures each workload at its leader.
+// measureServer warms a server up, and offers its workloads at the leader. It measures a failover
+// at once.
 func measureServer(ctx context.Context, t *trial, s server) error {
 	fill := func() error { return fillKeys(ctx, t.cluster, s) }
 	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
 		return err
 	}
-	for _, workload := range t.workloads {
-		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
+	leads := func(n *node) bool { return s.leads(ctx, n) }
+	if t.workloads[0] == failover {
+		if err := t.findLeader(ctx, leads); err != nil {
 			return err
 		}
-		if err := t.measure(ctx, workload, func() (load.Sample, error) {
-			if workload == failover {
-				return measureFailover(ctx, t.cluster, s)
-			}
-			ctx, disconnect := context.WithCancel(ctx)
-			defer disconnect()
-			operation, callers := splitWorkload(workload)
-			calls, err := s.connect(ctx, t.nodes[0], operation, callers)
-			if err != nil {
-				return load.Sample{}, err
-			}
-			return load.Measure(ctx, calls, t.spec(callers)), nil
-		}); err != nil {
-			return err
+		return t.measure(ctx, failover, func() (load.Sample, error) {
+			return measureFailover(ctx, t.cluster, s)
+		})
+	}
+	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+		if err := t.findLeader(ctx, leads); err != nil {
+			return nil, err
 		}
+		operation, callers := splitWorkload(workload)
+		calls, err := s.connect(ctx, t.nodes[0], operation, callers)
+		return load.InTurns(ctx, calls), err
 	}
 	return nil
 }

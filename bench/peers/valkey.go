@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
-	"github.com/hibiken/asynq"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/drystone-store/drystone/bench/load"
@@ -24,9 +24,14 @@ const setWorkload = "set/50"
 func valkeyRows() (all []row) {
 	for _, r := range scriptRows() {
 		r.baselines = []series{series("valkey-lua " + r.name)}
-		if r.name = "valkey/" + r.name; r.name == "valkey/asynq/8" {
+		switch r.name {
+		case "bullmq/1":
+			r.target = 1
+			r.long = true
+		case "asynq/8":
 			r.target = 1.1
 		}
+		r.name = "valkey/" + r.name
 		all = append(all, r)
 	}
 	return append(all, newRow("valkey/"+setWorkload, "SET, 50 connections", throughput, noTarget,
@@ -57,26 +62,15 @@ func (measure redisLoad) onValkey(ctx context.Context, t *trial) error {
 	return measure(ctx, t, func() (string, error) { return primary.HTTP, nil })
 }
 
-// waitingConnection makes asynq send waitCommands in one packet with each script.
-type waitingConnection struct{ asynq.RedisClientOpt }
-
-func (c waitingConnection) MakeRedisClient() any {
-	client := c.RedisClientOpt.MakeRedisClient().(*redis.Client)
-	client.AddHook(waitHook{client})
-	return client
-}
-
-type waitHook struct{ client *redis.Client }
-
-func (waitHook) DialHook(next redis.DialHook) redis.DialHook { return next }
-
-func (waitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
+// waitHook makes asynq send waitCommands in one packet with each script.
+type waitHook struct {
+	plainHook
+	client *redis.Client
 }
 
 func (h waitHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, command redis.Cmder) error {
-		if name := command.Name(); name != "evalsha" && name != "eval" {
+		if !isScript(command) {
 			return next(ctx, command)
 		}
 		pipeline := h.client.Pipeline()
@@ -93,11 +87,7 @@ func (h waitHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	}
 }
 
-func measureSets(ctx context.Context, t *trial, leader func() (string, error)) error {
-	address, err := leader()
-	if err != nil {
-		return err
-	}
+func openSets(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
 	commands := [][]string{nil}
 	if t.clientsWait {
 		commands = append(commands, waitCommands...)
@@ -107,12 +97,12 @@ func measureSets(ctx context.Context, t *trial, leader func() (string, error)) e
 		commands[0] = []string{"SET", fmt.Sprint("key:", key), string(value)}
 		packets[key] = respclient.Encode(commands...)
 	}
-	_, callers := splitWorkload(setWorkload)
+	_, callers := splitWorkload(workload)
 	calls := make([]load.Call, callers)
 	for i := range calls {
-		conn, err := respclient.Dial(address, t.timeout+t.warmUp+t.duration)
+		conn, err := respclient.Dial(address, 24*time.Hour) // ctx limits its life
 		if err != nil {
-			return err
+			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
 		calls[i] = func(_ context.Context, key int) error {
@@ -120,7 +110,5 @@ func measureSets(ctx context.Context, t *trial, leader func() (string, error)) e
 			return err
 		}
 	}
-	return t.measure(ctx, setWorkload, func() (load.Sample, error) {
-		return load.Measure(ctx, calls, t.spec(callers)), nil
-	})
+	return load.InTurns(ctx, calls), nil
 }

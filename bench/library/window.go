@@ -1,0 +1,29 @@
+package library
+
+import (
+	"context"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// SlidingWindow returns the ordered producer of a library whose proposals are asynchronous. It
+// keeps size commands in flight, and each call proposes as many.
+func SlidingWindow[Future comparable](
+	size int, propose func(command []byte) (Future, error), wait func(Future) error,
+) load.Call {
+	var none Future
+	window := make([]Future, size)
+	return func(_ context.Context, key int) (err error) {
+		for i, oldest := range window {
+			if oldest != none {
+				if err := wait(oldest); err != nil {
+					return err
+				}
+			}
+			if window[i], err = propose(newCommand((key + i) % load.Keys)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}

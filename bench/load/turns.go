@@ -1,0 +1,68 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// Turn runs a load for about d, and waits for its calls in flight. The first turn is the warm-up.
+// Each later turn returns the sum of all turns since the warm-up, without the nodes' usage.
+type Turn func(d time.Duration) (Sample, error)
+
+// InTurns returns a load of the calls, which makes at least one in a turn. The callers keep
+// their goroutines until ctx ends, so that a turn does not pay for new stacks.
+func InTurns(ctx context.Context, calls []Call) Turn {
+	deadlines := make(chan time.Time)
+	finished := make(chan error, len(calls))
+	m := NewMeter(nil)
+	for _, call := range calls {
+		go func() {
+			for {
+				select {
+				case deadline := <-deadlines:
+					finished <- m.repeatUntil(ctx, call, deadline)
+				case <-ctx.Done():
+					return
+				}
+			}
+		}()
+	}
+	warm := false
+	return func(d time.Duration) (_ Sample, err error) {
+		began := time.Now()
+		for range calls {
+			select {
+			case deadlines <- began.Add(d):
+			case <-ctx.Done():
+				return Sample{}, context.Cause(ctx)
+			}
+		}
+		for range calls {
+			err = cmp.Or(err, <-finished)
+		}
+		m.elapsed += time.Since(began)
+		sample := m.Sample()
+		if !warm {
+			warm = true
+			m = NewMeter(nil)
+		}
+		return sample, err
+	}
+}
+
+func (m *Meter) repeatUntil(ctx context.Context, call Call, deadline time.Time) error {
+	start := time.Since(deadline)
+	for {
+		if err := call(ctx, rand.IntN(Keys)); err != nil {
+			return err
+		}
+		end := time.Since(deadline)
+		m.latencies.Record(end - start)
+		if end >= 0 {
+			return nil
+		}
+		start = end
+	}
+}

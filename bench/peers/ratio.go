@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"math"
+)
+
+// ratio is a quotient of two totals, with its 95 % confidence interval.
+type ratio struct {
+	value  float64
+	margin float64 // half the interval's width; infinite after a single round
+}
+
+// estimateRatio takes a pair of figures for each round. The turns of a round share their clusters
+// and their seconds, so only whole rounds count as independent observations.
+func estimateRatio(ours, theirs []float64) ratio {
+	r := ratio{mean(ours) / mean(theirs), math.Inf(1)}
+	if len(ours) == 1 {
+		return r
+	}
+	var squares float64
+	for i := range ours {
+		squares += math.Pow(ours[i]-r.value*theirs[i], 2)
+	}
+	n := float64(len(ours))
+	r.margin = studentT(len(ours)-1) * math.Sqrt(squares/(n-1)/n) / mean(theirs)
+	return r
+}
+
+// studentT returns the 97.5th percentile of Student's t distribution, to within 1 %.
+func studentT(degrees int) float64 {
+	if degrees <= 2 {
+		return []float64{12.71, 4.30}[degrees-1]
+	}
+	return 1.96 + 2.4/(float64(degrees)-1.04)
+}
+
+func (r ratio) hasMargin() bool { return !math.IsInf(r.margin, 0) }
+
+func (r ratio) String() string {
+	decimals := 2
+	if r.value < 0.1 {
+		decimals = 3
+	}
+	if !r.hasMargin() {
+		return fmt.Sprintf("%.*f", decimals, r.value)
+	}
+	return fmt.Sprintf("%.*f ± %.*f", decimals, r.value, decimals, r.margin)
+}
+
+func mean(values []float64) float64 {
+	var sum float64
+	for _, v := range values {
+		sum += v
+	}
+	return sum / float64(len(values))
+}

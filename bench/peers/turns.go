@@ -1,0 +1,160 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// A turn is short, so that the machine's speed is the same for all systems. But it lasts for
+// several calls of the slowest system, or it would measure only how the load starts and ends.
+const (
+	shortestTurn    = 100 * time.Millisecond
+	minCallsPerTurn = 5
+)
+
+// side is one series of a contest, on a running cluster.
+type side struct {
+	*trial
+	workload string
+
+	turn   load.Turn
+	sample load.Sample   // of the turns so far
+	used   load.Usage    // by the nodes in these turns
+	debt   time.Duration // the CPU time that the nodes have used just after them
+}
+
+// takeTurns warms the sides up, and lets them take turns until each has run for about total. The
+// order reverses after each pass. It returns a sample for each side.
+func takeTurns(ctx context.Context, sides []side, total time.Duration) ([]load.Sample, error) {
+	ctx, disconnect := context.WithTimeout(ctx,
+		sides[0].timeout+4*time.Duration(len(sides))*(sides[0].warmUp+total))
+	defer func() {
+		disconnect()
+		for _, s := range sides {
+			s.clients.Wait()
+		}
+	}()
+	var order []*side
+	length := shortestTurn
+	for _, s := range sides {
+		minTurn, err := s.prepare(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", s.name, err)
+		}
+		length = max(length, minTurn)
+		order = append(order, &s)
+	}
+	passes := max(2, total/length)
+	run := func() error { return alternate(slices.Clone(order), int(passes), total/passes) }
+	for _, s := range order {
+		if inner := run; isDrystone(s.name) {
+			run = func() error { return s.profile(ctx, string(s.series(s.workload)), inner) }
+		}
+	}
+	if err := run(); err != nil {
+		return nil, err
+	}
+	var samples []load.Sample
+	for _, s := range order {
+		samples = append(samples, s.result())
+	}
+	return samples, nil
+}
+
+// prepare connects the callers and warms them up. It returns the shortest turn that suits them.
+func (s *side) prepare(ctx context.Context) (minTurn time.Duration, err error) {
+	if s.turn, err = s.open(ctx, s.workload); err != nil {
+		return 0, err
+	}
+	sample, err := s.turn(s.warmUp)
+	s.awaitIdle()
+	return max(s.minTurn, time.Duration(minCallsPerTurn*sample.P50)*time.Millisecond), err
+}
+
+func alternate(order []*side, passes int, length time.Duration) (err error) {
+	for range passes {
+		for _, s := range order {
+			before := load.ReadUsage(s.pids())
+			if s.sample, err = s.turn(length); err != nil {
+				return fmt.Errorf("%s: %w", s.name, cmp.Or(s.checkRunning(), err))
+			}
+			if s.workload != idle {
+				s.debt += s.awaitIdle()
+			}
+			s.used.AddDifference(load.ReadUsage(s.pids()), before)
+		}
+		slices.Reverse(order)
+	}
+	return nil
+}
+
+// awaitIdle waits for the work that outlasts a turn, such as a snapshot, a garbage collection or a
+// follower's backlog, which would slow the next system down. It returns that work's CPU time.
+func (c *cluster) awaitIdle() time.Duration {
+	const interval, timeout = 4 * time.Millisecond, 2 * time.Second
+	pids := c.pids()
+	first := load.CPUTime(pids...)
+	last := first
+	for began := time.Now(); time.Since(began) < timeout; {
+		time.Sleep(interval)
+		previous := last
+		last = load.CPUTime(pids...)
+		if last-previous < interval/4 && !load.IsWorking(pids) {
+			break
+		}
+	}
+	return last - first
+}
+
+// result adds to the turns the time that their leftover work would have taken on all cores.
+// Otherwise a system would gain from putting work off.
+func (s *side) result() load.Sample {
+	sample := s.sample
+	count := sample.PerSecond * sample.Seconds
+	sample.Seconds += s.debt.Seconds() / float64(runtime.NumCPU())
+	sample.PerSecond = count / sample.Seconds
+	sample.SetUsage(s.used, count)
+	return sample
+}
+
+// idle is the workload without callers. Its operation is one second.
+const idle = "idle"
+
+// offerIdle makes a trial measure that workload.
+func (t *trial) offerIdle() {
+	t.minTurn = time.Second // many heartbeats
+	t.open = func(ctx context.Context, _ string) (load.Turn, error) {
+		return sumTurns(func(d time.Duration) (load.Sample, error) {
+			began := time.Now()
+			load.Sleep(ctx, d)
+			return load.Sample{Seconds: time.Since(began).Seconds(), PerSecond: 1}, ctx.Err()
+		}), nil
+	}
+}
+
+// sumTurns adapts a load that reports each turn alone. Its percentiles are means over the turns.
+func sumTurns(measure func(time.Duration) (load.Sample, error)) load.Turn {
+	var seconds, count, p50, p99 float64
+	warm := false
+	return func(d time.Duration) (load.Sample, error) {
+		s, err := measure(d)
+		if !warm {
+			warm = true
+			return s, err
+		}
+		n := s.PerSecond * s.Seconds
+		seconds += s.Seconds
+		count += n
+		p50 += n * s.P50
+		p99 += n * s.P99
+		return load.Sample{
+			Seconds: seconds, PerSecond: count / seconds, P50: p50 / count, P99: p99 / count,
+		}, err
+	}
+}
