@@ -44,10 +44,11 @@ quick: ## format, vet and the short tests
 # The compiler and the linters spend less time on garbage collection.
 check dist: export GOGC = 400
 
+# dragonboat takes minutes to compile, so its module gets vet and staticcheck only nightly.
 check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . bench browser redisclients tools examples/*; do \
+	for module in . bench browser redisclients tools examples/* $(if $(TEST_NIGHTLY),bench/dragonboat); do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
@@ -73,7 +74,7 @@ test-slow: ## the rest: the simulator, real clusters, docs, examples, the race d
 	@$(SUITE) $(or $(PARTS),simulator e2e framework commands clients race browser)
 
 nightly: ## before a release: all tests, also of older releases, packages, arm64 and systemd; SEEDS=1000 on each engine; the mutants
-	TEST_NIGHTLY=1 $(MAKE) -k test test-slow test-hosts sim mutants
+	TEST_NIGHTLY=1 $(MAKE) -k check test test-slow test-hosts sim mutants
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS) --engine etcd
 
 test-hosts: ## the Debian package under a real systemd, and the image in podman; needs root, debootstrap, systemd-container, podman and crun; ONLY=Systemd
@@ -160,6 +161,7 @@ endif
 
 bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 15 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node
+	$(GO) build -C bench/dragonboat -o ../out/dragonboat .
 	$(BENCH) $(if $(AGAINST),-against $(OTHER)) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod

@@ -85,7 +85,9 @@ func (l *drystoneLog) Producer(size int) load.Call {
 	}
 }
 
+// Leads is false until a new cluster has left version 1, which has no batches.
 func (l *drystoneLog) Leads(ctx context.Context) bool {
 	var status client.Status
-	return l.Node().Read(ctx, "status", nil, &status) == nil && status.Role == "leader"
+	return l.Node().Read(ctx, "status", nil, &status) == nil && status.Role == "leader" &&
+		status.ClusterVersion > 1
 }

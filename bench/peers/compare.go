@@ -82,8 +82,7 @@ func (c *comparer) side(binary string, secure bool) func(context.Context, *trial
 			calls, err := c.connect(ctx, s, workload)
 			return load.InTurns(ctx, calls), err
 		}
-		fill := func() error { return fillKeys(ctx, t.cluster, s) }
-		return warmUp(fill, func() error { return s.settle(ctx) })
+		return s.warm(ctx)
 	}
 }
 

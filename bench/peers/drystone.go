@@ -134,7 +134,33 @@ func (s *drystoneServer) leads(ctx context.Context, n *node) bool {
 	return s.status(ctx, n).Role == "leader"
 }
 
+// warm prepares a new cluster for measurements.
+func (s *drystoneServer) warm(ctx context.Context) error {
+	if err := s.awaitUpgraded(ctx); err != nil {
+		return err
+	}
+	leads := func(n *node) bool { return s.leads(ctx, n) }
+	if err := hastenSpares(ctx, s.cluster, leads); err != nil {
+		return err
+	}
+	fill := func() error { return fillKeys(ctx, s.cluster, s) }
+	return warmUp(fill, func() error { return s.settle(ctx) })
+}
+
 func (s *drystoneServer) settle(ctx context.Context) error { return awaitSpares(ctx, s.cluster) }
+
+// hastenSpares restarts a new cluster of drystone. A node's first start puts its spare log segment
+// off for seconds, which would be a large part of a round, and a restart does not.
+func hastenSpares(ctx context.Context, c *cluster, leads func(*node) bool) error {
+	for _, step := range []func(*node) error{(*node).kill, (*node).start} {
+		for _, n := range c.nodes {
+			if err := step(n); err != nil {
+				return err
+			}
+		}
+	}
+	return c.findLeader(ctx, leads)
+}
 
 // awaitSpares waits until each node has preallocated its next log segment, which it first does some
 // seconds after its start.

@@ -17,10 +17,13 @@ import (
 const etcdConnections = 16
 
 // etcdServer is an etcd cluster with default flags, and its official client.
-type etcdServer struct{ clients map[*node][]*etcd.Client }
+type etcdServer struct {
+	cluster *cluster
+	clients map[*node][]*etcd.Client
+}
 
 func measureEtcd(ctx context.Context, t *trial) error {
-	s := etcdServer{map[*node][]*etcd.Client{}}
+	s := etcdServer{t.cluster, map[*node][]*etcd.Client{}}
 	var members []string
 	for _, n := range t.nodes {
 		members = append(members, fmt.Sprintf("%d=http://%s", n.ID, n.Peer))
@@ -60,14 +63,14 @@ func (s etcdServer) leads(ctx context.Context, n *node) bool {
 	return err == nil && status.Leader == status.Header.MemberId
 }
 
-// settle opens the connections to the followers, which the failover uses.
-func (s etcdServer) settle(ctx context.Context) error {
+// warm also opens the connections to the followers, which the failover uses.
+func (s etcdServer) warm(ctx context.Context) error {
 	for _, clients := range s.clients {
 		if _, err := clients[0].Get(ctx, "any"); err != nil {
 			return err
 		}
 	}
-	return nil
+	return fillKeys(ctx, s.cluster, s)
 }
 
 func (s etcdServer) connect(_ context.Context, to *node, operation string, callers int) (

@@ -110,11 +110,7 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 	if err := s.serve(ctx); err != nil {
 		return err
 	}
-	if err := s.awaitUpgraded(ctx); err != nil {
-		return err
-	}
-	fill := func() error { return fillKeys(ctx, t.cluster, s) }
-	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
+	if err := s.warm(ctx); err != nil {
 		return err
 	}
 	offerJobs(t, func(ctx context.Context, name string, callers int) (jobQueue, error) {

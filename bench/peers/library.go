@@ -63,6 +63,9 @@ func (name libraryName) start(ctx context.Context, t *trial) error {
 	}
 	settle := func() error { return nil }
 	if name == drystoneLog {
+		if err := hastenSpares(ctx, t.cluster, leads); err != nil {
+			return err
+		}
 		settle = func() error { return awaitSpares(ctx, t.cluster) }
 	}
 	if t.workloads[0] == idle {

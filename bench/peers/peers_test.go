@@ -28,7 +28,7 @@ func TestRound(t *testing.T) {
 	dir := t.TempDir()
 	o := &options{
 		systems: "drystone,hashicorp,floor", nodeProgram: os.Args[0],
-		rounds: 1, duration: 50 * time.Millisecond, progress: t.Output(),
+		rounds: 1, duration: 50 * time.Millisecond, shortestTurn: time.Second, progress: t.Output(),
 		dataDir: dir, profileDir: dir, resultsPath: filepath.Join(dir, "results.json"),
 	}
 	p, err := selectRows("push/64,client,failover,log/64,ordered,floor/64,jobs/nats/64")
@@ -69,7 +69,7 @@ func TestOtherPlans(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		o := &options{
-			rounds: 1, duration: 50 * time.Millisecond, progress: t.Output(),
+			rounds: 1, duration: 50 * time.Millisecond, shortestTurn: time.Second, progress: t.Output(),
 			dataDir: dir, profileDir: dir,
 		}
 		p.strict = false // the ratios of such short runs are random

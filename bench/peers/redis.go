@@ -98,11 +98,7 @@ func (measure redisLoad) onDrystone(ctx context.Context, t *trial) error {
 	if err := s.serve(ctx); err != nil {
 		return err
 	}
-	if err := s.awaitUpgraded(ctx); err != nil {
-		return err
-	}
-	fill := func() error { return fillKeys(ctx, t.cluster, s) }
-	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
+	if err := s.warm(ctx); err != nil {
 		return err
 	}
 	return measure(ctx, t, func() (string, error) {
@@ -114,7 +110,7 @@ func (measure redisLoad) onDrystone(ctx context.Context, t *trial) error {
 // openRedisPort runs redis-benchmark for each turn. That takes a count and not a duration, so the
 // count follows from the rate of the last turn.
 func openRedisPort(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
-	t.minTurn = 500 * time.Millisecond // redis-benchmark connects anew
+	t.minTurn = 400 * time.Millisecond // redis-benchmark connects anew
 	if strings.HasPrefix(workload, "get/") || workload == redisMixed {
 		if _, err := benchmarkRedis(ctx, address, "pset/50", 3*load.Keys); err != nil {
 			return nil, err

@@ -108,11 +108,13 @@ var rows = slices.Concat(
 )
 
 var libraryRows = slices.Concat(
-	perCallers(row{
-		name: "log/#", title: "in process, # callers", metric: throughput,
-		ours: "drystone-log write/#", baselines: libraryPeers("write/#"),
-	}, targets{64: 3, 256: 2.3}),
 	[]row{{
+		name: "log/64", title: "in process, 64 callers", metric: throughput, target: 3,
+		ours: "drystone-log write/64", baselines: libraryPeers("write/64"),
+	}, {
+		name: "log/256", title: "in process, 256 callers", metric: throughput, target: 2.3,
+		ours: "drystone-log write/256", baselines: libraryPeers("write/256"),
+	}, {
 		name: "log/1024", title: "in process, 1024 callers", metric: throughput, target: 1.7,
 		ours: "drystone-log write/1024", baselines: libraryPeers("write/1024"), long: true,
 	}, {
@@ -121,7 +123,7 @@ var libraryRows = slices.Concat(
 	}, {
 		name: "keyed/1024", title: "in process with keys, 1024 callers", metric: throughput,
 		ours: "drystone-log-keyed keyed/1024", target: 1.25, long: true,
-		baselines: []series{"dragonboat write/1024", "hashicorp-tuned write/1024"},
+		baselines: libraryPeers("write/1024"),
 	}, {
 		name: "log/10000", title: "in process, 10000 callers", metric: throughput, target: 0.8,
 		ours: "drystone-log-many write/10000", baselines: []series{"drystone-log write/1024"},
@@ -145,8 +147,15 @@ var libraryRows = slices.Concat(
 	},
 )
 
+// libraryPeers leaves out hashicorp/raft's defaults beyond their batch size. When proposals stop,
+// as at the end of a turn, it sends only one batch of its backlog every 75 ms.
 func libraryPeers(workload series) []series {
-	return []series{"dragonboat " + workload, "hashicorp " + workload, "hashicorp-tuned " + workload}
+	const hashicorpBatch = 64
+	peers := []series{"dragonboat " + workload, "hashicorp-tuned " + workload}
+	if _, inFlight := splitWorkload(string(workload)); inFlight <= hashicorpBatch {
+		peers = append(peers, "hashicorp "+workload)
+	}
+	return peers
 }
 
 func inGroup(group string, lists ...[]row) []row {

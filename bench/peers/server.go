@@ -17,8 +17,8 @@ type server interface {
 	// connect returns the calls of a number of callers, who send an operation to a node. Every server
 	// has the operations "put", "get" and "mixed". The connections close when ctx ends.
 	connect(ctx context.Context, to *node, operation string, callers int) ([]load.Call, error)
-	// settle waits until the work that the nodes do after their start is over.
-	settle(ctx context.Context) error
+	// warm writes every key, and waits until the work that the nodes do after their start is over.
+	warm(ctx context.Context) error
 	leads(ctx context.Context, n *node) bool
 }
 
@@ -46,8 +46,7 @@ func splitWorkload(workload string) (operation string, callers int) {
 // measureServer warms a server up, and offers its workloads at the leader. It measures a failover
 // at once.
 func measureServer(ctx context.Context, t *trial, s server) error {
-	fill := func() error { return fillKeys(ctx, t.cluster, s) }
-	if err := warmUp(fill, func() error { return s.settle(ctx) }); err != nil {
+	if err := s.warm(ctx); err != nil {
 		return err
 	}
 	leads := func(n *node) bool { return s.leads(ctx, n) }

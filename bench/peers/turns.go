@@ -13,10 +13,7 @@ import (
 
 // A turn is short, so that the machine's speed is the same for all systems. But it lasts for
 // several calls of the slowest system, or it would measure only how the load starts and ends.
-const (
-	shortestTurn    = 100 * time.Millisecond
-	minCallsPerTurn = 5
-)
+const minCallsPerTurn = 5
 
 // side is one series of a contest, on a running cluster.
 type side struct {
@@ -41,7 +38,7 @@ func takeTurns(ctx context.Context, sides []side, total time.Duration) ([]load.S
 		}
 	}()
 	var order []*side
-	length := shortestTurn
+	length := max(sides[0].shortestTurn, time.Millisecond)
 	for _, s := range sides {
 		minTurn, err := s.prepare(ctx)
 		if err != nil {

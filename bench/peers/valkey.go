@@ -59,6 +59,7 @@ func (measure redisLoad) onValkey(ctx context.Context, t *trial) error {
 		return err
 	}
 	t.clientsWait = true
+	t.minTurn = 400 * time.Millisecond // its slowest replies, which a turn waits for, take 50 ms
 	return measure(ctx, t, func() (string, error) { return primary.HTTP, nil })
 }
 
