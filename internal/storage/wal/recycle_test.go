@@ -157,7 +157,8 @@ func TestRecycleDeletedFile(t *testing.T) {
 	}
 }
 
-// TestRecycleDuringPrepare: segments are released while Prepare fills a spare with zeros.
+// TestRecycleDuringPrepare: segments are released while Prepare fills a spare with zeros. The log
+// keeps both files.
 func TestRecycleDuringPrepare(t *testing.T) {
 	l := newLoadedLog(t, 1, tiny(1), 100)
 	last := l.load(12)
@@ -171,7 +172,7 @@ func TestRecycleDuringPrepare(t *testing.T) {
 		return nil
 	})
 	l.check(l.Prepare())
-	if len(l.segments) > 1 || l.spare == 0 || l.hasFile(spareTemp) != (l.nextSpare > 0) {
+	if len(l.segments) > 1 || l.spare == 0 || l.nextSpare == 0 || !l.hasFile(spareTemp) {
 		t.Errorf("%d segments, spare of %d bytes, next spare of %d bytes",
 			len(l.segments), l.spare, l.nextSpare)
 	}

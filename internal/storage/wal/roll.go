@@ -6,10 +6,10 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// A segment is prepared with writes of zeroBytes, and synced after each zeroSyncBytes, so that the
-// log's own syncs need not wait until all of it is written.
+// A segment is prepared with direct writes of zeroBytes, and synced after each zeroSyncBytes. So a
+// write of the log waits behind one short write, and not behind megabytes from the page cache.
 const (
-	zeroBytes     = 1 << 20
+	zeroBytes     = 256 << 10
 	zeroSyncBytes = 4 << 20
 	// aheadBytes is by how much a segment grows at a time if it was not prepared.
 	aheadBytes = 256 << 10
@@ -121,6 +121,7 @@ func createZeroed(dir disk.Dir, name string, size int64) (disk.File, error) {
 		return nil, err
 	}
 	err = file.Allocate(size) // otherwise each try would fill up a disk that has too little room
+	file.WriteDirectly()
 	zeros := make([]byte, min(zeroBytes, size))
 	for off := int64(0); off < size && err == nil; off += int64(len(zeros)) {
 		zeros = zeros[:min(int64(len(zeros)), size-off)]

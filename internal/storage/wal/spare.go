@@ -138,8 +138,12 @@ func (l *Log) makeReady(temp, name string, ready *int64, size int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if *ready >= size {
-		return l.dir.Remove(temp) // Release was faster
+	if *ready >= size { // Release was faster
+		if temp == spareTemp && size == l.options.SegmentBytes && l.hasSpaceToRecycle() {
+			l.nextSpare = size
+			return nil
+		}
+		return l.dir.Remove(temp)
 	}
 	if err := l.dir.Rename(temp, name); err != nil {
 		return err
