@@ -77,10 +77,13 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	}
 	e := &l.entries[0]
 	l.entries = l.entries[1:]
-	*e = Entry{
-		Index: task.Index, Command: task.Command, Restore: task.Restore, Save: task.Save,
-		Flush: task.Flush, Freeze: task.Freeze, position: task.Position,
-	}
+	e.Index = task.Index
+	e.Command = task.Command
+	e.Restore = task.Restore
+	e.Save = task.Save
+	e.Flush = task.Flush
+	e.Freeze = task.Freeze
+	e.position = task.Position
 	l.inBody = true
 	more := l.body(e)
 	l.inBody, e.position = false, nil

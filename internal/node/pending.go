@@ -40,9 +40,12 @@ func (p *pending) add(a *Attempt, e *host.Events) {
 			Ticket: a.ticket, Query: a.Read.Query, Options: a.Read.Options, Until: a.deadline, Wait: a.Wait,
 		})
 	} else {
-		e.Writes = append(e.Writes, host.Write{
-			Ticket: a.ticket, Request: a.Request, Until: a.deadline, Wait: a.Wait,
-		})
+		e.Writes = append(e.Writes, host.Write{})
+		w := &e.Writes[len(e.Writes)-1] // filled in place, because it is large
+		w.Ticket = a.ticket
+		w.Request = a.Request
+		w.Until = a.deadline
+		w.Wait = a.Wait
 	}
 	p.mu.Unlock()
 }

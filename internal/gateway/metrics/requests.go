@@ -23,6 +23,7 @@ type requestLabels struct{ operation, outcome, code string }
 // requestSeries counts the requests with the same labels. Every request updates one, so it is two
 // atomic additions, and Collect derives both metrics from them.
 type requestSeries struct {
+	labels    requestLabels
 	sumMicros atomic.Uint64
 	counts    [len(latencyBuckets) + 1]atomic.Uint64 // by the first bound that is not exceeded
 }
@@ -31,6 +32,7 @@ type requestSeries struct {
 type requests struct {
 	adding sync.Mutex
 	series atomic.Pointer[map[requestLabels]*requestSeries] // copied on write, so reads take no lock
+	latest atomic.Pointer[requestSeries]                    // saves the lookup for a run of similar requests
 }
 
 var (
@@ -51,7 +53,13 @@ func newRequests() *requests {
 // ObserveRequest records count answered requests that have each taken d. outcome and code are those
 // of a request event.
 func (m *Metrics) ObserveRequest(operation, outcome, code string, d time.Duration, count int) {
-	s := m.requests.lookUp(requestLabels{operation, outcome, strings.ToValidUTF8(code, "?")})
+	labels := requestLabels{operation, outcome, code}
+	s := m.requests.latest.Load()
+	if s == nil || s.labels != labels {
+		labels.code = strings.ToValidUTF8(code, "?")
+		s = m.requests.lookUp(labels)
+		m.requests.latest.Store(s)
+	}
 	bucket, _ := slices.BinarySearch(latencyBuckets[:], d.Seconds())
 	s.counts[bucket].Add(uint64(count))
 	s.sumMicros.Add(uint64(count) * uint64(d.Round(time.Microsecond).Microseconds()))
@@ -75,7 +83,7 @@ func (r *requests) lookUp(l requestLabels) *requestSeries {
 	defer r.adding.Unlock()
 	if known = *r.series.Load(); known[l] == nil {
 		more := maps.Clone(known)
-		more[l] = new(requestSeries)
+		more[l] = &requestSeries{labels: l}
 		r.series.Store(&more)
 		return more[l]
 	}
