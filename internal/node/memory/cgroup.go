@@ -24,8 +24,13 @@ func groupLimit(root fs.FS) int64 {
 		}
 		for _, m := range mounts(root, fields[1]) {
 			below, ok := strings.CutPrefix(fields[2]+"/", strings.TrimSuffix(m.group, "/")+"/")
+			if ok && fields[1] != "" {
+				if all := hierarchicalLimit(root, path.Join(".", m.dir, below)); all != unlimited {
+					return min(limit, all)
+				}
+			}
 			for group := path.Join("/", below); ok; group = path.Dir(group) {
-				limit = min(limit, limitOfGroup(root, path.Join(".", m.dir, group)))
+				limit = min(limit, limitOfGroup(root, path.Join(".", m.dir, group), fields[1]))
 				ok = group != "/"
 			}
 		}
@@ -52,13 +57,20 @@ func mounts(root fs.FS, controllers string) []mount {
 			all = append(all, mount{unescape(place[3]), unescape(place[4])})
 		}
 	}
-	return all
+	return slices.Compact(all)
 }
 
 // limitOfGroup returns the least limit in a group's directory. Above memory.high the kernel stalls
-// the process. In version 1, memory.stat also shows the limits of ancestors that are not mounted.
-func limitOfGroup(root fs.FS, dir string) int64 {
-	return min(number(root, dir+"/memory.max", ""), number(root, dir+"/memory.high", ""),
-		number(root, dir+"/memory.limit_in_bytes", ""),
-		number(root, dir+"/memory.stat", "hierarchical_memory_limit "))
+// the process.
+func limitOfGroup(root fs.FS, dir, controllers string) int64 {
+	if controllers == "" {
+		return min(number(root, dir+"/memory.max", ""), number(root, dir+"/memory.high", ""))
+	}
+	return min(number(root, dir+"/memory.limit_in_bytes", ""), hierarchicalLimit(root, dir))
+}
+
+// hierarchicalLimit returns the least limit of a version 1 group and all its ancestors, even those
+// that are not mounted. If they have no limit, the kernel shows a number just below unlimited.
+func hierarchicalLimit(root fs.FS, dir string) int64 {
+	return number(root, dir+"/memory.stat", "hierarchical_memory_limit ")
 }

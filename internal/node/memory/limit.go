@@ -67,8 +67,11 @@ func limitsIn(root fs.FS, goBytes int64) limits {
 		minShare    int64
 	}{{"Max data size", "VmData:", 2}, {"Max address space", "VmSize:", 16}} {
 		limit := number(root, "proc/self/limits", r.limit)
+		if limit == unlimited {
+			continue
+		}
 		usable := limit
-		if kB := number(root, "proc/self/status", r.used); limit != unlimited && kB != unlimited {
+		if kB := number(root, "proc/self/status", r.used); kB != unlimited {
 			usable = max(limit/r.minShare, (limit-max(0, kB<<10-goBytes))/10*9)
 		}
 		l.lower(limit, usable)

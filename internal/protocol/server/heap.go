@@ -11,10 +11,24 @@ import (
 // heap is full.
 const heapEvery = 100 * time.Millisecond
 
+// smallHeapEvery replaces heapEvery while the heap is too far from its limit to reach it that soon.
+const smallHeapEvery = 500 * time.Millisecond
+
+// heapInterval returns the time until the heap must be measured again.
+func heapInterval(h host.Heap) time.Duration {
+	// The heap may have doubled since the last garbage collection, and grows by less than 2 GiB/s.
+	h.Live = 2*h.Live + 1<<30
+	if h.Tight() {
+		return heapEvery
+	}
+	return smallHeapEvery
+}
+
 // watchHeap reports the size of the heap to the node until the server stops, and closes the guard.
 func (s *Server) watchHeap(guard *memory.Guard, shared bool) {
 	defer guard.Close()
-	poll := time.NewTicker(heapEvery)
+	interval := heapEvery
+	poll := time.NewTicker(interval)
 	defer poll.Stop()
 	for {
 		select {
@@ -23,7 +37,13 @@ func (s *Server) watchHeap(guard *memory.Guard, shared bool) {
 		case <-poll.C:
 			live, limit := guard.Usage(s.maxHeapBytes.Load())
 			s.heapBytes.Store(uint64(live))
-			s.maxHeapBytes.Store(s.node.SetHeap(host.Heap{Live: live, Limit: limit, Shared: shared}))
+			heap := host.Heap{Live: live, Limit: limit, Shared: shared}
+			maxLive := s.node.SetHeap(heap) // 0 until the node has joined
+			s.maxHeapBytes.Store(maxLive)
+			if next := heapInterval(heap); next != interval && maxLive > 0 {
+				interval = next
+				poll.Reset(interval)
+			}
 		}
 	}
 }

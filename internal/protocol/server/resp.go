@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // Protocol is the server of a client port besides HTTP.
@@ -44,13 +45,15 @@ type Port struct {
 	Wait      time.Duration // Config.RESPWait
 
 	Warnings       *warning.Board
-	MaxConnections func() int // of all protocols together
+	MaxConnections func() int                                // of all protocols together
+	Leadership     func() (node.Leadership, <-chan struct{}) // see node.Node.Leadership
 }
 
 // serveRESP starts the server of the Redis protocol. If a listener fails, failed gets the error.
 func (s *Server) serveRESP(c *Config, failed chan<- error) {
 	port := Port{Gateway: s.gateway, Log: s.log, HasTokens: c.Tokens != "", Wait: c.RESPWait}
 	port.Warnings, port.MaxConnections = s.warnings, s.conns.Max
+	port.Leadership = s.node.Leadership
 	if s.keyring != nil {
 		port.TLS = s.keyring.HTTPServer()
 	}

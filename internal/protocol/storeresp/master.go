@@ -13,7 +13,8 @@ import (
 // Every node takes writes, but clients treat each new answer of a sentinel as a failover. So all
 // nodes name the same master. Each finds it in its own status, without further messages.
 
-// masterPollEvery is how often a node looks for a change of the master.
+// masterPollEvery is how often a node looks for a change of the master, unless that is the
+// leader.
 const masterPollEvery = 40 * time.Millisecond
 
 // masterView is what this node knows of the master.
@@ -25,7 +26,7 @@ type masterView struct {
 	changedAt atomic.Int64 // the uptime when another master followed the last one; 0 before
 
 	mu       sync.Mutex
-	seenAt   time.Time          // when there last was a master, or else the start
+	lostAt   time.Time          // since when there is no master; zero while there is one
 	replayTo uint64             // the commit index when this node first reached a leader; 0 before
 	feeds    map[*feed]struct{} // they are woken when last changes
 }
@@ -68,9 +69,13 @@ func (s *Server) refreshMaster() (master *api.MemberStatus, missingFor time.Dura
 	}
 	isSelf := master != nil && master.ID == status.NodeID
 	if master == nil || isSelf && (v.replayTo == 0 || status.Applied < v.replayTo) {
-		return nil, time.Since(v.seenAt)
+		if v.lostAt.IsZero() {
+			v.lostAt = time.Now().Add(-unnoticedOutage(&status))
+		}
+		return nil, time.Since(v.lostAt)
 	}
-	if v.seenAt = time.Now(); isSelf {
+	v.lostAt = time.Time{}
+	if isSelf {
 		v.wasSelf.Store(true)
 	}
 	if last := v.last.Load(); last == nil || last.RESP != master.RESP {
@@ -85,12 +90,32 @@ func (s *Server) refreshMaster() (master *api.MemberStatus, missingFor time.Dura
 	return master, 0
 }
 
+// unnoticedOutage estimates for how long a master has been missing that is only now found to be.
+// A leader can stop serving without a change of the leadership, or this process can be paused.
+func unnoticedOutage(s *api.Status) time.Duration {
+	if s.StaleMs == api.NeverHeardMs || s.StaleMs < s.SilentMs {
+		return 0
+	}
+	return time.Duration(s.StaleMs-s.SilentMs) * time.Millisecond
+}
+
 func (s *Server) isLeaving() bool { return s.stopping.Load() || s.Gateway.IsDraining() }
 
-// watchMaster runs until Shutdown.
+// watchMaster runs until Shutdown. While the leader is the master, only a change of the leadership
+// can bring another master.
 func (s *Server) watchMaster() {
-	for sleep(s.running, masterPollEvery) {
-		s.refreshMaster()
+	for {
+		leadership, changed := s.Leadership()
+		var poll <-chan time.Time
+		if master, _ := s.refreshMaster(); master == nil || master.ID != leadership.Leader {
+			poll = time.After(masterPollEvery)
+		}
+		select {
+		case <-s.running.Done():
+			return
+		case <-changed:
+		case <-poll:
+		}
 	}
 }
 

@@ -70,7 +70,7 @@ func New(port server.Port) server.Protocol {
 	s.returns.ready = make(chan struct{}, 1)
 	s.parking, s.endParking = context.WithCancel(context.Background())
 	s.running, s.shutDown = context.WithCancel(context.Background())
-	s.master.seenAt, s.master.feeds = time.Now(), map[*feed]struct{}{}
+	s.master.lostAt, s.master.feeds = time.Now(), map[*feed]struct{}{}
 	port.Gateway.OnNewMachine(s.listenTo)
 	return s
 }
