@@ -47,7 +47,7 @@ func (a *applier) push(fx *host.Effects) {
 }
 
 // wake has the applier take a step, even if nothing is queued.
-func (a *applier) wake() { a.node.roles.start(&a.node.roles.applier) }
+func (a *applier) wake() { a.node.startRole(&a.node.roles.applier) }
 
 // call has the applier run f, after the effects that are queued.
 func (a *applier) call(f func()) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -136,7 +137,7 @@ func (c *Config) setDefaults() error {
 	if c.Machine == nil {
 		return fmt.Errorf("no state machine is configured")
 	}
-	fill(&c.Heartbeat, 50*time.Millisecond)
+	fill(&c.Heartbeat, defaultHeartbeat)
 	fill(&c.Election, 300*time.Millisecond)
 	fill(&c.DiskTimeout, 2*time.Second)
 	fill(&c.ApplyTimeout, max(5*time.Second, c.DiskTimeout))
@@ -193,10 +194,14 @@ func (c *Config) answerTimeout() time.Duration {
 	return 0
 }
 
-// tick is the unit of the consensus' clock.
-func (c *Config) tick() time.Duration { return max(c.Heartbeat/5, time.Millisecond) }
+const defaultHeartbeat = 50 * time.Millisecond
 
-func (c *Config) ticks(d time.Duration) int { return max(1, int(d/c.tick())) }
+// Tick returns the unit of the consensus' clock.
+func (c *Config) Tick() time.Duration {
+	return max(cmp.Or(c.Heartbeat, defaultHeartbeat)/5, time.Millisecond)
+}
+
+func (c *Config) ticks(d time.Duration) int { return max(1, int(d/c.Tick())) }
 
 func (c *Config) raftConfig(id storage.Identity) raft.Config {
 	return raft.Config{

@@ -42,4 +42,6 @@
 //   - The two workers run steps until no role is due.
 //
 // A goroutine that cannot run a turn uses inbox.put, which wakes the loop's own goroutine.
+//
+// An idle node skips most ticks, so no work may rely on the next tick to be noticed (idle.go).
 package node

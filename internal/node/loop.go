@@ -28,6 +28,7 @@ type loop struct {
 	observedAt uint64
 	drained    bool
 
+	ticker  ticker
 	alarm   *time.Timer // wakes the loop's goroutine at the time that the host has asked for
 	alarmAt uint64      // when it fires, in ms
 }
@@ -35,8 +36,7 @@ type loop struct {
 // keepLooping is the loop's own goroutine. It runs the turns for ticks, for the alarm, and for
 // events whose sender cannot run one.
 func (n *member) keepLooping() {
-	ticker := time.NewTicker(n.config.tick())
-	defer ticker.Stop()
+	defer n.loop.ticker.timer.Stop()
 	defer n.loop.alarm.Stop()
 	for {
 		ticked := false
@@ -45,7 +45,7 @@ func (n *member) keepLooping() {
 			n.loop.mu.Lock() // for good
 			n.abandon()
 			return
-		case <-ticker.C:
+		case <-n.loop.ticker.timer.C:
 			ticked = true
 			n.peers.Reclaim()
 		case <-n.loop.alarm.C:
@@ -81,19 +81,26 @@ func (n *member) turn(ticked bool) {
 		return
 	}
 	l := &n.loop
+	if ticked {
+		n.roles.checkIdle() // before the inbox is taken, which then has all their reports
+	}
 	l.events = n.inbox.take(l.events, false)
 	l.events.SnapshotBehind = n.backpressure.delaysEntries.Load()
-	if l.events.Ticked = ticked; ticked {
+	uptime := time.Since(n.started)
+	l.events.SkippedTicks = l.ticker.takeSkipped(uptime)
+	l.events.Ticked = ticked && l.ticker.takeDue(uptime)
+	if ticked || l.events.SkippedTicks > 0 {
 		l.events.Calendar = uint64(max(1, time.Now().Add(n.config.WallClockError).UnixMilli()))
 		l.events.Applying = n.applier.current.Load()
 	}
-	now := n.now()
+	now := ms(uptime)
 	n.host.Handle(now, &l.events)
 	handedOver := !l.drained && n.host.HandOver(now)
 	for fx, more := n.host.Ready(now); more; fx, more = n.host.Ready(now) {
 		n.carryOut(&fx, l.out)
 	}
-	if ticked || now >= l.observedAt+observeEvery {
+	idle := n.scheduleTick(uptime)
+	if ticked || idle || now >= l.observedAt+observeEvery {
 		n.observe()
 		l.observedAt = now
 	}

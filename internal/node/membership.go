@@ -178,12 +178,14 @@ func (n *Node) Check(h wire.Hello) (verdict wire.HelloReply) {
 		n.awaitCheck()
 		n.withMembership(check)
 	}
+	n.resumeTicks()
 	return verdict
 }
 
 // Met is told of every accepted handshake, whoever dialled.
 func (n *Node) Met(h wire.Hello) {
 	n.withMembership(func(m *host.Membership) { m.Met(n.now(), h) })
+	n.resumeTicks()
 }
 
 // Receive takes what a peer said. It waits while more is waiting here than may.
@@ -205,6 +207,7 @@ func (n *Node) Receive(from wire.Hello, messages []wire.Message) {
 // Lost is told when an established connection broke.
 func (n *Node) Lost(from raft.NodeID) {
 	n.withMembership(func(m *host.Membership) { m.Lost(from) })
+	n.resumeTicks()
 	if n.joined() != nil {
 		n.inbox.put(func(p *host.Events) { p.Lost = append(p.Lost, from) })
 	}
@@ -213,6 +216,7 @@ func (n *Node) Lost(from raft.NodeID) {
 // Refused is told when a peer does not take this node.
 func (n *Node) Refused(by raft.NodeID, r wire.HelloReply) {
 	n.withMembership(func(m *host.Membership) { m.Refused(by, r) })
+	n.resumeTicks()
 }
 
 var _ transport.Handler = (*Node)(nil)

@@ -3,6 +3,7 @@ package node
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,28 +29,35 @@ type role struct {
 
 func (r *role) waits() bool { return r.due && !r.running }
 
+func (r *role) hasWork() bool { return r.due || r.running }
+
 // roles schedules the writer and the applier.
 type roles struct {
 	mu              sync.Mutex
 	writer, applier role
 	applyFirst      bool          // clients wait at this node, and replies come from the applier
 	wake            chan struct{} // holds an element for each worker to wake
+
+	idle atomic.Bool // the node may skip ticks (idle.go); it becomes true only under mu
 }
 
 // workerCount is the number of workers: one for each role.
 const workerCount = 2
 
 // request marks a role as due. It is for a turn of the loop, which member.advance follows up.
-func (s *roles) request(r *role) {
+// It reports whether that has ended the node's idle state.
+func (s *roles) request(r *role) (wasIdle bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.due = true
+	return s.idle.Swap(false)
 }
 
-// start marks a role as due, and wakes a worker for it.
-func (s *roles) start(r *role) {
-	s.request(r)
-	s.announce()
+// checkIdle sets idle if no role has work.
+func (s *roles) checkIdle() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.idle.Store(!s.writer.hasWork() && !s.applier.hasWork())
 }
 
 func (s *roles) setApplyFirst(first bool) {

@@ -66,7 +66,8 @@ func (n *Node) hostStatus() api.Status {
 	}
 	seen := c.seen.Load()
 	v.Applied, v.Heap = c.applied()
-	v.StaleMs, v.Applied.Diverged = seen.staleMs, v.Applied.Diverged || seen.diverged
+	v.StaleMs = seen.staleMsAt(n.now())
+	v.Applied.Diverged = v.Applied.Diverged || seen.diverged
 	v.LagMs, v.Self.LeaderServes, v.Skew = seen.lagMs, seen.serves, seen.skew
 	v.NonVoters = seen.nonVoters
 	space := c.diskSpace()

@@ -79,7 +79,7 @@ func (w *writer) pause() {
 	w.paused.Store(true)
 	time.AfterFunc(fullPause, func() {
 		w.paused.Store(false)
-		w.node.roles.start(&w.node.roles.writer)
+		w.node.startRole(&w.node.roles.writer)
 	})
 }
 

@@ -289,3 +289,6 @@ func (e *Engine) committedTerm() bool {
 
 // DeferCommit does nothing: go.etcd.io/raft always sends a new commit index at once.
 func (e *Engine) DeferCommit(bool) {}
+
+// IdleTicks returns 0: go.etcd.io/raft does not show when its next heartbeat is due.
+func (e *Engine) IdleTicks() int { return 0 }

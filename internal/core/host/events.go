@@ -10,6 +10,8 @@ import (
 
 // Events is what has happened since the loop looked last. It is handled in the order of the fields.
 type Events struct {
+	SkippedTicks int // passed while the node was idle: see Host.IdleTicks
+
 	Space     api.Space // what the log has left; it stays until it is set again
 	Persisted uint64    // the number of the last raft.Append that is durable
 	Received  []Received
@@ -23,7 +25,7 @@ type Events struct {
 	Reads     []Read
 	Cancelled []replica.Ticket // whose callers have left, or seem to have: each is answered now
 	Ticked    bool
-	Calendar  uint64 // with Ticked: what the node's shows, in ms since 1970
+	Calendar  uint64 // with any tick: the node's wall clock, in ms since 1970
 	Applying  uint64 // with Ticked: see replica.Replica.SetApplying
 
 	SnapshotBehind bool // Snapshots.ShouldDelayEntries

@@ -84,6 +84,9 @@ func (h *Host) Handle(now uint64, e *Events) {
 	r := h.replica
 	h.now, h.space, h.snapshotBehind = now, e.Space, e.SnapshotBehind
 	r.Advance(now)
+	if e.SkippedTicks > 0 {
+		h.tick(e.SkippedTicks, e.Calendar)
+	}
 	r.SetSpace(e.Space)
 	if e.Persisted > 0 {
 		r.Engine().Persisted(e.Persisted)
@@ -123,16 +126,23 @@ func (h *Host) Handle(now uint64, e *Events) {
 		h.cancel(t)
 	}
 	if e.Ticked {
-		r.SetCalendar(e.Calendar)
 		r.SetApplying(e.Applying)
-		r.Tick()
-		h.expireWaiters()
-		h.endWaitsIfCutOff()
-		h.tendMembers()
-		h.compareIfDue()
+		h.tick(1, e.Calendar)
 	}
 	h.advanceAdmin()
 	h.resumeWoken()
+}
+
+// tick passes ticks to the replica, and then does the host's periodic work.
+func (h *Host) tick(ticks int, calendar uint64) {
+	h.replica.SetCalendar(calendar)
+	for range ticks {
+		h.replica.Tick()
+	}
+	h.expireWaiters()
+	h.endWaitsIfCutOff()
+	h.tendMembers()
+	h.compareIfDue()
 }
 
 // handoverPatience is how long a node that stops offers its leadership, in election timeouts.

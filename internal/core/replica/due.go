@@ -21,7 +21,18 @@ const (
 // on a quiet node that restarts often. The interval is a sixteenth of this leadership's age or of
 // the time left, whichever is less: a stable cluster with distant deadlines writes little.
 func (r *Replica) clockEntryDue(stamp uint64) bool {
+	return r.space.cluster < api.SpaceLow && stamp-r.clock.stamp >= r.clockEntryInterval(stamp)
+}
+
+func (r *Replica) clockEntryInterval(stamp uint64) uint64 {
 	interval := min(r.now-r.lead.since, r.due-min(r.due, stamp)) / 16
-	return r.space.cluster < api.SpaceLow &&
-		stamp-r.clock.stamp >= min(max(interval, minClockEntryMs), maxClockEntryMs)
+	return min(max(interval, minClockEntryMs), maxClockEntryMs)
+}
+
+// timeUntilDue returns a lower bound of the time until r.due or the next clock entry, in ms.
+func (r *Replica) timeUntilDue() uint64 {
+	stamp := r.clock.read(r.now)
+	// The interval shrinks as r.due approaches, so take the one at its own end.
+	interval := r.clockEntryInterval(r.clock.stamp + r.clockEntryInterval(stamp))
+	return max(stamp, min(r.due, r.clock.stamp+interval)) - stamp
 }

@@ -5,6 +5,7 @@ import "github.com/drystone-store/drystone/raft"
 // Engine is consensus as the replica needs it. All calls come from one goroutine, and none blocks.
 type Engine interface {
 	Tick()
+	IdleTicks() int // see raft.Raft.IdleTicks; 0 is always correct
 	Step(raft.Message)
 	Propose(entry []byte) error // one entry; the replica batches requests into it
 	Reconfigure(raft.Members) error

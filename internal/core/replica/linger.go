@@ -81,6 +81,7 @@ func (r *Replica) defersCommit() bool {
 
 // Sleep says which inputs a replica can do without for now. Its host may use that to save wake-ups.
 // All other inputs, and every tick, must be passed on at once, along with those that have queued.
+// Only an idle replica can do without ticks: see IdleTicks.
 type Sleep struct {
 	Writes int    // nothing happens until so many writes have been submitted
 	Reads  int    // the same for linearizable reads

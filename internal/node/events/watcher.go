@@ -1,6 +1,9 @@
 package events
 
 import (
+	"cmp"
+	"time"
+
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -17,6 +20,10 @@ type Watcher struct {
 	// come. Otherwise the node is told when it changes its role, and once a second.
 	Listens func() (now, anew bool)
 	All     bool // nothing is left out, however busy a node is
+
+	// TickLength is the time between two ticks. If it is 0, it is measured, which is exact only if the
+	// node skips no ticks.
+	TickLength time.Duration
 }
 
 // µs.
@@ -232,6 +239,14 @@ func (e *watched) Tick() {
 	}
 }
 
+// IdleTicks returns 0 while there is a listener, which is shown the timers as they run.
+func (e *watched) IdleTicks() int {
+	if e.listens {
+		return 0
+	}
+	return e.Engine.IdleTicks()
+}
+
 // Ready reports a change of the state before the messages that follow from it leave.
 func (e *watched) Ready() (raft.Ready, bool) {
 	ready, ok := e.Engine.Ready()
@@ -289,7 +304,7 @@ func (e *watched) look(now int64, sample bool) {
 		tail = log.Tail(LogTold)
 	}
 	e.told, e.last, e.log = now, o, entriesOf(tail, e.log, e.Text)
-	state := stateOf(&s, e.log, e.tick)
+	state := stateOf(&s, e.log, cmp.Or(e.TickLength.Microseconds(), e.tick))
 	state.Stack = o.stack
 	e.tell(state)
 }

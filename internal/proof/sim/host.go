@@ -80,6 +80,7 @@ type part struct {
 	proposed    raft.Position // of the newest entry that its replica has proposed
 	alarmAt     uint64        // when the turn that setAlarm has planned is due; 0: none is
 	looping     bool
+	idle        idleness
 	writer      writer
 	applier     applier
 	space       host.DiskSpace

@@ -43,6 +43,7 @@ func (h *server) loop() {
 	c := &h.world.clients
 	asked := c.hands(h, e)
 	ticked := e.Ticked
+	skippable := h.takeIdleTick(now, e)
 	e.Calendar = h.calendar()
 	h.node.Handle(now, e)
 	h.seen.reported = h.state.Point().Index // the events held all that the applier has done
@@ -55,7 +56,12 @@ func (h *server) loop() {
 		return
 	}
 	handedOver := h.node.HandOver(now)
-	h.ready(now, h.carryOut)
+	if skippable {
+		h.ready(now, h.carryOutIdle)
+	} else {
+		h.ready(now, h.carryOut)
+		h.updateIdleness(ticked)
+	}
 	h.world.check.observe(h)
 	c.handed(h, asked)
 	if ticked {
@@ -144,10 +150,12 @@ func (h *server) carryOut(fx *host.Effects) {
 		s.watch(fx.Append.Entries)
 	}
 	if h.writer.Push(fx) {
+		h.idle = idleness{}
 		h.startWrite()
 	}
 	if fx.ForApplier() {
 		h.applier.queue = append(h.applier.queue, *fx)
+		h.idle = idleness{}
 		h.startApply()
 	}
 	h.ship(fx)

@@ -61,6 +61,9 @@ func (h *server) newMembership(opened storage.Startup) *host.Membership {
 // withMembership runs f on this node's membership, and carries out what follows.
 func (h *server) withMembership(f func(*host.Membership)) {
 	w := h.world
+	if !h.looping {
+		h.idle = idleness{}
+	}
 	f(h.membership)
 	fx := h.membership.Effects()
 	h.noteQuarantine()

@@ -294,6 +294,7 @@ func (h *server) administer(q api.AdminRequest, timeoutMs uint64, answer func(ap
 	case h.replica == nil:
 		answer(members.Refuse(api.CodeBootstrapping, "this node has not joined a cluster yet").Reply())
 	default:
+		h.idle = idleness{} // on a real node, this call is an event
 		h.node.Administer(q, timeoutMs, func(r api.AdminReply) {
 			h.world.reachIf(r.Code == api.CodeUnsafeChange, markUnsafe)
 			answer(r)

@@ -152,7 +152,9 @@ func Start(c Config) (*Server, error) {
 	}
 	s.metrics, s.queues = metrics.New(s.sample), newQueueReader(s, &c)
 	c.Node.ObserveFsync, c.Node.ObserveSnapshot = s.metrics.ObserveFsync, s.metrics.ObserveSnapshot
-	c.Node.Engine, c.Node.Witness = s.events.Watcher().Watch(c.Node.Engine), s.events
+	watcher := s.events.Watcher()
+	watcher.TickLength = c.Node.Tick()
+	c.Node.Engine, c.Node.Witness = watcher.Watch(c.Node.Engine), s.events
 	c.Node.ObserveState = s.events.Stacks.Observe
 	c.Node.ObserveID = s.events.SetNode
 	if newMachine := c.Node.Machine; newMachine != nil {

@@ -1,0 +1,43 @@
+package node
+
+import "time"
+
+// An idle node skips the ticks that would have no effect (docs/adr/0037). It becomes idle only at a
+// tick at which the writer and the applier have no work, because their watchdogs count ticks. So a
+// busy node never moves its timer. Three things end the idle state:
+//
+//   - A turn leaves the host with work. Every turn sets the timer anew.
+//   - A role becomes due (roles.request).
+//   - A handshake changes the membership, which the host reads at each tick.
+//
+// The last two can happen outside a turn. They clear roles.idle first, and wake the loop second, so
+// a concurrent turn either sees the change or is followed by another turn.
+
+// scheduleTick sets the timer for the next tick at the end of a turn. It reports whether the node
+// is idle.
+func (n *member) scheduleTick(now time.Duration) (idle bool) {
+	skip, until := 0, uint64(0)
+	if n.roles.idle.Load() {
+		skip, until = n.host.IdleTicks()
+		if skip == 0 {
+			n.roles.idle.Store(false)
+		}
+	}
+	n.loop.ticker.schedule(now, skip, until)
+	return skip > 0
+}
+
+// resumeTicks ends the idle state from outside a turn, so that the next tick is on time.
+func (n *Node) resumeTicks() {
+	if m := n.joined(); m != nil && m.roles.idle.Swap(false) {
+		m.inbox.wake.ring()
+	}
+}
+
+// startRole marks a role as due from outside a turn, and wakes a worker for it.
+func (n *member) startRole(r *role) {
+	if wasIdle := n.roles.request(r); wasIdle {
+		n.inbox.wake.ring()
+	}
+	n.roles.announce()
+}
