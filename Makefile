@@ -159,7 +159,7 @@ endif
 
 .PHONY: bench-against
 
-bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 15 minutes; AGAINST=COMMIT PEERS=-help
+bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 13 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node
 	$(GO) build -C bench/dragonboat -o ../out/dragonboat .
 	$(BENCH) $(if $(AGAINST),-against $(OTHER)) $(PEERS)

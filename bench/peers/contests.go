@@ -13,7 +13,7 @@ type contest struct {
 }
 
 // longFactor is how many times as long as others a long contest runs.
-const longFactor = 2
+const longFactor = 3
 
 // contests returns a contest for each workload of a contender that a row asks for.
 func (r *round) contests(e experiment) (all []contest) {
@@ -46,7 +46,9 @@ func (r *round) runContests(ctx context.Context, contests []contest) {
 		needed = append(needed, c.series...)
 	}
 	trials := r.startContenders(ctx, needed)
-	for _, c := range contests {
+	// Each round begins with another contest, or a snapshot would always fall into the same one.
+	first := (r.number - 1) % len(contests)
+	for _, c := range slices.Concat(contests[first:], contests[:first]) {
 		r.attempt(ctx, string(c.series[0]), func() error { return r.runContest(ctx, c, trials) })
 	}
 	for _, t := range trials {

@@ -181,7 +181,7 @@ func (l large) elections(ctx context.Context) error {
 func (l large) measureSettled(
 	ctx context.Context, workload string, keys int, requests ...request,
 ) error {
-	const longer = 10
+	const longer = 12
 	ctx, disconnect := context.WithCancel(ctx)
 	defer disconnect()
 	running, err := l.startSettled(ctx, largeCallers, keys, requests...)

@@ -31,8 +31,7 @@ type experiment struct {
 	name  string
 	nodes int
 	run   func(context.Context, *trial) error
-	// workloads are all that run can measure, in the order in which it does. Those that leave much
-	// behind, or kill a node, come last.
+	// workloads are all that run can measure, in the order in which it does.
 	workloads []string
 }
 

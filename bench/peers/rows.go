@@ -127,7 +127,6 @@ var libraryRows = slices.Concat(
 	}, {
 		name: "log/10000", title: "in process, 10000 callers", metric: throughput, target: 0.8,
 		ours: "drystone-log-many write/10000", baselines: []series{"drystone-log write/1024"},
-		long: true,
 	}, {
 		name: "ordered", title: "in process, one ordered producer", metric: throughput, target: 1.7,
 		ours: "drystone-log ordered/512", baselines: libraryPeers("ordered/512"),
