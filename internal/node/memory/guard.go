@@ -80,6 +80,7 @@ func (g *Guard) run(fit bool) {
 	}
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
+	var limitPoll limitPoll
 	var collected time.Time
 	var took time.Duration
 	for {
@@ -87,7 +88,9 @@ func (g *Guard) run(fit bool) {
 		case <-g.closing:
 			return
 		case <-second.C:
-			g.limit.Store(currentLimits().usable)
+			if _, heap := heapBytes(); limitPoll.isDue(heap, g.limit.Load()) {
+				g.limit.Store(currentLimits().usable)
+			}
 		case wanted := <-g.collect:
 			// Collect for a tenth of the time at most, and rarely if little has been allocated.
 			live, withGarbage := heapBytes()
@@ -106,6 +109,25 @@ func (g *Guard) run(fit bool) {
 			g.fitCollector()
 		}
 	}
+}
+
+// limitPoll decides when to read the limit again. That opens several files, which is a notable
+// part of an idle node's work.
+type limitPoll struct {
+	heap    int64 // with its garbage, at the last reading
+	seconds int   // since then
+}
+
+// isDue is called every second. It returns true, but only every fifth time while the heap is far
+// below the limit and hardly changes.
+func (p *limitPoll) isDue(heap, limit int64) bool {
+	p.seconds++
+	steady := p.heap <= heap && heap < p.heap+1<<20
+	if steady && heap < limit/3 && p.seconds < 5 {
+		return false
+	}
+	*p = limitPoll{heap: heap}
+	return true
 }
 
 // affordsBallast reports whether the heap is small enough to need a ballast, and the limit large

@@ -80,3 +80,26 @@ func TestSoftLimit(t *testing.T) {
 		t.Errorf("with a fragmented heap, the soft limit is %d, not 625", got)
 	}
 }
+
+func TestLimitPoll(t *testing.T) {
+	for name, c := range map[string]struct {
+		heap, growth int64
+		readings     int
+	}{
+		"idle":           {50 << 20, 100 << 10, 2},
+		"growing":        {50 << 20, 2 << 20, 10},
+		"collected":      {50 << 20, -1, 10},
+		"near the limit": {500 << 20, 0, 10},
+	} {
+		var poll limitPoll
+		readings := 0
+		for second := range int64(10) {
+			if poll.isDue(c.heap+second*c.growth, 1<<30) {
+				readings++
+			}
+		}
+		if readings != c.readings {
+			t.Errorf("%s: %d readings in ten seconds, want %d", name, readings, c.readings)
+		}
+	}
+}
