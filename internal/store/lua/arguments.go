@@ -26,10 +26,12 @@ func (s *State) Arg(i int) Value {
 func (s *State) Push(values ...Value) {
 	s.Step(len(values))
 	s.hold(len(values) * slotBytes)
-	s.reserve(s.top + len(values))
-	for _, v := range values {
-		s.stack[s.top] = v
-		s.top++
+	t := s.thread
+	first := t.top
+	t.top += len(values)
+	t.reserve(t.top)
+	for i := range values {
+		t.stack[first+i] = values[i]
 	}
 }
 

@@ -11,16 +11,23 @@ type lookup struct {
 	position int
 }
 
+func (c *lookupCache) slot(key *stringBox) *lookup { return &c[key.hash%uint32(len(c))] }
+
+// get returns the position of a key if the cache has it.
+func (c *lookupCache) get(t *Table, key *stringBox) (position int, ok bool) {
+	cached := c.slot(key)
+	return cached.position, cached.key == key && cached.table == t
+}
+
 // find returns the position of a key among the entries of a frozen table, or -1. The key must be a
 // box that runs share.
 func (c *lookupCache) find(t *Table, key *stringBox) int {
-	cached := &c[key.hash%uint32(len(c))]
-	if cached.key == key && cached.table == t {
-		return cached.position
+	if position, ok := c.get(t, key); ok {
+		return position
 	}
 	position := t.findString(key)
 	if position >= 0 {
-		*cached = lookup{table: t, key: key, position: position}
+		*c.slot(key) = lookup{table: t, key: key, position: position}
 	}
 	return position
 }

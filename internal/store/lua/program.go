@@ -53,8 +53,9 @@ type prototype struct {
 	constants  []Value
 	sources    []int32 // of opLoads
 	functions  []*prototype
-	captures   []int16       // for each upvalue: the outer function's register r, or its upvalue ^r
-	names      []operandName // in the order of the code
+	groups     []closureGroup // of opClosures
+	captures   []int16        // for each upvalue: the outer function's register r, or its upvalue ^r
+	names      []operandName  // in the order of the code
 	chunkName  string
 	parameters int
 	variadic   bool
@@ -92,12 +93,14 @@ const (
 	opGetGlobal          // A = _G[B]
 	opSetGlobal          // _G[A] = B
 	opGetIndex           // A = B[C]
+	opGetItem            // A = B[c+1], as in KEYS[1]
 	opSetIndex           // A[B] = C
 	opMethod             // A, register a+1 = B[C], B
 	opNewTable           // A = a table for b positional items and c pairs
 	opSetItems           // A[c+1], A[c+2] and so on = the b registers after a
 	opClosure            // A = a closure of functions[b]
 	opCellClosure        // A = a cell that holds such a closure, which may capture the cell
+	opClosures           // a shortcut for the following instructions, which are those of groups[b]
 	opVararg             // c registers from a on = ...
 	opArgTable           // A = {n = select('#', ...), ...}
 	opAdd                // A = B + C

@@ -76,6 +76,8 @@ type statement struct {
 	body, next      *statement
 }
 
+func (s *statement) isLocalFunction() bool { return s != nil && s.kind == localFunctionStatement }
+
 // variable is a local variable or parameter.
 type variable struct {
 	name     string
