@@ -63,9 +63,9 @@ type Reader struct {
 	filled     bool // the last read has filled the buffer
 	incomplete bool // a command has begun
 
-	content   []byte   // the arguments, one after the other
-	ends      []uint32 // of each in content
-	arguments [][]byte
+	content   []byte        // the arguments, one after the other
+	ends      []uint32      // of each in content
+	arguments [][]byte      // they point into content, or into buffer
 	admitted  int           // the Size.Held that needs no call of Admit
 	dropped   *DroppedError // not nil while the rest of the command is skipped
 	headEnded bool          // dropped.Head is complete
@@ -83,7 +83,12 @@ func (r *Reader) Incomplete() bool { return r.incomplete || r.next < len(r.buffe
 
 // Bytes returns the memory that the Reader holds, besides what Admit has allowed.
 func (r *Reader) Bytes() int {
-	return cap(r.buffer) + min(FreeBytes, cap(r.content)+argumentBytes*cap(r.ends))
+	return cap(r.buffer) + min(FreeBytes, r.commandBytes())
+}
+
+// commandBytes returns the memory that the Reader holds for arguments.
+func (r *Reader) commandBytes() int {
+	return cap(r.content) + argumentBytes*max(cap(r.ends), cap(r.arguments))
 }
 
 // Shrink frees all memory but the bytes that have not been parsed. Call it between two commands.
@@ -109,6 +114,9 @@ func (r *Reader) Next() ([][]byte, error) {
 			if err := r.fill(); err != nil {
 				return nil, err
 			}
+		}
+		if r.takeShortArray() {
+			return r.arguments, nil
 		}
 		var err error
 		if r.incomplete = true; r.buffer[r.next] == '*' {
@@ -137,7 +145,7 @@ func (r *Reader) Next() ([][]byte, error) {
 
 // Release forgets the last command, and frees its memory if that was large.
 func (r *Reader) Release() {
-	if cap(r.content)+argumentBytes*cap(r.ends) > FreeBytes {
+	if r.commandBytes() > FreeBytes {
 		r.content, r.ends, r.arguments = nil, nil, nil
 	}
 	r.content, r.ends, r.arguments = r.content[:0], r.ends[:0], r.arguments[:0]
@@ -154,6 +162,7 @@ func (r *Reader) fill() error {
 	}
 	if size != cap(r.buffer) {
 		r.buffer = make([]byte, 0, size)
+		r.arguments = nil // they may point into the old buffer
 	}
 	r.buffer, r.next = append(r.buffer[:0], rest...), 0
 	n, err := io.ReadAtLeast(r.Source, r.buffer[len(rest):size], 1)
@@ -201,22 +210,56 @@ func parseLength(digits []byte) (int64, bool) {
 	return n, err == nil && digits[0] != '+'
 }
 
+// shortLength parses a line such as "$12\r\n" at an offset, with at most four digits. It returns
+// the end of the line, or 0 if there is no such line.
+func shortLength(b []byte, at int, kind byte) (length, end int) {
+	limit := min(len(b)-2, at+len("$9999"))
+	for end = at + 1; end < limit && b[end]-'0' < 10; end++ {
+		length = 10*length + int(b[end]-'0')
+	}
+	if end == at+1 || b[at] != kind || !isLineEnd(b, end) {
+		return 0, 0
+	}
+	return length, end + 2
+}
+
+func isLineEnd(b []byte, at int) bool { return at+1 < len(b) && b[at] == '\r' && b[at+1] == '\n' }
+
+// takeShortArray reads the usual command, whose arguments all suit takeShortBulk, without copying
+// them. For any other command it consumes nothing, and returns false.
+func (r *Reader) takeShortArray() bool {
+	b := r.buffer
+	count, at := shortLength(b, r.next, '*')
+	allowed := r.admitted
+	for range count {
+		length, start := shortLength(b, at, '$')
+		end := start + length
+		allowed -= length + argumentBytes
+		if start == 0 || !isLineEnd(b, end) || allowed < 0 {
+			r.arguments = r.arguments[:0]
+			return false
+		}
+		r.arguments = append(r.arguments, b[start:end:end])
+		at = end + 2
+	}
+	if count > 0 {
+		r.next = at
+	}
+	return count > 0
+}
+
 // takeShortBulk is readBulk for the usual argument: valid, whole in the buffer, below 10,000 bytes,
 // and admitted already. For any other it does nothing, and returns false.
 func (r *Reader) takeShortBulk() bool {
-	b, length, at := r.buffer[r.next:], 0, 1
-	for ; at < min(len(b), len("$9999")) && b[at]-'0' < 10; at++ {
-		length = 10*length + int(b[at]-'0')
-	}
-	end, size := at+2+length, len(r.content)+length
-	if at == 1 || end+2 > len(b) || b[0] != '$' || string(b[at:at+2]) != "\r\n" ||
-		string(b[end:end+2]) != "\r\n" || r.dropped != nil ||
+	length, start := shortLength(r.buffer, r.next, '$')
+	end, size := start+length, len(r.content)+length
+	if start == 0 || !isLineEnd(r.buffer, end) || r.dropped != nil ||
 		size+argumentBytes*(len(r.ends)+1) > r.admitted {
 		return false
 	}
-	r.content = append(r.content, b[at+2:end]...)
+	r.content = append(r.content, r.buffer[start:end]...)
 	r.ends = append(r.ends, uint32(size))
-	r.next += end + 2
+	r.next = end + 2
 	return true
 }
 

@@ -34,6 +34,8 @@ var streams = map[string]string{
 	"*2\r\n$1\r\na\r\n":                   `EOF`,
 	"set \"a\"b\n":                        `Protocol error: unbalanced quotes in request`,
 	"set 'a\n":                            `Protocol error: unbalanced quotes in request`,
+	"*2\r\n$1\r\nb\r\n$1\nc\n":            `["b" "c"]; EOF`,
+	"*1\r\n$1\r\na\r":                     `EOF`,
 	"*x\r\n":                              `Protocol error: invalid multibulk length`,
 	"*\r\n":                               `Protocol error: invalid multibulk length`,
 	"*3000000000\r\n":                     `Protocol error: invalid multibulk length`,
