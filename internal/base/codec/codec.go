@@ -162,16 +162,50 @@ func (d *Decoder) String() string { return string(d.Bytes()) }
 func (d *Decoder) Values() [][]byte { return d.appendValues(nil) }
 
 func (d *Decoder) appendValues(values [][]byte) [][]byte {
+	start := len(values)
 	count := d.Count(1)
-	values = slices.Grow(values, count)
-	for range count {
-		value := d.Bytes()
-		if value == nil {
-			value = []byte{}
+	values = slices.Grow(values, count)[:start+count]
+	for unread := values[start:]; ; unread = unread[1:] {
+		unread = unread[d.readShortValues(unread):]
+		if len(unread) == 0 {
+			return values
 		}
-		values = append(values, value)
+		unread[0] = d.Bytes()
+		if unread[0] == nil {
+			unread[0] = []byte{}
+		}
 	}
-	return values
+}
+
+// readShortValues fills values until it meets one that is truncated, or whose length takes more
+// than a byte. It returns how many it has read.
+func (d *Decoder) readShortValues(values [][]byte) (count int) {
+	rest, at := d.rest, 0
+	for ; count < len(values) && at < len(rest) && rest[at] < 0x80; count++ {
+		end := at + 1 + int(rest[at])
+		if end > len(rest) {
+			break
+		}
+		values[count] = rest[at+1 : end : end]
+		at = end
+	}
+	d.rest = rest[at:]
+	return count
+}
+
+// UvarintAt reads the varint at an offset, and returns its end. It checks nothing, so it is only for
+// bytes that are known to be valid. Unlike binary.Uvarint, it is cheap enough for inner loops.
+func UvarintAt(b []byte, at int) (n uint64, end int) {
+	if b[at] < 0x80 {
+		return uint64(b[at]), at + 1
+	}
+	for shift := uint(0); ; shift += 7 {
+		n |= uint64(b[at]&0x7f) << (shift % 64)
+		if b[at] < 0x80 {
+			return n, at + 1
+		}
+		at++
+	}
 }
 
 // AppendValues appends values as Decoder.Values reads them.

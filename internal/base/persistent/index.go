@@ -70,15 +70,15 @@ func (x *index) pageOf(slot uint32, hash uint64) *page {
 }
 
 // find returns the page of a key and where its record is, or nil if the index does not have it.
-func (x *index) find(k string, hash uint64) (p *page, at, end int) {
+func (x *index) find(k string, hash uint64) (*page, extent) {
 	for _, slot := range x.bucketOf(hash) {
-		if p = x.pageOf(slot, hash); p != nil {
-			if at, end = p.locate(k); at < end {
-				return p, at, end
+		if p := x.pageOf(slot, hash); p != nil {
+			if record := p.locate(k); record.at < record.end {
+				return p, record
 			}
 		}
 	}
-	return nil, 0, 0
+	return nil, extent{}
 }
 
 // add records the page of a key, in place of the oldest slot of its bucket.

@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
@@ -40,20 +41,21 @@ type Packed struct {
 
 // place is where the record of a key is, or would be.
 type place struct {
-	key     string
-	first   string // the key of the page in Packed.pages, unless indexed
-	page    *page  // nil if the map has no page
-	at, end int    // in its records; equal if there is no such record
-	indexed bool   // it was found through the index
+	key   string
+	first string // the key of the page in Packed.pages, unless indexed
+	page  *page  // nil if the map has no page
+	extent
+	indexed bool // it was found through the index
 }
+
+// extent is where a record lies in its page. at equals end if there is no such record.
+type extent struct{ at, valueAt, end int }
 
 func (p *place) value() (value []byte, found bool) {
 	if p.at == p.end {
 		return nil, false
 	}
-	record := p.page.records[p.at:p.end]
-	head, key, _ := lengths(record)
-	return record[head+key:], true
+	return p.page.records[p.valueAt:p.end], true
 }
 
 // page holds records: the lengths of key and value, as varints, and both. They are in the order of
@@ -109,7 +111,7 @@ func (m *Packed) isSought(k string) bool { return m.sought.page != nil && m.soug
 func (m *Packed) search(k string, at *place) {
 	at.key, at.at, at.end, at.indexed = k, 0, 0, false
 	if at.first, at.page, _ = m.pageOf(k); at.page != nil {
-		at.at, at.end = at.page.find(k)
+		at.extent = at.page.find(k)
 	}
 }
 
@@ -126,7 +128,7 @@ func (m *Packed) searchIndex(k string, at *place) {
 		return
 	}
 	hash := maphash.String(indexSeed, k)
-	if at.page, at.at, at.end = m.index.find(k, hash); at.page != nil {
+	if at.page, at.extent = m.index.find(k, hash); at.page != nil {
 		at.key, at.indexed = k, true
 	} else if m.search(k, at); at.at < at.end {
 		m.index.add(hash, at.page)
@@ -217,7 +219,7 @@ func (m *Packed) From(from string) iter.Seq2[[]byte, []byte] {
 		if !found {
 			return
 		}
-		at, _ := p.find(from)
+		at := p.find(from).at
 		for _, p := range btree.From(&m.pages, first) {
 			for rest := p.records[at:]; len(rest) > 0; {
 				k, v, next := split(rest)
@@ -233,47 +235,45 @@ func (m *Packed) From(from string) iter.Seq2[[]byte, []byte] {
 
 // split takes the first of some records apart.
 func split(records []byte) (k, v, rest []byte) {
-	head, key, value := lengths(records)
-	return records[head : head+key], records[head+key : head+key+value], records[head+key+value:]
-}
-
-// lengths returns the lengths of the three parts of the first of some records.
-func lengths(records []byte) (head, key, value int) {
-	if key, value = int(records[0]), int(records[1]); key|value < 0x80 {
-		return 2, key, value
-	} else if key|int(records[2]) < 0x80 {
-		return 3, key, value&0x7f | int(records[2])<<7
-	}
-	k, n := binary.Uvarint(records)
-	v, m := binary.Uvarint(records[n:])
-	return n + m, int(k), int(v)
+	keyBytes, keyAt := codec.UvarintAt(records, 0)
+	valueBytes, keyAt := codec.UvarintAt(records, keyAt)
+	valueAt := keyAt + int(keyBytes)
+	end := valueAt + int(valueBytes)
+	return records[keyAt:valueAt], records[valueAt:end], records[end:]
 }
 
 // locate is like find, but faster, because it returns nothing if there is no record of k.
-func (p *page) locate(k string) (at, end int) {
-	for records := p.records; at < len(records); at = end {
-		head, key, value := lengths(records[at:])
-		start := at + head
-		if end = start + key + value; string(records[start:start+key]) == k {
-			return at, end
+func (p *page) locate(k string) extent {
+	for at := 0; at < len(p.records); {
+		keyBytes, keyAt := codec.UvarintAt(p.records, at)
+		valueBytes, keyAt := codec.UvarintAt(p.records, keyAt)
+		valueAt := keyAt + int(keyBytes)
+		end := valueAt + int(valueBytes)
+		if string(p.records[keyAt:valueAt]) == k {
+			return extent{at, valueAt, end}
 		}
+		at = end
 	}
-	return 0, 0
+	return extent{}
 }
 
 // find returns where the record of k is. If there is none, it is empty, and where it would be.
-func (p *page) find(k string) (at, end int) {
-	for records := p.records; at < len(records); at = end {
-		head, length, value := lengths(records[at:])
-		key := records[at+head:][:length]
-		if end = at + head + length + value; string(key) >= k {
-			if string(key) != k {
-				end = at
+func (p *page) find(k string) extent {
+	at := 0
+	for at < len(p.records) {
+		keyBytes, keyAt := codec.UvarintAt(p.records, at)
+		valueBytes, keyAt := codec.UvarintAt(p.records, keyAt)
+		valueAt := keyAt + int(keyBytes)
+		end := valueAt + int(valueBytes)
+		if key := p.records[keyAt:valueAt]; string(key) >= k {
+			if string(key) == k {
+				return extent{at, valueAt, end}
 			}
-			return at, end
+			break
 		}
+		at = end
 	}
-	return at, end
+	return extent{at, at, at}
 }
 
 // pageOf returns the page for k, and its key in the map of pages. Only a new map has none.

@@ -64,10 +64,10 @@ func (d *Dict) splitHead(members uint64) (hasGroups bool) {
 }
 
 func (c *dicts) groupBytesOf(row *dictRow) uint64 {
-	if c.of != Stream || len(row.head) != groupsEnd {
+	if c.of != Stream || len(row.head()) != groupsEnd {
 		return 0
 	}
-	return binary.BigEndian.Uint64(row.head[countersEnd:])
+	return binary.BigEndian.Uint64(row.head()[countersEnd:])
 }
 
 // setGroups gives a name groups, or none.
@@ -131,8 +131,10 @@ func (d *Dict) DeleteGroup(name string) {
 // SaveQuietly is like Save for a stream whose entries are unchanged. As in Redis, WATCH notices
 // only if that creates the stream.
 func (d *Dict) SaveQuietly() {
-	if row, _ := d.in.rows.Get(d.name); d.exists {
-		d.store(splitDictRow(row).changedAt)
+	if encoded, _ := d.in.rows.Get(d.name); d.exists {
+		var row dictRow
+		row.decode(encoded)
+		d.store(row.changedAt)
 	} else {
 		d.Save()
 	}
