@@ -16,7 +16,7 @@ import (
 type scriptCommand struct {
 	*interpreter
 
-	rows map[string]*scriptRow // caches scriptTable, by each name as the scripts spell it
+	rows rowCache
 
 	arguments     [][]byte   // the current command's name and arguments
 	argumentBytes []byte     // the memory that arguments point into
@@ -143,7 +143,11 @@ func (c *scriptCommand) release() {
 	if c.row != nil {
 		c.row.cache.Release()
 	}
-	clear(c.steps)
+	if len(c.steps) == 1 { // the usual case, for which clear is slow
+		c.steps[0] = nil
+	} else {
+		clear(c.steps)
+	}
 	if cap(c.argumentBytes) > execution.MaxKeptBytes || len(c.arguments) > maxKeptArguments {
 		c.arguments = nil
 		c.argumentBytes = nil

@@ -37,7 +37,7 @@ func TestScriptRowsAreBoundedAndKeepNoArguments(t *testing.T) {
 	end
 	redis.acl_check_cmd('set', 'secret', 1)
 	return redis.call('del', 'secret') + redis.call('del', 'a', 'b')`)
-	rows := interpreterOf(x).command.rows
+	rows := interpreterOf(x).command.rows.bySpelling
 	if got != ":0" || len(rows) == 0 || len(rows) > maxKeptRows {
 		t.Fatalf("got %s, and %d rows", got, len(rows))
 	}

@@ -50,28 +50,12 @@ func newScriptTable() redis.Table {
 
 const errUnknownInScript redis.ReplyError = "ERR Unknown Redis command called from script"
 
-// scriptRow is a row of scriptTable, with the memory that one interpreter keeps for it.
-type scriptRow struct {
-	command redis.Command // a copy, so that a lookup touches less memory
-	cache   redis.StepCache
-}
-
-// maxKeptRows bounds scriptCommand.rows, because a name can be in any mix of upper and lower case.
-const maxKeptRows = 128
-
 // lookUp finds the command in c.arguments, checks that a script may call it, and sets c.row.
 func (c *scriptCommand) lookUp() (*redis.Command, error) {
 	a := c.arguments
-	c.row = c.rows[string(a[0])]
+	c.row = c.rows.find(a[0])
 	if c.row == nil {
-		cmd := scriptTable.Named(a[0])
-		if cmd == nil {
-			return nil, errUnknownInScript
-		} else if c.rows == nil || len(c.rows) == maxKeptRows {
-			c.rows = map[string]*scriptRow{}
-		}
-		c.row = &scriptRow{command: *cmd}
-		c.rows[string(a[0])] = c.row
+		return nil, errUnknownInScript
 	}
 	cmd := &c.row.command
 	if cmd.Subcommands != nil && len(a) > 1 {
