@@ -99,6 +99,8 @@ const (
 	DeadRepliesSince = 7 // requeue reports what it has left, and nack a blocked dead letter
 	OldestSince      = 7 // a queue's age is that of its oldest item, wherever that lies
 
+	ManyKeysSince = 7 // a script counts memory for the keys of a long MGET, EXISTS or TOUCH
+
 	GroupLagSince = 7 // a group's lag and count of read entries take trimmed entries into account
 	UndoSince     = 7 // imported entries below a group's position become pending; import reports
 

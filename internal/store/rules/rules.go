@@ -17,9 +17,10 @@ type Rules struct {
 	version uint64
 
 	// Prices, in bytes of memory.
-	EventBytes   int // for each change of a key that a script queues for watchers
-	OfferBytes   int // for each wake-up of blocked requests that a script queues
-	MessageBytes int // for each published message, on top of its channel and its payload
+	EventBytes     int // for each change of a key that a script queues for watchers
+	OfferBytes     int // for each wake-up of blocked requests that a script queues
+	OperationBytes int // for each operation of a script's command after the first FreeOperations
+	MessageBytes   int // for each published message, on top of its channel and its payload
 
 	// Limits on one command.
 	MaxPushValues int // the values in an HTTP push
@@ -72,9 +73,13 @@ type Rules struct {
 
 // The current values of the prices and limits in Rules.
 const (
-	eventBytes   = 96
-	offerBytes   = 40
-	messageBytes = 64
+	eventBytes     = 96
+	offerBytes     = 40
+	messageBytes   = 64
+	operationBytes = 192
+
+	// FreeOperations is the number of a command's operations that do not count Rules.OperationBytes.
+	FreeOperations = 256
 
 	// MaxValues is the current value of Rules.MaxPushValues.
 	MaxValues = 10_000

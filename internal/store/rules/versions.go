@@ -71,5 +71,8 @@ func build(version uint64) Rules {
 	if version >= api.DeliverySince {
 		r.MaxDroppedIDs = maxDroppedIDs
 	}
+	if version >= api.ManyKeysSince {
+		r.OperationBytes = operationBytes
+	}
 	return r
 }

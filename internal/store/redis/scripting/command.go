@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/lua"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // scriptCommand executes the commands of a script one after another, with the same plans and
@@ -194,6 +195,9 @@ func (c *scriptCommand) AddScriptStep(step *redis.ScriptStep) error {
 				return err
 			}
 		}
+	}
+	if len(c.steps) >= rules.FreeOperations { // MGET holds a step and a savedReply for each key
+		c.state.Alloc(c.x.Rules.OperationBytes)
 	}
 	c.steps = append(c.steps, step)
 	c.writes = c.writes || !o.Read
