@@ -193,8 +193,8 @@ func (d *Decoder) readShortValues(values [][]byte) (count int) {
 	return count
 }
 
-// UvarintAt reads the varint at an offset, and returns its end. It checks nothing, so it is only for
-// bytes that are known to be valid. Unlike binary.Uvarint, it is cheap enough for inner loops.
+// UvarintAt reads the varint at an offset, and returns its end. It checks nothing, so it is only
+// for bytes that are known to be valid. Unlike binary.Uvarint, it is cheap enough for inner loops.
 func UvarintAt(b []byte, at int) (n uint64, end int) {
 	if b[at] < 0x80 {
 		return uint64(b[at]), at + 1

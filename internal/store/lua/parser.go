@@ -26,7 +26,10 @@ type parser struct {
 // parse returns the main function of a source, or panics with a syntaxError.
 func parse(source string) *functionSyntax {
 	main := &functionSyntax{variadic: true}
-	p := parser{lexer: lexer{source: source, line: 1}, function: main, constants: map[string]Value{}, visible: map[string]*variable{}}
+	p := parser{
+		lexer: lexer{source: source, line: 1}, function: main,
+		constants: map[string]Value{}, visible: map[string]*variable{},
+	}
 	p.next()
 	main.body = p.block()
 	p.expect(endToken)
