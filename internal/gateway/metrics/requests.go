@@ -32,7 +32,8 @@ type requestSeries struct {
 type requests struct {
 	adding sync.Mutex
 	series atomic.Pointer[map[requestLabels]*requestSeries] // copied on write, so reads take no lock
-	latest atomic.Pointer[requestSeries]                    // saves the lookup for a run of similar requests
+	// latest saves the lookup for a run of similar requests.
+	latest atomic.Pointer[requestSeries]
 }
 
 var (
