@@ -196,15 +196,17 @@ func (d *Decoder) readShortValues(values [][]byte) (count int) {
 // UvarintAt reads the varint at an offset, and returns its end. It checks nothing, so it is only
 // for bytes that are known to be valid. Unlike binary.Uvarint, it is cheap enough for inner loops.
 func UvarintAt(b []byte, at int) (n uint64, end int) {
-	if b[at] < 0x80 {
-		return uint64(b[at]), at + 1
+	n = uint64(b[at])
+	if n < 0x80 {
+		return n, at + 1
 	}
-	for shift := uint(0); ; shift += 7 {
+	n &= 0x7f
+	for shift := uint(7); ; shift += 7 {
+		at++
 		n |= uint64(b[at]&0x7f) << (shift % 64)
 		if b[at] < 0x80 {
 			return n, at + 1
 		}
-		at++
 	}
 }
 

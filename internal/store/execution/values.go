@@ -57,7 +57,11 @@ func (v *Values) Reset() {
 	if len(v.All) == 0 {
 		return
 	}
-	clear(v.All)
+	if len(v.All) == 1 { // the usual case, for which clear is slow
+		v.All[0] = nil
+	} else {
+		clear(v.All)
+	}
 	if v.All, v.memory = v.All[:0], v.memory[:0]; cap(v.All) > maxKeptValues {
 		v.All = nil
 	}

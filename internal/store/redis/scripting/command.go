@@ -108,7 +108,7 @@ func (c *scriptCommand) readArguments() error {
 	for i := range values {
 		var length int
 		if text, ok := values[i].AsString(); ok {
-			length = copy(free, text)
+			length = copy(free[:len(text)], text)
 		} else if n, ok := values[i].AsNumber(); ok {
 			length = len(appendDouble(s, free[:0], n))
 		} else {
