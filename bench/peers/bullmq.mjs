@@ -18,7 +18,10 @@ if (process.argv.at(-1) === "true") {
     if (!command.name.startsWith("eval")) return reply;
     this.durable ??= new Promise(setImmediate).then(() => {
       this.durable = null;
-      return Promise.all([this.call("WAIT", 1, 0), this.call("WAITAOF", 1, 1, 0)]);
+      // Valkey 9.1 sometimes leaves pipelined commands unanswered until the connection sends more.
+      const nudge = setInterval(() => this.ping(), 15);
+      const waits = [this.call("WAIT", 1, 0), this.call("WAITAOF", 1, 1, 0)];
+      return Promise.all(waits).finally(() => clearInterval(nudge));
     });
     return Promise.all([reply, this.durable]).then(([result]) => result);
   };
