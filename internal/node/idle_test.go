@@ -17,7 +17,7 @@ func TestTickerSkips(t *testing.T) {
 		clock := newTicker(time.Now(), 10*time.Millisecond)
 		for _, turn := range []struct {
 			name    string
-			afterMs time.Duration // until the turn's event; 0: the turn waits for the timer
+			afterMs int // until the turn's event; 0: the turn waits for the timer
 			atMs    uint64
 			skipped int
 			skip    int
@@ -35,7 +35,7 @@ func TestTickerSkips(t *testing.T) {
 			{"the one tick for that pause", 0, 1195, 0, 0, 0},
 			{"the next tick", 0, 1200, 0, 0, 0},
 		} {
-			time.Sleep(turn.afterMs * time.Millisecond)
+			time.Sleep(time.Duration(turn.afterMs) * time.Millisecond)
 			if turn.afterMs == 0 {
 				<-clock.timer.C
 			}
