@@ -68,7 +68,7 @@ func TestTickerMovedAfterItFired(t *testing.T) {
 func (t *ticker) skipsTicks() bool { return t.next < t.wakeAt }
 
 func TestIdleClusterSkipsTicks(t *testing.T) {
-	c, _ := hangable(t, 3, patience, time.Second)
+	c, _ := hangable(t, 3, time.Minute, time.Second)
 	do(t, c.Nodes[c.Leader()], "a")
 	for _, n := range c.Nodes {
 		poll.Eventually(t, "the node skips ticks", func() bool {
