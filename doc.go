@@ -30,4 +30,13 @@
 //
 // [OpenLog] provides only the replicated log, for a program that manages its own state. Package
 // drystonetest checks that an application is deterministic.
+//
+// # Goroutines
+//
+// Besides the goroutines of the node itself, this package starts two kinds:
+//
+//   - A service's workers perform its side effects (node.go: runWorkers). [Node.Close], a worker's
+//     error or the node's removal cancels them.
+//   - For each term in which the node leads, a goroutine cancels the context of the leader's work
+//     when the leadership is lost (cluster.go: Lead). It ends with that work.
 package drystone

@@ -1,67 +1,108 @@
-// Package client is the Go client of drystone. It speaks HTTP and uses only the standard library.
+// Package client is the Go client of drystone, a replicated store for jobs and locks. It speaks
+// HTTP and uses only the standard library. [New] returns a [Client], which finds the other nodes
+// and retries calls through a failover.
 //
 //	c, err := client.New(client.Options{Endpoints: []string{"127.0.0.1:12380"}})
 //	…
 //	defer c.Close()
-//	_, err = c.Push(ctx, "jobs", [][]byte{[]byte("one")}, client.PushOptions{})
-//	job, err := c.Pop(ctx, "jobs", client.PopOptions{})
 //
-// Besides stacks there are keys (Put, Get, Incr, Watch), write-once decisions (Decide), and
-// transactions over all of them (Txn).
+// # Jobs
+//
+// A job is an item on a stack, which is a named list of values. [Client.Push] enqueues a job, and
+// [Client.PushDelayed] enqueues it for later. [Client.Work] is a whole worker: it calls your
+// function for each [Job], oldest first, and retries failed jobs with backoff.
+//
+//	_, err = c.Push(ctx, "mails", [][]byte{[]byte("to anna")}, client.PushOptions{})
+//	…
+//	err = c.Work(ctx, []string{"mails"}, func(ctx context.Context, job *client.Job) error {
+//		return send(ctx, job.Value)
+//	}, client.WorkOptions{})
+//
+// The worker holds a lease on each job, and renews it while the function runs. If the program
+// crashes, the lease expires and the job returns to its stack, so a job can run more than once.
+// Return [GiveUp] if a retry cannot help. The job then becomes a dead letter, which
+// [Client.ListDead] shows and [Client.RequeueJob] enqueues again.
+//
+// To write your own worker, lease an item with [Client.Reserve], and delete it with [Client.Ack]
+// when the work is done. [Client.Pop] takes an item without a lease, so that item is lost if the
+// program crashes before it has processed it.
+//
+// # Locks
+//
+// [Client.Lock] waits for a lock, and renews it until [Lock.Unlock]. Do the work under
+// [Lock.Context], which ends before the lock can expire. [Lock.Token] is a fencing token, with
+// which another system can reject the late write of an earlier holder.
+//
+//	lock, err := c.Lock(ctx, "nightly-report", client.LockOptions{})
+//	…
+//	defer lock.Unlock()
+//	err = writeReport(lock.Context(), lock.Token)
+//
+// # Keys, decisions and transactions
+//
+// Besides stacks there are keys ([Client.Put], [Client.Get], [Client.Incr], [Client.Watch]),
+// write-once decisions ([Client.Decide]), and transactions over all of them ([Client.Txn]). A
+// stored [Key] is unrelated to the idempotency keys of the next section, which [NewKey] generates.
 //
 // # Retries and deduplication
 //
-// The network may lose the response to a write that took effect. So every write has an identity,
-// by which the cluster deduplicates it: the first copy is executed, and every duplicate gets the
+// The network may lose the response to a write that took effect. So every write has an identity, by
+// which the cluster deduplicates it: the first copy is executed, and every duplicate gets the
 // stored reply. The client can therefore retry a write on any node, until it has a response or the
 // call times out. There are four kinds of identity:
 //
 //   - An idempotency key that the client generates. This is the default. The cluster drops the
 //     replies to finished writes as new ones arrive, so the number of writes is not limited. If the
-//     outcome is unknown, you can retry with Error.RequestID as WriteOptions.Key, for as long as
-//     with a key of your own.
-//   - An idempotency key of your own, WriteOptions.Key. Derive it from your data, such as an order
-//     number, if your program may crash and retry the write after it restarts. The cluster stores
-//     the reply for the retention period, ten minutes by default. A later retry is executed as a
-//     new write, so the client stops retrying before that period ends.
-//   - A sequence number in a Session, WriteOptions.Session. The cluster stores only the replies
+//     outcome is unknown, you can retry with [Error.RequestID] as [WriteOptions.Key], for as long
+//     as with a key of your own.
+//   - An idempotency key of your own, [WriteOptions.Key]. Derive it from your data, such as an
+//     order number, if your program may crash and retry the write after it restarts. The cluster
+//     stores the reply for the retention period, ten minutes by default. A later retry is executed
+//     as a new write, so the client stops retrying before that period ends.
+//   - A sequence number in a [Session], [WriteOptions.Session]. The cluster stores only the replies
 //     that the client has not acknowledged.
-//   - None, WriteOptions.NoKey. The cluster stores nothing, and the client retries only if the
+//   - None, [WriteOptions.NoKey]. The cluster stores nothing, and the client retries only if the
 //     write was certainly not applied.
 //
 // # Outcomes
 //
-// A call that fails returns an *Error with the outcome of the request. Test it with errors.Is:
+// A call that fails returns an [*Error] with the outcome of the request. Test it with [errors.Is]:
 //
-//   - ErrNotApplied: the request had no effect, and will have none later. Either it was never sent,
-//     or a node rejected it. A failed read always has this outcome.
-//   - ErrUnknown: the write may have taken effect, or may do so later. It was sent, and the call
+//   - [ErrNotApplied]: the request had no effect, and will have none later. Either it was never
+//     sent, or a node rejected it. A failed read always has this outcome.
+//   - [ErrUnknown]: the write may have taken effect, or may do so later. It was sent, and the call
 //     ended before a response arrived.
-//   - neither: the request was executed, and its result is this error, for example ErrNoSuchStack.
+//   - neither: the request was executed, and its result is this error, for example
+//     [ErrNoSuchStack].
 //
-// All errors of the package are of type *Error, except those of New and some of Work and Lock.
-// An Error has a code, which docs/reference/errors.md and `drystone explain` describe, the cause,
-// advice, and the request ID. An empty stack is not an error.
+// All errors of the package are of type [*Error], except those of [New] and some of [Client.Work]
+// and [Client.Lock]. An Error has a code, which docs/reference/errors.md and `drystone explain`
+// describe, the cause, advice, and the request ID. An empty stack is not an error.
 //
-// After ErrUnknown you can retry the call with Error.RequestID as its key, or in its session with
-// Error.Seq. The write is then executed unless it already was. Or you can resolve the unknown
-// outcome with Client.Settle. It returns the request's status (a Fate), with the result if the
-// write was applied. Otherwise it fences the request: the cluster records that it must never be
-// executed. With an idempotency key, both work for the duration in Error.RepeatWithin.
+// # Resolving an unknown outcome
 //
-// # Work queues and locks
+// If you still want the write after [ErrUnknown], retry the call with [Error.RequestID] as its key,
+// or in its session with [Error.Seq]. The write is then executed unless it already was. Otherwise
+// call [Client.Settle], which reports whether the write was applied, and prevents it if it was not.
+// With an idempotency key, both work for the duration in [Error.RepeatWithin].
 //
-// A popped item is lost if the program crashes before it has processed it. Reserve leases an item
-// instead, and Ack deletes it when the work is done. If the lease expires first, the item returns
-// to its stack. Client.Work is a whole worker: it calls a function for each job, renews the lease
-// meanwhile, and retries failed jobs with backoff. PushDelayed enqueues a job for later.
+// Five calls deal with the cluster's record of a write. The first three return its status as a
+// [Fate], which includes the result if the write was applied. The last two free stored replies.
 //
-// Client.Lock waits for a lock, and renews it until Unlock. It gives a fencing token, and a context
-// that ends before the lock can expire.
+//   - [Client.Request] reads the status, and changes nothing. A write that is absent or pending may
+//     still be applied later; see [Fate.Final].
+//   - [Client.Fence] makes the outcome final. Unless the write was already applied, the cluster
+//     records that it must never be executed. Fence is itself a write.
+//   - [Client.Settle] calls Request, and then Fence if the outcome is not final yet. It is the
+//     usual choice.
+//   - [Client.Forget] removes the stored reply of one write. A retry with the same idempotency key
+//     is then executed as a new write.
+//   - [Client.FreeReplies] removes the large replies to this client's finished writes with
+//     generated keys. A late duplicate is still rejected. [Client.Close] calls it by default.
 //
 // # Timeouts and backoff
 //
-// A call, with all its retries, ends at the deadline of its context or after Options.Timeout,
+// A call, with all its retries, ends at the deadline of its context or after [Options.Timeout],
 // whichever comes first. Each attempt sends the remaining time to the node, so that nodes do not
 // work on abandoned requests. When all nodes have failed, the client backs off before it tries them
 // again: exponentially from 10 ms to 500 ms with jitter, and at least as long as a node's
@@ -69,11 +110,12 @@
 // of service.
 //
 // A call outlives its context in one case. A proxy may keep a blocked write alive after its caller
-// has gone, and the write would take the next item. So if the context of a blocked Pop or Reserve,
-// or of a Caller's write, is cancelled, the client spends up to two seconds on fencing the request.
-// If the request was already applied, the call fetches its result and succeeds. Otherwise the error
-// is ErrNotApplied, or ErrUnknown if the cluster did not respond. A write with NoKey cannot be
-// fenced, and a Caller's write under your own Key or Seq is fenced only with CallOptions.Waits.
+// has gone, and the write would take the next item. So if the context of a blocked [Client.Pop] or
+// [Client.Reserve], or of a [Caller]'s write, is cancelled, the client spends up to two seconds on
+// fencing the request. If the request was already applied, the call fetches its result and
+// succeeds. Otherwise the error is [ErrNotApplied], or [ErrUnknown] if the cluster did not respond.
+// A write with NoKey cannot be fenced, and a [Caller]'s write under your own Key or Seq is fenced
+// only with [CallOptions.Waits].
 //
 // # Endpoints and failover
 //
@@ -81,14 +123,26 @@
 // follows membership changes. It skips a failed node for a while, and tries a node that reports
 // itself unavailable last. Before it uses a new connection, the client checks the node's cluster
 // ID. It sends no request to a node of another cluster, which could not deduplicate a retry. The
-// expected ID is Options.Cluster, or else the ID of the first node that responds.
+// expected ID is [Options.Cluster], or else the ID of the first node that responds.
 //
 // # Reads
 //
 // Reads are linearizable: on any node, they see every write that completed before they began.
-// ReadOptions can allow stale reads, which need no majority.
+// [ReadOptions] can allow stale reads, which need no majority.
 //
-// To keep a copy of keys up to date, call Watch with WatchOptions.List. It yields the keys with
-// their values, and then their changes, without a gap. To watch from a read of your own, pass its
-// Meta.Op as WatchOptions.After.
+// To keep a copy of keys up to date, call [Client.Watch] with [WatchOptions.List]. It yields the
+// keys with their values, and then their changes, without a gap. To watch from a read of your own,
+// pass its [Meta.Op] as [WatchOptions.After].
+//
+// # Goroutines
+//
+// The call that ends a piece of background work also waits for its goroutines:
+//
+//   - [Client.Work] runs each job on a goroutine, and sends their results in batches on another
+//     (worker.go: run).
+//   - A timer renews each lease or lock, until the job ends or until [Lock.Unlock]
+//     (keeper.go: keep).
+//   - The key of a held lock is watched over one connection, until [Lock.Unlock]
+//     (lockwatch.go: guard).
+//   - A timer keeps a session alive, until [Session.Close] (session.go: OpenSession).
 package client

@@ -51,4 +51,9 @@
 // the network.
 //
 // Slices in a Ready, and entry data everywhere, are shared and must not be modified.
+//
+// # Where to look
+//
+//   - Granting a vote (election.go: onRequestVote).
+//   - Holding a message back until a disk write has finished (durability.go: sendDurable).
 package raft

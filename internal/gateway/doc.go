@@ -43,4 +43,25 @@
 //
 // [Connections] limits the number of client connections, so that the node does not run out of file
 // descriptors. Every protocol accepts its connections through it.
+//
+// # Where to look
+//
+//   - Accepting and revoking tokens (tokens.go: SetTokens).
+//   - Checking a caller's permission (principal.go: authorize).
+//   - Finding the owner of a request ID (scope.go: scopeOf), and recording it in the replicated
+//     state (internal/core/statemachine/owners.go: recordOwners).
+//   - Deciding whether to use a changed certificate (auth/certs/review.go: review).
+//   - Choosing the connection to close at the connection limit (eviction.go: nextVictim).
+//   - Reserving memory for a connection (connmemory.go: updateClaim), a request's body
+//     (budget.go: ClaimBody) and its reply (budget.go: raiseReplyLimit).
+//   - Choosing the retry advice for an unknown outcome (outcome.go: UnknownOutcome).
+//   - Detecting a long request (internal/store/redis/trial.go: LimitTrial), and making it wait for
+//     its turn (turns.go: awaitLongTurn).
+//   - Refusing a write at the quota before it enters the log (space.go: checkQuota).
+//   - Freezing the state for an export (export.go: FreezeExport), or building it from a backup
+//     (internal/command/recoverycmd/replay.go: ViewSource).
+//
+// # Goroutines
+//
+// The gateway has no goroutines of its own. A timer ends the pause after a long script.
 package gateway

@@ -44,4 +44,35 @@
 // A goroutine that cannot run a turn uses inbox.put, which wakes the loop's own goroutine.
 //
 // An idle node skips most ticks, so no work may rely on the next tick to be noticed (idle.go).
+//
+// # Where to look
+//
+//   - Taking the role of the writer or the applier (roles.go: advance).
+//   - Giving a leader its fencing token (leadership.go: observeLeadership).
+//   - Writing a service's on-disk state to a file for a follower (external.go: export).
+//   - Warning that a service's encoder has failed a snapshot (encoder.go: recordEncoderError).
+//
+// # Goroutines
+//
+// These goroutines start with the member (member.go: openMember), and member.halt stops them:
+//
+//   - The loop's goroutine owns the ticker, and runs the turns that no other goroutine runs.
+//   - Two workers take the role of the writer or the applier, for one step at a time.
+//   - One goroutine preallocates the next log segment.
+//   - One goroutine checks the files daily, one at a time, and rewrites those that are damaged.
+//
+// The other goroutines each do one task, and then end:
+//
+//   - The applier starts one snapshot writer at a time. A service's state is also measured by one
+//     goroutine at a time (memory.go: measureIfDue). Each owns a frozen copy of the state, and
+//     member.close waits for both.
+//   - Up to two snapshot transfers run at a time, each with an open snapshot file (ship.go: push).
+//     A newer transfer to the same peer cancels a transfer, and so does member.halt.
+//   - One timer ends the reads that have timed out (pending.go: expireBy).
+//   - The slow steps of a membership request, such as a dial, a read or a large reply, run until
+//     its deadline at most (admin.go: administer).
+//   - Bootstrap, join and repair write the identity file or send a request to a member
+//     (membership.go: carryOut). [Node.Close] waits for them.
+//   - After a failure, a goroutine closes the peer connections (node.go: fail). [Node.Close] waits
+//     for it too.
 package node

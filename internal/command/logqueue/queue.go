@@ -1,5 +1,7 @@
 // Package logqueue decouples a process from its log output, which may block or fail: a pipe
 // without a reader, a suspended terminal, a file on a full disk.
+//
+// One goroutine owns the output (queue.go: New). [Queue.Close] stops it, unless the output blocks.
 package logqueue
 
 import (

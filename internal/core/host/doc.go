@@ -81,4 +81,26 @@
 //	startup, repair                   checking the directory; quarantine and self-repair
 //	admin, execution, upkeep          membership changes: relayed, executed, begun by the leader
 //	status, view, outages, timeout    what the node reports and logs; a forced election timeout
+//
+// # Where to look
+//
+//   - Blocking a request (waiting.go: wait), and ending its wait on a node that is cut off
+//     (waiting.go: endWaitsIfCutOff).
+//   - Waking blocked requests after an entry (queue.go: offer).
+//   - Releasing the messages that waited for a disk write (writer.go: Wrote).
+//   - Comparing the states of the store's nodes (comparison.go: judgeHashes).
+//   - Starting a snapshot (snapshots.go: Begin), and making writes wait for it
+//     (snapshots.go: ShouldDelayWrites).
+//   - Dropping new entries on a slow follower (guard.go: mustDelayEntries).
+//   - Retaining the log for a follower that receives a snapshot (catchup.go: compact).
+//   - Keeping a new cluster from erasing a service's database (joining.go: protectDatabases).
+//   - Keeping the cluster version under --hold-upgrades (internal/core/wire/hello.go: Supports,
+//     membership.go: KnownToAll).
+//   - Joining a cluster (joining.go: askToJoin, internal/node/transport/join.go: Join), and
+//     promoting the learner (internal/core/members/promoter.go: Due).
+//   - Turning restored data into a new cluster's log (replay.go: Replay).
+//   - Repairing a damaged node: the damage is found (startup.go: Checked), the leader plans the
+//     replacement (internal/core/members/repair.go: repairPlan), and the node receives the answer
+//     (repair.go: onRepairAnswered) and empties its directory
+//     (internal/storage/repair.go: BeginRepair).
 package host

@@ -7,6 +7,14 @@
 // stream, never from the leader: the result came out, or the deadline passed (deadline.go). Reads
 // ask the leader for an index and wait until it is applied (reads.go). A node that is slow to apply
 // the log avoids the leadership (lag.go). The log's wall clock follows a majority (wallclock.go).
+//
+// # Where to look
+//
+//   - Deciding when another entry may be in flight (pace.go: nextAt).
+//   - Making an entry wait for more requests (linger.go: missingRequests).
+//   - Appending an entry so that a key or a lease expires (due.go: isDue).
+//   - Moving the leadership away from a slow node (handover.go: handOver), and keeping that node
+//     from campaigning (lag.go: deferCampaign).
 package replica
 
 import (

@@ -106,4 +106,14 @@
 //	quota, duplicate                     the size of the data; detecting a duplicate without the log
 //	external                             a machine whose data is in files of its own
 //	snapshot, restore, statehash         the snapshot format; the state hash
+//
+// # Where to look
+//
+//   - Detecting a duplicate request (identity.go: recall) or batch (nodes.go: admit).
+//   - Using a request ID as an idempotency key (retries.go: recallOriginal), as Log.Propose does
+//     when it retries (client/local.go: resume).
+//   - Executing the commands of Log.ProposeBatch (list.go: executeList).
+//   - Refusing a command that costs too much (meter.go: allowance).
+//   - Catching the failure of a service's encoder during a snapshot (encoder.go: Encode).
+//   - Applying the first entry of a restored cluster (lineage.go: succeed).
 package statemachine

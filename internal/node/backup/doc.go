@@ -18,4 +18,14 @@
 //
 // Open reads a full backup, a subfolder or a stopped node's data directory as a Source, and
 // Source.Select chooses the snapshot and the entries that restore one moment.
+//
+// # Goroutines
+//
+//   - While a backup is being sent, a goroutine writes keepalives to the response whenever the
+//     state writes nothing (stream.go: streamState). It ends when the state is written.
+//   - For a slow reader, a goroutine encodes the frozen store into a temporary file
+//     (spool.go: WriteTo). It ends when the state is written, or when the reader fails.
+//   - The continuous backup owns the node's subfolder. It has further goroutines for its full
+//     backup, watchdog, read index and scrubber (continuous.go: StartContinuous).
+//     [Continuous.Close] stops them, but does not wait for a folder that hangs.
 package backup

@@ -1,4 +1,7 @@
 // Package memory finds how much memory the process may use, and keeps its heap within that.
+//
+// The memory guard runs in the background until the server ends (guard.go: NewGuard). In the
+// command serve, it owns the garbage collector's memory limit.
 package memory
 
 import (

@@ -16,6 +16,13 @@
 // have a limit.
 //
 // A snapshot has a connection of its own, so that it never delays a heartbeat: see Ship.
+//
+// With TLS, the acceptor refuses a peer that has no certificate (security.go: secure).
+//
+// # Goroutines
+//
+// [Start], [Transport.SetPeers] and [Transport.Reclaim] start the acceptor, and the dialers,
+// readers and senders, which each work on one connection. [Transport.Close] stops them all.
 package transport
 
 import (

@@ -7,6 +7,12 @@
 // A subscriber gets every message from its subscription on, or it is ended: there are no gaps.
 // Subscriptions may take a quarter of the node's byte budget, and queued messages half of it. Past
 // that, a subscription is refused, and the subscriber with the largest backlog is ended.
+//
+// # Goroutines
+//
+// A published message starts a goroutine, unless one is running (hub.go: Published). That goroutine
+// adds each message to the queues of its subscribers (hub.go: dispatch), and ends when the inbox is
+// empty.
 package pubsub
 
 import (

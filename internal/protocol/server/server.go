@@ -1,5 +1,17 @@
 // Package server runs one node with its gateway and HTTP API in this process. It does not parse
 // flags, handle signals, keep global state or exit, so one process can run several servers.
+//
+// # Goroutines
+//
+// [Server.Close] or a failure stops all goroutines of a server. They do the following:
+//
+//   - Load and supervise the node, and serve HTTP with one goroutine for each connection
+//     (server.go: Start).
+//   - Reload and renew the certificate files (server.go: Start), and try a connection to each peer
+//     after a change (peercheck.go: checkPeers).
+//   - Serve the Redis port, with one goroutine for each connection (resp.go: serveRESP).
+//   - Reload the tokens file when its content changes (tokens.go: follow).
+//   - Poll the size of the heap (heap.go: watchHeap).
 package server
 
 import (

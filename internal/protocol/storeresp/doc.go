@@ -52,4 +52,34 @@
 //	master, events             which node the sentinels name; announcing a change
 //	sentinel, sentinelport     the command SENTINEL; the port that has little else
 //	errors, cursors            the gateway's errors; the names that SCAN's cursors stand for
+//
+// # Where to look
+//
+//   - Turning Redis commands into a request (execute.go: newCall).
+//   - Charging a connection for its memory (memory.go: keep).
+//   - Ending a connection after a refusal (refusal.go: readRefused).
+//   - Whether a command waits, fails or loses its connection in an outage (outage.go: policyOf),
+//     and at a planned stop (stop.go: Stop).
+//   - Holding writes back while the master changes (handover.go: PrepareTransfer).
+//   - Choosing the master that the sentinels name (master.go: chooseMaster), and announcing it
+//     (events.go: announce).
+//   - Putting back a popped item that reached no client (returnsender.go: sendAll), and the store's
+//     part in that (internal/store/redis/returns.go: returnPops).
+//   - Timing a command (internal/store/execution/stopwatch.go: Stop), and recording it as slow
+//     (slowlog.go: claimSlow) or refused (limitlog.go: recordRefusal).
+//   - Sending published messages to a subscriber (feed.go: readOrDeliver).
+//
+// # Goroutines
+//
+// Each connection has a goroutine. In addition:
+//
+//   - Background goroutines check for a new master, watch for outages, and put undelivered items
+//     back (server.go: Serve). They own the items that are not back yet, and end when the server
+//     shuts down.
+//   - One goroutine at a time carries out a planned change of the master, and owns the writes that
+//     it holds back (handover.go: beginHandover). It ends by itself.
+//   - While a connection is blocked in a command or a write, a second goroutine owns the socket's
+//     reads (socket.go: readAhead).
+//   - While a subscriber waits in a blocking command, a second goroutine owns the socket's writes,
+//     and delivers the messages (feed.go: deliverWhileBlocked).
 package storeresp

@@ -9,6 +9,8 @@
 //
 // The history is not replicated: a node has the changes that it has applied itself since it started
 // or restored a snapshot.
+//
+// Each applied change enters the history, and wakes the watchers of its key (hub.go: Changed).
 package watch
 
 import (

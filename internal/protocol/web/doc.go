@@ -36,4 +36,11 @@
 // simply return.
 //
 // openapi.json describes the routes of every node. The tests validate each response against it.
+//
+// # Goroutines
+//
+//   - A client's stream of events has one relay, with one connection, for each other node
+//     (eventrelay.go: refresh). The relays end with the stream.
+//   - A fault request goes to each other node on its own goroutine, which ends with the response or
+//     after 2 s (faultnodes.go: eachNode).
 package web

@@ -46,4 +46,11 @@
 // its type. So where a comment says that a type's field names are persisted, they must not change,
 // and neither must the name of an embedded type. The node's state hash covers the replies to
 // writes, including the wording of their refusals.
+//
+// # Goroutines
+//
+//   - Announcements, panic reports and comparisons run in the background, and each submits one
+//     control command at a time (background.go: Run). They stop with the service's workers.
+//   - A goroutine hashes a frozen copy of the state, and then ends
+//     (comparison.go: comparisonStatus).
 package application

@@ -3,6 +3,8 @@
 //
 // There are two implementations: OS, the real one, and Mem, which the simulator uses. Mem loses
 // what was not synced.
+//
+// The simulator triggers that loss with a simulated power failure (mem.go: Crash).
 package disk
 
 import "io"

@@ -15,4 +15,18 @@
 // bounded number at a time (expiry.go).
 //
 // Costs, sizes and hashes decide what an entry does. A change of one needs a cluster version.
+//
+// # Where to look
+//
+//   - Finding a key without searching the tree (internal/base/persistent/index.go: find).
+//   - Reading a command's database from its encoding
+//     (internal/core/operation/database.go: SplitDatabase), and selecting it
+//     (databases.go: Select).
+//   - Undoing a command (checkpoint.go: RollBack).
+//   - Refusing a write at the quota while it is applied (quota.go: Admits).
+//   - Expiring keys and leases (expiry.go: Expire).
+//   - Moving a delayed item into its stack (stackdelivery.go: deliverDue).
+//   - Recording when items were pushed (stackage.go: beginRun), and computing a queue's age
+//     (stackoldest.go: WaitingSince).
+//   - Finding a dead job by its ID (stackdead.go: TakeDead).
 package keyspace

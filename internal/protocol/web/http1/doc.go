@@ -31,4 +31,9 @@
 //   - It sets Content-Type and Content-Length if it writes a body. There is no chunked encoding.
 //   - It stops its own goroutines. The request's context is cancelled when the client disconnects,
 //     but not when the handler returns.
+//
+// # Goroutines
+//
+// While a request is blocked, a second goroutine watches its connection
+// (context.go: startWatching). It ends with the response, or when the client sends more bytes.
 package http1
