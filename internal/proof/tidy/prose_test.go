@@ -1,0 +1,87 @@
+package tidy
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+// maxProseWidth leaves some slack above the 100 columns at which prose is wrapped.
+const maxProseWidth = 120
+
+var (
+	// linkTarget matches the target of a Markdown or HTML link, or a bare URL.
+	linkTarget = regexp.MustCompile(`\]\([^)]*\)|\b(?:href|src|srcset)="[^"]*"|https?://\S+`)
+	// loneCodeSpan matches a line that has one code span, and no word that could move to another line.
+	loneCodeSpan = regexp.MustCompile("^[^\\pL`]*`[^`]*`[^\\pL`]*$")
+)
+
+// TestDocsLineWidth checks that prose is wrapped, so that a diff shows the sentence that changed.
+func TestDocsLineWidth(t *testing.T) {
+	for _, doc := range markdownFiles(t) {
+		for i, line := range proseLines(t, doc) {
+			if width := proseWidth(line); width > maxProseWidth {
+				t.Errorf("%s:%d has %d characters of prose, at most %d: wrap it at 100 columns",
+					doc, i+1, width, maxProseWidth)
+			}
+		}
+	}
+}
+
+func TestProseWidth(t *testing.T) {
+	for line, want := range map[string]int{
+		"five µs":                 7,
+		"    * nested":            12,
+		"a | b":                   5,
+		"see [this](page.md#top)": 9,
+		"see https://example.com": 4,
+		`<img src="page.png">`:    6,
+		"run `make`":              10,
+		"`a` and `b`":             11,
+		"* `make test`.":          0,
+		"  | a | table |":         0,
+	} {
+		if got := proseWidth(line); got != want {
+			t.Errorf("proseWidth(%q) = %d, want %d", line, got, want)
+		}
+	}
+}
+
+// proseWidth counts the characters of a line, without the parts that cannot be wrapped: the targets
+// of links, a table's row, and a code span that has the line to itself.
+func proseWidth(line string) int {
+	if strings.HasPrefix(strings.TrimSpace(line), "|") || loneCodeSpan.MatchString(line) {
+		return 0
+	}
+	return utf8.RuneCountInString(linkTarget.ReplaceAllString(line, ""))
+}
+
+// markdownFiles returns all Markdown files, except those in build output and installed packages.
+func markdownFiles(t *testing.T) (paths []string) {
+	t.Helper()
+	err := filepath.WalkDir(root, func(path string, d os.DirEntry, err error) error {
+		if err != nil || path == root {
+			return err
+		}
+		name := d.Name()
+		isHidden := strings.HasPrefix(name, ".") && !slices.Contains([]string{".ci", ".github"}, name)
+		if d.IsDir() && (isHidden || name == "node_modules" || path == filepath.Join(root, "dist")) {
+			return filepath.SkipDir
+		}
+		if !d.IsDir() && filepath.Ext(name) == ".md" {
+			paths = append(paths, path)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(paths) < 50 {
+		t.Fatalf("found only %d Markdown files below %s", len(paths), root)
+	}
+	return paths
+}
