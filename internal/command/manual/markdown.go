@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // minShared is the number of commands from which a flag that they all have is described only once.
@@ -29,8 +31,8 @@ func Markdown(root *cobra.Command) string {
 		if c.Parent() == root {
 			fmt.Fprintf(&b, "\n### %s\n", c.Name())
 		}
-		fmt.Fprintf(&b, "\n`%s`: %s.\n", strings.TrimSuffix(c.UseLine(), " [flags]"),
-			escapeMarkdown(c.Short))
+		usage := strings.TrimSuffix(c.UseLine(), " [flags]")
+		b.WriteString("\n" + words.WrapMarkdown("`"+usage+"`: "+escapeMarkdown(c.Short)+"."))
 		var own, names []string
 		for _, o := range options(c.LocalFlags()) {
 			if uses[o] < minShared {
@@ -40,7 +42,7 @@ func Markdown(root *cobra.Command) string {
 			}
 		}
 		if len(names) > 0 {
-			fmt.Fprintf(&b, "Takes %s.\n", strings.Join(names, ", "))
+			b.WriteString(words.WrapMarkdown("Takes " + strings.Join(names, ", ") + "."))
 		}
 		if len(own) > 0 {
 			b.WriteString("\n" + strings.Join(own, ""))
@@ -82,7 +84,7 @@ func options(flags *pflag.FlagSet) (all []option) {
 
 // item returns the option as an item of a Markdown list.
 func (o option) item() string {
-	return fmt.Sprintf("* `%s`: %s\n", o.synopsis, escapeMarkdown(o.description))
+	return words.WrapMarkdown("* `" + o.synopsis + "`: " + escapeMarkdown(o.description))
 }
 
 var escapeMarkdown = strings.NewReplacer(`\`, `\\`, "<", `\<`, "*", `\*`).Replace

@@ -29,7 +29,7 @@ func (r *RESP) register(fs *pflag.FlagSet) {
 		"then close their connection; use 20s for Celery, RQ and Sidekiq (default off)")
 	fs.StringVar(&r.Sentinel, "sentinel", "", "address of a further port that is only a Redis "+
 		"sentinel, such as 127.0.0.1:26379, for StackExchange.Redis, or off (default off)")
-	fs.StringVar(&r.AdvertiseSentinel, "advertise-sentinel", "", "address of that port to advertise "+
+	fs.StringVar(&r.AdvertiseSentinel, "advertise-sentinel", "", "sentinel address to advertise "+
 		"to clients and nodes (default the listen address)")
 	fs.BoolVar(&r.Optional, "resp-if-free", false, "")
 	_ = fs.MarkHidden("resp-if-free") // only dev uses it, for its nodes

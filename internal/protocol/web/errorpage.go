@@ -47,13 +47,13 @@ Besides type, title, status and detail, it has these fields:
 * **request_id**: the request's ID for /v1/requests/{id}, also in the header Drystone-Request-Id. It
   is the Idempotency-Key (in quotes if it looks like another kind of ID), the session and sequence
   number, or an ID that the node has assigned.
-* **retry_safe**: true if retrying the same request cannot apply it twice. The field next says
-  whether a retry can succeed.
+* **retry_safe**: true if retrying the same request cannot apply it twice. The advice in
+  **next** says whether a retry can succeed.
 * **next**: what to do.
 * **refused**: true if a service's own code returned the error. It may have any code and status.
 
-429, 503 and 504 have a Retry-After header. Codes without a status come from the command line and
-the Go client, when no node has responded.
+Responses with status 429, 503 or 504 have a Retry-After header. Codes without a status come from
+the command line and the Go client, when no node has responded.
 
 Unless its section says otherwise, an error has changed nothing, and its outcome is not_applied.
 With the outcome applied, a retry with the same Idempotency-Key gets the same error.
