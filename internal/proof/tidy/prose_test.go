@@ -14,8 +14,9 @@ import (
 const maxProseWidth = 120
 
 var (
-	// linkTarget matches the target of a Markdown or HTML link, or a bare URL.
-	linkTarget = regexp.MustCompile(`\]\([^)]*\)|\b(?:href|src|srcset)="[^"]*"|https?://\S+`)
+	// linkTarget matches the target of a Markdown or HTML link, a whole image, or a bare URL.
+	linkTarget = regexp.MustCompile(
+		`(?:!\[[^\]]*)?\]\([^)]*\)|\b(?:href|src|srcset)="[^"]*"|https?://\S+`)
 	// loneCodeSpan matches a line that has one code span, and no word that could move to another line.
 	loneCodeSpan = regexp.MustCompile("^[^\\pL`]*`[^`]*`[^\\pL`]*$")
 )
@@ -40,6 +41,7 @@ func TestProseWidth(t *testing.T) {
 		"see [this](page.md#top)": 9,
 		"see https://example.com": 4,
 		`<img src="page.png">`:    6,
+		"![a picture](page.png)":  0,
 		"run `make`":              10,
 		"`a` and `b`":             11,
 		"* `make test`.":          0,
@@ -52,7 +54,7 @@ func TestProseWidth(t *testing.T) {
 }
 
 // proseWidth counts the characters of a line, without the parts that cannot be wrapped: the targets
-// of links, a table's row, and a code span that has the line to itself.
+// of links, images, a table's row, and a code span that has the line to itself.
 func proseWidth(line string) int {
 	if strings.HasPrefix(strings.TrimSpace(line), "|") || loneCodeSpan.MatchString(line) {
 		return 0
@@ -69,7 +71,8 @@ func markdownFiles(t *testing.T) (paths []string) {
 		}
 		name := d.Name()
 		isHidden := strings.HasPrefix(name, ".") && !slices.Contains([]string{".ci", ".github"}, name)
-		if d.IsDir() && (isHidden || name == "node_modules" || path == filepath.Join(root, "dist")) {
+		isOutput := path == filepath.Join(root, "dist") || path == filepath.Join(root, "bench", "out")
+		if d.IsDir() && (isHidden || isOutput || name == "node_modules") {
 			return filepath.SkipDir
 		}
 		if !d.IsDir() && filepath.Ext(name) == ".md" {
