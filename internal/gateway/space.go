@@ -78,8 +78,9 @@ func (c *Call) quotaError() *Error {
 	s, _ := c.gateway.LocalStatus()
 	return memoryError(fmt.Sprintf("The data has reached the setting max_data_bytes (%s), so writes "+
 		"that add data are refused.", words.Size(s.Settings.MaxDataBytes))).
-		Advise("Remove data: writes resume automatically below the limit. If every node has eight " +
-			"times as much memory, `drystone settings set max-data-bytes SIZE` raises the limit.")
+		Advise("Remove data: writes resume automatically below the limit. If every node has enough " +
+			"memory (docs/operate/sizing.md), `drystone settings set max-data-bytes SIZE` raises the " +
+			"limit.")
 }
 
 // noSpaceError returns the error for a write that a node refused because of its disk or its heap.
