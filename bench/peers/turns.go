@@ -127,6 +127,7 @@ const idle = "idle"
 func (t *trial) offerIdle() {
 	t.minTurn = time.Second // many heartbeats
 	t.open = func(ctx context.Context, _ string) (load.Turn, error) {
+		load.Sleep(ctx, time.Second) // a node of drystone is idle only a second after its last work
 		return sumTurns(func(d time.Duration) (load.Sample, error) {
 			began := time.Now()
 			load.Sleep(ctx, d)

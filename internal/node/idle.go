@@ -13,6 +13,10 @@ import "time"
 // The last two can happen outside a turn. They clear roles.idle first, and wake the loop second, so
 // a concurrent turn either sees the change or is followed by another turn.
 
+// idleAfter keeps a node ticking between bursts of requests. A burst that wakes a sleeping process
+// also makes the monitor thread of Go's runtime poll at its highest rate, which slows the burst.
+const idleAfter = time.Second
+
 // scheduleTick sets the timer for the next tick at the end of a turn. It reports whether the node
 // is idle.
 func (n *member) scheduleTick(now time.Duration) (idle bool) {

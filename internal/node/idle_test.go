@@ -123,19 +123,24 @@ func TestIdleNodeResumesTicks(t *testing.T) {
 }
 
 func TestIdleNeedsBothRolesFree(t *testing.T) {
-	s := roles{wake: make(chan struct{}, workerCount)}
-	expect := func(when string, want bool) {
-		t.Helper()
-		s.checkIdle()
-		if s.idle.Load() != want {
-			t.Errorf("%s: idle is %v", when, !want)
+	synctest.Test(t, func(t *testing.T) {
+		s := roles{wake: make(chan struct{}, workerCount)}
+		expect := func(when string, want bool) {
+			t.Helper()
+			s.checkIdle()
+			if s.idle.Load() != want {
+				t.Errorf("%s: idle is %v", when, !want)
+			}
 		}
-	}
-	for _, r := range []*role{&s.writer, &s.applier} {
-		r.step = func() { expect("during a step", false) }
-		s.request(r)
-		expect("before a step", false)
-		s.run(s.take(anyRole))
-		expect("after a step", true)
-	}
+		for _, r := range []*role{&s.writer, &s.applier} {
+			r.step = func() { expect("during a step", false) }
+			s.request(r)
+			expect("before a step", false)
+			s.run(s.take(anyRole))
+			time.Sleep(time.Second - 1)
+			expect("soon after a step", false)
+			time.Sleep(1)
+			expect("a second after a step", true)
+		}
+	})
 }

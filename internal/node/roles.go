@@ -37,6 +37,7 @@ type roles struct {
 	writer, applier role
 	applyFirst      bool          // clients wait at this node, and replies come from the applier
 	wake            chan struct{} // holds an element for each worker to wake
+	lastStep        time.Time     // when the last finished step began
 
 	idle atomic.Bool // the node may skip ticks (idle.go); it becomes true only under mu
 }
@@ -53,11 +54,12 @@ func (s *roles) request(r *role) (wasIdle bool) {
 	return s.idle.Swap(false)
 }
 
-// checkIdle sets idle if no role has work.
+// checkIdle sets idle if no role has work, or has had any within idleAfter.
 func (s *roles) checkIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.idle.Store(!s.writer.hasWork() && !s.applier.hasWork())
+	free := !s.writer.hasWork() && !s.applier.hasWork()
+	s.idle.Store(free && time.Since(s.lastStep) >= idleAfter)
 }
 
 func (s *roles) setApplyFirst(first bool) {
@@ -114,6 +116,7 @@ func (s *roles) run(r *role) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.running, r.quick = false, quick
+	s.lastStep = began
 }
 
 func anyRole(*role) bool { return true }
