@@ -26,6 +26,7 @@ type generalsFlags struct {
 	captured                    []int
 	hours                       string
 	reliable, unreliable, serve bool
+	trace                       bool
 }
 
 func newGeneralsCommand() *cobra.Command {
@@ -37,7 +38,7 @@ func newGeneralsCommand() *cobra.Command {
 general proposes an hour, but they can only send messengers, and some messengers are caught.
 
 Each general is a node of a real Raft cluster in this process, and each messenger is a message
-between nodes. The output shows their elections and commits, after a legend.
+between nodes. The output tells their story; --trace shows it in Raft's terms.
 docs/start/generals.md explains more.`,
 		Example: `  drystone generals
   drystone generals --loss 0.5 --capture 2
@@ -49,6 +50,7 @@ docs/start/generals.md explains more.`,
 				return err
 			}
 			o.Story = c.OutOrStdout()
+			o.Trace = g.trace
 			o.JSON, _ = c.Flags().GetBool("json") // every command has it
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
@@ -74,6 +76,8 @@ docs/start/generals.md explains more.`,
 		"lose and delay messages according to --loss and --delay; this is the default")
 	f.BoolVar(&g.serve, "serve", false,
 		"accept proposals over HTTP on ports 10000 to 10002, until Ctrl-C")
+	f.BoolVar(&g.trace, "trace", false,
+		"show votes, commits and lost messages as Raft trace lines, after a legend")
 	return c
 }
 

@@ -47,7 +47,8 @@ func (o *Options) heartbeat() time.Duration {
 
 // pitch starts the nodes, with messengers between them. Strike the camp after an error, too.
 func pitch(ctx context.Context, o Options) (c *camp, err error) {
-	c = &camp{options: o, story: &story{to: o.Story, json: o.JSON, began: time.Now()}}
+	c = &camp{options: o}
+	c.story = &story{to: o.Story, json: o.JSON, trace: o.Trace || o.JSON, began: time.Now()}
 	c.ctx, c.stop = context.WithCancel(ctx)
 	if c.dir, err = os.MkdirTemp("", "generals-"); err != nil {
 		return c, fmt.Errorf("cannot create the nodes' data directory in %s: %s", os.TempDir(),

@@ -36,6 +36,7 @@ type Options struct {
 	HTTP     [Count]string // addresses to serve at; "": nowhere
 	Story    io.Writer     // nil: it is not told
 	JSON     bool          // each line of the story is an object
+	Trace    bool          // print Raft's trace lines in place of plain sentences; JSON always does
 }
 
 // ErrInterrupted says that the context ended before the story did.
@@ -60,7 +61,7 @@ func Run(ctx context.Context, o Options) (known [Count]string, err error) {
 	if err != nil {
 		return known, err
 	}
-	c.story.printLegend()
+	c.story.printOpening(o.Loss)
 	c.story.tell(event{
 		Kind: "begin",
 		Text: "A general attacks only at an hour that a majority, 2 of 3, has committed.",
@@ -88,7 +89,7 @@ func Serve(ctx context.Context, o Options, ready func()) error {
 	if err != nil {
 		return err
 	}
-	c.story.printLegend()
+	c.story.printOpening(o.Loss)
 	if c.meet(); c.ctx.Err() == nil {
 		c.story.tell(event{Kind: "ready", Text: "The generals are ready for proposals."})
 		c.story.pause(ready)

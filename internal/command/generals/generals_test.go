@@ -67,7 +67,11 @@ func TestOneHour(t *testing.T) {
 				end = "attack at " + decided[0]
 			}
 			story.endsWith(t, end)
-			before, _, _ := strings.Cut(story.String(), " proposes ")
+			if strings.ContainsAny(story.String(), "@§") {
+				t.Errorf("the story has trace lines:\n%s", &story)
+			}
+			events := strings.Replace(story.String(), formatOpening(c.loss), "", 1)
+			before, _, _ := strings.Cut(events, " proposes ")
 			if strings.Contains(before, "proposal") {
 				t.Errorf("a proposal is caught before anybody has made one:\n%s", &story)
 			}

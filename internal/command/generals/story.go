@@ -32,10 +32,13 @@ func deed(kind string, i int, what, hour string) event {
 // story is told by many goroutines.
 type story struct {
 	json  bool
+	trace bool // Raft's events appear as trace lines
 	began time.Time
 
 	mu sync.Mutex
 	to io.Writer // nil: nobody listens, or the story has ended
+
+	voted [Count]raft.Term // the last term in which each general voted; only its node's loop uses it
 }
 
 // legend explains the notation of the lines that come from Raft's trace.
@@ -49,11 +52,16 @@ const legend = `Legend
 
 `
 
-// printLegend prints the legend, unless the output is JSON.
-func (s *story) printLegend() {
+// printOpening prints the scene, or the legend of the trace, unless the output is JSON.
+func (s *story) printOpening(loss float64) {
 	s.pause(func() {
-		if s.to != nil && !s.json {
+		if s.to == nil || s.json {
+			return
+		}
+		if s.trace {
 			fmt.Fprint(s.to, legend)
+		} else {
+			fmt.Fprint(s.to, formatOpening(loss))
 		}
 	})
 }
@@ -61,6 +69,16 @@ func (s *story) printLegend() {
 // tell adds a line.
 func (s *story) tell(e event) {
 	s.pause(func() { s.write(e) })
+}
+
+// tellRaft adds an event of Raft as its trace line, or as the plain sentence if it has one.
+func (s *story) tellRaft(e event, plain string) {
+	if !s.trace {
+		e.Text = plain
+	}
+	if e.Text != "" {
+		s.tell(e)
+	}
 }
 
 // end adds the last line. The nodes run for a moment longer, and that is not told.
@@ -96,7 +114,7 @@ func (s *story) write(e event) {
 func (s *story) caught(m wire.Message) {
 	if m.Raft == nil {
 		if from := proposer(m.Peer); from > 0 {
-			text := fmt.Sprintf("the proposal of General %d is lost on its way to the leader", from)
+			text := fmt.Sprintf("The proposal of General %d is lost on its way to the leader", from)
 			s.tell(event{Kind: "caught", General: from, Text: text})
 		}
 		return
@@ -113,7 +131,8 @@ func (s *story) caught(m wire.Message) {
 	e := raft.Event{
 		Kind: raft.EventSent, Node: m.Raft.From, Term: m.Raft.Term, Peer: m.Raft.To, Message: *m.Raft,
 	}
-	s.tell(event{Kind: "caught", General: int(e.Node), Text: e.String() + ": lost"})
+	lost := event{Kind: "caught", General: int(e.Node), Text: e.String() + ": lost"}
+	s.tellRaft(lost, formatLoss(m.Raft))
 }
 
 // proposer is the number of the general whose proposal a message carries; 0: it carries none.
@@ -133,9 +152,17 @@ var told = map[raft.Reason]bool{
 	raft.NobodyWon: true, raft.AnotherWon: true, raft.QuorumSilent: true, raft.OnMajority: true,
 }
 
-// decides tells what a node decides, in the words of its own log.
+// decides tells what a node decides.
 func (s *story) decides(e raft.Event) {
-	if e.Kind == raft.EventDecided && told[e.Reason] {
-		s.tell(event{Kind: "log", General: int(e.Node), Text: e.String()})
+	if e.Kind != raft.EventDecided || !told[e.Reason] {
+		return
 	}
+	plain := formatDecision(&e)
+	if e.Reason == raft.Voted {
+		if s.voted[e.Node-1] == e.Term { // the candidate has asked again
+			plain = fmt.Sprintf("General %d sends the same vote again", e.Node)
+		}
+		s.voted[e.Node-1] = e.Term
+	}
+	s.tellRaft(event{Kind: "log", General: int(e.Node), Text: e.String()}, plain)
 }
