@@ -21,7 +21,9 @@ drystone serve, while the simulator injects disk, network and clock faults and c
 properties. A seed determines the whole run, so every failure can be replayed exactly.
 
 If a run violates a property, sim prints the command that replays it, and then shrinks it: it
-removes faults and clients as long as the same property is violated. The exit status is then 1.`,
+removes faults and clients as long as the same property is violated. The exit status is then 1.
+
+With --scenario, sim also describes what happened, step by step, on standard error.`,
 		Example: `  drystone sim --seeds 1000          run seeds 1 to 1000
   drystone sim --seed 7 --trace      run one seed, and print every event
   drystone sim --story 7             summarize its elections, crashes and partitions
@@ -47,6 +49,7 @@ removes faults and clients as long as the same property is violated. The exit st
 			if w := cli.Terminal(c.ErrOrStderr()); w != nil {
 				run.Progress = w
 			}
+			run.Narration = c.ErrOrStderr()
 			ok, err := run.Run(c.OutOrStdout())
 			if err != nil {
 				return cli.Usagef("%v", err)

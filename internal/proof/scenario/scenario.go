@@ -23,6 +23,7 @@ type Scenario struct {
 type Line struct {
 	Number  int
 	Text    string
+	Part    string        // the label of the part that this step begins, such as "(a)"; or empty
 	Form    int           // which of those that Parse got
 	At      time.Duration // it waits until so long after the first step began; 0: it does not
 	Nodes   [][]string    // NODE and NODES, one after the other: n1, leader, or a name
@@ -36,6 +37,15 @@ type Line struct {
 // Has says whether the line has a word that may be left out.
 func (l *Line) Has(option string) bool { return slices.Contains(l.options, option) }
 
+// partLabel returns the label with which a comment begins, such as "(a)", or "" if it has none.
+func partLabel(comment string) string {
+	word, _, _ := strings.Cut(strings.TrimSpace(comment), " ")
+	if len(word) == 3 && word[0] == '(' && word[1] >= 'a' && word[1] <= 'z' && word[2] == ')' {
+		return word
+	}
+	return ""
+}
+
 // Parse reads a text. Its first lines are settings, the others steps. Each has one of the given
 // forms; if several fit, the first counts. An error names the line and says what would be right.
 //
@@ -45,10 +55,14 @@ func (l *Line) Has(option string) bool { return slices.Contains(l.options, optio
 func Parse(name, text string, settings, steps []string) (*Scenario, error) {
 	s := &Scenario{Name: name}
 	p := parser{nodes: defaultNodes, names: map[string]string{}}
+	part := ""
 	for i, text := range strings.Split(text, "\n") {
 		text, comment, _ := strings.Cut(text, "#")
 		if s.Title == "" && len(s.Steps) == 0 {
 			s.Title = strings.TrimSpace(comment)
+		}
+		if label := partLabel(comment); label != "" {
+			part = label
 		}
 		line := Line{Number: i + 1, Text: strings.Join(strings.Fields(text), " ")}
 		if line.Text == "" {
@@ -61,6 +75,8 @@ func Parse(name, text string, settings, steps []string) (*Scenario, error) {
 		} else if ok {
 			s.Settings = append(s.Settings, x)
 		} else if x, ok := p.find(line, "[at MOMENT] ", steps); ok {
+			x.Part = part
+			part = ""
 			s.Steps = append(s.Steps, x)
 		} else {
 			err = p.mistake(strings.Fields(text))

@@ -27,8 +27,9 @@ type Command struct {
 	Script  bool          // a golden script of raft's instead of a report
 	Story   bool          // --story: what happened, in plain words
 
-	Shrink   time.Duration // a failing seed is shrunk for so long; 0: not at all
-	Progress io.Writer     // a terminal that is told how far it is; nil: none
+	Shrink    time.Duration // a failing seed is shrunk for so long; 0: not at all
+	Progress  io.Writer     // a terminal that is told how far it is; nil: none
+	Narration io.Writer     // receives the description of a scenario's run; nil: none
 }
 
 // ShrinkTime is how long a failing seed is shrunk, unless somebody says otherwise.
@@ -72,12 +73,15 @@ func (c Command) Run(out io.Writer) (ok bool, err error) {
 	case c.Runs > 1 || c.For > 0:
 		return c.many(out), nil
 	}
-	if c.JSON || c.Story {
-		run := record
-		if c.Story {
-			run = tell
-		}
-		r, err := run(c.Options, out)
+	if c.JSON {
+		r, err := record(c.Options, out)
+		return r.OK(), err
+	}
+	c.Narrate = c.Narration != nil && !c.Events
+	if c.Story {
+		r, timeline := tell(c.Options)
+		c.narrate(&r)
+		_, err := io.WriteString(out, timeline)
 		return r.OK(), err
 	}
 	if c.Events {
@@ -86,6 +90,7 @@ func (c Command) Run(out io.Writer) (ok bool, err error) {
 	c.OnProgress = func(now time.Duration) { c.tell("%s simulated", now.Round(time.Second)) }
 	r := sim.Run(c.Options)
 	c.tell("")
+	c.narrate(&r)
 	if !r.OK() {
 		printFailure(out, &r)
 		c.shrink(&r, out)
@@ -150,6 +155,7 @@ func (c *Command) many(out io.Writer) bool {
 			break
 		}
 	}
+	c.narrateOneOf(&s)
 	if len(s.Failed) > 0 {
 		c.shrink(&s.Failed[0], out)
 	}

@@ -2,7 +2,6 @@ package seeds
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/replica"
@@ -11,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// tell runs a simulation, and tells it in plain words.
-func tell(o sim.Options, out io.Writer) (sim.Report, error) {
+// tell runs a simulation, and returns its timeline in plain words.
+func tell(o sim.Options) (sim.Report, string) {
 	s, e := story.New(), &ear{}
 	e.hears = func(node uint64, line string) {
 		m, words, ok := e.mishapOf(line)
@@ -47,9 +46,8 @@ func tell(o sim.Options, out io.Writer) (sim.Report, error) {
 	if o.Scenario != "" {
 		what = "scenario " + o.Scenario
 	}
-	_, err := fmt.Fprintf(out, "%d nodes, %s.\n\n%s\n%s\n%s\n", r.Nodes, what, story.Legend, s,
+	return r, fmt.Sprintf("%d nodes, %s.\n\n%s\n%s\n%s\n", r.Nodes, what, story.Legend, s,
 		ending(&r))
-	return r, err
 }
 
 // ending says what came of a run.

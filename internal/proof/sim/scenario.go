@@ -104,6 +104,8 @@ type story struct {
 	nodes    map[string]*server      // by the names that `let` gave
 	requests map[string]int          // by their names: indexes into clients.ops
 	places   map[int][]raft.Position // where in logs those operations were seen
+
+	narrator *narrator // nil without Options.Narrate
 }
 
 // brokenScenario is the property of every scenario: what it expects comes true.
@@ -120,6 +122,9 @@ func newStoryWorld(o Options, text *scenario.Scenario) *world {
 	}
 	s.world = newPlannedWorld(o, s.plan, random{o.Seed})
 	s.world.story = s
+	if o.Narrate {
+		s.narrator = &narrator{story: s, world: s.world}
+	}
 	return s.world
 }
 
@@ -152,10 +157,12 @@ func (s *story) advance() {
 	}
 	for s.began > 0 && !w.healing {
 		if s.next == len(s.Steps) {
+			s.narrator.finish()
 			s.end()
 			return
 		}
 		x := &s.Steps[s.next]
+		s.narrator.beforeStep(x)
 		if w.now-s.began < x.At.Microseconds() {
 			return
 		}
@@ -166,6 +173,7 @@ func (s *story) advance() {
 		if allSteps()[x.Form].do(s, x); s.waits {
 			return
 		}
+		s.narrator.afterStep(x)
 		w.trace.line(nil, "did: %s", x.Text)
 		s.since = 0
 		s.next++

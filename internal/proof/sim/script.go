@@ -173,7 +173,7 @@ func (n *recorded) Step(m raft.Message) {
 	n.Engine.Step(m)
 	changed := n.moved(false)
 	if len(n.rec.lines) == lines && tells(&m, &was, changed) { // or it has just stood
-		n.add("step %s", words(&m))
+		n.add("step %s", formatMessage(&m))
 	}
 }
 
@@ -195,9 +195,9 @@ func tells(m *raft.Message, was *raft.Status, changed bool) bool {
 	return true
 }
 
-// words are a message as a script delivers it. Votes are asked for as on a leader's word: nobody
-// then refuses because it hears one.
-func words(m *raft.Message) string {
+// formatMessage returns a message as a script delivers it. Votes are asked for as on a leader's
+// word: nobody then refuses because it hears one.
+func formatMessage(m *raft.Message) string {
 	text := strings.Join(strings.Fields(m.String()), " ")
 	switch b := m.Body.(type) {
 	case raft.RequestVote:

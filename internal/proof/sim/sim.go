@@ -45,6 +45,7 @@ type Options struct {
 
 	Trace    io.Writer // a line for every event; nil: none
 	Observer Observer  // optional
+	Narrate  bool      // describe the steps of a scenario in Report.Narration
 
 	OnProgress func(now time.Duration) // is called now and then; nil: nobody wants to know
 	StepsMax   uint64                  // the run ends unfinished after so many events; 0: it does not
@@ -109,6 +110,8 @@ type Report struct {
 	Property string
 	Detail   string
 
+	Narration []Part // see Options.Narrate
+
 	faults  [faultCount]uint64
 	reached []uint64 // times, by mark
 }
@@ -149,6 +152,9 @@ func Run(o Options) Report { return newWorld(o.withDefaults()).report() }
 func (w *world) report() Report {
 	began := time.Now()
 	w.Property, w.Detail = w.outcome()
+	if w.story != nil {
+		w.story.narrator.finish()
+	}
 	w.Took, w.Simulated = time.Since(began), time.Duration(w.now)*time.Microsecond
 	w.Committed, w.Acked = uint64(len(w.check.committed)), w.clients.acked
 	w.Clients = w.plan.clients
