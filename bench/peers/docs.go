@@ -13,6 +13,7 @@ import (
 // The pages have blocks from <!-- NAME --> to <!-- /NAME -->, whose text is generated.
 const (
 	performancePage = "docs/reference/performance.md"
+	modelPage       = "docs/internals/throughput-model.md"
 	chartPath       = "docs/pictures/performance.svg"
 	readme          = "README.md"
 )
@@ -22,6 +23,7 @@ const (
 func writeDocs(root string, paths []string) error {
 	byName := map[string]comparison{}
 	blocks := map[string]string{}
+	modelBlocks := map[string]string{}
 	for _, path := range paths {
 		r, err := readResults(path)
 		if err != nil {
@@ -39,7 +41,7 @@ func writeDocs(root string, paths []string) error {
 			blocks["delays"] = formatDelays(*r)
 		}
 		if m, ok := r.fitModel(); ok {
-			blocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
+			modelBlocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
 				m.parameterTable().markdown(), m.predictionTable().markdown())
 		}
 	}
@@ -65,6 +67,9 @@ func writeDocs(root string, paths []string) error {
 		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
 	}
 	if err := replaceBlocks(filepath.Join(root, performancePage), blocks); err != nil {
+		return err
+	}
+	if err := replaceBlocks(filepath.Join(root, modelPage), modelBlocks); err != nil {
 		return err
 	}
 	if headline, ok := formatHeadline(byName); ok {

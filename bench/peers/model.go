@@ -13,8 +13,7 @@ func sizeSeries(nodes, connections int) series {
 	return series(fmt.Sprintf("drystone-%d-nodes push/%d", nodes, connections))
 }
 
-// model predicts a cluster whose nodes have machines of their own. docs/reference/performance.md
-// explains it.
+// model predicts a cluster whose nodes have machines of their own. The page modelPage explains it.
 type model struct {
 	leaderCPU   line    // µs for each write under load, by the number of followers
 	software    line    // ms of a lone write that are not its durable write, by the same
@@ -131,14 +130,15 @@ func (m model) throughput(p placement, nodes, callers int) float64 {
 
 // fitTable has the measurements beside the model's values for them.
 func (m model) fitTable(r *results) table {
-	t := table{{"nodes", "lone push, p50", "fitted", "pushes, 256 connections",
+	t := table{{"nodes", "lone push, p50", "fitted", "throughput, relative to one node",
 		"leader's CPU per push", "fitted"}}
+	single := r.medians(sizeSeries(1, 256))
 	for _, nodes := range clusterSizes {
 		lone, loaded := r.medians(sizeSeries(nodes, 1)), r.medians(sizeSeries(nodes, 256))
 		t = append(t, []string{
 			fmt.Sprint(nodes), formatNumber(lone.P50) + " ms",
 			formatNumber(m.software.at(nodes-1)+r.Machine.SyncMs) + " ms",
-			formatNumber(loaded.PerSecond) + "/s", formatNumber(loaded.LeaderCPU) + " µs",
+			fmt.Sprintf("%.2f", loaded.PerSecond/single.PerSecond), formatNumber(loaded.LeaderCPU) + " µs",
 			formatNumber(m.leaderCPU.at(nodes-1)) + " µs",
 		})
 	}

@@ -177,7 +177,7 @@ func TestDocs(t *testing.T) {
 		return string(text)
 	}
 	must(os.MkdirAll(filepath.Join(root, filepath.Dir(chartPath)), 0o777))
-	for _, name := range []string{performancePage, readme} {
+	for _, name := range []string{performancePage, modelPage, readme} {
 		must(os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o777))
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		must(err)
@@ -197,7 +197,7 @@ func TestDocs(t *testing.T) {
 	if strings.Contains(page, "missed") {
 		t.Errorf("the page has targets:\n%s", page)
 	}
-	if !strings.Contains(page, "(10 + 1 × followers) µs") ||
+	if !strings.Contains(read(modelPage), "(10 + 1 × followers) µs") ||
 		!strings.Contains(read(readme), " dragonboat.<!-- /headline") {
 		t.Errorf("the model or the headline is missing:\n%s", page)
 	}
