@@ -81,5 +81,8 @@ func (c *Call) sendEvent(hub *events.Hub, name string) {
 		Who: c.caller.Principal.Name,
 	}
 	r.Outcome, r.Code = c.outcomeAndCode()
+	if c.Err != nil && c.Err.Outcome != Applied {
+		r.Index = 0 // no entry is known to have executed this call, so the index is another request's
+	}
 	hub.Tell(r)
 }
