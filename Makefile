@@ -89,7 +89,7 @@ browser: ## the page in a real browser; needs Chromium
 	@$(SUITE) browser
 
 pictures: ## retake the screenshots in docs/pictures; needs Chromium
-	cd browser && $(GO) test -count=1 -run '^Test(LiveCluster|Partition|ClusterView|ConcurrentEdit|DeadLetters)$$' . -pictures ../docs/pictures
+	cd browser && $(GO) test -count=1 -run '^Test(LiveCluster|SiteLessons|Partition|ClusterView|ConcurrentEdit|DeadLetters)$$' . -pictures ../docs/pictures
 	rm -f docs/pictures/*.png
 
 recordings: ## record the page's "Break a rule" again, from package raft with and without five mutants

@@ -57,22 +57,30 @@ func TestStaleListOfFaults(t *testing.T) {
 	}
 }
 
+const clickForward = `document.querySelector(".lesson.happened .strong").click();`
+
 type lesson struct {
-	ID, Title string
-	Nodes     int
-	Model     bool
-	Steps     []struct{ Button string }
+	ID, Title    string
+	Nodes        int
+	Model, Basic bool
+	Steps        []struct{ Button string }
+}
+
+func (p *tab) lessons() (all []lesson) {
+	p.decode(`import(new URL("page/lessonlist.js", document.baseURI)).then((m) => m.lessons)`, &all)
+	if len(all) == 0 {
+		p.Fatal("the page has no lessons")
+	}
+	return all
 }
 
 // takeLessons takes each lesson of the page's list in a subtest. Without members, it expects the
 // model. prefix begins the names of the screenshots.
 func (p *tab) takeLessons(t *testing.T, prefix string, members []api.MemberStatus) {
-	var lessons []lesson
-	p.decode(`import(new URL("page/lessonlist.js", document.baseURI)).then((m) => m.lessons)`, &lessons)
-	if len(lessons) == 0 {
-		t.Fatal("the page has no lessons")
-	}
-	for _, l := range lessons {
+	for _, l := range p.lessons() {
+		if l.Model && members != nil {
+			continue // it never uses the cluster, and TestSiteLessons takes it
+		}
 		t.Run(l.ID, func(t *testing.T) {
 			(&tab{TB: t, ctx: p.ctx, width: p.width, height: p.height}).takeLesson(l, prefix, members)
 		})
@@ -82,6 +90,7 @@ func (p *tab) takeLessons(t *testing.T, prefix string, members []api.MemberStatu
 func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 	p.run(fmt.Sprintf(`location.hash = "#lesson=%s"`, l.ID))
 	p.wait(l.Title, fmt.Sprintf(`document.querySelector(".lesson h2")?.textContent === %q`, l.Title))
+	p.picture(prefix+"-"+l.ID+"-0.png", "")
 	var seen []drawing
 	for i, step := range l.Steps {
 		name := fmt.Sprintf("%s-%s-%d", prefix, l.ID, i+1)
@@ -89,13 +98,17 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 			p.breakOff()
 			step.Button = "Try again"
 		}
+		p.inView(".lesson .strong")
 		repeated := p.takeStep(name, step.Button)
 		at := p.paused(name)
-		if !l.Model && len(members) >= l.Nodes {
+		if len(members) >= l.Nodes {
 			at.checkCluster(members)
 		}
 		at.checkClaims()
 		p.picture(name+".png", "")
+		if name == "model-first-6" {
+			p.picture("first.webp", "")
+		}
 		seen = append(seen, at.drawing)
 		if i > 0 {
 			p.press(".lesson.happened", "Back")
@@ -103,10 +116,12 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 			if back.checkClaims(); !repeated {
 				back.equal("the picture", back.drawing, seen[i-1])
 			}
-			p.press(".lesson.happened", "Next")
+			p.show(clickForward)
 			at.equal("the picture after Back and Next", p.paused(name).drawing, seen[i])
 		}
-		p.show(`document.querySelector(".lesson.happened .strong").click();`)
+		if !l.Basic || i == len(l.Steps)-1 { // or else the next step's button is already there
+			p.show(clickForward)
+		}
 	}
 	p.wait("end of the lesson", `!drystone.memory.lesson && !location.hash.includes("lesson")`)
 }
@@ -114,7 +129,7 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 // takeStep runs a step up to its pause, and reports whether the earlier steps were repeated.
 func (p *tab) takeStep(name, button string) (repeated bool) {
 	began := time.Now()
-	p.press(".lesson.ready", button)
+	p.press(".lesson", button)
 	p.run(fmt.Sprint("drystone.memory.lesson.skipping = ", !*slowMotion))
 	var failures []string
 	for running := true; running; { // each attempt has its own timeout

@@ -21,11 +21,14 @@ import (
 //go:embed testdata/drawn.js
 var readDrawing string
 
+// cutMark stands for a link between the two sides of a partition.
+const cutMark = "red line"
+
 // drawing is the page's picture, read from its elements.
 type drawing struct {
 	Nodes       map[uint64]drawnNode
-	First       uint64            // the index of the logs' first column
-	Links       map[string]string // the marks on links, such as "1>2": "✕"
+	Columns     []uint64          // the indexes that the logs show
+	Links       map[string]string // the marks on links, such as "1>2": "~"
 	Head, Rest  string            // the header
 	Green       bool
 	Waiting     bool   // the client
@@ -135,7 +138,7 @@ func (p *pause) checkClaims() {
 			p.Errorf("%s: n%d follows a node that is down", p.step, id)
 		}
 		for to := range p.Nodes {
-			p.equal("a cut of "+link(id, to), p.Links[link(id, to)] == "✕",
+			p.equal("a cut of "+link(id, to), p.Links[link(id, to)] == cutMark,
 				slices.Contains(c.Cut, id) != slices.Contains(c.Cut, to))
 		}
 	}
@@ -147,10 +150,29 @@ func (p *pause) checkClaims() {
 		p.equal("the node "+name[0], drawn || c.Voters != nil, true) // or it has been removed
 	}
 	equalIfClaimed(p, "the client's reply", !p.Waiting, c.Replied)
-	p.checkHeader(c)
+	if value[bool](p.tab, "!!drystone.memory.lesson.lesson.basic") {
+		p.checkIntroduced()
+	} else {
+		p.checkHeader(c)
+	}
 	for _, of := range c.Nodes {
 		for _, id := range of.IDs {
 			p.checkNodeClaims(id, of)
+		}
+	}
+}
+
+// checkIntroduced checks that a step of the first lesson has two sentences, and that the page shows
+// no word of Raft before a step has used it.
+func (p *pause) checkIntroduced() {
+	p.equal("the number of sentences", strings.Count(p.Text, "."), 2)
+	read := value[string](p.tab, `((run) => run.pauses.slice(0, run.step + 1).map(
+		(pause) => pause.texts + pause.claims.text).join())(drystone.memory.lesson)`)
+	visible := strings.ToLower(value[string](p.tab, "document.body.innerText"))
+	const words = "lead follow vote log entry majority commit term index no-op"
+	for word := range strings.FieldsSeq(words) {
+		if strings.Contains(visible, word) && !strings.Contains(read, word) {
+			p.Errorf("%s: the page shows %q before the lesson has introduced it", p.step, word)
 		}
 	}
 }
@@ -184,7 +206,11 @@ func (p *pause) checkNodeClaims(id uint64, c nodeClaims) {
 		equalIfClaimed(p, "the leader"+of, p.follows(id), c.Follows)
 	}
 	equalIfClaimed(p, "the matchIndex"+of, n.Match, c.Match)
-	equalIfClaimed(p, "the last index"+of, p.First+uint64(len(n.Log))-1, c.Last)
+	last := uint64(0)
+	if len(n.Log) > 0 {
+		last = n.Log[len(n.Log)-1].Index
+	}
+	equalIfClaimed(p, "the last index"+of, last, c.Last)
 	p.equal("the stack"+of, n.Stack[:min(len(c.Top), len(n.Stack))], c.Top)
 	if c.Votes != nil {
 		var votes []uint64
@@ -226,7 +252,7 @@ func (p *pause) checkCluster(members []api.MemberStatus) {
 		for _, f := range list.Faults {
 			for to := range p.Nodes {
 				if l := link(m.ID, to); f.Cuts(m.ID, to) {
-					links[l] = "✕"
+					links[l] = cutMark
 				} else if f.IsOn(m.ID, to) && links[l] == "" {
 					links[l] = "~"
 				}
@@ -246,11 +272,13 @@ func (p *pause) checkNode(id uint64, url string, moment float64) {
 		[]any{then.Role, then.Term, then.Leader})
 	var log []drawnEntry
 	for _, e := range then.Log {
-		if e.Index >= p.First {
+		if slices.Contains(p.Columns, e.Index) {
 			log = append(log, drawnEntry{e.Index, e.Term, e.Index <= then.Commit})
 		}
 	}
-	p.equal("the log"+of, n.Log, log)
+	reported := slices.DeleteFunc(slices.Clone(n.Log), // an event has only the end of the log
+		func(e drawnEntry) bool { return e.Index < then.Log[0].Index })
+	p.equal("the log"+of, reported, log)
 	if then.Role == "candidate" {
 		tally := slices.Repeat([]string{"·"}, len(p.Nodes))
 		for voter, granted := range then.Votes {

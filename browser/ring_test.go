@@ -157,8 +157,8 @@ func TestRingLabelsDiffer(t *testing.T) {
 
 func TestRingOfModelLesson(t *testing.T) {
 	t.Parallel()
-	p := open(t, cluster(t, 1)+"#lesson=first", 1366, 768)
-	p.says("Find the leader")
+	p := open(t, cluster(t, 1)+"#lesson=election", 1366, 768)
+	p.says("I see the heartbeats")
 	arcs := value[int](p, `import(new URL("page/flights.js", document.baseURI)).then(({ draw }) => {
 		const canvas = document.createElement("canvas"), { scene } = drystone.memory.lesson;
 		let full = 0;

@@ -3,7 +3,7 @@
   const all = (selector, below = document) => [...below.querySelectorAll(selector)];
   const text = (selector, below = document) => below.querySelector(selector)?.textContent.trim() || "";
   const numbers = (s) => (s.match(/\d+/g) || []).map(Number);
-  const columns = all(".grid thead th").map((th) => Number(th.textContent)).filter(Boolean);
+  const columns = all(".grid thead th").map((th) => numbers(th.textContent)[0]).filter(Boolean);
   const nodes = all("#ring .node").map((g) => {
     const row = all(".grid tbody tr").find((tr) => text("th", tr) === text(".id", g));
     const cells = all("td", row).slice(0, columns.length);
@@ -17,11 +17,15 @@
         ({ index: columns[i], term: Number(text("b", e)), committed: e.classList.contains("done") }))),
     }];
   });
+  const marks = all("#ring .cut, #ring .slow").map((g) => [numbers(text("title", g)).join(">"), text("text", g)]);
+  const side = document.querySelector("#ring .partition .side");
+  const shaded = all("#ring .node").map((g) => side?.isPointInFill(new DOMPoint().matrixTransform(g.transform.baseVal[0].matrix)));
+  const separated = nodes.flatMap(([a], i) => nodes.filter((_, j) => shaded[i] !== shaded[j]).map(([b]) => [`${a}>${b}`, "red line"]));
   return {
-    nodes: Object.fromEntries(nodes), first: columns[0],
-    links: Object.fromEntries(all("#ring .cut, #ring .slow").map((g) => [numbers(text("title", g)).join(">"), text("text", g)])),
+    nodes: Object.fromEntries(nodes), columns,
+    links: Object.fromEntries([...separated, ...marks]),
     waiting: all("#ring .client line:not(.done)").length > 0,
     head: text(".verdict h1"), rest: text(".verdict p"), green: all(".verdict.good").length > 0,
-    text: all(".lesson > p").map((p) => p.textContent).join("\n"), proof: text(".lesson .proof"),
+    text: all(".lesson [aria-live] p").map((p) => p.textContent).join("\n"), proof: text(".lesson .proof"),
   };
 })()

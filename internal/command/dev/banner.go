@@ -28,6 +28,7 @@ func (s *supervisor) banner(elapsed time.Duration, url string) string {
 	line := func(label, text string) { fmt.Fprintf(&b, "  %-11s %s\n", label, text) }
 	b.WriteByte('\n')
 	line("dashboard", url+"/   in a browser")
+	line("lessons", url+"/#lesson=first   New to Raft? Start here")
 	line("status", url+"/v1/status")
 	for _, example := range s.program.Examples {
 		command := strings.ReplaceAll(example[1], "URL", url)

@@ -1,6 +1,7 @@
 // The claims of a lesson's step about its picture, as data. A step pauses only at a scene that satisfies them,
 // and browser/pause_test.go compares the same data with what is drawn.
 import { entryAt } from "./cut.js";
+import { healthLabel } from "./ring.js";
 import { name, verdict } from "./verdict.js";
 
 /** @typedef {import("./scene.js").Scene} Scene */
@@ -24,12 +25,11 @@ import { name, verdict } from "./verdict.js";
  * @property {number} [follows] the leader that it knows, which may be itself; 0: none
  * @property {number[]} [votes] the nodes that have voted for this candidate
  * @property {number} [last] the last index of its log
+ * @property {number} [commit] its commit index
  * @property {string[]} [top] the top of its stack, the topmost item first
  * @property {number} [match] its matchIndex at the leader
  * @property {{index:number, term?:number, committed?:boolean}} [entry] an entry of its log; a committed one is also applied
  */
-
-const visibleEntries = 5; // at the end of the logs
 
 /**
  * Returns the first claim that is false of a scene, or "".
@@ -48,7 +48,7 @@ export function falseClaim(claims, scene, faults) {
     ["the nodes that are down", down, living("down")], ["the paused nodes", paused, living("paused")], ["the nodes without news", [], living("silent")],
     ["the faults", faults, scene.faults.map((e) => e.id)], ["the partition", cut, scene.faults.flatMap((e) => e.fault?.cut || [])],
     ["the client", claims.replied, scene.exchanges.every((x) => x.phase === "done")],
-    ["the nodes that respond", true, !leader || verdict(scene).rest.includes(responding)],
+    ["the nodes that respond", true, !leader || scene.voters.length === 1 || verdict(scene).rest.includes(responding)],
   ];
   for (const c of claims.nodes || []) {
     for (const id of c.ids) {
@@ -61,7 +61,7 @@ export function falseClaim(claims, scene, faults) {
         [`the votes ${of}`, c.votes, scene.voters.filter((voter) => s.votes?.[voter])],
         [`the matchIndex ${of}`, c.match, scene.leader?.state.peers?.find((p) => p.id === id)?.match],
         [`the last index ${of}`, c.last, s.last], [`the log ${of}`, c.entry?.index, e?.index], [`the log ${of}`, c.entry?.term, e?.term],
-        ["the length of the logs", true, !e || scene.nodes.every((n) => (n.state.last || 0) < e.index + visibleEntries)],
+        [`the commit index ${of}`, c.commit, s.commit], [`the health ${of}`, c.follows ? "" : undefined, healthLabel(s)],
         [`the stack ${of}`, c.top?.join(), s.stack?.top.slice(0, c.top?.length).join()],
         [`the applied index ${of}`, c.entry?.committed, e && e.index <= (s.applied || 0)],
         [`the commit index ${of}`, c.entry?.committed, e && e.index <= (s.commit || 0)],

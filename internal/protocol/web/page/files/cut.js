@@ -20,7 +20,7 @@ import { after, timeOf } from "./recording.js";
 export const silentMs = 2500;
 
 /** @type {(s:Event, index:number)=>import("./events.js").Entry|undefined} */
-export const entryAt = (s, index) => s.log?.[index - (s.log[0]?.index || 0)];
+export const entryAt = (s, index) => s.log?.[index - (s.log[0]?.index || 0)] ?? s.earlier?.find((e) => e.index === index);
 
 /** @param {Event} s */
 const termOf = (s) => s.term || 0;

@@ -40,6 +40,7 @@
  * @property {number|{index:number,term:number}} [snapshot]
  * @property {{voters:number[],next?:number[],learners?:number[]}} [members]
  * @property {Entry[]} [log]
+ * @property {Entry[]} [earlier] committed entries that a lesson still shows, although the node no longer reports them
  * @property {{name:string, size:number, top:string[], index:number}} [stack] from its own state machine, after that index
  * @property {Peer[]} [peers]
  * @property {Object<string,boolean>} [votes]

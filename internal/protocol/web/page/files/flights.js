@@ -77,12 +77,12 @@ export function draw(canvas, scene, size, picked, speed) {
       c.lineTo(x - s, y);
       c.closePath();
     } else c.arc(x, y, s, 0, 2 * Math.PI);
-    c.fillStyle = colors[(flight.event.term || 0) % 6];
+    c.fillStyle = colors[flight.plain ? 0 : (flight.event.term || 0) % 6];
     c.strokeStyle = colors[flight.number === picked ? 7 : 6];
     c.lineWidth = flight.number === picked ? 5 : 1.2;
     c.fill();
     c.stroke();
-    const count = flight.event.fields?.count;
+    const count = !flight.plain && flight.event.fields?.count;
     const text = flight.lost && way > lostWay - 0.12 ? "✕" : sign || (shape === "square" && count ? String(count) : "");
     if (text) {
       c.fillStyle = "#1b1e22";

@@ -23,8 +23,8 @@ function disturb(app, calls) {
 export const keys = [
   { keys: [" ", "."], shown: ["space", "."], does: "pause or play", run: (app) => app.player.toggle() },
   { keys: [","], shown: [","], does: "play backwards", run: (app) => app.player.rewind() },
-  { keys: ["ArrowLeft"], shown: ["←"], does: "step back", run: (app) => step(app, -1) },
-  { keys: ["ArrowRight"], shown: ["→"], does: "step forward", run: (app) => step(app, 1) },
+  { keys: ["ArrowLeft"], shown: ["←"], does: "step back, in time or in a lesson", run: (app) => step(app, -1) },
+  { keys: ["ArrowRight"], shown: ["→"], does: "step forward, in time or in a lesson; with Shift, always in time", run: (app) => step(app, 1) },
   { keys: ["-"], shown: ["−"], does: "slower", run: (app) => app.player.slower(1) },
   { keys: ["+", "="], shown: ["+"], does: "faster", run: (app) => app.player.slower(-1) },
   { keys: ["End", "0"], shown: ["0"], does: "jump to the present", run: (app) => app.player.live() },
@@ -83,12 +83,26 @@ async function replication(app) {
   app.say("Press B to resume the other nodes, and watch them catch up.");
 }
 
+/** Steps through the open lesson, and reports whether the key is meant for that. @type {(app:App, e:KeyboardEvent)=>boolean} */
+function stepLesson(app, e) {
+  const run = app.tab === "lessons" && app.memory.lesson;
+  const control = /** @type {HTMLElement} */ (e.target).closest?.("button, a, input, summary, [role=button]");
+  const forward = e.key === "ArrowRight" || (e.key === "Enter" && !control);
+  if (!run || e.shiftKey || !(forward || e.key === "ArrowLeft")) return false;
+  e.preventDefault();
+  if (e.repeat) return true; // a held key would inject one fault after another
+  if (forward) run.forward();
+  else run.turnTo(run.step - 1);
+  return true;
+}
+
 /** @type {(app:App, e:KeyboardEvent)=>void} */
 export function onKey(app, e) {
   if (e.ctrlKey || e.metaKey || e.altKey || app.help || app.question || app.view !== "raft") return;
   const target = /** @type {HTMLElement} */ (e.target);
   if (target.matches?.("input:not([type=checkbox]), select, textarea") && e.key !== "Escape") return;
   if (e.key === " " && target.closest("button, a, input")) return; // the button is meant
+  if (stepLesson(app, e)) return;
   const key = keys.find((k) => k.keys.includes(e.key.length === 1 ? e.key.toLowerCase() : e.key));
   if (!key) return;
   e.preventDefault();

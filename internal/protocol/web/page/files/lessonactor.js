@@ -6,6 +6,7 @@ import { resumeAll } from "./disturb.js";
 import { sceneAt } from "./scene.js";
 
 const timeoutMs = 12_000; // of the cluster's time, for what a step waits for
+const appendMs = 3000; // for a push, which is never appended if a fault has caught another entry just before it
 
 /** @param {number} ms */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -93,12 +94,24 @@ export class Actor {
     return Number(r.headers?.get("Drystone-Index"));
   }
 
-  /** Waits until some nodes have a push at the index that `begin` has stored, and stores its text. @param {number[]} ids */
-  async appended(ids) {
-    const { index } = this.memory;
-    await this.until(() => ids.every((id) => this.entry(id, index)));
-    const text = (this.memory.text = this.entry(ids[0], index)?.text);
-    await this.until(() => /push|KiB|session/.test(text || ""), 0); // and not an entry of the cluster itself
+  /**
+   * Waits until the leader has a new entry that contains a text, and returns its index. Other entries may come first.
+   * @param {string} text
+   * @param {number} from the lowest possible index
+   * @param {number} [ms]
+   */
+  async findEntry(text, from, ms) {
+    const find = () => this.node(this.memory.leader)?.state.log?.find((e) => e.index >= from && e.text?.includes(text));
+    await this.until(find, ms);
+    return find()?.index || 0;
+  }
+
+  /** Waits until some nodes have the push whose entry contains a text, and stores that and its index. @param {number[]} ids @param {string} text */
+  async appended(ids, text) {
+    const m = this.memory;
+    m.text = this.source.data ? text : "open session";
+    m.index = await this.findEntry(m.text, m.index, appendMs);
+    await this.until(() => ids.every((id) => this.entry(id, m.index)));
   }
 
   /** Injects faults. A node that is killed takes the faults on its links with it. @param {any[]} bodies */

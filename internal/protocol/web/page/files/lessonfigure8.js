@@ -36,9 +36,10 @@ export const figure8 = {
         const { leader, followers: [second, rival, ...rest] } = await l.begin();
         Object.assign(l.memory, { second, rival, rest: rest.sort() });
         await l.fault(...lose("AppendEntries", [leader], [rival, ...rest]));
-        l.watch();
+        const began = l.now;
         l.push("x".repeat(1 << 20), "2s", leader); // so large that it travels alone
-        await l.appended([leader]);
+        await l.appended([leader], l.real ? "KiB" : "bytes");
+        l.watch(began);
       },
       claims: ({ memory: { leader, second, rival, rest, index, term } }) => ({
         text: `Only ${names([leader, second])} have the push: entry ${index}, from term ${term}. It is not committed.`, leader,

@@ -1,75 +1,124 @@
-// The lesson for a reader who has never heard of Raft. It explains each word before it uses it.
+// The lesson for a reader who has never heard of Raft. It builds up from one node, so it always runs on the model.
+// A step has one sentence for its action and one for its result, and the picture shows only what they have introduced.
 import { name } from "./verdict.js";
 
 /** @typedef {import("./lessonrun.js").Run} Run */
 
-const eventDelayMs = 80; // the page gets a response this much sooner than its event
+const trio = [1, 2, 3];
 
-/** Pushes a value at the leader, and stores its index and when the client had its reply. @type {(l:Run, value:string)=>Promise<void>} */
+/** @param {Run} l */
+const modelOf = (l) => /** @type {import("./modelcalls.js").Modelled} */ (l.source);
+
+/** Pushes a value, and stores its index. @type {(l:Run, value:string)=>Promise<void>} */
 async function push(l, value) {
   l.watch();
-  l.memory.index = await l.indexOf(l.push(value, "10s", l.scene.leader?.id));
-  l.memory.answered = l.now + (l.real ? eventDelayMs : 1);
+  l.memory.index = await l.indexOf(l.push(value));
+}
+
+/** Shows the unchanged picture for a moment, so that the reader sees the change that follows. @param {Run} l */
+function leadIn(l) {
+  l.watch();
+  l.source.edge(60);
+}
+
+/** @param {Run} l */
+function killLeader(l) {
+  const [leader, ...followers] = l.order;
+  Object.assign(l.memory, { leader, followers });
+  leadIn(l);
+  return l.fault({ node: leader, do: "kill" });
 }
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const first = {
-  id: "first", title: "What Raft is for", nodes: 3, data: true, basic: true,
+  id: "first", title: "What Raft is for", nodes: 1, model: true, basic: true,
   about: "Start here: several computers keep the same data, although one of them fails.",
+  label: (_, e) => (e.text || "").replace(" lesson", ""),
   steps: [
     {
-      say: "Data on one computer is out of reach when that computer fails. So we keep copies on several. Each circle is such a computer, a node, and together they are a cluster.\nCopies help only if they agree. Raft is a set of rules by which all nodes make the same changes in the same order. One node, the leader, chooses that order. The others follow it.",
-      watch: "The leader has a star (★). Its time in office is called a term, and terms are numbered.", button: "Find the leader",
-      run: async (l) => { await l.begin(); l.watch(); },
-      claims: ({ memory: { leader, followers } }) => ({
-        text: `${name(leader)} is the leader, and the other nodes are its followers.`, leader, nodes: [{ ids: followers, follows: leader }],
+      button: "Push “apple”", client: true,
+      say: "This circle is a computer, called a node, and beside it is its data: a stack of values.",
+      run: (l) => {
+        l.memory.start ??= l.now;
+        if (l.preparing) modelOf(l).fork(l.memory.start); // back to one node
+        return push(l, "apple");
+      },
+      claims: () => ({
+        text: "A client, a program that uses the node, has pushed “apple” onto the stack.", leader: 1, replied: true, nodes: [{ ids: [1], top: ["apple"] }],
       }),
     },
     {
-      say: "Our data will be a stack, a pile of values, named “lesson”. To push a value is to put it on top. The stack appears beside a node once that node has pushed a value. A program that uses the cluster, a client, now asks it to push “apple”.\nThe leader does not do that at once. It first writes the request at the end of its log, a numbered list of changes. Each change in the log is an entry.",
-      watch: "The rows below the circles are the logs of the nodes. They already have some entries. The new one is only an outline.", button: "Push “apple”",
-      run: (l) => push(l, "apple"),
-      claims: ({ memory: { index } }, { leader }) => leader && {
-        text: `The request is entry ${index} in the log of ${name(leader.id)}. No node has pushed the value yet, and the client waits.`,
-        leader: leader.id, nodes: [{ ids: [leader.id], entry: { index, committed: false } }],
-      },
+      button: "Switch the node off", say: "Sooner or later, every computer fails.", run: killLeader,
+      claims: () => ({ text: "While the only node is down, nobody can read or change the stack.", leader: 0, down: [1] }),
     },
     {
-      say: "The leader sends the entry (■) to its followers. Each stores it, and confirms that (+). Once a majority, more than half of the nodes, has stored the entry, it is committed: it will never be undone.\nOnly then does each node apply the entry, which means that it pushes the value onto its own stack. The client gets its reply.",
-      watch: "A committed entry is filled with colour. Each node's stack stands beside it.", button: "Copy the entry",
-      claims: ({ memory: { index, answered } }, { at, leader, voters }) => at > answered && leader && {
-        text: "Every node has “apple” on top of its stack, and the client has its reply.",
-        leader: leader.id, nodes: [{ ids: voters, entry: { index, committed: true }, top: ["apple"] }],
-      },
-    },
-    {
-      say: "Now the leader fails. The followers notice that its messages have stopped, and hold an election: one asks the others for their votes (?). With the votes of a majority, it is the leader of a new term.",
-      watch: "The stacks of the other nodes stay as they are. The new leader begins with a no-op, an entry that changes nothing.", button: "Switch the leader off",
+      button: "Use three nodes", say: "So we use three nodes, and give each a copy of the stack.",
       run: async (l) => {
-        const { leader } = await l.begin();
-        l.watch();
-        await l.fault({ node: leader, do: "kill" });
+        leadIn(l);
+        modelOf(l).copyServer(1, trio);
       },
-      claims: ({ memory: m }, { leader }) => leader && {
-        text: `${name(m.leader)} is off, ${name(leader.id)} is the new leader, and “apple” is still there.`, leader: leader.id, down: [m.leader],
-        nodes: [{ ids: m.followers, follows: leader.id, top: ["apple"], entry: { index: leader.state.last || 0, committed: true } }],
+      claims: () => ({
+        text: "Raft keeps the copies equal: it has all nodes make the same changes in the same order.", leader: 0, nodes: [{ ids: trio, top: ["apple"] }],
+      }),
+    },
+    {
+      button: "Hold an election", introduces: "leader", say: "One node must choose that order, so n1 asks the others for their votes.",
+      run: (l) => {
+        leadIn(l);
+        return l.elect(1);
+      },
+      claims: (_, { leader }) => leader && {
+        text: "They agree: n1 is now the leader, and the others are its followers.", leader: 1,
+        nodes: [{ ids: trio, follows: 1 }, { ids: [2, 3], commit: leader.state.last }],
       },
     },
     {
-      say: "The nodes that still run are a majority, so they can commit entries without the failed one. The client pushes another value.",
-      watch: "The log of the failed node does not grow.", button: "Push “pear”",
+      button: "Push “pear”", introduces: "log", client: true,
+      say: "Each node keeps a log, a list of changes in order, and the leader writes a new change there first.",
       run: (l) => push(l, "pear"),
-      claims: ({ memory: m }, { at, leader }) => at > m.answered && leader && {
-        text: `“pear” lies on “apple” on every node but ${name(m.leader)}.`, leader: leader.id, down: [m.leader],
-        nodes: [{ ids: m.followers, entry: { index: m.index, committed: true }, top: ["pear", "apple"] }],
+      claims: ({ memory: { index } }) => ({
+        text: "“pear” is now an entry in the leader's log, but it is not on any stack yet.", leader: 1,
+        nodes: [{ ids: [1], entry: { index, committed: false } }, { ids: trio, top: ["apple"] }],
+      }),
+    },
+    {
+      button: "Copy the entry", introduces: "majority", client: true,
+      say: "The leader sends the entry to its followers, and waits until a majority has it: two of the three nodes.",
+      claims: ({ memory: { index } }) => ({
+        text: "Now the entry is committed (blue), which means final, and the leader puts “pear” on its stack.", leader: 1, replied: true,
+        nodes: [{ ids: [1], entry: { index, committed: true }, top: ["pear", "apple"] }],
+      }),
+    },
+    {
+      button: "Tell the followers", say: "The leader tells its followers that the entry is committed.",
+      claims: ({ memory: { index } }) => ({
+        text: "They push “pear” too, and all three stacks are equal.", leader: 1,
+        nodes: [{ ids: trio, entry: { index, committed: true }, top: ["pear", "apple"] }],
+      }),
+    },
+    {
+      button: "Switch the leader off", say: "When the followers stop hearing from their leader, they hold a new election.", run: killLeader,
+      claims: ({ memory: m }, { leader }) => leader && {
+        text: `${name(leader.id)} is the new leader, and this time the stack is still available.`, leader: leader.id, down: [m.leader],
+        nodes: [{ ids: m.followers, follows: leader.id, top: ["pear", "apple"], commit: leader.state.last }],
       },
     },
     {
-      say: "The failed node starts again, as a follower. Its log is still on its disk, and the leader sends it the entries that it has missed. It applies them in the order of the log.\nThe same entries in the same order always give the same stack. A program with that property is called a state machine, and Raft can keep copies of any such program.",
-      button: "Switch it on again", run: (l) => (l.watch(), l.start(l.memory.leader)),
-      claims: ({ memory: { index } }, { leader, voters }) => leader && {
-        text: "All stacks are equal again. A computer has failed, and the client has lost nothing: that is what Raft is for.",
-        leader: leader.id, nodes: [{ ids: voters, follows: leader.id, entry: { index, committed: true }, top: ["pear", "apple"] }],
+      button: "Push “plum”", client: true, say: "Two of three nodes are still a majority.", run: (l) => push(l, "plum"),
+      claims: ({ memory: m }, { leader }) => leader && {
+        text: `So they have committed “plum” without ${name(m.leader)}.`, leader: leader.id, down: [m.leader], replied: true,
+        nodes: [{ ids: m.followers, entry: { index: m.index, committed: true }, top: ["plum", "pear"] }],
+      },
+    },
+    {
+      button: "Switch n1 on again", say: "The failed node returns as a follower, and the leader sends it what it has missed.",
+      run: (l) => {
+        leadIn(l);
+        return l.start(l.memory.leader);
+      },
+      claims: ({ memory: { index } }, { leader }) => leader && {
+        text: "A computer has failed, yet the work went on and nothing was lost: that is what Raft is for.", leader: leader.id,
+        nodes: [{ ids: trio, follows: leader.id, entry: { index, committed: true }, top: ["plum", "pear"] }],
       },
     },
   ],

@@ -14,19 +14,18 @@ async function propose(l, hours) {
   const m = l.memory;
   const replies = [];
   for (const hour of hours) {
-    const index = (l.node(m.leader)?.state.last || 0) + 1;
-    m.proposals = [...m.proposals, { hour, index }];
+    const from = (l.node(m.leader)?.state.last || 0) + 1;
     replies.push(l.call("POST", `v1/decide/${m.name}`, hour, { "Idempotency-Key": newKey() }));
-    await l.until(() => l.entry(m.leader, index)?.text?.includes(hour));
+    m.proposals = [...m.proposals, { hour, index: await l.findEntry(`"${hour}"`, from) }];
   }
   const agreed = (await Promise.all(replies)).every((r) => r.body?.value === m.proposals[0].hour);
   await l.until(() => agreed, 0);
 }
 
-/** All nodes have committed the proposals, and their logs end there. @type {(l:Run, text:string)=>import("./claims.js").Claims} */
+/** All nodes have committed the proposals. @type {(l:Run, text:string)=>import("./claims.js").Claims} */
 function decided({ memory: { leader, followers, term, proposals } }, text) {
   const { index } = proposals.at(-1);
-  return { text, leader, replied: true, nodes: [{ ids: [leader, ...followers], last: index, entry: { index, term, committed: true } }] };
+  return { text, leader, replied: true, nodes: [{ ids: [leader, ...followers], entry: { index, term, committed: true } }] };
 }
 
 /** @type {import("./lessonrun.js").Lesson} */

@@ -54,7 +54,7 @@ export const replication = {
 
 /** Names the push that a lesson follows through the logs, and its copies. @type {NonNullable<Lesson["label"]>} */
 export function labelPush({ index, term, text }, e) {
-  if (!text || e.text !== text || e.index < index) return "";
+  if (!text || !e.text?.includes(text) || e.index < index) return "";
   return e.index === index && e.term === term ? "the push" : "its retry";
 }
 
@@ -64,21 +64,25 @@ export const partition = {
   about: "A leader in the minority cannot commit, and rolls back later.",
   steps: [
     {
-      say: (l) => `The network is partitioned (✕), with the leader in the minority. It still accepts a push, but cannot replicate it to a majority${l.real ? ", and soon steps down" : ""}. After a second the request times out with an unknown outcome. The client can retry safely with the same idempotency key.\nThe majority elects a new leader.`,
+      say: (l) => `The leader gets a push just as its links fail (~). The network splits at the red line, and nodes cannot reach each other across it. The leader is on the smaller side, so it has no majority${l.real ? ", and soon steps down" : ""}.\nThe larger side elects a new leader. After a second, the push times out with an unknown outcome. The client can retry safely with the same idempotency key.`,
       watch: "In the old leader's log, “the push” stays uncommitted: an outline. The majority commits a different entry at the same index.", button: "Partition the network",
       run: async (l) => {
         const { leader, followers } = await l.begin(true);
-        const few = followers.length > 3 ? 1 : 0;
-        const [minority, majority] = [[leader, ...followers.slice(0, few)], followers.slice(few)];
+        const neighbour = followers.find((/** @type {number} */ id) => id > leader) || followers[0]; // in the ring
+        const minority = followers.length > 3 ? [leader, neighbour] : [leader];
+        const majority = followers.filter((/** @type {number} */ id) => !minority.includes(id));
         // On a busy machine, a leader that is cut off steps down before a later push arrives. So the push
         // goes first, and its entry is kept from the majority.
         await l.fault(...lose("AppendEntries", [leader], majority));
-        l.watch();
-        const reply = l.push((l.memory.value = `late${l.memory.term}`), "1s");
-        await l.appended(minority);
+        const began = l.now;
+        l.memory.value = `late${l.memory.index}`;
+        const reply = l.push(l.memory.value, "1s");
+        await l.appended(minority, `"${l.memory.value}"`);
+        l.watch(began);
         await l.fault({ cut: minority });
         await l.heal((f) => f.link);
         await reply;
+        if (l.real && l.source.data) l.app.expiredPushes.push(`push lesson ${l.memory.text}`);
         Object.assign(l.memory, { minority, majority, answered: l.now });
       },
       claims: ({ real, memory: { minority, majority, index, term, answered } }, { at, leader }) => at > answered && leader && {
@@ -92,12 +96,13 @@ export const partition = {
     },
     {
       say: "The partition heals. The old leader sees the higher term, and follows the new leader. The minority's uncommitted entries conflict with the new leader's log, so they are deleted.",
-      watch: "“The push” is replaced by the new leader's entry.", button: "Heal the network",
+      watch: (l) => `“The push” is replaced by the new leader's entry.${l.real ? " The old leader then sends the request again: that is “its retry”." : ""}`,
+      button: "Heal the network",
       run: (l) => (l.watch(), l.heal()),
       claims: ({ real, memory: m }, { leader, voters }) => {
         const term = (leader && entryAt(leader.state, m.index)?.term) || 0;
         const retry = leader?.state.log?.find((e) => labelPush(m, e) === "its retry"); // the model makes none
-        const end = retry ? ` Entry ${retry.index} is only “its retry”, which ${name(m.leader)} sent to the new leader. It came after the request's timeout, so it has no effect.` : "";
+        const end = retry ? ` Its retry is committed as entry ${retry.index}, but no stack has the value: the request had already timed out, so every node skips it.` : "";
         return leader && term > m.term && leader.state.stack?.top[0] !== m.value && real === !!retry && {
           text: `Entry ${m.index} is now from term ${term} on every node. The push is deleted, and was never acknowledged.${end}`, leader: leader.id,
           nodes: [{ ids: voters, follows: leader.id, entry: { index: m.index, term, committed: true } }, { ids: voters, entry: retry && { index: retry.index, committed: true } }],

@@ -3,6 +3,7 @@
 import { falseClaim } from "./claims.js";
 import { silentMs } from "./cut.js";
 import { Actor, sleep } from "./lessonactor.js";
+import { focusScene, simplifyScene } from "./lessonfocus.js";
 import { after, timeOf } from "./recording.js";
 import { advance, sceneAt } from "./scene.js";
 
@@ -16,6 +17,8 @@ import { advance, sceneAt } from "./scene.js";
  * @property {string|((l:Run)=>string)} say what happens, for a reader who does not know the paper; a paragraph a line
  * @property {string|((l:Run)=>string)} [watch] where to look
  * @property {string} button
+ * @property {"leader"|"log"|"majority"} [introduces] in a basic lesson, the part of the picture that appears with this step
+ * @property {boolean} [client] in a basic lesson, whether the client is drawn
  * @property {(l:Run)=>Promise<any>} [run] without it, the step plays on from where the previous one has paused
  * @property {(l:Run, s:Scene)=>Claims|null|undefined|false} claims is called after `run`, for each scene since `l.watch()`.
  *   It must read `s` and `l.memory`, and not the cluster's present state.
@@ -23,7 +26,7 @@ import { advance, sceneAt } from "./scene.js";
 /**
  * @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, model?:boolean, basic?:boolean, steps:Step[],
  *   label?:(memory:any, e:Entry)=>string}} Lesson model: it never uses a real cluster. label: its name for an entry; "": as usual.
- *   basic: the page hides the symbols and terms that it does not explain
+ *   basic: the page shows only what the steps have introduced, and one click leads from a pause to the next
  */
 /**
  * A finished step. It keeps its scene, because the recording forgets.
@@ -50,6 +53,7 @@ export class Run extends Actor {
     this.preparing = false; // the earlier steps are being repeated
     this.skipping = false;
     this.borrowed = false; // the model has replaced the cluster only for this lesson
+    this.displaced = false; // because the cluster is too busy
     this.texts = this.textsOf(0); // of the first step that is not finished
     /** Why attempts at the latest step have failed. @type {string[]} */
     this.failures = [];
@@ -68,6 +72,17 @@ export class Run extends Actor {
   /** Whether there is no motion to watch. */
   get still() {
     return this.running ? this.skipping : this.app.player.paused && !!this.shown;
+  }
+
+  /** Reports whether the steps up to the one that is shown have introduced a part of the picture. @param {string} part */
+  hasIntroduced(part) {
+    return this.lesson.steps.slice(0, this.step + 1).some((s) => s.introduces === part);
+  }
+
+  /** Returns what the lesson draws in place of the player's scene. @param {Scene} played */
+  picture(played) {
+    const scene = this.shown?.scene || focusScene(this, played, this.pauses[this.step - 1]?.scene);
+    return this.lesson.basic ? simplifyScene(this, scene) : scene;
   }
 
   /** @param {Entry} e */
@@ -95,8 +110,8 @@ export class Run extends Actor {
     this.app.speed(lessonSpeed);
   }
 
-  /** Waits for the first scene that satisfies a step's claims. @param {Step} step */
-  async find(step) {
+  /** Waits for the first scene that satisfies a step's claims. @param {Step} step @param {Scene} [previous] of the last pause */
+  async find(step, previous) {
     /** @type {{scene:Scene, claims:Claims}[]} */
     const found = [];
     let [searched, wrong] = [this.began, ""];
@@ -105,7 +120,7 @@ export class Run extends Actor {
       const { recording: r } = this.source;
       for (const { at, kind } of r.events.slice(after(r.events, searched, timeOf), after(r.events, this.now, timeOf))) {
         if (at === searched || !["node", "fault", "request"].includes(kind)) continue;
-        const scene = sceneAt(r, at, 0);
+        const scene = focusScene(this, sceneAt(r, at, 0), previous);
         const complete = !this.real || isComplete(r, scene);
         if (!complete && r.last - at < silentMs) break;
         searched = at;
@@ -129,7 +144,7 @@ export class Run extends Actor {
       this.began = this.now;
       if (step.run) await step.run(this);
       else this.watch(this.pauses[i - 1]?.scene.at);
-      return { ...await this.find(step), began: this.began, texts: this.textsOf(i), memory: { ...this.memory }, line: this.app.line };
+      return { ...await this.find(step, this.pauses[i - 1]?.scene), began: this.began, texts: this.textsOf(i), memory: { ...this.memory }, line: this.app.line };
     } finally {
       clearInterval(clock);
     }
@@ -189,6 +204,16 @@ export class Run extends Actor {
     else this.turnTo(this.step);
   }
 
+  /** Does what the main button offers: it starts the step, skips to its end, or turns to the next one. */
+  forward() {
+    if (this.running) this.skipping = true;
+    else if (this.phase === "ready") this.go();
+    else {
+      this.turnTo(this.step + 1);
+      if (this.lesson.basic) this.go();
+    }
+  }
+
   /** Shows a finished step, or the one after the last, without any effect on the cluster. @param {number} step */
   turnTo(step) {
     if (this.running || step < 0 || step > this.pauses.length) return;
@@ -209,6 +234,7 @@ export class Run extends Actor {
     const { app } = this;
     this.close();
     app.memory.lesson = null;
+    app.memory.lastLesson = this.lesson; // its place in the list gets the focus
     app.line = "";
     if (this.borrowed) return app.live();
     this.showPresent();

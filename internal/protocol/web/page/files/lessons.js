@@ -1,10 +1,11 @@
 // The panel of lessons: their list, their links, and the text and buttons of a step.
 import { Line } from "./act.js";
 import { html } from "./html.js";
-import { Legend } from "./legend.js";
+import { BasicLegend, Legend } from "./legend.js";
 import { lessons } from "./lessonlist.js";
 import { Run } from "./lessonrun.js";
 import { Live } from "./live.js";
+import { sceneAt } from "./scene.js";
 import { isSite } from "./site.js";
 import { chooseView } from "./views.js";
 
@@ -14,22 +15,48 @@ import { chooseView } from "./views.js";
 /** @param {Lesson} lesson */
 const linkOf = (lesson) => `#lesson=${lesson.id}`;
 
-/** Opens a lesson. The cluster is left alone until the user starts a step. @type {(app:App, lesson:Lesson)=>void} */
-function begin(app, lesson) {
+const maxEntriesPerSecond = 8; // above this, a lesson's entries leave the reported logs before it can show them
+
+/** Reports whether the cluster has lately committed too many entries for a lesson. @param {App} app */
+function isBusy({ recording, edge, now }) {
+  const commitOf = (/** @type {import("./scene.js").Scene} */ s) => Math.max(0, ...s.nodes.map((n) => n.state.commit || 0));
+  const seconds = 3;
+  const before = commitOf(sceneAt(recording, edge - 1000 * seconds, 0));
+  return before > 0 && commitOf(now) - before > maxEntriesPerSecond * seconds;
+}
+
+/** Opens a lesson. The cluster is left alone until the user starts a step. @type {(app:App, lesson:Lesson, displaced?:boolean)=>void} */
+function begin(app, lesson, displaced = false) {
   const { source } = app;
   const live = source instanceof Live;
   const voters = live ? source.status?.members.filter((/** @type {any} */ m) => m.voter).length : 0;
-  const real = live && source.faults && voters >= lesson.nodes && !lesson.model && (source.data || !lesson.data);
+  const real = live && !displaced && source.faults && voters >= lesson.nodes && !lesson.model && (source.data || !lesson.data);
   if (!real) {
     app.model(lesson.model ? lesson.nodes : 5);
     app.source.edge(1500); // it elects its first leader
   }
   const run = new Run(app, lesson);
   run.borrowed = isSite || (live && !real);
+  run.displaced = displaced;
   run.showPresent();
   app.memory.lesson = run;
   app.tab = "lessons";
 }
+
+/** Moves a lesson to the model if its cluster is too busy: before its first step, or after a step has failed. @param {App} app */
+export function avoidBusyCluster(app) {
+  const run = app.memory.lesson;
+  if (!run?.real) return;
+  const movable = run.phase !== "happened" && (run.failures.length > 1 || (run.step === 0 && !run.running));
+  if (movable && isBusy(app)) begin(app, run.lesson, true);
+}
+
+/** Returns a ref that focuses a lesson's place in a list, if the user has just left that lesson. @type {(app:App, lesson:Lesson)=>(e:HTMLElement|null)=>void} */
+export const focusOnReturn = (app, lesson) => (e) => {
+  if (!e?.checkVisibility() || app.memory.lastLesson !== lesson) return;
+  app.memory.lastLesson = null;
+  e.focus();
+};
 
 /** Keeps the open lesson and the URL in step: the one that has changed since the last frame counts. @param {App} app */
 export function followLessonLink(app) {
@@ -53,13 +80,48 @@ export function followLessonLink(app) {
 export function Lessons({ app }) {
   /** @type {Run|null} */
   const run = app.memory.lesson;
-  if (run) return html`<${Walk} app=${app} run=${run} />`;
+  if (run) return html`<${Walk} key=${run.lesson.id} app=${app} run=${run} />`;
   const where = app.source.kind !== "live" ? "They run on a model inside this page."
-    : app.source.faults ? "They inject real faults into this cluster, so do not run them while others depend on it."
+    : app.source.faults ? "Most of them inject real faults into this cluster, so do not run them while others depend on it."
     : "They run on a model inside this page. If the cluster was started with --enable-faults, they use the cluster itself.";
   return html`<p>These short lessons show how Raft keeps nodes in agreement while some of them fail. ${where}</p>
-    <ol class="tour">${lessons.map((l) => html`<li key=${l.id}><button type="button" onClick=${() => (location.hash = linkOf(l))}>
+    <ol class="tour">${lessons.map((l) => html`<li key=${l.id}><button type="button" ref=${focusOnReturn(app, l)} onClick=${() => (location.hash = linkOf(l))}>
       <b>${l.title}</b><span>${l.about}</span></button></li>`)}</ol>`;
+}
+
+/** Returns a ref that acts on an element when it first appears. @type {(act:(e:HTMLElement)=>void)=>(e:HTMLElement|null)=>void} */
+const once = (act) => (e) => {
+  if (!e || e.dataset.shown) return;
+  e.dataset.shown = "true";
+  queueMicrotask(() => act(e)); // when the frame is complete
+};
+const reveal = once((e) => e.scrollIntoView({ block: "nearest" }));
+const focus = once((e) => e.focus({ preventScroll: true }));
+
+/** Returns the text of the main button. @param {Run} run */
+function forwardLabel({ lesson, phase, step, trouble, preparing }) {
+  if (phase === "runs") return preparing && step > 0 ? "Setting up again…" : "Skip ahead";
+  if (phase === "ready") return trouble ? "Try again" : lesson.steps[step].button;
+  if (step === lesson.steps.length - 1) return "Done";
+  return lesson.basic ? lesson.steps[step + 1].button : "Next";
+}
+
+/** The buttons are never removed or disabled, because they would lose the focus. @param {{app:App, run:Run}} p */
+function Buttons({ app, run }) {
+  const pause = run.pauses[run.step];
+  const replayable = pause?.began >= app.recording.first;
+  const stopOrReplay = () => {
+    if (run.running) run.stopped = true;
+    else if (replayable) run.play(pause.began, pause.scene.at);
+  };
+  const forward = (/** @type {MouseEvent} */ e) => {
+    if (e.detail < 2 || !run.running) run.forward(); // a double click does not skip the step that it has started
+  };
+  return html`<div class="buttons steps">
+    <button type="button" class="strong" ref=${focus} aria-describedby="lesson-text" aria-keyshortcuts="ArrowRight" onClick=${forward}>${forwardLabel(run)}</button>
+    <button type="button" aria-disabled=${run.running || run.step === 0} aria-keyshortcuts="ArrowLeft" onClick=${() => run.turnTo(run.step - 1)}>Back</button>
+    <button type="button" aria-disabled=${!run.running && !replayable} onClick=${stopOrReplay}>${run.running ? "Stop" : "Replay"}</button>
+    ${run.lesson.basic && html`<small>or use <kbd>←</kbd><kbd>→</kbd></small>`}</div>`;
 }
 
 /** @param {{app:App, run:Run}} p */
@@ -67,30 +129,18 @@ function Walk({ app, run }) {
   const { lesson, phase, step } = run;
   const pause = run.pauses[step];
   const [say, watch] = (pause || run).texts;
-  const buttons = {
-    ready: html`<button type="button" class="strong" onClick=${() => run.go()}>${run.trouble ? "Try again" : lesson.steps[step].button}</button>`,
-    runs: html`<button type="button" class="strong" disabled>${run.preparing ? "Setting up again…" : "Watch the ring…"}</button>
-      <button type="button" onClick=${() => (run.skipping = true)}>Skip ahead</button>
-      <button type="button" onClick=${() => (run.stopped = true)}>Stop</button>`,
-    happened: html`<button type="button" class="strong" onClick=${() => run.turnTo(step + 1)}>${step === lesson.steps.length - 1 ? "Done" : "Next"}</button>
-      ${pause?.began >= app.recording.first && html`<button type="button" onClick=${() => run.play(pause.began, pause.scene.at)}>Replay</button>`}`,
-  };
-  const reveal = (/** @type {HTMLElement|null} */ e) => {
-    if (!e || e.dataset.shown) return;
-    e.dataset.shown = "true";
-    e.scrollIntoView({ block: "nearest" });
-  };
-  return html`<article class=${`lesson ${phase} ${lesson.basic ? "basic" : ""}`}>
-    <header key=${step} ref=${reveal}><button type="button" class="plain" onClick=${() => run.leave()}>← All lessons</button>
+  return html`<article class=${`lesson ${phase}`}>
+    <header><button type="button" class="plain" onClick=${() => run.leave()}>← All lessons</button>
       <small><a href=${linkOf(lesson)} title="The link to this lesson">Link</a> · step ${step + 1} of ${lesson.steps.length}</small></header>
     <h2>${lesson.title}</h2>
-    ${say.split("\n").map((text) => html`<p>${text}</p>`)}
-    ${watch && html`<p class="watch">${watch}</p>`}
-    ${!pause && run.trouble && html`<p class="why" role="alert" ref=${reveal}>${run.trouble}</p>`}
-    ${pause && html`<p class="proof" ref=${reveal}><b>✓</b> ${pause.claims.text}</p>`}
-    <div class="buttons">${buttons[phase]}
-      ${step > 0 && phase !== "runs" && html`<button type="button" onClick=${() => run.turnTo(step - 1)}>Back</button>`}</div>
-    <${Line} app=${app} />
-    <${Legend} />
+    <div id="lesson-text" aria-live="polite">
+      ${run.displaced && html`<small>Your cluster is too busy to follow single entries, so this lesson runs on a model.</small>`}
+      ${say.split("\n").map((text, i) => html`<p key=${text} ref=${i === 0 ? reveal : null}>${text}</p>`)}
+      ${watch && html`<p key=${watch} class="watch">${watch}</p>`}
+      ${!pause && run.trouble && html`<p key="trouble" class="why" ref=${reveal}>${run.trouble}</p>`}
+      ${pause && html`<p key=${step} class="proof" ref=${reveal}><b aria-hidden="true">✓ </b>${pause.claims.text}</p>`}
+    </div>
+    <${Buttons} app=${app} run=${run} />
+    ${lesson.basic ? html`<${BasicLegend} run=${run} />` : html`<${Line} app=${app} /><${Legend} />`}
   </article>`;
 }

@@ -12,10 +12,16 @@ import { name } from "./verdict.js";
 /** @typedef {import("./events.js").Entry} Entry */
 /** @typedef {(e:Entry)=>string|undefined} Label what a lesson calls an entry */
 
-/** @param {{scene:Scene, columns:number, pick:(id:number)=>void, say:(text:string)=>void, label:Label}} p */
-export function Logs({ scene, columns, pick, say, label }) {
+/** Explanations of the entries that change no data, by their labels. */
+const notes = {
+  time: "the leader records its clock for a delayed job, lease or TTL",
+  expired: "a push that came after its timeout, and has no effect",
+};
+
+/** @param {{scene:Scene, columns:number, chosen?:number[], pick:(id:number)=>void, say:(text:string)=>void, label:Label}} p */
+export function Logs({ scene, columns, chosen, pick, say, label }) {
   const end = Math.max(columns, ...scene.nodes.map((n) => (n.state.last || 0) + 1)); // nextIndex may be one past the log
-  const indexes = Array.from({ length: columns }, (_, i) => end - columns + 1 + i);
+  const indexes = chosen || Array.from({ length: columns }, (_, i) => end - columns + 1 + i);
   const peers = new Map((scene.leader?.state.peers || []).filter((p) => p.id !== scene.leader?.id).map((p) => [p.id, p]));
   const gap = scene.nodes.some((n) => indexes.some((i) => i <= (n.state.last || 0) && (i > n.reported || !entryAt(n.state, i))));
   const short = entryLabels(scene.nodes.flatMap((n) => indexes.flatMap((i) => entryAt(n.state, i) || [])).map(textOf));
@@ -23,6 +29,8 @@ export function Logs({ scene, columns, pick, say, label }) {
     const own = label(e) || (e.kind === "noop" && "no-op") || (e.kind === "config" && configLabel(textOf(e)));
     return own ? [own] : short.get(textOf(e)) || [];
   };
+  const skips = (/** @type {number} */ index) => index > indexes[0] && !indexes.includes(index - 1);
+  const labels = scene.nodes.flatMap((n) => indexes.flatMap((i) => entryAt(n.state, i) || [])).map((e) => parts(e)[0]);
   const explain = (/** @type {any} */ e) => e.target.closest(".key")?.title && say(e.target.closest(".key").title);
   return html`<p class="caption"><b>Logs</b>
       <small><i class="key done">3</i> committed; the number is its term</small>
@@ -30,9 +38,11 @@ export function Logs({ scene, columns, pick, say, label }) {
       <small title="The last entry that the leader knows this follower to have"><b class="match">●</b> matchIndex</small>
       <small title="The next entry that the leader will send to this follower"><b class="next">▲</b> nextIndex</small>
       ${gap && html`<small><i class="key gap">3</i> not reported by this node</small>`}
+      ${indexes.some(skips) && html`<small class="note"><b>…</b> entries that this step is not about</small>`}
+      ${Object.entries(notes).map(([word, note]) => labels.includes(word) && html`<small class="note"><b>${word}:</b> ${note}</small>`)}
     </p>
     <table class="grid" onClick=${explain}>
-    <thead><tr><td></td>${indexes.map((i) => html`<th scope="col">${i}</th>`)}<td class="lag"></td></tr></thead>
+    <thead><tr><td></td>${indexes.map((i) => html`<th scope="col">${skips(i) && "… "}${i}</th>`)}<td class="lag"></td></tr></thead>
     <tbody>${scene.nodes.map((n) => html`<tr key=${n.id} class=${n.life}>
       <th scope="row"><button onClick=${() => pick(n.id)}>${name(n.id)}</button></th>
       ${indexes.map((i) => html`<td>${cell(n, i, parts)}${marks(peers.get(n.id), i, indexes[0])}</td>`)}

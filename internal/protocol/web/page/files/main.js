@@ -8,7 +8,8 @@ import { draw, repaint, spots } from "./flights.js";
 import { Help } from "./help.js";
 import { html } from "./html.js";
 import { onKey } from "./keys.js";
-import { followLessonLink } from "./lessons.js";
+import { chooseIndexes } from "./lessonfocus.js";
+import { avoidBusyCluster, followLessonLink } from "./lessons.js";
 import { followLink } from "./links.js";
 import { File, Live } from "./live.js";
 import { Login } from "./login.js";
@@ -60,6 +61,8 @@ export class App {
     this.memory = {}; // of panels
     /** @type {import("./ring.js").Place[]|null} */
     this.knife = null; // a line that is dragged across the ring
+    /** The texts of the pushes that a lesson has let time out. Their retries stay in the logs. @type {string[]} */
+    this.expiredPushes = [];
     this.size = { width: 0, height: 0 };
     this.drawn = 0;
     this.frame = 0;
@@ -226,6 +229,7 @@ export class App {
   tick(now) {
     const ms = Math.min(250, now - (this.frame || now));
     this.frame = now;
+    avoidBusyCluster(this);
     followLessonLink(this);
     const { player, source } = this;
     const view = chooseView(this);
@@ -242,8 +246,9 @@ export class App {
     const goes = source.kind === "model" && player.follows && !player.paused && !player.back;
     this.edge = source.edge(goes ? next(this.edge) - this.edge : 0);
     player.tick(ms, this.recording.first, this.edge, source.kind === "model", next);
-    this.scene = this.memory.lesson?.shown?.scene || sceneAt(this.recording, player.at, waits || rule ? 0 : seenMs * player.speed, all);
-    this.now = player.at === this.edge ? this.scene : sceneAt(this.recording, this.edge, 0);
+    const played = sceneAt(this.recording, player.at, waits || rule ? 0 : seenMs * player.speed, all);
+    this.scene = this.memory.lesson?.picture(played) || played;
+    this.now = player.at === this.edge ? played : sceneAt(this.recording, this.edge, 0);
     const { width, height } = this.size;
     if (width > 0) {
       const scene = fade(this.scene);
@@ -255,11 +260,21 @@ export class App {
     this.drawn = now;
     this.toldUntil ||= now + 5000;
     if (this.toldUntil < now) this.told = "";
+    this.setLayout();
     render(html`<${Top} app=${this} />`, element("top"));
     render(html`<${Operate} app=${this} />`, element("operate"));
     if (view === "raft") this.drawPanels();
-    document.body.classList.toggle("learning", rule || (view === "raft" && this.tab === "lessons" && !!this.memory.lesson));
     render(html`<${Help} app=${this} /><${Login} app=${this} /><${Question} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
+  }
+
+  /** Sets the classes by which style.css lays out a lesson, and hides what the first lesson has not introduced. */
+  setLayout() {
+    const run = this.view === "raft" && this.tab === "lessons" && this.memory.lesson;
+    const basic = !!run?.lesson?.basic;
+    const { classList } = document.body;
+    classList.toggle("learning", !!run || this.source instanceof RuleRecording);
+    classList.toggle("basic", basic);
+    for (const part of ["leader", "log"]) classList.toggle(`before-${part}`, basic && !run.hasIntroduced(part));
   }
 
   /** @param {string} view */
@@ -278,12 +293,15 @@ export class App {
     this.rate = rate < 0.5 || source instanceof RuleRecording ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
     this.rate.push(...(scene.sampled ? ["messages are sampled"] : []), ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
     const width = element("logs").clientWidth;
-    const columns = width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
+    const run = this.memory.lesson;
+    const expired = source instanceof Live ? this.expiredPushes : [];
+    const label = (/** @type {any} */ e) => run?.label(e) || (expired.some((text) => e.text?.includes(text)) ? "expired" : "");
+    const columns = run?.lesson.basic ? 3 : width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
     element("raft").classList.toggle("crowded", scene.nodes.length > 6);
     if (source instanceof Live && source.polling) render(html`<${Members} status=${source.status} />`, element("logs"));
     else {
       render(html`<${Logs} scene=${fade(scene)} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
-        say=${(/** @type {string} */ text) => this.say(text)} label=${(/** @type {any} */ e) => this.memory.lesson?.label(e)} />`, element("logs"));
+        say=${(/** @type {string} */ text) => this.say(text)} label=${label} chosen=${run && chooseIndexes(run, scene, columns)} />`, element("logs"));
     }
     render(html`<${Details} app=${this} /><${Side} app=${this} />`, element("side"));
     render(html`<${Time} app=${this} />`, element("time"));

@@ -82,6 +82,19 @@ export class Modelled {
     return dropped;
   }
 
+  /** Replaces all servers by followers that start with one server's data, as after a restore. @type {(from:number, ids:number[])=>void} */
+  copyServer(from, ids) {
+    const m = this.model;
+    const original = { ...m.server(from), up: true, role: "follower", vote: 0, leader: 0 };
+    m.state.members = { voters: ids, next: [], learners: [] };
+    m.state.servers = ids.map((id) => ({ ...structuredClone(original), id }));
+    for (const s of m.state.servers) {
+      m.reset(s);
+      m.show(s);
+    }
+    this.saved.push(m.save());
+  }
+
   /** Passes an event on, and completes the call that it answers. @param {import("./events.js").Event} e */
   record(e) {
     this.recording.add(e);

@@ -14,6 +14,7 @@
  * @property {number} usual how long it may be expected to take, while its end is not known
  * @property {boolean} beat it has no news: a plain heartbeat, its reply, or a copy of a message that was still on its way
  * @property {boolean} repeat it equals the previous message of its type on its link, which did not arrive
+ * @property {boolean} [plain] it is drawn without its term and its number of entries
  * @property {Event} event
  */
 

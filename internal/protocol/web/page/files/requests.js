@@ -40,12 +40,13 @@ export const departures = (r, at) => writesAt(r, at).flatMap((e) => [sentAt(e), 
  * @param {Recording} r
  * @param {number} at
  * @param {number} least how long a request or a reply is seen at least
+ * @param {(e:Event)=>boolean} [include]
  * @returns {Exchange[]}
  */
-export function exchangesAt(r, at, least) {
+export function exchangesAt(r, at, least, include = () => true) {
   const hop = Math.max(hopMs, least);
   const replyLeft = (/** @type {Event} */ e) => Math.max(repliedAt(e), sentAt(e) + hop);
-  const all = writesAt(r, at);
+  const all = writesAt(r, at).filter(include);
   const open = all.filter((e) => at < replyLeft(e) + hop).slice(-maxShown);
   return (open.length ? open : all.sort((a, b) => a.at - b.at).slice(-1)).map((event) => {
     const [there, back] = [(at - sentAt(event)) / hop, (at - replyLeft(event)) / hop];
@@ -57,6 +58,7 @@ export function exchangesAt(r, at, least) {
 /** Returns a request's operation and name, and its value if its log entry has no other request. @type {(r:Recording, e:Event)=>string} */
 function describe(r, e) {
   const plain = `${e.operation} ${e.name_encoding ? "" : e.name || ""}`.trim();
+  if (e.outcome !== "applied") return plain; // older nodes report the index of another request
   const states = r.states.get(e.node) || [];
   const [i, index] = [after(states, e.at, timeOf), e.index || Infinity];
   const state = states.slice(Math.max(0, i - 1), i + 2).find((s) => (s.commit || 0) >= index);

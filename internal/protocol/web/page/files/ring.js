@@ -1,6 +1,7 @@
 // The ring: one circle for each node. Colour is the term, the arc is the election timer, and the
 // words below say the rest, so that nobody needs to see colours.
 import { html } from "./html.js";
+import { Partition, ringOrder, smallerSide } from "./partition.js";
 import { Client, Stack } from "./ringdata.js";
 import { disturbed } from "./scene.js";
 import { name } from "./verdict.js";
@@ -26,7 +27,7 @@ const stackWidth = ({ nodes }, { width }) => (width > 700 ? 72 : nodes.length > 
  * Where the nodes stand, and how large they are.
  * @param {Scene} scene
  * @param {Size} size
- * @returns {{radius:number, at:Map<number, Place>, center:Place}}
+ * @returns {{radius:number, at:Map<number, Place>, center:Place, around:(position:number, scale:number)=>Place}}
  */
 export function layout(scene, size) {
   const count = scene.nodes.length;
@@ -43,19 +44,19 @@ export function layout(scene, size) {
     across = Math.min(size.width / 2 - Math.max(radius + rimAt + 8 + stackWidth(scene, size), 46), down * (count > 5 ? 2.2 : 1.7));
   } while (radius > 16 && count > 1 && !angles.every((a, i) => apart(a, angles[(i + 1) % count])));
   const center = { x: size.width / 2, y: size.height / 2 - half + down };
-  const at = new Map();
-  scene.nodes.forEach((n, i) => {
-    at.set(n.id, scene.nodes.length === 1 ? { x: center.x, y: size.height / 2 }
-      : { x: center.x + across * Math.cos(angles[i]), y: center.y + down * Math.sin(angles[i]) });
-  });
-  return { radius, at, center };
+  const around = (/** @type {number} */ position, /** @type {number} */ scale) => {
+    const angle = (position / count) * 2 * Math.PI - Math.PI / 2;
+    return { x: center.x + scale * across * Math.cos(angle), y: center.y + scale * down * Math.sin(angle) };
+  };
+  const at = new Map(ringOrder(scene).map((id, i) => [id, count === 1 ? { x: center.x, y: size.height / 2 } : around(i, 1)]));
+  return { radius, at, center, around };
 }
 
 /**
  * @param {{scene:Scene, size:Size, picked:number, pick:(id:number)=>void, rate:string[], line:Place[]|null}} p
  */
 export function Ring({ scene, size, picked, pick, rate, line }) {
-  const { radius, at, center } = layout(scene, size);
+  const { radius, at, center, around } = layout(scene, size);
   const leader = scene.leader;
   const [rim, width] = [radius + rimAt, stackWidth(scene, size)];
   const maxShift = width > 60 ? 22 : radius * 0.9;
@@ -65,6 +66,7 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
   };
   const client = at.size > 2 ? center : { x: Math.max(40, center.x - 200), y: size.height / 2 };
   return html`<svg width=${size.width} height=${size.height} role="group" aria-label="Nodes">
+    <${Partition} scene=${scene} around=${around} />
     ${links(scene, at)}
     ${size.width > 480 && html`<g class="summary">
       <text class="large" y="30">${leader ? `term ${leader.state.term}` : ""}</text>
@@ -85,18 +87,20 @@ function majorities({ members }) {
   return members.next?.length ? [`majority: ${part(members.voters)} old voters`, `and ${part(members.next)} new voters`] : [`majority: ${part(members.voters)}`];
 }
 
-/** Lines between nodes; a fault on one is told by a mark. @type {(s:Scene, at:Map<number, Place>)=>any} */
+/** Lines between the nodes of one side; a fault on one is told by a mark. @type {(s:Scene, at:Map<number, Place>)=>any} */
 function links(scene, at) {
   const lines = [];
+  const side = smallerSide(scene);
+  const separated = (/** @type {number} */ a, /** @type {number} */ b) => side.includes(a) !== side.includes(b);
   for (const [a, p] of at) {
     for (const [b, q] of at) {
-      if (a < b) lines.push(html`<line class="link" x1=${p.x} y1=${p.y} x2=${q.x} y2=${q.y} />`);
+      if (a < b && !separated(a, b)) lines.push(html`<line class="link" x1=${p.x} y1=${p.y} x2=${q.x} y2=${q.y} />`);
     }
   }
   for (const [from, to, cut] of disturbed(scene)) {
     const p = at.get(from);
     const q = at.get(to);
-    if (!p || !q) continue;
+    if (!p || !q || separated(from, to)) continue;
     const x = p.x + (q.x - p.x) * 0.4;
     const y = p.y + (q.y - p.y) * 0.4;
     lines.push(html`<g class=${cut ? "cut" : "slow"}>
@@ -107,15 +111,16 @@ function links(scene, at) {
   return lines;
 }
 
+/** Returns the words that replace an unhealthy node's role, or "". @param {Node["state"]} state */
+export const healthLabel = ({ health = "" }) => (["ok", "no_leader", "degraded"].includes(health) ? "" : health.replaceAll("_", " "));
+
 /** What a node does, in two words. @param {Node} n @param {Scene} scene */
 export function doing(n, scene) {
   if (n.life === "down") return "down";
   if (n.life === "paused") return "paused";
   if (n.life === "silent") return "no news";
-  if (n.state.health && !["ok", "no_leader", "degraded"].includes(n.state.health)) {
-    return n.state.health.replaceAll("_", " ");
-  }
   const s = n.state;
+  if (healthLabel(s)) return healthLabel(s);
   if (s.role === "leader") return scene.leader?.state.term === s.term ? "leader" : "stale leader";
   if (s.role === "candidate") {
     const yes = Object.values(s.votes || {}).filter(Boolean).length;

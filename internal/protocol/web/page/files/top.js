@@ -25,6 +25,9 @@ export function Top({ app }) {
   const brand = html`<a class="brand" href="." aria-label="drystone"><img src="page/icon.svg" alt="" width="26" height="26" /><span>drystone</span></a>`;
   const dark = html`<button type="button" class="plain" onClick=${theme} aria-label="Toggle dark mode" title="Toggle dark mode">◐</button>`;
   if (app.view === "welcome") return html`${brand}<div class="source">${dark}</div>`;
+  const kind = html`<span class=${`kind ${source.kind}`} title=${kinds[source.kind][1]}>${kinds[source.kind][0]}</span>`;
+  const lesson = app.memory.lesson?.lesson;
+  if (lesson?.basic) return html`${brand}<div class="verdict"><h1>${lesson.title}</h1></div><div class="source">${kind}${dark}</div>`;
   const blind = { tone: /** @type {const} */ ("bad"), head: "Disconnected from the cluster", rest: source.trouble };
   const check = source instanceof Live ? source.check : null;
   const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
@@ -42,7 +45,7 @@ export function Top({ app }) {
     <div class=${`verdict ${v.tone}`} role="status"><b aria-hidden="true">${signs[v.tone]}</b>
       <h1>${v.head}</h1><p>${v.rest}${source.trouble ? others(source) : check && v !== wrong && check.run > 0 && html`<span aria-live="off"> ${String(check)}.</span>`}</p></div>
     <div class="source">
-      <span class=${`kind ${source.kind}`} title=${kinds[source.kind][1]}>${kinds[source.kind][0]}</span>
+      ${kind}
       ${source instanceof Live && failedOver() && source.status && html`<span class="what" title="The node that served this page went away">via ${name(source.status.node_id)}</span>`}
       ${source.kind !== "live" && html`<button type="button" onClick=${() => goHome(app)}>${isSite ? "Home" : "Back to the cluster"}</button>`}
       ${source instanceof Live && hasToken() && !locked && html`<button type="button" onClick=${() => useToken(app, "")}

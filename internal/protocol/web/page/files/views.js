@@ -36,7 +36,7 @@ export function Navigation({ app }) {
 
 /** @param {{app:App}} p */
 export function Operate({ app }) {
-  if (app.view === "welcome") return html`<${Welcome} />`;
+  if (app.view === "welcome") return html`<${Welcome} app=${app} />`;
   const [id, , View] = viewsOf(app).find(([key]) => key === app.view) || [];
   return View && html`<div key=${id} class=${`view ${id}`}><${View} app=${app} /></div>`;
 }

@@ -1,0 +1,140 @@
+package browser
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+// A delayed job makes the leader append clock entries, and a worker adds requests of its own.
+func TestLessonsOnClusterInUse(t *testing.T) {
+	t.Parallel()
+	url := cluster(t, 5)
+	c, job := connect(t, url), [][]byte{[]byte("anna")}
+	must(c.PushDelayed(t.Context(), "mails", job, client.DelayOptions{Delay: time.Hour}))(t)
+	must(c.Push(t.Context(), "mails", job, client.PushOptions{}))(t)
+	go c.Work(t.Context(), []string{"mails"}, func(context.Context, *client.Job) error { return nil },
+		client.WorkOptions{OnError: func(error) {}})
+	p := open(t, url, 1366, 768)
+	p.says("the leader records its clock")
+	members := p.status(url).Members
+	p.takeLessons(t, "used", members)
+
+	// While the user reads, the lesson's entry leaves the part of the log that the nodes report.
+	p.run(`location.hash = "#lesson=partition"`)
+	p.takeStep("the partition", "Partition the network")
+	p.paused("the partition").checkClaims()
+	asks := value[string](p, `document.querySelector(".asks")?.textContent || ""`)
+	if strings.Contains(asks, `"`) { // its event has no value
+		t.Errorf("the push that timed out is labelled %q", asks)
+	}
+	if value[bool](p, `drystone.recording.writes.some((e) => e.outcome === "unknown" && e.index)`) {
+		t.Error("the event of a write with an unknown outcome has a log index")
+	}
+	majority := connect(t, members[value[int](p, "drystone.scene.leader.id")-1].HTTP)
+	for range 30 {
+		must(majority.Push(t.Context(), "other", job, client.PushOptions{}))(t)
+	}
+	p.press(".lesson", "Next")
+	p.takeStep("the late healing", "Heal the network")
+	p.paused("the late healing").checkClaims()
+	p.picture("used-late.png", "")
+	p.run("healed = drystone.scene.at")
+	p.press(".lesson", "Done")
+	p.show("drystone.seek(healed), drystone.player.paused = true")
+	p.says("a push that came after its timeout")
+
+	p.run(`location.hash = "#lesson=replication"`)
+	go func() {
+		for t.Context().Err() == nil {
+			c.Push(t.Context(), "other", job, client.PushOptions{})
+		}
+	}()
+	p.says("Your cluster is too busy")
+	p.showsKind("Model")
+}
+
+func TestLessonByKeyboard(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1), 1366, 768)
+	p.says("n1 leads")
+	for tabs := 0; !value[bool](p, `document.activeElement.matches(".start")`); tabs++ {
+		if tabs == 20 {
+			t.Fatal("Tab does not reach the link to the first lesson")
+		}
+		p.do(chromedp.KeyEvent(kb.Tab))
+	}
+	p.key(kb.Enter, "focus on the main button", `document.activeElement.matches(".lesson .strong")`)
+	p.run(`button = document.activeElement, region = document.querySelector(".lesson [aria-live]"), 0`)
+	reach := func(key string, step int) {
+		p.key(key, fmt.Sprint("result of step ", step+1), fmt.Sprintf(`((run) => (run.skipping = true) &&
+			run.step === %d && region.innerText.includes(run.pauses[run.step]?.claims.text))(
+			drystone.memory.lesson)`, step))
+		if !value[bool](p, "document.activeElement === button && region.isConnected") {
+			t.Fatalf("step %d has moved the focus, or replaced the live region", step+1)
+		}
+	}
+	steps := value[int](p, "drystone.memory.lesson.lesson.steps.length")
+	for step := range steps {
+		if step == 5 { // as after Stop: the lesson must set itself up again from one node
+			p.run("drystone.memory.lesson.broken = true")
+		}
+		reach([]string{kb.Enter, kb.ArrowRight}[step%2], step)
+	}
+	reach(kb.ArrowLeft, steps-2)
+	reach(kb.ArrowRight, steps-1)
+	p.accessible("the first lesson")
+	p.key(kb.Enter, "focus in the list of lessons", `document.activeElement.matches(".tour button")`)
+}
+
+func TestLessonsOnPhone(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1), 390, 664) // what a browser leaves of a screen of 844 pixels
+	p.do(chromedp.EmulateViewport(p.width, p.height))
+	p.says("n1 leads")
+	p.inView(".start")
+	p.picture("phone.png", "")
+	for _, l := range p.lessons() {
+		if l.ID == "first" || l.ID == "partition" || *thorough {
+			p.takeLesson(l, "phone", nil)
+		}
+	}
+}
+
+// inView checks that an element can be clicked without scrolling.
+func (p *tab) inView(selector string) {
+	p.Helper()
+	hidden := value[string](p, fmt.Sprintf(`((e, box = e.getBoundingClientRect()) =>
+		[box.top + 2, box.bottom - 2].flatMap((y) => {
+			const hit = document.elementFromPoint(box.x + box.width / 2, y);
+			return e.contains(hit) ? [] : y + " of " + innerHeight + ": " + hit?.cloneNode().outerHTML;
+		}).join())(document.querySelector(%q))`, selector))
+	if hidden != "" {
+		p.Errorf("%s is not in view at the height %s", selector, hidden)
+	}
+}
+
+// One line separates the sides of a partition, even if their nodes were not neighbours.
+func TestPartitionHasTwoSides(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1)+"#model5", 1366, 768)
+	p.showsKind("Model")
+	for cut, links := range map[string]int{"3": 8, "1,3": 12, "1,5": 12, "1,2,4": 12} {
+		p.show(`drystone.source.call("DELETE", "v1/faults");
+			drystone.source.call("POST", "v1/faults", { cut: [` + cut + `] });`)
+		at := p.paused("the partition of " + cut)
+		at.equal("the number of cut links", len(at.Links), links)
+		for l, mark := range at.Links {
+			at.equal("the mark of "+l, mark, cutMark)
+			at.equal("a cut of "+l, strings.Contains(cut, l[:1]) != strings.Contains(cut, l[2:]), true)
+		}
+		p.picture("cut-"+cut+".png", "")
+	}
+}
