@@ -72,7 +72,8 @@ The exit status is 0 only if the export is complete.`,
 	addExportFilter(c)
 	format.addFlags(c)
 	c.Flags().String("before", "",
-		"leave out this write (INDEX or INDEX.N) or time of SOURCE, and everything after it")
+		"export the data of SOURCE as it was just before this time or this write (INDEX or "+
+			"INDEX.N, from 'inspect --writes')")
 	return c
 }
 

@@ -22,7 +22,8 @@ func addExportFilter(c *cobra.Command) {
 	f.StringArray("type", nil, "export only this `TYPE`: "+strings.Join(export.TypeNames(), ", "))
 	f.StringArray("db", nil, "export only the Redis database with this `NUMBER`")
 	f.Bool("absolute-times", false,
-		"add the time at which each TTL and delay ends, for import to keep (default with --before)")
+		"add the time at which each TTL and delay ends, so that an import does not restart "+
+			"them (default with --before)")
 	f.Bool("details", false, "add the errors of jobs, the pauses of stacks and the counts of "+
 		"streams, which release 0.4 cannot import")
 	c.MarkFlagsMutuallyExclusive("prefix", "name")

@@ -23,7 +23,8 @@ func (f *exportFormat) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&f.name, "format", "json",
 		"the `FORMAT`: json for drystone import, or resp for redis-cli --pipe")
 	c.Flags().StringVar(&f.delayed, "delayed", "",
-		"with --format resp, the `ACTION` for delayed items: now pushes them, skip leaves them out")
+		"with --format resp, the `ACTION` for delayed items: 'now' pushes them without a "+
+			"delay, and 'skip' leaves them out")
 }
 
 func (f *exportFormat) validate(c *cobra.Command, filter export.Filter) error {

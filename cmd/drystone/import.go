@@ -53,7 +53,8 @@ time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 		client.ImportReplace:      f.Bool("replace", false, "replace the objects that exist"),
 		client.ImportSkipExisting: f.Bool("skip-existing", false, "leave existing objects as they are"),
 		client.ImportMerge: f.Bool("merge", false,
-			"put items below existing ones; keep existing keys, members and TTLs"),
+			"merge into existing objects: imported items go below a stack's own items, and "+
+				"existing keys, members and TTLs are kept"),
 	}
 	c.MarkFlagsMutuallyExclusive("replace", "skip-existing", "merge")
 	f.BoolVar(&o.DryRun, "dry-run", false, "only check the input, and show what would be imported")

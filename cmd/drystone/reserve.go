@@ -88,7 +88,8 @@ The exit status is 4 if the stack is empty or does not exist.`,
 	c.MarkFlagsMutuallyExclusive("bottom", "top")
 	c.Flags().Uint64Var(&count, "count", 1, "reserve up to `N` values, at most 1000, oldest first")
 	c.Flags().DurationVar(&o.Backoff, "backoff", 0,
-		"longest delay after a value's first nack or expiry, doubled after each further one")
+		"delay a value by up to this time after its first nack or expired lease; the time "+
+			"doubles with each further failure")
 	c.Flags().DurationVar(&o.MaxBackoff, "max-backoff", 0, "upper limit of the backoff (default 1h)")
 	cli.ZeroMeansDefault(c.Flags(), "max-backoff")
 	return withDetailsFlag(c, "the job ID, after the lease")

@@ -80,7 +80,8 @@ With --scenario, sim also describes what happened, step by step, on standard err
 	f.IntVar(&run.Clients, "clients", 0, "number of clients (default chosen by the seed)")
 	f.StringVar(&run.Only, "only", "", "inject only these fault classes, such as kill,power; or none")
 	f.StringVar(&run.Faults, "faults", "",
-		"inject only the faults at these positions, such as 3,7-9, or none")
+		"inject only the faults at these positions in the seed's list of faults, such as "+
+			"3,7-9, or none")
 	f.StringVar(&run.Calm, "calm", "", "background faults to turn off: all, or any of loss, "+
 		"duplicate, replay and reorder (message faults), skew (clock skew) and flags (nodes run with "+
 		"different flags)")

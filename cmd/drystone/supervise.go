@@ -46,7 +46,8 @@ func checkTTL(flag string, ttl time.Duration) error {
 
 func addGraceFlag(c *cobra.Command, grace *time.Duration) {
 	c.Flags().DurationVar(grace, "grace", 3*time.Second,
-		"time for the command's remaining processes to end after its exit, and from SIGTERM to SIGKILL")
+		"how long child processes may keep running after the command exits; also the time "+
+			"between SIGTERM and SIGKILL")
 }
 
 func formatLeftovers(subject string, grace time.Duration) string {

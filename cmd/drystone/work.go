@@ -94,7 +94,8 @@ returns their jobs uncounted.`,
 	f.DurationVar(&o.Lease, "lease", client.DefaultLease,
 		"time until the job of a crashed worker returns; renewed while the command runs")
 	f.DurationVar(&o.Backoff, "backoff", client.DefaultBackoff,
-		"longest delay after a job's first failure, doubled after each further one; 0 for none")
+		"wait up to this time before a job's first retry; the time doubles with each "+
+			"further failure, and 0 retries at once")
 	f.DurationVar(&o.MaxBackoff, "max-backoff", client.DefaultMaxBackoff, "upper limit of the backoff")
 	f.IntVar(&o.MaxDeliveries, "max-deliveries", client.DefaultMaxDeliveries,
 		"move a job to the dead-letter stack STACK.dead after `N` failures; 0 for no limit")

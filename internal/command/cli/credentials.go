@@ -24,8 +24,9 @@ type ClientTLS struct {
 }
 
 func (t *ClientTLS) register(fs *pflag.FlagSet) {
-	fs.StringVar(&t.CA, "ca", "", "PEM file of the CAs to trust, such as certs/ca.pem; host:port "+
-		"then means https")
+	fs.StringVar(&t.CA, "ca", "",
+		"PEM file of the CAs to trust, such as certs/ca.pem; with this flag, endpoints "+
+			"given as host:port use https")
 	fs.StringVar(&t.Cert, "client-cert", "", "PEM file with a client certificate and its key, for "+
 		"nodes with --client-ca")
 }

@@ -18,7 +18,7 @@ func (f *backupFlags) register(fs *pflag.FlagSet) {
 	fs.DurationVar(&f.Every, "backup-every", 24*time.Hour,
 		"interval between the full backups of --backup-to")
 	fs.DurationVar(&f.Keep, "backup-keep", 7*24*time.Hour,
-		"period of which --backup-to can restore any moment")
+		"keep enough backups in --backup-to to restore any moment up to this long ago")
 	ZeroMeansDefault(fs, "backup-to")
 }
 

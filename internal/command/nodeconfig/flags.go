@@ -105,8 +105,9 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	in.maxRequestsBytes.byteSize = byteSize(settings.MaxRequestsBytes)
 
 	in.ID = 1
-	fs.Var(nodeIDFlag{&in.ID, &in.autoID}, "id", "ID of this node, or auto for the entry of "+
-		"--cluster with this machine's host name; the ID of a removed node cannot be reused")
+	fs.Var(nodeIDFlag{&in.ID, &in.autoID}, "id",
+		"ID of this node; 'auto' finds the ID by looking up this machine's host name in "+
+			"--cluster. The ID of a removed node cannot be reused")
 	fs.StringVar(&in.Name, "name", "", "unique name of this member; with --join and without --id, "+
 		"the cluster assigns the ID")
 	fs.StringVar(&in.cluster, "cluster", "", "comma-separated peer addresses of all nodes: "+
@@ -148,8 +149,9 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	in.repair.register(fs)
 	in.backup.register(fs)
 	if in.Queues != nil {
-		fs.StringArrayVar(&in.queueMetrics, "queue-metrics", nil, "add metrics for each queue with this "+
-			"`PREFIX`, or with '' for all, up to 1,000 queues; can be repeated")
+		fs.StringArrayVar(&in.queueMetrics, "queue-metrics", nil,
+			"add metrics for up to 1,000 queues whose names start with `PREFIX`; an empty "+
+				"prefix ('') matches all queues; repeatable")
 	}
 
 	engines := in.Engines.OrNative()
@@ -183,16 +185,20 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	fs.DurationVar(&in.requestRetention, "request-retention", millis(settings.RequestRetentionMs),
 		"cluster setting: how long an idempotency key is kept to deduplicate retries")
 	fs.Var(&in.maxDataBytes, "max-data-bytes", "cluster setting: maximum size of the data, or 0 for "+
-		"no limit (default "+in.API.QuotaShare().Name+" of the first leader's memory)")
+		"no limit (default "+in.API.QuotaShare().Name+
+		" of the node's memory when the cluster is created)")
 	in.maxScriptSteps, in.maxScriptBytes.byteSize = api.NewClusterSteps, api.DefaultScriptBytes
 	if !in.API.IsService() || in.embedded { // Options.Flags has accepted these in every release
 		fs.Uint64Var(&in.maxScriptSteps, "max-script-steps", in.maxScriptSteps,
 			"cluster setting: maximum work of a Redis command, transaction or script")
 		fs.Var(&in.maxScriptBytes, "max-script-bytes", "cluster setting: maximum memory of a Redis "+
 			"command, transaction or script")
-		describeDefault(fs, "max-script-bytes", "1/16 of the first leader's memory, from 32MiB to 256MiB")
+		describeDefault(fs, "max-script-bytes",
+			"1/16 of the node's memory when the cluster is created, but at least 32MiB and at "+
+				"most 256MiB")
 		describeDefault(fs, "max-value-bytes",
-			"1MiB; with --resp, 1/256 of the first leader's memory, from 1MiB to 8MiB")
+			"1MiB; a cluster that is created with --resp uses 1/256 of the node's memory "+
+				"instead, but at least 1MiB and at most 8MiB")
 	}
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",

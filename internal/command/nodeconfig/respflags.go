@@ -27,8 +27,10 @@ func (r *RESP) register(fs *pflag.FlagSet) {
 		"nodes (default the listen address)")
 	fs.DurationVar(&r.Wait, "resp-wait", 0, "in an outage, let Redis commands wait this long, and "+
 		"then close their connection; use 20s for Celery, RQ and Sidekiq (default off)")
-	fs.StringVar(&r.Sentinel, "sentinel", "", "address of a further port that is only a Redis "+
-		"sentinel, such as 127.0.0.1:26379, for StackExchange.Redis, or off (default off)")
+	fs.StringVar(&r.Sentinel, "sentinel", "",
+		"address of an extra port that acts only as a Redis Sentinel, such as "+
+			"127.0.0.1:26379, or off; the client StackExchange.Redis needs this port to use "+
+			"Sentinel (default off)")
 	fs.StringVar(&r.AdvertiseSentinel, "advertise-sentinel", "", "sentinel address to advertise "+
 		"to clients and nodes (default the listen address)")
 	fs.BoolVar(&r.Optional, "resp-if-free", false, "")

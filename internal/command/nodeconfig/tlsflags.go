@@ -25,12 +25,14 @@ type tlsFlags struct {
 
 func (t *tlsFlags) register(fs *pflag.FlagSet) {
 	f := &t.files
-	fs.StringVar(&f.Dir, "certs", "", "directory from 'drystone cert init'; turns on TLS for all "+
-		"ports, and the tokens in its file tokens")
+	fs.StringVar(&f.Dir, "certs", "",
+		"directory from 'drystone cert init'; turns on TLS for all ports, and requires a "+
+			"token from the file 'tokens' in that directory")
 	fs.Var(&t.hostnames, "hostname", "another name or IP address under which clients and proxies "+
 		"call this node; repeatable")
-	fs.BoolVar(&t.allowPlain, "allow-plain", false, "also serve clients and peers without TLS or a "+
-		"token, while a running cluster moves to them")
+	fs.BoolVar(&t.allowPlain, "allow-plain", false,
+		"also serve clients and peers that use no TLS or token; use this while you enable "+
+			"TLS and tokens on a running cluster")
 	fs.StringVar(&f.HTTP.Cert, "tls-cert", "", "PEM certificate for the HTTP port, with its chain; "+
 		"overrides --certs")
 	fs.StringVar(&f.HTTP.Key, "tls-key", "", "PEM private key of --tls-cert")

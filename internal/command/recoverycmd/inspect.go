@@ -56,7 +56,8 @@ next start truncates it); 5 corrupt (the output names the first bad file and off
 		},
 	}
 	c.Flags().BoolVar(&writes, "writes", false, "list the writes: INDEX TIME OPERATION NAME")
-	c.Flags().BoolVar(&who, "who", false, "list the writes with the name of their token after TIME")
+	c.Flags().BoolVar(&who, "who", false,
+		"like --writes, and add a column after TIME with the name of the writer's token")
 	return c
 }
 

@@ -73,8 +73,9 @@ stop a majority of the old cluster that still runs elsewhere.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&confirm, "confirm", "", "make DIR a restored directory; the value is the "+
-		"cluster ID that the command prints without this flag")
+	c.Flags().StringVar(&confirm, "confirm", "",
+		"confirm the recovery, which changes DIR, by giving the cluster's ID; run the "+
+			"command without this flag to see the ID")
 	return c
 }
 

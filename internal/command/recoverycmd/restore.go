@@ -43,7 +43,8 @@ back to --before, or if that time is in the future.`,
 	}
 	c.Flags().StringVar(&r.dir, "dir", "", "the data directory to write; it must be new or empty")
 	c.Flags().StringVar(&r.before, "before", "",
-		"leave out this write (INDEX or INDEX.N) or time, and everything after it")
+		"restore the data as it was just before this time or this write (INDEX or INDEX.N, "+
+			"from 'inspect --writes')")
 	return c
 }
 

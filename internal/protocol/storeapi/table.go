@@ -61,7 +61,7 @@ var errorTable = gateway.Table{{
 }, {
 	Code: codeCompacted, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Watch history compacted",
-	Cause: "A node keeps the last 16 MiB of key changes, and only those since it started or " +
+	Cause: "A node keeps up to 16 MiB of recent key changes, and only those since it started or " +
 		"restored a snapshot. The watch starts before those changes, or at an event ID that the " +
 		"cluster has not reached yet.",
 	Effect: gateway.NoEffect,
