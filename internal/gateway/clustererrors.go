@@ -31,10 +31,10 @@ var clusterErrors = Table{{
 }, {
 	Code: api.CodeNoSpace, Statuses: []int{429}, Outcomes: notApplied,
 	Title: "Memory or disk full",
-	Cause: "The data has reached the setting max_data_bytes. Or this node, or so many voters that " +
-		"no majority can store the write, are short of disk space or have a full heap. " +
-		"Reads, pops, deletes and other writes that free data still work, unless the disk's " +
-		"reserve runs out too. A request above 1.5 MiB needs free disk space of twice its size.",
+	Cause: "The data has reached the setting max_data_bytes, or nodes are short of memory or disk " +
+		"space: either this node, or so many that no majority can store the write. A request above " +
+		"1.5 MiB needs free disk space of twice its size. Reads still work, and so do writes that " +
+		"free data, such as pops and deletes, unless the disk fills up completely.",
 	Effect: NoEffect,
 	Next: "`drystone status` shows what is full. Remove data, or add memory or disk space; " +
 		"`drystone settings set max-data-bytes SIZE` raises the limit on data. Writes resume " +

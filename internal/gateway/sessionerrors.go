@@ -7,8 +7,8 @@ var sessionErrors = Table{{
 	Code: api.CodeSessionExpired, Statuses: []int{410}, Outcomes: []Outcome{Unknown, NotApplied},
 	Title: "Session expired",
 	Cause: "The session was idle for longer than session_ttl_ms, was closed, or never existed.",
-	Effect: "This sequence number can no longer be executed. This attempt had no effect, but an " +
-		"earlier attempt may have been applied.",
+	Effect: "The session accepts no more writes, so this attempt had no effect. If you sent the " +
+		"same write before the session ended, it may have been applied.",
 	Next: "If this was the first attempt, open a new session and retry there. Otherwise, " +
 		"first read the state to check whether the write was applied.",
 }, {
@@ -22,10 +22,10 @@ var sessionErrors = Table{{
 }, {
 	Code: api.CodeReplyForgotten, Statuses: []int{410}, Outcomes: []Outcome{NotApplied, Unknown},
 	Title: "Reply is no longer stored",
-	Cause: "The client has already acknowledged this sequence number with Drystone-Ack, so the " +
-		"session has dropped the reply. Or the Go client generated the idempotency key, and the " +
-		"reply to a later write of that client has replaced the stored reply. Or the key is the " +
-		"request ID of a write without a key, whose result was evicted from a full table.",
+	Cause: "The cluster has dropped the reply that this retry needs. In a session, Drystone-Ack " +
+		"has freed it. With a key that the Go client generated, the reply to a later write has " +
+		"replaced it. With a request ID as the key, it was evicted because the table of replies was " +
+		"full.",
 	Effect: "This attempt had no effect. An earlier attempt keeps its effect.",
 	Next: "Acknowledge a sequence number only after all replies up to it have arrived. Use " +
 		"the next sequence number for a new request.",

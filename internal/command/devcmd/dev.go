@@ -90,12 +90,12 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 	c.PersistentFlags().StringVar(&o.Dir, "dir", d.program.DefaultDir(), "directory of the cluster")
 	f := c.Flags()
 	f.IntVar(&o.Nodes, "nodes", 0, "number of nodes (default as in the previous run, or 3)")
-	f.IntVar(&o.Ports.Base, "base-port", 0, fmt.Sprintf("peer port of node 1; node 2 uses this port "+
-		"+ 10000, node 3 this port + 20000, and each further node 10 more than the previous node; a "+
-		"node's HTTP port is its peer port + 1 (default as in the previous run, or %d)",
+	f.IntVar(&o.Ports.Base, "base-port", 0, fmt.Sprintf("first port of node 1; its HTTP port is "+
+		"the next one (default as in the previous run, or %d)",
 		d.program.BasePort))
 	f.IntVar(&o.Ports.Step, "port-step", 0,
-		"distance between the port numbers of consecutive nodes, at least 3")
+		"distance between the ports of consecutive nodes, at least 3 (default 10000 up to node 3, "+
+			"then 10; always 10 if a port would exceed 65535)")
 	f.StringVar(&o.Engine, "engine", "", "Raft implementation: "+engines.String()+
 		" (default as in the previous run, or "+engines[0].Name+")")
 	f.BoolVar(&o.InsecureBind, "insecure-bind", false, "open the client ports on all interfaces, "+

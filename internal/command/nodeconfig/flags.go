@@ -157,8 +157,8 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	engines := in.Engines.OrNative()
 	fs.StringVar(&in.engine, "engine", engines[0].Name, "Raft implementation: "+engines.String()+
 		"; cannot be changed after the first start")
-	fs.BoolVar(&in.holdUpgrades, "hold-upgrades", false, "keep the cluster at its present version, "+
-		"so that this node can be rolled back in place to that version's release")
+	fs.BoolVar(&in.holdUpgrades, "hold-upgrades", false, "do not raise the cluster version, so "+
+		"that you can roll this node back to the older release and keep its data")
 	fs.BoolVar(&in.enableFaults, "enable-faults", false,
 		"enable fault injection at /v1/faults; requires a loopback address, or tokens")
 	fs.StringVar(&in.Dev, "dev", "", "")

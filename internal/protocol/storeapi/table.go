@@ -61,9 +61,9 @@ var errorTable = gateway.Table{{
 }, {
 	Code: codeCompacted, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Watch history compacted",
-	Cause: "A node keeps up to 16 MiB of recent key changes, and only those since it started or " +
-		"restored a snapshot. The watch starts before those changes, or at an event ID that the " +
-		"cluster has not reached yet.",
+	Cause: "The watch starts too far in the past, or at an event ID that the cluster has not " +
+		"reached yet. A node keeps up to 16 MiB of recent key changes, and only those since it " +
+		"started or restored a snapshot.",
 	Effect: gateway.NoEffect,
 	Next: "Try another node. If no node has the changes, read the keys again, and restart the watch " +
 		"from the Drystone-Op header of the first of those reads.",
@@ -86,8 +86,8 @@ var errorTable = gateway.Table{{
 }, {
 	Code: codeLeaseLost, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Lease lost",
-	Cause: "The lease expired before the value was acknowledged, or an earlier ack or nack " +
-		"ended it. After a recent ack, the error has the field acknowledged.",
+	Cause: "The lease has expired, or an earlier ack or nack ended it. If a recent ack ended it, " +
+		"the error's field `acknowledged` is true.",
 	Effect: "The request had no effect. Unless the value was acknowledged earlier, it returned " +
 		"to its stack, and another worker may have reserved it.",
 	Next: "Stop or undo the processing of the value. To hold a value for longer, reserve it with " +

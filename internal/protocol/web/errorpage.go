@@ -36,7 +36,7 @@ func (a *API) addErrors() {
 const errorsIntro = `# Errors
 
 Every HTTP error is an RFC 9457 problem, ` + "`application/problem+json`" + `. Its type is the path at
-which the node explains it, including the prefix of a node that is mounted in your own server.
+which the node explains it. If your server mounts the node under a prefix, the path includes it.
 Besides type, title, status and detail, it has these fields:
 
 * **code**: one of the codes on this page, the same in every protocol. ` + "`drystone explain CODE`" + `
