@@ -7,6 +7,7 @@ import { sceneAt } from "./scene.js";
 
 const timeoutMs = 12_000; // of the cluster's time, for what a step waits for
 const appendMs = 3000; // for a push, which is never appended if a fault has caught another entry just before it
+const clockMs = 800; // a little longer than the shortest interval between two of the leader's clock entries
 
 /** @param {number} ms */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -104,6 +105,19 @@ export class Actor {
     const find = () => this.node(this.memory.leader)?.state.log?.find((e) => e.index >= from && e.text?.includes(text));
     await this.until(find, ms);
     return find()?.index || 0;
+  }
+
+  /**
+   * Keeps the leader's next entry from some nodes. If the leader is writing clock entries, this begins just after one,
+   * so that the lesson's push comes next: the leader appends nothing behind an entry that it cannot commit.
+   * @param {number[]} ids
+   */
+  async withholdNextEntry(ids) {
+    const { leader } = this.memory;
+    const { log = [], last } = this.node(leader)?.state || {};
+    const hasCommittedMore = () => (this.node(leader)?.state.commit || 0) > (last || 0);
+    if (log.some((e) => e.text === "time")) await this.within(hasCommittedMore, clockMs);
+    await this.fault(...lose("AppendEntries", [leader], ids));
   }
 
   /** Waits until some nodes have the push whose entry contains a text, and stores that and its index. @param {number[]} ids @param {string} text */

@@ -35,7 +35,7 @@ export const figure8 = {
       run: async (l) => {
         const { leader, followers: [second, rival, ...rest] } = await l.begin();
         Object.assign(l.memory, { second, rival, rest: rest.sort() });
-        await l.fault(...lose("AppendEntries", [leader], [rival, ...rest]));
+        await l.withholdNextEntry([rival, ...rest]);
         const began = l.now;
         l.push("x".repeat(1 << 20), "2s", leader); // so large that it travels alone
         await l.appended([leader], l.real ? "KiB" : "bytes");

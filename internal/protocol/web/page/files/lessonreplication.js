@@ -1,6 +1,5 @@
 // The lessons on replicating the log, and on repairing it (§5.3).
 import { entryAt } from "./cut.js";
-import { lose } from "./lessonactor.js";
 import { name, names } from "./verdict.js";
 
 /** @typedef {import("./lessonrun.js").Lesson} Lesson */
@@ -73,7 +72,7 @@ export const partition = {
         const majority = followers.filter((/** @type {number} */ id) => !minority.includes(id));
         // On a busy machine, a leader that is cut off steps down before a later push arrives. So the push
         // goes first, and its entry is kept from the majority.
-        await l.fault(...lose("AppendEntries", [leader], majority));
+        await l.withholdNextEntry(majority);
         const began = l.now;
         l.memory.value = `late${l.memory.index}`;
         const reply = l.push(l.memory.value, "1s");
