@@ -137,9 +137,9 @@ func TestIdleNeedsBothRolesFree(t *testing.T) {
 			s.request(r)
 			expect("before a step", false)
 			s.run(s.take(anyRole))
-			time.Sleep(time.Second - 1)
+			time.Sleep(999 * time.Millisecond)
 			expect("soon after a step", false)
-			time.Sleep(1)
+			time.Sleep(time.Millisecond)
 			expect("a second after a step", true)
 		}
 	})
