@@ -15,7 +15,14 @@ type witness struct {
 	executed map[api.RequestID]uint64 // the op
 	boots    map[[2]uint64]bool       // heard of
 	over     map[api.RequestID]ending
-	gone     map[uint64]bool // sessions of which one was told that they are
+	gone     map[scopedSession]bool // reported as expired
+}
+
+// scopedSession is a session as one scope sees it. A live session is reported as expired to every
+// scope but its owner's.
+type scopedSession struct {
+	scope   string
+	session uint64
 }
 
 // ending is what was said of a request that can never apply, and when that was first said.
@@ -43,11 +50,13 @@ func (w *witness) took(b api.Batch, results []api.Result, before uint64) {
 		names := []api.RequestID{{Node: b.Node, Boot: b.Boot, Serial: q.Serial}}
 		if id.Session != 0 {
 			names = append(names, api.RequestID{Scope: id.Scope, Session: id.Session, Seq: id.Seq})
-			if w.gone[id.Session] && result.Outcome == api.Applied {
+			session := scopedSession{id.Scope, id.Session}
+			if w.gone[session] && result.Outcome == api.Applied {
 				w.t.Fatalf("session %d was gone, and answers %+v", id.Session, result)
 			}
-			w.gone[id.Session] = w.gone[id.Session] || id.Scope == "" &&
-				result.Code == api.CodeSessionExpired && id.Session <= before
+			if result.Code == api.CodeSessionExpired && id.Session <= before {
+				w.gone[session] = true
+			}
 		}
 		if result.Outcome != api.Applied || result.Replayed {
 			continue
@@ -111,7 +120,7 @@ func TestWhatIsToldIsTrue(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := &witness{t: rt, r: newReplica(t), executed: map[api.RequestID]uint64{},
 			boots: map[[2]uint64]bool{}, over: map[api.RequestID]ending{},
-			gone: map[uint64]bool{}}
+			gone: map[scopedSession]bool{}}
 		for _, s := range drawHistory(rt) {
 			// One batch an entry: its results are there behind it, and nothing else's.
 			for _, b := range s.batches {
