@@ -126,7 +126,7 @@ fuzz: ## every decoder, FUZZTIME=10s each
 	      $(GO) test -count=1 -run "^$$f$$" $$pkg || exit 1; \
 	  done; done
 
-failover: ## the jobs and workers that restarts, stalls and failovers cost seven libraries, here and on Redis (Linux), 25 minutes; ONLY=drystone/1
+failover: ## the jobs and workers that restarts, stalls and failovers cost seven libraries, here and on Redis (Linux), 30 minutes; ONLY=drystone/1
 	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^Test(Failover|PlannedHandover)$$/$(ONLY)' -failover.full
 
 housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
