@@ -126,8 +126,11 @@ fuzz: ## every decoder, FUZZTIME=10s each
 	      $(GO) test -count=1 -run "^$$f$$" $$pkg || exit 1; \
 	  done; done
 
+# TestFailover fails if ONLY selects none of its runs.
+FAILOVER_TESTS = $(if $(filter resp-wait%,$(ONLY)),PlannedHandover,Failover|PlannedHandover)
+
 failover: ## the jobs and workers that restarts, stalls and failovers cost seven libraries, here and on Redis (Linux), 30 minutes; ONLY=drystone/1
-	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^Test(Failover|PlannedHandover)$$/$(ONLY)' -failover.full
+	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^Test($(FAILOVER_TESTS))$$/$(ONLY)' -failover.full
 
 housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
 	cd redisclients && TEST_COMPLETE=1 TEST_SLOW=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
