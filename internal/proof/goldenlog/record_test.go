@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
@@ -93,13 +94,21 @@ func (r *recorder) addLine(line string) {
 		r.variables[first] = rest
 	case first == "lua":
 		r.addWrite(e, "script", evalOf(strings.ReplaceAll(rest, "¶", "\n"), admin, nil))
+	case first == "lua128k":
+		e.ScriptBytes = 128 << 10
+		r.add(e, "script with little memory", evalOf(rest, admin, nil))
 	case first == "http":
-		name, fields, _ := strings.Cut(rest, " ")
-		o := native.Operations.Named(name)
-		a, input := o.New(), json.NewDecoder(strings.NewReader(fields))
-		input.DisallowUnknownFields()
-		must(0, input.Decode(a))
-		r.addWrite(e, "http", o.Encode(nil, a))
+		r.addWrite(e, "http", stepOf(rest).Encoded)
+	case first == "txn":
+		var txn native.Txn
+		for step := range strings.SplitSeq(rest, "; ") {
+			txn.Then = append(txn.Then, stepOf(step))
+		}
+		r.addWrite(e, "txn", native.Operations.Named("txn").Encode(nil, &txn))
+	case first == "import":
+		batch := batchOf(rest)
+		r.addWrite(e, "import", importer.Write.Encode(nil, batch))
+		r.add(entry{Command: line, Read: true}, "check of an import", importer.Check.Encode(nil, batch))
 	case first == "return":
 		var undelivered redis.Return
 		must(0, json.Unmarshal([]byte(rest), &undelivered.Pops))
@@ -109,6 +118,21 @@ func (r *recorder) addLine(line string) {
 			r.addCommand(command)
 		}
 	}
+}
+
+// stepOf encodes "OPERATION FIELDS".
+func stepOf(text string) native.Step {
+	name, fields, _ := strings.Cut(text, " ")
+	o := native.Operations.Named(name)
+	argument := o.New()
+	decodeJSON(fields, argument)
+	return native.Step{Do: name, Encoded: o.Encode(nil, argument)}
+}
+
+func decodeJSON(text string, value any) {
+	input := json.NewDecoder(strings.NewReader(text))
+	input.DisallowUnknownFields()
+	must(0, input.Decode(value))
 }
 
 // addWrite records a write under each condition that can change its effect.

@@ -31,6 +31,8 @@ type entry struct {
 	Trial   bool   `json:",omitempty"` // it has the small allowance of a first attempt
 	AtQuota bool   `json:",omitempty"`
 	LaterMs uint64 `json:",omitempty"` // so much time passes first
+
+	ScriptBytes uint64 `json:",omitempty"` // if not 0, the setting max_script_bytes
 }
 
 // player applies entries at one cluster version.
@@ -50,6 +52,9 @@ func (p *player) apply(e *entry) string {
 		Index: p.op + 1, Op: p.op + 1, LogTime: 5000 + e.LaterMs, Now: unixMs + e.LaterMs,
 		Version: p.version, Trial: e.Trial,
 		Settings: api.Settings{MaxValueBytes: 8192, MaxScriptSteps: 2_000_000, MaxScriptBytes: 32 << 20},
+	}
+	if e.ScriptBytes > 0 {
+		ctx.Settings.MaxScriptBytes = e.ScriptBytes
 	}
 	if e.Trial {
 		ctx.Allowance = 4096
