@@ -7,7 +7,7 @@ package api
 //
 // This file lists what each version added. A released version never changes: a new rule gets a
 // constant under the version of the next release, and a row in docs/internals/formats.md.
-const ClusterVersion = 7
+const ClusterVersion = 8
 
 // With --hold-upgrades, a cluster keeps the version that it has, with two exceptions.
 const (
@@ -17,7 +17,9 @@ const (
 
 // ReleaseOf returns the release that introduced a cluster version up to PreviousVersion.
 func ReleaseOf(version uint64) string {
-	return [ClusterVersion]string{1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5"}[version]
+	return [ClusterVersion]string{
+		1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5", 7: "0.6",
+	}[version]
 }
 
 // Version 2, of release 0.2.
@@ -83,7 +85,7 @@ const (
 	SmallReserveSince = 6 // workers can register and take locks at the quota
 )
 
-// Version 7, of the next release.
+// Version 7, of release 0.6.
 const (
 	DeliverySince      = 7 // a reply holds one entry of any size; a read with COUNT may take fewer
 	DraftsSince        = 7 // a request copies a long string once, however often it changes it
@@ -106,3 +108,6 @@ const (
 
 	ListsSince = 7 // CommandList, the request of Log.ProposeBatch
 )
+
+// Version 8, of the next release.
+const ()
