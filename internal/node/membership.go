@@ -106,6 +106,7 @@ func (n *Node) saveIdentity(id storage.Identity) (fx host.MembershipEffects, err
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.membership.Saved()
+	n.wakeHandshakes()
 	return n.carryOut(), nil
 }
 
@@ -175,7 +176,7 @@ func (n *Node) hello() (h wire.Hello) {
 func (n *Node) Check(h wire.Hello) (verdict wire.HelloReply) {
 	check := func(m *host.Membership) { verdict = m.Check(h) }
 	if n.withMembership(check); verdict.Code == wire.HelloNotNow {
-		n.awaitCheck()
+		n.awaitDisk()
 		n.withMembership(check)
 	}
 	n.resumeTicks()

@@ -48,14 +48,12 @@ type Node struct {
 
 	savingIdentity sync.Mutex // held while the identity file is written; lock it before mu
 
-	checked  chan struct{} // closed by endCheck, once the data directory has been checked
-	endCheck func()
-
 	mu         sync.Mutex
 	peers      *transport.Transport // nil until it listens
 	membership *host.Membership
 	member     *member       // nil until there is a cluster, and its log is read
 	opened     chan struct{} // closed once there is a member
+	diskDone   chan struct{} // closed and replaced after each step of a start; see awaitDisk
 	closed     bool
 	err        error
 	done       chan struct{}
@@ -89,10 +87,9 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		config: config, unlock: unlock, started: time.Now(), life: rand.Uint64N(lives),
 		inbox:  newInbox(),
 		opened: make(chan struct{}), done: make(chan struct{}), closing: make(chan struct{}),
-		ending: make(chan struct{}), checked: make(chan struct{}),
+		ending: make(chan struct{}), diskDone: make(chan struct{}),
 	}
 	n.leadership.Store(&leadership{changed: make(chan struct{})})
-	n.endCheck = sync.OnceFunc(func() { close(n.checked) })
 	n.id.Store(config.ID)
 	n.left = make(chan struct{})
 	n.markLeft = sync.OnceFunc(func() { close(n.left) })
@@ -129,7 +126,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		hello.Features |= wire.FeatureWaiting
 	}
 	n.membership = host.Resume(opened, host.MembershipConfig{
-		Hello:   hello,
+		Hello: hello, Random: rand.Uint32(),
 		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election), HasPosition: c.HasPosition,
 	})
 	peers, err := transport.Start(transport.Config{
@@ -142,10 +139,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		return nil, err
 	}
 	// It has been calling n's methods since it listens: what they decided is carried out now.
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.peers = peers
-	n.carryOut()
+	n.withMembership(func(*host.Membership) { n.peers = peers })
 	return n, nil
 }
 

@@ -68,9 +68,7 @@ func (n *Node) decide(f func(*host.Membership)) host.MembershipEffects {
 	default:
 	}
 	f(n.membership)
-	if !n.membership.Checking() {
-		n.endCheck()
-	}
+	n.wakeHandshakes()
 	return n.carryOut()
 }
 
@@ -88,16 +86,30 @@ func (n *Node) quarantineAfter(failure error) error {
 	return n.enter(n.decide(func(m *host.Membership) { m.Checked(found) }))
 }
 
-// awaitCheck waits up to checkWait while the data directory is being checked.
-func (n *Node) awaitCheck() {
-	checking := false
-	if n.withMembership(func(m *host.Membership) { checking = m.Checking() }); checking {
+// awaitDisk waits up to checkWait while the node refuses peers only because of a step on its disk.
+func (n *Node) awaitDisk() {
+	timeout := time.After(checkWait)
+	for {
+		n.mu.Lock()
+		waits, done := n.membership.AwaitsDisk(), n.diskDone
+		n.mu.Unlock()
+		if !waits {
+			return
+		}
 		select {
-		case <-n.checked:
+		case <-done:
 		case <-n.closing:
-		case <-time.After(checkWait):
+			return
+		case <-timeout:
+			return
 		}
 	}
+}
+
+// wakeHandshakes makes the callers of awaitDisk look again. The caller holds mu.
+func (n *Node) wakeHandshakes() {
+	close(n.diskDone)
+	n.diskDone = make(chan struct{})
 }
 
 // Repairs returns how often this process has repaired its data directory.

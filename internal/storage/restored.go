@@ -275,13 +275,14 @@ func verifyRestored(dir disk.Dir) error {
 func (s *Store) Replay(
 	id Identity, log raft.Restored, replay func(Source) (raft.SnapshotMeta, io.WriterTo, error),
 ) (raft.Restored, error) {
-	if id.Origin.IsZero() || id.Admitted > 0 {
+	if id.Origin.IsZero() {
 		return log, nil
 	}
 	if held, err := holdsRestored(s.dir); !held {
 		return log, err
 	}
-	if log.Snapshot.LastIncludedIndex == 0 {
+	// A founder that has joined instead copies the same data from the leader.
+	if log.Snapshot.LastIncludedIndex == 0 && id.Admitted == 0 {
 		src, err := OpenRestored(s.dir)
 		if err != nil {
 			return log, &RestoredDataError{id.Origin, err}

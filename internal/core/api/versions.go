@@ -110,4 +110,6 @@ const (
 )
 
 // Version 8, of the next release.
-const ()
+const (
+	ConfirmationsSince = 8 // the roster records that a non-voter has taken part
+)

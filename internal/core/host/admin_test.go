@@ -32,7 +32,7 @@ func TestRepliesToEarlierBootsAreIgnored(t *testing.T) {
 // A removed node names an index only if it has applied its removal. Before its admission, it is no
 // member either.
 func TestRemovedNodeReportsNoEarlyIndex(t *testing.T) {
-	m := NewMembership(storage.Identity{Node: 2, Incarnation: who("a")}, MembershipConfig{})
+	m := NewMembership(pledged(storage.Identity{Node: 2, Incarnation: who("a")}), MembershipConfig{})
 	for want, roster := range map[uint64]members.Roster{0: nil,
 		9: {{Node: 2, Incarnation: who("a")}}} {
 		h := Host{

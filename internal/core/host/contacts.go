@@ -47,7 +47,16 @@ func (m *Membership) Check(h wire.Hello) wire.HelloReply {
 		return verdict
 	}
 	m.onDialed(h)
-	return m.adviseWiped(h, m.self.Check(h))
+	verdict := m.adviseWiped(h, m.self.Check(h))
+	switch {
+	case verdict.Code != wire.HelloOK || h.Cluster != "":
+		return verdict
+	case m.first == nil:
+		return m.checkLateFounder(h)
+	case !m.hasPledged():
+		return m.pledge()
+	}
+	return verdict
 }
 
 // Met is told of every handshake that both sides accepted, whoever dialled.
@@ -124,14 +133,13 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 		m.note(level, text)
 	}
 	c.refusal, c.code = text, r.Code
-	switch r.Code {
-	case wire.HelloRemoved:
+	// A founder's pledged incarnation is removed when an earlier start has begun to take it over.
+	mustJoin := r.Code == wire.HelloVacant || r.Code == wire.HelloRemoved
+	if mustJoin && m.first != nil && m.next == nil {
+		m.note(Info, "the cluster expects this node to join; sending a join request")
+		m.askToJoin()
+	} else if r.Code == wire.HelloRemoved {
 		m.remove(r.Detail) // one peer is enough: it speaks of a committed entry
-	case wire.HelloVacant:
-		if m.first != nil && m.next == nil {
-			m.note(Info, "the cluster expects this node to join; sending a join request")
-			m.askToJoin()
-		}
 	}
 }
 

@@ -60,6 +60,7 @@ func (h *Host) reconfigure(x *execution, connect func(address string, timeoutMs 
 	plan, verdict := members.PlanFor(q, h.config.Clock.Quiet)
 	reach := false
 	if verdict == nil {
+		plan = members.TakingOver(plan, q, h.config.Clock.Quiet, h.witness)
 		reach, verdict = members.NeedsReach(q, plan, s)
 	}
 	if verdict != nil {
@@ -166,6 +167,12 @@ func (h *Host) advanceChange(x *execution, c *members.Change) {
 	}
 	if turn {
 		h.admin.changing = nil
+	}
+	roster := members.RosterOf(h.replica.Status().Members)
+	if _, listed := roster.FindDirectory(x.request.Incarnation); index != 0 && !listed &&
+		x.request.Op == api.AdminJoin { // only its predecessor has been dismissed
+		*c = members.Change{Next: c.Next, Where: c.Where}
+		return
 	}
 	h.finish(x, index, verdict)
 }

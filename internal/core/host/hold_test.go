@@ -20,7 +20,7 @@ func TestHoldOfFounder(t *testing.T) {
 		cluster := map[uint64]string{1: "a:1", 2: "b:1"}
 		start := func(node, features uint64, origin storage.Origin) *simNode {
 			id := storage.Identity{Node: node, Incarnation: fmt.Sprintf("%032x", node), Origin: origin}
-			m := NewMembership(id, MembershipConfig{Cluster: cluster, Hello: wire.Hello{
+			m := NewMembership(pledged(id), MembershipConfig{Cluster: cluster, Hello: wire.Hello{
 				Peer: cluster[node], Knows: api.ClusterVersion, Features: features,
 			}})
 			m.Begin()

@@ -19,6 +19,7 @@ import (
 // bootstrap begins to collect the nodes of --cluster.
 func (m *Membership) bootstrap() {
 	id := &m.self.Identity
+	id.Incarnation = m.founderIncarnation()
 	m.first = storage.NewBootstrap(storage.PeerIdentity{
 		Node: id.Node, Incarnation: id.Incarnation, Peer: m.config.Hello.Peer,
 	}, m.self.Listed)
@@ -124,6 +125,7 @@ func (m *Membership) askToJoin() {
 			j.addresses = append(j.addresses, c.given)
 		}
 	}
+	m.self.Identity.Incarnation = m.joinerIncarnation()
 	m.first, m.joining, m.self.Asking = nil, j, true
 	m.dial()
 	j.waits = len(j.addresses) == 0
@@ -225,6 +227,9 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 	}
 	if h.Features&wire.FeatureRepair != 0 {
 		return api.AdminRequest{Op: api.AdminRepair, Node: h.Node, Incarnation: h.Incarnation}, verdict
+	}
+	if verdict = m.refuseCopy(h); verdict.Code != wire.HelloOK {
+		return q, verdict
 	}
 	if verdict = m.refuseEarlyNonVoter(h); verdict.Code != wire.HelloOK {
 		return q, verdict

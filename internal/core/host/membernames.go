@@ -40,6 +40,9 @@ func (h *Host) withNames(plan members.Plan) members.Plan {
 		if h.replica.Version() >= api.NamesSince {
 			h.config.Membership(func(m *Membership) { r, _ = r.Named(s.Members, m.announcedName) })
 		}
+		if h.replica.Version() >= api.ConfirmationsSince {
+			h.config.Membership(func(m *Membership) { r, _ = r.Confirm(s.Members, m.tookPart) })
+		}
 		return plan(s, r)
 	}
 }

@@ -19,6 +19,8 @@ import (
 type Membership struct {
 	config   MembershipConfig
 	self     members.Self      // the identity, which is durable, and the configurations
+	stored   string            // the incarnation on the disk, which a node without a cluster does not present
+	term     raft.Term         // the current term, as of the last tick
 	next     *storage.Identity // it is being made durable; nil: none is
 	begun    bool              // the node may take part
 	founded  bool              // this process has formed the cluster, without restored data
@@ -42,7 +44,8 @@ type MembershipConfig struct {
 	Cluster     map[uint64]string // peer addresses by node, as people gave them (--cluster)
 	Join        []string          // whom to ask to be let in, with an empty directory (--join)
 	ElectionMs  uint64
-	HasPosition bool // its program has started with the database of some cluster
+	Random      uint32 // drawn at each start; see members.Derive
+	HasPosition bool   // its program has started with the database of some cluster
 }
 
 // MembershipEffects is what is to be done, in the order of the fields.
@@ -69,7 +72,7 @@ const Debug, Info, Warn, Error = -4, 0, 4, 8
 
 // NewMembership returns the place of a node with this identity, which is durable.
 func NewMembership(id storage.Identity, c MembershipConfig) *Membership {
-	m := &Membership{config: c, left: id.Removed != ""}
+	m := &Membership{config: c, stored: id.Incarnation, left: id.Removed != ""}
 	m.outages.patienceMs = newsPatience * c.ElectionMs
 	m.self = members.Self{
 		Identity: id, Listed: slices.Sorted(maps.Keys(c.Cluster)),
@@ -155,7 +158,12 @@ func (m *Membership) save(id storage.Identity) { m.next, m.out.Save = &id, &id }
 // Saved says that the identity of Save is durable.
 func (m *Membership) Saved() {
 	enters, unnumbered := m.self.Identity.Cluster == "", m.self.Identity.Node == 0
+	m.stored = m.next.Incarnation
 	m.self.Identity, m.next = *m.next, nil
+	if m.self.Identity.Cluster == "" { // a pledge
+		m.form()
+		return
+	}
 	if why := m.self.Identity.Removed; why != "" {
 		m.note(Warn, why)
 	} else if enters {

@@ -12,6 +12,12 @@ import (
 
 func who(c string) string { return strings.Repeat(c, 32) }
 
+// pledged returns the identity of a founder that has met another founder, and keeps its incarnation.
+func pledged(id storage.Identity) storage.Identity {
+	id.Peers = []storage.PeerIdentity{{Node: id.Node, Incarnation: id.Incarnation}}
+	return id
+}
+
 // plainConfig is for node 1 of tests that are about something else.
 func plainConfig(of raft.Members) Config {
 	m := NewMembership(storage.Identity{Node: 1, Incarnation: who("a")}, MembershipConfig{})
@@ -29,7 +35,7 @@ func founder(node uint64, nodes int) *Membership {
 	for n := range uint64(nodes) {
 		c.Cluster[n+1] = "given"
 	}
-	m := NewMembership(storage.Identity{Node: node, Incarnation: who("a"), Boot: 1}, c)
+	m := NewMembership(pledged(storage.Identity{Node: node, Incarnation: who("a"), Boot: 1}), c)
 	m.Begin()
 	return m
 }

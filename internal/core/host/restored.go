@@ -93,7 +93,8 @@ func (m *Membership) explainRefusal(r wire.HelloReply) wire.HelloReply {
 	if verdict := members.CheckOrigin(m.Hello(), r.Hello); verdict.Code != wire.HelloOK {
 		return verdict
 	}
-	if m.self.Identity.Restored() && r.Code == wire.HelloVacant {
+	// A founder that has missed the first election joins. The cluster has its data already.
+	if m.self.Identity.Restored() && r.Code == wire.HelloVacant && !m.hasPledged() {
 		return wire.HelloReply{Code: wire.HelloOtherCluster, Detail: fmt.Sprintf("cluster %s has "+
 			"formed without this directory, and restored data cannot join it: stop node %d, move "+
 			"its directory away, and start it with an empty data directory",

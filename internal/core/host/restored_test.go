@@ -93,6 +93,7 @@ type simProcess struct {
 	applier    Applier
 	events     Events
 	asked      map[replica.Ticket]string
+	joins      bool // it has missed the first election
 }
 
 // simCluster is the bootstrap of a restored cluster, in which nodes crash at any disk operation.
@@ -122,7 +123,7 @@ func (r *simCluster) try(n *simNode, f func() error) {
 func (r *simCluster) start(n *simNode) error {
 	dir := n.disk.Dir()
 	id, err := storage.OpenIdentity(dir, storage.Identity{
-		Node: n.id, Incarnation: fmt.Sprintf("%032x", r.random.Uint64()),
+		Node: n.id, Incarnation: fmt.Sprintf("%016x%016x", r.random.Uint64(), 0),
 	})
 	if err != nil {
 		return err
@@ -175,6 +176,7 @@ func (r *simCluster) open(n *simNode) error {
 	}, engine, state.Point(), r.now), Config{
 		Boot: boot, Clock: members.Clock{Election: 50, Quiet: 5}, Applied: state.Config(), Store: store,
 		Membership: func(f func(*Membership)) { f(n.membership) },
+		Reach:      func(string, uint64) bool { return true },
 	})
 	return nil
 }
@@ -183,13 +185,44 @@ func (r *simCluster) open(n *simNode) error {
 func (r *simCluster) handshake(a, b *simNode) {
 	fromA, fromB := a.membership.Hello(), b.membership.Hello()
 	fromA.To, fromB.To = b.id, a.id
-	if verdict := b.membership.Check(fromA); verdict.Code != wire.HelloOK {
-		r.Fatalf("node %d refuses node %d: %s", b.id, a.id, verdict.Detail)
+	if r.refuses(b, a, fromA) || r.refuses(a, b, fromB) {
+		return
 	}
 	b.membership.Met(r.now, fromA)
 	if !r.faults || r.random.IntN(4) > 0 { // or the last frame is lost
 		a.membership.Met(r.now, fromB)
 	}
+}
+
+// refuses reports whether a node refuses a peer. It may do so only for a while, or to make the peer
+// join.
+func (r *simCluster) refuses(n, peer *simNode, h wire.Hello) bool {
+	verdict := n.membership.Check(h)
+	switch verdict.Code {
+	case wire.HelloOK:
+		return false
+	case wire.HelloVacant, wire.HelloRemoved:
+		verdict.Hello = n.membership.Hello()
+		peer.membership.Refused(raft.NodeID(n.id), verdict)
+	case wire.HelloNotNow, wire.HelloWiped: // checkEnd finds a lasting refusal
+	default:
+		r.Fatalf("node %d refuses node %d: %s", n.id, peer.id, verdict.Detail)
+	}
+	return true
+}
+
+// join sends a node's join request to a member.
+func (r *simCluster) join(n, member *simNode) {
+	joiner, asked, h := n.membership, member.membership, n.membership.Hello()
+	q, verdict := asked.JoinRequest(h)
+	if verdict.Code != wire.HelloOK || member.host == nil {
+		return
+	}
+	member.host.Administer(q, 300, func(answer api.AdminReply) {
+		reply := asked.JoinReply(h, answer)
+		reply.Hello = asked.Hello()
+		joiner.JoinAnswered("", &reply)
+	})
 }
 
 // reach returns a peer that gets what a node sends now, or nil.
@@ -213,9 +246,15 @@ func (r *simCluster) send(from *simNode, to raft.NodeID, m wire.Message) {
 
 // step lets a node do what 10 ms bring, with one write and one stale read of a client.
 func (r *simCluster) step(n *simNode) error {
-	for fx := n.membership.Effects(); fx.Save != nil || fx.Open; fx = n.membership.Effects() {
+	for {
+		fx := n.membership.Effects()
+		n.joins = n.joins || fx.Ask != nil
 		if fx.Open {
+			n.joins = false
 			return r.open(n)
+		}
+		if fx.Save == nil {
+			break
 		}
 		if err := storage.SaveIdentity(n.dir, *fx.Save); err != nil {
 			return err
@@ -261,6 +300,9 @@ func (r *simCluster) carryOut(n *simNode, fx *Effects) error {
 	}
 	for _, m := range fx.Forward {
 		r.send(n, m.To, wire.Message{Peer: m.Body})
+	}
+	for _, f := range fx.Background {
+		n.events.Calls = append(n.events.Calls, f())
 	}
 	for _, x := range fx.Ship {
 		meta, content, err := n.store.OpenSnapshot()
@@ -331,6 +373,9 @@ func (r *simCluster) run(steps int) {
 				peer := r.nodes[r.random.IntN(len(r.nodes))]
 				if peer != n && peer.simProcess != nil {
 					r.handshake(n, peer)
+					if n.joins {
+						r.join(n, peer)
+					}
 				}
 				r.try(n, func() error { return r.step(n) })
 			}
@@ -425,7 +470,7 @@ func TestRestoredInsteadOfJoin(t *testing.T) {
 	for node, origin := range []storage.Origin{{Cluster: strings.Repeat("0d", 16), Index: 3}, {}} {
 		id := storage.Identity{Node: uint64(node + 1), Incarnation: fmt.Sprintf("%032x", node+1)}
 		id.Origin = origin
-		m := NewMembership(id, MembershipConfig{
+		m := NewMembership(pledged(id), MembershipConfig{
 			Hello: wire.Hello{Peer: cluster[id.Node], Knows: api.ClusterVersion}, Cluster: cluster,
 			Join: []string{cluster[3-id.Node]},
 		})

@@ -177,8 +177,11 @@ func (m *Membership) Started(s storage.Startup) {
 	m.Begin()
 }
 
-// Checking reports whether the node has yet to decide between opening its log and quarantine.
-func (m *Membership) Checking() bool { return m.startup != nil && m.startup.quarantine == nil }
+// AwaitsDisk reports whether the node refuses peers only until it has checked its directory, or has
+// stored its pledge.
+func (m *Membership) AwaitsDisk() bool {
+	return m.startup != nil && m.startup.quarantine == nil || m.next != nil && m.next.Cluster == ""
+}
 
 // turnAway refuses a peer while the directory is not open. It keeps the peer's address, which the
 // damaged log may have lost.

@@ -18,8 +18,9 @@ func (h *Host) tendMembers() {
 	h.setInForce(inForce)
 	h.checkNonVoters(&s)
 	h.trackCatchUps(&s)
-	moved, named := false, false
+	moved, named, confirmed := false, false, false
 	h.config.Membership(func(m *Membership) {
+		m.term = s.Hard.CurrentTerm
 		m.Follow(h.now, h.inForce, h.applied, h.replica.Version())
 		if h.removed = m.self.Identity.Removed; h.removed != "" {
 			return
@@ -27,6 +28,9 @@ func (h *Host) tendMembers() {
 		h.replica.Agree(inForce, m.KnownToAll())
 		moved = leads && m.AnyMoved()
 		named = leads && m.hasNewNames()
+		if leads && m.self.Version >= api.ConfirmationsSince {
+			_, confirmed = h.inForce.Roster.Confirm(inForce, m.tookPart)
+		}
 		if !h.draining {
 			v := m.View(h.now, h.replica.Status())
 			v.LagMs = h.LagMs()
@@ -49,6 +53,9 @@ func (h *Host) tendMembers() {
 		h.change(h.begin(api.AdminRequest{}, changeMs, answer), members.Relocation)
 	case named:
 		answer := h.changes("recorded the name of a member in the log")
+		h.change(h.begin(api.AdminRequest{}, changeMs, answer), members.Relocation)
+	case confirmed:
+		answer := h.changes("recorded in the log that a non-voter has joined")
 		h.change(h.begin(api.AdminRequest{}, changeMs, answer), members.Relocation)
 	}
 }

@@ -155,6 +155,9 @@ func (c *Configuration) Knows(h wire.Hello, cluster string) wire.HelloReply {
 	case c.Roster.Vacant(h.Node):
 		return refuse(wire.HelloVacant, "node %d is expected to join cluster %s, but has not sent a "+
 			"join request: start it with --join", h.Node, cluster)
+	case member && !c.IsVoter(raft.NodeID(h.Node)) && supersedes(h.Incarnation, held.Incarnation):
+		return refuse(wire.HelloVacant, "an earlier start of node %d was admitted to cluster %s: this "+
+			"start must send its own join request", h.Node, cluster)
 	case known && member:
 		return refuse(wire.HelloWiped, "node %d has a different data directory than the one "+
 			"registered in cluster %s, so it cannot participate. If the old directory still exists, "+

@@ -19,6 +19,7 @@ func (r Roster) promote(node uint64) Roster {
 	return r.Update(node, func(e *Entry) {
 		e.Promoted = e.Promoted || e.NonVoter
 		e.NonVoter = false
+		e.Confirmed = false
 	})
 }
 

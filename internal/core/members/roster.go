@@ -18,6 +18,10 @@ type Entry struct {
 	Name     string // "": the member has none
 	NonVoter bool   // the member stays a learner until an operator promotes it
 	Promoted bool   // it was a non-voter, and its own request never makes it one again
+
+	// Confirmed marks a non-voter that has taken part, from cluster version 8 on. Any other learner is
+	// confirmed by its promotion.
+	Confirmed bool
 }
 
 // Roster lists all directories that ever were members, with their numbers and addresses. It travels
@@ -139,6 +143,7 @@ func (r Roster) Invite(node uint64, peer string, replace bool) (Roster, error) {
 		e = r[last]
 		e.Incarnation = ""
 		e.Peer = peer
+		e.Confirmed = false
 		switch {
 		case r[last].Incarnation == "":
 			out := slices.Clone(r)

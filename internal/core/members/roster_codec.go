@@ -13,14 +13,16 @@ import (
 
 // The formats of a roster. An encoded roster begins with its format.
 const (
-	plainFormat    = 1
-	extendedFormat = 2 // entries have flags and a name; from cluster version 7 on
+	plainFormat     = 1
+	extendedFormat  = 2 // entries have flags and a name; from cluster version 7 on
+	confirmedFormat = 3 // some entry has flagConfirmed; from cluster version 8 on
 )
 
-// The flags of an entry in extendedFormat. At most one of them is set.
+// The flags of an entry, from extendedFormat on.
 const (
-	flagNonVoter = 1
-	flagPromoted = 2
+	flagNonVoter  = 1
+	flagPromoted  = 2 // never with flagNonVoter
+	flagConfirmed = 4 // only with flagNonVoter
 )
 
 // MaxNameBytes is the longest name that a roster can hold.
@@ -38,6 +40,9 @@ var ErrMalformed = errors.New("cannot decode the member list")
 
 // format returns the lowest format that can hold the roster.
 func (r Roster) format() byte {
+	if slices.ContainsFunc(r, func(e Entry) bool { return e.Confirmed }) {
+		return confirmedFormat
+	}
 	if slices.ContainsFunc(r, func(e Entry) bool { return e.Name != "" || e.flags() != 0 }) {
 		return extendedFormat
 	}
@@ -50,6 +55,9 @@ func (e Entry) flags() (flags byte) {
 	}
 	if e.Promoted {
 		flags |= flagPromoted
+	}
+	if e.Confirmed {
+		flags |= flagConfirmed
 	}
 	return flags
 }
@@ -73,7 +81,7 @@ func (r Roster) Encode(dst []byte) []byte {
 		}
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(e.Peer)))
 		dst = append(dst, e.Peer...)
-		if format == extendedFormat {
+		if format >= extendedFormat {
 			dst = append(dst, e.flags(), byte(len(e.Name)))
 			dst = append(dst, e.Name...)
 		}
@@ -92,7 +100,7 @@ func (e Entry) valid() bool {
 		err == nil && len(b) == incarnationBytes && hex.EncodeToString(b) == e.Incarnation
 	return whole && e.Node > 0 && e.Generation <= MaxGeneration && len(e.Peer) <= maxPeerBytes &&
 		utf8.ValidString(e.Peer) && len(e.Name) <= MaxNameBytes && utf8.ValidString(e.Name) &&
-		!(e.NonVoter && e.Promoted)
+		!(e.NonVoter && e.Promoted) && (e.NonVoter || !e.Confirmed)
 }
 
 // DecodeRoster reads what Encode wrote; b is that and no more. Nothing aliases b. No bytes are an
@@ -102,9 +110,9 @@ func DecodeRoster(b []byte) (Roster, error) {
 		return nil, nil
 	}
 	format := b[0]
-	if format != plainFormat && format != extendedFormat {
-		return nil, fmt.Errorf("%w: version %d, expected %d or %d", ErrMalformed, format, plainFormat,
-			extendedFormat)
+	if format < plainFormat || format > confirmedFormat {
+		return nil, fmt.Errorf("%w: version %d, expected %d to %d", ErrMalformed, format, plainFormat,
+			confirmedFormat)
 	}
 	d := codec.NewDecoder(b[1:])
 	count := int(d.Uint32())
@@ -119,10 +127,11 @@ func DecodeRoster(b []byte) (Roster, error) {
 		}
 		e.Peer = string(d.Take(uint64(d.Uint16())))
 		var flags byte
-		if format == extendedFormat {
+		if format >= extendedFormat {
 			flags = d.Byte()
-			e.NonVoter = flags == flagNonVoter
-			e.Promoted = flags == flagPromoted
+			e.NonVoter = flags&flagNonVoter != 0
+			e.Promoted = flags&flagPromoted != 0
+			e.Confirmed = flags&flagConfirmed != 0
 			e.Name = string(d.Take(uint64(d.Byte())))
 		}
 		if d.Err() != nil {
@@ -137,7 +146,7 @@ func DecodeRoster(b []byte) (Roster, error) {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	if r.format() != format {
-		return nil, fmt.Errorf("%w: version %d without a name or a flag", ErrMalformed, format)
+		return nil, fmt.Errorf("%w: version %d, although a lower one holds the entries", ErrMalformed, format)
 	}
 	return r, nil
 }

@@ -79,7 +79,7 @@ type record struct {
 	saved       raft.Index    // of the newest snapshot that was saved
 	received    raft.Index    // of the newest snapshot that came from a leader
 	cluster     string
-	incarnation string
+	incarnation string // until it has a cluster, the one that it has announced last
 	boot        uint64
 	damaged     bool          // something was done to its disk: it need not find all that was durable
 	rot         *rot          // bytes of it have changed, and no start has got over that yet
@@ -93,6 +93,10 @@ type record struct {
 	rolledBack  bool          // it is an older copy of another one
 	removed     int64         // since when it says that it was removed; 0: it does not
 	lastTerm    raft.Term     // in which it was then
+
+	image     *record  // the directory of which it is a copy, made before that had a cluster
+	announced []string // its incarnations so far, until it has a cluster
+	starts    int      // counts the incarnations that it and its copies have announced
 }
 
 // view is what the checker last saw of a node in this boot.

@@ -245,11 +245,16 @@ func (c *checker) meant(was, now *configuration, at raft.Index) {
 		}
 		held, _ := was.Roster.Holder(e.Node)
 		r := c.directories[held.Incarnation]
-		if now.Roster.Vacant(e.Node) && members.IsMember(was.Members, e.Node) &&
-			!was.Roster.Vacant(e.Node) && c.unasked(held) && (r == nil || !r.quarantined) {
+		dismissed := now.Roster.Vacant(e.Node) && members.IsMember(was.Members, e.Node) &&
+			!was.Roster.Vacant(e.Node)
+		if !dismissed || !c.unasked(held) || r != nil && r.quarantined {
+			continue
+		}
+		if !c.mayBeTakenOver(was, held) {
 			c.world.fail(directories, "entry %d removes the data directory of n%d, which joined after "+
 				"the replacement was requested", at, e.Node)
 		}
+		c.world.reach(markTakenOver)
 	}
 }
 

@@ -132,6 +132,7 @@ func (h *server) start() {
 		w.trace.line(h, "%s", id.Removed)
 	}
 	h.membership = h.newMembership(opened)
+	h.planImage()
 	h.withMembership((*host.Membership).Begin)
 }
 

@@ -45,7 +45,8 @@ func (h *server) newMembership(opened storage.Startup) *host.Membership {
 		h.cluster[n] = w.hosts[n-1].address
 	}
 	c := host.MembershipConfig{
-		Hello:   wire.Hello{Peer: h.address, Knows: h.knows},
+		Hello:   wire.Hello{Peer: h.address, Knows: h.knows, Life: h.life()},
+		Random:  uint32(mix(w.Options.Seed, h.life())),
 		Cluster: h.cluster, ElectionMs: h.memberClock().Election,
 	}
 	c.Hello.NonVoter = h.drawNonVoter(opened)
@@ -58,6 +59,9 @@ func (h *server) newMembership(opened storage.Startup) *host.Membership {
 	return host.Resume(opened, c)
 }
 
+// life returns the number by which a process differs from all others.
+func (h *server) life() uint64 { return uint64(h.index)<<16 + uint64(h.boot) }
+
 // withMembership runs f on this node's membership, and carries out what follows.
 func (h *server) withMembership(f func(*host.Membership)) {
 	w := h.world
@@ -65,6 +69,7 @@ func (h *server) withMembership(f func(*host.Membership)) {
 		h.idle = idleness{}
 	}
 	f(h.membership)
+	w.check.announces(h)
 	fx := h.membership.Effects()
 	h.noteQuarantine()
 	for _, id := range fx.HangUp {
@@ -101,6 +106,12 @@ const savesIdentity = "save the identity"
 func (h *server) onIdentity() {
 	w, id := h.world, *h.saves
 	if h.failed(savesIdentity, storage.SaveIdentity(h.mem.Dir(), id)) {
+		return
+	}
+	if id.Cluster == "" {
+		w.trace.line(h, "pledges its incarnation")
+		h.identity, h.saves = id, nil
+		h.withMembership((*host.Membership).Saved)
 		return
 	}
 	switch {

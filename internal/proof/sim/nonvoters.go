@@ -104,6 +104,11 @@ func (c *checker) checkNonVoterVersion(h *server, f *configuration) {
 			h.fail(nonVoters, "admits the non-voter n%d at cluster version %d", e.Node,
 				c.world.truth.Version)
 		}
+		if e.Confirmed && (c.world.truth.Version < api.ConfirmationsSince ||
+			c.directories[e.Incarnation].cluster == "") {
+			h.fail(nonVoters, "confirms n%d before it has joined, or at cluster version %d", e.Node,
+				c.world.truth.Version)
+		}
 	}
 }
 
@@ -120,7 +125,9 @@ func blamedNonVoter(s *api.Status) string {
 // hasItsRole reports whether a member is a voter, or a non-voter that is not under repair.
 func (w *world) hasItsRole(f *configuration, h *server) bool {
 	if w.check.roles[h.id].nonVoter {
-		return !h.record.repaired || h.record.repairEnded
+		held, _ := f.Roster.Holder(uint64(h.id))
+		isConfirmed := held.Confirmed || w.truth.Version < api.ConfirmationsSince
+		return isConfirmed && (!h.record.repaired || h.record.repairEnded)
 	}
 	return f.IsVoter(h.id)
 }

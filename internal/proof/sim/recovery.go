@@ -12,15 +12,15 @@ func (c *checker) identity(h *server) {
 	r, id, wrong := h.record, &h.identity, ""
 	held := c.directories[id.Incarnation]
 	switch {
-	case r.incarnation != "" && r.incarnation != id.Incarnation:
+	case r.cluster != "" && r.incarnation != id.Incarnation:
 		wrong = "incarnation changed"
 	case r.cluster != "" && r.cluster != id.Cluster:
 		wrong = "cluster changed"
 	// The log's files know the last start that opened them. A removed node does not look at them.
 	case id.Boot < r.boot && id.Removed == "":
 		wrong = "boot number went back"
-	case held != nil && held != r && !r.rolledBack:
-		wrong = "incarnation equals that of another directory"
+	case id.Cluster != "" && held != nil && held != r && held.cluster != "" && !r.rolledBack:
+		wrong = "incarnation is that of another member"
 	case id.Cluster != "" && c.cluster != "" && id.Cluster != c.cluster:
 		wrong = "cluster is the second that one set of nodes has formed"
 	}
@@ -39,9 +39,13 @@ func (c *checker) identity(h *server) {
 	if wrong != "" {
 		h.fail("Identity", "has a directory whose %s", wrong)
 	}
+	if id.Cluster == "" {
+		return // see announces
+	}
 	if !r.rolledBack {
 		c.directories[id.Incarnation] = r
 	}
+	c.retire(r, id.Incarnation)
 	r.incarnation, r.cluster = id.Incarnation, id.Cluster
 }
 

@@ -180,6 +180,9 @@ func (c *checker) sparesConnected(h *server, f *configuration) {
 	for _, id := range before.All() {
 		held, _ := before.Roster.Holder(uint64(id))
 		p := h.contact(id)
+		if p.hello.Cluster == "" && c.mayBeTakenOver(before, held) {
+			continue // a founder's connection from before it has begun to join
+		}
 		if f.Roster.Vacant(held.Node) && !before.Roster.Vacant(held.Node) && c.unasked(held) &&
 			p.in != nil && p.out != nil && p.hello.Incarnation == held.Incarnation {
 			h.fail(safeRepair, "replaces n%d for a repair, although it is connected", id)

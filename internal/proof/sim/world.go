@@ -19,6 +19,7 @@ type world struct {
 	hosts      []*server
 	addresses  map[string]*server
 	operators  operators
+	images     images
 	net        network
 	clients    clients
 	truth      truth
@@ -81,6 +82,7 @@ func newPlannedWorld(o Options, p plan, chance random) *world {
 		}
 	}
 	w.operators = operators{world: w, random: w.random.fork()}
+	w.images.random = random{o.Seed << 34}
 	w.clients = newClients(w)
 	w.truth = newTruth(w)
 	if o.Trace != nil {

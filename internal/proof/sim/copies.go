@@ -1,0 +1,147 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/members"
+)
+
+// People copy a machine whose node has no cluster yet, as they do to make an image. All machines
+// from that image start with the same data directory, and must never act as one member. The
+// property Identity checks that: no two directories become members under one incarnation.
+
+var (
+	markJoinerCopied  = newMark("joiner copied")        // before or during its join
+	markFounderCopied = newMark("founder copied")       // before its cluster had formed
+	markTakenOver     = newMark("admission taken over") // by a later start, or by a copy
+)
+
+// maxImages bounds the copies of one run, because each is a further machine.
+const maxImages = 3
+
+// images is the state of the copying.
+type images struct {
+	random random // its own, so that the other draws of a seed stay as they are
+	made   int
+}
+
+// planImage may plan a copy of a directory without a cluster, whose process has just started. It
+// may also kill that process, so that copies and restarts meet the admission of an earlier start.
+func (h *server) planImage() {
+	w, r := h.world, &h.world.images.random
+	if w.story != nil || w.healing || w.plan.churn == 0 || h.identity.Cluster != "" {
+		return
+	}
+	joinTakes := 4*(w.plan.delayMin+w.plan.delayMean) + 2*w.plan.writeMean
+	if r.below(4) == 0 {
+		w.after(pick(r, 0, r.spread(joinTakes), r.spread(second)), h, h.makeImage)
+	}
+	if r.below(4) == 0 && h.listed == nil {
+		w.after(r.spread(joinTakes), h, func() {
+			if !w.healing && h.identity.Cluster == "" {
+				w.strike(faultKill, h)
+			}
+		})
+	}
+}
+
+// makeImage copies the directory of a machine that is not a member, and starts another machine with
+// the copy later.
+func (h *server) makeImage() {
+	w, r := h.world, &h.world.images.random
+	isFounder := h.listed != nil
+	// A copy of one of two founders would form a cluster of its own with the other, once that is wiped.
+	if h.identity.Cluster != "" || w.images.made == maxImages || isFounder && len(h.listed) < 3 ||
+		w.healing || !w.strikes(churn) {
+		return
+	}
+	w.images.made++
+	w.trace.line(h, "its data directory is copied")
+	mem, original := h.mem.Clone(), *h
+	mem.SetQuota(0)
+	var launch func()
+	launch = func() {
+		// A founder's copy that runs before the first election counts as the copy of a member.
+		if isFounder && (!w.founded() || len(w.check.committed) == 0) {
+			w.disturb(100*ms, launch)
+			return
+		}
+		if len(w.hosts) == hostsMax {
+			return
+		}
+		w.reachIf(isFounder, markFounderCopied)
+		w.reachIf(!isFounder, markJoinerCopied)
+		twin := w.newHost(original.id)
+		twin.use(mem, &record{
+			node: twin.id, image: original.record.origin(), repaired: original.record.repaired,
+		})
+		twin.takeFlags(&original)
+		w.trace.line(twin, "a new machine, with a copy of a data directory")
+		twin.restart()
+	}
+	w.disturb(pick(r, 0, r.spread(second), r.spread(8*second)), launch)
+}
+
+// takeFlags gives a machine the flags of the machine whose directory it has, sometimes with another
+// name.
+func (h *server) takeFlags(original *server) {
+	r := &h.world.images.random
+	h.listed = original.listed
+	h.seeds = original.seeds
+	h.knows = original.knows
+	h.naming = original.naming
+	if h.naming.name != "" && r.below(2) == 0 {
+		h.naming.name = fmt.Sprintf("m%d", h.index+1)
+	}
+	if h.naming.waits {
+		h.world.operators.addWaiting(h)
+	}
+}
+
+// origin returns the directory from which this one was copied, or this one.
+func (r *record) origin() *record {
+	if r.image != nil {
+		return r.image
+	}
+	return r
+}
+
+// announces records the incarnation under which a process without a cluster presents itself.
+func (c *checker) announces(h *server) {
+	id, r := h.membership.Identity(), h.record
+	if id.Cluster != "" || r.cluster != "" || r.incarnation == id.Incarnation {
+		return
+	}
+	r.incarnation = id.Incarnation
+	r.announced = append(r.announced, id.Incarnation)
+	r.origin().starts++
+	if c.directories[id.Incarnation] == nil {
+		c.directories[id.Incarnation] = r
+	}
+}
+
+// retire gives an empty record to each incarnation that a directory announced and then did not
+// become. Such an incarnation has no log, whatever the directory stores from now on.
+func (c *checker) retire(r *record, member string) {
+	for _, earlier := range r.announced {
+		if earlier != member && c.directories[earlier] == r {
+			c.directories[earlier] = &record{
+				node: r.node, incarnation: earlier, nonVoter: r.nonVoter, image: r.origin(),
+			}
+		}
+	}
+	r.announced = nil
+}
+
+// mayBeTakenOver reports whether a member may be dismissed without a request. Another start of its
+// directory or of a copy must have presented itself, and the log must not show that the member has
+// taken part.
+func (c *checker) mayBeTakenOver(f *configuration, held members.Entry) bool {
+	r := c.directories[held.Incarnation]
+	if r == nil || r.origin().starts < 2 {
+		return false
+	}
+	_, isFounder := c.first.Roster.Find(held.Node, held.Incarnation)
+	return isFounder || slices.Contains(f.Learners, r.node) && !held.Confirmed
+}
