@@ -67,16 +67,22 @@ func (h *Host) addProbed(x *execution, found Probe) {
 	case found.Hello.Features&wire.FeatureWaiting != 0:
 		h.config.Membership(func(m *Membership) { x.request, verdict = m.admission(q, found.Hello) })
 		if verdict == nil {
-			h.reconfigure(x, h.config.Reach)
+			h.reconfigure(x, nil)
 		}
+	case q.Node != 0 && found.Connected:
+		h.reconfigure(x, nil)
 	case q.Node != 0:
-		h.reconfigure(x, func(string, uint64) bool { return found.Connected })
+		plan, _ := members.PlanFor(q, 0)
+		s := h.replica.Status()
+		if _, verdict = plan(s, members.RosterOf(s.Members)); verdict == nil {
+			verdict = h.unreachable(q)
+		}
 	case found.Hello.Incarnation == "":
 		verdict = h.unreachable(q)
 	case h.isMember(found.Hello) && (q.Name == "" || q.Name == found.Hello.Name):
 		// Its join request changes nothing, and is answered like a repeated one.
 		h.config.Membership(func(m *Membership) { x.request = m.joinRequestOf(found.Hello) })
-		h.reconfigure(x, func(string, uint64) bool { return true })
+		h.reconfigure(x, nil)
 	default:
 		verdict = members.Refuse(api.CodeBadRequest, "the node at %s is not waiting to be added. A "+
 			"waiting node is started with --join and without --cluster; a node with both joins by itself",

@@ -273,6 +273,10 @@ func (h *Host) receiveAdmin(from raft.NodeID, m api.PeerMessage) bool {
 			})
 		})
 	case api.AdminAnswer:
+		awaits := func(x *relay) bool { return x.id == m.ID }
+		if m.ID != h.comparison.id && !slices.ContainsFunc(h.admin.relays, awaits) {
+			return true
+		}
 		h.beside(func() func() {
 			var r api.AdminReply
 			err := json.Unmarshal(m.Body, &r)

@@ -58,21 +58,26 @@ func (h *Host) await(x *execution, otherwise *members.Refusal) {
 func (h *Host) reconfigure(x *execution, connect func(address string, timeoutMs uint64) bool) {
 	q, s := x.request, h.replica.Status()
 	plan, verdict := members.PlanFor(q, h.config.Clock.Quiet)
-	reach := false
-	if verdict == nil {
-		plan = members.TakingOver(plan, q, h.config.Clock.Quiet, h.witness)
-		reach, verdict = members.NeedsReach(q, plan, s)
-	}
 	if verdict != nil {
 		x.end(verdict.Reply())
 		return
 	}
+	plan = members.TakingOver(plan, q, h.config.Clock.Quiet, h.witness)
 	plan = members.Current(plan, q, h.replica.ClusterVersion)
 	plan = members.Storable(plan, h.replica.Version)
-	plan = members.UnlessConnected(plan, q, h.connected)
+	plan = members.UnlessConnected(plan, q, h.config.Clock.Quiet, h.connected)
 	plan = h.onceVersionIsKnown(plan)
 	if q.Op == api.AdminPromote {
 		plan = h.onceApplied(plan, x)
+	}
+	reach := false
+	if connect != nil && q.Op == api.AdminJoin {
+		to, verdict := h.withNames(plan)(s, members.RosterOf(s.Members))
+		if verdict != nil && !verdict.Passing {
+			x.end(verdict.Reply())
+			return
+		}
+		reach = verdict != nil || len(to.Voters) > 0
 	}
 	if !reach {
 		h.change(x, plan)

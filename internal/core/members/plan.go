@@ -56,17 +56,6 @@ func PlanFor(q api.AdminRequest, quiet int) (Plan, *Refusal) {
 	return nil, Refuse(api.CodeBadCommand, "unknown membership operation %q", q.Op)
 }
 
-// NeedsReach says whether the address in a request must be tried before the plan is carried out. A
-// member that nobody can reach would only make majorities larger. The address of a member was tried
-// before.
-func NeedsReach(q api.AdminRequest, plan Plan, s raft.Status) (bool, *Refusal) {
-	if q.Op != api.AdminJoin && (q.Op != api.AdminAdd || q.Peer == "") {
-		return false, nil
-	}
-	to, verdict := plan(s, RosterOf(s.Members))
-	return verdict == nil && len(to.Voters) > 0, verdict
-}
-
 // HandsOverFirst says whether a leader that is to be removed first hands leadership to the best of
 // the other voters, which then removes it (thesis §4.2.2: the other way to remove a leader). If it
 // removed itself while the log grows, no other node might have the whole log, and all would wait

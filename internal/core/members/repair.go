@@ -50,11 +50,14 @@ func repairPlan(q api.AdminRequest, quiet int) Plan {
 // UnlessConnected adds to the plan for a repair that the leader has no connection to the member. A
 // connected member is not damaged: the request is late, or comes from a copy of its directory.
 // The leader must be connected to a majority, or the change could never be committed or undone.
-func UnlessConnected(plan Plan, q api.AdminRequest, connected func(raft.NodeID) bool) Plan {
+func UnlessConnected(
+	plan Plan, q api.AdminRequest, quiet int, connected func(raft.NodeID) bool,
+) Plan {
 	return func(s raft.Status, r Roster) (raft.Members, *Refusal) {
 		to, verdict := plan(s, r)
-		proceeds := len(to.Voters) > 0 || verdict != nil && verdict.Passing
 		id := raft.NodeID(q.Node)
+		held, _ := r.Holder(q.Node)
+		proceeds := held.Incarnation == q.Incarnation && IsMember(s.Members, q.Node)
 		if q.Op == api.AdminRepair && proceeds && (id == s.ID || connected(id)) {
 			return raft.Members{}, stillConnected(s, q.Node)
 		}
@@ -62,7 +65,8 @@ func UnlessConnected(plan Plan, q api.AdminRequest, connected func(raft.NodeID) 
 		up := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(voter raft.NodeID) bool {
 			return voter != s.ID && !connected(voter)
 		})
-		if q.Op == api.AdminRepair && len(to.Voters) > 0 && 2*len(up) <= len(s.Members.Voters) {
+		if q.Op == api.AdminRepair && proceeds && !responds(s, id, quiet) &&
+			2*len(up) <= len(s.Members.Voters) {
 			return raft.Members{}, Refuse(api.CodeUnsafeChange, "only %d of %d voters are connected to "+
 				"the leader", len(up), len(s.Members.Voters))
 		}

@@ -45,7 +45,7 @@ func TestRepairPlan(t *testing.T) {
 		q := api.AdminRequest{Op: api.AdminRepair, Node: c.node, Incarnation: who(c.incarnation)}
 		plan, _ := PlanFor(q, quiet)
 		connected := func(id raft.NodeID) bool { return c.connected || uint64(id) != c.node }
-		to, verdict := UnlessConnected(plan, q, connected)(s, roster)
+		to, verdict := UnlessConnected(plan, q, quiet, connected)(s, roster)
 		if code(verdict) != c.want || (len(to.Voters) > 0) != c.changes ||
 			c.changes && (IsMember(to, c.node) || !RosterOf(to).Vacant(c.node)) {
 			t.Errorf("%s: %v, %+v", name, to, verdict)
@@ -60,7 +60,7 @@ func TestRepairNeedsConnectedMajority(t *testing.T) {
 		return raft.Members{Voters: []raft.NodeID{1, 3}}, nil
 	}
 	for connected, want := range map[raft.NodeID]bool{0: false, 3: true} {
-		_, verdict := UnlessConnected(without2, api.AdminRequest{Op: api.AdminRepair, Node: 2},
+		_, verdict := UnlessConnected(without2, api.AdminRequest{Op: api.AdminRepair, Node: 2}, 30,
 			func(id raft.NodeID) bool { return id == connected })(s, nil)
 		if (verdict == nil) != want {
 			t.Errorf("with a connection to node %d, the verdict is %v", connected, verdict)
