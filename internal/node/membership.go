@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -16,7 +17,7 @@ import (
 )
 
 // withMembership runs f where this node's membership may be touched, and carries out what follows.
-func (n *Node) withMembership(f func(*host.Membership)) {
+func (n *Node) withMembership(f func(*membership.Membership)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f(n.membership)
@@ -30,14 +31,14 @@ func (n *Node) withMembership(f func(*host.Membership)) {
 }
 
 // carryOut does what the membership has decided, but for what enter does. Called with mu held.
-func (n *Node) carryOut() (fx host.MembershipEffects) {
+func (n *Node) carryOut() (fx membership.Effects) {
 	n.removed.Store(n.membership.Identity().Removed != "")
 	if n.peers == nil || n.closed {
 		return fx
 	}
 	n.setID(n.membership.Identity().Node)
 	fx = n.membership.Effects()
-	for _, line := range fx.Notes {
+	for _, line := range fx.Log {
 		n.config.Logger.Log(context.Background(), slog.Level(line.Level), line.Text, line.Details...)
 	}
 	for _, id := range fx.HangUp {
@@ -46,8 +47,8 @@ func (n *Node) carryOut() (fx host.MembershipEffects) {
 	if fx.Dial != nil {
 		n.peers.SetPeers(fx.Dial)
 	}
-	if fx.Ask != nil {
-		n.aside.Go(func() { n.ask(*fx.Ask) })
+	if fx.Join != nil {
+		n.aside.Go(func() { n.ask(*fx.Join) })
 	}
 	if fx.Leave {
 		n.member.halt()
@@ -80,7 +81,7 @@ func (n *Node) Removal() error {
 }
 
 // enter takes the steps of a start, makes this node's identity durable, and opens the log.
-func (n *Node) enter(fx host.MembershipEffects) (err error) {
+func (n *Node) enter(fx membership.Effects) (err error) {
 	for fx.Step != nil {
 		if fx, err = n.takeStep(fx.Step); err != nil {
 			return err
@@ -97,7 +98,7 @@ func (n *Node) enter(fx host.MembershipEffects) (err error) {
 	return n.quarantineAfter(n.openMember())
 }
 
-func (n *Node) saveIdentity(id storage.Identity) (fx host.MembershipEffects, err error) {
+func (n *Node) saveIdentity(id storage.Identity) (fx membership.Effects, err error) {
 	n.savingIdentity.Lock()
 	defer n.savingIdentity.Unlock()
 	if err := storage.SaveIdentity(n.dir, id); err != nil {
@@ -118,13 +119,13 @@ func (n *Node) identity() storage.Identity {
 }
 
 // ask asks a node to let this one into its cluster.
-func (n *Node) ask(q host.Question) {
+func (n *Node) ask(q membership.JoinAttempt) {
 	answer := n.request(q)
-	n.withMembership(func(m *host.Membership) { m.JoinAnswered(q.Address, answer) })
+	n.withMembership(func(m *membership.Membership) { m.JoinAnswered(q.Address, answer) })
 }
 
 // request sends a question after its delay. It returns the answer, or nil if there is none.
-func (n *Node) request(q host.Question) *wire.HelloReply {
+func (n *Node) request(q membership.JoinAttempt) *wire.HelloReply {
 	select {
 	case <-time.After(time.Duration(q.AfterMs) * time.Millisecond):
 	case <-n.ending:
@@ -146,15 +147,15 @@ func (n *Node) request(q host.Question) *wire.HelloReply {
 // letIn carries a joiner's request to the leader, from whichever member it asked.
 func (n *Node) letIn(ctx context.Context, h wire.Hello) (verdict wire.HelloReply) {
 	var q api.AdminRequest
-	n.withMembership(func(m *host.Membership) { q, verdict = m.JoinRequest(h) })
+	n.withMembership(func(m *membership.Membership) { q, verdict = m.JoinRequest(h) })
 	if q.Op == api.AdminRepair {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, host.RepairTimeoutMs*time.Millisecond)
+		ctx, cancel = context.WithTimeout(ctx, membership.RepairTimeoutMs*time.Millisecond)
 		defer cancel()
 	}
 	if verdict.Code == wire.HelloOK {
 		r := n.Administer(ctx, q)
-		n.withMembership(func(m *host.Membership) { verdict = m.JoinReply(h, r) })
+		n.withMembership(func(m *membership.Membership) { verdict = m.JoinReply(h, r) })
 	}
 	return verdict
 }
@@ -168,13 +169,13 @@ func (n *Node) identify(address string, timeoutMs uint64) (p host.Probe) {
 
 // hello is how this node presents itself.
 func (n *Node) hello() (h wire.Hello) {
-	n.withMembership(func(m *host.Membership) { h = m.Hello() })
+	n.withMembership(func(m *membership.Membership) { h = m.Hello() })
 	return h
 }
 
 // Check decides whether a peer may talk to this node, before a term or message of it is looked at.
 func (n *Node) Check(h wire.Hello) (verdict wire.HelloReply) {
-	check := func(m *host.Membership) { verdict = m.Check(h) }
+	check := func(m *membership.Membership) { verdict = m.Check(h) }
 	if n.withMembership(check); verdict.Code == wire.HelloNotNow {
 		n.awaitDisk()
 		n.withMembership(check)
@@ -185,7 +186,7 @@ func (n *Node) Check(h wire.Hello) (verdict wire.HelloReply) {
 
 // Met is told of every accepted handshake, whoever dialled.
 func (n *Node) Met(h wire.Hello) {
-	n.withMembership(func(m *host.Membership) { m.Met(n.now(), h) })
+	n.withMembership(func(m *membership.Membership) { m.Met(n.now(), h) })
 	n.resumeTicks()
 }
 
@@ -207,7 +208,7 @@ func (n *Node) Receive(from wire.Hello, messages []wire.Message) {
 
 // Lost is told when an established connection broke.
 func (n *Node) Lost(from raft.NodeID) {
-	n.withMembership(func(m *host.Membership) { m.Lost(from) })
+	n.withMembership(func(m *membership.Membership) { m.Lost(from) })
 	n.resumeTicks()
 	if n.joined() != nil {
 		n.inbox.put(func(p *host.Events) { p.Lost = append(p.Lost, from) })
@@ -216,7 +217,7 @@ func (n *Node) Lost(from raft.NodeID) {
 
 // Refused is told when a peer does not take this node.
 func (n *Node) Refused(by raft.NodeID, r wire.HelloReply) {
-	n.withMembership(func(m *host.Membership) { m.Refused(by, r) })
+	n.withMembership(func(m *membership.Membership) { m.Refused(by, r) })
 	n.resumeTicks()
 }
 

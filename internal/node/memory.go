@@ -5,18 +5,19 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/core/host"
 )
 
 // memory is what a node knows of its heap and the size of its data.
 type memory struct {
-	heap  host.Heap
+	heap  health.Heap
 	gauge host.Gauge // used only if the machine does not count its own bytes
 }
 
 // SetHeap tells the node how much of its memory is in use. Call it periodically. It returns the
 // size at which the heap is full, or 0 if that is not known.
-func (n *Node) SetHeap(heap host.Heap) (maxLive int64) {
+func (n *Node) SetHeap(heap health.Heap) (maxLive int64) {
 	m := n.joined()
 	if m == nil {
 		return 0
@@ -52,7 +53,7 @@ func (n *Node) HeapFull() (full bool) {
 }
 
 // applied returns the applied state with the size of its data, and the heap.
-func (n *member) applied() (at host.State, heap host.Heap) {
+func (n *member) applied() (at health.State, heap health.Heap) {
 	at = *n.point.Load()
 	n.memory.with(func(s *memory) {
 		at.DataBytes, heap = max(at.DataBytes, s.gauge.Bytes), s.heap

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/proof/poll"
 )
 
@@ -20,7 +20,7 @@ func TestFullHeap(t *testing.T) {
 	c.Start(1, 2, 3)
 	first := c.Leader()
 	do(t, c.Nodes[first], "a")
-	full := host.Heap{Live: 50 << 20, Limit: 100 << 20}
+	full := health.Heap{Live: 50 << 20, Limit: 100 << 20}
 	c.Nodes[first].SetHeap(full)
 	poll.Eventually(t, "the leader hands over, and refuses writes", func() bool {
 		return c.Leader() != first && c.Nodes[first].status().Health == api.HealthMemoryFull &&

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/goroutine"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/node/faults"
 	"github.com/drystone-store/drystone/internal/node/transport"
@@ -50,7 +51,7 @@ type Node struct {
 
 	mu         sync.Mutex
 	peers      *transport.Transport // nil until it listens
-	membership *host.Membership
+	membership *membership.Membership
 	member     *member       // nil until there is a cluster, and its log is read
 	opened     chan struct{} // closed once there is a member
 	diskDone   chan struct{} // closed and replaced after each step of a start; see awaitDisk
@@ -125,7 +126,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	if c.Waits {
 		hello.Features |= wire.FeatureWaiting
 	}
-	n.membership = host.Resume(opened, host.MembershipConfig{
+	n.membership = membership.New(opened, membership.Config{
 		Hello: hello, Random: rand.Uint32(),
 		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election), HasPosition: c.HasPosition,
 	})
@@ -139,7 +140,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		return nil, err
 	}
 	// It has been calling n's methods since it listens: what they decided is carried out now.
-	n.withMembership(func(*host.Membership) { n.peers = peers })
+	n.withMembership(func(*membership.Membership) { n.peers = peers })
 	return n, nil
 }
 

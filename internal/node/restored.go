@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -24,10 +25,10 @@ func (n *Node) checkRestored() error {
 		return nil
 	}
 	if id.Restored() && c.NonVoter {
-		return host.ErrRestoredNonVoter
+		return membership.ErrRestoredNonVoter
 	}
 	if id.Restored() && c.Joins() && c.Cluster[c.ID] == "" {
-		return host.ErrRestoredJoin
+		return membership.ErrRestoredJoin
 	}
 	if name := storage.ReadService(n.dir); name != "" && c.Service != "" && name != c.Service {
 		err = fmt.Errorf("it belongs to the service %q, but this program is %q", name, c.Service)

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/storage"
 )
 
@@ -23,18 +23,18 @@ func (n *Node) newIdentity() storage.Identity {
 }
 
 // takeStep carries out one step of a start or a repair, and returns what follows from it.
-func (n *Node) takeStep(step *host.Step) (fx host.MembershipEffects, err error) {
-	var then func(*host.Membership)
+func (n *Node) takeStep(step *membership.Step) (fx membership.Effects, err error) {
+	var then func(*membership.Membership)
 	var opened storage.Startup
-	started := func(m *host.Membership) { m.Started(opened) }
+	started := func(m *membership.Membership) { m.Started(opened) }
 	switch {
 	case step.Check:
 		var found storage.Finding
 		found, err = storage.Precheck(n.dir)
-		then = func(m *host.Membership) { m.Checked(found) }
+		then = func(m *membership.Membership) { m.Checked(found) }
 	case step.Probe != nil:
 		answer := n.request(*step.Probe)
-		then = func(m *host.Membership) { m.JoinAnswered(step.Probe.Address, answer) }
+		then = func(m *membership.Membership) { m.JoinAnswered(step.Probe.Address, answer) }
 	case step.Open:
 		opened, err = storage.Start(n.dir, n.newIdentity(), false)
 		then = started
@@ -43,7 +43,7 @@ func (n *Node) takeStep(step *host.Step) (fx host.MembershipEffects, err error) 
 		then = started
 	case step.Finish:
 		return fx, storage.EndRepair(n.dir)
-	case errors.Is(step.Stop, host.ErrWouldErase):
+	case errors.Is(step.Stop, membership.ErrWouldErase):
 		select { // the peers must finish their handshakes with this node, to stop for the same reason
 		case <-time.After(checkWait / 4):
 		case <-n.ending:
@@ -59,12 +59,12 @@ func (n *Node) takeStep(step *host.Step) (fx host.MembershipEffects, err error) 
 }
 
 // decide calls f like withMembership, but leaves it to the caller to call enter.
-func (n *Node) decide(f func(*host.Membership)) host.MembershipEffects {
+func (n *Node) decide(f func(*membership.Membership)) membership.Effects {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	select {
 	case <-n.closing: // leave the directory as it is
-		return host.MembershipEffects{}
+		return membership.Effects{}
 	default:
 	}
 	f(n.membership)
@@ -83,7 +83,7 @@ func (n *Node) quarantineAfter(failure error) error {
 		return err
 	}
 	n.loading.snapshot.Store(0)
-	return n.enter(n.decide(func(m *host.Membership) { m.Checked(found) }))
+	return n.enter(n.decide(func(m *membership.Membership) { m.Checked(found) }))
 }
 
 // awaitDisk waits up to checkWait while the node refuses peers only because of a step on its disk.
@@ -114,7 +114,7 @@ func (n *Node) wakeHandshakes() {
 
 // Repairs returns how often this process has repaired its data directory.
 func (n *Node) Repairs() (count uint64) {
-	n.withMembership(func(m *host.Membership) { count = m.Repairs() })
+	n.withMembership(func(m *membership.Membership) { count = m.Repairs() })
 	if m := n.joined(); m != nil {
 		count += m.rewrites.Load()
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -61,7 +61,7 @@ func (n *Node) hostStatus() api.Status {
 	v.Self.Version, v.Self.Engine = n.config.Version, n.config.Engine.Name
 	v.Self.Settings, v.Self.Flags, v.Self.UptimeMs = n.config.Settings, n.config.Flags, n.now()
 	if c == nil {
-		v.Forming = cmp.Or(n.membership.Waits(), n.loading.String())
+		v.Forming = cmp.Or(n.membership.Obstacle(), n.loading.String())
 		return v.Status()
 	}
 	seen := c.seen.Load()
@@ -71,7 +71,7 @@ func (n *Node) hostStatus() api.Status {
 	v.LagMs, v.Self.LeaderServes, v.Skew = seen.lagMs, seen.serves, seen.skew
 	v.NonVoters = seen.nonVoters
 	space := c.diskSpace()
-	v.Disk = host.Disk{
+	v.Disk = health.Disk{
 		Name: n.config.Dir, Space: space.Left(), Full: space.Full(), LogBytes: c.store.Bytes(),
 		StalledMs: c.writer.stalledMs(), TimeoutMs: ms(n.config.DiskTimeout),
 	}

@@ -85,3 +85,8 @@ func File(err error) string {
 	}
 	return err.Error()
 }
+
+// Seconds formats milliseconds as seconds, rounded to a tenth: "1.5s", "40s".
+func Seconds(ms uint64) string {
+	return strconv.FormatFloat(float64((ms+50)/100)/10, 'f', -1, 64) + "s"
+}

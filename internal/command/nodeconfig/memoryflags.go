@@ -43,7 +43,7 @@ func describeDefault(fs *pflag.FlagSet, name, text string) {
 }
 
 // tuneMemory applies the flags whose defaults are shares of the node's memory, limit. At the quota,
-// the data, the log and the requests in flight together stay below host.Heap.MaxLive. The
+// the data, the log and the requests in flight together stay below health.Heap.MaxLive. The
 // deduplication table is not smaller than the quota of a small node, because a consumer with
 // idempotency keys moves the data there.
 func (in *Input) tuneMemory(c *node.Config, limit int64) {

@@ -38,14 +38,14 @@ type (
 		// its wall clock may be behind by the length of an outage. From MajorityClockSince on.
 		Calendar uint64
 	}
-	// AdminAsk carries an operator's request to the leader, in the nodes' own encoding. It may be
-	// asked again: none does anything twice.
-	AdminAsk struct {
+	// Call carries an idempotent request in JSON: an AdminRequest, a forwarded read or a hash check.
+	// Its field "op" tells them apart.
+	Call struct {
 		ID   uint64 // of the asking node
 		Body []byte
 	}
-	// AdminAnswer answers AdminAsk.
-	AdminAnswer struct {
+	// CallReply answers a Call.
+	CallReply struct {
 		ID   uint64
 		Body []byte
 	}
@@ -72,7 +72,7 @@ func (Forward) peerMessage()     {}
 func (Refusal) peerMessage()     {}
 func (ReadAsk) peerMessage()     {}
 func (ReadAnswer) peerMessage()  {}
-func (AdminAsk) peerMessage()    {}
-func (AdminAnswer) peerMessage() {}
+func (Call) peerMessage()        {}
+func (CallReply) peerMessage()   {}
 func (ClockAsk) peerMessage()    {}
 func (ClockAnswer) peerMessage() {}

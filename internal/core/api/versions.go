@@ -37,7 +37,7 @@ const (
 // Version 4, of release 0.3.
 const (
 	BoundedSince    = 4 // bounded results, pushes and expiry; slots of returned items; ops of changes
-	CompareSince    = 4 // members answer AdminHash, and compare their states
+	CompareSince    = 4 // members answer hash checks, and compare their states
 	ExactSince      = 4 // services: the extended encoding and hash of package exact; UTF-8 results
 	MatchListsSince = 4 // a condition may list several revisions
 	MaxReplySince   = 4 // Request.MaxReply
@@ -91,7 +91,7 @@ const (
 	DraftsSince        = 7 // a request copies a long string once, however often it changes it
 	HigherStepsSince   = 7 // the former default of max_script_steps rises to that of a new cluster
 	HashMarginSince    = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
-	ForwardedTimeSince = 7 // AdminReply.LogTime and AdminReply.Calendar
+	ForwardedTimeSince = 7 // the reply to a forwarded read has log time and wall clock
 
 	NamesSince     = 7 // the roster has the names of members
 	NonVotersSince = 7 // the roster marks non-voters; only voters count in a comparison of states

@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -51,6 +53,21 @@ func newAloneWith(t *testing.T, m statemachine.Machine) *alone {
 		a.tick()
 	}
 	return a
+}
+
+// guarded returns the Membership of a member, for tests that are about something else.
+func guarded(node uint64, incarnation string) membership.Guarded {
+	id := storage.Identity{Node: node, Incarnation: incarnation}
+	id = id.Form([]storage.PeerIdentity{{Node: node, Incarnation: incarnation}})
+	m := membership.New(storage.Startup{Identity: id}, membership.Config{})
+	return func(f func(*membership.Membership)) { f(m) }
+}
+
+func who(c string) string { return strings.Repeat(c, 32) }
+
+// plainConfig returns the Config of node 1.
+func plainConfig(of raft.Members) Config {
+	return Config{Applied: raft.EncodeMembers(nil, of), Membership: guarded(1, who("a"))}
 }
 
 // tick lets 10 ms pass.

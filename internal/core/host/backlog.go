@@ -44,3 +44,16 @@ func (b backlog) bytesUpTo(index raft.Index) (bytes int64) {
 	}
 	return bytes
 }
+
+// Loaded records the entries that the node has read from its disk at the start.
+func (h *Host) Loaded(entries []raft.Entry) {
+	for i := range entries { // one at a time, because the entries of one call are released together
+		h.inMemory.add(entries[i:i+1], entryOverhead)
+	}
+}
+
+// LogBytes returns the size of the log in memory, to within about 1 MiB.
+func (h *Host) LogBytes(s *raft.Status) int64 {
+	h.inMemory.removeUpTo(s.FirstIndex - 1)
+	return h.inMemory.bytesUpTo(s.LastIndex)
+}

@@ -2,7 +2,6 @@ package host
 
 import (
 	"cmp"
-	"encoding/base64"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -129,50 +128,6 @@ func (h *Host) read(q *Read) {
 
 func (h *Host) readHere(q *Read) {
 	h.replica.Read(q.Ticket, q.Query, q.Options, max(q.Until, h.now+1)-h.now)
-}
-
-// readsAtLeader reports whether this node must forward a read to the leader. A follower that is low
-// on disk space forwards linearizable reads: it cannot append entries, so its own state may never
-// reach the read index.
-func (h *Host) readsAtLeader(o api.ReadOptions) bool {
-	if h.space < api.SpaceLow || h.draining || o.Consistency != api.Linearizable ||
-		h.config.LocalQueries && o.Kind == api.MachineQuery {
-		return false
-	}
-	s := h.replica.Status()
-	return s.Leader != 0 && s.Leader != s.ID
-}
-
-// readAtLeader forwards a read to the leader, and falls back to this node if that fails.
-func (h *Host) readAtLeader(q Read) {
-	request := api.AdminRequest{
-		Op: api.AdminRead, Query: base64.StdEncoding.EncodeToString(q.Query), Kind: q.Options.Kind,
-		MinIndex: q.Options.MinIndex,
-	}
-	if h.replica.Version() >= api.MaxReplySince {
-		request.MaxReply = q.Options.MaxReply
-	}
-	h.Administer(request, max(q.Until, h.now)-h.now, func(r api.AdminReply) {
-		a := replica.ReadAnswer{Ticket: q.Ticket}
-		switch r.Code {
-		case "":
-			a.Result = api.ReadResult{Reply: r.Answer, Index: r.Index, Op: r.Op, Term: r.Term}
-			if q.Options.Timed {
-				a.Result.LogTime = r.LogTime
-				a.Result.Calendar = r.Calendar
-			}
-		case api.CodeLargeReply:
-			a.Result.Code = r.Code
-		default: // the reply is too large for a message, or the leader runs an older release
-			h.readHere(&q)
-			return
-		}
-		if _, own := OwnRead(a.Ticket); own {
-			h.TakeOwnRead(a)
-		} else {
-			h.out.ReadAnswers = append(h.out.ReadAnswers, a)
-		}
-	})
 }
 
 // readOwn reads this node's state for the host itself, not for a client. It calls the callback

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -29,13 +29,29 @@ const (
 	keptHashes = 8192
 )
 
+const opHash = "hash"
+
+// hashCall is the body of the call that asks a voter for its state hash, from api.CompareSince on.
+type hashCall struct {
+	Op        string `json:"op"`
+	TimeoutMs uint64 `json:"timeout_ms,omitempty"`
+	Index     uint64 `json:"min_index,omitempty"`
+}
+
+// hashReply is the body of the reply to a hashCall.
+type hashReply struct {
+	callStatus
+	Index uint64 `json:"index,omitempty"`
+	Hash  uint64 `json:"hash,omitempty"` // of the state at Index
+}
+
 // comparison is a node's part in the comparison of states.
 type comparison struct {
 	hashes []uint64 // of the state after each of the last entries
 	last   uint64   // the index of the last of these
 
 	next     uint64                 // when the next attempt begins, in ms; 0 before the first tick
-	id       uint64                 // of the question of the current attempt; 0: there is none
+	id       uint64                 // of the calls of the current attempt; 0: there is none
 	index    uint64                 // that it asks about
 	reported map[raft.NodeID]uint64 // the answers so far, and this node's own hash
 	split    bool                   // in the last comparison, no majority had the same hash
@@ -78,32 +94,41 @@ func (h *Host) compareIfDue() {
 		return
 	}
 	self := h.replica.Status().ID
-	h.admin.asked++
-	c.id, c.index = h.config.Boot<<32|h.admin.asked, c.last
+	c.id = h.nextCallID()
+	c.index = c.last
 	c.reported = map[raft.NodeID]uint64{self: own}
-	question := encode(api.AdminRequest{Op: api.AdminHash, MinIndex: c.index, TimeoutMs: timeoutMs})
+	call := encode(hashCall{Op: opHash, Index: c.index, TimeoutMs: timeoutMs})
 	for _, id := range h.inForce.All() {
 		if id != self && h.inForce.IsVoter(id) {
-			h.sendPeer(id, api.AdminAsk{ID: c.id, Body: question})
+			h.sendPeer(id, api.Call{ID: c.id, Body: call})
 		}
 	}
 	h.judgeHashes()
 }
 
-// reportHash answers another node's api.AdminHash, once this node has applied the index.
-func (h *Host) reportHash(x *execution) {
-	c, index := &h.comparison, x.request.MinIndex
-	x.next = func() {
-		if hash, known := c.hashAt(index); known {
-			x.end(api.AdminReply{Outcome: api.Applied, Index: index, Hash: hash})
-		} else if index <= c.last || h.now >= x.until {
-			x.end(members.Refuse(api.CodeExpired, "no state hash at index %d", index).Reply())
-		}
+// hashTask answers a peer's hash check, once this node has applied the index.
+type hashTask struct {
+	promise[hashReply]
+	index uint64
+}
+
+func (h *Host) executeHashCheck(call hashCall, reply func(hashReply)) {
+	p := promise[hashReply]{until: h.now + min(call.TimeoutMs, maxCallMs), deliver: reply}
+	h.calls.tasks = append(h.calls.tasks, &hashTask{p, call.Index})
+}
+
+func (t *hashTask) advance(h *Host) {
+	c := &h.comparison
+	if hash, known := c.hashAt(t.index); known {
+		t.end(hashReply{callStatus{Outcome: api.Applied}, t.index, hash})
+	} else if t.index <= c.last || h.now >= t.until {
+		detail := fmt.Sprintf("no state hash at index %d", t.index)
+		t.end(hashReply{callStatus: failedCall(api.CodeExpired, detail)})
 	}
 }
 
-// takeHash takes a peer's reply if it answers the current question.
-func (h *Host) takeHash(from raft.NodeID, id uint64, r *api.AdminReply) {
+// takeHash takes a peer's reply if it belongs to the current comparison.
+func (h *Host) takeHash(from raft.NodeID, id uint64, r hashReply) {
 	if c := &h.comparison; c.id != 0 && id == c.id && r.Code == "" && r.Index == c.index {
 		c.reported[from] = r.Hash
 		h.judgeHashes()
@@ -133,14 +158,12 @@ func (h *Host) judgeHashes() {
 		h.err = fmt.Errorf("%w: after entry %d its state hash is %016x, and the majority's is %016x",
 			ErrDiverged, c.index, own, common)
 	}
-	h.config.Membership(func(m *Membership) {
-		switch {
-		case !agreed && !c.split:
-			m.note(Error, "the nodes have different states, and no majority agrees: this is a bug. "+
-				"Keep all data directories, and report it", "index", c.index)
-		case agreed && c.split && common == own:
-			m.note(Info, "state hashes match again on a majority of the nodes")
-		}
-	})
+	switch {
+	case !agreed && !c.split:
+		h.config.Membership.Log(health.Error, "the nodes have different states, and no majority agrees: "+
+			"this is a bug. Keep all data directories, and report it", "index", c.index)
+	case agreed && c.split && common == own:
+		h.config.Membership.Log(health.Info, "state hashes match again on a majority of the nodes")
+	}
 	c.split, c.id, c.next = !agreed, 0, h.now+h.config.CompareMs
 }

@@ -4,11 +4,14 @@
 // # What it is for
 //
 // Raft and the state machine are not yet a node. Something must decide when a received snapshot may
-// replace the state, which log files may be deleted, which peer is listened to, what a full disk
-// still allows, and when a blocked request runs. A mistake in any of these loses data or blocks a
-// client for ever, and shows only under rare combinations of faults. So these decisions are made
-// here. Package node carries them out with goroutines, files and sockets, and the simulator carries
-// out the same decisions in virtual time.
+// replace the state, which log files may be deleted, what a full disk still allows, and
+// when a blocked request runs. A mistake in any of these loses data or blocks a client for ever,
+// and shows only under rare combinations of faults. So these decisions are made here. Package node
+// carries them out with goroutines, files and sockets, and the simulator carries out the same
+// decisions in virtual time.
+//
+// A Host exists only for a member whose log is open. Package membership decides how a node gets
+// that far, and which peers it accepts.
 //
 // # Terms
 //
@@ -76,11 +79,10 @@
 //	writer, applier                   group commit; applying entries and answering queries
 //	snapshots, shipper, catchup       when to take, send and compact behind a snapshot
 //	guard, backlog, space             messages that must not reach Raft; a full disk
-//	membership, contacts, joining     identity, handshakes, forming and joining a cluster
-//	adding, membernames               waiting nodes; the names of members
-//	startup, repair                   checking the directory; quarantine and self-repair
-//	admin, execution, upkeep          membership changes: relayed, executed, begun by the leader
-//	status, view, outages, timeout    what the node reports and logs; a forced election timeout
+//	calls, forwarding, comparison     calls between nodes; forwarded reads; hash checks
+//	admin, execution                  operators' requests: relayed to the leader, and executed there
+//	change, upkeep                    the steps of a change of members; those that a leader begins
+//	nonvoters, timeout                the problems of non-voters; a forced election timeout
 //
 // # Where to look
 //
@@ -93,14 +95,7 @@
 //     (snapshots.go: ShouldDelayWrites).
 //   - Dropping new entries on a slow follower (guard.go: mustDelayEntries).
 //   - Retaining the log for a follower that receives a snapshot (catchup.go: compact).
-//   - Keeping a new cluster from erasing a service's database (joining.go: protectDatabases).
-//   - Keeping the cluster version under --hold-upgrades (internal/core/wire/hello.go: Supports,
-//     membership.go: KnownToAll).
-//   - Joining a cluster (joining.go: askToJoin, internal/node/transport/join.go: Join), and
-//     promoting the learner (internal/core/members/promoter.go: Due).
+//   - Changing the members (change.go: beginChange), and promoting a learner
+//     (upkeep.go: tendMembers).
 //   - Turning restored data into a new cluster's log (replay.go: Replay).
-//   - Repairing a damaged node: the damage is found (startup.go: Checked), the leader plans the
-//     replacement (internal/core/members/repair.go: repairPlan), and the node receives the answer
-//     (repair.go: onRepairAnswered) and empties its directory
-//     (internal/storage/repair.go: BeginRepair).
 package host

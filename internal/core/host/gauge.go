@@ -1,5 +1,7 @@
 package host
 
+import "github.com/drystone-store/drystone/internal/core/health"
+
 // Gauge holds the size of a state that cannot count its own bytes (Quota.Measure), and
 // decides when to measure it again. A measurement takes time in proportion to the state, so the
 // pause after it is a multiple of that time. The pause is shorter when the quota is near.
@@ -37,7 +39,7 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	switch {
 	case !g.known, g.Bytes < quota && estimate >= quota+quota/16:
 		pause = 0 // each such measurement follows writes of a sixteenth of the quota
-	case nearQuota(estimate, quota):
+	case health.NearQuota(estimate, quota):
 		pause = max(nearPauseMs, nearPauseFactor*took)
 	}
 	if quota > 0 {

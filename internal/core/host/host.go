@@ -2,7 +2,9 @@ package host
 
 import (
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
@@ -19,7 +21,8 @@ type Host struct {
 	applied  *members.Configuration // the one in the applied state
 	removed  string                 // why this node is no member any more; "": it is one
 	promoter members.Promoter
-	changing bool // a change of the members that this node began by itself is under way
+	changing *change // the change of the members whose turn it is
+	inUpkeep bool    // a change that this node has begun by itself is under way
 
 	catchingUp []raft.NodeID // followers for which this leader retains its log
 
@@ -28,7 +31,7 @@ type Host struct {
 	snapshotBehind bool    // see Events
 
 	callers    callers
-	admin      admin
+	calls      calls
 	comparison comparison
 
 	draining  bool             // the node is about to stop, and takes no more requests
@@ -40,17 +43,17 @@ type Host struct {
 	released raft.Index  // Effects have said that the log is not needed before it
 	err      error       // see Err
 
-	nonVoters NonVoterProblems // as of the last tick
+	nonVoters health.NonVoterProblems // as of the last tick
 }
 
 // Config is what a Host is started with.
 type Config struct {
-	Boot       uint64                  // names this process in the log
-	Clock      members.Clock           // what a leader measures its members with
-	Applied    []byte                  // the encoded membership in the replica's first state
-	Membership func(func(*Membership)) // calls a function that uses this node's Membership
-	Store      *storage.Store          // has the replica's log
-	Reserve    int64                   // bytes that the log keeps for a full disk
+	Boot       uint64             // names this process in the log
+	Clock      members.Clock      // what a leader measures its members with
+	Applied    []byte             // the encoded membership in the replica's first state
+	Membership membership.Guarded // the node's identity and peers
+	Store      *storage.Store     // has the replica's log
+	Reserve    int64              // bytes that the log keeps for a full disk
 
 	MemoryBytes int64  // of the node; 0: not known
 	Hash        uint64 // statemachine.State.ComparedHash of the replica's first state
@@ -97,7 +100,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	}
 	for _, id := range e.Lost {
 		r.Lost(id)
-		h.admin.lost(id)
+		h.calls.onLost(id)
 	}
 	for i := range e.Applied {
 		h.reportApplied(&e.Applied[i])
@@ -129,7 +132,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 		r.SetApplying(e.Applying)
 		h.tick(1, e.Calendar)
 	}
-	h.advanceAdmin()
+	h.advanceCalls()
 	h.resumeWoken()
 }
 
@@ -193,21 +196,25 @@ func (h *Host) setApplied(encoded []byte) {
 	h.applied = applied
 }
 
-// receive takes messages of a peer, unless its number belongs to another data directory.
+// receive takes messages of a peer, unless its ID belongs to a later incarnation.
 func (h *Host) receive(p *Received) {
 	before := h.replica.Status()
 	h.setInForce(before.Members)
-	if !h.inForce.Speaks(uint64(p.From), p.Incarnation) {
+	if h.inForce.Superseded(uint64(p.From), p.Incarnation) {
 		return
 	}
 	for _, m := range p.Messages {
-		switch {
-		case m.Raft != nil:
+		switch peer := m.Peer.(type) {
+		case nil:
 			if h.mayStep(&before, m.Raft) {
 				h.replica.Engine().Step(*m.Raft)
 			}
-		case !h.receiveAdmin(p.From, m.Peer):
-			h.replica.Receive(p.From, m.Peer)
+		case api.Call:
+			h.onCall(p.From, peer)
+		case api.CallReply:
+			h.onCallReply(p.From, peer)
+		default:
+			h.replica.Receive(p.From, peer)
 		}
 	}
 }
@@ -310,5 +317,7 @@ func (h *Host) Abandon(now uint64, e *Events) {
 	h.Handle(now, e)
 	h.refuseWaiters(querying)
 	h.replica.Abandon()
-	h.abandonAdmin()
+	for _, r := range h.calls.relays {
+		r.abandon(h)
+	}
 }

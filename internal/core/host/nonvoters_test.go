@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -20,43 +20,15 @@ func withNonVoter() raft.Members {
 	}
 }
 
-func TestNonVoterWarnings(t *testing.T) {
-	const now = api.ClusterVersion
-	two, up := []raft.NodeID{2}, Contact{Connected: true, Knows: now}
-	for want, c := range map[string]struct {
-		version  uint64
-		contact  Contact
-		problems NonVoterProblems
-	}{
-		"":                                  {version: now, contact: up},
-		"is not responding. Writes":         {version: now},
-		"has no space left":                 {now, up, NonVoterProblems{Full: two}},
-		"is behind in applying":             {now, up, NonVoterProblems{Slow: two}},
-		"is behind, and catches up":         {now, up, NonVoterProblems{Copying: two}},
-		"is not responding, and holds back": {version: now - 1},
-		"holds back cluster version":        {version: now - 1, contact: Contact{Connected: true}},
-	} {
-		v := View{
-			Raft:    raft.Status{ID: 1, Leader: 1, Role: raft.Leader, Members: withNonVoter()},
-			Contact: func(uint64) Contact { return c.contact }, NonVoters: c.problems,
-		}
-		v.Applied.Point.Version, v.Applied.Room = c.version, 1000
-		s := v.Status()
-		warns := s.WarningAdvisory && strings.HasPrefix(s.Warning, "node 2, a non-voter, "+want)
-		if s.Health != api.HealthOK || want != "" && !warns || want == "" && s.Warning != "" {
-			t.Errorf("want %q, got the health %s and the warning %q", want, s.Health, s.Warning)
-		}
-	}
-}
-
 func TestLogIsRetainedOnlyForAHealthyNonVoter(t *testing.T) {
 	two := []raft.NodeID{2}
 	for name, c := range map[string]struct {
 		quietTicks int
-		problems   NonVoterProblems
+		problems   health.NonVoterProblems
 	}{
 		"healthy": {}, "silent": {quietTicks: 31},
-		"full": {problems: NonVoterProblems{Full: two}}, "slow": {problems: NonVoterProblems{Slow: two}},
+		"full": {problems: health.NonVoterProblems{Full: two}},
+		"slow": {problems: health.NonVoterProblems{Slow: two}},
 	} {
 		h := &Host{catchingUp: two, nonVoters: c.problems}
 		h.config.Clock = members.Clock{Election: 300, Quiet: 30}

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/etcdraft"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -87,7 +88,7 @@ type simNode struct {
 
 type simProcess struct {
 	dir        disk.Dir
-	membership *Membership
+	membership *membership.Membership
 	store      *storage.Store
 	host       *Host // nil until the cluster has formed
 	applier    Applier
@@ -133,7 +134,7 @@ func (r *simCluster) start(n *simNode) error {
 		cluster[other.id] = fmt.Sprintf("n%d:1", other.id)
 	}
 	n.simProcess = &simProcess{dir: dir, asked: map[replica.Ticket]string{}}
-	n.membership = NewMembership(id, MembershipConfig{
+	n.membership = membership.New(storage.Startup{Identity: id}, membership.Config{
 		Hello: wire.Hello{Peer: cluster[n.id], Knows: api.ClusterVersion}, Cluster: cluster,
 		ElectionMs: 50,
 	})
@@ -175,7 +176,7 @@ func (r *simCluster) open(n *simNode) error {
 		RetryMs: 50, TickMs: 10, Settings: api.DefaultSettings(), Lineage: id.Lineage(),
 	}, engine, state.Point(), r.now), Config{
 		Boot: boot, Clock: members.Clock{Election: 50, Quiet: 5}, Applied: state.Config(), Store: store,
-		Membership: func(f func(*Membership)) { f(n.membership) },
+		Membership: func(f func(*membership.Membership)) { f(n.membership) },
 		Reach:      func(string, uint64) bool { return true },
 	})
 	return nil
@@ -248,7 +249,7 @@ func (r *simCluster) send(from *simNode, to raft.NodeID, m wire.Message) {
 func (r *simCluster) step(n *simNode) error {
 	for {
 		fx := n.membership.Effects()
-		n.joins = n.joins || fx.Ask != nil
+		n.joins = n.joins || fx.Join != nil
 		if fx.Open {
 			n.joins = false
 			return r.open(n)
@@ -425,7 +426,7 @@ func (r *simCluster) prepare(size int) {
 func (r *simCluster) checkEnd() {
 	for _, n := range r.nodes {
 		if n.host == nil || n.host.replica.Version() != api.ClusterVersion {
-			r.Fatalf("node %d does not serve: %s", n.id, n.membership.Waits())
+			r.Fatalf("node %d does not serve: %s", n.id, n.membership.Obstacle())
 		}
 		state := n.applier.State
 		if state.Hash() != r.nodes[0].applier.State.Hash() || storage.HasRestored(n.dir) {
@@ -436,50 +437,5 @@ func (r *simCluster) checkEnd() {
 				r.Errorf("node %d has the write %s %d times", n.id, write, count)
 			}
 		}
-	}
-}
-
-// TestRestoredRefusals: both nodes name the same cause when restored data does not fit a peer.
-func TestRestoredRefusals(t *testing.T) {
-	old, other := strings.Repeat("0d", 16), strings.Repeat("0e", 16)
-	restored := wire.Hello{Node: 2, Origin: old, OriginIndex: 3, Service: "jobs", Knows: 4}
-	for want, peer := range map[string]wire.Hello{
-		"":                                 {Service: "jobs", Knows: 4},
-		"belongs to the old cluster":       {Cluster: old, Knows: 3},
-		"old cluster " + old:               {Cluster: old, Origin: other, Knows: 4},
-		"belongs to cluster " + other:      {Cluster: other, Knows: 4},
-		"restored from different data":     {Origin: old, OriginIndex: 4, Knows: 4},
-		`runs the service "drystone"`:      {Service: "drystone", Knows: 4},
-		"runs an older drystone":           {Knows: 3},
-		"invalid description of its resto": {Origin: "x", Knows: 4},
-	} {
-		for _, peer.Node = range []uint64{1, 3} {
-			got := members.CheckOrigin(restored, peer)
-			if !strings.Contains(got.Detail, want) || (got.Code == wire.HelloOK) != (want == "") ||
-				got != members.CheckOrigin(peer, restored) {
-				t.Errorf("%+v: %+v, want %q", peer, got, want)
-			}
-		}
-	}
-}
-
-// TestRestoredInsteadOfJoin: nodes that still have --join form the restored cluster all the same.
-func TestRestoredInsteadOfJoin(t *testing.T) {
-	cluster := map[uint64]string{1: "a:1", 2: "b:1"}
-	r := &simCluster{T: t}
-	for node, origin := range []storage.Origin{{Cluster: strings.Repeat("0d", 16), Index: 3}, {}} {
-		id := storage.Identity{Node: uint64(node + 1), Incarnation: fmt.Sprintf("%032x", node+1)}
-		id.Origin = origin
-		m := NewMembership(pledged(id), MembershipConfig{
-			Hello: wire.Hello{Peer: cluster[id.Node], Knows: api.ClusterVersion}, Cluster: cluster,
-			Join: []string{cluster[3-id.Node]},
-		})
-		m.Begin()
-		r.nodes = append(r.nodes, &simNode{id: id.Node, simProcess: &simProcess{membership: m}})
-	}
-	r.handshake(r.nodes[0], r.nodes[1])
-	a, b := r.nodes[0].membership.Effects().Save, r.nodes[1].membership.Effects().Save
-	if a == nil || b == nil || a.Cluster != b.Cluster || b.Origin.Index != 3 {
-		t.Errorf("the nodes save %+v and %+v", a, b)
 	}
 }

@@ -3,14 +3,15 @@ package host
 import (
 	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
 )
 
 // Snapshots decides when a node saves a snapshot of its state (§7). It saves one at a time.
 type Snapshots struct {
-	Due       LogSize // one is due after so many entries, or so many bytes
-	LastBytes int64   // the size of the newest
-	Heap      Heap    // the log since the newest is in it
-	HeapFull  bool    // see Heap.Full
+	Due       LogSize     // one is due after so many entries, or so many bytes
+	LastBytes int64       // the size of the newest
+	Heap      health.Heap // the log since the newest is in it
+	HeapFull  bool        // see health.Heap.Full
 
 	saved   LogSize // what was applied before the newest
 	again   bool    // the newest is damaged, or the last one found no room

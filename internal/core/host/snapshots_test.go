@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
 )
 
 // A large state is not written again for a small change.
@@ -85,13 +86,13 @@ func TestSnapshotsOnAFullDisk(t *testing.T) {
 
 func TestSnapshotsKeepTheLogWithinMemory(t *testing.T) {
 	for name, c := range map[string]struct {
-		heap      Heap
+		heap      health.Heap
 		lastBytes int64
 		due       int64 // bytes of log in the heap
 	}{
-		"a sixteenth":              {Heap{Limit: 6400}, 0, 400},
-		"low on memory":            {Heap{Live: 3200, Limit: 6400}, 0, 100},
-		"a quarter of a large one": {Heap{Live: 3200, Limit: 6400}, 2000, 500},
+		"a sixteenth":              {health.Heap{Limit: 6400}, 0, 400},
+		"low on memory":            {health.Heap{Live: 3200, Limit: 6400}, 0, 100},
+		"a quarter of a large one": {health.Heap{Live: 3200, Limit: 6400}, 2000, 500},
 	} {
 		s := Snapshots{Due: LogSize{Entries: 1000, Bytes: 1 << 30}, LastBytes: c.lastBytes, Heap: c.heap}
 		if s.Begin(0, LogSize{Entries: 1, HeapBytes: c.due - 1}, DiskSpace{}) ||
@@ -126,7 +127,7 @@ func TestSnapshotsYieldOnlyWhileTheyCanAffordIt(t *testing.T) {
 		"the log outgrows it": func(s *Snapshots) {
 			s.Begin(1000, LogSize{Entries: 3, HeapBytes: written}, DiskSpace{})
 		},
-		"memory is short": func(s *Snapshots) { s.Heap = Heap{Live: 1 << 30, Limit: 2 << 30} },
+		"memory is short": func(s *Snapshots) { s.Heap = health.Heap{Live: 1 << 30, Limit: 2 << 30} },
 		"disk space is short": func(s *Snapshots) {
 			s.Begin(1000, LogSize{Entries: 3}, DiskSpace{left: api.SpaceLow})
 		},
@@ -172,7 +173,7 @@ func TestSnapshotsFollowCostlyScripts(t *testing.T) {
 }
 
 func TestSnapshotDelaysWrites(t *testing.T) {
-	for heap, delays := range map[Heap]bool{
+	for heap, delays := range map[health.Heap]bool{
 		{Live: 2 << 30, Limit: 4 << 30, Counted: true}: true,
 		{Live: 1 << 30, Limit: 4 << 30, Counted: true}: false,
 		{Live: 2 << 30, Limit: 4 << 30}:                false,

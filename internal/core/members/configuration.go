@@ -1,6 +1,3 @@
-// Package members decides who takes part in a cluster: to which configuration a request leads,
-// whose turn it is, when a learner has caught up, and which directories a node listens to. It does
-// no I/O: the node and the simulator run the same code.
 package members
 
 import (
@@ -8,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -57,7 +53,7 @@ func RosterOf(m raft.Members) Roster {
 	return r
 }
 
-// Nodes returns the numbers of the members of an encoded membership, and of the voters among them.
+// Nodes returns the IDs of the members of an encoded membership, and of the voters among them.
 func Nodes(encoded []byte) (nodes, voters []uint64) {
 	m, err := raft.DecodeMembers(encoded)
 	if err != nil {
@@ -90,83 +86,23 @@ func Legible(entries []raft.Entry, m raft.Members) error {
 	return nil
 }
 
-// IsMember says whether a number is in a configuration.
+// IsMember reports whether a node ID is in a configuration.
 func IsMember(m raft.Members, node uint64) bool {
 	return slices.Contains(m.All(), raft.NodeID(node))
 }
 
-// Dismissed says whether a directory was a member and is no member any more.
+// Dismissed reports whether an incarnation was a member, and no longer is.
 func (c *Configuration) Dismissed(node uint64, incarnation string) bool {
 	e, listed := c.Roster.Find(node, incarnation)
 	held, _ := c.Roster.Holder(node)
 	return listed && (!IsMember(c.Members, node) || held != e)
 }
 
-// Parting tells a node that its data directory is no member any more, and what to do.
-func (c *Configuration) Parting(node uint64, cluster string) string {
-	if c.Roster.Vacant(node) || IsMember(c.Members, node) {
-		return replacedWords(node, cluster)
-	}
-	return fmt.Sprintf("node %d was removed from cluster %s: stop it; its data directory can no "+
-		"longer be used", node, cluster)
-}
-
-func replacedWords(node uint64, cluster string) string {
-	return fmt.Sprintf("the data directory of node %d was removed from cluster %s and must be "+
-		"replaced by an empty one: stop the node, move the directory away, and restart the node",
-		node, cluster)
-}
-
-// admits says whether a directory is that of a member.
-func (c *Configuration) admits(h wire.Hello) bool {
-	_, listed := c.Roster.Find(h.Node, h.Incarnation)
-	return listed && !c.Dismissed(h.Node, h.Incarnation)
-}
-
-// Speaks says whether a node listens to a directory under its number, by the configuration in
-// force. When the leader's log gives a number to another directory, only that one is heard: what
-// the earlier one has acknowledged must not count for it. A directory that is not listed is newer
-// than this log.
-func (c *Configuration) Speaks(node uint64, incarnation string) bool {
+// Superseded reports whether the configuration gives an incarnation's ID to a later incarnation. A
+// node drops the messages of the earlier one from then on, because its acknowledgements must not
+// count for its successor. An incarnation that the roster lacks is newer than this configuration.
+func (c *Configuration) Superseded(node uint64, incarnation string) bool {
 	e, listed := c.Roster.Find(node, incarnation)
 	held, _ := c.Roster.Holder(node)
-	return !listed || held == e || !IsMember(c.Members, node)
-}
-
-// Knows decides about a peer by the configuration applied. A leader may have let a directory in
-// that this node's log does not list yet. If the directory says that it belongs to this cluster,
-// the node listens to it: otherwise it might never hear of it (thesis §4.1: a follower may not know
-// its leader).
-func (c *Configuration) Knows(h wire.Hello, cluster string) wire.HelloReply {
-	refuse := func(code wire.HelloCode, format string, args ...any) wire.HelloReply {
-		return wire.HelloReply{Code: code, Detail: fmt.Sprintf(format, args...)}
-	}
-	member := IsMember(c.Members, h.Node)
-	held, known := c.Roster.Holder(h.Node)
-	if e, listed := c.Roster.Find(h.Node, h.Incarnation); listed {
-		if member && held == e {
-			return wire.HelloReply{}
-		}
-		return refuse(wire.HelloRemoved, "%s", c.Parting(h.Node, cluster))
-	}
-	switch {
-	case h.Cluster == cluster:
-		return wire.HelloReply{}
-	case c.Roster.Vacant(h.Node):
-		return refuse(wire.HelloVacant, "node %d is expected to join cluster %s, but has not sent a "+
-			"join request: start it with --join", h.Node, cluster)
-	case member && !c.IsVoter(raft.NodeID(h.Node)) && supersedes(h.Incarnation, held.Incarnation):
-		return refuse(wire.HelloVacant, "an earlier start of node %d was admitted to cluster %s: this "+
-			"start must send its own join request", h.Node, cluster)
-	case known && member:
-		return refuse(wire.HelloWiped, "node %d has a different data directory than the one "+
-			"registered in cluster %s, so it cannot participate. If the old directory still exists, "+
-			"start the node with it. If it is lost, run `drystone member replace %d`; the node then "+
-			"joins automatically", h.Node, cluster, h.Node)
-	case known:
-		return refuse(wire.HelloUsed, "node ID %d belonged to a node that was removed from cluster "+
-			"%s, and IDs are never reused: choose another --id", h.Node, cluster)
-	}
-	return refuse(wire.HelloNotMember, "node %d is not a member of cluster %s: start it with "+
-		"--join to add it", h.Node, cluster)
+	return listed && held != e && IsMember(c.Members, node)
 }

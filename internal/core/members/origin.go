@@ -17,7 +17,8 @@ func OriginOf(h wire.Hello) storage.Origin {
 	}
 }
 
-func validOrigin(o storage.Origin) bool {
+// ValidOrigin reports whether an origin that a peer has sent can be stored.
+func ValidOrigin(o storage.Origin) bool {
 	id, err := hex.DecodeString(o.Cluster)
 	return o.IsZero() || err == nil && len(id) == 16 && o.Index < 1<<62 && o.Term < 1<<62
 }
@@ -47,7 +48,7 @@ func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 		return wire.HelloReply{Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
 	switch {
-	case !validOrigin(ours) || !validOrigin(theirs):
+	case !ValidOrigin(ours) || !ValidOrigin(theirs):
 		return refuse(wire.HelloVersion, "node %d or node %d sent an invalid description of its "+
 			"restored data", a.Node, b.Node)
 	case b.Cluster == ours.Cluster:
@@ -63,7 +64,7 @@ func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 	case !theirs.IsZero() && theirs != ours:
 		return refuse(wire.HelloOtherCluster, "%s", OtherData(a, b))
 	case b.Knows < api.RestoreSince:
-		return refuse(wire.HelloVersion, "%s", outdated(b.Node, b.Knows, api.RestoreSince))
+		return refuse(wire.HelloVersion, "%s", FormatOutdated(b.Node, b.Knows, api.RestoreSince))
 	}
 	return wire.HelloReply{}
 }

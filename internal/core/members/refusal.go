@@ -6,30 +6,30 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// Refusal tells people why a change is not made.
+// Refusal is the reason why a change is not made.
 type Refusal struct {
-	Code    api.Code
-	Detail  string
-	Outcome api.Outcome
+	Code   api.Code
+	Detail string
 
-	// Passing says that the reason may soon be gone. The caller waits for that, as long as it can.
-	Passing bool
+	// Transient is set if the reason may soon be gone. The leader then waits, and decides again.
+	Transient bool
 }
 
-// Refuse returns a refusal of a request that was not begun.
+// Refuse returns a final refusal.
 func Refuse(code api.Code, format string, args ...any) *Refusal {
-	return refusal(code, api.NotApplied, fmt.Sprintf(format, args...))
+	return &Refusal{Code: code, Detail: fmt.Sprintf(format, args...)}
 }
 
-func refusal(code api.Code, outcome api.Outcome, detail string) *Refusal {
-	return &Refusal{Code: code, Detail: detail, Outcome: outcome}
+func (r *Refusal) transientIf(transient bool) *Refusal {
+	r.Transient = transient
+	return r
 }
 
-// NotLeader has a request sent again, to the next leader.
+// NotLeader makes the node that has relayed a request send it to the next leader.
 var NotLeader = Refuse(api.CodeNoLeader, "the node that received the request is no "+
 	"longer the leader")
 
-// Reply is the refusal as an answer.
+// Reply returns the refusal as the reply to a request that has not been applied.
 func (r *Refusal) Reply() api.AdminReply {
-	return api.AdminReply{Code: r.Code, Detail: r.Detail, Outcome: r.Outcome}
+	return api.AdminReply{Code: r.Code, Detail: r.Detail, Outcome: api.NotApplied}
 }

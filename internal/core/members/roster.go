@@ -4,52 +4,54 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+
+	"github.com/drystone-store/drystone/raft"
 )
 
-// Entry says that a directory has, or had, a number. If the number is a member's, it belongs to the
-// directory in its newest entry with an incarnation.
+// Entry records that an incarnation has, or had, a node ID. A member's ID belongs to the newest of
+// its entries that has an incarnation.
 type Entry struct {
 	Node        uint64
-	Generation  uint64 // counts the directories under this number, from 0
-	Incarnation string // of the directory; "": the number waits for one
-	Peer        string // host:port at which it was found last; a hint, "" for not known
+	Generation  uint64 // counts the incarnations under this ID, from 0
+	Incarnation string // "": the ID is vacant
+	Peer        string // the address that it advertised last; "": not known
 
-	// From cluster version 7 on. A replacement inherits these from the directory before it.
+	// From cluster version 7 on. A replacement inherits these from its predecessor.
 	Name     string // "": the member has none
 	NonVoter bool   // the member stays a learner until an operator promotes it
 	Promoted bool   // it was a non-voter, and its own request never makes it one again
 
-	// Confirmed marks a non-voter that has taken part, from cluster version 8 on. Any other learner is
-	// confirmed by its promotion.
+	// Confirmed marks a non-voter that has taken part, from cluster version 8 on. Any other learner
+	// is confirmed by its promotion.
 	Confirmed bool
 }
 
-// Roster lists all directories that ever were members, with their numbers and addresses. It travels
-// with the configuration (raft.Members), so it follows from the log, too. What it says of the past
-// never changes: a removed number is never given to another node, and a removed directory is never
-// let in again.
+// Roster lists all incarnations that have ever been members, with their IDs and addresses. It is
+// part of the configuration (raft.Members.Directory), so it follows from the log too. Its record of
+// the past never changes: a removed ID is never reused, and a dismissed incarnation is never
+// admitted again.
 //
-// Its entries ascend by number and generation.
+// Its entries ascend by ID and generation.
 type Roster []Entry
 
-// BootsPerGeneration keeps the boot numbers of different directories apart: those of generation g
-// begin above g times this. The log tells requests apart by node and boot, so no directory may use
-// a boot number that an earlier one may have used.
+// BootsPerGeneration keeps the boot numbers of different incarnations apart: those of generation g
+// begin above g times this. The log tells requests apart by node and boot, so no incarnation may
+// use a boot number that an earlier one may have used.
 const BootsPerGeneration = 1 << 20
 
 // MaxGeneration keeps boot numbers below 2^32.
 const MaxGeneration = 1<<12 - 1
 
-// Why a directory is not let in.
+// The reasons why an incarnation is not admitted.
 var (
 	errMember = errors.New("the node ID belongs to a member with a different data directory")
 	errSpent  = errors.New("the node ID belonged to a node that was removed, and IDs " +
 		"are never reused")
-	errGone = errors.New("this data directory was removed from the cluster")
-	errFull = errors.New("the node's data directory has been replaced too many times")
+	errDismissed = errors.New("this data directory was removed from the cluster")
+	errFull      = errors.New("the node's data directory has been replaced too many times")
 )
 
-// Find returns a directory's entry.
+// Find returns the entry of an incarnation under an ID.
 func (r Roster) Find(node uint64, incarnation string) (Entry, bool) {
 	for _, e := range r {
 		if e.Node == node && e.Incarnation == incarnation && incarnation != "" {
@@ -59,8 +61,8 @@ func (r Roster) Find(node uint64, incarnation string) (Entry, bool) {
 	return Entry{}, false
 }
 
-// FindDirectory returns a directory's entry, under whichever number it has.
-func (r Roster) FindDirectory(incarnation string) (Entry, bool) {
+// FindIncarnation returns the entry of an incarnation, under whichever ID it has.
+func (r Roster) FindIncarnation(incarnation string) (Entry, bool) {
 	for _, e := range r {
 		if e.Incarnation == incarnation && incarnation != "" {
 			return e, true
@@ -69,7 +71,7 @@ func (r Roster) FindDirectory(incarnation string) (Entry, bool) {
 	return Entry{}, false
 }
 
-// Holder returns the newest directory under a number.
+// Holder returns the newest incarnation under an ID.
 func (r Roster) Holder(node uint64) (held Entry, ok bool) {
 	for _, e := range r {
 		if e.Node == node && e.Incarnation != "" {
@@ -79,14 +81,40 @@ func (r Roster) Holder(node uint64) (held Entry, ok bool) {
 	return held, ok
 }
 
-// Vacant says whether a number waits for a directory.
+// Newest returns the newest entry of an ID, which may be its vacancy, or a zero Entry.
+func (r Roster) Newest(node uint64) Entry {
+	if last, known := r.last(node); known {
+		return r[last]
+	}
+	return Entry{}
+}
+
+// Vacant reports whether an ID waits for an incarnation.
 func (r Roster) Vacant(node uint64) bool {
 	last, known := r.last(node)
 	return known && r[last].Incarnation == ""
 }
 
-// Vacancies is how many numbers wait for a directory.
-func (r Roster) Vacancies() (n int) {
+// IsNonVoter reports whether the holder of an ID is a non-voter. To Raft, that is a learner like
+// any other. Its entry keeps the leader from promoting it, so the role follows from the log.
+func (r Roster) IsNonVoter(id raft.NodeID) bool {
+	held, _ := r.Holder(uint64(id))
+	return held.NonVoter
+}
+
+// unusedID returns the lowest node ID that the roster does not have.
+func (r Roster) unusedID() uint64 {
+	id := uint64(1)
+	for _, e := range r {
+		if e.Node == id {
+			id++
+		}
+	}
+	return id
+}
+
+// vacancies returns how many IDs are vacant.
+func (r Roster) vacancies() (n int) {
 	for _, e := range r {
 		if e.Incarnation == "" {
 			n++
@@ -95,7 +123,7 @@ func (r Roster) Vacancies() (n int) {
 	return n
 }
 
-// last is the position of a number's newest entry.
+// last returns the position of an ID's newest entry.
 func (r Roster) last(node uint64) (at int, ok bool) {
 	for i, e := range r {
 		if e.Node == node {
@@ -105,15 +133,15 @@ func (r Roster) last(node uint64) (at int, ok bool) {
 	return at, ok
 }
 
-// Admit returns a roster in which a directory has a number that is new or waits for one, and its
-// entry. If the directory has the number already, nothing changes. member says whether the number
-// is a member's. The joiner's Generation and Promoted must be zero.
-func (r Roster) Admit(joiner Entry, member bool) (Roster, Entry, error) {
+// admit returns a roster in which the joiner has a new or vacant ID, and its entry. If the joiner
+// has the ID already, nothing changes. member is set if the ID is a member's. The joiner's
+// Generation and Promoted must be zero.
+func (r Roster) admit(joiner Entry, member bool) (Roster, Entry, error) {
 	if e, ok := r.Find(joiner.Node, joiner.Incarnation); ok {
 		if held, _ := r.Holder(joiner.Node); member && held == e {
 			return r, e, nil
 		}
-		return nil, Entry{}, errGone
+		return nil, Entry{}, errDismissed
 	}
 	last, known := r.last(joiner.Node)
 	switch {
@@ -134,9 +162,9 @@ func (r Roster) Admit(joiner Entry, member bool) (Roster, Entry, error) {
 	return out, *e, nil
 }
 
-// Invite returns a roster in which a new number, or one whose directory is to be replaced, waits
-// for a directory.
-func (r Roster) Invite(node uint64, peer string, replace bool) (Roster, error) {
+// invite returns a roster in which an ID is vacant: a new one or, with replace, one that has a
+// holder.
+func (r Roster) invite(node uint64, peer string, replace bool) (Roster, error) {
 	last, known := r.last(node)
 	e := Entry{Node: node, Peer: peer}
 	if known {
@@ -159,16 +187,16 @@ func (r Roster) Invite(node uint64, peer string, replace bool) (Roster, error) {
 	return slices.Clone(r).insert(e), nil
 }
 
-// Withdraw returns a roster in which a number no longer waits for a directory.
-func (r Roster) Withdraw(node uint64) Roster {
+// withdraw returns a roster in which an ID is no longer vacant.
+func (r Roster) withdraw(node uint64) Roster {
 	return slices.DeleteFunc(slices.Clone(r), func(e Entry) bool {
 		return e.Node == node && e.Incarnation == ""
 	})
 }
 
-// Update returns a roster in which change has been applied to a number's newest entry, if there is
+// update returns a roster in which change has been applied to an ID's newest entry, if there is
 // one. change must not touch Node or Generation.
-func (r Roster) Update(node uint64, change func(*Entry)) Roster {
+func (r Roster) update(node uint64, change func(*Entry)) Roster {
 	out := slices.Clone(r)
 	if last, known := out.last(node); known {
 		change(&out[last])
@@ -176,8 +204,8 @@ func (r Roster) Update(node uint64, change func(*Entry)) Roster {
 	return out
 }
 
-// Located returns a roster whose numbers' newest entries have the addresses that where gives.
-func (r Roster) Located(where func(Entry) string) Roster {
+// located returns a roster in which each ID's newest entry has the address that where returns.
+func (r Roster) located(where func(Entry) string) Roster {
 	out := slices.Clone(r)
 	for i := range out {
 		if last, _ := out.last(out[i].Node); last == i {

@@ -52,9 +52,9 @@ func TestReplacementInheritsNameAndRole(t *testing.T) {
 		c.before.Node, c.before.Incarnation = 4, who("a")
 		c.joiner.Node, c.joiner.Incarnation = 4, who("b")
 		c.want.Node, c.want.Incarnation, c.want.Generation = 4, who("b"), 1
-		r, _ := Roster{c.before}.Invite(4, "", true)
-		r, _ = r.Invite(4, "h:4", false)
-		r, got, err := r.Admit(c.joiner, false)
+		r, _ := Roster{c.before}.invite(4, "", true)
+		r, _ = r.invite(4, "h:4", false)
+		r, got, err := r.admit(c.joiner, false)
 		if err != nil || got != c.want || !slices.Equal(r, Roster{c.before, c.want}) {
 			t.Errorf("%+v: %+v in %+v, %v", c, got, r, err)
 		}
@@ -106,7 +106,7 @@ func TestNumbersAreUsedOnce(t *testing.T) {
 	var r Roster
 	admit := func(node uint64, by string, member bool, want error) Entry {
 		t.Helper()
-		next, e, err := r.Admit(Entry{Node: node, Incarnation: who(by)}, member)
+		next, e, err := r.admit(Entry{Node: node, Incarnation: who(by)}, member)
 		if !errors.Is(err, want) {
 			t.Fatalf("node %d, directory %s: %v, want %v", node, by, err, want)
 		}
@@ -117,14 +117,14 @@ func TestNumbersAreUsedOnce(t *testing.T) {
 	}
 	admit(2, "a", false, nil)
 	admit(1, "b", false, nil)
-	admit(2, "a", true, nil)       // asks again
-	admit(2, "c", true, errMember) // wiped
-	admit(2, "a", false, errGone)  // removed, and back
-	admit(2, "c", false, errSpent) // another directory for a removed number
-	if _, err := r.Invite(2, "", false); !errors.Is(err, errSpent) {
+	admit(2, "a", true, nil)           // asks again
+	admit(2, "c", true, errMember)     // wiped
+	admit(2, "a", false, errDismissed) // removed, and back
+	admit(2, "c", false, errSpent)     // another directory for a removed number
+	if _, err := r.invite(2, "", false); !errors.Is(err, errSpent) {
 		t.Errorf("a number in use is invited: %v", err)
 	}
-	next, err := r.Invite(2, "h:1", true)
+	next, err := r.invite(2, "h:1", true)
 	if err != nil || !next.Vacant(2) {
 		t.Fatalf("replace: %v, %v", next, err)
 	}
@@ -132,7 +132,7 @@ func TestNumbersAreUsedOnce(t *testing.T) {
 	if held, ok := r.Holder(2); !ok || held.Incarnation != who("a") {
 		t.Errorf("while the number waits, %v holds it", held)
 	}
-	admit(2, "a", false, errGone)
+	admit(2, "a", false, errDismissed)
 	if e := admit(2, "c", false, nil); e.Generation != 1 {
 		t.Errorf("the new directory is of generation %d", e.Generation)
 	}
@@ -142,14 +142,14 @@ func TestNumbersAreUsedOnce(t *testing.T) {
 	if !slices.IsSortedFunc(r, compare) || len(r) != 3 {
 		t.Errorf("the roster is %v", r)
 	}
-	next, err = r.Invite(9, "h:9", false)
+	next, err = r.invite(9, "h:9", false)
 	if err != nil || !next.Vacant(9) || r.Vacant(9) {
 		t.Errorf("invite: %v, %v", next, err)
 	}
 }
 
 func TestLocated(t *testing.T) {
-	got := sample().Located(func(e Entry) string {
+	got := sample().located(func(e Entry) string {
 		if e.Node == 1 {
 			return "new:1"
 		}

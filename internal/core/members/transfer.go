@@ -8,6 +8,12 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
+// Engine is the part of consensus that a transfer needs.
+type Engine interface {
+	Status() raft.Status
+	Transfer(raft.NodeID) error
+}
+
 // Transfer hands leadership to a voter, the best one if none is named.
 type Transfer struct {
 	To     raft.NodeID   // 0: the choice is the leader's
@@ -95,4 +101,20 @@ func Onward(q api.AdminRequest, begun raft.Term, s *raft.Status) (api.AdminReque
 	}
 	q.Node = uint64(s.Leader)
 	return q, nil
+}
+
+// Heir returns the best voter to lead next, or 0 if there is none. That is the voter with most of
+// the log, among those that have answered within quiet ticks and are not in passed.
+func Heir(s raft.Status, quiet int, passed []raft.NodeID) (best raft.NodeID) {
+	var match raft.Index
+	for _, p := range s.Progress {
+		responds := p.ID != s.ID && s.Members.IsVoter(p.ID) && p.QuietTicks <= quiet
+		if !responds || slices.Contains(passed, p.ID) {
+			continue
+		}
+		if best == 0 || p.Match > match {
+			best, match = p.ID, p.Match
+		}
+	}
+	return best
 }

@@ -71,12 +71,12 @@ func encodePeer(dst []byte, m api.PeerMessage) []byte {
 		dst = append(dst, bit(m.OK, flagOK))
 		dst = appendTaggedNumber(appendSpace(dst, m.Space), tagLogTime, m.LogTime)
 		dst = appendTaggedNumber(dst, tagCalendar, m.Calendar)
-	case api.AdminAsk:
-		dst = append(dst, Version, kindAdminAsk)
+	case api.Call:
+		dst = append(dst, Version, kindCall)
 		dst = appendU64(dst, m.ID)
 		dst = appendBytes(dst, m.Body)
-	case api.AdminAnswer:
-		dst = append(dst, Version, kindAdminReply)
+	case api.CallReply:
+		dst = append(dst, Version, kindCallReply)
 		dst = appendU64(dst, m.ID)
 		dst = appendBytes(dst, m.Body)
 	case api.ClockAsk:
@@ -122,10 +122,10 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 		}
 	case kindClockReply:
 		m = api.ClockAnswer{Term: c.Uint64(), AskedAt: c.Uint64(), UnixMs: int64(c.Uint64())}
-	case kindAdminAsk:
-		m = api.AdminAsk{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}
-	case kindAdminReply:
-		m = api.AdminAnswer{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}
+	case kindCall:
+		m = api.Call{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}
+	case kindCallReply:
+		m = api.CallReply{ID: c.Uint64(), Body: bytes.Clone(c.bytes())}
 	default:
 		return Message{}, fmt.Errorf("%w: unknown message kind %d", ErrMalformed, kind)
 	}
@@ -161,9 +161,9 @@ func FrameBound(m Message) int {
 		return small + len(body.Batch)
 	case api.Refusal:
 		return small + len(body.Code)
-	case api.AdminAsk:
+	case api.Call:
 		return small + len(body.Body)
-	case api.AdminAnswer:
+	case api.CallReply:
 		return small + len(body.Body)
 	}
 	return small

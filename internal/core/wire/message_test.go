@@ -58,8 +58,8 @@ func samples() []Message {
 		api.ReadAnswer{ID: 29},
 		api.ReadAnswer{ID: 29, Calendar: 39},
 		api.ReadAnswer{ID: 29, OK: true, Space: api.SpaceLow},
-		api.AdminAsk{ID: 30, Body: []byte("{}")},
-		api.AdminAnswer{ID: 31},
+		api.Call{ID: 30, Body: []byte("{}")},
+		api.CallReply{ID: 31},
 		api.ClockAsk{Term: 32, AskedAt: 33, Skew: api.ClockSkew{Node: 34, Ms: -35}},
 		api.ClockAnswer{Term: 36, AskedAt: 37, UnixMs: 38},
 	} {

@@ -46,8 +46,8 @@ const (
 	kindRefusal    = 17
 	kindReadAsk    = 18
 	kindReadAnswer = 19
-	kindAdminAsk   = 20
-	kindAdminReply = 21
+	kindCall       = 20
+	kindCallReply  = 21
 	kindClockAsk   = 22
 	kindClockReply = 23
 

@@ -43,6 +43,7 @@ var otherLayers = []layer{
 	own("internal/core/replica"),
 	own("internal/store"), own("internal/core/members"), own("internal/storage/wal"),
 	own("internal/storage/snapshot"), own("internal/storage"), own("internal/core/host"),
+	own("internal/core/membership"), own("internal/core/health"),
 	{"service", "internal/proof/sim", []string{"-test.run=^TestBlockingService$"}},
 	{"scenarios", "internal/proof/sim", []string{"-test.run=^TestScenarios$"}}, own("internal/node"),
 }

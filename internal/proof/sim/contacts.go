@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -106,7 +106,7 @@ func (h *server) judge(hello *wire.Hello) (verdict wire.HelloReply) {
 	if h.contact(raft.NodeID(hello.Node)).stale(hello) {
 		return wire.HelloReply{Code: wire.HelloWiped, Detail: "set back to an older copy"}
 	}
-	h.withMembership(func(m *host.Membership) { verdict = m.Check(*hello) })
+	h.withMembership(func(m *membership.Membership) { verdict = m.Check(*hello) })
 	return verdict
 }
 
@@ -232,16 +232,16 @@ func (h *server) meets(p *contact, side **conn, c *conn, hello wire.Hello) {
 		h.redial(p, 0)
 	}
 	hello.To = uint64(h.id)
-	h.judged(p, wire.HelloOK, func(m *host.Membership) { m.Met(h.clock(), hello) })
+	h.judged(p, wire.HelloOK, func(m *membership.Membership) { m.Met(h.clock(), hello) })
 }
 
 // onRefused is told when a peer does not take this node.
 func (h *server) onRefused(p *contact, r wire.HelloReply) {
-	h.judged(p, r.Code, func(m *host.Membership) { m.Refused(p.id, r) })
+	h.judged(p, r.Code, func(m *membership.Membership) { m.Refused(p.id, r) })
 }
 
 // judged notes whether a peer takes this node, and lets its membership know.
-func (h *server) judged(p *contact, code wire.HelloCode, tell func(*host.Membership)) {
+func (h *server) judged(p *contact, code wire.HelloCode, tell func(*membership.Membership)) {
 	if code != p.refusal && code != wire.HelloOK {
 		h.world.trace.line(h, "is refused by n%d: %s", p.id, code)
 	}
@@ -276,7 +276,7 @@ func (h *server) drops(p *contact) {
 		return
 	}
 	p.in, p.out = nil, nil
-	h.withMembership(func(m *host.Membership) { m.Lost(p.id) })
+	h.withMembership(func(m *membership.Membership) { m.Lost(p.id) })
 	if h.replica != nil {
 		h.world.trace.line(h, "lost the connection to n%d", p.id)
 		h.events.Lost = append(h.events.Lost, p.id)

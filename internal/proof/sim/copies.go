@@ -51,7 +51,8 @@ func (h *server) planImage() {
 func (h *server) makeImage() {
 	w, r := h.world, &h.world.images.random
 	isFounder := h.listed != nil
-	// A copy of one of two founders would form a cluster of its own with the other, once that is wiped.
+	// A copy of one of two founders would form a cluster of its own with the other, once that is
+	// wiped.
 	if h.identity.Cluster != "" || w.images.made == maxImages || isFounder && len(h.listed) < 3 ||
 		w.healing || !w.strikes(churn) {
 		return

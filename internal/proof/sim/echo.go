@@ -26,19 +26,19 @@ func (h *server) remember(p packet, m api.PeerMessage) {
 	if m == nil || w.healing || !w.plan.echo {
 		return
 	}
-	if _, isAdmin := m.(api.AdminAsk); isAdmin {
+	if _, isCall := m.(api.Call); isCall {
 		late := p.copy() // by then the members may have changed
 		w.disturb(w.random.spread(echoWithin), func() { w.repeat(late, w.plan.delayMin) })
 	}
 	switch m.(type) {
 	case api.ClockAsk, api.ClockAnswer: // they would displace the messages about requests
 		return
-	case api.ReadAnswer, api.AdminAnswer:
+	case api.ReadAnswer, api.CallReply:
 		if to := &p.conn.to.echo; len(to.answers) < echoAnswers {
 			to.answers = append(to.answers, p.copy())
 		}
 		return
-	case api.ReadAsk, api.AdminAsk:
+	case api.ReadAsk, api.Call:
 		if len(x.late) > 0 {
 			w.reach(markEcho)
 			w.repeat(x.late[0], w.plan.delayMin)

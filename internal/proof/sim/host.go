@@ -2,6 +2,7 @@ package sim
 
 import (
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -57,7 +58,7 @@ type process struct {
 
 	identity   storage.Identity  // that its disk has
 	saves      *storage.Identity // that it is being given
-	membership *host.Membership
+	membership *membership.Membership
 	joins      bool              // it asks to be let into a cluster
 	cluster    map[uint64]string // its --cluster, with the addresses of its start
 	contacts   []*contact
@@ -133,7 +134,7 @@ func (h *server) start() {
 	}
 	h.membership = h.newMembership(opened)
 	h.planImage()
-	h.withMembership((*host.Membership).Begin)
+	h.withMembership((*membership.Membership).Begin)
 }
 
 // keepAlive is within how long a connection is found dead whose other end is no more.

@@ -6,6 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
@@ -213,15 +214,15 @@ func (h *server) hurry(q api.AdminRequest) {
 	h.events.Calls = append(h.events.Calls, func() {
 		w := h.world
 		w.check.wished(&q)
-		plan, verdict := members.PlanFor(q, w.plan.raft.ElectionTicks)
-		if verdict != nil {
+		s := h.core.Status()
+		next, _ := members.Decide(q, &members.Facts{
+			Raft: s, Peers: membership.Guarded(h.withMembership).Peers(),
+			QuietTicks: w.plan.raft.ElectionTicks, Applied: s.Members.Learners,
+		})
+		if next == nil {
 			return
 		}
-		to, verdict := members.Target(h.core.Status(), plan, h.membership.Where)
-		if verdict != nil || len(to.Voters) == 0 {
-			return
-		}
-		refused := h.replica.Engine().Reconfigure(to)
+		refused := h.replica.Engine().Reconfigure(*next)
 		w.reachIf(refused == raft.ErrTermNotCommitted, markTooEarly)
 		w.reachIf(refused == raft.ErrChangePending, markPending)
 	})

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
@@ -38,13 +38,13 @@ func (h *server) settle() {
 }
 
 // newMembership is how a process begins that finds this identity in its directory.
-func (h *server) newMembership(opened storage.Startup) *host.Membership {
+func (h *server) newMembership(opened storage.Startup) *membership.Membership {
 	w := h.world
 	h.cluster = make(map[uint64]string)
 	for _, n := range h.listed {
 		h.cluster[n] = w.hosts[n-1].address
 	}
-	c := host.MembershipConfig{
+	c := membership.Config{
 		Hello:   wire.Hello{Peer: h.address, Knows: h.knows, Life: h.life()},
 		Random:  uint32(mix(w.Options.Seed, h.life())),
 		Cluster: h.cluster, ElectionMs: h.memberClock().Election,
@@ -56,14 +56,14 @@ func (h *server) newMembership(opened storage.Startup) *host.Membership {
 		}
 	}
 	h.addNaming(&c)
-	return host.Resume(opened, c)
+	return membership.New(opened, c)
 }
 
 // life returns the number by which a process differs from all others.
 func (h *server) life() uint64 { return uint64(h.index)<<16 + uint64(h.boot) }
 
 // withMembership runs f on this node's membership, and carries out what follows.
-func (h *server) withMembership(f func(*host.Membership)) {
+func (h *server) withMembership(f func(*membership.Membership)) {
 	w := h.world
 	if !h.looping {
 		h.idle = idleness{}
@@ -85,9 +85,9 @@ func (h *server) withMembership(f func(*host.Membership)) {
 		h.saves = fx.Save
 		w.after(w.random.spread(w.plan.writeMean), h, h.onIdentity)
 	}
-	if fx.Ask != nil {
+	if fx.Join != nil {
 		h.joins = true
-		h.askLater(*fx.Ask)
+		h.askLater(*fx.Join)
 	}
 	if fx.Leave {
 		w.after(0, h, h.halt)
@@ -111,7 +111,7 @@ func (h *server) onIdentity() {
 	if id.Cluster == "" {
 		w.trace.line(h, "pledges its incarnation")
 		h.identity, h.saves = id, nil
-		h.withMembership((*host.Membership).Saved)
+		h.withMembership((*membership.Membership).Saved)
 		return
 	}
 	switch {
@@ -134,7 +134,7 @@ func (h *server) onIdentity() {
 	h.identity, h.saves = id, nil
 	w.assign(h.record, raft.NodeID(id.Node))
 	w.check.identity(h)
-	h.withMembership((*host.Membership).Saved)
+	h.withMembership((*membership.Membership).Saved)
 }
 
 // halt ends the part in the cluster of a process whose directory was removed. Whoever waits is
@@ -148,7 +148,7 @@ func (h *server) halt() {
 
 const joinTimeout = 6 * second // of one who is asked
 
-func (h *server) askLater(q host.Question) {
+func (h *server) askLater(q membership.JoinAttempt) {
 	h.world.after(h.local(int64(q.AfterMs)*ms), h, func() {
 		h.ask(q.Address, cmp.Or(int64(q.TimeoutMs)*ms, joinTimeout))
 	})
@@ -157,7 +157,7 @@ func (h *server) askLater(q host.Question) {
 // ask asks whoever is at an address to let this node into the cluster.
 func (h *server) ask(address string, timeout int64) {
 	if address == "" {
-		h.withMembership(func(m *host.Membership) { m.JoinAnswered("", nil) })
+		h.withMembership(func(m *membership.Membership) { m.JoinAnswered("", nil) })
 		return
 	}
 	if h.world.addresses[address] == nil {
@@ -167,7 +167,7 @@ func (h *server) ask(address string, timeout int64) {
 	c.hello.Features |= wire.FeatureJoin
 	h.repeatRepair(c.hello)
 	h.presents(c, address, h.local(timeout), func(r *wire.HelloReply) {
-		told := func(m *host.Membership) { m.JoinAnswered(address, r) }
+		told := func(m *membership.Membership) { m.JoinAnswered(address, r) }
 		if r == nil {
 			h.withMembership(told)
 			return
@@ -189,7 +189,7 @@ func (h *server) letIn(hello wire.Hello, answer func(wire.HelloReply)) {
 	}
 	timeoutMs := uint64((joinTimeout - second) / ms)
 	if q.Op == api.AdminRepair {
-		timeoutMs = host.RepairTimeoutMs
+		timeoutMs = membership.RepairTimeoutMs
 	}
 	h.administer(q, timeoutMs, func(r api.AdminReply) {
 		answer(h.membership.JoinReply(hello, r))

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -92,7 +92,7 @@ func (h *server) redrawNaming() {
 }
 
 // addNaming adds a machine's flags to the configuration of a start.
-func (h *server) addNaming(c *host.MembershipConfig) {
+func (h *server) addNaming(c *membership.Config) {
 	if h.knows >= api.NamesSince {
 		c.Hello.Name = h.naming.name
 	}

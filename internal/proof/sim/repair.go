@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -30,13 +30,13 @@ func (h *server) newIdentity() storage.Identity {
 }
 
 // takeStep carries out a step of a start or a repair.
-func (h *server) takeStep(step *host.Step) {
+func (h *server) takeStep(step *membership.Step) {
 	w, dir := h.world, h.mem.Dir()
 	switch {
 	case step.Check:
 		found, err := storage.Precheck(dir)
 		if !h.failed("check the directory", err) {
-			h.withMembership(func(m *host.Membership) { m.Checked(found) })
+			h.withMembership(func(m *membership.Membership) { m.Checked(found) })
 		}
 	case step.Probe != nil:
 		h.askLater(*step.Probe)
@@ -74,7 +74,7 @@ func (h *server) reset(r storage.Repair) {
 func (h *server) onStarted(what string, opened storage.Startup, err error) {
 	if !h.failed(what, err) {
 		h.adopt(opened)
-		h.withMembership(func(m *host.Membership) { m.Started(opened) })
+		h.withMembership(func(m *membership.Membership) { m.Started(opened) })
 	}
 }
 
@@ -99,7 +99,7 @@ func (h *server) noteQuarantine() {
 	}
 	h.quarantined, r.quarantined = true, true
 	w.reach(markQuarantined)
-	w.trace.line(h, "is quarantined: %s", h.membership.Waits())
+	w.trace.line(h, "is quarantined: %s", h.membership.Obstacle())
 	if r.rot == nil && !r.damaged && r.short.Index == 0 &&
 		!w.check.latest().Dismissed(uint64(h.id), r.incarnation) {
 		h.fail(safeRepair, "is quarantined, although its data directory is intact")

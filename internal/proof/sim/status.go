@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -13,18 +13,18 @@ import (
 const honestStatus = "Honest Status"
 
 // view is what a node knows of itself and of its cluster, of which it tells others.
-func (h *server) view() host.View {
+func (h *server) view() health.View {
 	if h.core == nil {
 		v := h.membership.View(h.clock(), raft.Status{})
-		v.Forming = cmp.Or(h.membership.Waits(), "it does not take part")
+		v.Forming = cmp.Or(h.membership.Obstacle(), "it does not take part")
 		return v
 	}
 	v, x := h.membership.View(h.clock(), h.core.Status()), &h.writer
 	h.replica.Advance(h.clock())
-	v.Applied, v.StaleMs = *host.StateOf(h.state), h.replica.StaleMs()
+	v.Applied, v.StaleMs = *health.StateOf(h.state), h.replica.StaleMs()
 	v.LagMs = h.node.LagMs()
 	v.NonVoters = h.node.NonVoterProblems()
-	v.Disk = host.Disk{
+	v.Disk = health.Disk{
 		Name: "it", Space: h.space.Left(), Full: h.space.Full(),
 		TimeoutMs: uint64(h.world.plan.raft.DiskTicks) * 10,
 	}
@@ -82,7 +82,7 @@ func (h *server) checkConnected(p *contact) {
 }
 
 // serves says why a node cannot serve, and must have noticed by now; "" if it may.
-func (w *world) serves(h *server, v *host.View) string {
+func (w *world) serves(h *server, v *health.View) string {
 	const patience = 5 * second // by the slowest clock
 	switch {
 	case h.core == nil || h.identity.Removed != "":

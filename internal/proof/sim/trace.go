@@ -81,9 +81,9 @@ func (t *tracer) message(h *server, from raft.NodeID, m *wire.Message) {
 	case api.Forward:
 		node, boot, number, _ := api.BatchHead(p.Batch)
 		t.line(h, "← n%d Forward batch=%d/%d/%d encoded=%d", from, node, boot, number, p.EncodedAt)
-	case api.AdminAsk:
+	case api.Call:
 		t.line(h, "← n%d AdminAsk #%d %s", from, p.ID, p.Body)
-	case api.AdminAnswer:
+	case api.CallReply:
 		t.line(h, "← n%d AdminAnswer #%d %s", from, p.ID, p.Body)
 	default:
 		t.line(h, "← n%d %T%+v", from, p, p)

@@ -30,7 +30,7 @@ func (w *world) triable() *server {
 		return nil
 	}
 	for _, h := range w.hosts {
-		if h.node != nil && h.node.Administering() || h.crashAt > 0 || h.isRepairing() {
+		if h.node != nil && h.node.HasCalls() || h.crashAt > 0 || h.isRepairing() {
 			return nil
 		}
 	}

@@ -46,17 +46,18 @@ var public = []string{".", "client", "drystonetest", "raft"}
 
 // pure folders and packages are deterministic: equal inputs give equal outputs.
 var pure = []string{"raft", "base/codec", "base/persistent", "base/resp", "core/api",
-	"core/etcdraft",
-	"core/host", "core/members", "core/operation", "core/replica", "core/statemachine", "store",
-	"proof/explore", "proof/logmodel", "proof/model", "proof/workload"}
+	"core/etcdraft", "core/health", "core/host", "core/members", "core/membership", "core/operation",
+	"core/replica", "core/statemachine", "store", "proof/explore", "proof/logmodel",
+	"proof/model", "proof/workload"}
 
 var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "context", "log",
 	"log/slog", "math/rand", "crypto/rand", "runtime", "unsafe"}
 
 // stdlibOnly folders and packages import nothing from outside but golang.org/x/sys.
 var stdlibOnly = []string{"raft", "client", "base", "storage", "store", "service", "node",
-	"protocol", "core/api", "core/host", "core/members", "core/operation", "core/replica",
-	"core/statemachine", "core/wire", "gateway/auth", "gateway/budget", "proof/explore",
+	"protocol", "core/api", "core/health", "core/host", "core/members", "core/membership",
+	"core/operation", "core/replica", "core/statemachine",
+	"core/wire", "gateway/auth", "gateway/budget", "proof/explore",
 	"proof/logmodel", "proof/model"}
 
 // within reports whether a package is one of some, or below one of them.

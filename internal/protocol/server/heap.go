@@ -3,7 +3,7 @@ package server
 import (
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/node/memory"
 )
 
@@ -15,7 +15,7 @@ const heapEvery = 100 * time.Millisecond
 const smallHeapEvery = 500 * time.Millisecond
 
 // heapInterval returns the time until the heap must be measured again.
-func heapInterval(h host.Heap) time.Duration {
+func heapInterval(h health.Heap) time.Duration {
 	// The heap may have doubled since the last garbage collection, and grows by less than 2 GiB/s.
 	h.Live = 2*h.Live + 1<<30
 	if h.Tight() {
@@ -37,7 +37,7 @@ func (s *Server) watchHeap(guard *memory.Guard, shared bool) {
 		case <-poll.C:
 			live, limit := guard.Usage(s.maxHeapBytes.Load())
 			s.heapBytes.Store(uint64(live))
-			heap := host.Heap{Live: live, Limit: limit, Shared: shared}
+			heap := health.Heap{Live: live, Limit: limit, Shared: shared}
 			maxLive := s.node.SetHeap(heap) // 0 until the node has joined
 			s.maxHeapBytes.Store(maxLive)
 			if next := heapInterval(heap); next != interval && maxLive > 0 {

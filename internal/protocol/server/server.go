@@ -53,7 +53,8 @@ type Config struct {
 	Listener net.Listener
 
 	// Hosts are additional host names that the node accepts in a request's Host header. Each may have
-	// a scheme or port. Loopback and the addresses in HTTP and Node.AdvertiseHTTP are always accepted.
+	// a scheme or port. Loopback and the addresses in HTTP and Node.AdvertiseHTTP are always
+	// accepted.
 	Hosts []string
 
 	// Tokens is the path of the tokens file. If it is empty, callers are not authenticated.
@@ -73,7 +74,7 @@ type Config struct {
 	FitCollector bool
 
 	// Embedded means that the node runs inside another program. Most of the heap may then be that
-	// program's (host.Heap.Shared), and the server stops when the node is removed from its cluster.
+	// program's (health.Heap.Shared), and the server stops when the node is removed from its cluster.
 	Embedded bool
 
 	// Backup configures the continuous backup. There is none if its Folder is empty.
@@ -127,7 +128,7 @@ type Server struct {
 	conns   *gateway.Connections
 
 	heapBytes     atomic.Uint64 // live, at the last poll
-	maxHeapBytes  atomic.Int64  // see host.Heap.MaxLive
+	maxHeapBytes  atomic.Int64  // see health.Heap.MaxLive
 	plainCommands atomic.Uint64 // of resp, that only Config.AllowPlain has let in
 
 	loaded chan struct{}

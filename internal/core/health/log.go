@@ -1,0 +1,7 @@
+package health
+
+// Logger takes a line for the node's log. details has names and values in turn.
+type Logger func(level int, text string, details ...any)
+
+// The levels of a log line, as in log/slog, which a deterministic package must not import.
+const Debug, Info, Warn, Error = -4, 0, 4, 8

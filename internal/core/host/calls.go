@@ -1,0 +1,235 @@
+package host
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// A call is a request that one node sends to another, and that has one reply (api.Call). There are
+// three kinds: an operator's request (admin.go), a read that a node with a full disk forwards
+// (forwarding.go), and a hash check (comparison.go). The first two are relayed to the leader.
+
+// maxCallMs bounds how long a node works on a peer's call.
+const maxCallMs = 60_000
+
+// relayBackoffMs is how long a relay waits after it has called a node that is not the leader.
+const relayBackoffMs = 10
+
+// calls holds the calls that are in progress at this node.
+type calls struct {
+	relays []relay // this node sends these
+	tasks  []task  // and executes these, for a peer or for itself
+	sent   uint64  // see nextCallID
+}
+
+// relay is a request that this node sends to the leader, and again to each next leader, until it
+// has a reply.
+type relay interface {
+	state() *relayState
+	isDone() bool
+	// advance sends the request if that is due, or ends the relay. It is called at each turn.
+	advance(h *Host)
+	// decodeReply runs outside the loop. The loop then calls the function that it returns.
+	decodeReply(h *Host, body []byte) (then func())
+	// abandon ends the relay, because the node stops.
+	abandon(h *Host)
+}
+
+// task is a request that this node executes, and that may take several turns.
+type task interface {
+	// advance continues the task. It is called at each turn, until isDone.
+	advance(h *Host)
+	isDone() bool
+}
+
+// promise is the part of a relay or task that delivers its reply, once.
+type promise[Reply any] struct {
+	until   uint64 // the deadline, in monotonic ms
+	deliver func(Reply)
+	done    bool
+}
+
+func (p *promise[Reply]) isDone() bool { return p.done }
+
+func (p *promise[Reply]) end(r Reply) {
+	if !p.done {
+		p.done = true
+		p.deliver(r)
+	}
+}
+
+// relayState tracks the calls that a relay makes.
+type relayState struct {
+	callID  uint64      // of the call that awaits its reply; 0: none does
+	callee  raft.NodeID // of the last call: the leader, or this node
+	term    raft.Term   // in which that call was made
+	begun   raft.Term   // of the first leader that may have begun the request; 0: none has
+	retryAt uint64      // ms; no call is made before
+}
+
+func (r *relayState) state() *relayState { return r }
+
+// giveUp stops waiting for the reply of a leader, which may have begun the request.
+func (r *relayState) giveUp() {
+	r.callID = 0
+	r.begun = cmp.Or(r.begun, r.term)
+}
+
+// followLeader gives up a call to a peer that no longer leads, or is not connected. It reports
+// whether this node is executing the request itself, in which case the task ends in time.
+func (r *relayState) followLeader(h *Host, s *raft.Status) (isLocal bool) {
+	isLocal = r.callID != 0 && r.callee == s.ID
+	if r.callID != 0 && !isLocal && (s.Leader != r.callee || !h.isConnected(r.callee)) {
+		r.giveUp()
+	}
+	return isLocal
+}
+
+// mayCall reports whether the next call is due.
+func (r *relayState) mayCall(h *Host) bool { return r.callID == 0 && h.now >= r.retryAt }
+
+func (r *relayState) onCall(h *Host, s *raft.Status, callee raft.NodeID) {
+	r.callID = h.nextCallID()
+	r.callee = callee
+	r.term = s.Hard.CurrentTerm
+}
+
+func (r *relayState) onReply(h *Host) {
+	r.callID = 0
+	r.retryAt = h.now + relayBackoffMs
+}
+
+// nextCallID returns an ID that no boot of this node has used, because a peer may still reply to
+// the call of an earlier boot.
+func (h *Host) nextCallID() uint64 {
+	h.calls.sent++
+	return h.config.Boot<<32 | h.calls.sent
+}
+
+func (h *Host) isConnected(peer raft.NodeID) bool {
+	return h.config.Membership.Contact(peer).Connected
+}
+
+func (h *Host) reachesLeader(s *raft.Status) bool {
+	return s.Leader != 0 && h.isConnected(s.Leader)
+}
+
+// HasCalls reports whether this node is relaying or executing a call.
+func (h *Host) HasCalls() bool { return len(h.calls.relays)+len(h.calls.tasks) > 0 }
+
+// advanceCalls continues all relays and tasks.
+func (h *Host) advanceCalls() {
+	c := &h.calls
+	for _, r := range c.relays {
+		r.advance(h)
+	}
+	c.relays = slices.DeleteFunc(c.relays, relay.isDone)
+	for i := 0; i < len(c.tasks); i++ { // the end of one task may begin another
+		if t := c.tasks[i]; !t.isDone() {
+			t.advance(h)
+		}
+	}
+	c.tasks = slices.DeleteFunc(c.tasks, task.isDone)
+}
+
+// onLost gives up the calls to a peer whose connection has broken, because the reply may be lost.
+func (c *calls) onLost(peer raft.NodeID) {
+	for _, r := range c.relays {
+		if s := r.state(); s.callID != 0 && s.callee == peer {
+			s.giveUp()
+		}
+	}
+}
+
+// onCall begins the task for a peer's call. It drops a call that it cannot read, which is of a
+// later release: the peer then reports a timeout.
+func (h *Host) onCall(from raft.NodeID, m api.Call) {
+	var head struct {
+		Op string `json:"op"`
+	}
+	if json.Unmarshal(m.Body, &head) != nil {
+		return
+	}
+	switch head.Op {
+	case opRead:
+		serveCall(h, from, m, h.executeRead)
+	case opHash:
+		serveCall(h, from, m, h.executeHashCheck)
+	default:
+		serveCall(h, from, m, func(q api.AdminRequest, reply func(api.AdminReply)) {
+			q.TimeoutMs = min(q.TimeoutMs, maxCallMs)
+			h.executeAdmin(q, reply)
+		})
+	}
+}
+
+// serveCall decodes a call for execute, and sends the reply. A reply may be large, so it is encoded
+// outside the loop.
+func serveCall[Request, Reply any](
+	h *Host, from raft.NodeID, m api.Call, execute func(Request, func(Reply)),
+) {
+	var q Request
+	if json.Unmarshal(m.Body, &q) != nil {
+		return
+	}
+	execute(q, func(r Reply) {
+		h.inBackground(func() func() {
+			body := encode(r)
+			return func() { h.sendPeer(from, api.CallReply{ID: m.ID, Body: body}) }
+		})
+	})
+}
+
+// onCallReply passes a reply to the relay or comparison that awaits it.
+func (h *Host) onCallReply(from raft.NodeID, m api.CallReply) {
+	if m.ID == h.comparison.id {
+		h.inBackground(func() func() {
+			return decode(m.Body, func(r hashReply) { h.takeHash(from, m.ID, r) })
+		})
+		return
+	}
+	for _, r := range h.calls.relays {
+		if r.state().callID != m.ID {
+			continue
+		}
+		h.inBackground(func() func() {
+			take := r.decodeReply(h, m.Body)
+			return func() {
+				if !r.isDone() && r.state().callID == m.ID {
+					take()
+				}
+			}
+		})
+	}
+}
+
+// decode returns a function that passes a decoded reply to take. It ignores an invalid reply.
+func decode[Reply any](body []byte, take func(Reply)) func() {
+	var r Reply
+	if json.Unmarshal(body, &r) != nil {
+		return func() {}
+	}
+	return func() { take(r) }
+}
+
+func encode(v any) []byte {
+	body, err := json.Marshal(v)
+	if err != nil {
+		panic("host: " + err.Error())
+	}
+	return body
+}
+
+func (h *Host) sendPeer(to raft.NodeID, m api.PeerMessage) {
+	h.out.Forward = append(h.out.Forward, replica.Outgoing{To: to, Body: m})
+}
+
+// inBackground has f called outside the loop, and then its result inside.
+func (h *Host) inBackground(f func() (then func())) {
+	h.out.Background = append(h.out.Background, f)
+}

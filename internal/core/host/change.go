@@ -1,0 +1,296 @@
+package host
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// change is the task of changing the members, at the leader. members.Decide has the rules.
+type change struct {
+	adminPromise
+	request api.AdminRequest
+	step    changeStep
+
+	transfer  *members.Transfer // in handingOver
+	obstacle  *members.Refusal  // in deciding: the last transient refusal
+	waitUntil uint64            // ms; from then on, a transient refusal is final
+	proposed  raft.Members      // in committing
+}
+
+// changeStep is a step of a change. A change begins with deciding, or with one of the steps before
+// it.
+type changeStep uint8
+
+const (
+	identifying changeStep = iota // an added node: the leader asks its address who is there
+	reaching                      // a joiner: the leader connects to its address
+	handingOver                   // the leader itself is to be dismissed, and hands leadership over
+	deciding                      // the change waits for its turn, and until the rules allow it
+	committing                    // the new configuration is in the log, and not committed yet
+)
+
+// dialTimeoutMs is how long the leader tries to connect to a new member.
+const dialTimeoutMs = 2000
+
+// Probe is what a leader has found at a peer address.
+type Probe struct {
+	Connected bool       // the address accepts connections
+	Hello     wire.Hello // of the node there; zero if none has answered
+	Mismatch  string     // how the TLS settings differ, after the words "the peer"; "": they do not
+}
+
+// beginChange chooses the first step of a change.
+func (h *Host) beginChange(p adminPromise, q api.AdminRequest) {
+	c := &change{adminPromise: p, request: q, step: deciding, waitUntil: never}
+	h.calls.tasks = append(h.calls.tasks, c)
+	switch refusal := members.Validate(q); {
+	case refusal != nil:
+		c.end(refusal.Reply())
+	case q.Op == api.AdminAdd && q.Peer != "":
+		c.identify(h)
+	case q.Op == api.AdminJoin && c.mayBeMade(h):
+		c.reach(h)
+	case members.HandsOverFirst(q, h.replica.Status()) && c.mayBeMade(h):
+		c.step = handingOver
+		c.transfer = h.newTransfer(0, c.until)
+	case q.Op == api.AdminPromote: // the learner reports within an election timeout, if it can
+		c.waitUntil = h.now + min(2*h.config.Clock.Election, (c.until-h.now)/2)
+	}
+}
+
+// mayBeMade reports whether a change is worth a slow first step. It ends a change that is refused
+// for good.
+func (c *change) mayBeMade(h *Host) bool {
+	next, refusal := members.Decide(c.request, h.facts())
+	if refusal != nil && !refusal.Transient {
+		c.end(refusal.Reply())
+		return false
+	}
+	return next != nil || refusal != nil
+}
+
+func (c *change) advance(h *Host) {
+	switch c.step {
+	case identifying, reaching: // these end in the background, unless the deadline comes first
+		c.expire(h)
+	case handingOver:
+		c.handOver(h)
+	case deciding:
+		c.decide(h)
+	case committing:
+		c.awaitCommit(h)
+	}
+	if c.done && h.changing == c {
+		h.changing = nil
+	}
+}
+
+// identify asks the address in an operator's request who is there.
+func (c *change) identify(h *Host) {
+	c.step = identifying
+	address, timeoutMs := c.request.Peer, min((c.until-h.now)/2, dialTimeoutMs)
+	h.inBackground(func() func() {
+		found := h.config.Identify(address, timeoutMs)
+		return func() {
+			c.step = deciding
+			if refusal := c.onIdentified(h, found); refusal != nil {
+				c.end(refusal.Reply())
+			}
+		}
+	})
+}
+
+// onIdentified turns the request to add a waiting node into that node's join request. For any other
+// node the request only reserves the ID, because that node sends a join request by itself.
+func (c *change) onIdentified(h *Host, found Probe) (refusal *members.Refusal) {
+	q, hello := c.request, found.Hello
+	switch {
+	case h.now >= c.until:
+		return c.unreachable(h)
+	case found.Mismatch != "":
+		return members.Refuse(api.CodeMemberUnreachable, "the leader, node %d, cannot connect to the "+
+			"peer at %s, which %s", h.replica.Status().ID, q.Peer, found.Mismatch)
+	case hello.Features&wire.FeatureWaiting != 0,
+		q.Node == 0 && h.isMember(hello) && (q.Name == "" || q.Name == hello.Name): // as a retry
+		c.request, refusal = h.config.Membership.JoinRequestFor(q, hello)
+		return cmp.Or(refusal, members.Validate(c.request))
+	case q.Node != 0 && found.Connected:
+		return nil
+	case q.Node != 0: // a refusal by the rules is the better message
+		_, refusal = members.Decide(q, h.facts())
+		return cmp.Or(refusal, c.unreachable(h))
+	case hello.Incarnation == "":
+		return c.unreachable(h)
+	}
+	return members.Refuse(api.CodeBadRequest, "the node at %s is not waiting to be added. A waiting "+
+		"node is started with --join and without --cluster; a node with both joins by itself", q.Peer)
+}
+
+// isMember reports whether the node with a hello is a member.
+func (h *Host) isMember(peer wire.Hello) bool {
+	current := h.replica.Status().Members
+	held, _ := members.RosterOf(current).Holder(peer.Node)
+	return held.Incarnation == peer.Incarnation && members.IsMember(current, peer.Node)
+}
+
+// reach connects to a joiner's address. A member that the leader cannot reach would never catch up.
+func (c *change) reach(h *Host) {
+	c.step = reaching
+	address, timeoutMs := c.request.Peer, min(c.until-h.now, dialTimeoutMs)
+	h.inBackground(func() func() {
+		connected := h.config.Reach(address, timeoutMs)
+		return func() {
+			c.step = deciding
+			if !connected {
+				c.end(c.unreachable(h).Reply())
+			}
+		}
+	})
+}
+
+// unreachable refuses a new member to which the leader cannot connect.
+func (c *change) unreachable(h *Host) *members.Refusal {
+	who := fmt.Sprintf("node %d", c.request.Node)
+	if c.request.Node == 0 {
+		who = "a node"
+	}
+	return members.Refuse(api.CodeMemberUnreachable, "the leader, node %d, cannot connect to %s at "+
+		"%s: check that it is running with --join, and that other nodes can reach it at this address "+
+		"(--advertise-peer)", h.replica.Status().ID, who, c.request.Peer)
+}
+
+// handOver leaves the change to the next leader. If no voter takes over, this node dismisses
+// itself.
+func (c *change) handOver(h *Host) {
+	done, refusal := h.stepTransfer(c.transfer, h.now)
+	switch {
+	case done:
+		c.end(members.NotLeader.Reply())
+	case refusal != nil || h.now >= c.until:
+		c.step = deciding
+		c.decide(h)
+	}
+}
+
+// decide proposes the new configuration once it is this change's turn. Only one change is in
+// progress at a time (§6).
+func (c *change) decide(h *Host) {
+	if h.changing == nil {
+		h.changing = c
+	}
+	if h.changing == c {
+		c.propose(h)
+	}
+	c.expire(h)
+}
+
+func (c *change) propose(h *Host) {
+	s := h.replica.Status()
+	if s.Role != raft.Leader {
+		c.end(members.NotLeader.Reply())
+		return
+	}
+	if !isSettled(&s) || !s.CommittedTerm {
+		return
+	}
+	next, refusal := members.Decide(c.request, h.facts())
+	switch {
+	case refusal != nil && refusal.Transient && h.now < c.waitUntil:
+		c.obstacle = refusal
+		return
+	case refusal != nil:
+		c.end(refusal.Reply())
+		return
+	case next == nil:
+		c.finish(h, max(s.MembersIndex, 1))
+		return
+	}
+	// After any other error, such as a transfer in progress, the next turn tries again.
+	switch err := h.replica.Engine().Reconfigure(*next); {
+	case err == nil:
+		c.step = committing
+		c.proposed = *next
+	case errors.Is(err, raft.ErrBadMembers):
+		c.end(members.Refuse(api.CodeUnsafeChange,
+			"the change would result in an invalid membership").Reply())
+	case errors.As(err, new(raft.NotLeaderError)):
+		c.end(members.NotLeader.Reply())
+	}
+}
+
+// isSettled reports whether the configuration in force is committed, and is not joint.
+func isSettled(s *raft.Status) bool { return !s.Members.Joint() && s.MembersIndex <= s.Commit }
+
+// awaitCommit ends the change once its configuration, C-new, is committed (§6).
+func (c *change) awaitCommit(h *Host) {
+	s := h.replica.Status()
+	switch {
+	case isSettled(&s) && s.Members.Equal(c.proposed):
+		c.finish(h, s.MembersIndex)
+	case isSettled(&s) || s.Role != raft.Leader: // the next leader may still complete the change
+		c.end(unknownOutcome(api.CodeNoLeader, "the leader changed during the membership change"))
+	default:
+		c.expire(h)
+	}
+}
+
+// expire ends a change whose deadline has passed.
+func (c *change) expire(h *Host) {
+	if h.now < c.until {
+		return
+	}
+	switch {
+	case c.step == identifying || c.step == reaching:
+		c.end(c.unreachable(h).Reply())
+	case c.step == committing:
+		c.end(unknownOutcome(api.CodeOutcomeUnknown,
+			"the membership change has started, but a majority has not confirmed it yet"))
+	case c.obstacle != nil:
+		c.end(c.obstacle.Reply())
+	default:
+		c.end(members.Refuse(api.CodeNoLeader, "an earlier membership change is still in progress, or "+
+			"the leader has not committed an entry in its term yet").Reply())
+	}
+}
+
+// finish replies that the change is done as of a log index. If the change has only dismissed a
+// joiner's predecessor, it begins again, to admit the joiner.
+func (c *change) finish(h *Host, index raft.Index) {
+	q := &c.request
+	e, listed := members.RosterOf(h.replica.Status().Members).FindIncarnation(q.Incarnation)
+	if q.Op == api.AdminJoin && !listed {
+		c.step = deciding
+		c.obstacle = nil
+		h.changing = nil
+		return
+	}
+	reply := h.leaderReply()
+	reply.Index = uint64(index)
+	reply.Generation = e.Generation
+	if q.Op == api.AdminJoin && (e.Name != "" || members.RulesOf(h.replica.Version()).Names) {
+		reply.Node = e.Node
+	}
+	c.end(reply)
+}
+
+// facts returns what this leader knows for a change of the members.
+func (h *Host) facts() *members.Facts {
+	f := &members.Facts{
+		Raft:       h.replica.Status(),
+		Rules:      members.LeaderRules(h.replica.Version(), h.replica.ClusterVersion()),
+		Peers:      h.config.Membership.Peers(),
+		QuietTicks: h.config.Clock.Quiet,
+	}
+	for _, id := range f.Raft.Members.Learners {
+		if h.promoter.HasApplied(id, h.replica.ReportedAt(id)) {
+			f.Applied = append(f.Applied, id)
+		}
+	}
+	return f
+}

@@ -1,0 +1,113 @@
+package members
+
+import (
+	"errors"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// maxVacant is how many IDs may be vacant, because each configuration lists them all.
+const maxVacant = 64
+
+// invite reserves an ID for the next incarnation that asks to join under it.
+func invite(q api.AdminRequest, c *Configuration) (*Configuration, *Refusal) {
+	if IsMember(c.Members, q.Node) {
+		return nil, Refuse(api.CodeMemberExists, "node %d is already a member", q.Node)
+	}
+	if !c.Roster.Vacant(q.Node) && c.Roster.vacancies() >= maxVacant {
+		return nil, Refuse(api.CodeBadCommand, "%d node IDs are already reserved for nodes that have "+
+			"not joined: start those nodes, or cancel a reservation with `drystone member remove N`",
+			maxVacant)
+	}
+	r, err := c.Roster.invite(q.Node, q.Peer, false)
+	if err != nil {
+		return nil, Refuse(api.CodeNumberUsed, "node %d was removed, and node IDs are never reused: "+
+			"choose another ID", q.Node)
+	}
+	return c.withRoster(r), nil
+}
+
+// admit makes a joiner a learner, which receives the log and counts in no majority. If the joiner
+// has a predecessor, admit dismisses that instead, and leaves its ID vacant for the next call.
+func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
+	if earlier, found := predecessor(q, c, f); found {
+		return dismiss(earlier.Node, vacateID, c, f)
+	}
+	node, refusal := joinerID(q, c)
+	if refusal != nil {
+		return nil, refusal
+	}
+	joiner := Entry{
+		Node: node, Incarnation: q.Incarnation, Peer: q.Peer, Name: q.Name, NonVoter: q.NonVoter,
+	}
+	isMember := IsMember(c.Members, node)
+	r, _, err := c.Roster.admit(joiner, isMember)
+	switch {
+	case errors.Is(err, errMember):
+		return nil, Refuse(api.CodeMemberExists, "node %d is already a member with a different data "+
+			"directory: choose another --id, or, if that directory is lost, run `drystone member replace "+
+			"%[1]d`", node)
+	case errors.Is(err, errDismissed):
+		return nil, Refuse(api.CodeNumberUsed, "this data directory belonged to node %d, which was "+
+			"removed: a removed node cannot rejoin with its old data", node)
+	case err != nil:
+		return nil, Refuse(api.CodeNumberUsed, "node %d was removed, and node IDs are never reused: "+
+			"choose another --id", node)
+	case isMember: // the request is a retry
+		return nil, nil
+	}
+	return draft(c.Voters, with(c.Learners, node), r), nil
+}
+
+// predecessor returns the member whose admission a joiner may take over. That is an earlier start
+// of the joiner's directory, or of a copy, which has the joiner's ID or name and is not confirmed.
+func predecessor(q api.AdminRequest, c *Configuration, f *Facts) (held Entry, found bool) {
+	held, _ = c.Roster.Holder(q.Node)
+	if q.Node == 0 {
+		held, _ = c.Roster.Owner(c.Members, q.Name)
+	}
+	_, isRetry := c.Roster.FindIncarnation(q.Incarnation)
+	return held, !isRetry && IsMember(c.Members, held.Node) &&
+		Supersedes(q.Incarnation, held.Incarnation) && !f.Peers.IsConfirmed(held, c)
+}
+
+// IsConfirmed reports whether a member is known to have stored its admission.
+func (p *Peers) IsConfirmed(member Entry, c *Configuration) bool {
+	_, isFounder := p.founder(member)
+	wasPromoted := c.IsVoter(raft.NodeID(member.Node)) && !isFounder
+	return wasPromoted || member.Confirmed || p.contactOf(member).TookPart
+}
+
+// joinerID returns the node ID under which an incarnation is to be admitted. A request without an
+// ID gets the one that is vacant under its name, or else an unused one.
+func joinerID(q api.AdminRequest, c *Configuration) (uint64, *Refusal) {
+	if e, isRetry := c.Roster.FindIncarnation(q.Incarnation); isRetry {
+		if q.Node != 0 && q.Node != e.Node {
+			return 0, Refuse(api.CodeMemberExists, "this data directory was admitted as node %d, so it "+
+				"cannot join as node %d", e.Node, q.Node)
+		}
+		return e.Node, nil
+	}
+	owner, taken := c.Roster.Owner(c.Members, q.Name)
+	_, known := c.Roster.last(q.Node)
+	switch {
+	case taken && owner.Incarnation != "":
+		return 0, Refuse(api.CodeMemberExists, "the name %s belongs to node %d, a member with a "+
+			"different data directory. If that directory is lost, run `drystone member replace %[2]d`, "+
+			"and the new one joins as node %[2]d. To free the name, run `drystone member remove %[2]d`. "+
+			"Otherwise choose another name", words.Quote(q.Name), owner.Node)
+	case taken && q.Node != 0 && q.Node != owner.Node:
+		return 0, Refuse(api.CodeMemberExists, "the name %s is reserved for the replacement of node "+
+			"%d: join with that ID or with none, or free the name with `drystone member remove %[2]d`",
+			words.Quote(q.Name), owner.Node)
+	case taken:
+		return owner.Node, nil
+	case q.Waiting && !known:
+		return 0, Refuse(api.CodeNoSuchMember, "this node has not been added to the cluster")
+	case q.Node == 0:
+		return c.Roster.unusedID(), nil
+	}
+	return q.Node, nil
+}

@@ -1,0 +1,144 @@
+package members
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// disposal is what happens to the ID of a dismissed member.
+type disposal bool
+
+const (
+	spendID  disposal = false // it is never used again
+	vacateID disposal = true  // it waits for another incarnation
+)
+
+// dismiss removes a member, or cancels the vacancy of an ID.
+func dismiss(node uint64, d disposal, c *Configuration, f *Facts) (*Configuration, *Refusal) {
+	if !IsMember(c.Members, node) {
+		return dismissAbsent(node, d, c)
+	}
+	voters := without(c.Voters, node)
+	if refusal := checkQuorum(voters, node, f); refusal != nil {
+		return nil, refusal
+	}
+	r := c.Roster
+	if d == vacateID {
+		var err error
+		if r, err = r.invite(node, "", true); err != nil {
+			return nil, Refuse(api.CodeUnsafeChange, "node %d: %v", node, err)
+		}
+	}
+	return draft(voters, without(c.Learners, node), r), nil
+}
+
+// dismissAbsent is dismiss for an ID that is not a member's.
+func dismissAbsent(node uint64, d disposal, c *Configuration) (*Configuration, *Refusal) {
+	_, wasMember := c.Roster.Holder(node)
+	isVacant := c.Roster.Vacant(node)
+	switch {
+	case isVacant && d == spendID:
+		return c.withRoster(c.Roster.withdraw(node)), nil
+	case isVacant, wasMember && d == spendID: // the request is a retry
+		return nil, nil
+	case wasMember:
+		return nil, Refuse(api.CodeNumberUsed, "node %d was removed, and node IDs are never reused: "+
+			"start a node with another --id and --join", node)
+	}
+	return nil, Refuse(api.CodeNoSuchMember, "node %d is not a member", node)
+}
+
+// checkQuorum refuses to dismiss a node unless a majority of the remaining voters responds.
+// Otherwise nothing could be read or written any more.
+func checkQuorum(voters []raft.NodeID, node uint64, f *Facts) *Refusal {
+	if len(voters) == 0 {
+		return Refuse(api.CodeUnsafeChange, "node %d is the last voter, and a cluster needs at least "+
+			"one: add another node first", node)
+	}
+	// A new leader counts every follower as responding until an election timeout has passed.
+	responding := count(voters, func(id raft.NodeID) bool {
+		p, _ := progressOf(&f.Raft, id)
+		return f.responds(id) && (id == f.Raft.ID || p.Match > 0)
+	})
+	needed := len(voters)/2 + 1
+	if responding >= needed {
+		return nil
+	}
+	refusal := Refuse(api.CodeUnsafeChange, "without node %d there would be %d voters, %d of them "+
+		"responding, but a quorum needs %d: the cluster would become unavailable. Bring the other "+
+		"nodes back first", node, len(voters), responding, needed)
+	return refusal.transientIf(count(voters, f.responds) >= needed)
+}
+
+// replace dismisses the incarnation that a request names, and makes its ID vacant. The request may
+// arrive late or twice, so it spares any other incarnation.
+func replace(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
+	held, hasHolder := c.Roster.Holder(q.Node)
+	switch {
+	case q.Incarnation != "" && q.Incarnation != held.Incarnation:
+		return nil, nil
+	case q.Incarnation == "" && hasHolder && IsMember(c.Members, q.Node) && f.Rules.NamedReplacements:
+		return nil, Refuse(api.CodeMemberExists, "node %d has joined since the replacement was "+
+			"requested, and stays: request it again only if this data directory is lost too", q.Node)
+	}
+	return dismiss(q.Node, vacateID, c, f)
+}
+
+// repair decides a damaged node's request to be replaced. Its conditions are stricter than those of
+// replace, because no operator has looked at the cluster.
+//
+// The request succeeds only if the named incarnation has been dismissed and its ID is vacant. The
+// node may then discard its files.
+func repair(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
+	id := raft.NodeID(q.Node)
+	_, listed := c.Roster.Find(q.Node, q.Incarnation)
+	held, _ := c.Roster.Holder(q.Node)
+	isMember := IsMember(c.Members, q.Node)
+	connected, responding := count(c.Voters, f.isConnected), count(c.Voters, f.responds)
+	switch {
+	case !listed:
+		return nil, Refuse(api.CodeNoSuchMember, "the leader, node %d, has no record of this data "+
+			"directory", f.Raft.ID)
+	case held.Incarnation != q.Incarnation:
+		return nil, Refuse(api.CodeNumberUsed, "node %d has had another data directory since this one",
+			q.Node)
+	case !isMember && !c.Roster.Vacant(q.Node):
+		return nil, Refuse(api.CodeNumberUsed, "node %d was removed from the cluster", q.Node)
+	case !isMember:
+		return nil, nil
+
+	// A connected member is not damaged: the request is late, or comes from a copy of its directory.
+	// A member that only counts as responding may have restarted quickly, or this leader is new.
+	case f.isConnected(id) || f.responds(id):
+		refusal := Refuse(api.CodeMemberExists, "the leader, node %d, is still in contact with a "+
+			"healthy node %d; if this directory is a copy, stop this process", f.Raft.ID, q.Node)
+		return nil, refusal.transientIf(!f.isConnected(id))
+
+	// Without a majority, the change could be neither committed nor undone. Each of the two counts
+	// notices some failures before the other does.
+	case 2*connected <= len(c.Voters):
+		return nil, Refuse(api.CodeUnsafeChange, "only %d of %d voters are connected to the leader",
+			connected, len(c.Voters))
+	case 2*responding <= len(c.Voters):
+		return nil, Refuse(api.CodeUnsafeChange, "only %d of %d voters respond to the leader",
+			responding, len(c.Voters))
+	}
+	return dismiss(q.Node, vacateID, c, f)
+}
+
+// HandsOverFirst reports whether a request dismisses the leader, which then first hands leadership
+// to another voter (thesis §4.2.2). If it dismissed itself while the log grows, no other node might
+// have the whole log, and all would wait for an election timeout.
+func HandsOverFirst(q api.AdminRequest, s raft.Status) bool {
+	return (q.Op == api.AdminRemove || q.Op == api.AdminReplace) && raft.NodeID(q.Node) == s.ID &&
+		s.Role == raft.Leader && !s.Members.Joint() && IsMember(s.Members, q.Node)
+}
+
+func count(ids []raft.NodeID, holds func(raft.NodeID) bool) (n int) {
+	for _, id := range ids {
+		if holds(id) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,147 @@
+package members
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Facts is all that a leader knows when it decides a change of the members.
+type Facts struct {
+	Raft  raft.Status // has the configuration in force, and each follower's progress
+	Rules Rules
+	Peers Peers
+
+	QuietTicks int           // a follower responds if the leader has heard it within so many ticks
+	Applied    []raft.NodeID // the learners that have applied the log: see Promoter.HasApplied
+}
+
+// Peers is what a node knows of the members from outside the log.
+type Peers struct {
+	Contacts []Contact              // including one for the node itself
+	Founders []storage.PeerIdentity // with the addresses that they advertised at the time
+	Listed   map[uint64]string      // the addresses of --cluster
+}
+
+// Contact is what a node has announced in its last handshake.
+type Contact struct {
+	Node        uint64
+	Incarnation string
+	Address     string
+	Name        string
+	Supports    uint64 // the highest cluster version of its release
+	Connected   bool
+	TookPart    bool // it belonged to the cluster at that handshake
+}
+
+// contactOf returns the contact with an incarnation, or a zero Contact.
+func (p *Peers) contactOf(e Entry) Contact {
+	for _, c := range p.Contacts {
+		if c.Node == e.Node && c.Incarnation == e.Incarnation {
+			return c
+		}
+	}
+	return Contact{}
+}
+
+// founder returns a founder's identity, and reports whether the incarnation is a founder.
+func (p *Peers) founder(e Entry) (storage.PeerIdentity, bool) {
+	for _, founder := range p.Founders {
+		if founder.Node == e.Node && founder.Incarnation == e.Incarnation {
+			return founder, true
+		}
+	}
+	return storage.PeerIdentity{}, false
+}
+
+// Recorded returns the address on record for an incarnation: that in the roster, or else the one
+// that it advertised as a founder. The first configuration has no addresses.
+func (p *Peers) Recorded(e Entry) string {
+	founder, _ := p.founder(e)
+	return cmp.Or(e.Peer, founder.Peer)
+}
+
+// address returns the address that the next configuration records for an incarnation.
+func (p *Peers) address(e Entry) string {
+	address := cmp.Or(p.contactOf(e).Address, e.Peer)
+	if address == "" && e.Incarnation != "" {
+		return p.Listed[e.Node]
+	}
+	return address
+}
+
+// hasMoved reports whether an incarnation advertises another address than the recorded one.
+func (p *Peers) hasMoved(e Entry) bool {
+	advertised, recorded := p.contactOf(e).Address, p.Recorded(e)
+	return advertised != "" && recorded != "" && advertised != recorded
+}
+
+// News returns what the members have announced that the configuration in force lacks, or "". The
+// leader records it with an api.AdminRecord.
+func (f *Facts) News(inForce *Configuration) string {
+	announced := f.announce(inForce)
+	news := ""
+	for _, id := range inForce.All() {
+		held, _ := inForce.Roster.Holder(uint64(id))
+		updated, _ := announced.Holder(uint64(id))
+		switch {
+		case f.Peers.hasMoved(held):
+			return "the new address of a member"
+		case updated.Name != held.Name:
+			news = "the name of a member"
+		case updated.Confirmed != held.Confirmed:
+			news = cmp.Or(news, "the arrival of a non-voter")
+		}
+	}
+	return news
+}
+
+// announced returns the configuration in force, with the members' announcements in its roster.
+func (f *Facts) announced() *Configuration {
+	c := ConfigurationOf(f.Raft.Members)
+	c.Roster = f.announce(c)
+	return c
+}
+
+// announce returns a roster with the names that the connected members were started with, and with
+// the non-voters confirmed that have taken part. A member keeps its name if the new one has an
+// owner.
+func (f *Facts) announce(c *Configuration) Roster {
+	r := c.Roster
+	for _, id := range c.All() {
+		held, _ := r.Holder(uint64(id))
+		contact := f.Peers.contactOf(held)
+		_, taken := r.Owner(c.Members, contact.Name)
+		if f.Rules.Names && contact.Connected && !taken && CheckName(contact.Name) == nil {
+			r = r.update(held.Node, func(e *Entry) { e.Name = contact.Name })
+		}
+		if f.Rules.Confirmations && held.NonVoter && !held.Confirmed && contact.TookPart {
+			r = r.update(held.Node, func(e *Entry) { e.Confirmed = true })
+		}
+	}
+	return r
+}
+
+// isConnected reports whether a member is the leader, or has a connection with it.
+func (f *Facts) isConnected(id raft.NodeID) bool {
+	return id == f.Raft.ID || slices.ContainsFunc(f.Peers.Contacts, func(c Contact) bool {
+		return c.Node == uint64(id) && c.Connected
+	})
+}
+
+// responds reports whether a member is the leader, or has answered it within QuietTicks.
+func (f *Facts) responds(id raft.NodeID) bool {
+	p, found := progressOf(&f.Raft, id)
+	return id == f.Raft.ID || found && p.QuietTicks <= f.QuietTicks
+}
+
+// progressOf returns what a leader knows of a follower's log.
+func progressOf(s *raft.Status, id raft.NodeID) (p raft.Progress, found bool) {
+	at := slices.IndexFunc(s.Progress, func(p raft.Progress) bool { return p.ID == id })
+	if at < 0 {
+		return p, false
+	}
+	return s.Progress[at], true
+}

@@ -1,0 +1,52 @@
+package members
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// Rules is what a cluster version allows. No other code about members compares versions.
+type Rules struct {
+	Version       uint64 // as applied; 0 before the first entry
+	Names         bool   // the roster has names and non-voters, and waiting nodes can be added
+	Confirmations bool   // the roster has Entry.Confirmed
+
+	// Required is the version that a joiner must support. It may be above Version, because the leader
+	// may have raised the version in an entry that is not applied yet.
+	Required uint64
+	// NamesSoon is set if Names may be about to hold: in a new cluster, or during such a raise.
+	NamesSoon bool
+	// NamedReplacements is set if a replacement must name its incarnation. Only release 0.1 does not.
+	NamedReplacements bool
+}
+
+// RulesOf returns the rules of the cluster version that a node has applied, or that a release
+// supports.
+func RulesOf(version uint64) Rules { return LeaderRules(version, version) }
+
+// LeaderRules returns the rules of a leader that has applied one version, and requires another.
+func LeaderRules(applied, required uint64) Rules {
+	return Rules{
+		Version:           applied,
+		Names:             applied >= api.NamesSince,
+		Confirmations:     applied >= api.ConfirmationsSince,
+		Required:          required,
+		NamesSoon:         applied == 0 || required >= api.NamesSince,
+		NamedReplacements: required > 1,
+	}
+}
+
+// TooEarly refuses a name or a non-voter in a cluster whose version has neither.
+func (r Rules) TooEarly() *Refusal {
+	return Refuse(api.CodeNeedsUpgrade, "non-voters and names of members need cluster version %d, "+
+		"but this cluster is at version %d: upgrade all nodes, and run them without --hold-upgrades",
+		api.NonVotersSince, max(1, r.Version))
+}
+
+// FormatOutdated describes a node whose release supports too low a cluster version.
+func FormatOutdated(node, supports, required uint64) string {
+	return fmt.Sprintf("node %d runs an older drystone that supports cluster version %d, but this "+
+		"cluster is at version %d. Start node %[1]d with the release that the other nodes run",
+		node, max(1, supports), required)
+}

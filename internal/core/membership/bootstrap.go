@@ -1,0 +1,131 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+)
+
+// The nodes of --cluster are the founders. Each meets all the others, computes the cluster ID from
+// their incarnations, and stores it before it votes (docs/adr/0007-first-start.md).
+
+// ErrWouldErase ends the nodes of a new cluster, because its empty state would replace a database.
+var ErrWouldErase = errors.New("the nodes have empty data directories, and would form a new " +
+	"cluster with an empty state")
+
+func (m *Membership) beginBootstrap() {
+	id := &m.identity
+	id.Incarnation = m.founderIncarnation()
+	self := storage.PeerIdentity{Node: id.Node, Incarnation: id.Incarnation, Peer: m.config.Hello.Peer}
+	m.joining = nil
+	m.bootstrap = storage.NewBootstrap(self, m.listed())
+}
+
+// checkFounder decides about a peer during the bootstrap.
+func (m *Membership) checkFounder(h wire.Hello) wire.HelloReply {
+	switch {
+	case !slices.Contains(m.listed(), h.Node):
+		return refuse(wire.HelloNotMember, "node %d is not in the --cluster list of node %d", h.Node,
+			m.identity.Node)
+	case h.Cluster == "" && !m.hasPledged():
+		m.pledge()
+		return refuse(wire.HelloNotNow, "node %d is saving its identity", m.identity.Node)
+	}
+	return wire.HelloReply{}
+}
+
+func (m *Membership) meetFounder(h wire.Hello) {
+	founder := storage.PeerIdentity{Node: h.Node, Incarnation: h.Incarnation, Peer: h.Peer}
+	_, _ = m.bootstrap.Meet(founder) // Check has refused any peer for which this would fail
+	m.formCluster()
+}
+
+// formCluster stores the new cluster, once this node has met all founders. It does not if one of
+// them has formed another cluster, with an earlier incarnation of some founder.
+func (m *Membership) formCluster() {
+	if m.bootstrap == nil || m.saving != nil || !m.begun || !m.bootstrap.Complete() {
+		return
+	}
+	id, conflict := m.founderIdentity()
+	if conflict != "" || m.peerOutside(id.Cluster) != nil {
+		return
+	}
+	if err := m.protectDatabases(); err != nil && id.Origin.IsZero() {
+		m.begun = false
+		m.effects.Step = &Step{Stop: err}
+		return
+	}
+	m.save(id)
+}
+
+// onFormed follows once the new cluster is durable.
+func (m *Membership) onFormed() {
+	id := &m.identity
+	m.foundedNew = id.Origin.IsZero()
+	m.log(health.Info, "the cluster has formed", "cluster", id.Cluster)
+	if id.Node != 1 && len(id.Peers) == 1 {
+		m.log(health.Warn, "this node has formed a new cluster of its own, because --cluster lists no "+
+			"other node. If it belongs in an existing cluster, stop it, move its directory away, and "+
+			"start it with that cluster's --cluster: writes to this node do not reach that cluster")
+	}
+}
+
+// peerOutside returns a peer that belongs to another cluster than the given one, or nil.
+func (m *Membership) peerOutside(cluster string) *contact {
+	for _, c := range m.contacts {
+		if c.hello.Cluster != "" && c.hello.Cluster != cluster {
+			return c
+		}
+	}
+	return nil
+}
+
+// protectDatabases returns ErrWouldErase if a founder has a database with a position. Its data
+// directory is probably just not mounted, and the database the only copy.
+func (m *Membership) protectDatabases() error {
+	var holders []uint64
+	for _, node := range m.listed() {
+		self := node == m.identity.Node
+		if self && m.config.HasPosition ||
+			!self && m.contact(node).hello.Features&wire.FeatureDatabase != 0 {
+			holders = append(holders, node)
+		}
+	}
+	if len(holders) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w, but the database on %s has data of an earlier cluster. No database was "+
+		"changed. Check that the data directory (Options.Dir) is mounted, and that its path is right. "+
+		"If the directories are lost, restore a backup, or make a database the first state, as "+
+		"docs/guides/service-disk.md describes. To start empty, move the databases away",
+		ErrWouldErase, words.Nodes(holders))
+}
+
+// bootstrapObstacle returns why the cluster has not formed yet.
+func (m *Membership) bootstrapObstacle() string {
+	if missing := m.bootstrap.Missing(); len(missing) > 0 {
+		var names []string
+		for _, id := range missing {
+			names = append(names, fmt.Sprintf("node %d", id))
+		}
+		return "bootstrap is waiting for " + strings.Join(names, ", ") +
+			": a new cluster forms once all nodes in --cluster have connected to each other"
+	}
+	id, conflict := m.founderIdentity()
+	if conflict != "" {
+		return conflict
+	}
+	peer := m.peerOutside(id.Cluster)
+	if peer == nil {
+		return "all nodes are connected, and the cluster is forming"
+	}
+	return fmt.Sprintf("node %d formed cluster %s, but this node computes a different cluster ID, "+
+		"because some node's data directory was emptied during bootstrap. If node %[1]d has no data "+
+		"yet, move its directory away too, and bootstrap will continue", peer.node, peer.hello.Cluster)
+}

@@ -1,0 +1,173 @@
+package membership
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// contact is what this node knows of a peer from handshakes. None of it is replicated.
+type contact struct {
+	node      uint64
+	given     string     // its address in --cluster or in the grant, or else the one it advertised
+	hello     wire.Hello // of the last handshake that both sides accepted
+	http      string     // its HTTP address, from a refused handshake since then
+	heardMs   uint64     // when its last message arrived
+	trusted   bool       // that handshake is valid under this node's present identity
+	connected bool       // it is trusted, and no connection has broken since
+	wiped     bool       // it has come with an empty directory since that handshake
+
+	refusal string         // why it refuses this node; "": it does not, as far as is known
+	code    wire.HelloCode // of that refusal
+}
+
+// contact returns the contact with a peer, which it creates if there is none.
+func (m *Membership) contact(node uint64) *contact {
+	at, known := slices.BinarySearchFunc(m.contacts, node, func(c *contact, node uint64) int {
+		return cmp.Compare(c.node, node)
+	})
+	if !known {
+		m.contacts = slices.Insert(m.contacts, at, &contact{node: node})
+	}
+	return m.contacts[at]
+}
+
+// Met takes a handshake that both sides have accepted, whichever side dialed.
+func (m *Membership) Met(now uint64, h wire.Hello) {
+	// This node's identity may have changed since it accepted the handshake.
+	trusted := m.Check(h).Code == wire.HelloOK
+	c := m.contact(h.Node)
+	changed := !c.connected || c.hello.Peer != h.Peer
+	// No call of Lost follows a hang-up, so a peer that is not trusted must not count as connected.
+	*c = contact{
+		node: h.Node, given: c.given, hello: h, heardMs: now, connected: trusted, trusted: trusted,
+	}
+	if !trusted { // it learns the reason at its next handshake
+		m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(h.Node))
+		return
+	}
+	if m.config.Cluster[h.Node] == "" {
+		c.given = h.Peer
+	}
+	if changed {
+		m.updateDials()
+	}
+	if m.bootstrap != nil {
+		m.meetFounder(h)
+	}
+}
+
+// Accepts reports whether a message of the peer with this hello may reach Raft, and if so records
+// when it arrived.
+func (m *Membership) Accepts(now uint64, h *wire.Hello) bool {
+	c := m.contact(h.Node)
+	if !c.trusted || c.hello.Incarnation != h.Incarnation {
+		return false
+	}
+	c.heardMs = now
+	return true
+}
+
+// Lost takes the news that a connection with a peer has broken.
+func (m *Membership) Lost(id raft.NodeID) { m.contact(uint64(id)).connected = false }
+
+// Refused takes the verdict of a peer that has refused this node's handshake.
+func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
+	c := m.contact(uint64(by))
+	if r.Hello.Node == c.node && r.Hello.Cluster == m.Hello().Cluster {
+		c.http = r.Hello.HTTP
+		if r.Code == wire.HelloQuarantined {
+			m.onPeerQuarantined(c, r.Detail)
+			return
+		}
+	}
+	if m.isFromOutsider(c.node, r.Code) {
+		return
+	}
+	r = m.explainRefusal(r)
+	m.recordRefusal(c, r)
+	// A founder's pledged incarnation is dismissed when an earlier start has begun to take it over.
+	mustJoin := r.Code == wire.HelloVacant || r.Code == wire.HelloRemoved
+	switch {
+	case mustJoin && m.bootstrap != nil && m.saving == nil:
+		m.log(health.Info, "the cluster expects this node to join; sending a join request")
+		m.beginJoin(m.joinAddresses())
+	case r.Code == wire.HelloRemoved:
+		m.onRemoved(r.Detail) // one peer is enough, because it reports a committed entry
+	}
+}
+
+func (m *Membership) onPeerQuarantined(c *contact, cause string) {
+	if c.code != wire.HelloQuarantined {
+		m.log(health.Warn, "a peer is quarantined, because "+cause, "peer", raft.NodeID(c.node))
+	}
+	c.refusal = ""
+	c.code = wire.HelloQuarantined
+}
+
+// isFromOutsider reports whether a refusal says nothing about this node. It comes from a peer that
+// has left the cluster, or from whichever node is at the address of a vacant ID.
+func (m *Membership) isFromOutsider(node uint64, code wire.HelloCode) bool {
+	if m.inForce == nil {
+		return false
+	}
+	return code == wire.HelloNotMember && !members.IsMember(m.applied.Members, node) ||
+		code != wire.HelloRemoved && m.inForce.Roster.Vacant(node)
+}
+
+// recordRefusal keeps a refusal for the status, and logs it if it is new.
+func (m *Membership) recordRefusal(c *contact, r wire.HelloReply) {
+	text := fmt.Sprintf("node %d rejected this node: %s", c.node, strings.TrimSuffix(r.Detail, "."))
+	level := health.Error
+	switch r.Code {
+	case wire.HelloNotNow:
+		level = health.Info // the peer is joining or starting
+	case wire.HelloVacant:
+		level = health.Debug // this node is about to join, and logs that
+	}
+	if c.refusal != text {
+		m.log(level, text)
+	}
+	c.refusal = text
+	c.code = r.Code
+}
+
+// hangUpAll closes all connections, so that each peer needs a new handshake.
+func (m *Membership) hangUpAll() {
+	for _, c := range m.contacts {
+		c.connected = false
+		c.trusted = false
+		m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))
+	}
+	m.updateDials()
+}
+
+// announcement returns what a peer has announced in its last handshake, or what this node does.
+func (m *Membership) announcement(node uint64) members.Contact {
+	h, connected := m.Hello(), true
+	if node != m.identity.Node {
+		c := m.contact(node)
+		h, connected = c.hello, c.connected
+	}
+	return members.Contact{
+		Node: node, Incarnation: h.Incarnation, Address: h.Peer, Name: h.Name, Supports: h.Supports(),
+		Connected: connected, TookPart: h.Cluster != "",
+	}
+}
+
+// peers returns the announcements of all nodes, for the rules of package members.
+func (m *Membership) peers() members.Peers {
+	p := members.Peers{Founders: m.identity.Peers, Listed: m.config.Cluster}
+	p.Contacts = make([]members.Contact, 0, 1+len(m.contacts))
+	p.Contacts = append(p.Contacts, m.announcement(m.identity.Node))
+	for _, c := range m.contacts {
+		p.Contacts = append(p.Contacts, m.announcement(c.node))
+	}
+	return p
+}

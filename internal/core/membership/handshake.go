@@ -1,0 +1,150 @@
+package membership
+
+import (
+	"fmt"
+
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Check decides whether a peer may exchange messages with this node. A refused peer cannot even
+// raise the node's term.
+func (m *Membership) Check(h wire.Hello) wire.HelloReply {
+	if m.startup != nil {
+		return m.refuseDuringStartup(h)
+	}
+	if verdict := m.checkOrigin(h); verdict.Code != wire.HelloOK {
+		return verdict
+	}
+	m.onDialed(h)
+	if verdict := m.checkIDs(h); verdict.Code != wire.HelloOK {
+		return verdict
+	}
+	id := &m.identity
+	switch {
+	case m.joining != nil:
+		return refuse(wire.HelloNotNow, "node %d has not joined a cluster yet", id.Node)
+	case m.bootstrap != nil:
+		return m.checkFounder(h)
+	case id.Removed != "":
+		return refuse(wire.HelloNotMember, "%s", id.Removed)
+	case h.Cluster != "" && h.Cluster != id.Cluster:
+		return m.refuseOtherCluster(h)
+	case m.inForce != nil && m.inForce.Superseded(h.Node, h.Incarnation):
+		return refuse(wire.HelloRemoved, "%s", formatReplaced(h.Node, id.Cluster))
+	case m.applied.Dismissed(h.Node, h.Incarnation):
+		return refuse(wire.HelloRemoved, "%s", m.formatRemoval(h.Node))
+	case h.Cluster == "":
+		return m.checkOutsider(h)
+	}
+	// The roster need not list the peer. A leader may have admitted it in an entry that this node can
+	// get only from that peer (thesis §4.1).
+	return m.checkRelease(h)
+}
+
+func refuse(code wire.HelloCode, format string, args ...any) wire.HelloReply {
+	return wire.HelloReply{Code: code, Detail: fmt.Sprintf(format, args...)}
+}
+
+// checkIDs refuses a handshake that is meant for another node, or is malformed.
+func (m *Membership) checkIDs(h wire.Hello) wire.HelloReply {
+	self := m.identity.Node
+	switch {
+	case self == 0:
+		return refuse(wire.HelloNotNow, "the node has not joined a cluster yet, and has no ID")
+	case h.To != self:
+		return refuse(wire.HelloWrongNode, "this is node %d, not node %d: an address in --cluster "+
+			"points to the wrong node", self, h.To)
+	case h.Node == self:
+		return refuse(wire.HelloWrongNode, "both nodes have ID %d: two nodes were started with the "+
+			"same --id", self)
+	case h.Node == 0 || h.Incarnation == "" || !members.Valid(h.Incarnation, h.Peer):
+		// These would enter the roster, which every node must be able to read for ever.
+		return refuse(wire.HelloVersion, "node %d sent an invalid node ID, data directory ID or peer "+
+			"address in its handshake with node %d", h.Node, self)
+	}
+	return wire.HelloReply{}
+}
+
+// checkOutsider decides, at a member, about a peer that belongs to no cluster. Only a founder that
+// has yet to form the cluster is accepted. HelloVacant makes the peer send a join request.
+func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
+	c, cluster := m.applied, m.identity.Cluster
+	_, isAdmitted := c.Roster.Find(h.Node, h.Incarnation)
+	held, hasHolder := c.Roster.Holder(h.Node)
+	isMember := members.IsMember(c.Members, h.Node)
+	switch {
+	case isAdmitted && m.mayStillForm(h):
+		return m.checkLateFounder(h)
+	case isAdmitted:
+		return refuse(wire.HelloVacant, "node %d was admitted to cluster %s, but has not received the "+
+			"response to its join request: it will send the request again", h.Node, cluster)
+	case c.Roster.Vacant(h.Node):
+		return refuse(wire.HelloVacant, "node %d is expected to join cluster %s, but has not sent a "+
+			"join request: start it with --join", h.Node, cluster)
+	case isMember && !c.IsVoter(raft.NodeID(h.Node)) &&
+		members.Supersedes(h.Incarnation, held.Incarnation):
+		return refuse(wire.HelloVacant, "an earlier start of node %d was admitted to cluster %s: this "+
+			"start must send its own join request", h.Node, cluster)
+	case isMember && hasHolder:
+		return m.refuseWiped(h)
+	case hasHolder:
+		return refuse(wire.HelloUsed, "node ID %d belonged to a node that was removed from cluster "+
+			"%s, and IDs are never reused: choose another --id", h.Node, cluster)
+	}
+	return refuse(wire.HelloNotMember, "node %d is not a member of cluster %s: start it with "+
+		"--join to add it", h.Node, cluster)
+}
+
+// refuseWiped refuses a member whose directory was emptied. If too few voters are left to replace
+// it, the verdict advises a recovery instead.
+func (m *Membership) refuseWiped(h wire.Hello) wire.HelloReply {
+	m.contact(h.Node).wiped = true
+	voters, intact := m.applied.Voters, 0
+	for _, id := range voters {
+		if c := m.contact(uint64(id)); c.connected || !c.wiped && c.code != wire.HelloQuarantined {
+			intact++
+		}
+	}
+	if intact <= len(voters)/2 {
+		return refuse(wire.HelloWiped, "node %d has a different data directory than the one registered "+
+			"in cluster %s, and too few voters have their data to replace it. If the old directory still "+
+			"exists, start the node with it. Otherwise stop all nodes, and run `drystone recover DIR` on "+
+			"each data directory that is left", h.Node, m.identity.Cluster)
+	}
+	return refuse(wire.HelloWiped, "node %d has a different data directory than the one registered "+
+		"in cluster %s, so it cannot participate. If the old directory still exists, start the node "+
+		"with it. If it is lost, run `drystone member replace %[1]d`; the node then joins automatically",
+		h.Node, m.identity.Cluster)
+}
+
+func (m *Membership) refuseOtherCluster(h wire.Hello) wire.HelloReply {
+	return refuse(wire.HelloOtherCluster, "cluster ID mismatch: node %d belongs to cluster %s, but "+
+		"this is node %d of cluster %s", h.Node, h.Cluster, m.identity.Node, m.identity.Cluster)
+}
+
+// checkRelease refuses a peer whose release does not support the cluster's version, and so could
+// not read the log.
+func (m *Membership) checkRelease(h wire.Hello) wire.HelloReply {
+	if h.Supports() >= m.rules.Version {
+		return wire.HelloReply{}
+	}
+	detail := members.FormatOutdated(h.Node, h.Supports(), m.rules.Version)
+	return refuse(wire.HelloVersion, "%s", detail)
+}
+
+// formatRemoval tells a node that its incarnation has been dismissed, and what to do.
+func (m *Membership) formatRemoval(node uint64) string {
+	if m.applied.Roster.Vacant(node) || members.IsMember(m.applied.Members, node) {
+		return formatReplaced(node, m.identity.Cluster)
+	}
+	return fmt.Sprintf("node %d was removed from cluster %s: stop it; its data directory can no "+
+		"longer be used", node, m.identity.Cluster)
+}
+
+func formatReplaced(node uint64, cluster string) string {
+	return fmt.Sprintf("the data directory of node %d was removed from cluster %s and must be "+
+		"replaced by an empty one: stop the node, move the directory away, and restart the node",
+		node, cluster)
+}

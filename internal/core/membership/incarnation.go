@@ -1,0 +1,84 @@
+package membership
+
+import (
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+)
+
+// A process without a cluster presents an incarnation of its own, so that copies of its directory
+// cannot act as the same member: see members.Derive. That incarnation is stored with the grant, or
+// with the cluster that the founders form.
+//
+// A founder is the exception. Its peers may form the cluster as soon as they have met it, so it
+// must keep its incarnation through a crash. It therefore pledges the incarnation, by storing it,
+// before it accepts the first of them. A copy that is made afterwards has the same incarnation, and
+// the peers must refuse it: see checkLateFounder.
+
+// founderIncarnation returns the incarnation under which this process forms a cluster.
+func (m *Membership) founderIncarnation() string {
+	if m.hasPledged() {
+		return m.stored
+	}
+	return members.Derive(m.stored, 2*m.identity.Boot, m.config.Random)
+}
+
+// joinerIncarnation returns the incarnation under which this process joins. It supersedes that of
+// founderIncarnation, and those of all earlier starts.
+func (m *Membership) joinerIncarnation() string {
+	return members.Derive(m.stored, 2*m.identity.Boot+1, m.config.Random)
+}
+
+// pledge begins to store a founder's incarnation. The identity then lists it as the only founder.
+func (m *Membership) pledge() {
+	if m.saving == nil {
+		id := m.identity
+		id.Peers = []storage.PeerIdentity{{Node: id.Node, Incarnation: id.Incarnation}}
+		m.save(id)
+	}
+}
+
+// hasPledged reports whether a directory without a cluster has stored a founder's incarnation.
+func (m *Membership) hasPledged() bool {
+	id := &m.identity
+	return len(id.Peers) == 1 && id.Peers[0].Node == id.Node && id.Peers[0].Incarnation == m.stored
+}
+
+// mayStillForm reports whether a peer is a founder that can still form the cluster. It must meet
+// all the other founders for that, so none of them may have been dismissed.
+func (m *Membership) mayStillForm(h wire.Hello) bool {
+	isFounder := false
+	for _, p := range m.identity.Peers {
+		if m.applied.Dismissed(p.Node, p.Incarnation) {
+			return false
+		}
+		isFounder = isFounder || p.Node == h.Node && p.Incarnation == h.Incarnation
+	}
+	return isFounder
+}
+
+// checkLateFounder decides about a founder that has not formed the cluster, although this node has.
+// It has crashed or lost a handshake, or it is a copy of a founder that has taken part.
+func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
+	if verdict := m.checkRelease(h); verdict.Code != wire.HelloOK {
+		return verdict
+	}
+	id, met := &m.identity, &m.contact(h.Node).hello
+	wasMet := met.Incarnation == h.Incarnation
+	switch {
+	case wasMet && met.Cluster != "":
+		return refuse(wire.HelloWiped, "node %d has a copy of its data directory from before cluster %s "+
+			"formed, so it cannot participate. If the original directory still exists, start the node "+
+			"with it. If it is lost, run `drystone member replace %[1]d`, and start the node with an "+
+			"empty directory", h.Node, id.Cluster)
+	case wasMet && met.Boot == h.Boot && met.Life == h.Life:
+		return wire.HelloReply{} // the very process with which this node has formed the cluster
+	case m.inForce == nil:
+		return refuse(wire.HelloNotNow, "node %d is reading its log", id.Node)
+	case m.term > id.Origin.Base().Term:
+		// Another copy may have voted. There has been a majority, so a leader can admit this one.
+		return refuse(wire.HelloVacant, "cluster %s has held an election without node %d, which must "+
+			"send a join request", id.Cluster, h.Node)
+	}
+	return wire.HelloReply{}
+}

@@ -1,0 +1,90 @@
+package membership
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+func TestIncarnationDiffersAtEachStartAndCopy(t *testing.T) {
+	for name, c := range map[string]Config{
+		"a joiner":  {Join: []string{"x"}},
+		"a founder": {Cluster: map[uint64]string{1: "a", 2: "b"}},
+	} {
+		presents := func(boot uint64, random uint32) string {
+			c.Random = random
+			id := storage.Identity{Node: 1, Incarnation: who("a"), Boot: boot}
+			return start(id, c).Hello().Incarnation
+		}
+		first, copied, restarted := presents(1, 9), presents(1, 5), presents(2, 1)
+		if first == who("a") || first == copied || restarted <= first {
+			t.Errorf("%s presents %s, its copy %s, and its next start %s", name, first, copied, restarted)
+		}
+	}
+}
+
+func TestIncarnationIsPledgedBeforeAFounderIsAccepted(t *testing.T) {
+	c := Config{Cluster: map[uint64]string{1: "a", 2: "b", 3: "c"}}
+	m := start(storage.Identity{Node: 1, Incarnation: who("a"), Boot: 1}, c)
+	presented := m.Hello().Incarnation
+	verdict := m.Check(hello(2, "b"))
+	saved := m.Effects().Save
+	if verdict.Code != wire.HelloNotNow || saved == nil || !m.AwaitsDisk() {
+		t.Fatalf("the verdict is %+v, and the node saves %+v", verdict, saved)
+	}
+	m.Saved()
+	if verdict := m.Check(hello(2, "b")); verdict.Code != wire.HelloOK || m.Effects().Open {
+		t.Errorf("after the pledge: %+v", verdict)
+	}
+	saved.Boot++
+	if again := start(*saved, c).Hello().Incarnation; again != presented {
+		t.Errorf("it presented %s, and after a restart %s", presented, again)
+	}
+}
+
+func TestIncarnationOfALateFounder(t *testing.T) {
+	for name, c := range map[string]struct {
+		boot     uint64
+		term     raft.Term
+		tookPart bool
+		want     wire.HelloCode
+	}{
+		"the process that was met":      {boot: 1, term: 1, want: wire.HelloOK},
+		"a restart before any election": {boot: 2, want: wire.HelloOK},
+		"a restart after an election":   {boot: 2, term: 1, want: wire.HelloVacant},
+		"a copy of a member":            {boot: 2, tookPart: true, want: wire.HelloWiped},
+	} {
+		m := founder(1, 2)
+		h := hello(2, "b")
+		m.Met(1, h)
+		m.Saved()
+		first := members.ConfigurationOf(members.First(m.Identity()))
+		m.term = c.term
+		follow(m, 1, first)
+		if c.tookPart {
+			member := h
+			member.Cluster = m.Identity().Cluster
+			m.Met(2, member)
+		}
+		h.Boot = c.boot
+		if got := m.Check(h); got.Code != c.want {
+			t.Errorf("%s: %+v, want %q", name, got, c.want)
+		}
+	}
+}
+
+// Up to release 0.6, a copy asks under the incarnation of its original.
+func TestIncarnationOfAMemberCannotJoinAgain(t *testing.T) {
+	m, _ := formed(t)
+	copied := hello(2, "b")
+	if _, verdict := m.JoinRequest(copied); verdict.Code != wire.HelloWiped {
+		t.Errorf("a copy: %+v", verdict)
+	}
+	copied.Cluster = m.Identity().Cluster
+	if _, verdict := m.JoinRequest(copied); verdict.Code != wire.HelloOK {
+		t.Errorf("the member itself, which asks after a torn write: %+v", verdict)
+	}
+}

@@ -1,0 +1,225 @@
+package membership
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strconv"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+)
+
+// A joiner sends its join request to one address after another, until the answer has a grant. A
+// refusal may end at any time, through `member replace` or a node that comes back, so the joiner
+// never gives up. admission.go has the other side.
+//
+// A waiting node was told to join, but has no address to ask. An operator gives its address to the
+// cluster instead, and the leader admits it. The members then dial it, as they dial every member.
+// It refuses the connection, and sends an ordinary join request to the dialer, to get its grant.
+
+// joinBackoffMs is the time between two rounds of join requests.
+const joinBackoffMs = 500
+
+// joining is the state of a joiner.
+type joining struct {
+	addresses []string
+	next      int               // the position of the address to ask next
+	refusal   string            // the last one
+	code      wire.HelloCode    // of that refusal
+	logged    map[string]string // the last refusal that was logged, by address
+
+	isWaiting bool // it is a waiting node, and addresses has the member that dialed it last
+	inFlight  bool // a JoinAttempt is under way
+}
+
+// JoinAttempt is an order to send a join request, or a repair request, after a delay.
+type JoinAttempt struct {
+	Address   string // if it is empty, the attempt ends after the delay without an answer
+	AfterMs   uint64
+	TimeoutMs uint64 // 0: as long as a join may take
+}
+
+// beginJoin makes this node a joiner. Without addresses, it waits to be added.
+func (m *Membership) beginJoin(addresses []string) {
+	m.identity.Incarnation = m.joinerIncarnation()
+	m.bootstrap = nil
+	m.joining = &joining{
+		addresses: addresses, isWaiting: len(addresses) == 0, logged: make(map[string]string),
+	}
+	m.updateDials()
+	if m.joining.isWaiting {
+		m.log(health.Info, m.joinObstacle())
+		return
+	}
+	m.sendJoin(0)
+}
+
+// joinAddresses returns the addresses of --join, or else those of the other founders.
+func (m *Membership) joinAddresses() (addresses []string) {
+	if len(m.config.Join) > 0 {
+		return m.config.Join
+	}
+	for _, c := range m.contacts {
+		if c.given != "" {
+			addresses = append(addresses, c.given)
+		}
+	}
+	return addresses
+}
+
+func (m *Membership) sendJoin(afterMs uint64) {
+	j := m.joining
+	j.inFlight = true
+	m.effects.Join = &JoinAttempt{Address: j.addresses[j.next], AfterMs: afterMs}
+}
+
+// onDialed makes a waiting node send its join request to a member that has dialed it.
+func (m *Membership) onDialed(h wire.Hello) {
+	j, self := m.joining, m.identity.Node
+	if j == nil || !j.isWaiting || h.Cluster == "" || self != 0 && h.To != self {
+		return
+	}
+	if h.Peer == "" || !members.Valid(h.Incarnation, h.Peer) {
+		return
+	}
+	j.addresses = []string{h.Peer}
+	if !j.inFlight {
+		m.sendJoin(0)
+	}
+}
+
+// JoinAnswered takes the answer to a JoinAttempt, or nil if there was none.
+func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
+	switch {
+	case m.Quarantined():
+		m.onRepairAnswered(address, r)
+	case m.startup != nil:
+		m.onTornTailAnswered(r)
+	case m.joining != nil && m.saving == nil:
+		m.onJoinAnswered(address, r)
+	}
+}
+
+func (m *Membership) onJoinAnswered(address string, r *wire.HelloReply) {
+	j := m.joining
+	j.inFlight = false
+	if r == nil {
+		text := "no response from " + address
+		j.refusal = cmp.Or(j.refusal, text)
+		m.retryJoin(address, text)
+		return
+	}
+	r = m.explainJoinRefusal(r)
+	if j.isWaiting && r.Code == wire.HelloNotMember { // the dial was meant for another node
+		j.refusal = ""
+		j.code = wire.HelloOK
+		return
+	}
+	text := m.acceptGrant(r)
+	if text == "" {
+		j.inFlight = true // no further request is needed
+		return
+	}
+	j.refusal = text
+	j.code = r.Code
+	m.retryJoin(address, text)
+}
+
+// acceptGrant begins to store the identity that an answer grants. If the answer grants none, it
+// returns why.
+func (m *Membership) acceptGrant(r *wire.HelloReply) (refusal string) {
+	if m.identity.Node == 0 && !members.RulesOf(r.Hello.Supports()).Names {
+		return fmt.Sprintf("node %d runs a release that cannot assign an ID to a name, which needs "+
+			"cluster version %d: upgrade all nodes", r.Hello.Node, api.NamesSince)
+	}
+	if r.Code != wire.HelloOK {
+		return fmt.Sprintf("node %d rejected this node: %s", r.Hello.Node, r.Detail)
+	}
+	var g grant
+	var id storage.Identity
+	err := json.Unmarshal([]byte(r.Grant), &g)
+	if err == nil {
+		id, err = g.apply(m.identity)
+	}
+	if err != nil {
+		return fmt.Sprintf("node %d sent an invalid response: %v", r.Hello.Node, err)
+	}
+	for node, address := range g.Addresses {
+		if address != "" && node != id.Node {
+			m.contact(node).given = address
+		}
+	}
+	m.save(id)
+	return ""
+}
+
+// retryJoin logs why a join request has failed, and plans the next one.
+func (m *Membership) retryJoin(address, cause string) {
+	j := m.joining
+	if j.logged[address] != cause {
+		m.log(health.Warn, "not admitted to the cluster yet", "cause", cause)
+	}
+	if len(j.logged) > maxAddresses { // any node may dial a waiting one
+		clear(j.logged)
+	}
+	j.logged[address] = cause
+	j.next = (j.next + 1) % len(j.addresses)
+	switch {
+	case j.next > 0:
+		m.sendJoin(0)
+	// A waiting node waits for the next dial. If its ID or name has another holder, no member dials
+	// it, so it keeps asking to notice when that changes.
+	case !j.isWaiting || m.LockedOut():
+		m.sendJoin(joinBackoffMs)
+	}
+}
+
+// onJoined follows once the grant is durable.
+func (m *Membership) onJoined(hadID bool) {
+	if m.repair != nil {
+		m.repairs++
+	}
+	m.log(health.Info, "joined the cluster as a learner", "cluster", m.identity.Cluster)
+	if !hadID {
+		m.log(health.Info, "the cluster has assigned an ID to this node", "node", m.identity.Node)
+	}
+}
+
+// joinsAsNonVoter reports whether this node's hello asks to be admitted as a non-voter. A repair
+// keeps the role that the member had, whatever its flag says.
+func (m *Membership) joinsAsNonVoter() bool {
+	return m.config.Hello.NonVoter && m.identity.Cluster == "" && m.repair == nil
+}
+
+// explainJoinRefusal returns the answer to a join request, with the true cause if a release without
+// non-voters has refused one.
+func (m *Membership) explainJoinRefusal(r *wire.HelloReply) *wire.HelloReply {
+	if !m.joinsAsNonVoter() || members.RulesOf(r.Hello.Supports()).Names {
+		return r
+	}
+	explained := refuse(wire.HelloVersion, "non-voters need cluster version %d, which its release "+
+		"does not support: upgrade all nodes", api.NonVotersSince)
+	explained.Hello = r.Hello
+	return &explained
+}
+
+// joinObstacle returns why a joiner is not a member yet.
+func (m *Membership) joinObstacle() string {
+	switch j := m.joining; {
+	case j.refusal != "":
+		return "this node is waiting to join: " + j.refusal
+	case !j.isWaiting:
+		return "this node is waiting to join the cluster"
+	}
+	self := words.Shell(m.config.Hello.Name)
+	if id := m.identity.Node; id != 0 {
+		self = strconv.FormatUint(id, 10)
+	}
+	return fmt.Sprintf("this node is waiting to be added to a cluster: run `drystone member add %s "+
+		"%s` at a member, or call AddMember there", self, words.Shell(m.config.Hello.Peer))
+}

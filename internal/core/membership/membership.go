@@ -1,0 +1,225 @@
+package membership
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Membership is a node's place in its cluster: who it is, and which peers it has met.
+type Membership struct {
+	config  Config
+	effects Effects
+
+	identity storage.Identity  // durable, but for the incarnation of a node without a cluster
+	stored   string            // the incarnation on the disk; see incarnation.go
+	saving   *storage.Identity // the identity of Effects.Save, until Saved
+	contacts []*contact        // ascending by node ID
+
+	// At most one of these is set. A member whose log is open has none.
+	bootstrap *storage.Bootstrap
+	joining   *joining
+	startup   *startup
+
+	// The log as of the last tick.
+	inForce *members.Configuration // the latest in the log; nil until the log is open
+	applied *members.Configuration // the one in the applied state
+	rules   members.Rules
+	term    raft.Term
+
+	begun       bool            // Begin has been called
+	foundedNew  bool            // this process has formed the cluster, without restored data
+	repair      *storage.Repair // set until a repaired node votes again
+	repairs     uint64          // see Repairs
+	leaveAt     uint64          // ms; a removed node takes part until then
+	left        bool
+	outages     health.OutageLog
+	loggedVoter bool // see logIgnoredNonVoter
+}
+
+// Config is what a node is started with.
+type Config struct {
+	Hello       wire.Hello        // has its addresses, name, features and release
+	Cluster     map[uint64]string // the peer addresses of --cluster, by node ID
+	Join        []string          // the addresses to which an empty node sends its join request
+	ElectionMs  uint64
+	Random      uint32 // drawn at each start; see members.Derive
+	HasPosition bool   // its program has started with the database of some cluster
+}
+
+// Effects is what the node must do, in the order of the fields.
+type Effects struct {
+	Log    []LogLine
+	HangUp []raft.NodeID          // close the connections with these peers
+	Dial   map[raft.NodeID]string // keep connections to these peers, and to no others; nil: no change
+	Step   *Step                  // of a start or a repair
+	Save   *storage.Identity      // make it durable, then call Saved
+	Open   bool                   // read the log, and take part
+	Join   *JoinAttempt           // send it, then call JoinAnswered
+	Leave  bool                   // stop taking part
+}
+
+// LogLine is a line for the node's log; see health.Logger.
+type LogLine struct {
+	Level   int
+	Text    string
+	Details []any
+}
+
+// New returns the membership of a node whose directory storage.Start has opened, in its first
+// phase.
+func New(opened storage.Startup, c Config) *Membership {
+	id := opened.Identity
+	m := &Membership{
+		config: c, identity: id, stored: id.Incarnation, repair: opened.Repair, left: id.Removed != "",
+		applied: members.ConfigurationOf(members.First(id)), rules: members.RulesOf(0),
+		outages: health.OutageLog{ElectionMs: c.ElectionMs},
+	}
+	for _, node := range m.listed() {
+		if node != id.Node {
+			m.contact(node).given = c.Cluster[node]
+		}
+	}
+	mustJoin := len(c.Join) > 0 || c.Hello.Features&wire.FeatureWaiting != 0
+	switch {
+	case opened.Unchecked:
+		m.startup = &startup{}
+		return m // Started calls New again
+	case id.Removed != "":
+		m.log(health.Warn, id.Removed)
+	case id.Cluster != "":
+		m.warnIfListDiffers()
+	case m.repair != nil:
+		m.beginJoin(m.repairAddresses())
+	case mustJoin && !id.Restored():
+		m.beginJoin(m.joinAddresses())
+	default:
+		if len(c.Join) > 0 {
+			m.log(health.Warn, "ignoring --join: a restored directory forms a new cluster of the nodes "+
+				"in --cluster")
+		}
+		m.beginBootstrap()
+	}
+	m.updateDials()
+	return m
+}
+
+// listed returns the IDs of --cluster in ascending order, or else this node's.
+func (m *Membership) listed() []uint64 {
+	if len(m.config.Cluster) == 0 {
+		return []uint64{m.identity.Node}
+	}
+	return slices.Sorted(maps.Keys(m.config.Cluster))
+}
+
+// warnIfListDiffers warns a founder if --cluster lists other nodes than the founders.
+func (m *Membership) warnIfListDiffers() {
+	if len(m.config.Cluster) == 0 || m.identity.Admitted > 0 {
+		return
+	}
+	founders := m.applied.All()
+	same := func(a raft.NodeID, b uint64) bool { return uint64(a) == b }
+	if !slices.EqualFunc(founders, m.listed(), same) {
+		m.log(health.Warn, "--cluster differs from the cluster stored in the data directory; the node "+
+			"keeps the stored member list, and uses --cluster only for the members' addresses",
+			"directory", fmt.Sprint(founders), "flag", fmt.Sprint(m.listed()))
+	}
+}
+
+// Begin lets the node take part, now or once it has a cluster. Until then it only meets its peers.
+func (m *Membership) Begin() {
+	m.begun = true
+	if m.startup != nil {
+		m.effects.Step = &Step{Check: true}
+		return
+	}
+	m.effects.Open = m.identity.Cluster != "" && !m.left
+	m.formCluster()
+	if m.bootstrap != nil && !m.bootstrap.Complete() {
+		m.log(health.Info, m.Obstacle())
+	}
+}
+
+// Effects returns what the node must do since the last call.
+func (m *Membership) Effects() Effects {
+	effects := m.effects
+	m.effects = Effects{}
+	return effects
+}
+
+func (m *Membership) log(level int, text string, details ...any) {
+	m.effects.Log = append(m.effects.Log, LogLine{level, text, details})
+}
+
+// Identity returns who this node is.
+func (m *Membership) Identity() storage.Identity { return m.identity }
+
+// Hello returns how this node presents itself in a handshake or a join request.
+func (m *Membership) Hello() wire.Hello {
+	h, id := m.config.Hello, &m.identity
+	h.Cluster = id.Cluster
+	h.Node = id.Node
+	h.Incarnation = id.Incarnation
+	h.Boot = id.Boot
+	h.NonVoter = m.joinsAsNonVoter()
+	if m.config.HasPosition && id.Cluster == "" {
+		h.Features |= wire.FeatureDatabase
+	}
+	if h.Features&wire.FeatureHold != 0 {
+		h.MaxVersion = h.Knows
+		h.Knows = m.allowedVersion()
+	}
+	origin := id.Origin
+	if m.Quarantined() {
+		h.Features |= wire.FeatureRepair
+	} else if m.repair != nil { // no other cluster may admit it
+		h.Cluster = m.repair.Cluster
+		origin = m.repair.Origin
+	}
+	h.Origin = origin.Cluster
+	h.OriginIndex = uint64(origin.Index)
+	h.OriginTerm = uint64(origin.Term)
+	return h
+}
+
+// save begins to make an identity durable. The node keeps its present identity until Saved.
+func (m *Membership) save(id storage.Identity) {
+	m.saving = &id
+	m.effects.Save = &id
+}
+
+// Saved takes the news that the identity of Effects.Save is durable.
+func (m *Membership) Saved() {
+	hadID := m.identity.Node != 0
+	m.identity = *m.saving
+	m.stored = m.saving.Incarnation
+	m.saving = nil
+	switch id := &m.identity; {
+	case id.Cluster == "": // a founder's pledge
+		m.formCluster()
+	case id.Removed != "":
+		m.log(health.Warn, id.Removed)
+	case m.joining != nil:
+		m.onJoined(hadID)
+		m.becomeMember()
+	default:
+		m.onFormed()
+		m.becomeMember()
+	}
+}
+
+// becomeMember ends the bootstrap or the join. The connections so far were accepted without a
+// roster, so each peer needs a new handshake before any message of Raft passes.
+func (m *Membership) becomeMember() {
+	m.bootstrap = nil
+	m.joining = nil
+	m.applied = members.ConfigurationOf(members.First(m.identity))
+	m.hangUpAll()
+	m.effects.Open = m.begun
+}

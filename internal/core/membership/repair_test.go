@@ -1,0 +1,92 @@
+package membership
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+)
+
+var someDamage = &storage.DamageError{File: "mark", Detail: "checksum mismatch"}
+
+// checked returns node 1 of a cluster of so many founders, after the check of its directory.
+func checked(nodes int, r *storage.Repair, f storage.Finding) *Membership {
+	all := []storage.PeerIdentity{
+		{Node: 1, Incarnation: who("a"), Peer: "one"}, {Node: 2, Incarnation: who("b"), Peer: "two"},
+	}
+	id := storage.Identity{Node: 1, Incarnation: who("a")}.Form(all[:nodes])
+	m := New(storage.Startup{Identity: id, Repair: r, Unchecked: true}, Config{})
+	m.Begin()
+	m.Checked(f)
+	return m
+}
+
+func answerFrom(m *Membership, code wire.HelloCode, grant string) *wire.HelloReply {
+	return &wire.HelloReply{
+		Code: code, Grant: grant, Hello: wire.Hello{Node: 2, Cluster: m.Hello().Cluster},
+	}
+}
+
+// TestRepairOnlyAfterCommit: no answer but HelloVacant from the node's own cluster touches a file.
+// A node of release 0.2 takes the request for a join, and answers HelloOK.
+func TestRepairOnlyAfterCommit(t *testing.T) {
+	m := checked(2, nil, storage.Finding{Damage: someDamage})
+	for _, r := range []*wire.HelloReply{
+		nil, answerFrom(m, wire.HelloOK, "{}"), answerFrom(m, wire.HelloNotNow, ""),
+		answerFrom(m, wire.HelloWiped, ""), answerFrom(m, wire.HelloUsed, ""),
+		{Code: wire.HelloVacant, Hello: wire.Hello{Node: 2, Cluster: who("f")}},
+	} {
+		m.Effects()
+		m.JoinAnswered("two", r)
+		if fx := m.Effects(); fx.Step != nil || fx.Save != nil || fx.Open || fx.Join.Address != "two" {
+			t.Errorf("after %+v: %+v", r, fx)
+		}
+	}
+	m.JoinAnswered("two", answerFrom(m, wire.HelloVacant, ""))
+	r := m.Effects().Step.Reset
+	if r.Damaged != who("a") || !slices.Equal(r.Addresses, []string{"two"}) {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestRepairBacksOff(t *testing.T) {
+	for attempts, want := range map[int]uint64{1: 1000, 4: 8000, 100: maxRepairBackoffMs} {
+		m := checked(2, &storage.Repair{Attempt: attempts}, storage.Finding{Damage: someDamage})
+		if got := m.Effects().Join.AfterMs; got != want {
+			t.Errorf("after %d attempts it waits %d ms, want %d", attempts, got, want)
+		}
+	}
+}
+
+// TestRepairOfTornTail: an invalid last write is damage if the leader has counted it.
+func TestRepairOfTornTail(t *testing.T) {
+	for grant, damaged := range map[string]bool{
+		`{"match":8}`: true, `{"match":7}`: false, `{}`: false,
+	} {
+		m := checked(2, nil, storage.Finding{Torn: someDamage, Last: 7})
+		m.JoinAnswered(m.Effects().Step.Probe.Address, answerFrom(m, wire.HelloOK, grant))
+		if fx := m.Effects(); m.Quarantined() != damaged || (fx.Step != nil && fx.Step.Open) == damaged {
+			t.Errorf("%s: %+v", grant, fx)
+		}
+	}
+}
+
+// TestRepairOfOnlyMember: it stops, unless a member that its log has lost dials it.
+func TestRepairOfOnlyMember(t *testing.T) {
+	for _, dialled := range []bool{false, true} {
+		m := checked(1, nil, storage.Finding{Damage: someDamage})
+		m.Effects()
+		if h := hello(2, "b"); dialled {
+			h.Cluster = m.Hello().Cluster
+			if m.Check(h).Code == wire.HelloOK {
+				t.Error("a damaged node accepts a peer")
+			}
+		}
+		m.JoinAnswered("", nil)
+		fx := m.Effects()
+		if dialled && fx.Join.Address != "told:b" || !dialled && fx.Step.Stop == nil {
+			t.Errorf("dialled: %v; %+v", dialled, fx)
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package membership
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+)
+
+// With self-repair, a member checks its directory before it changes a file or accepts a peer:
+//
+//	check ─► clean ──────────────────────────────────────────────────► count the boot, open the log
+//	      ├► torn tail ─► did the leader count that write? ─► no ────►
+//	      │                                                 └► yes ──► quarantine (repair.go)
+//	      └► damage ────► is it the only member? ───────────► no ────►
+//	                                                        └► yes ──► stop
+
+// Step is the next thing to do for a start or a repair. Exactly one field is set.
+type Step struct {
+	Check  bool            // call storage.Precheck, then Checked
+	Probe  *JoinAttempt    // ask, then call JoinAnswered; the node's start waits for it
+	Open   bool            // call storage.Start without a precheck, then Started
+	Reset  *storage.Repair // call storage.BeginRepair, then Started
+	Finish bool            // call storage.EndRepair
+	Stop   error           // end the node with this error
+}
+
+const (
+	// probeTimeoutMs bounds how long a node with a torn tail waits for one peer. That peer may have
+	// no leader until this node votes.
+	probeTimeoutMs = 1500
+
+	// listenMs is how long a damaged node that knows no peer waits to be dialled. Its log may have
+	// lost the entries that added other members, and those dial it several times a second.
+	listenMs = 1000
+
+	maxAddresses = 256
+)
+
+// startup is the state of a member that has not opened its directory.
+type startup struct {
+	finding   storage.Finding
+	known     *members.Configuration // the newest that is readable; nil before the check
+	addresses []string               // of the peers
+	next      int                    // the position of the address to ask next
+	dialled   bool                   // a node of its cluster has tried to connect
+
+	quarantine *quarantine // nil unless it asks to be replaced
+}
+
+// appendPeers appends the addresses that are new, and are not this node's own.
+func (m *Membership) appendPeers(list []string, addresses ...string) []string {
+	for _, a := range addresses {
+		isOwn := a == m.config.Hello.Peer || a == m.config.Cluster[m.identity.Node]
+		if a != "" && !isOwn && len(list) < maxAddresses && !slices.Contains(list, a) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// givenAddresses returns the addresses of --join and --cluster.
+func (m *Membership) givenAddresses() []string {
+	all := slices.Clone(m.config.Join)
+	for _, node := range m.listed() {
+		all = append(all, m.config.Cluster[node])
+	}
+	return all
+}
+
+// Checked takes the result of storage.Precheck. It also takes damage that was found later, while
+// the log was being opened.
+func (m *Membership) Checked(f storage.Finding) {
+	if m.startup == nil {
+		m.startup = &startup{}
+		m.hangUpAll()
+	}
+	s, id := m.startup, &m.identity
+	s.finding = f
+	s.known = members.ConfigurationOf(members.First(*id))
+	if len(f.Members.Voters) > 0 && members.Legible(nil, f.Members) == nil {
+		s.known = members.ConfigurationOf(f.Members)
+	}
+	s.addresses = m.appendPeers(s.addresses, m.givenAddresses()...)
+	for _, e := range s.known.Roster {
+		if e.Node != id.Node && !s.known.Dismissed(e.Node, e.Incarnation) {
+			s.addresses = m.appendPeers(s.addresses, e.Peer)
+		}
+	}
+	for _, p := range id.Peers {
+		if p.Node != id.Node && !s.known.Dismissed(p.Node, p.Incarnation) {
+			s.addresses = m.appendPeers(s.addresses, p.Peer)
+		}
+	}
+	switch {
+	case f.Damage != nil && m.isAlone():
+		m.effects.Step = &Step{Probe: &JoinAttempt{AfterMs: listenMs}}
+	case f.Damage != nil:
+		m.enterQuarantine(f.Damage)
+	case f.Torn != nil && !m.isAlone():
+		m.probe()
+	default:
+		m.effects.Step = &Step{Open: true}
+	}
+}
+
+// isAlone reports whether this node is the only member, as far as it can tell.
+func (m *Membership) isAlone() bool {
+	s, id := m.startup, &m.identity
+	held, _ := s.known.Roster.Holder(id.Node)
+	all := s.known.All()
+	return !s.dialled && len(all) == 1 && uint64(all[0]) == id.Node &&
+		held.Incarnation == id.Incarnation
+}
+
+// probe asks the next peer how much of this node's log the leader counts. It sends a join
+// request, which changes nothing for a member. After the last peer, the node opens its log.
+func (m *Membership) probe() {
+	s := m.startup
+	if s.next == len(s.addresses) {
+		m.effects.Step = &Step{Open: true}
+		return
+	}
+	attempt := JoinAttempt{Address: s.addresses[s.next], TimeoutMs: probeTimeoutMs}
+	m.effects.Step = &Step{Probe: &attempt}
+	s.next++
+}
+
+// onTornTailAnswered takes the answer to a Step.Probe, or nil if there was none.
+func (m *Membership) onTornTailAnswered(r *wire.HelloReply) {
+	f := &m.startup.finding
+	var g grant
+	switch {
+	case f.Damage != nil && m.isAlone():
+		m.effects.Step = &Step{Stop: f.Damage}
+	case f.Damage != nil:
+		m.enterQuarantine(f.Damage)
+	case r == nil || r.Hello.Cluster != m.identity.Cluster:
+		m.probe()
+	case r.Code == wire.HelloUsed: // removed, perhaps by a repair that a crash has interrupted
+		m.enterQuarantine(f.Torn)
+	case r.Code != wire.HelloOK || json.Unmarshal([]byte(r.Grant), &g) != nil:
+		m.probe()
+	case g.Match > uint64(f.Last):
+		m.enterQuarantine(f.Torn)
+	default:
+		m.effects.Step = &Step{Open: true}
+	}
+}
+
+// Started takes the directory after a Step.Open or Step.Reset, and begins to take part with it.
+func (m *Membership) Started(s storage.Startup) {
+	next := New(s, m.config)
+	next.effects.Log = append(m.effects.Log, next.effects.Log...)
+	next.repairs = m.repairs
+	*m = *next
+	if s.Identity.Cluster == "" {
+		m.logReset()
+	}
+	m.Begin()
+}
+
+// AwaitsDisk reports whether the node refuses peers only until it has checked its directory, or has
+// stored its pledge.
+func (m *Membership) AwaitsDisk() bool {
+	isChecking := m.startup != nil && m.startup.quarantine == nil
+	return isChecking || m.saving != nil && m.saving.Cluster == ""
+}
+
+// refuseDuringStartup refuses a peer while the directory is not open. It keeps the peer's address,
+// which the damaged log may have lost.
+func (m *Membership) refuseDuringStartup(h wire.Hello) wire.HelloReply {
+	s, id := m.startup, &m.identity
+	if h.Cluster == id.Cluster && h.To == id.Node && members.Valid(h.Incarnation, h.Peer) {
+		s.dialled = true
+		m.contact(h.Node).http = h.HTTP
+		// A new address is asked next, because the ones before it may be out of date.
+		before := len(s.addresses)
+		s.addresses = m.appendPeers(s.addresses, h.Peer)
+		if len(s.addresses) > before {
+			s.addresses = slices.Insert(s.addresses[:before], min(s.next+1, before), h.Peer)
+		}
+	}
+	if s.quarantine != nil {
+		return refuse(wire.HelloQuarantined, "its data directory is damaged")
+	}
+	return refuse(wire.HelloNotNow, "node %d is checking its data directory", id.Node)
+}
