@@ -60,7 +60,7 @@ type Input struct {
 
 	embedded bool     // the input comes from Options
 	warnings []string // about Options.Flags
-	autoID   bool     // --id auto: Resolve sets ID
+	autoID   bool     // --id auto
 	cluster  string
 	resp     RESP
 

@@ -42,43 +42,35 @@ func (f nodeIDFlag) Set(text string) error {
 	return nil
 }
 
-// resolveAutoID sets the node's ID from --cluster and this machine's host name, if --id is auto.
+// resolveAutoID returns the node's ID from --cluster and this machine's host name.
 // If the host name does not decide, the data directory does: the machine may have been renamed, or
 // get its name from DHCP later, and systemd never restarts a node after a usage error.
-func (in *Input) resolveAutoID() error {
-	if !in.autoID {
-		return nil
-	}
-	members, err := parseMembers(in.cluster)
-	if err != nil {
-		return failure.Usage("--cluster: %v", err)
-	}
+func (in *Input) resolveAutoID(list memberList) (uint64, error) {
 	hostname, err := os.Hostname()
 	if err != nil {
-		return failure.Usage("--id auto: cannot read this machine's host name: %s", words.Cause(err))
+		return 0, failure.Usage("--id auto: cannot read this machine's host name: %s", words.Cause(err))
 	}
-	in.ID, err = members.idOfHost(hostname)
-	if err == nil || len(members) == 0 {
-		return err
+	id, err := list.idOfHost(hostname)
+	if err == nil || len(list) == 0 {
+		return id, err
 	}
-	dir := in.existingDir(members)
+	dir := in.existingDir(list)
 	if dir == "" {
-		return err
+		return 0, err
 	}
 	cause := fmt.Sprintf("--id auto: this machine's host name, %s, does not select one entry of "+
 		"--cluster", words.Quote(hostname))
 	stored, loadErr := loadNodeID(dir)
 	if loadErr != nil {
-		return failure.New("%s, and the ID in %s cannot be read: %s", cause, dir, words.File(loadErr)).
-			WithNext("Correct the host name, or give --id a number.")
+		return 0, failure.New("%s, and the ID in %s cannot be read: %s", cause, dir,
+			words.File(loadErr)).WithNext("Correct the host name, or give --id a number.")
 	}
 	if stored == 0 {
-		return err
+		return 0, err
 	}
-	in.ID = stored
 	in.warnings = append(in.warnings, fmt.Sprintf("%s, so the node keeps the ID %d of its data "+
 		"directory. If that name is permanent, give --id a number", cause, stored))
-	return nil
+	return stored, nil
 }
 
 // existingDir returns the data directory if it exists, and otherwise "". Without --dir, exactly one

@@ -57,8 +57,9 @@ func TestAutoIDWithoutHostName(t *testing.T) {
 			t.Fatal(err)
 		}
 		in.Dir = dir
-		err := in.resolveAutoID()
-		got := fmt.Sprintf("node %d, %d warning", in.ID, len(in.warnings))
+		list, _ := in.list()
+		me, err := in.identify(list)
+		got := fmt.Sprintf("node %d, %d warning", me.id, len(in.warnings))
 		if f, ok := errors.AsType[*failure.Error](err); ok {
 			got = fmt.Sprint("exit ", f.Status)
 		}

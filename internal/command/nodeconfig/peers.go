@@ -3,9 +3,7 @@ package nodeconfig
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,11 +14,10 @@ import (
 // setPeers sets the peer addresses: those of the other nodes, the one at which this node listens,
 // and the one that it advertises.
 func (p *Plan) setPeers() error {
-	members, err := p.members()
-	if err != nil {
+	if err := p.checkOptionsCluster(); err != nil {
 		return err
 	}
-	own, err := p.ownAddress(members)
+	own, err := p.ownAddress()
 	if err != nil {
 		return err
 	}
@@ -35,74 +32,72 @@ func (p *Plan) setPeers() error {
 	c := &p.Config.Node
 	switch {
 	case p.input.Join:
-		return p.setJoin(members, own)
-	case len(members) == 0:
+		return p.setJoin(own)
+	case len(p.list) == 0:
 		c.Cluster = memberList{c.ID: own}
 	default:
-		c.Cluster = members
+		c.Cluster = p.list
 	}
 	return nil
 }
 
-// members returns the entries of --cluster or Options.Cluster.
-func (p *Plan) members() (memberList, error) {
-	in := p.input
-	if !in.embedded {
-		members, err := parseMembers(in.cluster)
-		if err != nil {
-			return nil, failure.Usage("--cluster: %v", err)
-		}
-		return members, nil
+// list returns the entries of --cluster, or those of Options.Cluster, which are not checked yet.
+func (in *Input) list() (memberList, error) {
+	list, err := parseMembers(in.cluster)
+	if err != nil {
+		return nil, failure.Usage("--cluster: %v", err)
 	}
-	members := memberList{}
 	for i, given := range in.Addresses {
-		address, err := p.clusterEntry(i+1, given)
-		if err != nil {
-			return nil, err
+		list[uint64(i+1)] = given
+		if address, err := peerAddress(given); err == nil && in.Dial == nil {
+			list[uint64(i+1)] = address
 		}
-		isTaken := slices.Contains(slices.Collect(maps.Values(members)), address)
-		if isTaken && !strings.HasSuffix(address, ":0") {
-			return nil, failure.Usage("duplicate address %s in Options.Cluster: each node needs its own",
+	}
+	return list, nil
+}
+
+// checkOptionsCluster checks the addresses of Options.Cluster.
+func (p *Plan) checkOptionsCluster() error {
+	seen := map[string]bool{}
+	for i, given := range p.input.Addresses {
+		if err := p.checkClusterEntry(i+1, given); err != nil {
+			return err
+		}
+		address := p.list[uint64(i+1)]
+		if seen[address] && !strings.HasSuffix(address, ":0") {
+			return failure.Usage("duplicate address %s in Options.Cluster: each node needs its own",
 				address)
 		}
-		members[uint64(i+1)] = address
+		seen[address] = true
 	}
-	return members, nil
+	return nil
 }
 
-// clusterEntry checks the address with a number in Options.Cluster, and returns it.
-func (p *Plan) clusterEntry(number int, given string) (string, error) {
+// checkClusterEntry checks the address at a position of Options.Cluster.
+func (p *Plan) checkClusterEntry(position int, given string) error {
 	if p.input.Dial != nil {
-		return given, checkDialable(fmt.Sprintf("address %d of Options.Cluster", number), given)
+		return checkDialable(fmt.Sprintf("address %d of Options.Cluster", position), given)
 	}
-	if address, err := peerAddress(given); err == nil {
-		return address, nil
+	if _, err := peerAddress(given); err == nil {
+		return nil
 	}
-	return given, p.refuseUnlessMember(failure.Usage("address %d of Options.Cluster is %q: it must "+
-		"be a node's peer address, as host:port", number, given))
+	return p.refuseUnlessMember(failure.Usage("address %d of Options.Cluster is %q: it must "+
+		"be a node's peer address, as host:port", position, given))
 }
 
-// isOwnEntry reports whether the entry with an ID stands for this node. The addresses that a
-// joining node has in Options.Cluster have no IDs, if another field gives its own address.
-func (p *Plan) isOwnEntry(id uint64) bool {
-	in := p.input
-	return id == p.Config.Node.ID && !(in.embedded && in.Join && (in.Peer != "" || in.Listener != nil))
-}
-
-// ownAddress returns this node's entry among the members, or else the address that takes its place.
-func (p *Plan) ownAddress(members memberList) (string, error) {
+// ownAddress returns this node's entry of the list, or else the address that takes its place.
+func (p *Plan) ownAddress() (string, error) {
 	const anyLoopbackPort = "127.0.0.1:0"
-	in, id := p.input, p.Config.Node.ID
-	own, listed := members[id]
+	in, id := p.input, p.me.id
 	switch {
-	case listed && p.isOwnEntry(id):
-		return own, nil
+	case p.me.entry != "":
+		return p.me.entry, nil
 	case !in.Join && in.embedded && id > 1:
 		return "", failure.Usage("node %d has no address in Options.Cluster, which lists addresses "+
-			"only up to node %d", id, max(len(members), 1))
-	case !in.Join && len(members) > 0:
+			"only up to node %d", id, max(len(p.list), 1))
+	case !in.Join && len(p.list) > 0:
 		return "", failure.Usage("--id %d is not in --cluster, which lists %s", id,
-			words.Nodes(members.ids()))
+			words.Nodes(p.list.ids()))
 	case in.Listener != nil:
 		return cmp.Or(in.Peer, in.Listener.Addr().String()), nil
 	case in.Peer != "":
@@ -142,13 +137,13 @@ func (p *Plan) setOwnAddresses(own string) error {
 
 // setJoin sets the addresses of the nodes that a joining node asks. If there are none, the node
 // waits to be added.
-func (p *Plan) setJoin(members memberList, own string) error {
+func (p *Plan) setJoin(own string) error {
 	in, c := p.input, &p.Config.Node
 	if !in.embedded && c.ID != 0 { // without an ID, it cannot tell which entry will be its own
-		c.Cluster = members
+		c.Cluster = p.list
 	}
-	for _, id := range members.ids() {
-		if address := members[id]; !p.isOwnEntry(id) && address != own {
+	for _, id := range p.list.ids() {
+		if address := p.list[id]; address != own {
 			c.Join = append(c.Join, address)
 		}
 	}

@@ -6,10 +6,6 @@
 package nodeconfig
 
 import (
-	"cmp"
-	"fmt"
-	"net/url"
-
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -26,6 +22,8 @@ type Plan struct {
 	Warnings []string
 
 	input *Input
+	list  memberList // --cluster or Options.Cluster, as given
+	me    identity
 }
 
 // Resolve checks the settings of a node, and fills in their defaults. It reads the data directory,
@@ -51,29 +49,19 @@ func (p *Plan) setIdentity() (err error) {
 	if c.Engine, err = in.Engines.OrNative().Named(in.engine); err != nil {
 		return err
 	}
-	if err := in.resolveAutoID(); err != nil {
-		return err
-	}
 	if err := members.CheckName(in.Name); err != nil && in.Name != "" {
 		return failure.Usage("%s %s %v", in.setting("name"), words.Quote(in.Name), err)
 	}
+	if p.list, err = in.list(); err != nil {
+		return err
+	}
+	if p.me, err = in.identify(p.list); err != nil {
+		return err
+	}
 	c.Name = in.Name
-	_, hasID := in.Given["id"]
-	if in.Join && in.Name != "" && (in.ID == 0 || !in.embedded && !hasID) {
-		c.Dir = cmp.Or(in.Dir, in.Program.Name+"-"+url.PathEscape(in.Name))
-		return nil // the cluster assigns the ID
-	}
-	if in.ID == 0 && !in.embedded {
-		return failure.Usage("--id 0: node IDs start at 1")
-	}
-	c.ID = cmp.Or(in.ID, 1)
-	c.Dir = in.dirOf(c.ID)
+	c.ID = p.me.id
+	c.Dir = p.me.dir
 	return nil
-}
-
-// dirOf returns the data directory that the node has with this ID.
-func (in *Input) dirOf(id uint64) string {
-	return cmp.Or(in.Dir, fmt.Sprintf("%s-%d", in.Program.Name, id))
 }
 
 // setNonVoter refuses a non-voter that does not join, because every founder of a cluster votes.
