@@ -13,7 +13,7 @@ import (
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster
 // that does not listen for HTTP.
 type Options struct {
-	// ID is the number of the node, starting at 1. 0 means 1, unless both Join and Name are set: the
+	// ID identifies the node, and starts at 1. 0 means 1, unless both Join and Name are set: the
 	// cluster then assigns an unused ID, which the data directory keeps.
 	ID uint64
 	// Name is an optional name that is unique among the members. It has at most 255 bytes of
@@ -26,7 +26,8 @@ type Options struct {
 
 	// Cluster lists the peer addresses (host:port) of the initial members, in the order of their IDs.
 	// If it is empty, the node forms a cluster alone. After the first start, the membership comes
-	// from the data directory, and these addresses are only hints.
+	// from the data directory, and these addresses are only hints: the list may then be sorted,
+	// shortened or extended.
 	Cluster []string
 	// Join makes the node join a running cluster. Cluster then lists the peer addresses of existing
 	// members, and Peer is this node's own.
@@ -46,7 +47,7 @@ type Options struct {
 	// Advertise is the address (host:port) at which the other nodes reach this one, if it differs
 	// from Peer, as behind a container's published port. The default is Peer. If Peer stands for all
 	// interfaces, such as "0.0.0.0:7000", the default is the node's entry in Cluster, and a node that
-	// joins must set Advertise.
+	// joins without an entry must set Advertise.
 	Advertise string
 
 	// Listener, if not nil, takes the place of Peer: the node opens no peer port, and accepts its

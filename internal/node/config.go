@@ -43,6 +43,7 @@ type Config struct {
 	ID      uint64            // this node's number; 0, it may be 0 with Name and Joins: see Node.ID
 	Cluster map[uint64]string // peer addresses h:p by node number; own entry included
 	Join    []string          // with an empty directory: ask the nodes here to be let in
+	Hints   []string          // every address of --cluster, at any of which any member may be
 	Dir     string            // data directory; created, and locked while in use
 
 	// Waits makes a node with an empty directory and without Join wait until a cluster adds it.

@@ -37,9 +37,23 @@ func NestedDataHint(dir string) string {
 	return "Found node data in " + strings.Join(found, ", ") + "."
 }
 
-// checkDir returns an error if dir contains files of another program. It ignores hidden files and
-// lost+found. setting is the flag or field that gives dir.
+// checkDir returns an error if dir contains files of another program. setting is the flag or field
+// that gives dir.
 func checkDir(setting, dir string) error {
+	names := foreignFiles(dir)
+	if len(names) == 0 {
+		return nil
+	}
+	if within := NestedDataHint(dir); within != "" {
+		return failure.New("%s is not a node's data directory", dir).WithNext("%s", within)
+	}
+	return failure.New("%s is not a node's data directory: it contains %s", dir, formatFew(names)).
+		WithNext("Nothing was changed. Use %s to give the node a new or empty directory.", setting)
+}
+
+// foreignFiles returns the names in a new node's directory that no node has written. It ignores
+// hidden files and lost+found.
+func foreignFiles(dir string) (names []string) {
 	entries, err := os.ReadDir(dir)
 	if err != nil || IsDataDir(dir) {
 		return nil // the node reports an unreadable directory when it opens it
@@ -47,7 +61,6 @@ func checkDir(setting, dir string) error {
 	if info, err := os.Stat(filepath.Join(dir, storage.RepairName)); err == nil && !info.IsDir() {
 		return nil // a repair was interrupted between the old identity and the new one
 	}
-	var names []string
 	for _, e := range entries {
 		name := e.Name()
 		if !strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "identity") && !wal.IsFile(name) &&
@@ -57,19 +70,44 @@ func checkDir(setting, dir string) error {
 			names = append(names, name)
 		}
 	}
-	if len(names) == 0 {
-		return nil
-	}
-	if within := NestedDataHint(dir); within != "" {
-		return failure.New("%s is not a node's data directory", dir).WithNext("%s", within)
-	}
+	return names
+}
+
+func formatFew(names []string) string {
 	const few = 3
 	list := strings.Join(names[:min(few, len(names))], ", ")
 	if more := len(names) - few; more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return failure.New("%s is not a node's data directory: it contains %s", dir, list).
-		WithNext("Nothing was changed. Use %s to give the node a new or empty directory.", setting)
+	return list
+}
+
+// nestedDepth is how many levels below Options.Dir are searched for the data of a node.
+const nestedDepth = 3
+
+// hasNodeData reports whether dir, or a directory up to depth levels below it, has a node's
+// identity, log or snapshot. A new node there would hide a wrong path or a lost file behind an
+// empty cluster.
+func hasNodeData(dir string, depth int) bool {
+	entries, _ := os.ReadDir(dir)
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		path := filepath.Join(dir, e.Name())
+		switch {
+		case e.IsDir() || e.Type()&os.ModeSymlink != 0:
+			return depth > 0 && hasNodeData(path, depth-1)
+		case e.Name() == "identity": // a program may have a file of that name too
+			return hasIdentity(dir)
+		}
+		return wal.IsSegment(e.Name()) || snapshot.IsFile(e.Name())
+	})
+}
+
+func hasIdentity(path string) bool {
+	dir, err := disk.OS(path)
+	if err == nil {
+		_, err = storage.LoadIdentity(dir)
+	}
+	return err == nil
 }
 
 // isMember reports whether a directory belongs to a member of a cluster. A directory whose identity

@@ -48,6 +48,9 @@ type Input struct {
 	Listener net.Listener
 	Dial     transport.DialFunc
 
+	// Answers has the advertised peer addresses of running members, by ID; see Plan.PeersToAsk.
+	Answers map[uint64]string
+
 	// Given has the flags that the user has set, by name, with their values.
 	Given map[string]string
 
@@ -106,12 +109,14 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 
 	in.ID = 1
 	fs.Var(nodeIDFlag{&in.ID, &in.autoID}, "id",
-		"ID of this node; 'auto' finds the ID by looking up this machine's host name in "+
-			"--cluster. The ID of a removed node cannot be reused")
-	fs.StringVar(&in.Name, "name", "", "unique name of this member; with --join and without --id, "+
-		"the cluster assigns the ID")
+		"ID of this node; 'auto' takes it from the data directory, or for a new node from the "+
+			"entry of --cluster with this machine's host name. The ID of a removed node cannot be "+
+			"reused")
+	fs.StringVar(&in.Name, "name", "", "unique name of this member; the cluster assigns the ID if the "+
+		"node has --join and no --id, or has --id auto and is not in --cluster")
 	fs.StringVar(&in.cluster, "cluster", "", "comma-separated peer addresses of all nodes: "+
-		"either ID=HOST:PORT, or [http://]HOST:PORT in order of node ID (default only this node)")
+		"either ID=HOST:PORT, or [http://]HOST:PORT, which at the first start must be in order of "+
+		"node ID (default only this node)")
 	fs.Uint16Var(&in.Port, "port", uint16(in.DefaultPort),
 		"HTTP port on 127.0.0.1; shorthand for --http")
 	fs.BoolVar(&in.Join, "join", false, "join the running cluster given in --cluster; without "+

@@ -104,6 +104,27 @@ func invalidInHost(c rune) bool {
 
 func (l memberList) ids() []uint64 { return slices.Sorted(maps.Keys(l)) }
 
+// addresses returns the addresses in the order of their IDs.
+func (l memberList) addresses() (all []string) {
+	for _, id := range l.ids() {
+		all = append(all, l[id])
+	}
+	return all
+}
+
+// find returns the lowest ID with an address, or 0. No ID has the empty address.
+func (l memberList) find(address string) uint64 {
+	for _, id := range l.ids() {
+		if l[id] == address && address != "" {
+			return id
+		}
+	}
+	return 0
+}
+
+// entry returns address if the list has it, and otherwise "".
+func (l memberList) entry(address string) string { return l[l.find(address)] }
+
 // String formats the list in a form that parseMembers accepts.
 func (l memberList) String() string {
 	var items []string

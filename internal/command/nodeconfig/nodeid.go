@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
-	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // nodeIDFlag is the value of --id: a number, or "auto".
@@ -42,81 +41,186 @@ func (f nodeIDFlag) Set(text string) error {
 	return nil
 }
 
-// resolveAutoID returns the node's ID from --cluster and this machine's host name.
-// If the host name does not decide, the data directory does: the machine may have been renamed, or
-// get its name from DHCP later, and systemd never restarts a node after a usage error.
-func (in *Input) resolveAutoID(list memberList) (uint64, error) {
-	hostname, err := os.Hostname()
-	if err != nil {
-		return 0, failure.Usage("--id auto: cannot read this machine's host name: %s", words.Cause(err))
-	}
-	id, err := list.idOfHost(hostname)
-	if err == nil || len(list) == 0 {
-		return id, err
-	}
-	dir := in.existingDir(list)
-	if dir == "" {
-		return 0, err
-	}
-	cause := fmt.Sprintf("--id auto: this machine's host name, %s, does not select one entry of "+
-		"--cluster", words.Quote(hostname))
-	stored, loadErr := loadNodeID(dir)
-	if loadErr != nil {
-		return 0, failure.New("%s, and the ID in %s cannot be read: %s", cause, dir,
-			words.File(loadErr)).WithNext("Correct the host name, or give --id a number.")
-	}
-	if stored == 0 {
-		return 0, err
-	}
-	in.warnings = append(in.warnings, fmt.Sprintf("%s, so the node keeps the ID %d of its data "+
-		"directory. If that name is permanent, give --id a number", cause, stored))
-	return stored, nil
+// host is this machine's host name, and the entries of --cluster that it selects.
+type host struct {
+	name string
+	keys []uint64
 }
 
-// existingDir returns the data directory if it exists, and otherwise "". Without --dir, exactly one
-// member's default directory must exist.
-func (in *Input) existingDir(members memberList) string {
-	found := ""
-	for id := range members {
-		dir := in.dirOf(id)
-		if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-			continue
+// lookUpHost returns this machine's host if --id is auto, and otherwise the zero value.
+func (in *Input) lookUpHost(list memberList) (host, error) {
+	if !in.autoID {
+		return host{}, nil
+	}
+	if len(list) == 0 {
+		return host{}, failure.Usage("--id auto requires --cluster, with the host names of all nodes")
+	}
+	name, err := hostname()
+	if err != nil {
+		return host{}, failure.Usage("--id auto: cannot read this machine's host name: %s",
+			words.Cause(err))
+	}
+	h := host{name: name}
+	h.keys = h.selectFrom(list)
+	return h, nil
+}
+
+// hostname is a variable so that a test can be on several machines.
+var hostname = os.Hostname
+
+// key returns the position or ID of the one entry that the host name selects, or 0.
+func (h host) key() uint64 {
+	if len(h.keys) != 1 {
+		return 0
+	}
+	return h.keys[0]
+}
+
+// selects reports whether the host of an address is the host name, or begins with it and a dot.
+// Letter case is ignored, as in DNS.
+func (h host) selects(address string) bool {
+	name, _, err := net.SplitHostPort(address)
+	return err == nil && strings.HasPrefix(strings.ToLower(name)+".", strings.ToLower(h.name)+".")
+}
+
+func (h host) selectFrom(list memberList) []uint64 {
+	return slices.DeleteFunc(list.ids(), func(id uint64) bool { return !h.selects(list[id]) })
+}
+
+// checkAutoID returns an error if --id auto has found no ID, or has found the directory of one
+// member on the machine of another.
+//
+// If the host name does not select one entry, a node that has an ID only gets a warning: the
+// machine may have been renamed, or get its name from DHCP later, and systemd never restarts a node
+// after a usage error.
+func (in *Input) checkAutoID(list memberList, me *identity) error {
+	h, stored := me.host, &me.record
+	name := words.Quote(h.name)
+	undecided := fmt.Sprintf("--id auto: this machine's host name, %s, does not select one entry of "+
+		"--cluster", name)
+	switch {
+	case me.id == 0 && in.needsAssignedID(list, me):
+		return nil
+	case me.id == 0 && stored.err != nil:
+		return failure.New("%s, and the ID in %s cannot be read: %s", undecided, me.dir,
+			words.File(stored.err)).WithNext("Correct the host name, or give --id a number.")
+	case me.id == 0 && len(h.keys) == 0:
+		return failure.Usage("--id auto: no entry of --cluster %s has this machine's host name, %s",
+			list, name).WithNext("Use that host name in --cluster, or give --id a number.")
+	case me.id == 0:
+		return failure.Usage("--id auto: %s of --cluster all have this machine's host name, %s",
+			words.Nodes(h.keys), name).WithNext("Give --id a number.")
+	case h.key() == 0 && !(me.unlisted && stored.isMember):
+		in.warnings = append(in.warnings, fmt.Sprintf("%s, so the node keeps the ID %d of its data "+
+			"directory. If that name is permanent, give --id a number", undecided, me.id))
+	}
+
+	owners := h.selectFrom(stored.current)
+	if len(owners) == 0 || h.selects(stored.recorded(me.id)) {
+		return nil
+	}
+	conflict := fmt.Sprintf("%s: the data directory belongs to node %d, not to node %d, whose "+
+		"address %s has this machine's host name", me.dir, me.id, owners[0], stored.current[owners[0]])
+	if h.key() == 0 || h.key() == me.id { // releases up to 0.6 accept these starts
+		in.warnings = append(in.warnings, conflict)
+		return nil
+	}
+	return failure.New("%s", conflict).WithNext("Give this machine its own directory. If node %d has "+
+		"moved here, start it with --id %[1]d and --peer.\nNothing was changed.", me.id)
+}
+
+// findDefaultDir returns the data directory of a node with --id auto and without --dir. The name of
+// an existing directory has the ID of its first start, which need not be the node's position now.
+func (in *Input) findDefaultDir(list memberList, h host) string {
+	byName, byPosition := in.defaultDir(0), in.defaultDir(h.key())
+	if h.key() != 0 && in.hasIDs() && !IsDataDir(byName) {
+		return byPosition
+	}
+	dirs := in.existingDefaultDirs()
+	hasPosition := h.key() != 0 && slices.Contains(dirs, byPosition)
+	if hasPosition && len(dirs) == 1 {
+		return byPosition
+	}
+
+	// Several nodes may share the working directory, and earlier clusters may have left data there.
+	var here, moved []string
+	cluster := ""
+	if hasPosition {
+		cluster = readRecord(byPosition, nil).cluster
+	}
+	for _, dir := range dirs {
+		r := readRecord(dir, list)
+		address := r.recorded(r.id)
+		switch {
+		case !r.isMember || r.isRemoved || cluster != "" && r.cluster != cluster:
+		case h.selects(address):
+			here = append(here, dir)
+		case list.find(address) == 0 && len(r.current) > 1:
+			moved = append(moved, dir)
 		}
-		if found != "" && found != dir {
+	}
+	listed := slices.DeleteFunc(list.ids(), func(id uint64) bool {
+		return !slices.Contains(dirs, in.defaultDir(id))
+	})
+	switch {
+	case len(here) == 1:
+		return here[0]
+	case hasPosition:
+		return byPosition
+	case slices.Contains(dirs, byName):
+		return byName
+	case h.key() == 0 && len(listed) == 1:
+		return in.defaultDir(listed[0])
+	case h.key() == 0 && len(dirs) == 1:
+		return dirs[0]
+	case h.key() != 0 && len(moved) == 1:
+		return moved[0]
+	case in.Name != "" && in.isReordered(list):
+		return byName
+	}
+	return byPosition // byName if the host name selects no entry
+}
+
+// existingDefaultDirs returns the data directories in the working directory that defaultDir may
+// have named.
+func (in *Input) existingDefaultDirs() (dirs []string) {
+	entries, _ := os.ReadDir(".") // the node reports an error when it creates its directory
+	for _, e := range entries {
+		dir := e.Name()
+		id, _ := strconv.ParseUint(strings.TrimPrefix(dir, in.Program.Name+"-"), 10, 64)
+		if dir == in.defaultDir(id) && (IsDataDir(dir) || isMember(dir)) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// addressLike returns the address that the list would have for this machine, or "" if its entries
+// do not show one: they must be host names in one domain. The port is that of listen, or else the
+// one that all entries have.
+func (h host) addressLike(list memberList, listen string) string {
+	domains, ports := map[string]bool{}, map[string]bool{}
+	var domain, port string
+	for _, address := range list {
+		var name string
+		name, port, _ = net.SplitHostPort(address)
+		if name == "" || name == "localhost" || net.ParseIP(name) != nil {
 			return ""
 		}
-		found = dir
+		_, domain, _ = strings.Cut(name, ".")
+		domains[domain] = true
+		ports[port] = true
 	}
-	return found
-}
-
-func loadNodeID(path string) (uint64, error) {
-	dir, err := disk.OS(path)
-	if err != nil {
-		return 0, err
+	if len(domains) != 1 || listen == "" && len(ports) != 1 {
+		return ""
 	}
-	return storage.LoadNodeID(dir)
-}
-
-// idOfHost returns the ID of the one member whose host is hostname, or begins with it and a dot.
-// Letter case is ignored, as in DNS.
-func (l memberList) idOfHost(hostname string) (uint64, error) {
-	var ids []uint64
-	for _, id := range l.ids() {
-		host, _, _ := net.SplitHostPort(l[id])
-		if strings.HasPrefix(strings.ToLower(host)+".", strings.ToLower(hostname)+".") {
-			ids = append(ids, id)
-		}
+	if listen != "" {
+		_, port, _ = net.SplitHostPort(listen)
 	}
-	switch {
-	case len(ids) == 1:
-		return ids[0], nil
-	case len(l) == 0:
-		return 0, failure.Usage("--id auto requires --cluster, with the host names of all nodes")
-	case len(ids) == 0:
-		return 0, failure.Usage("--id auto: no entry of --cluster %s has this machine's host name, %s", l,
-			words.Quote(hostname)).WithNext("Use that host name in --cluster, or give --id a number.")
+	name := strings.ToLower(h.name)
+	if domain != "" && !strings.Contains(name, ".") {
+		name += "." + domain
 	}
-	return 0, failure.Usage("--id auto: %s of --cluster all have this machine's host name, %s",
-		words.Nodes(ids), words.Quote(hostname)).WithNext("Give --id a number.")
+	address, _ := checkAddress(net.JoinHostPort(name, port))
+	return address
 }

@@ -2,7 +2,6 @@ package nodeconfig
 
 import (
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -72,15 +71,22 @@ func (in *Input) errorPrefix(flag string) string {
 	return in.setting(flag)
 }
 
-// refuseUnlessMember returns err, the violation of a rule that Options did not have in release 0.5.
-// A member that ran with such Options must still start, so it gets a warning instead.
+// refuseUnlessReleased returns err, the violation of a rule that Options did not have in release
+// 0.5. Options that 0.5 accepted must still start a node, so they get a warning instead.
+func (p *Plan) refuseUnlessReleased(err error) error {
+	if in := p.input; !in.embedded || in.Listener != nil || in.Dial != nil { // 0.5 had neither
+		return p.refuseUnlessMember(err)
+	}
+	p.warn(err.Error() + ". The node starts only because earlier releases accepted this")
+	return nil
+}
+
+// refuseUnlessMember is like refuseUnlessReleased, for Options with which no release has started a
+// new node.
 func (p *Plan) refuseUnlessMember(err error) error {
-	if !p.input.embedded || !isMember(p.Config.Node.Dir) {
+	if !p.input.embedded || !p.me.record.isMember {
 		return err
 	}
-	warning := err.Error() + ". The node starts only because it is a member already"
-	if !slices.Contains(p.Warnings, warning) {
-		p.Warnings = append(p.Warnings, warning)
-	}
+	p.warn(err.Error() + ". The node starts only because it is a member already")
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 )
 
@@ -29,16 +28,27 @@ func (p *Plan) setPeers() error {
 	if err != nil {
 		return err
 	}
-	c := &p.Config.Node
-	switch {
-	case p.input.Join:
+	p.Config.Node.Hints = p.list.addresses()
+	p.Config.Node.Cluster = p.clusterByID(own)
+	if p.me.joins {
 		return p.setJoin(own)
-	case len(p.list) == 0:
-		c.Cluster = memberList{c.ID: own}
-	default:
-		c.Cluster = p.list
 	}
 	return nil
+}
+
+// clusterByID returns the peer addresses by node ID, or nil if the list of a joining node has no
+// IDs. own is the result of ownAddress.
+func (p *Plan) clusterByID(own string) memberList {
+	me, c := &p.me, &p.Config.Node
+	switch {
+	case me.joins && (p.input.embedded || c.ID == 0):
+		return nil
+	case me.knowsCluster() && me.id != 0:
+		return me.record.rekey(p.list, me.id, cmp.Or(me.entry, c.AdvertisePeer))
+	case len(p.list) == 0 && !me.joins:
+		return memberList{me.id: own}
+	}
+	return p.list
 }
 
 // list returns the entries of --cluster, or those of Options.Cluster, which are not checked yet.
@@ -81,83 +91,38 @@ func (p *Plan) checkClusterEntry(position int, given string) error {
 	if _, err := peerAddress(given); err == nil {
 		return nil
 	}
-	return p.refuseUnlessMember(failure.Usage("address %d of Options.Cluster is %q: it must "+
-		"be a node's peer address, as host:port", position, given))
-}
-
-// ownAddress returns this node's entry of the list, or else the address that takes its place.
-func (p *Plan) ownAddress() (string, error) {
-	const anyLoopbackPort = "127.0.0.1:0"
-	in, id := p.input, p.me.id
-	switch {
-	case p.me.entry != "":
-		return p.me.entry, nil
-	case !in.Join && in.embedded && id > 1:
-		return "", failure.Usage("node %d has no address in Options.Cluster, which lists addresses "+
-			"only up to node %d", id, max(len(p.list), 1))
-	case !in.Join && len(p.list) > 0:
-		return "", failure.Usage("--id %d is not in --cluster, which lists %s", id,
-			words.Nodes(p.list.ids()))
-	case in.Listener != nil:
-		return cmp.Or(in.Peer, in.Listener.Addr().String()), nil
-	case in.Peer != "":
-		return p.hostAndPort("peer", in.Peer)
-	case !in.embedded:
-		return peerBeside(p.Config.HTTP), nil
-	case in.Join:
-		return anyLoopbackPort, p.refuseUnlessMember(failure.Usage("Options.Join requires " +
-			"Options.Peer or Options.Listener, where this node accepts the other nodes"))
+	err := failure.Usage("address %d of Options.Cluster is %q: it must be a node's peer address, as "+
+		"host:port", position, given)
+	if _, _, noPort := net.SplitHostPort(given); noPort != nil {
+		return p.refuseUnlessMember(err)
 	}
-	return anyLoopbackPort, nil
-}
-
-// setOwnAddresses sets where the node listens for peers, and what it advertises. own is the default
-// of both.
-func (p *Plan) setOwnAddresses(own string) error {
-	in, c := p.input, &p.Config.Node
-	peer := own
-	if own != in.Peer && in.Peer != "" {
-		var err error
-		if peer, err = p.hostAndPort("peer", in.Peer); err != nil {
-			return err
-		}
-	}
-	advertise, err := p.hostAndPort("advertise-peer", in.Advertise)
-	if err != nil {
-		return err
-	}
-	c.PeerListen = peer
-	c.AdvertisePeer = cmp.Or(advertise, peer)
-	// Other machines cannot use an address such as 0.0.0.0, which stands for all interfaces.
-	if advertise == "" && everywhere(peer) {
-		c.AdvertisePeer = own
-	}
-	return nil
+	return p.refuseUnlessReleased(err)
 }
 
 // setJoin sets the addresses of the nodes that a joining node asks. If there are none, the node
 // waits to be added.
 func (p *Plan) setJoin(own string) error {
 	in, c := p.input, &p.Config.Node
-	if !in.embedded && c.ID != 0 { // without an ID, it cannot tell which entry will be its own
-		c.Cluster = p.list
-	}
-	for _, id := range p.list.ids() {
-		if address := p.list[id]; address != own {
+	for _, address := range p.list.addresses() {
+		if address != own && address != p.me.entry {
 			c.Join = append(c.Join, address)
 		}
 	}
 	c.Waits = len(c.Join) == 0
-	if c.Waits && len(c.Cluster) > 0 {
+	if c.Waits && len(c.Cluster) > 0 && !p.me.record.isMember {
 		return failure.Usage("--join requires --cluster with the peer address of another node in the " +
 			"cluster, or no --cluster to wait until a member adds this node")
 	}
-	if everywhere(c.AdvertisePeer) {
-		return p.refuseUnlessMember(failure.Usage("%s requires %s with an address at which the other "+
-			"nodes can reach this node: they cannot connect to %s", in.setting("join"),
-			in.setting("advertise-peer"), c.AdvertisePeer))
+	if !everywhere(c.AdvertisePeer) {
+		return nil
 	}
-	return nil
+	joiner := in.setting("join")
+	if !in.Join {
+		joiner = "--id auto: this machine is not in --cluster, so the node joins. That"
+	}
+	return p.refuseUnlessReleased(failure.Usage("%s requires %s with an address at which the other "+
+		"nodes can reach this node: they cannot connect to %s", joiner, in.setting("advertise-peer"),
+		c.AdvertisePeer))
 }
 
 // hostAndPort checks an address flag, and returns it as host:port, or "" if it is empty.
@@ -177,7 +142,20 @@ func (p *Plan) hostAndPort(flag, given string) (string, error) {
 	if flag == "advertise-peer" { // no release has accepted such a value
 		return "", err
 	}
-	return given, p.refuseUnlessMember(err)
+	if !canListenAt(given) {
+		return given, p.refuseUnlessMember(err)
+	}
+	return given, p.refuseUnlessReleased(err)
+}
+
+// canListenAt reports whether net.Listen accepts the port of an address, which may be empty or the
+// name of a service.
+func canListenAt(address string) bool {
+	_, port, err := net.SplitHostPort(address)
+	if err == nil {
+		_, err = net.LookupPort("tcp", port)
+	}
+	return err == nil
 }
 
 // everywhere reports whether a listen address stands for all interfaces of this machine.

@@ -1,11 +1,14 @@
 // Package nodeconfig turns the flags of serve, and the Options of package drystone, into the
-// configuration of a node. Resolve does that for both, with one set of rules.
+// configuration of a node. Resolve does that for both, with one set of rules. Input.identify
+// decides who the node is, and Plan.ownAddress where it is if the list has no entry for it.
 //
 // Every program that embeds a node links this package, so it must not import the commands, their
 // parser of arguments, or the reader of configuration files.
 package nodeconfig
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -59,15 +62,17 @@ func (p *Plan) setIdentity() (err error) {
 		return err
 	}
 	c.Name = in.Name
-	c.ID = p.me.id
 	c.Dir = p.me.dir
+	if !in.joinsByName() { // such a node reads its ID from its directory
+		c.ID = p.me.id
+	}
 	return nil
 }
 
 // setNonVoter refuses a non-voter that does not join, because every founder of a cluster votes.
 func (p *Plan) setNonVoter() error {
 	in := p.input
-	if in.NonVoter && !in.Join {
+	if in.NonVoter && !p.me.joins {
 		return failure.Usage("%s requires %s: the nodes that form a cluster are all voters",
 			in.setting("non-voter"), in.setting("join"))
 	}
@@ -105,7 +110,18 @@ func (p *Plan) checkSecurity() error {
 	return in.checkSecurity(peer, listenAddress{in.setting("http"), p.Config.HTTP})
 }
 
-func (p *Plan) checkDir() error { return checkDir(p.input.setting("dir"), p.Config.Node.Dir) }
+// checkDir refuses a new node's directory that has other files. A program that embeds a node may
+// keep its own files there, unless the directory also has the remains or the nested data of a node.
+func (p *Plan) checkDir() error {
+	in, dir := p.input, p.me.dir
+	err := checkDir(in.setting("dir"), dir)
+	if err == nil || !in.embedded || NestedDataHint(dir) != "" || hasNodeData(dir, nestedDepth) {
+		return err
+	}
+	p.warn("Options.Dir " + dir + " contains " + formatFew(foreignFiles(dir)) + ". Give the node a " +
+		"directory of its own if you can: restoring a backup needs an empty one")
+	return nil
+}
 
 // tune applies the flags that have no field in Options.
 func (p *Plan) tune() {
@@ -124,11 +140,18 @@ func (p *Plan) tune() {
 	in.tuneMemory(c, memory.Limit())
 }
 
+// warn adds a warning, unless the plan has it already.
+func (p *Plan) warn(warning string) {
+	if !slices.Contains(p.Warnings, warning) {
+		p.Warnings = append(p.Warnings, warning)
+	}
+}
+
 // warnOfSettings adds a warning for each setting that is allowed but rarely intended.
 func (p *Plan) warnOfSettings() {
 	in := p.input
 	p.Warnings = append(p.Warnings, in.warnings...)
-	if n := len(p.Config.Node.Cluster); n > 0 && n%2 == 0 && !in.Join {
+	if n := len(p.Config.Node.Cluster); n > 0 && n%2 == 0 && !p.me.joins {
 		p.Warnings = append(p.Warnings, words.EvenClusterWarning(n))
 	}
 	if in.unsafeNoFsync {

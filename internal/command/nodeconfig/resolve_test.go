@@ -6,9 +6,6 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
-
-	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // newInput returns the input of serve with its flags.
@@ -92,33 +89,46 @@ func TestDefaultsOfServe(t *testing.T) {
 	}
 }
 
-func TestRulesNewToOptionsOnlyWarnAMember(t *testing.T) {
-	member := t.TempDir()
-	dir, err := disk.OS(member)
-	if err != nil {
-		t.Fatal(err)
-	}
-	id := storage.Identity{Node: 3, Engine: "native", Incarnation: strings.Repeat("a", 32)}
-	id = id.Form([]storage.PeerIdentity{{Node: 3, Incarnation: id.Incarnation}})
-	if err := storage.SaveIdentity(dir, id); err != nil {
-		t.Fatal(err)
-	}
+// Options with which release 0.5 started a node get a warning. Others are refused for a new node.
+func TestRulesNewToOptionsOnlyWarn(t *testing.T) {
+	t.Chdir(t.TempDir())
+	founded.write(t, "member", 3)
 	one := []string{"10.0.0.1:1"}
-	for want, fields := range map[string]Input{
-		"Options.Join requires Options.Advertise": {Peer: "0.0.0.0:7", Addresses: one},
-		"Options.Join requires Options.Peer":      {Addresses: one},
-		`Options.Peer: "a:http": the port`:        {Peer: "a:http", Addresses: one},
-		"address 1 of Options.Cluster":            {Peer: "a:1", Addresses: []string{"b:http"}},
+	for _, c := range []struct {
+		fields    Input
+		want      string
+		isRefused bool
+	}{
+		{Input{Peer: "0.0.0.0:7"}, "Options.Join requires Options.Advertise", false},
+		{Input{}, "Options.Join requires Options.Peer", false},
+		{Input{Peer: "127.0.0.1:", Addresses: one}, `Options.Peer: "127.0.0.1:": the port`, false},
+		{Input{Peer: "a:1", Addresses: []string{"b:http"}}, "address 1 of Options.Cluster", false},
+		{Input{Peer: "a:70000", Addresses: one}, `Options.Peer: "a:70000": the port`, true},
+		{Input{Peer: "a:1", Addresses: []string{"b"}}, "address 1 of Options.Cluster", true},
 	} {
-		fields.ID, fields.Join, fields.Dir = 3, true, t.TempDir()
-		got := addresses(Resolve(options(t, fields, "--insecure-bind")))
-		if !strings.Contains(got, want) {
-			t.Errorf("a new node: %s\nwant %s", got, want)
+		c.fields.ID = 3
+		c.fields.Join = true
+		for _, c.fields.Dir = range []string{"new", "member"} {
+			p, err := Resolve(options(t, c.fields, "--insecure-bind"))
+			got := describe(p, err)
+			if !strings.Contains(got, c.want) || (err != nil) != (c.isRefused && c.fields.Dir == "new") {
+				t.Errorf("%s: %s\nwant %s", c.fields.Dir, got, c.want)
+			}
 		}
-		fields.Dir = member
-		p, err := Resolve(options(t, fields, "--insecure-bind"))
-		if err != nil || !strings.Contains(p.Warnings[0], want) {
-			t.Errorf("a member: %+v, %v\nwant the warning %s", p, err, want)
+	}
+}
+
+// The list of a joining node may have another member at its position, so only an entry on this
+// machine is taken for its own.
+func TestJoinWithWildcardPeerAdvertisesItsEntry(t *testing.T) {
+	for want, list := range map[string][]string{
+		"advertises 127.0.0.1:7, asks [127.0.0.1:6]":    {"127.0.0.1:6", "127.0.0.1:7"},
+		"advertises :7, asks [192.0.2.1:7 192.0.2.3:7]": {"192.0.2.1:7", "192.0.2.3:7"},
+	} {
+		fields := Input{ID: 2, Join: true, Peer: ":7", Addresses: list}
+		got := addresses(Resolve(options(t, fields, "--insecure-bind")))
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
 }

@@ -1,0 +1,156 @@
+package nodeconfig
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/failure"
+)
+
+// ownAddress returns this node's entry of the list, or else the address that takes its place.
+func (p *Plan) ownAddress() (own string, err error) {
+	const anyLoopbackPort = "127.0.0.1:0"
+	in, me := p.input, &p.me
+	mustBeListed := !me.joins && !me.knowsCluster()
+	switch {
+	case me.entry != "" && !p.isBehindEntry():
+		return me.entry, nil
+	case mustBeListed && in.embedded && me.id > 1:
+		return "", failure.Usage("node %d has no address in Options.Cluster, which lists addresses "+
+			"only up to node %d", me.id, max(len(p.list), 1))
+	case mustBeListed && len(p.list) > 0:
+		return "", failure.Usage("--id %d is not in --cluster, which lists %s", me.id,
+			words.Nodes(p.list.ids()))
+	case !me.joins && len(p.list) > 0:
+		p.warn(fmt.Sprintf("%s has no entry for node %d: add this node's peer address to it",
+			in.setting("cluster"), me.id))
+	}
+
+	isGiven := in.Listener != nil || in.Peer != ""
+	switch {
+	case in.Listener != nil && in.Dial != nil && !in.Join:
+		own = cmp.Or(me.record.recorded(me.id), in.Peer, in.Listener.Addr().String())
+	case in.Listener != nil:
+		own = cmp.Or(in.Peer, in.Listener.Addr().String())
+	case in.Peer != "":
+		own, err = p.hostAndPort("peer", in.Peer)
+	case !in.embedded:
+		own = peerBeside(p.Config.HTTP)
+	default:
+		own = anyLoopbackPort
+	}
+	if (isGiven || p.followsHTTP()) && (!everywhere(own) || in.Advertise != "") {
+		return own, err
+	}
+	if known := p.unlistedAddress(); known != "" {
+		return known, err
+	}
+	if in.embedded && in.Join && !isGiven {
+		err = p.refuseUnlessReleased(failure.Usage("Options.Join requires Options.Peer or " +
+			"Options.Listener, where this node accepts the other nodes"))
+	}
+	return own, err
+}
+
+// followsHTTP reports whether the node's peer port is by default the one below its HTTP port. That
+// holds for a node with --join that has no position in the list, also when --http changes.
+func (p *Plan) followsHTTP() bool {
+	in := p.input
+	return in.Join && !in.embedded && !p.me.unlisted && (p.list[p.me.id] == "" || in.joinsByName())
+}
+
+// isBehindEntry reports whether such a node advertises its entry but cannot listen there, as behind
+// a container's published port.
+func (p *Plan) isBehindEntry() bool {
+	host, _, _ := net.SplitHostPort(p.me.entry)
+	return p.followsHTTP() && p.input.Peer == "" && p.input.Advertise != "" && !isThisMachine(host)
+}
+
+// unlistedAddress returns the address of a node without an entry, if its own flags give none that
+// other machines can use. It returns "" if nothing shows one.
+func (p *Plan) unlistedAddress() string {
+	in, me := p.input, &p.me
+	listen, _ := bareAddress(in.Peer)
+	recorded := me.record.recorded(me.id)
+	isListed := func(address string) bool { return p.list.find(address) != 0 }
+	allMoved := !slices.ContainsFunc(me.record.current.addresses(), isListed)
+
+	var advertised, byHost, byPort string
+	if me.knowsCluster() && !me.unlisted {
+		advertised, _ = bareAddress(in.Advertise)
+	}
+	if me.unlisted && (recorded == "" || allMoved && me.host.selects(recorded)) {
+		byHost = me.host.addressLike(p.list, listen)
+	}
+	if in.embedded && in.Listener == nil && in.Dial == nil && everywhere(listen) {
+		byPort = p.localEntry(listen)
+	}
+	return cmp.Or(advertised, byHost, byPort, recorded)
+}
+
+// localEntry returns the entry of the list that leads to a wildcard listen address: it has that
+// port, and an address of this machine. It returns "" if there is none.
+func (p *Plan) localEntry(listen string) string {
+	_, ownPort, _ := net.SplitHostPort(listen)
+	for _, address := range p.list.addresses() {
+		host, port, _ := net.SplitHostPort(address)
+		if port == ownPort && p.me.record.otherAt(address, p.me.id) == 0 && isThisMachine(host) {
+			return address
+		}
+	}
+	return ""
+}
+
+func isThisMachine(host string) bool {
+	ips, _ := net.LookupIP(host)
+	interfaces, _ := net.InterfaceAddrs()
+	return slices.ContainsFunc(ips, func(ip net.IP) bool {
+		return ip.IsLoopback() || slices.ContainsFunc(interfaces, func(a net.Addr) bool {
+			network, ok := a.(*net.IPNet)
+			return ok && network.IP.Equal(ip)
+		})
+	})
+}
+
+// setOwnAddresses sets where the node listens for peers, and what it advertises. own is the default
+// of both.
+func (p *Plan) setOwnAddresses(own string) error {
+	in, c := p.input, &p.Config.Node
+	peer := own
+	if own != in.Peer && in.Peer != "" {
+		var err error
+		if peer, err = p.hostAndPort("peer", in.Peer); err != nil {
+			return err
+		}
+	}
+	advertise, err := p.hostAndPort("advertise-peer", in.Advertise)
+	if err != nil {
+		return err
+	}
+	c.PeerListen = peer
+	c.AdvertisePeer = cmp.Or(advertise, peer)
+	// Other machines cannot use an address such as 0.0.0.0, which stands for all interfaces.
+	if advertise == "" && everywhere(peer) {
+		c.AdvertisePeer = p.unlessTaken(own)
+	}
+	return nil
+}
+
+// unlessTaken returns the address that a node with a wildcard listen address advertises: own,
+// unless that is another member's recorded address. Nothing shows that own leads to this node, and
+// the other nodes would look for this node where that member is.
+func (p *Plan) unlessTaken(own string) string {
+	in, me := p.input, &p.me
+	other := me.record.otherAt(own, me.id)
+	if other == 0 {
+		return own
+	}
+	kept := cmp.Or(me.record.recorded(me.id), p.Config.Node.PeerListen)
+	p.warn(fmt.Sprintf("this node's entry of %s, %s, is the address of node %d, so this node "+
+		"advertises %s. If it has moved to that address, set %s", in.setting("cluster"), own, other,
+		kept, in.setting("advertise-peer")))
+	return kept
+}
