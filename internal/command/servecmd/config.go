@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"regexp"
@@ -18,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/core/members"
 )
 
 // source is where a setting came from. Flags win over the environment over the file.
@@ -53,6 +55,33 @@ func ofService(name, value string) bool {
 		strings.HasSuffix("_"+name, "_PORT") && serviceAddress.MatchString(value)
 }
 
+// checkLateVariable returns an error if a setting that is newer than release 0.5 cannot have a
+// value. Its variable may have another meaning, as DRYSTONE_NAME has after `docker run --link`, and
+// a node that started with it before must still start. Every new flag of serve belongs here.
+func checkLateVariable(flag, value string) error {
+	switch flag {
+	case "name":
+		return members.CheckName(value)
+	case "non-voter":
+		if _, err := strconv.ParseBool(nodeconfig.TrimNumber(value)); err != nil {
+			return errors.New("is neither true nor false")
+		}
+	}
+	return nil
+}
+
+// warnOfVariable logs why fillFlags has ignored a variable.
+func warnOfVariable(a *cli.App, flags *pflag.FlagSet, log *slog.Logger, name string) {
+	why := "is not a setting of " + a.Name
+	flags.VisitAll(func(f *pflag.Flag) {
+		if a.Env(f.Name) == name {
+			why = fmt.Sprintf("is not valid for --%s: its value %v", f.Name,
+				checkLateVariable(f.Name, os.Getenv(name)))
+		}
+	})
+	log.Warn("ignoring an environment variable that "+why, "name", name)
+}
+
 // fillFlags completes a parsed command line from the environment, then from the TOML file that
 // --config names. It returns where each setting came from, and variables that look like settings
 // but are none.
@@ -79,6 +108,10 @@ func fillFlags(a *cli.App, flags *pflag.FlagSet, environ []string) (
 		}
 		value := env[a.Env(f.Name)]
 		if value == "" || err != nil { // an empty variable is one that is not set
+			return
+		}
+		if checkLateVariable(f.Name, value) != nil {
+			known[a.Env(f.Name)] = false
 			return
 		}
 		if setErr := f.Value.Set(value); setErr != nil {

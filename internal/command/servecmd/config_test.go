@@ -155,3 +155,35 @@ func TestConfigFileEncodings(t *testing.T) {
 		}
 	}
 }
+
+// The variable of a setting that release 0.5 did not have may have another meaning, and never stops
+// a node. The same value in a flag does.
+func TestLateVariables(t *testing.T) {
+	t.Chdir(t.TempDir())
+	start := func(environ []string, args ...string) (*nodeconfig.Plan, []string, error) {
+		flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+		in := app.NodeFlags(flags)
+		if err := flags.Parse(args); err != nil {
+			return nil, nil, err
+		}
+		from, ignored, err := fillFlags(app, flags, environ)
+		if err != nil {
+			return nil, nil, err
+		}
+		plan, err := resolve(*in, flags, from)
+		return plan, ignored, err
+	}
+	for variable, flag := range map[string]string{
+		"DRYSTONE_NAME=Ann Shop": "--name=Ann Shop", "DRYSTONE_NAME=7": "--name=7",
+		"DRYSTONE_NON_VOTER=ann": "--non-voter=ann", "DRYSTONE_NON_VOTER=1": "--non-voter",
+	} {
+		plan, ignored, err := start([]string{variable})
+		if err != nil || len(ignored)+len(plan.Warnings) != 1 || plan.Config.Node.Name != "" ||
+			plan.Config.Node.NonVoter {
+			t.Errorf("%s: %+v, %v, %v", variable, plan, ignored, err)
+		}
+		if _, _, err := start(nil, flag); err == nil {
+			t.Errorf("%s is accepted", flag)
+		}
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -83,23 +82,11 @@ func planRecovery(p *servePlan) *recoveryPlan {
 func discoverURLs(
 	ctx context.Context, s *transport.Security, addresses []string, accept func(wire.Hello) bool,
 ) (urls []string) {
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	for _, a := range addresses {
-		if a == "" {
-			continue
-		}
-		wg.Go(func() {
-			h, err := s.WhoIs(ctx, a)
-			if err != nil || h.HTTP == "" || !accept(h) {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
+	for _, h := range askWhoIs(ctx, s, addresses) {
+		if h.HTTP != "" && accept(h) {
 			urls = append(urls, statuscmd.MemberURL(h.HTTP, "http"))
-		})
+		}
 	}
-	wg.Wait()
 	slices.Sort(urls)
 	return urls
 }

@@ -54,6 +54,11 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 			if err != nil {
 				return err
 			}
+			if in.Answers = askMembers(c.Context(), plan); len(in.Answers) > 0 {
+				if plan, err = resolve(*in, c.LocalNonPersistentFlags(), from); err != nil {
+					return err
+				}
+			}
 			defer logqueue.IgnoreSIGPIPE()()
 			logger, lines, err := newLogger(g.App, c.ErrOrStderr(), in.LogFormat, in.LogLevel)
 			if err != nil {
@@ -62,8 +67,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 			defer lines.Close()
 			defer ignoreHangUp(logger)()
 			for _, name := range strange {
-				logger.Warn("ignoring an environment variable that is "+
-					"not a setting of "+g.App.Name, "name", name)
+				warnOfVariable(g.App, c.LocalNonPersistentFlags(), logger, name)
 			}
 			for _, warning := range defaultWarnings(g.App, c.LocalNonPersistentFlags(), from) {
 				logger.Warn(warning)
@@ -280,5 +284,16 @@ func resolve(in nodeconfig.Input, flags *pflag.FlagSet, from sources) (*nodeconf
 			in.Port, in.HTTP)
 	}
 	in.Given = shown(flags, from)
-	return nodeconfig.Resolve(in)
+	plan, err := nodeconfig.Resolve(in)
+	if err == nil || from["non-voter"] != fromEnvironment || !in.NonVoter || in.Join {
+		return plan, err
+	}
+	// Release 0.5 ignored the variable; see checkLateVariable.
+	in.NonVoter = false
+	delete(in.Given, "non-voter")
+	if plan, err = nodeconfig.Resolve(in); err == nil {
+		plan.Warnings = append(plan.Warnings, "ignoring --non-voter from the environment, because it "+
+			"requires --join: the nodes that form a cluster are all voters")
+	}
+	return plan, err
 }
