@@ -112,8 +112,8 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 		"ID of this node; 'auto' takes it from the data directory, or for a new node from the "+
 			"entry of --cluster with this machine's host name. The ID of a removed node cannot be "+
 			"reused")
-	fs.StringVar(&in.Name, "name", "", "unique name of this member; the cluster assigns the ID if the "+
-		"node has --join and no --id, or has --id auto and is not in --cluster")
+	fs.StringVar(&in.Name, "name", "", "unique name of this member; the cluster assigns the ID if "+
+		"the node has --join and no --id, or has --id auto and is not in --cluster")
 	fs.StringVar(&in.cluster, "cluster", "", "comma-separated peer addresses of all nodes: "+
 		"either ID=HOST:PORT, or [http://]HOST:PORT, which at the first start must be in order of "+
 		"node ID (default only this node)")
