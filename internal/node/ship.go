@@ -29,15 +29,20 @@ func (s *shipper) push(fx *host.Effects) {
 	}
 	s.with(func(h *host.Shipper) {
 		if fx.CatchingUp != nil {
-			for _, o := range h.SetCatchingUp(*fx.CatchingUp) {
-				s.node.running.Go(func() { o.Close() }) // freeing a removed file waits for the disk
-			}
+			s.closeInBackground(h.SetCatchingUp(*fx.CatchingUp))
 		}
-		for _, peer := range h.Push(fx.Ship) {
+		for _, peer := range h.Push(fx) {
 			s.giveUp[peer]()
 		}
 		s.begin(h)
 	})
+}
+
+// closeInBackground closes snapshots without waiting for the disk, which must free removed files.
+func (s *shipper) closeInBackground(snapshots []*storage.Outgoing) {
+	for _, o := range snapshots {
+		s.node.running.Go(func() { o.Close() })
+	}
 }
 
 // close closes the pinned snapshots, after all transfers have ended.
@@ -82,8 +87,11 @@ func (s *shipper) pin(to raft.NodeID, o *storage.Outgoing, err error) {
 	}
 }
 
-// begin begins what may begin.
+// begin cancels the transfers that must give way, and starts those that are due.
 func (s *shipper) begin(h *host.Shipper) {
+	for _, peer := range h.Preempt(s.node.now()) {
+		s.giveUp[peer]()
+	}
 	for x, more := h.Next(s.node.now()); more; x, more = h.Next(s.node.now()) {
 		ctx, cancel := context.WithCancel(s.node.ctx)
 		s.giveUp[x.To] = cancel
@@ -108,7 +116,7 @@ func (s *shipper) ship(ctx context.Context, x raft.SnapshotSend) (raft.SnapshotM
 			"entry %d or later",
 			o.Meta.LastIncludedIndex, x.AtLeast)
 	}
-	content := &led{Outgoing: o, node: s.node, to: x.To, term: x.Term}
+	content := &led{Outgoing: o, ctx: ctx, node: s.node, to: x.To, term: x.Term}
 	s.node.applier.snapshots.with(func(h *host.Snapshots) {
 		content.progress = h.BeginTransfer(s.node.now())
 	})
@@ -144,6 +152,7 @@ func (s *shipper) replaceDamaged(err error) {
 // led is the content of a snapshot while its sender leads: after that, the next leader sends one.
 type led struct {
 	*storage.Outgoing
+	ctx  context.Context // of the transfer
 	node *member
 	to   raft.NodeID
 	term raft.Term
@@ -165,6 +174,10 @@ func (l *led) throttle(bytes int) {
 }
 
 func (l *led) ReadAt(b []byte, off int64) (int, error) {
+	// A resumed transfer first reads all that the peer has, and would not notice a closed connection.
+	if err := l.ctx.Err(); err != nil {
+		return 0, err
+	}
 	if f := l.node.faults; f != nil && f.CutsOff(l.to) {
 		return 0, errors.New("the link is cut by an injected fault")
 	}
@@ -183,12 +196,20 @@ func (s *shipper) end(x host.Shipped, err error) {
 	var ended host.Ended
 	s.with(func(h *host.Shipper) {
 		ended = h.End(s.node.now(), x.To, x.OK, refusedAs(err, wire.ShipDiskError))
+		if disk.IsFull(err) { // this node's disk, which has no space for an export
+			s.closeInBackground(h.ReclaimSpace(x.To))
+		}
 		s.begin(h)
 	})
 	if ended.Tell {
 		s.node.inbox.put(func(p *host.Events) { p.Shipped = append(p.Shipped, x) })
 	}
 	if x.OK {
+		return
+	}
+	if ended.GaveWay {
+		s.node.config.Logger.Info("paused a snapshot transfer: a voter or a future voter needs a "+
+			"snapshot first", "peer", x.To)
 		return
 	}
 	pause := time.Duration(ended.PauseMs) * time.Millisecond

@@ -31,19 +31,23 @@ type trio struct {
 }
 
 func newTrio(t *testing.T) *trio {
+	// A node that cannot connect tries the address that its peer advertises. Nothing responds at that
+	// address, so that a node cannot bypass a blocked link.
+	return newTrioAdvertising(t, newLine(t, "").listener.Addr().String())
+}
+
+// newTrioAdvertising returns a trio whose nodes advertise an address; if that is "", their own.
+func newTrioAdvertising(t *testing.T, address string) *trio {
 	x := &trio{t: t, lines: map[[2]uint64]*line{}}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(x.log.String())
 		}
 	})
-	// A node that cannot connect tries the address that its peer advertises. Nothing responds at that
-	// address, so that a node cannot bypass a blocked link.
-	nowhere := newLine(t, "").listener.Addr().String()
 	x.Cluster = localcluster.New(t, 3, localcluster.Driver[*node.Node]{
 		Start: func(m localcluster.Member) (*node.Node, error) {
 			return node.Start(node.Config{
-				ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListen: m.Peer, AdvertisePeer: nowhere,
+				ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListen: m.Peer, AdvertisePeer: address,
 				Heartbeat: 20 * time.Millisecond, Election: 300 * time.Millisecond,
 				SegmentBytes: 64 << 10, TrailingBytes: 4 << 10, SnapshotBytes: 64 << 10,
 				SnapshotCount: 100, Machine: func() statemachine.Machine { return store.New() },

@@ -78,6 +78,7 @@
 //	callers, waiting, queue           clients' requests; the steps of a waiter; the wait queues
 //	writer, applier                   group commit; applying entries and answering queries
 //	snapshots, shipper, catchup       when to take, send and compact behind a snapshot
+//	priority                          which snapshot transfer gives way to which
 //	guard, backlog, space             messages that must not reach Raft; a full disk
 //	calls, forwarding, comparison     calls between nodes; forwarded reads; hash checks
 //	admin, execution                  operators' requests: relayed to the leader, and executed there

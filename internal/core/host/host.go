@@ -265,6 +265,8 @@ type Effects struct {
 
 	// CatchingUp lists the followers that needed a snapshot and have not caught up; nil: no change.
 	CatchingUp *[]raft.NodeID
+	// Members is the configuration in force, which decides the order of the transfers in Ship.
+	Members *members.Configuration
 
 	// Background are functions that take long. Call what they return in the loop (Events.Calls).
 	Background []func() (then func())
@@ -295,6 +297,7 @@ func (h *Host) Ready(now uint64) (Effects, bool) {
 	fx.ReadAnswers = append(fx.ReadAnswers, out.ReadAnswers...)
 	fx.Forward = append(fx.Forward, out.Forward...)
 	out.Effects = fx
+	out.Members = h.inForce
 	return out, more
 }
 

@@ -3,6 +3,7 @@ package host
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -20,8 +21,12 @@ const (
 // Shipper decides when a peer that needs entries which this log has forgotten gets a snapshot (§7).
 type Shipper struct {
 	waiting  []raft.SnapshotSend // one a peer
-	underWay []raft.NodeID
+	underWay []raft.NodeID       // these hold the slots; oldest first
 	failed   map[raft.NodeID]failure
+
+	members   *members.Configuration // gives each peer its priority (priority.go)
+	preempted []raft.NodeID          // their transfers have given way, and have not ended yet
+	needSpace []raft.NodeID          // see ReclaimSpace; only peers that are catching up
 
 	catchingUp []raft.NodeID
 	pinned     []pin // between two attempts; only of peers that are catching up
@@ -37,7 +42,7 @@ type pin struct {
 // Pin keeps the snapshot of an attempt that has ended for the next one. If it returns false, the
 // caller must close the file.
 func (s *Shipper) Pin(to raft.NodeID, file *storage.Outgoing) bool {
-	if !slices.Contains(s.catchingUp, to) {
+	if !slices.Contains(s.catchingUp, to) || s.mustLeaveSpace(to) {
 		return false
 	}
 	s.pinned = append(s.pinned, pin{to, file})
@@ -63,8 +68,15 @@ func (s *Shipper) Resume(x raft.SnapshotSend) (file, outdated *storage.Outgoing)
 // peers, which the caller must close.
 func (s *Shipper) SetCatchingUp(peers []raft.NodeID) (unpinned []*storage.Outgoing) {
 	s.catchingUp = peers
+	isDone := func(peer raft.NodeID) bool { return !slices.Contains(peers, peer) }
+	s.needSpace = slices.DeleteFunc(s.needSpace, isDone)
+	return s.unpin(isDone)
+}
+
+// unpin removes and returns the snapshots that are pinned for the selected peers.
+func (s *Shipper) unpin(selected func(raft.NodeID) bool) (unpinned []*storage.Outgoing) {
 	s.pinned = slices.DeleteFunc(s.pinned, func(p pin) bool {
-		if slices.Contains(peers, p.to) {
+		if !selected(p.to) {
 			return false
 		}
 		unpinned = append(unpinned, p.file)
@@ -79,10 +91,11 @@ type failure struct {
 	until uint64
 }
 
-// Push takes what the loop asks for. A newer shipment to a peer replaces the older one: Push
-// returns the peers whose shipments under way are to be given up.
-func (s *Shipper) Push(sends []raft.SnapshotSend) (replaced []raft.NodeID) {
-	for _, send := range sends {
+// Push queues the transfers of Effects.Ship. A newer transfer to a peer replaces the older one:
+// Push returns the peers whose transfers the caller must cancel.
+func (s *Shipper) Push(fx *Effects) (replaced []raft.NodeID) {
+	for _, send := range fx.Ship {
+		s.members = fx.Members
 		s.waiting = append(slices.DeleteFunc(s.waiting, isTo(send.To)), send)
 		if slices.Contains(s.underWay, send.To) {
 			replaced = append(replaced, send.To)
@@ -95,16 +108,20 @@ func isTo(peer raft.NodeID) func(raft.SnapshotSend) bool {
 	return func(x raft.SnapshotSend) bool { return x.To == peer }
 }
 
-// Next returns a shipment that begins now. It is false if there is none, or enough are under way.
+// isSending reports whether a transfer to a peer has begun and not ended.
+func (s *Shipper) isSending(peer raft.NodeID) bool {
+	return slices.Contains(s.underWay, peer) || slices.Contains(s.preempted, peer)
+}
+
+// Next returns a transfer that begins now. It is false if none is due, or no slot is free. Call
+// Preempt first.
 func (s *Shipper) Next(now uint64) (raft.SnapshotSend, bool) {
-	at := slices.IndexFunc(s.waiting, func(x raft.SnapshotSend) bool {
-		return !slices.Contains(s.underWay, x.To) && now >= s.failed[x.To].until
-	})
-	if at < 0 || len(s.underWay) == shipsMax {
+	due := s.due(now)
+	if len(due) == 0 || len(s.underWay) == shipsMax {
 		return raft.SnapshotSend{}, false
 	}
-	x := s.waiting[at]
-	s.waiting = slices.Delete(s.waiting, at, at+1)
+	x := due[0]
+	s.waiting = slices.DeleteFunc(s.waiting, isTo(x.To))
 	s.underWay = append(s.underWay, x.To)
 	return x, true
 }
@@ -114,14 +131,22 @@ type Ended struct {
 	Tell     bool   // the loop waits for it, and for no newer one
 	PauseMs  uint64 // until the peer may get another one
 	Failures int    // in a row
+	GaveWay  bool   // Preempt has canceled it, which is not a failure
 }
 
 // End says how the shipment to a peer ended: the peer has it, or its disk is full, or neither.
 func (s *Shipper) End(now uint64, to raft.NodeID, ok, full bool) Ended {
-	s.underWay = slices.DeleteFunc(s.underWay, func(id raft.NodeID) bool { return id == to })
+	preempted := slices.Contains(s.preempted, to)
+	s.underWay = withoutPeer(s.underWay, to)
+	s.preempted = withoutPeer(s.preempted, to)
+	s.needSpace = withoutPeer(s.needSpace, to)
 	e := Ended{Tell: !slices.ContainsFunc(s.waiting, isTo(to))}
 	if ok {
 		delete(s.failed, to)
+		return e
+	}
+	if preempted { // the engine requests the transfer again after the peer's next message
+		e.GaveWay = true
 		return e
 	}
 	e.Failures = s.failed[to].times + 1

@@ -3,14 +3,32 @@ package host
 import (
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/raft"
 )
 
-func sendTo(term raft.Term, peers ...raft.NodeID) (all []raft.SnapshotSend) {
-	for _, id := range peers {
-		all = append(all, raft.SnapshotSend{To: id, Term: term})
+// The members of sendTo. Nodes 1 to 4 are voters.
+const (
+	learner raft.NodeID = 5 + iota
+	nonVoterA
+	nonVoterB
+	nonVoterC
+)
+
+// sendTo returns the effects that request a snapshot transfer to each of the peers.
+func sendTo(term raft.Term, peers ...raft.NodeID) *Effects {
+	fx := &Effects{Members: &members.Configuration{Members: raft.Members{
+		Voters:   []raft.NodeID{1, 2, 3, 4},
+		Learners: []raft.NodeID{learner, nonVoterA, nonVoterB, nonVoterC},
+	}}}
+	for _, id := range fx.Members.All() {
+		fx.Members.Roster = append(fx.Members.Roster,
+			members.Entry{Node: uint64(id), Incarnation: "a", NonVoter: id >= nonVoterA})
 	}
-	return all
+	for _, id := range peers {
+		fx.Ship = append(fx.Ship, raft.SnapshotSend{To: id, Term: term})
+	}
+	return fx
 }
 
 // TestShipperTakesTurns: two at a time, in the order in which they were asked for.

@@ -37,7 +37,7 @@ func (h *server) ship(fx *host.Effects) {
 			o.Close()
 		}
 	}
-	for _, peer := range h.shipper.Push(fx.Ship) {
+	for _, peer := range h.shipper.Push(fx) {
 		h.ends(h.shipments[peer], 0, errLost)
 	}
 	if len(fx.Ship) > 0 {
@@ -46,6 +46,10 @@ func (h *server) ship(fx *host.Effects) {
 }
 
 func (h *server) beginShipments() {
+	for _, peer := range h.shipper.Preempt(h.clock()) {
+		h.world.trace.line(h, "the snapshot transfer to n%d gives way", peer)
+		h.ends(h.shipments[peer], 0, errLost)
+	}
 	for x, more := h.shipper.Next(h.clock()); more; x, more = h.shipper.Next(h.clock()) {
 		s, c := h.load(x), h.contact(x.To).out
 		h.shipments[x.To] = s
