@@ -47,16 +47,24 @@ func (s *Store) OpenOutgoing() (*Outgoing, error) {
 func (s *Store) Export(to raft.NodeID, meta raft.SnapshotMeta, content io.WriterTo) (
 	*Outgoing, error,
 ) {
-	s.exported.Store(math.MaxInt32) // until its size is known
+	s.exporting.Add(1)
+	defer s.exporting.Add(-1)
 	file, size, err := snapshot.SaveUnnamed(s.dir, uint64(to), meta, content)
-	if s.exported.Store(size); err != nil {
+	if err != nil {
 		return nil, err
 	}
+	s.exported.Store(size)
 	return &Outgoing{File: file, Meta: meta, Bytes: size}, nil
 }
 
-// ExportedBytes returns the size of the last snapshot that Export wrote; 0 if there is none.
-func (s *Store) ExportedBytes() int64 { return s.exported.Load() }
+// ExportedBytes returns the size of the last snapshot that Export completed; 0 if there is none.
+// While any export runs, its size is unknown, and the result is at least 2 GiB - 1.
+func (s *Store) ExportedBytes() int64 {
+	if s.exporting.Load() > 0 {
+		return max(math.MaxInt32, s.exported.Load())
+	}
+	return s.exported.Load()
+}
 
 // Verify reads a whole snapshot that arrived damaged at a peer. A *disk.DamageError says that it is
 // damaged on this node's disk.

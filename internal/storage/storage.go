@@ -40,7 +40,8 @@ type Store struct {
 	dir disk.Dir
 	log *wal.Log
 
-	exported atomic.Int64 // see ExportedBytes
+	exported  atomic.Int64 // see ExportedBytes
+	exporting atomic.Int32 // the calls of Export that are running
 
 	mu        sync.Mutex
 	snapshots []snapshot.Info // durable, newest first
