@@ -82,6 +82,7 @@ type part struct {
 	alarmAt     uint64        // when the turn that setAlarm has planned is due; 0: none is
 	looping     bool
 	idle        idleness
+	owedTicks   int // skipped, and not yet passed to the engine in this turn
 	writer      writer
 	applier     applier
 	space       host.DiskSpace
@@ -94,6 +95,8 @@ type part struct {
 	ears        map[*record]int64 // when each directory was heard last, in ticks
 	stopping    stopping
 	seen        view // what the checker saw last
+
+	pendingReads pendingReads
 }
 
 // newHost adds a machine with an empty directory, for a node of that number.
@@ -214,6 +217,7 @@ func (h *server) resume() {
 	if !h.paused || h.ill {
 		return
 	}
+	h.skipPausedTicks()
 	h.paused, h.halted = false, w.now
 	w.trace.line(h, "resume")
 	for _, e := range h.missed {
@@ -226,6 +230,9 @@ func (h *server) resume() {
 func (h *server) onTick() {
 	h.world.after(h.local(10*ms), h, h.onTick)
 	h.ticks++
+	if h.skipTick(h.clock()) {
+		return
+	}
 	h.events.Ticked = true
 	h.events.Applying = h.applier.step
 	h.wake()

@@ -6,8 +6,8 @@ import (
 )
 
 // idleTicks is the property that a tick has no effect if the host has allowed skipping it. Real
-// nodes skip such ticks. Simulated nodes run them, and so find a timer that host.Host.IdleTicks
-// omits.
+// nodes skip such ticks. In half of the seeds, simulated nodes run them, and so find a timer that
+// host.Host.IdleTicks omits. In the others they skip them too (skipping.go).
 const idleTicks = "Idle Ticks"
 
 // idleness is the last result of host.Host.IdleTicks, less the ticks since.
@@ -16,17 +16,25 @@ type idleness struct {
 	until uint64
 }
 
-// takeIdleTick reports whether a turn has only a tick that a real node would skip.
-func (h *server) takeIdleTick(now uint64, e *host.Events) bool {
-	inputs := len(e.Received) + len(e.Lost) + len(e.Applied) + len(e.Saved) + len(e.Shipped) +
-		len(e.Calls) + len(e.Writes) + len(e.Reads) + len(e.Cancelled)
-	onlyTick := e.Ticked && inputs == 0 && e.Persisted == 0 && !e.Drain &&
-		e.Space == api.SpaceEnough
-	if !onlyTick || h.idle.ticks == 0 || now >= h.idle.until {
+// take reports whether the next tick may be skipped if it comes at a time, and if so counts it.
+func (i *idleness) take(at uint64) bool {
+	if i.ticks == 0 || at >= i.until {
 		return false
 	}
-	h.idle.ticks--
+	i.ticks--
 	return true
+}
+
+// hasInputs reports whether there is any event other than ticks.
+func hasInputs(e *host.Events) bool {
+	inputs := len(e.Received) + len(e.Lost) + len(e.Applied) + len(e.Saved) + len(e.Shipped) +
+		len(e.Calls) + len(e.Writes) + len(e.Reads) + len(e.Cancelled)
+	return inputs > 0 || e.Persisted > 0 || e.Drain || e.Space != api.SpaceEnough
+}
+
+// takeIdleTick reports whether a turn has only a tick that a real node would skip.
+func (h *server) takeIdleTick(now uint64, e *host.Events) bool {
+	return e.Ticked && e.SkippedTicks == 0 && !hasInputs(e) && h.idle.take(now)
 }
 
 // updateIdleness follows a turn that a real node would run. As there, idleness begins at a tick.

@@ -46,7 +46,7 @@ func (h *server) loop() {
 	ticked := e.Ticked
 	skippable := h.takeIdleTick(now, e)
 	e.Calendar = h.calendar()
-	h.node.Handle(now, e)
+	h.handle(now, e)
 	h.seen.reported = h.state.Point().Index // the events held all that the applier has done
 	if slices.Contains(e.Lost, h.heard.leader) {
 		h.heard = heard{}
@@ -109,6 +109,8 @@ type watched struct {
 func (e watched) Step(m raft.Message) {
 	check := &e.node.world.check
 	before := check.beforeStep(e.node, &m)
+	e.node.checkTicksFirst(&m)
+	e.node.confirmReads(&m)
 	e.Engine.Step(m)
 	check.stepped(e.node, &m, before)
 }
@@ -120,7 +122,11 @@ func (e watched) Read(id uint64) error {
 		e.node.fail(linearizability, "uses the ID %d for a second round of reads", id)
 	}
 	c.readRounds[round] = true
-	return e.Engine.Read(id)
+	err := e.Engine.Read(id)
+	if err == nil {
+		e.node.addPendingRead(id)
+	}
+	return err
 }
 
 type readRound struct {

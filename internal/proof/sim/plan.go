@@ -84,6 +84,7 @@ type plan struct {
 
 	removesLeader int  // chance that an operator asks the leader to remove itself
 	allWallClocks bool // the wall clocks of all machines jump, and not only one
+	skipsTicks    bool // idle nodes sleep through their ticks
 
 	raft raft.Config // but ID, Seed and Trace
 	flags

@@ -59,6 +59,7 @@ func newWorld(o Options) *world {
 	shape := chance.fork()
 	p := draw(&shape, o.Nodes)
 	p.selfRepair = o.Seed%4 != 0
+	p.skipsTicks = drawSkipsTicks(o.Seed)
 	p.applyFocus(&shape, o)
 	return newPlannedWorld(o, p, chance)
 }

@@ -1,0 +1,96 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// readQuorum is the property that a leader grants a read exactly when a quorum of the voters has
+// confirmed its leadership (thesis §6.4). A wrong quorum rarely shows as a stale read, which also
+// needs a second leader at that moment.
+//
+// Only the native engine is checked, because etcd's heartbeats do not carry the ID of a read.
+const readQuorum = "Read Quorum"
+
+// pendingReads are the reads that a leader has accepted in a term and not granted, oldest first.
+type pendingReads struct {
+	term  raft.Term
+	reads []pendingRead
+}
+
+type pendingRead struct {
+	id        uint64
+	confirmed []raft.NodeID // the leader, and the nodes that have echoed this read or a later one
+	due       bool          // they were a quorum when the last of them replied
+}
+
+func (p *pendingReads) index(id uint64) int {
+	return slices.IndexFunc(p.reads, func(r pendingRead) bool { return r.id == id })
+}
+
+// addPendingRead records a read that the engine has accepted.
+func (h *server) addPendingRead(id uint64) {
+	if h.world.Options.Engine.OrNative().Name != replica.Native.Name {
+		return
+	}
+	p := &h.pendingReads
+	p.term = h.core.Status().Hard.CurrentTerm
+	p.reads = append(p.reads, pendingRead{id: id, confirmed: []raft.NodeID{h.id}})
+}
+
+// confirmReads records the echo in a message that the engine is about to get.
+func (h *server) confirmReads(m *raft.Message) {
+	p := &h.pendingReads
+	reply, _ := m.Body.(raft.HeartbeatReply)
+	last := p.index(reply.Read)
+	if last < 0 || m.Term != p.term {
+		return
+	}
+	s := h.core.Status()
+	if s.Role != raft.Leader || !slices.Contains(s.Members.All(), m.From) {
+		return
+	}
+	for i := range p.reads[:last+1] {
+		r := &p.reads[i]
+		r.confirmed = append(r.confirmed, m.From)
+		r.due = r.due || r.hasQuorum(s.Members)
+	}
+}
+
+func (r *pendingRead) hasQuorum(m raft.Members) bool {
+	return m.Quorum(func(id raft.NodeID) bool { return slices.Contains(r.confirmed, id) })
+}
+
+// checkGrants compares the reads of a raft.Ready with those that are due.
+func (h *server) checkGrants(grants []raft.ReadGrant) {
+	p := &h.pendingReads
+	if len(p.reads) == 0 {
+		return
+	}
+	s := h.core.Status()
+	for _, g := range grants {
+		at := p.index(g.ID)
+		if r := p.reads[at]; !r.due && !r.hasQuorum(s.Members) {
+			h.fail(readQuorum, "grants a read that only %v have confirmed; the members are %v",
+				r.confirmed, s.Members)
+		}
+		p.reads = slices.Delete(p.reads, at, at+1)
+	}
+	for _, r := range p.reads {
+		if r.due {
+			h.fail(readQuorum, "does not grant a read that %v have confirmed; the members are %v",
+				r.confirmed, s.Members)
+		}
+	}
+	if s.Role != raft.Leader {
+		p.reads = nil
+	}
+}
+
+func (e watched) Ready() (raft.Ready, bool) {
+	ready, more := e.Engine.Ready()
+	e.node.checkGrants(ready.Reads)
+	return ready, more
+}

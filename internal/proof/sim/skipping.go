@@ -1,0 +1,76 @@
+package sim
+
+import (
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// skippedTicks is the property that the engine gets every tick that an idle node has skipped,
+// before any message. Otherwise heartbeats and elections are late, or a follower counts the time
+// before a heartbeat as silence after it.
+const skippedTicks = "Skipped Ticks"
+
+var (
+	markSkippedTicks = newMark("ticks skipped")     // a node woke up, and passed them to its host
+	markPausedAsleep = newMark("paused while idle") // it counted ticks of the pause as skipped
+)
+
+// tickMs is the period of a node's ticks.
+const tickMs = 10
+
+// drawSkipsTicks returns whether the idle nodes of a seed skip ticks as real nodes do. In the other
+// half of the seeds they run these ticks, to check idleTicks. The choice is a hash, so it is
+// independent of all that follows from the seed's remainders.
+func drawSkipsTicks(seed uint64) bool {
+	chance := random{^seed}
+	return chance.below(2) == 0
+}
+
+// skipTick skips a tick at a time of the node's clock, if a real node would sleep through it
+// (internal/node/idle.go). The node's next turn passes it to the host.
+func (h *server) skipTick(at uint64) bool {
+	asleep := h.world.plan.skipsTicks && !h.loopPlanned && !h.events.Ticked && !hasInputs(&h.events) &&
+		!h.writer.busy && h.applier.step == 0
+	if !asleep || !h.idle.take(at) {
+		return false
+	}
+	h.events.SkippedTicks++
+	return true
+}
+
+// skipPausedTicks skips the ticks of a pause that has just ended. A process that is paused in its
+// sleep cannot tell them from the others. The last tick of the pause is among the missed events.
+func (h *server) skipPausedTicks() {
+	first := uint64(h.watch.now(h.halted)/ms) + tickMs
+	for at := first; at+tickMs <= h.clock() && h.skipTick(at); at += tickMs {
+		h.ticks++
+		h.world.reach(markPausedAsleep)
+	}
+}
+
+// handle passes events to the host, and checks that their ticks reach the engine.
+func (h *server) handle(now uint64, e *host.Events) {
+	h.world.reachIf(e.SkippedTicks > 0, markSkippedTicks)
+	h.owedTicks = e.SkippedTicks
+	h.node.Handle(now, e)
+	if e.Ticked {
+		h.owedTicks++
+	}
+	if h.owedTicks != 0 {
+		h.fail(skippedTicks, "has skipped %d ticks, and its engine's clock is now %d ticks behind",
+			e.SkippedTicks, h.owedTicks)
+	}
+}
+
+func (e watched) Tick() {
+	e.node.owedTicks--
+	e.Engine.Tick()
+}
+
+// checkTicksFirst checks a message that the engine is about to get.
+func (h *server) checkTicksFirst(m *raft.Message) {
+	if h.owedTicks > 0 {
+		h.fail(skippedTicks, "handles a message of n%d before %d ticks that it has skipped", m.From,
+			h.owedTicks)
+	}
+}
