@@ -47,6 +47,9 @@ func (n *Node) carryOut() (fx membership.Effects) {
 	if fx.Dial != nil {
 		n.peers.SetPeers(fx.Dial)
 	}
+	for _, inquiry := range fx.Inquire {
+		n.aside.Go(func() { n.inquire(inquiry) })
+	}
 	if fx.Join != nil {
 		n.aside.Go(func() { n.ask(*fx.Join) })
 	}
@@ -175,7 +178,7 @@ func (n *Node) hello() (h wire.Hello) {
 
 // Check decides whether a peer may talk to this node, before a term or message of it is looked at.
 func (n *Node) Check(h wire.Hello) (verdict wire.HelloReply) {
-	check := func(m *membership.Membership) { verdict = m.Check(h) }
+	check := func(m *membership.Membership) { verdict = m.Check(n.now(), h) }
 	if n.withMembership(check); verdict.Code == wire.HelloNotNow {
 		n.awaitDisk()
 		n.withMembership(check)

@@ -128,13 +128,14 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	}
 	n.membership = membership.New(opened, membership.Config{
 		Hello: hello, Random: rand.Uint32(),
-		Cluster: c.Cluster, Join: c.Join, ElectionMs: ms(c.Election), HasPosition: c.HasPosition,
+		Cluster: c.Cluster, Join: c.Join, Hints: c.Hints, ElectionMs: ms(c.Election),
+		HasPosition: c.HasPosition,
 	})
 	peers, err := transport.Start(transport.Config{
 		Listen: c.PeerListen, Listener: transport.AdaptListener(c.PeerListener),
 		Dial: transport.AdaptDial(c.Dial), AnswerTimeout: c.answerTimeout(), Hello: n.hello,
 		Accept: n.accept, Join: n.letIn, MaxFrameBytes: maxFrameBytes, Logger: n.config.Logger,
-		Otherwise: n.config.Cluster, Security: n.config.PeerSecurity, Borrow: n.borrow,
+		Missed: n.missed, CalledFrom: n.calledFrom, Security: n.config.PeerSecurity, Borrow: n.borrow,
 	}, n)
 	if err != nil {
 		return nil, err

@@ -42,6 +42,9 @@ var (
 	NodeAlone = declare("node_alone", urgent,
 		"The node is its cluster's only member, although `--cluster` lists other nodes. "+
 			"[Let them join](cluster.md#first-start)")
+	CalledByOtherCluster = declare("called_by_other_cluster", urgent,
+		"The node formed its cluster alone, and members of another cluster keep calling it. It is "+
+			"probably their first node, and has [lost its disk](lost-nodes.md#the-first-node)")
 	ListedNotMember = declare("listed_not_member", advisory,
 		"`--cluster` lists a node that has never been a member. "+
 			"[Add it](lost-nodes.md#add-or-remove-a-node), or correct the flag")

@@ -39,6 +39,9 @@ type View struct {
 	Contact func(id uint64) Contact
 	Refusal string // why a peer does not take this node; "": it does, as far as is known
 
+	// CalledBy is another cluster whose members keep calling this node, which formed its own alone.
+	CalledBy string
+
 	NonVoters NonVoterProblems
 }
 
@@ -139,6 +142,7 @@ func (v *View) Status() api.Status {
 	s.Members = append(s.Members, v.Members(r.Members)...)
 	v.addNonVoterWarning(&s)
 	v.addListedWarning(&s)
+	v.addCalledByWarning(&s)
 	for _, id := range r.Members.All() {
 		if v.Contact(uint64(id)).HoldsUpgrades {
 			s.HeldBy = append(s.HeldBy, uint64(id))

@@ -178,13 +178,10 @@ func (c *change) handOver(h *Host) {
 	}
 }
 
-// decide proposes the new configuration once it is this change's turn. Only one change is in
-// progress at a time (§6).
+// decide proposes the new configuration once no other change is being committed (§6). A change that
+// waits for a transient refusal to end holds up no other: it may be waiting for a non-voter.
 func (c *change) decide(h *Host) {
 	if h.changing == nil {
-		h.changing = c
-	}
-	if h.changing == c {
 		c.propose(h)
 	}
 	c.expire(h)
@@ -214,6 +211,7 @@ func (c *change) propose(h *Host) {
 	// After any other error, such as a transfer in progress, the next turn tries again.
 	switch err := h.replica.Engine().Reconfigure(*next); {
 	case err == nil:
+		h.changing = c
 		c.step = committing
 		c.proposed = *next
 	case errors.Is(err, raft.ErrBadMembers):

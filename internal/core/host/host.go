@@ -21,7 +21,7 @@ type Host struct {
 	applied  *members.Configuration // the one in the applied state
 	removed  string                 // why this node is no member any more; "": it is one
 	promoter members.Promoter
-	changing *change // the change of the members whose turn it is
+	changing *change // the change of the members that is being committed
 	inUpkeep bool    // a change that this node has begun by itself is under way
 
 	catchingUp []raft.NodeID // followers for which this leader retains its log

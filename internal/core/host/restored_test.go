@@ -198,7 +198,7 @@ func (r *simCluster) handshake(a, b *simNode) {
 // refuses reports whether a node refuses a peer. It may do so only for a while, or to make the peer
 // join.
 func (r *simCluster) refuses(n, peer *simNode, h wire.Hello) bool {
-	verdict := n.membership.Check(h)
+	verdict := n.membership.Check(1, h)
 	switch verdict.Code {
 	case wire.HelloOK:
 		return false

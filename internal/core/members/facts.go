@@ -22,7 +22,6 @@ type Facts struct {
 type Peers struct {
 	Contacts []Contact              // including one for the node itself
 	Founders []storage.PeerIdentity // with the addresses that they advertised at the time
-	Listed   map[uint64]string      // the addresses of --cluster
 }
 
 // Contact is what a node has announced in its last handshake.
@@ -65,11 +64,7 @@ func (p *Peers) Recorded(e Entry) string {
 
 // address returns the address that the next configuration records for an incarnation.
 func (p *Peers) address(e Entry) string {
-	address := cmp.Or(p.contactOf(e).Address, e.Peer)
-	if address == "" && e.Incarnation != "" {
-		return p.Listed[e.Node]
-	}
-	return address
+	return cmp.Or(p.contactOf(e).Address, p.Recorded(e))
 }
 
 // hasMoved reports whether an incarnation advertises another address than the recorded one.

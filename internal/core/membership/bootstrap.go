@@ -68,6 +68,11 @@ func (m *Membership) formCluster() {
 func (m *Membership) onFormed() {
 	id := &m.identity
 	m.foundedNew = id.Origin.IsZero()
+	for _, founder := range id.Peers {
+		if founder.Node != id.Node {
+			m.contact(founder.Node).route = m.config.Cluster[founder.Node]
+		}
+	}
 	m.log(health.Info, "the cluster has formed", "cluster", id.Cluster)
 	if id.Node != 1 && len(id.Peers) == 1 {
 		m.log(health.Warn, "this node has formed a new cluster of its own, because --cluster lists no "+

@@ -14,8 +14,8 @@ import (
 
 // contact is what this node knows of a peer from handshakes. None of it is replicated.
 type contact struct {
-	node      uint64
-	given     string     // its address in --cluster or in the grant, or else the one it advertised
+	node uint64
+	location
 	hello     wire.Hello // of the last handshake that both sides accepted
 	http      string     // its HTTP address, from a refused handshake since then
 	heardMs   uint64     // when its last message arrived
@@ -41,19 +41,19 @@ func (m *Membership) contact(node uint64) *contact {
 // Met takes a handshake that both sides have accepted, whichever side dialed.
 func (m *Membership) Met(now uint64, h wire.Hello) {
 	// This node's identity may have changed since it accepted the handshake.
-	trusted := m.Check(h).Code == wire.HelloOK
+	trusted := m.Check(now, h).Code == wire.HelloOK
 	c := m.contact(h.Node)
 	changed := !c.connected || c.hello.Peer != h.Peer
+	if c.hello.Peer != "" && c.hello.Peer != h.Peer { // it has moved
+		c.location = location{}
+	}
 	// No call of Lost follows a hang-up, so a peer that is not trusted must not count as connected.
 	*c = contact{
-		node: h.Node, given: c.given, hello: h, heardMs: now, connected: trusted, trusted: trusted,
+		node: h.Node, location: c.location, hello: h, heardMs: now, connected: trusted, trusted: trusted,
 	}
 	if !trusted { // it learns the reason at its next handshake
 		m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(h.Node))
 		return
-	}
-	if m.config.Cluster[h.Node] == "" {
-		c.given = h.Peer
 	}
 	if changed {
 		m.updateDials()
@@ -163,7 +163,7 @@ func (m *Membership) announcement(node uint64) members.Contact {
 
 // peers returns the announcements of all nodes, for the rules of package members.
 func (m *Membership) peers() members.Peers {
-	p := members.Peers{Founders: m.identity.Peers, Listed: m.config.Cluster}
+	p := members.Peers{Founders: m.identity.Peers}
 	p.Contacts = make([]members.Contact, 0, 1+len(m.contacts))
 	p.Contacts = append(p.Contacts, m.announcement(m.identity.Node))
 	for _, c := range m.contacts {

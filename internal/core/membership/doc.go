@@ -22,6 +22,7 @@
 // Package node, or the simulator, calls a method for each event, and then carries out [Effects]:
 //
 //	m.Check(hello)                  a handshake needs a verdict
+//	m.Missed(id, address, answer)   a dial has failed
 //	m.Met(hello), m.Lost(id)        a connection was established, or broke
 //	m.JoinAnswered(address, reply)  a request of Effects.Join has ended
 //	m.Saved()                       the identity of Effects.Save is durable
@@ -33,7 +34,8 @@
 // # Where to look
 //
 //   - All checks of a handshake, in their order (handshake.go: Check).
-//   - Where a member can be reached (addresses.go: locate).
+//   - Where a member can be reached (addresses.go: locate), and the search for one that has moved
+//     (addresses.go: Missed).
 //   - Keeping copies of a directory apart (incarnation.go).
 //   - A join, at the joiner (join.go: beginJoin) and at the member that it asks
 //     (admission.go: JoinRequest).

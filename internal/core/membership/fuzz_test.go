@@ -82,7 +82,7 @@ func FuzzHello(f *testing.F) {
 		}
 		member, _ := formed(t)
 		for _, n := range []*Membership{founder(1, 2), member} {
-			v := n.Check(h)
+			v := n.Check(1, h)
 			if (v.Code == wire.HelloOK) != (v.Detail == "") || v.Grant != "" {
 				t.Errorf("%+v: %+v", h, v)
 			}

@@ -10,7 +10,8 @@ import (
 
 // Check decides whether a peer may exchange messages with this node. A refused peer cannot even
 // raise the node's term.
-func (m *Membership) Check(h wire.Hello) wire.HelloReply {
+func (m *Membership) Check(now uint64, h wire.Hello) wire.HelloReply {
+	m.recordForeignCall(now, h)
 	if m.startup != nil {
 		return m.refuseDuringStartup(h)
 	}

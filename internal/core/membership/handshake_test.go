@@ -17,7 +17,7 @@ func handshake(t *testing.T, a, b *Membership) {
 	t.Helper()
 	fromA := a.Hello()
 	fromA.To = b.Identity().Node
-	if verdict := b.Check(fromA); verdict.Code != wire.HelloOK {
+	if verdict := b.Check(1, fromA); verdict.Code != wire.HelloOK {
 		t.Fatalf("node %d refuses node %d: %s", fromA.To, fromA.Node, verdict.Detail)
 	}
 	fromB := b.Hello()
@@ -64,7 +64,7 @@ func TestHandshakeVerdicts(t *testing.T) {
 		"with the vacant ID":            {4, who("e"), us, wire.HelloOK},
 		"with a member's ID":            {2, who("e"), us, wire.HelloOK},
 	} {
-		got := m.Check(wire.Hello{Node: c.node, To: 1, Incarnation: c.incarnation, Cluster: c.cluster})
+		got := m.Check(1, wire.Hello{Node: c.node, To: 1, Incarnation: c.incarnation, Cluster: c.cluster})
 		if got.Code != c.want || (got.Code == "") != (got.Detail == "") {
 			t.Errorf("%s: %+v, want %q", name, got, c.want)
 		}
@@ -76,7 +76,7 @@ func TestHandshakeOfAFounderThatCannotForm(t *testing.T) {
 	m, c := formed(t)
 	c.Voters = []raft.NodeID{1, 2}
 	follow(m, 2, members.ConfigurationOf(c))
-	if got := m.Check(hello(2, "b")); got.Code != wire.HelloVacant {
+	if got := m.Check(1, hello(2, "b")); got.Code != wire.HelloVacant {
 		t.Errorf("%+v", got)
 	}
 }
@@ -86,14 +86,14 @@ func TestHandshakeOfASupersededIncarnation(t *testing.T) {
 	roster := members.RosterOf(members.First(storage.Identity{}.Form(founders)))
 	m := memberWith([]raft.NodeID{1, 2}, nil, roster)
 	former := wire.Hello{Node: 2, To: 1, Incarnation: who("b"), Cluster: m.Identity().Cluster}
-	if got := m.Check(former); got.Code != wire.HelloOK {
+	if got := m.Check(1, former); got.Code != wire.HelloOK {
 		t.Errorf("before: %+v", got)
 	}
 	roster = append(roster, members.Entry{Node: 2, Generation: 1, Incarnation: who("c")})
 	m.inForce = members.ConfigurationOf(raft.Members{
 		Voters: []raft.NodeID{1}, Learners: []raft.NodeID{2}, Directory: roster.Encode(nil),
 	})
-	if got := m.Check(former); got.Code != wire.HelloRemoved {
+	if got := m.Check(1, former); got.Code != wire.HelloRemoved {
 		t.Errorf("since: %+v", got)
 	}
 }
@@ -103,12 +103,12 @@ func TestHandshakeOfAnOutdatedRelease(t *testing.T) {
 	m.rules = members.RulesOf(2)
 	h := hello(2, "b")
 	h.Cluster = m.Identity().Cluster
-	got := m.Check(h)
+	got := m.Check(1, h)
 	if got.Code != wire.HelloVersion || !strings.Contains(got.Detail, "node 2 runs an older") {
 		t.Errorf("an old release: %+v", got)
 	}
 	h.Knows = 2
-	if got := m.Check(h); got.Code != wire.HelloOK {
+	if got := m.Check(1, h); got.Code != wire.HelloOK {
 		t.Errorf("a current release: %+v", got)
 	}
 }

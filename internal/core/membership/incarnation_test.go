@@ -30,13 +30,13 @@ func TestIncarnationIsPledgedBeforeAFounderIsAccepted(t *testing.T) {
 	c := Config{Cluster: map[uint64]string{1: "a", 2: "b", 3: "c"}}
 	m := start(storage.Identity{Node: 1, Incarnation: who("a"), Boot: 1}, c)
 	presented := m.Hello().Incarnation
-	verdict := m.Check(hello(2, "b"))
+	verdict := m.Check(1, hello(2, "b"))
 	saved := m.Effects().Save
 	if verdict.Code != wire.HelloNotNow || saved == nil || !m.AwaitsDisk() {
 		t.Fatalf("the verdict is %+v, and the node saves %+v", verdict, saved)
 	}
 	m.Saved()
-	if verdict := m.Check(hello(2, "b")); verdict.Code != wire.HelloOK || m.Effects().Open {
+	if verdict := m.Check(1, hello(2, "b")); verdict.Code != wire.HelloOK || m.Effects().Open {
 		t.Errorf("after the pledge: %+v", verdict)
 	}
 	saved.Boot++
@@ -70,7 +70,7 @@ func TestIncarnationOfALateFounder(t *testing.T) {
 			m.Met(2, member)
 		}
 		h.Boot = c.boot
-		if got := m.Check(h); got.Code != c.want {
+		if got := m.Check(1, h); got.Code != c.want {
 			t.Errorf("%s: %+v, want %q", name, got, c.want)
 		}
 	}

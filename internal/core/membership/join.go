@@ -59,17 +59,12 @@ func (m *Membership) beginJoin(addresses []string) {
 	m.sendJoin(0)
 }
 
-// joinAddresses returns the addresses of --join, or else those of the other founders.
-func (m *Membership) joinAddresses() (addresses []string) {
+// joinAddresses returns the addresses of --join, or else those of --cluster.
+func (m *Membership) joinAddresses() []string {
 	if len(m.config.Join) > 0 {
 		return m.config.Join
 	}
-	for _, c := range m.contacts {
-		if c.given != "" {
-			addresses = append(addresses, c.given)
-		}
-	}
-	return addresses
+	return m.appendPeers(nil, m.givenAddresses()...)
 }
 
 func (m *Membership) sendJoin(afterMs uint64) {
@@ -151,7 +146,7 @@ func (m *Membership) acceptGrant(r *wire.HelloReply) (refusal string) {
 	}
 	for node, address := range g.Addresses {
 		if address != "" && node != id.Node {
-			m.contact(node).given = address
+			m.contact(node).route = address
 		}
 	}
 	m.save(id)

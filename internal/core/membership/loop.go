@@ -104,6 +104,9 @@ func (m *Membership) onReconfigured() {
 			*c = contact{node: c.node}
 			m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))
 		}
+		if !c.connected && !members.IsMember(m.inForce.Members, c.node) {
+			c.location = location{}
+		}
 	}
 	m.updateDials()
 	m.finishRepair()

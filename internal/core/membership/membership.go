@@ -22,6 +22,9 @@ type Membership struct {
 	saving   *storage.Identity // the identity of Effects.Save, until Saved
 	contacts []*contact        // ascending by node ID
 
+	inquiries    map[string]bool // the hints that have been asked; true until the answer
+	foreignCalls foreignCalls
+
 	// At most one of these is set. A member whose log is open has none.
 	bootstrap *storage.Bootstrap
 	joining   *joining
@@ -48,6 +51,7 @@ type Config struct {
 	Hello       wire.Hello        // has its addresses, name, features and release
 	Cluster     map[uint64]string // the peer addresses of --cluster, by node ID
 	Join        []string          // the addresses to which an empty node sends its join request
+	Hints       []string          // all addresses of --cluster, at any of which any member may be
 	ElectionMs  uint64
 	Random      uint32 // drawn at each start; see members.Derive
 	HasPosition bool   // its program has started with the database of some cluster
@@ -55,14 +59,15 @@ type Config struct {
 
 // Effects is what the node must do, in the order of the fields.
 type Effects struct {
-	Log    []LogLine
-	HangUp []raft.NodeID          // close the connections with these peers
-	Dial   map[raft.NodeID]string // keep connections to these peers, and to no others; nil: no change
-	Step   *Step                  // of a start or a repair
-	Save   *storage.Identity      // make it durable, then call Saved
-	Open   bool                   // read the log, and take part
-	Join   *JoinAttempt           // send it, then call JoinAnswered
-	Leave  bool                   // stop taking part
+	Log     []LogLine
+	HangUp  []raft.NodeID          // close the connections with these peers
+	Dial    map[raft.NodeID]string // keep connections to these peers, and to no others; nil: no change
+	Inquire []Inquiry              // ask each, then call Inquired
+	Step    *Step                  // of a start or a repair
+	Save    *storage.Identity      // make it durable, then call Saved
+	Open    bool                   // read the log, and take part
+	Join    *JoinAttempt           // send it, then call JoinAnswered
+	Leave   bool                   // stop taking part
 }
 
 // LogLine is a line for the node's log; see health.Logger.
@@ -79,12 +84,7 @@ func New(opened storage.Startup, c Config) *Membership {
 	m := &Membership{
 		config: c, identity: id, stored: id.Incarnation, repair: opened.Repair, left: id.Removed != "",
 		applied: members.ConfigurationOf(members.First(id)), rules: members.RulesOf(0),
-		outages: health.OutageLog{ElectionMs: c.ElectionMs},
-	}
-	for _, node := range m.listed() {
-		if node != id.Node {
-			m.contact(node).given = c.Cluster[node]
-		}
+		outages: health.OutageLog{ElectionMs: c.ElectionMs}, inquiries: make(map[string]bool),
 	}
 	mustJoin := len(c.Join) > 0 || c.Hello.Features&wire.FeatureWaiting != 0
 	switch {
@@ -95,10 +95,11 @@ func New(opened storage.Startup, c Config) *Membership {
 		m.log(health.Warn, id.Removed)
 	case id.Cluster != "":
 		m.warnIfListDiffers()
+		m.preferListed()
 	case m.repair != nil:
 		m.beginJoin(m.repairAddresses())
 	case mustJoin && !id.Restored():
-		m.beginJoin(m.joinAddresses())
+		m.beginJoin(c.Join)
 	default:
 		if len(c.Join) > 0 {
 			m.log(health.Warn, "ignoring --join: a restored directory forms a new cluster of the nodes "+

@@ -105,7 +105,7 @@ func TestDismissedDirectory(t *testing.T) {
 	if m.Accepts(4, &h) || len(fx.HangUp) != 1 || fx.HangUp[0] != 3 || len(fx.Dial) != 1 {
 		t.Errorf("removed: %+v", fx)
 	}
-	if v := m.Check(h); v.Code != wire.HelloRemoved {
+	if v := m.Check(1, h); v.Code != wire.HelloRemoved {
 		t.Errorf("it comes again: %+v", v)
 	}
 	m.Met(5, h) // by a handshake that was judged before, and took long
@@ -137,7 +137,7 @@ func TestOwnRemoval(t *testing.T) {
 	if fx := m.Effects(); !fx.Leave || fx.Dial == nil || len(fx.Dial) > 0 {
 		t.Errorf("in the end: %+v", fx)
 	}
-	if v := m.Check(hello(2, "b")); v.Code != wire.HelloNotMember {
+	if v := m.Check(1, hello(2, "b")); v.Code != wire.HelloNotMember {
 		t.Errorf("it still takes part: %+v", v)
 	}
 }

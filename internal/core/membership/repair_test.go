@@ -79,7 +79,7 @@ func TestRepairOfOnlyMember(t *testing.T) {
 		m.Effects()
 		if h := hello(2, "b"); dialled {
 			h.Cluster = m.Hello().Cluster
-			if m.Check(h).Code == wire.HelloOK {
+			if m.Check(1, h).Code == wire.HelloOK {
 				t.Error("a damaged node accepts a peer")
 			}
 		}

@@ -67,7 +67,7 @@ func (m *Membership) givenAddresses() []string {
 	for _, node := range m.listed() {
 		all = append(all, m.config.Cluster[node])
 	}
-	return all
+	return append(all, m.config.Hints...)
 }
 
 // Checked takes the result of storage.Precheck. It also takes damage that was found later, while

@@ -21,6 +21,7 @@ func (m *Membership) View(now uint64, s raft.Status) health.View {
 		AwaitsUpgrade: m.joinsAsNonVoter() && j != nil && j.code == wire.HelloVersion,
 		Contact:       func(node uint64) health.Contact { return m.viewOf(now, node) },
 	}
+	v.CalledBy = m.callingCluster(now)
 	v.Self.ClusterID = id.Cluster
 	v.Self.NodeID = id.Node
 	v.Self.Incarnation = id.Incarnation
@@ -51,8 +52,9 @@ func (m *Membership) viewOf(now, node uint64) health.Contact {
 	}
 	held, _ := m.applied.Roster.Holder(node)
 	return health.Contact{
-		Peer: cmp.Or(h.Peer, held.Peer, m.config.Cluster[node]), HTTP: cmp.Or(c.http, h.HTTP),
-		RESP: h.RESP, Connected: c.connected, QuietMs: now - min(now, c.heardMs),
+		Peer: cmp.Or(h.Peer, m.recordedAddress(held), m.config.Cluster[node]),
+		HTTP: cmp.Or(c.http, h.HTTP), RESP: h.RESP, Connected: c.connected,
+		QuietMs:       now - min(now, c.heardMs),
 		HoldsUpgrades: h.Features&wire.FeatureHold != 0, Sentinel: h.Sentinel, StartedMs: h.StartedMs,
 		Knows: h.Knows,
 	}

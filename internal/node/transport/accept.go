@@ -139,11 +139,22 @@ func (t *Transport) serve(socket net.Conn) {
 	if !p.establish(t.ctx, l, true) {
 		return
 	}
+	t.reportSource(socket, h)
 	p.lives()
 	l.reader.run()
 	select { // another goroutine may have taken over
 	case <-l.broken:
 	case <-t.ctx.Done():
+	}
+}
+
+// reportSource calls Config.CalledFrom for an accepted connection.
+func (t *Transport) reportSource(conn net.Conn, h wire.Hello) {
+	source, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	_, port, err := net.SplitHostPort(h.Peer)
+	if t.config.CalledFrom != nil && isTCP && err == nil {
+		host := source.AddrPort().Addr().Unmap().String()
+		t.config.CalledFrom(raft.NodeID(h.Node), net.JoinHostPort(host, port))
 	}
 }
 

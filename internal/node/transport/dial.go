@@ -58,7 +58,8 @@ func (p *peer) dial(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		l, err := p.connect(ctx)
+		address := p.nextDial()
+		l, answer, err := p.connect(ctx, address)
 		began := time.Now()
 		if err == nil {
 			l.sender.run(ctx)
@@ -66,9 +67,11 @@ func (p *peer) dial(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		if err != nil {
+			p.reportMiss(address, answer)
+		}
 		switch {
 		case errors.Is(err, errRefused):
-			p.miss()
 			pause.Reset(refusedPause + rand.N(refusedPause/2))
 			continue
 		case err == nil && time.Since(began) >= shortLife:
@@ -76,7 +79,7 @@ func (p *peer) dial(ctx context.Context) {
 			pause.Reset(0)
 			continue
 		case err != nil:
-			p.failedDial(err, failures)
+			p.failedDial(address, err, failures)
 		}
 		failures++
 		longest := min(dialPauseMin<<min(failures-1, 8), dialPauseMax)
@@ -86,12 +89,11 @@ func (p *peer) dial(ctx context.Context) {
 
 // failedDial notes that a dial failed, and drops the queue: a peer that comes back later does not
 // need it.
-func (p *peer) failedDial(err error, failures int) {
+func (p *peer) failedDial(address string, err error, failures int) {
 	p.mu.Lock()
 	p.counters.dropped += uint64(p.queue.clear())
 	p.counters.failedDials++
 	p.mu.Unlock()
-	address := p.miss()
 	if failures == failuresToTell {
 		p.t.log.Info("cannot connect to a peer; retrying", "peer", p.id, "address", address,
 			"cause", innermost(err))
@@ -109,16 +111,34 @@ func innermost(err error) error {
 	}
 }
 
-// connect dials once, with the handshake. errRefused: one of the two nodes refuses the other.
-func (p *peer) connect(ctx context.Context) (*link, error) {
+// nextDial counts a dial, and returns its address.
+func (p *peer) nextDial() string {
 	p.mu.Lock()
-	address := p.where()
+	defer p.mu.Unlock()
 	p.counters.dials++
+	return p.address
+}
+
+func (p *peer) reportMiss(address string, answer wire.Hello) {
+	if p.t.config.Missed == nil {
+		return
+	}
+	p.mu.Lock()
+	p.reportsMiss = true
 	p.mu.Unlock()
+	p.t.config.Missed(p.id, address, answer)
+	p.mu.Lock()
+	p.reportsMiss = false
+	p.mu.Unlock()
+}
+
+// connect dials once, with the handshake. It also returns the hello of the node that has answered,
+// if any. errRefused: one of the two nodes refuses the other.
+func (p *peer) connect(ctx context.Context, address string) (*link, wire.Hello, error) {
 	conn, err := p.t.dial(ctx, address)
 	if err != nil {
 		p.t.diagnose(ctx, address, err)
-		return nil, err
+		return nil, wire.Hello{}, err
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
@@ -126,15 +146,15 @@ func (p *peer) connect(ctx context.Context) (*link, error) {
 	p.t.diagnose(ctx, address, err)
 	if err != nil {
 		conn.Close()
-		return nil, err
+		return nil, h, err
 	}
 	l := newLink(conn, h)
 	l.sender = newSender(p, l)
 	if !p.establish(ctx, l, false) {
-		return nil, errors.New("the connection was superseded by a newer one to the same peer")
+		return nil, h, errors.New("the connection was superseded by a newer one to the same peer")
 	}
 	p.t.log.Debug("connected to a peer", "peer", p.id, "address", address)
-	return l, nil
+	return l, h, nil
 }
 
 // introduce is the handshake of a connection for messages.
@@ -142,6 +162,7 @@ func (p *peer) introduce(conn net.Conn) (wire.Hello, error) {
 	shaken, err := p.t.shake(conn, p.id, 0)
 	if shaken.theirs.Code != wire.HelloOK {
 		p.refusedBy(shaken.theirs)
+		return shaken.theirs.Hello, err
 	}
 	if shaken.ours.Code != wire.HelloOK {
 		p.setRefusal(shaken.ours)

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"net"
 	"strings"
 	"testing"
@@ -63,20 +64,37 @@ func TestDialerRefuses(t *testing.T) {
 	}
 }
 
-// TestAnswersWhoCalls: a peer that is not where it was said to be is dialled at the address that it
-// told when it called.
-func TestAnswersWhoCalls(t *testing.T) {
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
-	stale := gone.Addr().String()
-	a := newHost(t, 1).start(func(c *Config) { c.Otherwise = map[uint64]string{2: stale} })
-	b := newHost(t, 2).start()
-	b.note(func() { b.hello.Peer = b.address() })
-	a.tr.SetPeers(map[raft.NodeID]string{2: stale})
+// A transport reports a failed dial, and the address at which a caller may be listening. It dials a
+// new address without waiting for a dial that hangs.
+func TestMissAndSourceAreReported(t *testing.T) {
+	b, stranger := newHost(t, 2).start(), newHost(t, 3).start()
+	_, port, _ := net.SplitHostPort(b.address())
+	b.note(func() { b.hello.Peer = "stale.invalid:" + port })
+	var missed, source string
+	var answer wire.Hello
+	hangs := make(chan struct{})
+	a := newHost(t, 1)
+	a.start(func(c *Config) {
+		c.Missed = func(_ raft.NodeID, address string, h wire.Hello) {
+			a.note(func() { missed, answer = address, h })
+		}
+		c.CalledFrom = func(_ raft.NodeID, address string) { a.note(func() { source = address }) }
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			if address != "hangs" {
+				return dialTCP(ctx, address)
+			}
+			close(hangs)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+	})
+	a.tr.SetPeers(map[raft.NodeID]string{2: stranger.address()})
+	a.await("a miss", func() bool { return missed == stranger.address() && answer.Node == 3 })
+	a.tr.SetPeers(map[raft.NodeID]string{2: "hangs"})
+	<-hangs
 	b.tr.SetPeers(map[raft.NodeID]string{1: a.address()})
+	a.await("the source", func() bool { return source == b.address() })
+	a.tr.SetPeers(map[raft.NodeID]string{2: b.address()})
 	a.await("a connection each way", func() bool { return a.connected(1) })
 }
 

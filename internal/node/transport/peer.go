@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"sync"
@@ -25,10 +24,13 @@ type peer struct {
 
 	events sync.Mutex // held while Met or Lost runs, one at a time; lock it before mu
 
-	mu       sync.Mutex
-	address  string
-	astray   bool               // it was not at address: try Config.Otherwise next
-	cancel   context.CancelFunc // ends the dialer; nil: none
+	mu      sync.Mutex
+	address string
+	cancel  context.CancelFunc // ends the dialer; nil: none
+	// reportsMiss is set while Config.Missed runs. An address that results from it is dialed after the
+	// usual backoff, because it may be just as dead.
+	reportsMiss bool
+
 	in, out  *link
 	bulks    map[*link]struct{} // connections that carry snapshots
 	hello    wire.Hello         // of the last handshake that both accepted
@@ -72,15 +74,15 @@ func newPeer(t *Transport, id raft.NodeID) *peer {
 func (p *peer) dialTo(address string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.cancel != nil {
-		if p.address != address {
-			p.address, p.astray = address, false
-			signal(p.kick)
-		}
-		return
+	changed := p.address != address
+	p.address = address
+	switch {
+	case p.cancel == nil:
+		p.startDialer()
+	case changed && p.out == nil && !p.reportsMiss:
+		p.cancel() // a dial of the former address may take seconds to fail
+		p.startDialer()
 	}
-	p.address, p.astray = address, false
-	p.startDialer()
 }
 
 // startDialer starts to dial. Called with mu held.
@@ -88,28 +90,6 @@ func (p *peer) startDialer() {
 	ctx, cancel := context.WithCancel(p.t.ctx)
 	p.cancel = cancel
 	p.t.running.Go(func() { p.dial(ctx) })
-}
-
-// where returns the address to dial next. If the peer was not at the one given, Config.Otherwise
-// may know better, or the peer itself, which has dialled this node. Called with mu held.
-func (p *peer) where() string {
-	if !p.astray {
-		return p.address
-	}
-	other := p.t.config.Otherwise[uint64(p.id)]
-	if other == p.address {
-		other = p.hello.Peer
-	}
-	return cmp.Or(other, p.hello.Peer, p.address)
-}
-
-// miss notes that the peer was not met where it was dialled, and returns that address.
-func (p *peer) miss() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	address := p.where()
-	p.astray = !p.astray
-	return address
 }
 
 // undial ends the dialer and both connections, and does not call Lost.

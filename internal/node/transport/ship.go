@@ -64,7 +64,7 @@ func (t *Transport) Ship(ctx context.Context, to raft.NodeID, s Shipment) error 
 
 func (p *peer) ship(ctx context.Context, s Shipment) error {
 	p.mu.Lock()
-	address, dialled := p.where(), p.cancel != nil
+	address, dialled := p.address, p.cancel != nil
 	p.mu.Unlock()
 	if !dialled {
 		return errors.New("the peer's address is unknown")

@@ -87,7 +87,7 @@ func (p *peer) stats() PeerStats {
 		FailedDials: p.counters.failedDials, Breaks: p.counters.breaks,
 	}
 	if p.cancel != nil {
-		s.Address = p.where()
+		s.Address = p.address
 	}
 	if p.out == nil {
 		s.Refusal = p.refusal

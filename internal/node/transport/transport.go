@@ -65,9 +65,13 @@ type Config struct {
 	// the work that the messages cause. If it can block, call Reclaim periodically. It may be nil.
 	Borrow func()
 
-	// Otherwise has other addresses of some nodes. If a node is not found at the address given to
-	// SetPeers, both are tried in turn.
-	Otherwise map[uint64]string
+	// Missed is called after each dial that has not led to a connection. answer is the hello of the
+	// node at that address, or zero if none has answered. It may be nil.
+	Missed func(id raft.NodeID, address string, answer wire.Hello)
+
+	// CalledFrom is called after Handler.Met for a peer that has dialed over TCP. address has the
+	// connection's source host, and the port that the peer advertises. It may be nil.
+	CalledFrom func(id raft.NodeID, address string)
 
 	MaxQueueBytes    int           // waiting for one peer, 64 MiB; then the oldest are dropped
 	MaxFrameBytes    int           // of one message, 64 MiB; a larger one cannot be sent
@@ -180,7 +184,8 @@ func (t *Transport) Addr() net.Addr { return t.listener.Addr() }
 
 // SetPeers sets the nodes to keep connections to, with their addresses. Connections
 // with other nodes are closed, and Lost is not called for them. A changed address is used for the
-// next dial. This node itself may be among them, and is ignored.
+// next dial, which begins at once if there is no connection. This node itself may be among them,
+// and is ignored.
 func (t *Transport) SetPeers(addresses map[raft.NodeID]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

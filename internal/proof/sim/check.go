@@ -54,6 +54,7 @@ type checker struct {
 	boots       map[stream]bool                  // of members
 	admitted    map[string]int64                 // when an incarnation was named first
 	roles       map[raft.NodeID]role
+	wasVacant   map[uint64]bool  // in some log
 	replaces    map[uint64]int64 // when a number was to get another directory
 }
 
@@ -118,7 +119,7 @@ func newChecker(w *world) checker {
 		world: w, chain: chain{}, leaders: map[raft.Term]office{}, votes: map[ballot]raft.NodeID{},
 		stood: map[candidacy]bool{}, configs: map[raft.Position]*configuration{},
 		directories: map[string]*record{}, known: map[string]bool{}, boots: map[stream]bool{},
-		roles:    map[raft.NodeID]role{},
+		roles: map[raft.NodeID]role{}, wasVacant: map[uint64]bool{},
 		admitted: map[string]int64{}, replaces: map[uint64]int64{}, readRounds: map[readRound]bool{},
 		acknowledged: map[candidacy]raft.Index{}, invited: map[candidacy]bool{},
 	}

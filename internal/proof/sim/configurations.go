@@ -87,6 +87,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 		c.configs[positionOf(e)] = f
 		for _, r := range f.Roster {
 			c.known[r.Incarnation] = r.Incarnation != ""
+			c.wasVacant[r.Node] = c.wasVacant[r.Node] || r.Incarnation == ""
 		}
 	}
 	if leads {

@@ -26,7 +26,6 @@ type contact struct {
 	address string     // where the peer is dialled; "": it is not
 	in, out *conn      // the connections from it and to it
 	dialled int        // so often: answers to an earlier attempt are void
-	misses  int        // attempts in vain, since the address is known
 	hello   wire.Hello // of the last handshake that both accepted
 	refusal wire.HelloCode
 }
@@ -106,7 +105,7 @@ func (h *server) judge(hello *wire.Hello) (verdict wire.HelloReply) {
 	if h.contact(raft.NodeID(hello.Node)).stale(hello) {
 		return wire.HelloReply{Code: wire.HelloWiped, Detail: "set back to an older copy"}
 	}
-	h.withMembership(func(m *membership.Membership) { verdict = m.Check(*hello) })
+	h.withMembership(func(m *membership.Membership) { verdict = m.Check(h.clock(), *hello) })
 	return verdict
 }
 
@@ -135,7 +134,6 @@ func (h *server) dial(addresses map[raft.NodeID]string) {
 		if p.address == "" {
 			p.in, p.out = nil, nil
 		} else if p.address != was {
-			p.misses = 0
 			h.redial(p, 0)
 		}
 	}
@@ -154,19 +152,20 @@ func (h *server) redial(p *contact, after int64) {
 
 // connect dials a peer once.
 func (h *server) connect(p *contact) {
-	w, now := h.world, p.dialled
-	again := func(pause int64) {
-		p.misses++
+	w, now, address := h.world, p.dialled, p.address
+	h.checkDial(p)
+	again := func(pause int64, answer wire.Hello) {
+		h.withMembership(func(m *membership.Membership) { m.Missed(p.id, address, answer) })
 		h.redial(p, w.random.between(pause/2, pause))
 	}
 	c := &conn{from: h, speaker: h.record, dialerBoot: h.boot, hello: h.hello(uint64(p.id))}
-	h.presents(c, h.where(p), dialTimeout, func(r *wire.HelloReply) {
+	h.presents(c, address, dialTimeout, func(r *wire.HelloReply) {
 		switch {
 		case p.dialled != now:
 		case r == nil:
-			again(dialPause)
+			again(dialPause, wire.Hello{})
 		case r.Code != wire.HelloOK:
-			again(refusedPause)
+			again(refusedPause, r.Hello)
 			h.onRefused(p, *r)
 		default:
 			verdict := h.judge(&r.Hello)
@@ -176,25 +175,12 @@ func (h *server) connect(p *contact) {
 			w.refuses(c.to, verdict.Code)
 			told := w.send(h, c.to, func() { c.to.onVerdict(c, verdict) })
 			if verdict.Code != wire.HelloOK || !told { // no connection goes on without it
-				again(refusedPause)
+				again(refusedPause, r.Hello)
 				return
 			}
 			h.meets(p, &p.out, c, r.Hello)
 		}
 	})
-}
-
-// where is the address to be tried next: where a peer should be or, every other time, where people
-// say that it is, or it said so itself.
-func (h *server) where(p *contact) string {
-	given := h.cluster[uint64(p.id)]
-	if given == p.address {
-		given = ""
-	}
-	if p.misses%2 == 0 {
-		return p.address
-	}
-	return cmp.Or(given, p.hello.Peer, p.address)
 }
 
 // onVerdict tells an acceptor whether the dialer accepts it, too.
@@ -210,6 +196,9 @@ func (h *server) onVerdict(c *conn, r wire.HelloReply) {
 	c.open = true
 	if !p.stale(&c.hello) {
 		h.meets(p, &p.in, c, c.hello)
+		if h.boot == c.boot {
+			h.membership.CalledFrom(p.id, c.from.sourceAddress())
+		}
 	}
 	if c.from.boot != c.dialerBoot { // it has ended while its verdict was under way
 		h.world.after(keepAlive/2, h, func() { h.breaks(c) })

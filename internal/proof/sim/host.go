@@ -34,9 +34,10 @@ type server struct {
 	ill    bool  // it stays as it is until all is well
 	gone   bool  // the machine will not come back
 
-	knows    uint64    // the highest cluster version that its program does
-	upgraded bool      // it began with an older program
-	address  string    // where it is reached
+	knows    uint64 // the highest cluster version that its program does
+	upgraded bool   // it began with an older program
+	address  string // where it is reached
+	hasMoved bool
 	listed   []uint64  // its --cluster; none: it was started with --join
 	seeds    []*server // the machines of its --join
 	replaces mark      // what it means that it is let in
@@ -59,8 +60,7 @@ type process struct {
 	identity   storage.Identity  // that its disk has
 	saves      *storage.Identity // that it is being given
 	membership *membership.Membership
-	joins      bool              // it asks to be let into a cluster
-	cluster    map[uint64]string // its --cluster, with the addresses of its start
+	joins      bool // it asks to be let into a cluster
 	contacts   []*contact
 
 	quarantined bool
@@ -120,7 +120,7 @@ func (h *server) start() {
 	h.halted = w.now
 	h.watch = watch{rate: h.watch.rate, at: w.now}
 	h.upgrade()
-	h.moves()
+	h.mayChangeAddress()
 	w.trace.line(h, "start")
 	if w.plan.mixed {
 		w.trace.line(h, "has flags of its own: %+v", h.flags)

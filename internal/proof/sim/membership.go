@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -18,37 +17,15 @@ func (h *server) memberClock() members.Clock {
 	return members.Clock{Election: uint64(ticks) * 10, Quiet: ticks}
 }
 
-// moves may give a machine another address before its process starts. Whoever starts later is told
-// by people (--cluster), the others by the node itself, and at last by the log. With a member that
-// joined meanwhile it might find nobody.
-func (h *server) moves() {
-	w := h.world
-	if w.story != nil || w.healing || w.plan.churn > 0 || w.random.below(8) > 0 {
-		return
-	}
-	delete(w.addresses, h.address)
-	h.settle()
-	w.trace.line(h, "has moved to %s", h.address)
-}
-
-// settle gives a machine an address that none has had.
-func (h *server) settle() {
-	h.address = fmt.Sprintf("machine%d:%d", h.index+1, h.boot)
-	h.world.addresses[h.address] = h
-}
-
 // newMembership is how a process begins that finds this identity in its directory.
 func (h *server) newMembership(opened storage.Startup) *membership.Membership {
 	w := h.world
-	h.cluster = make(map[uint64]string)
-	for _, n := range h.listed {
-		h.cluster[n] = w.hosts[n-1].address
-	}
 	c := membership.Config{
-		Hello:   wire.Hello{Peer: h.address, Knows: h.knows, Life: h.life()},
-		Random:  uint32(mix(w.Options.Seed, h.life())),
-		Cluster: h.cluster, ElectionMs: h.memberClock().Election,
+		Hello:      wire.Hello{Peer: h.address, Knows: h.knows, Life: h.life()},
+		Random:     uint32(mix(w.Options.Seed, h.life())),
+		ElectionMs: h.memberClock().Election,
 	}
+	h.addList(&c, opened.Identity.Cluster != "")
 	c.Hello.NonVoter = h.drawNonVoter(opened)
 	for _, m := range h.seeds {
 		if m != h {
@@ -81,12 +58,16 @@ func (h *server) withMembership(f func(*membership.Membership)) {
 	if fx.Dial != nil {
 		h.dial(fx.Dial)
 	}
+	for _, inquiry := range fx.Inquire {
+		h.inquire(inquiry)
+	}
 	if fx.Save != nil {
 		h.saves = fx.Save
 		w.after(w.random.spread(w.plan.writeMean), h, h.onIdentity)
 	}
 	if fx.Join != nil {
 		h.joins = true
+		h.refreshDNS()
 		h.askLater(*fx.Join)
 	}
 	if fx.Leave {

@@ -82,9 +82,9 @@ func (t *tracer) message(h *server, from raft.NodeID, m *wire.Message) {
 		node, boot, number, _ := api.BatchHead(p.Batch)
 		t.line(h, "← n%d Forward batch=%d/%d/%d encoded=%d", from, node, boot, number, p.EncodedAt)
 	case api.Call:
-		t.line(h, "← n%d AdminAsk #%d %s", from, p.ID, p.Body)
+		t.line(h, "← n%d Call #%d %s", from, p.ID, p.Body)
 	case api.CallReply:
-		t.line(h, "← n%d AdminAnswer #%d %s", from, p.ID, p.Body)
+		t.line(h, "← n%d CallReply #%d %s", from, p.ID, p.Body)
 	default:
 		t.line(h, "← n%d %T%+v", from, p, p)
 	}

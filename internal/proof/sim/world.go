@@ -20,6 +20,7 @@ type world struct {
 	addresses  map[string]*server
 	operators  operators
 	images     images
+	moving     moving
 	net        network
 	clients    clients
 	truth      truth
@@ -84,6 +85,7 @@ func newPlannedWorld(o Options, p plan, chance random) *world {
 	}
 	w.operators = operators{world: w, random: w.random.fork()}
 	w.images.random = random{o.Seed << 34}
+	w.moving.random = random{o.Seed << 35}
 	w.clients = newClients(w)
 	w.truth = newTruth(w)
 	if o.Trace != nil {
@@ -101,6 +103,7 @@ func (w *world) run() {
 		w.planFault(f)
 	}
 	w.operators.start()
+	w.planAllMove()
 	if w.story != nil {
 		w.story.begin()
 	} else {

@@ -1,0 +1,36 @@
+package node
+
+import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/membership"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// inquiryTimeout is how long a node waits for a hint to say who is there.
+const inquiryTimeout = 2 * time.Second
+
+// missed takes a dial that has failed, so that the membership searches for the peer.
+func (n *Node) missed(id raft.NodeID, address string, answer wire.Hello) {
+	n.withMembership(func(m *membership.Membership) { m.Missed(id, address, answer) })
+}
+
+// calledFrom takes a peer's source address. A program's own Dial may give addresses another
+// meaning.
+func (n *Node) calledFrom(id raft.NodeID, address string) {
+	if n.config.Dial == nil {
+		n.withMembership(func(m *membership.Membership) { m.CalledFrom(id, address) })
+	}
+}
+
+// inquire asks a hint who is there, after the inquiry's delay.
+func (n *Node) inquire(q membership.Inquiry) {
+	select {
+	case <-time.After(time.Duration(q.AfterMs) * time.Millisecond):
+	case <-n.ending:
+		return
+	}
+	answer, _, _ := n.peers.Identify(q.Address, inquiryTimeout)
+	n.withMembership(func(m *membership.Membership) { m.Inquired(q.Address, answer) })
+}

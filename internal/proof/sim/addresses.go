@@ -1,0 +1,184 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/membership"
+	"github.com/drystone-store/drystone/internal/core/wire"
+)
+
+// Machines move to other addresses, one at a time or all at once. The --cluster of each start has
+// the present address of every machine that has moved, in any order, and may lack the others. In
+// other runs, one machine keeps advertising a DNS name that no longer leads to it.
+
+// hintsOnly: a member sends its hello only to an address that some node has advertised. An address
+// that it has only from --cluster gets nothing but the question who is there.
+const hintsOnly = "Hints Only"
+
+var (
+	markAllMoved      = newMark("all moved")      // at the same time
+	markListReordered = newMark("list reordered") // at the start of a member
+	markListShortened = newMark("list shortened") // likewise
+	markFoundByHint   = newMark("found by hint")  // a search has found a member
+	markFoundBySource = newMark("stale DNS")      // at the address from which it has called
+)
+
+// strangerAddress is in some lists. A node of another cluster listens there.
+const strangerAddress = "stranger:1"
+
+// moving is the state of the moves.
+type moving struct {
+	random random  // its own, so that the other draws of a seed stay as they are
+	stale  *server // the machine whose DNS entry is stale, or nil
+}
+
+// mayMove reports whether machines move now.
+func (w *world) mayMove() bool { return w.story == nil && !w.healing && !w.hasStaleDNS() }
+
+// hasStaleDNS reports whether a run has a stale DNS entry in place of moves. A machine with one can
+// be found only by those that it can reach, and cannot join, so the members must stay as they are.
+func (w *world) hasStaleDNS() bool {
+	return w.story == nil && w.plan.churn == 0 && w.Options.Seed%7 < 3
+}
+
+// settle gives a machine an address that none has had.
+func (h *server) settle() {
+	h.address = fmt.Sprintf("machine%d:%d", h.index+1, h.boot)
+	h.world.addresses[h.address] = h
+}
+
+// move gives a machine that is down, or is about to start, another address.
+func (h *server) move() {
+	delete(h.world.addresses, h.address)
+	h.settle()
+	h.hasMoved = true
+	h.world.trace.line(h, "has moved to %s", h.address)
+}
+
+// mayChangeAddress may move a machine before its process starts, or let its DNS entry go stale. A
+// joiner keeps its address, at which an operator may be adding it.
+func (h *server) mayChangeAddress() {
+	w, r := h.world, &h.world.moving.random
+	isMember := h.record.cluster != ""
+	switch {
+	case w.mayMove() && (isMember || w.plan.churn == 0) && r.below(8) == 0:
+		h.move()
+	case w.hasStaleDNS() && w.moving.stale == nil && isMember && w.founded() && r.below(2) == 0:
+		w.moving.stale = h
+		delete(w.addresses, h.address)
+		w.addresses[h.sourceAddress()] = h
+		w.trace.line(h, "has a stale DNS entry")
+	}
+}
+
+// sourceAddress returns the address from which a machine's connections come.
+func (h *server) sourceAddress() string {
+	if h.world.moving.stale == h {
+		return "source-of-" + h.address
+	}
+	return h.address
+}
+
+// refreshDNS ends a machine's stale DNS entry, because the leader must reach it for a join.
+func (h *server) refreshDNS() {
+	if h.world.moving.stale == h {
+		h.world.addresses[h.address] = h
+	}
+}
+
+// planAllMove plans that all members stop, and come back at new addresses.
+func (w *world) planAllMove() {
+	r := &w.moving.random
+	if !w.mayMove() || w.plan.every[faultKill]+w.plan.every[faultBlackout] == 0 {
+		return
+	}
+	w.disturb(r.spread(40*second), func() {
+		w.planAllMove()
+		if !w.founded() || !w.strikes(faultNames[faultBlackout]) {
+			return
+		}
+		w.reach(markAllMoved)
+		all := w.machinesOf(w.check.latest())
+		for _, h := range all {
+			h.crash(lifeKilled)
+		}
+		for _, h := range all {
+			if h.record.cluster != "" {
+				h.move()
+			}
+		}
+	})
+}
+
+// addList adds --cluster to the configuration of a start. A member's list may give any address for
+// any ID but its own, which package nodeconfig finds.
+func (h *server) addList(c *membership.Config, isMember bool) {
+	w, r := h.world, &h.world.moving.random
+	c.Cluster = make(map[uint64]string)
+	for _, id := range h.listed {
+		c.Cluster[id] = w.hosts[id-1].address
+	}
+	if !isMember || w.story != nil {
+		return
+	}
+	shortens := r.below(3) == 0
+	for _, other := range w.hosts {
+		if other.hasMoved || !shortens || r.below(2) == 0 {
+			c.Hints = append(c.Hints, other.address)
+		} else if other != h && other.index < len(h.listed) && other.id != h.id {
+			delete(c.Cluster, uint64(other.id))
+			w.reach(markListShortened)
+		}
+	}
+	if r.below(3) > 0 {
+		return
+	}
+	w.reach(markListReordered)
+	c.Hints = append(c.Hints, strangerAddress)
+	others := slices.DeleteFunc(slices.Clone(c.Hints), func(a string) bool { return a == h.address })
+	for _, id := range h.listed {
+		if c.Cluster[id] != "" && id != uint64(h.id) {
+			c.Cluster[id] = pick(r, others...)
+		}
+	}
+}
+
+// checkDial checks the address to which a node is about to send its hello. Only a vacant ID is
+// dialed at its address in --cluster.
+func (h *server) checkDial(p *contact) {
+	wasVacant := h.world.check.wasVacant[uint64(p.id)]
+	if p.address == strangerAddress && !wasVacant {
+		h.fail(hintsOnly, "presents itself to a stranger, in search of n%d", p.id)
+	}
+}
+
+// inquire asks an address who is there, as transport.Transport.WhoIs does.
+func (h *server) inquire(q membership.Inquiry) {
+	w, boot, waits := h.world, h.boot, true
+	answered := func(hello wire.Hello) {
+		if waits && h.boot == boot {
+			waits = false
+			h.withMembership(func(m *membership.Membership) { m.Inquired(q.Address, hello) })
+		}
+	}
+	w.after(h.local(int64(q.AfterMs)*ms), h, func() {
+		w.after(dialTimeout, h, func() { answered(wire.Hello{}) })
+		if q.Address == strangerAddress {
+			answered(wire.Hello{Node: 1 + uint64(h.id)%2, Cluster: "other", Incarnation: "other"})
+		}
+		peer := w.addresses[q.Address]
+		if peer == nil {
+			return
+		}
+		w.send(h, peer, func() {
+			var hello wire.Hello
+			if peer.up {
+				hello = peer.hello(0)
+				w.reachIf(hello.Cluster != "" && q.Address == peer.address, markFoundByHint)
+				w.reachIf(q.Address != peer.address, markFoundBySource)
+			}
+			w.send(peer, h, func() { answered(hello) })
+		})
+	})
+}
