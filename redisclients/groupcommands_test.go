@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/oldcluster"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 )
@@ -96,7 +97,10 @@ func TestDifferentialOfGroups(t *testing.T) {
 		compareGroups(t, startNodes(t, false)[0].address, maskGroupCounts)
 	})
 	t.Run("held", func(t *testing.T) {
-		n := proc.Start(t, proc.Options{RESP: true, Flags: []string{"--hold-upgrades"}}).Nodes[0]
+		n := proc.New(t, proc.Options{Nodes: 1, RESP: true}).Node(1)
+		oldcluster.Found(t, n.Dir, n.Peer, api.GroupLagSince-1)
+		n.Start("--hold-upgrades")
+		n.WaitReady()
 		n.WaitStatus("the cluster version", func(s api.Status) bool {
 			return s.ClusterVersion == api.GroupLagSince-1
 		})

@@ -90,7 +90,8 @@ func (l *randomLog) request() (r api.Request) {
 
 func newRandomLog(seed uint64) *randomLog {
 	l := &randomLog{Rand: rand.New(rand.NewPCG(seed, 0)), stacks: map[string][]string{}}
-	l.entries = []api.Entry{{Raise: api.ClusterVersion - seed%3, Calendar: 1e12}}
+	version := api.ClusterVersion - seed%(api.ClusterVersion-api.ScriptsSince+1)
+	l.entries = []api.Entry{{Raise: version, Calendar: 1e12}}
 	var numbers [3]uint64
 	var serial uint64
 	batch := func(requests ...api.Request) []byte {

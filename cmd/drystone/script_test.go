@@ -13,6 +13,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/drystone-store/drystone/internal/proof/oldcluster"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
@@ -39,6 +40,9 @@ func TestScripts(t *testing.T) {
 			"answers": cmdAnswers,
 			"busy":    cmdBusy,
 			"flip":    cmdFlip,
+			"version6": func(ts *testscript.TestScript, _ bool, args []string) { // version6 DIR
+				oldcluster.Found(t, ts.MkAbs(args[0]), "127.0.0.1:"+ts.Getenv("PEER"), 6)
+			},
 		},
 	})
 }

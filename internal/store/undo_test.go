@@ -169,8 +169,9 @@ func TestUndoRestoresTheState(t *testing.T) {
 	t.Parallel()
 	for seed := range *undoSeeds {
 		t.Run("seed", func(t *testing.T) {
+			version := api.ClusterVersion - seed%(api.ClusterVersion-api.RefusalsSince+1)
 			u := undoRun{rand.New(rand.NewPCG(seed, 0)), t, store.New(), store.New(), statemachine.Context{
-				Op: 1, Now: 1 << 40, Version: api.ClusterVersion - seed%2, Settings: api.DefaultSettings(),
+				Op: 1, Now: 1 << 40, Version: version, Settings: api.DefaultSettings(),
 			}}
 			u.s.Apply(&u.ctx, growAll)
 			u.twin.Apply(&u.ctx, growAll)

@@ -19,7 +19,10 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/oldcluster"
 	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/proof/proc"
 )
 
 // openLoop opens a Log, and calls body for each entry.
@@ -160,11 +163,19 @@ func TestBatchOverHTTP(t *testing.T) {
 
 func TestBatchNeedsClusterVersion(t *testing.T) {
 	t.Parallel()
-	log := openAlone(t, func(*drystone.Log, *drystone.Entry) {}, "--hold-upgrades")
+	o := drystone.Options{
+		Dir: t.TempDir(), Peer: proc.Loopback(proc.FreePorts(t, 1)[0]),
+		Flags: []string{"--hold-upgrades"},
+	}
+	oldcluster.Found(t, o.Dir, o.Peer, api.ListsSince-1)
+	log, err := openLoop(t, o, func(*drystone.Log, *drystone.Entry) {})
+	if err != nil {
+		t.Fatal(err)
+	}
 	if _, err := log.Propose(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
-	_, err := log.ProposeBatch(t.Context(), "", [][]byte{{1}})
+	_, err = log.ProposeBatch(t.Context(), "", [][]byte{{1}})
 	wantError(t, err, "needs_upgrade", "not_applied", "A batch")
 }
 

@@ -14,9 +14,11 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/proof/oldcluster"
 	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/warningtest"
@@ -316,6 +318,8 @@ func TestNamesWaitForTheirVersion(t *testing.T) {
 	j := newJoiners(t)
 	var log warningtest.Log
 	first := drystone.Options{Name: "one", Flags: []string{"--hold-upgrades"}, Log: log.Logger()}
+	j.complete(&first)
+	oldcluster.Found(t, first.Dir, first.Peer, api.NamesSince-1)
 	founder := j.found(&first)
 	warningtest.Expect(t, warning.NameNotRegistered, warningtest.InProcess(founder, "", &log))
 	if s := founder.Status(); s.Name != "" || s.Members[0].Name != "" {

@@ -54,9 +54,6 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 		if change != nil {
 			change(&config)
 		}
-		if config.Node.HoldUpgrades {
-			version = api.PreviousVersion
-		}
 		version = cmp.Or(config.Node.MaxClusterVersion, version)
 		return server.Start(config)
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
@@ -27,10 +28,11 @@ func TestHashValueHasAMargin(t *testing.T) {
 	const limit, refused = 1 << 20, "-ERR …max-value-bytes…"
 	const script = "return redis.call('hset', 'h', 'script', ARGV[1])"
 	largest := strings.Repeat("x", limit+limit/16)
-	for held, stored := range map[bool]string{false: ":1", true: refused} {
+	replies := map[uint64]string{api.HashMarginSince - 1: refused, api.ClusterVersion: ":1"}
+	for version, stored := range replies {
 		c := startCluster(t, 1, func(c *server.Config) {
 			withoutTimeouts(c)
-			c.Node.HoldUpgrades = held
+			c.Node.MaxClusterVersion = version
 		})
 		r := c.connect(0)
 		expect := func(want string, command ...string) {
@@ -49,7 +51,7 @@ func TestHashValueHasAMargin(t *testing.T) {
 		} {
 			expect(refused, command...)
 		}
-		if !held {
+		if version >= api.HashMarginSince {
 			expect("+OK", "MULTI")
 			expect("+QUEUED", "HSET", "h", "multi", largest)
 			expect("[:1]", "EXEC")
