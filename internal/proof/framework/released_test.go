@@ -91,6 +91,15 @@ func TestReleasedServiceTests03(t *testing.T) {
 	p.run("go", "test", "-mod=mod", "-vet=off", "./depot")
 }
 
+// A program of release 0.6 on ProposeBatch, UseFreeze and its own network builds with this tree. It
+// checks its data itself: each command once, the results of retried batches, and its members.
+func TestReleasedServiceBatches06(t *testing.T) {
+	t.Parallel()
+	p := copyReleasedProgram(t, proc.Release06, "batches")
+	p.build()
+	p.run(p.binary, "check", p.data)
+}
+
 // A program on OpenDiskLog of release 0.3 builds with this tree, and continues with its databases,
 // its directories and their journals of replies. Request N has appended N as three digits.
 func TestReleasedServiceOnDisk03(t *testing.T) {

@@ -35,8 +35,9 @@ const (
 	Release03 = "2c4c30a6"
 	Release04 = "48d795b1"
 	Release05 = "335ec2f4"
+	Release06 = "5adddb9b"
 
-	latestRelease = Release05
+	latestRelease = Release06
 )
 
 var building sync.Mutex
@@ -69,7 +70,7 @@ func buildReleased(commit string) (r Release, err error) {
 		return r, err
 	}
 	flags := "-gcflags=./...=-dwarf=false"
-	if commit == Release04 || commit == Release05 {
+	if commit == Release04 || commit == Release05 || commit == Release06 {
 		flags += " -N -l" // optimizing its generic code takes minutes
 	}
 	build := exec.Command("go", "build", "-buildvcs=false", flags, "-o", "drystone", "./cmd/drystone")

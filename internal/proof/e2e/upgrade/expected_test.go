@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -30,7 +31,8 @@ import (
 // expected is the expected.json of released data: the state that its nodes had when they were
 // killed. The README beside the archives explains the fields.
 type expected struct {
-	restored bool // the cluster under test began with a restore of this state
+	restored bool   // the cluster under test began with a restore of this state
+	dir      string // where the archive is unpacked
 
 	Cluster     string `json:"cluster_id"`
 	Applied, Op uint64
@@ -70,6 +72,9 @@ type expected struct {
 
 	// From release 0.5 on.
 	V6 *expectedV6
+
+	// From release 0.6 on.
+	V7 *expectedV7
 }
 
 // recordedTxn is a transaction under an idempotency key, and its reply.
@@ -105,7 +110,7 @@ type dueNames struct {
 
 func readExpected(t *testing.T, dir string) *expected {
 	t.Helper()
-	want := &expected{}
+	want := &expected{dir: dir}
 	text, err := os.ReadFile(filepath.Join(dir, "expected.json"))
 	if err == nil {
 		err = json.Unmarshal(text, want)
@@ -136,6 +141,10 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	}
 	if want.V6 != nil {
 		want.V6.check(t, last, want.restored)
+	}
+	if want.V7 != nil {
+		want.V7.check(t, last, want.restored)
+		want.V7.resumeImports(t, last, want.dir)
 	}
 	e2e.WaitEqual(t, c.URLs())
 }
@@ -185,6 +194,9 @@ func (want *expected) checkReplay(t *testing.T, release, archive, node string) {
 	}
 }
 
+// laterName matches the names that the fields for Redis and for later cluster versions describe.
+var laterName = regexp.MustCompile(`/redis/|/v[567]/`)
+
 // httpNames returns the sorted names of the stacks or keys that were written over HTTP, without the
 // keys that expire soon.
 func (want *expected) httpNames(t *testing.T, n *proc.Node, kind string) (names []string) {
@@ -195,9 +207,7 @@ func (want *expected) httpNames(t *testing.T, n *proc.Node, kind string) (names 
 	for _, row := range slices.Concat(list.Stacks, list.Keys) {
 		name := row.Name + row.Key
 		isDue := slices.ContainsFunc(want.Due, func(d dueNames) bool { return d.Key == name })
-		isLater := strings.Contains(name, "/redis/") || strings.Contains(name, "/v5/") ||
-			strings.Contains(name, "/v6/")
-		if row.Encoding == "" && !isLater && !isDue {
+		if row.Encoding == "" && !laterName.MatchString(name) && !isDue {
 			names = append(names, name)
 		}
 	}

@@ -15,7 +15,7 @@ func TestRecoverReleased(t *testing.T) {
 	for release, engines := range map[string][2]string{
 		proc.Release01: {"native", "etcd"}, proc.Release02: {"etcd", "native"},
 		proc.Release03: {"native", "etcd"}, proc.Release04: {"etcd", "native"},
-		proc.Release05: {"native", "etcd"},
+		proc.Release05: {"native", "etcd"}, proc.Release06: {"etcd", "native"},
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -17,13 +18,16 @@ import (
 
 	"github.com/drystone-store/drystone/internal/proof/e2e"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
-func TestReleasedExports05(t *testing.T) {
+func TestReleasedExports05(t *testing.T) { exportsReleased(t, proc.Release05) }
+
+func exportsReleased(t *testing.T, release string) {
 	t.Parallel()
 	dir := t.TempDir()
-	proc.ReleasedBackups(t, proc.Release05, dir)
+	proc.ReleasedBackups(t, release, dir)
 	wantExport(t, dir, "file", "export")
 	wantExport(t, dir, "file", "details", "--details", "--absolute-times")
 	wantExport(t, dir, "formats/state-9-store-8", "formats/state-9-store-8")
@@ -32,15 +36,20 @@ func TestReleasedExports05(t *testing.T) {
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
+	slow.Nightly(t) // the exports of release 0.6 have the same format, and the same kinds of data
+	importsReleased(t, proc.Release05)
+}
+
+func importsReleased(t *testing.T, release string) {
 	t.Parallel()
 	dir := t.TempDir()
-	proc.ReleasedBackups(t, proc.Release05, dir)
+	proc.ReleasedBackups(t, release, dir)
 	want := readExpected(t, dir)
 	importAll := func(t *testing.T, file string) *proc.Node {
 		t.Parallel()
 		n := e2e.StartUpgraded(t, proc.Options{Nodes: 1, RESP: true}).Node(1)
 		e2e.WantExit(t, 0, "import", filepath.Join(dir, file), "--endpoints", n.HTTP)
-		want.V6.checkStreams(t, n)
+		want.V6.Streams.check(t, n)
 		return n
 	}
 	t.Run("plain", func(t *testing.T) {
@@ -49,20 +58,31 @@ func TestReleasedImports05(t *testing.T) {
 		want.V5.Objects.check(t, n, "/v5/")
 		want.V6.Objects.check(t, n, "/v6/")
 		want.V6.checkQueues(t, n, true, "id", "job", "error", "failed_at", "deliveries", "paused")
+		if want.V7 != nil {
+			want.V7.Objects.check(t, n, "/v7/")
+			want.V7.Streams.check(t, n)
+			want.V7.checkDeadLetters(t, n, "job", "error", "failed_at", "deliveries")
+		}
 	})
 	t.Run("details", func(t *testing.T) {
 		n := importAll(t, "details.jsonl")
 		// These TTLs end at a date, so they shrink from day to day.
-		want.V6.Objects.check(t, n, "/v6/", cmpopts.IgnoreFields(recordedObject{}, "TTLHours"))
+		anyTTL := cmpopts.IgnoreFields(recordedObject{}, "TTLHours")
+		want.V6.Objects.check(t, n, "/v6/", anyTTL)
 		want.V6.checkQueues(t, n, true, "id", "job")
 		want.V6.checkDates(t, n, true)
+		if want.V7 != nil {
+			want.V7.Objects.check(t, n, "/v7/", anyTTL)
+			want.V7.Streams.check(t, n)
+			want.V7.checkDeadLetters(t, n, "job")
+		}
 	})
 }
 
 // expectedV6 is the data that needs cluster version 6. Its strings are as in expectedRedis.
 type expectedV6 struct {
 	Objects recordedObjects
-	Streams map[string]map[string][]any // by database and name
+	Streams recordedStreams
 	Queues  map[string]recordedQueue
 	Texts   map[string]float64 // by SHA-1, 1 if the script is stored
 	Once    []recordedOnce
@@ -101,7 +121,7 @@ func (want *expectedV6) check(t *testing.T, n *proc.Node, restored bool) {
 		txn.checkRetry(t, n)
 	}
 	want.Objects.check(t, n, "/v6/")
-	want.checkStreams(t, n)
+	want.Streams.check(t, n)
 	want.checkQueues(t, n, restored)
 	want.checkDates(t, n, false)
 	want.checkJobs(t, n, restored)
@@ -113,8 +133,11 @@ func (want *expectedV6) check(t *testing.T, n *proc.Node, restored bool) {
 	}
 }
 
-func (want *expectedV6) checkStreams(t *testing.T, n *proc.Node) {
-	for place, stream := range want.Streams {
+// recordedStreams has the counters and groups of streams by their database and name.
+type recordedStreams map[string]map[string][]any
+
+func (want recordedStreams) check(t *testing.T, n *proc.Node) {
+	for place, stream := range want {
 		database, name, _ := strings.Cut(place, " ")
 		got := readStream(inDatabase(t, n, database), charactersToBytes(name))
 		if diff := cmp.Diff(stream, got); diff != "" {
@@ -240,27 +263,28 @@ func (want *expectedV6) checkJobs(t *testing.T, n *proc.Node, restored bool) {
 }
 
 // checkAges pops the items of each stack from the oldest on, and checks the age that its queue
-// reports before each pop. An age may be too high by 256 ms or a twelfth.
+// reports before each pop.
 func (want *expectedV6) checkAges(t *testing.T, n *proc.Node) {
-	writes := 0
-	newKey := func() string {
-		writes++
-		return fmt.Sprint("age-", writes)
+	for stack, pushes := range want.Ages {
+		for _, pushed := range pushes {
+			wantAge(t, n, stack, pushed)
+			retryRedis(t, []string{n.RESP}, []string{"ONCE", rand.Text(), "RPOP", stack})
+		}
 	}
+}
+
+// wantAge checks that a queue's oldest item was pushed between two log times. An age may be too
+// high by 256 ms or a twelfth.
+func wantAge(t *testing.T, n *proc.Node, stack string, pushed [2]uint64) {
 	logTime := func() uint64 { // a write brings the log time of the status up to date
-		e2e.MustCall(t, http.MethodPost, n.URL()+"/v1/txn", newKey(),
+		e2e.MustCall(t, http.MethodPost, n.URL()+"/v1/txn", rand.Text(),
 			`{"then":[{"do":"put","key":"tick","value":""},{"do":"delete","key":"tick"}]}`)
 		return e2e.NodeStatus(t, n).LogTimeMs
 	}
-	for stack, pushes := range want.Ages {
-		for _, pushed := range pushes {
-			minAge := logTime() - pushed[1]
-			age, _ := queueRow(t, n, stack)["oldest_ms"].(float64)
-			maxAge := (logTime()-pushed[0])*13/12 + 256
-			if uint64(age) < minAge || uint64(age) > maxAge {
-				t.Errorf("%q has an age of %v ms, want %d to %d", stack, age, minAge, maxAge)
-			}
-			retryRedis(t, []string{n.RESP}, []string{"ONCE", newKey(), "RPOP", stack})
-		}
+	minAge := logTime() - pushed[1]
+	age, _ := queueRow(t, n, stack)["oldest_ms"].(float64)
+	maxAge := (logTime()-pushed[0])*13/12 + 256
+	if uint64(age) < minAge || uint64(age) > maxAge {
+		t.Errorf("%q has an age of %v ms, want %d to %d", stack, age, minAge, maxAge)
 	}
 }

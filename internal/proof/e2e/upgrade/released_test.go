@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/e2e"
 	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/proof/slow"
 )
 
 // TestReleasedData: today's nodes start from the data that three nodes of the first release left
@@ -58,6 +59,10 @@ func TestReleasedData04(t *testing.T) { opensReleased(t, proc.Release04) }
 // and ages of jobs.
 func TestReleasedData05(t *testing.T) { opensReleased(t, proc.Release05) }
 
+// TestReleasedData06 is the same for release 0.6, which adds the names of members, and the details
+// of undelivered items.
+func TestReleasedData06(t *testing.T) { opensReleased(t, proc.Release06) }
+
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
@@ -75,7 +80,12 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
-func TestReleasedBackups05(t *testing.T) { restoresReleased(t, proc.Release05) }
+func TestReleasedBackups05(t *testing.T) {
+	slow.Nightly(t) // the backups of release 0.6 have the same formats, and the same kinds of data
+	restoresReleased(t, proc.Release05)
+}
+
+func TestReleasedBackups06(t *testing.T) { restoresReleased(t, proc.Release06) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

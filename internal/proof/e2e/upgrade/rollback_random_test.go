@@ -106,7 +106,13 @@ func TestRollbackRandom04(t *testing.T) {
 
 func TestRollbackRandom05(t *testing.T) {
 	slow.Only(t)
-	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release05).Binary, 6)
+	old := proc.ReleasedAt(t, proc.Release05).Binary
+	swapReleases(t, old, old, 6)
+}
+
+func TestRollbackRandom06(t *testing.T) {
+	slow.Only(t)
+	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release06).Binary, 7)
 }
 
 // swapReleases sends random requests to a held node of a cluster that the binary founder began. The

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,13 +45,34 @@ func TestRollback05(t *testing.T) {
 	rollBack(t, proc.Release05, 6)
 }
 
+func TestRollback06(t *testing.T) {
+	slow.Only(t)
+	rollBack(t, proc.Release06, 7)
+}
+
 // rollBack runs a cluster of an older release with this release and the hold on all nodes, takes
 // it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
+// If the release has non-voters, the cluster has one, which must keep its name and its role.
 func rollBack(t *testing.T, release string, version uint64) {
 	old, folder := proc.ReleasedAt(t, release).Binary, t.TempDir()
-	c := proc.Start(t, proc.Options{Binary: old, RESP: true, Flags: append([]string{
-		noRepair, "--backup-to", folder, "--backup-every", "2s",
-	}, e2e.ShortLogFlags...)})
+	flags := append([]string{noRepair, "--backup-to", folder, "--backup-every", "2s"},
+		e2e.ShortLogFlags...)
+	c := proc.Start(t, proc.Options{Binary: old, RESP: true, Flags: flags})
+	members := []recordedMember{{1, "", "voter"}, {2, "", "voter"}, {3, "", "voter"}}
+	if version >= api.NonVotersSince {
+		n := c.Add()
+		n.SetArgs(slices.Concat(n.ServeArgs("--peer", n.Peer, "--resp", n.RESP),
+			[]string{"--join", "--cluster", c.Node(1).Peer}, flags)...)
+		n.Start("--name", "replica", "--non-voter") // its later starts have neither flag
+		n.WaitReady()
+		members = append(members, recordedMember{n.ID, "replica", "non-voter"})
+	}
+	checkMembers := func(version uint64) {
+		awaitClusterVersion(c, version)
+		for _, n := range c.Nodes {
+			awaitMembers(t, n, members)
+		}
+	}
 	redis := &redisLoad{t: t, withGroups: version >= api.GroupsSince}
 	for _, n := range c.Nodes {
 		redis.addresses = append(redis.addresses, n.RESP)
@@ -70,7 +92,7 @@ func rollBack(t *testing.T, release string, version uint64) {
 	load.run(c, func() {})
 	restartAll(proc.Binary(t), holdFlag)
 	load.run(c, func() { awaitCompaction(t, c) })
-	awaitClusterVersion(c, version)
+	checkMembers(version)
 
 	if version < api.RefusalsSince {
 		status, body := e2e.CallOnce(nil, "", "PUT", c.Node(1).URL()+"/v1/settings",
@@ -108,13 +130,14 @@ func rollBack(t *testing.T, release string, version uint64) {
 		})
 		checkData(n)
 	}
+	checkMembers(version)
 	e2e.MustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/back", "back", "")
 	subfolder, _ = e2e.AwaitWrite(t, folder, 2, "createStack back")
 	restoreForOld(old, subfolder)
 
 	load.samples, redis.samples = nil, [3][]onceWrite{} // retrying them takes most of the time
 	restartAll(proc.Binary(t))
-	awaitClusterVersion(c, api.ClusterVersion)
+	checkMembers(api.ClusterVersion)
 	checkData(c.Node(1))
 	t.Logf("%d rounds over HTTP, %d of Redis commands", load.rounds.Load(), redis.rounds)
 }
@@ -205,8 +228,22 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 	poll.Eventually(t, "the held version", func() bool {
 		var s api.Status
 		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
-		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.5")
+		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.6")
 	})
+}
+
+// A held cluster has the features of its version, although its nodes announce a lower one.
+func TestHoldAdmitsNamesAndNonVoters(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, proc.Options{Nodes: 1, Flags: []string{holdFlag}})
+	voter := c.Node(1)
+	awaitClusterVersion(c, api.PreviousVersion)
+	e2e.RestartAs(voter, proc.Binary(t), "--name", "voter")
+	replica := addNamed(c, "replica")
+	replica.Start(holdFlag, "--non-voter", "--cluster", voter.Peer)
+	replica.WaitReady()
+	awaitMembers(t, replica, []recordedMember{{1, "voter", "voter"}, {2, "replica", "non-voter"}})
+	awaitClusterVersion(c, api.PreviousVersion)
 }
 
 // A restored cluster is held at the version of its data, here by a node that began empty. Only
@@ -217,6 +254,7 @@ func TestHoldAfterRestore(t *testing.T) {
 	e2e.WantExit(t, 0, "token", "add", "nightly", "--role", "backup", "--tokens", tokens)
 	for release, version := range map[string]uint64{
 		proc.Release02: 4, proc.Release03: 4, proc.Release04: 5, proc.Release05: 6,
+		proc.Release06: 7,
 	} {
 		dir := t.TempDir()
 		proc.ReleasedData(t, release, "etcd", dir)
