@@ -94,13 +94,13 @@ func (f *fleet) roll(script string) {
 	}
 }
 
-// expectRelease checks that each node runs the binary of a package, under a unit of this type.
-func (f *fleet) expectRelease(deb, unitType string, clusterVersion int) {
+// expectRelease checks that each node runs the binary of a package, at a cluster version.
+func (f *fleet) expectRelease(deb string, clusterVersion int) {
 	f.t.Helper()
 	for _, h := range f.nodes {
 		h.run(fmt.Sprintf("dpkg-deb --fsys-tarfile %s | tar -xO ./usr/bin/drystone | cmp - /proc/%s/exe",
 			filepath.Base(deb), h.property("MainPID")))
-		expect(f.t, "the unit's type on "+h.name, h.property("Type"), unitType)
+		expect(f.t, "the unit's type on "+h.name, h.property("Type"), "notify")
 		expect(f.t, "automatic restarts on "+h.name, h.property("NRestarts"), "0")
 	}
 	f.operator.await(fmt.Sprintf(`. ./environment
@@ -160,16 +160,16 @@ func TestSystemdUpgrade(t *testing.T) {
 	rollBack := variables + manualBlock(t, "deploy.md", "dpkg --install --force-confold $OLD")
 	finish := manualBlock(t, "deploy.md", "sed -i '/^hold-upgrades/d'")
 
-	f.expectRelease(older, "exec", 6)
+	f.expectRelease(older, 7)
 	f.operator.run(". ./environment; drystone backup before.backup")
 	f.roll(upgrade)
-	f.expectRelease(newer, "notify", 6)
+	f.expectRelease(newer, 7)
 	f.roll(rollBack)
-	f.expectRelease(older, "exec", 6)
+	f.expectRelease(older, 7)
 
 	f.roll(upgrade)
 	f.nodes[0].run("systemctl restart drystone-worker")
 	f.roll(finish)
-	f.expectRelease(newer, "notify", 7)
+	f.expectRelease(newer, 8)
 	f.checkJobs()
 }
