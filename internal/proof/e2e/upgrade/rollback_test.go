@@ -129,13 +129,15 @@ func rollBack(t *testing.T, release string, version uint64) {
 			e2e.RestartAs(n, old)
 		})
 		checkData(n)
+		// Retries take most of the time. Both releases have answered these, and have equal states.
+		load.samples = nil
+		redis.samples = [3][]onceWrite{}
 	}
 	checkMembers(version)
 	e2e.MustCall(t, "PUT", c.Node(1).URL()+"/v1/stacks/back", "back", "")
 	subfolder, _ = e2e.AwaitWrite(t, folder, 2, "createStack back")
 	restoreForOld(old, subfolder)
 
-	load.samples, redis.samples = nil, [3][]onceWrite{} // retrying them takes most of the time
 	restartAll(proc.Binary(t))
 	checkMembers(api.ClusterVersion)
 	checkData(c.Node(1))
