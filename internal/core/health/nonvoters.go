@@ -42,7 +42,7 @@ func (v *View) formatNonVoterProblem(m api.MemberStatus, version uint64) string 
 	case version < api.ClusterVersion && !c.Connected:
 		return fmt.Sprintf("is not responding, and holds back cluster version %d until it is back or "+
 			"removed", version+1)
-	case version < api.ClusterVersion && c.Knows <= version:
+	case version < api.ClusterVersion && c.Knows <= version && !c.HoldsUpgrades:
 		return fmt.Sprintf("holds back cluster version %d until it is upgraded or removed", version+1)
 	case !m.Responding:
 		return "is not responding"

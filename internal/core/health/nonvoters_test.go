@@ -27,7 +27,10 @@ func TestNonVoterWarnings(t *testing.T) {
 		"is behind in applying":             {now, up, NonVoterProblems{Slow: two}},
 		"is behind, and catches up":         {now, up, NonVoterProblems{Copying: two}},
 		"is not responding, and holds back": {version: now - 1},
-		"holds back cluster version":        {version: now - 1, contact: Contact{Connected: true}},
+		"has no space left on its disk": {
+			now - 1, Contact{Connected: true, HoldsUpgrades: true}, NonVoterProblems{Full: two},
+		},
+		"holds back cluster version": {version: now - 1, contact: Contact{Connected: true}},
 	} {
 		v := View{
 			Raft:    raft.Status{ID: 1, Leader: 1, Role: raft.Leader, Members: withNonVoter},
