@@ -30,7 +30,8 @@ func (n *Node) withMembership(f func(*membership.Membership)) {
 	}
 }
 
-// carryOut does what the membership has decided, but for what enter does. Called with mu held.
+// carryOut carries out the effects of the membership that need no disk, and returns all of them.
+// The caller holds mu, and passes the result to enter.
 func (n *Node) carryOut() (fx membership.Effects) {
 	n.removed.Store(n.membership.Identity().Removed != "")
 	if n.peers == nil || n.closed {
@@ -51,7 +52,7 @@ func (n *Node) carryOut() (fx membership.Effects) {
 		n.aside.Go(func() { n.inquire(inquiry) })
 	}
 	if fx.Join != nil {
-		n.aside.Go(func() { n.ask(*fx.Join) })
+		n.aside.Go(func() { n.sendJoin(*fx.Join) })
 	}
 	if fx.Leave {
 		n.member.halt()
@@ -121,13 +122,14 @@ func (n *Node) identity() storage.Identity {
 	return n.membership.Identity()
 }
 
-// ask asks a node to let this one into its cluster.
-func (n *Node) ask(q membership.JoinAttempt) {
+// sendJoin sends a join request or a repair request, and passes the answer to the membership.
+func (n *Node) sendJoin(q membership.JoinAttempt) {
 	answer := n.request(q)
 	n.withMembership(func(m *membership.Membership) { m.JoinAnswered(q.Address, answer) })
 }
 
-// request sends a question after its delay. It returns the answer, or nil if there is none.
+// request sends the request of an attempt after its delay. It returns the answer, or nil if there
+// is none.
 func (n *Node) request(q membership.JoinAttempt) *wire.HelloReply {
 	select {
 	case <-time.After(time.Duration(q.AfterMs) * time.Millisecond):
@@ -147,8 +149,8 @@ func (n *Node) request(q membership.JoinAttempt) *wire.HelloReply {
 	return &reply
 }
 
-// letIn carries a joiner's request to the leader, from whichever member it asked.
-func (n *Node) letIn(ctx context.Context, h wire.Hello) (verdict wire.HelloReply) {
+// serveJoin relays a joiner's request to the leader, and returns the answer for the joiner.
+func (n *Node) serveJoin(ctx context.Context, h wire.Hello) (verdict wire.HelloReply) {
 	var q api.AdminRequest
 	n.withMembership(func(m *membership.Membership) { q, verdict = m.JoinRequest(h) })
 	if q.Op == api.AdminRepair {
@@ -179,7 +181,8 @@ func (n *Node) hello() (h wire.Hello) {
 // Check decides whether a peer may talk to this node, before a term or message of it is looked at.
 func (n *Node) Check(h wire.Hello) (verdict wire.HelloReply) {
 	check := func(m *membership.Membership) { verdict = m.Check(n.now(), h) }
-	if n.withMembership(check); verdict.Code == wire.HelloNotNow {
+	n.withMembership(check)
+	if verdict.Code == wire.HelloNotNow {
 		n.awaitDisk()
 		n.withMembership(check)
 	}

@@ -97,3 +97,45 @@ func TestMovedTogether(t *testing.T) {
 	c.connected()
 	do(t, c.Nodes[1], "together")
 }
+
+// All nodes move, and each gets the new addresses only as hints, without IDs.
+func TestMovedTogetherWithHints(t *testing.T) {
+	c := newCluster(t, 3)
+	c.Start(1, 2, 3)
+	do(t, c.Nodes[c.Leader()], "before")
+	var hints []string
+	for id := uint64(1); id <= 3; id++ {
+		c.shutDown(id)
+		c.move(id)
+		hints = append(hints, c.configs[id].PeerListener.Addr().String())
+	}
+	for id, config := range c.configs {
+		config.Cluster = nil
+		config.Hints = hints
+		c.configs[id] = config
+	}
+	c.Start(1, 2, 3)
+	c.connected()
+	do(t, c.Nodes[1], "together")
+}
+
+// A node advertises a host at which it does not listen, as with a stale DNS entry. Its peers find
+// it at the host from which it calls, and the log keeps the advertised address.
+func TestMovedBehindAStaleName(t *testing.T) {
+	c := newCluster(t, 3)
+	c.Start(1, 2, 3)
+	id := c.Follower()
+	c.shutDown(id)
+	c.move(id)
+	config := c.configs[id]
+	_, port, _ := net.SplitHostPort(config.PeerListener.Addr().String())
+	config.AdvertisePeer = net.JoinHostPort("127.0.0.2", port)
+	c.configs[id] = config
+	c.Start(id)
+	c.connected()
+	do(t, c.Nodes[id], "found")
+	poll.Eventually(t, "the log has the advertised address", func() bool {
+		held, _ := members.RosterOf(c.Nodes[id].member.seen.Load().status.Members).Holder(id)
+		return held.Peer == config.AdvertisePeer
+	})
+}

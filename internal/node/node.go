@@ -134,7 +134,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	peers, err := transport.Start(transport.Config{
 		Listen: c.PeerListen, Listener: transport.AdaptListener(c.PeerListener),
 		Dial: transport.AdaptDial(c.Dial), AnswerTimeout: c.answerTimeout(), Hello: n.hello,
-		Accept: n.accept, Join: n.letIn, MaxFrameBytes: maxFrameBytes, Logger: n.config.Logger,
+		Accept: n.accept, Join: n.serveJoin, MaxFrameBytes: maxFrameBytes, Logger: n.config.Logger,
 		Missed: n.missed, CalledFrom: n.calledFrom, Security: n.config.PeerSecurity, Borrow: n.borrow,
 	}, n)
 	if err != nil {

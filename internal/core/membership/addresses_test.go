@@ -1,0 +1,154 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// restarted returns node 1 of the founders 1 to 3, at their addresses "old:N", with its log open.
+func restarted(c Config) *Membership {
+	id := storage.Identity{Node: 1, Incarnation: who("1")}.Form([]storage.PeerIdentity{
+		{Node: 1, Incarnation: who("1"), Peer: "old:1"}, {Node: 2, Incarnation: who("2"), Peer: "old:2"},
+		{Node: 3, Incarnation: who("3"), Peer: "old:3"},
+	})
+	m := start(id, c)
+	follow(m, 1, members.ConfigurationOf(members.First(id)))
+	return m
+}
+
+// helloOf returns the hello of a founder of restarted that advertises an address.
+func helloOf(m *Membership, node uint64, address string) wire.Hello {
+	return wire.Hello{
+		Node: node, To: 1, Incarnation: who(fmt.Sprint(node)), Cluster: m.identity.Cluster, Peer: address,
+	}
+}
+
+func inquired(m *Membership) (addresses []string) {
+	for _, inquiry := range m.Effects().Inquire {
+		addresses = append(addresses, inquiry.Address)
+	}
+	return addresses
+}
+
+func wantAt(t *testing.T, m *Membership, node uint64, want, when string) {
+	t.Helper()
+	if got := m.locate(node); got != want {
+		t.Errorf("%s, node %d is dialed at %q, want %q", when, node, got, want)
+	}
+}
+
+func TestLocateFollowsWhatAMemberAdvertises(t *testing.T) {
+	m := restarted(Config{})
+	wantAt(t, m, 2, "old:2", "at the start")
+	c := members.ConfigurationOf(members.First(m.identity))
+	c.Roster[1].Peer = "roster:2"
+	follow(m, 2, c)
+	wantAt(t, m, 2, "roster:2", "after the log has recorded a move")
+	m.Met(3, helloOf(m, 2, "new:2"))
+	wantAt(t, m, 2, "new:2", "after its handshake")
+	c = members.ConfigurationOf(c.Members)
+	c.Roster = slices.Insert(c.Roster, 2,
+		members.Entry{Node: 2, Generation: 1, Incarnation: who("b"), Peer: "successor:2"})
+	follow(m, 4, c)
+	wantAt(t, m, 2, "successor:2", "after its replacement")
+}
+
+func TestSearchUsesAHintOnlyForAMember(t *testing.T) {
+	m := restarted(Config{Hello: wire.Hello{Peer: "new:1"}, Hints: []string{"x", "new:1", "y"}})
+	m.Effects()
+	m.Missed(2, "old:2", wire.Hello{})
+	m.Missed(3, "old:3", wire.Hello{})
+	if got := inquired(m); !slices.Equal(got, []string{"x", "y"}) {
+		t.Errorf("the node asks %q", got)
+	}
+	otherCluster, emptied := helloOf(m, 2, "x"), helloOf(m, 2, "x")
+	otherCluster.Cluster = who("f")
+	emptied.Cluster = ""
+	for _, stranger := range []wire.Hello{{}, otherCluster, emptied} {
+		m.Inquired("x", stranger)
+		wantAt(t, m, 2, "old:2", fmt.Sprintf("after the answer %+v", stranger))
+	}
+	m.Inquired("y", helloOf(m, 2, "y"))
+	wantAt(t, m, 2, "y", "after its answer")
+	if got := m.viewOf(1, 2).Peer; got != "old:2" {
+		t.Errorf("the hint is reported, and would be granted: %s", got)
+	}
+	m.Missed(2, "y", otherCluster)
+	m.Missed(2, "old:2", wire.Hello{})
+	wantAt(t, m, 2, "old:2", "after a stranger has taken the hint's address")
+}
+
+func TestSearchIgnoresADismissedIncarnation(t *testing.T) {
+	m := restarted(Config{})
+	c := members.ConfigurationOf(members.First(m.identity))
+	c.Voters = []raft.NodeID{1, 3}
+	follow(m, 2, c)
+	m.Inquired("x", helloOf(m, 2, "x"))
+	wantAt(t, m, 2, "", "after its removal")
+}
+
+func TestSearchTriesTheSourceAddress(t *testing.T) {
+	m := restarted(Config{Hints: []string{"old:2", "old:3"}})
+	m.Met(2, helloOf(m, 2, "old:2"))
+	m.Met(2, helloOf(m, 3, "old:3"))
+	m.CalledFrom(2, "source:2")
+	m.Missed(2, "old:2", wire.Hello{})
+	if got := inquired(m); !slices.Equal(got, []string{"source:2"}) {
+		t.Errorf("the node asks %q", got)
+	}
+	m.Inquired("source:2", helloOf(m, 2, "old:2"))
+	wantAt(t, m, 2, "source:2", "after its answer")
+	m.Missed(2, "source:2", wire.Hello{})
+	wantAt(t, m, 2, "old:2", "after a miss there")
+	m.Missed(2, "old:2", wire.Hello{})
+	wantAt(t, m, 2, "source:2", "after a miss at both")
+}
+
+// A tunnel in --cluster is used although the recorded address may be reachable too.
+func TestListedAddressIsAskedBeforeTheFirstDial(t *testing.T) {
+	m := restarted(Config{Cluster: map[uint64]string{1: "old:1", 2: "tunnel", 3: "stranger"}})
+	if fx := m.Effects(); len(fx.Dial) > 0 || len(fx.Inquire) != 2 {
+		t.Errorf("at the start: %+v", fx)
+	}
+	m.Inquired("tunnel", helloOf(m, 2, "old:2"))
+	m.Inquired("stranger", wire.Hello{})
+	wantAt(t, m, 2, "tunnel", "after its answer")
+	wantAt(t, m, 3, "old:3", "after no answer")
+}
+
+func TestForeignCallsWarnOnlyWhileTheyLast(t *testing.T) {
+	alone := storage.Identity{Node: 1, Incarnation: who("a")}.Form(founders[:1])
+	caller := hello(2, "b")
+	caller.Cluster = who("f")
+	for name, c := range map[string]struct {
+		m     *Membership
+		calls []uint64
+		now   uint64
+		warns bool
+	}{
+		"repeated calls":        {start(alone, Config{}), []uint64{0, 1500, 3000}, 3000, true},
+		"a single call":         {start(alone, Config{}), []uint64{5000}, 8000, false},
+		"calls far apart":       {start(alone, Config{}), []uint64{0, 60_000}, 60_000, false},
+		"calls that have ended": {start(alone, Config{}), []uint64{0, 3000}, 60_000, false},
+		"one of three founders": {restarted(Config{}), []uint64{0, 3000}, 3000, false},
+	} {
+		for _, at := range c.calls {
+			c.m.Check(at, caller)
+		}
+		v := c.m.View(c.now, raft.Status{})
+		v.Applied.Room = 1000
+		s := v.Status()
+		warns := strings.Contains(s.Warning, "`drystone member replace 1`") &&
+			strings.Contains(s.Warning, "--join") && !s.WarningAdvisory
+		if warns != c.warns {
+			t.Errorf("%s: the warning is %q", name, s.Warning)
+		}
+	}
+}
