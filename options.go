@@ -27,7 +27,8 @@ type Options struct {
 	// Cluster lists the peer addresses (host:port) of the initial members, in the order of their IDs.
 	// If it is empty, the node forms a cluster alone. After the first start, the membership comes
 	// from the data directory, and these addresses are only hints: the list may then be sorted,
-	// shortened or extended.
+	// shortened or extended. The node asks all of them for a member that it cannot reach, so all
+	// members may move at once.
 	Cluster []string
 	// Join makes the node join a running cluster. Cluster then lists the peer addresses of existing
 	// members, and Peer is this node's own.
