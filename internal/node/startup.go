@@ -2,10 +2,10 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/storage"
 )
@@ -18,7 +18,7 @@ const checkWait = time.Second
 func (n *Node) newIdentity() storage.Identity {
 	return storage.Identity{
 		Node: n.ID(), Engine: n.config.Engine.Name,
-		Incarnation: fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()),
+		Incarnation: members.NewIncarnation(rand.Uint64()),
 	}
 }
 

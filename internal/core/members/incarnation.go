@@ -3,6 +3,8 @@ package members
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
+	"strings"
 )
 
 // A data directory may be copied before it belongs to a cluster, as part of a machine image. If the
@@ -19,6 +21,15 @@ import (
 // over. By the counter, a delayed request of the earlier start cannot take it back.
 
 const stemDigits = 16
+
+// NewIncarnation returns the incarnation that an empty directory stores. It has only a stem.
+func NewIncarnation(stem uint64) string { return fmt.Sprintf("%016x%016x", stem, 0) }
+
+// IsStem reports whether an incarnation is a result of NewIncarnation. Releases up to 0.6 drew all
+// digits at random.
+func IsStem(incarnation string) bool {
+	return len(strings.TrimRight(incarnation, "0")) <= stemDigits
+}
 
 // Derive returns an incarnation with the stem of stored, and a counter that is higher by steps.
 func Derive(stored string, steps uint64, random uint32) string {

@@ -48,7 +48,7 @@ func (m *Membership) checkJoinerData(h wire.Hello) wire.HelloReply {
 }
 
 // checkCopy refuses a joiner that presents the incarnation of a confirmed member. It is a copy of
-// that member's directory, with a release up to 0.6.
+// that member's directory, which a release up to 0.6 has created.
 func (m *Membership) checkCopy(h wire.Hello) wire.HelloReply {
 	peers := m.peers()
 	e, listed := m.applied.Roster.FindIncarnation(h.Incarnation)
@@ -101,6 +101,9 @@ func (m *Membership) joinRequestFor(
 	}
 	if verdict := m.checkJoinerData(h); verdict.Code != wire.HelloOK {
 		return add, members.Refuse(api.CodeBadRequest, "%s", verdict.Detail)
+	}
+	if verdict := m.checkCopy(h); verdict.Code != wire.HelloOK {
+		return add, members.Refuse(api.CodeBadRequest, "the node at %s: %s", add.Peer, verdict.Detail)
 	}
 	h.Node = cmp.Or(h.Node, add.Node)
 	return m.joinRequestOf(h), nil

@@ -25,7 +25,14 @@ func (m *Membership) founderIncarnation() string {
 
 // joinerIncarnation returns the incarnation under which this process joins. It supersedes that of
 // founderIncarnation, and those of all earlier starts.
-func (m *Membership) joinerIncarnation() string {
+//
+// A directory that a release up to 0.6 has created keeps its incarnation while it waits to be
+// added, because programs may have recorded it. Only the node at the added address is dialed, and
+// checkCopy refuses the other copies.
+func (m *Membership) joinerIncarnation(isWaiting bool) string {
+	if isWaiting && !members.IsStem(m.stored) && !m.hasPledged() {
+		return m.stored
+	}
 	return members.Derive(m.stored, 2*m.identity.Boot+1, m.config.Random)
 }
 

@@ -3,6 +3,7 @@ package membership
 import (
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -23,6 +24,20 @@ func TestIncarnationDiffersAtEachStartAndCopy(t *testing.T) {
 		if first == who("a") || first == copied || restarted <= first {
 			t.Errorf("%s presents %s, its copy %s, and its next start %s", name, first, copied, restarted)
 		}
+	}
+}
+
+func TestIncarnationOfAWaitingNode(t *testing.T) {
+	presents := func(stored string) string {
+		id := storage.Identity{Node: 1, Incarnation: stored, Boot: 1}
+		c := Config{Hello: wire.Hello{Features: wire.FeatureWaiting}, Random: 9}
+		return start(id, c).Hello().Incarnation
+	}
+	if stem := members.NewIncarnation(7); !members.Supersedes(presents(stem), stem) {
+		t.Errorf("a new directory presents %s", presents(stem))
+	}
+	if got := presents(who("a")); got != who("a") {
+		t.Errorf("a directory of release 0.6 presents %s", got)
 	}
 }
 
@@ -82,6 +97,9 @@ func TestIncarnationOfAMemberCannotJoinAgain(t *testing.T) {
 	copied := hello(2, "b")
 	if _, verdict := m.JoinRequest(copied); verdict.Code != wire.HelloWiped {
 		t.Errorf("a copy: %+v", verdict)
+	}
+	if _, refusal := m.joinRequestFor(api.AdminRequest{Peer: "x"}, copied); refusal == nil {
+		t.Error("an operator can add a copy")
 	}
 	copied.Cluster = m.Identity().Cluster
 	if _, verdict := m.JoinRequest(copied); verdict.Code != wire.HelloOK {

@@ -46,7 +46,7 @@ type JoinAttempt struct {
 
 // beginJoin makes this node a joiner. Without addresses, it waits to be added.
 func (m *Membership) beginJoin(addresses []string) {
-	m.identity.Incarnation = m.joinerIncarnation()
+	m.identity.Incarnation = m.joinerIncarnation(len(addresses) == 0)
 	m.bootstrap = nil
 	m.joining = &joining{
 		addresses: addresses, isWaiting: len(addresses) == 0, logged: make(map[string]string),

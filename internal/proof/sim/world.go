@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -136,5 +137,5 @@ func (w *world) goesOn() bool {
 
 // incarnation is a fresh name for a directory.
 func (w *world) incarnation() string {
-	return fmt.Sprintf("%016x%016x", w.random.next(), w.random.next())
+	return members.NewIncarnation(w.random.next() ^ w.random.next())
 }

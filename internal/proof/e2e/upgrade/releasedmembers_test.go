@@ -101,8 +101,9 @@ func TestReleasedMembers06(t *testing.T) {
 		}
 	}
 	waiting.WaitServing()
-	if s := e2e.NodeStatus(t, waiting); s.NodeID != 0 || s.ClusterID != "" {
-		t.Errorf("before it is added, the waiting node is node %d of %q", s.NodeID, s.ClusterID)
+	s := e2e.NodeStatus(t, waiting)
+	if now := [3]any{s.ClusterID, float64(s.NodeID), s.Incarnation}; now != want.Nodes["waiting"] {
+		t.Errorf("before it is added, the waiting node is %v, and was %v", now, want.Nodes["waiting"])
 	}
 
 	// The replacement and the repaired node inherit their IDs and roles. The removed node stays out.
@@ -124,5 +125,8 @@ func TestReleasedMembers06(t *testing.T) {
 				t.Errorf("%s has %q in the key %s", m.name, value, key)
 			}
 		}
+	}
+	if now := e2e.NodeStatus(t, waiting).Incarnation; now != s.Incarnation {
+		t.Errorf("the added node has the incarnation %s, and had %s", now, s.Incarnation)
 	}
 }
