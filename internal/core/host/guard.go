@@ -53,6 +53,9 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 	case raft.Heartbeat:
 		// The leader counts what this node has acknowledged, and so had before these messages came.
 		if m.Term >= before.Hard.CurrentTerm && b.Commit > before.LastIndex {
+			if b.Commit < h.config.Admitted { // a deposed leader counts an earlier holder of this ID
+				return false
+			}
 			h.err = ErrSetBack
 		}
 	case raft.TimeoutNow:
@@ -65,6 +68,15 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 		h.err = members.Legible(nil, b.Meta.Members)
 	}
 	return h.err == nil
+}
+
+// isReply reports whether a message can count towards a majority.
+func isReply(m *raft.Message) bool {
+	switch m.Body.(type) {
+	case raft.VoteReply, raft.AppendReply, raft.HeartbeatReply, raft.SnapshotReply:
+		return true
+	}
+	return false
 }
 
 // NeedsSnapshot says whether a node has not committed all of a snapshot, nor has its file.

@@ -44,6 +44,21 @@ func snapshotOf(i raft.Index) raft.InstallSnapshot {
 	return raft.InstallSnapshot{Meta: raft.SnapshotMeta{LastIncludedIndex: i, LastIncludedTerm: 3}}
 }
 
+// A deposed leader may count the log of an earlier holder of this node's ID.
+func TestMayStepBeforeTheAdmission(t *testing.T) {
+	h := follower(t)
+	h.config.Admitted = 8
+	s := h.replica.Status()
+	m := raft.Message{From: 2, To: 1, Term: 3, Body: raft.Heartbeat{Commit: 7}}
+	if h.mayStep(&s, &m) || h.Err() != nil {
+		t.Errorf("the heartbeat is not simply dropped: %v", h.Err())
+	}
+	m.Body = raft.Heartbeat{Commit: 8}
+	if h.mayStep(&s, &m) || !errors.Is(h.Err(), ErrSetBack) {
+		t.Errorf("a leader that counts this node's admission: %v", h.Err())
+	}
+}
+
 // TestMayStep: which messages reach the replica, and which end the node.
 func TestMayStep(t *testing.T) {
 	for name, c := range map[string]struct {

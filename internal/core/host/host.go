@@ -53,6 +53,7 @@ type Config struct {
 	Applied    []byte             // the encoded membership in the replica's first state
 	Membership membership.Guarded // the node's identity and peers
 	Store      *storage.Store     // has the replica's log
+	Admitted   raft.Index         // as in raft.Config
 	Reserve    int64              // bytes that the log keeps for a full disk
 
 	MemoryBytes int64  // of the node; 0: not known
@@ -196,17 +197,19 @@ func (h *Host) setApplied(encoded []byte) {
 	h.applied = applied
 }
 
-// receive takes messages of a peer, unless its ID belongs to a later incarnation.
+// receive takes messages of a peer, unless its ID belongs to a later incarnation. A peer that is
+// newer than this node's log may lead it or ask for its vote, but cannot answer for an earlier one.
 func (h *Host) receive(p *Received) {
 	before := h.replica.Status()
 	h.setInForce(before.Members)
 	if h.inForce.Superseded(uint64(p.From), p.Incarnation) {
 		return
 	}
+	counts := h.inForce.Counts(uint64(p.From), p.Incarnation)
 	for _, m := range p.Messages {
 		switch peer := m.Peer.(type) {
 		case nil:
-			if h.mayStep(&before, m.Raft) {
+			if (counts || !isReply(m.Raft)) && h.mayStep(&before, m.Raft) {
 				h.replica.Engine().Step(*m.Raft)
 			}
 		case api.Call:

@@ -106,3 +106,11 @@ func (c *Configuration) Superseded(node uint64, incarnation string) bool {
 	held, _ := c.Roster.Holder(node)
 	return listed && held != e && IsMember(c.Members, node)
 }
+
+// Counts reports whether an incarnation's votes and acknowledgements count under this
+// configuration. Those of a later holder of the ID do not. It has none of the earlier holder's
+// promises, so with it a deposed leader could commit entries beside the new one.
+func (c *Configuration) Counts(node uint64, incarnation string) bool {
+	held, known := c.Roster.Holder(node)
+	return !known || held.Incarnation == incarnation
+}

@@ -33,6 +33,7 @@ var conditions = []condition{
 	nodes("settled", func(h *server) bool { // the first entry of its term is on its disk
 		return h.has(raft.Leader) && h.record.durable.lastTerm() == h.seen.status.Hard.CurrentTerm
 	}),
+	nodes("joined", func(h *server) bool { return h.up && h.identity.Admitted > 0 }),
 	nodes("removed", func(h *server) bool { return h.identity.Removed != "" }),
 	nodes("refused", func(h *server) bool { // a peer does not take it for the member of its number
 		refuses := func(c *contact) bool { return c.refusal != wire.HelloOK }
