@@ -40,7 +40,7 @@ const MaxValueBytes = api.MaxRequestBytes
 
 // Config is what a node is started with. Zero values take the defaults of the command line.
 type Config struct {
-	ID      uint64            // this node's number; 0, it may be 0 with Name and Joins: see Node.ID
+	ID      uint64            // this node's; 0 if the cluster is to assign one: see Node.ID
 	Cluster map[uint64]string // peer addresses h:p by node number; own entry included
 	Join    []string          // with an empty directory: ask the nodes here to be let in
 	Hints   []string          // every address of --cluster, at any of which any member may be

@@ -115,7 +115,7 @@ func (n *Node) saveIdentity(id storage.Identity) (fx membership.Effects, err err
 	return n.carryOut(), nil
 }
 
-// identity is this node's, which is durable.
+// identity is this node's. It is durable once the node has a cluster.
 func (n *Node) identity() storage.Identity {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -165,8 +165,8 @@ func (n *Node) serveJoin(ctx context.Context, h wire.Hello) (verdict wire.HelloR
 	return verdict
 }
 
-// identify asks the node at a peer address who it is.
-func (n *Node) identify(address string, timeoutMs uint64) (p host.Probe) {
+// probe asks the node at a peer address who it is.
+func (n *Node) probe(address string, timeoutMs uint64) (p host.Probe) {
 	timeout := time.Duration(timeoutMs) * time.Millisecond
 	p.Hello, p.Connected, p.Mismatch = n.peers.Identify(address, timeout)
 	return p

@@ -141,6 +141,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		return nil, err
 	}
 	// It has been calling n's methods since it listens: what they decided is carried out now.
+	// That includes a joiner's first request, which does not wait for Load.
 	n.withMembership(func(*membership.Membership) { n.peers = peers })
 	return n, nil
 }

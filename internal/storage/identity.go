@@ -37,14 +37,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type Identity struct {
 	Version     int            `json:"version"`     // of the format that was read; the newest is written
 	Node        uint64         `json:"node"`        // 0 until a cluster has assigned one
-	Incarnation string         `json:"incarnation"` // 32 hexadecimal digits, drawn once
+	Incarnation string         `json:"incarnation"` // 32 hexadecimal digits; fixed once it has a cluster
 	Engine      string         `json:"engine"`
 	Cluster     string         `json:"cluster"` // 32 hexadecimal digits; "" until it is formed
 	Boot        uint64         `json:"boot"`    // starts so far, this one included
 	Peers       []PeerIdentity `json:"peers"`   // the cluster's first members
 
-	// Admitted is the index of the configuration that admitted this directory; 0 for the first
-	// members. In earlier configurations, its number belongs to another directory.
+	// Admitted is the index of the configuration that admitted this incarnation, or of a later
+	// committed one; 0 for the founders. Before the admission, its ID may belong to another one.
 	Admitted uint64 `json:"admitted,omitempty"`
 	Removed  string `json:"removed,omitempty"` // why it is no member any more; "": it is one
 

@@ -17,8 +17,8 @@ type adminRelay struct {
 	relayState
 	request api.AdminRequest
 
-	// identifyAt, if not 0, is the index at which to look up request.Incarnation; see identify.
-	identifyAt uint64
+	// pinAt, if not 0, is the index at which to look up request.Incarnation; see pinHolder.
+	pinAt uint64
 	// reply is the leader's. It is delivered once this node has applied the entry that it names, so
 	// that the node's status agrees with it.
 	reply *api.AdminReply
@@ -37,37 +37,37 @@ func (h *Host) Administer(q api.AdminRequest, timeoutMs uint64, answer func(api.
 	r.deliver = answer
 	h.calls.relays = append(h.calls.relays, r)
 	if q.Op == api.AdminReplace && q.Incarnation == "" {
-		r.identify(h)
+		r.pinHolder(h)
 	}
 }
 
-// identify names the incarnation that a replacement means: the present holder of the ID. The
+// pinHolder names the incarnation that a replacement means: the present holder of the ID. The
 // request may be executed late or twice, and by then another incarnation may have joined.
 //
 // If this node knows no holder, it may lag. The request then waits until the node has applied a
 // read index, and times out if that read fails.
-func (r *adminRelay) identify(h *Host) {
+func (r *adminRelay) pinHolder(h *Host) {
 	if held, known := h.applied.Roster.Holder(r.request.Node); known {
 		r.request.Incarnation = held.Incarnation
 		return
 	}
-	r.identifyAt = never
+	r.pinAt = never
 	read := Read{Options: api.ReadOptions{Kind: api.SettingsQuery}, Until: r.until}
 	h.readOwn(read, func(result api.ReadResult) {
 		if result.Code == "" {
-			r.identifyAt = result.Index
+			r.pinAt = result.Index
 		}
 	})
 }
 
-// finishIdentifying looks up the holder once the node is up to date. If the ID has none, the
+// finishPinning looks up the holder once the node is up to date. If the ID has none, the
 // request changes nothing, and is not sent: a leader of an older release would remove a later
 // joiner.
-func (r *adminRelay) finishIdentifying(h *Host, s *raft.Status) {
+func (r *adminRelay) finishPinning(h *Host, s *raft.Status) {
 	node := r.request.Node
 	held, known := h.applied.Roster.Holder(node)
 	r.request.Incarnation = held.Incarnation
-	r.identifyAt = 0
+	r.pinAt = 0
 	switch {
 	case known || members.IsMember(h.applied.Members, node):
 		return
@@ -81,8 +81,8 @@ func (r *adminRelay) finishIdentifying(h *Host, s *raft.Status) {
 func (r *adminRelay) advance(h *Host) {
 	s := h.replica.Status()
 	isLocal := r.followLeader(h, &s)
-	if r.identifyAt != 0 && uint64(s.Applied) >= r.identifyAt {
-		r.finishIdentifying(h, &s)
+	if r.pinAt != 0 && uint64(s.Applied) >= r.pinAt {
+		r.finishPinning(h, &s)
 	}
 	switch {
 	case r.reply != nil:
@@ -96,7 +96,7 @@ func (r *adminRelay) advance(h *Host) {
 		return
 	case h.now >= r.until:
 		r.end(r.unanswered(api.CodeNoLeader, "timed out waiting for the leader"))
-	case !r.mayCall(h) || r.identifyAt != 0:
+	case !r.mayCall(h) || r.pinAt != 0:
 		return
 	case r.request.Stale:
 		r.send(h, &s, s.ID, r.request)

@@ -28,7 +28,7 @@ type change struct {
 type changeStep uint8
 
 const (
-	identifying changeStep = iota // an added node: the leader asks its address who is there
+	probing     changeStep = iota // an added node: the leader asks its address who is there
 	reaching                      // a joiner: the leader connects to its address
 	handingOver                   // the leader itself is to be dismissed, and hands leadership over
 	deciding                      // the change waits for its turn, and until the rules allow it
@@ -49,14 +49,19 @@ type Probe struct {
 func (h *Host) beginChange(p adminPromise, q api.AdminRequest) {
 	c := &change{adminPromise: p, request: q, step: deciding, waitUntil: never}
 	h.calls.tasks = append(h.calls.tasks, c)
-	switch refusal := members.Validate(q); {
+	handsOver := members.HandsOverFirst(q, h.replica.Status())
+	refusal, isNeeded := members.Validate(q), false
+	if refusal == nil && (q.Op == api.AdminJoin || handsOver) {
+		isNeeded, refusal = h.rehearse(q)
+	}
+	switch {
 	case refusal != nil:
 		c.end(refusal.Reply())
 	case q.Op == api.AdminAdd && q.Peer != "":
-		c.identify(h)
-	case q.Op == api.AdminJoin && c.mayBeMade(h):
+		c.probe(h)
+	case q.Op == api.AdminJoin && isNeeded:
 		c.reach(h)
-	case members.HandsOverFirst(q, h.replica.Status()) && c.mayBeMade(h):
+	case handsOver && isNeeded:
 		c.step = handingOver
 		c.transfer = h.newTransfer(0, c.until)
 	case q.Op == api.AdminPromote: // the learner reports within an election timeout, if it can
@@ -64,20 +69,19 @@ func (h *Host) beginChange(p adminPromise, q api.AdminRequest) {
 	}
 }
 
-// mayBeMade reports whether a change is worth a slow first step. It ends a change that is refused
-// for good.
-func (c *change) mayBeMade(h *Host) bool {
-	next, refusal := members.Decide(c.request, h.facts())
+// rehearse decides a change without proposing it, to spare a slow first step. isNeeded is false if
+// the change has already been made. final is a refusal that waiting would not end.
+func (h *Host) rehearse(q api.AdminRequest) (isNeeded bool, final *members.Refusal) {
+	next, refusal := members.Decide(q, h.facts())
 	if refusal != nil && !refusal.Transient {
-		c.end(refusal.Reply())
-		return false
+		return false, refusal
 	}
-	return next != nil || refusal != nil
+	return next != nil || refusal != nil, nil
 }
 
 func (c *change) advance(h *Host) {
 	switch c.step {
-	case identifying, reaching: // these end in the background, unless the deadline comes first
+	case probing, reaching: // these end in the background, unless the deadline comes first
 		c.expire(h)
 	case handingOver:
 		c.handOver(h)
@@ -91,24 +95,24 @@ func (c *change) advance(h *Host) {
 	}
 }
 
-// identify asks the address in an operator's request who is there.
-func (c *change) identify(h *Host) {
-	c.step = identifying
+// probe asks the address in an operator's request who is there.
+func (c *change) probe(h *Host) {
+	c.step = probing
 	address, timeoutMs := c.request.Peer, min((c.until-h.now)/2, dialTimeoutMs)
 	h.inBackground(func() func() {
-		found := h.config.Identify(address, timeoutMs)
+		found := h.config.Probe(address, timeoutMs)
 		return func() {
 			c.step = deciding
-			if refusal := c.onIdentified(h, found); refusal != nil {
+			if refusal := c.onProbed(h, found); refusal != nil {
 				c.end(refusal.Reply())
 			}
 		}
 	})
 }
 
-// onIdentified turns the request to add a waiting node into that node's join request. For any other
+// onProbed turns the request to add a waiting node into that node's join request. For any other
 // node the request only reserves the ID, because that node sends a join request by itself.
-func (c *change) onIdentified(h *Host, found Probe) (refusal *members.Refusal) {
+func (c *change) onProbed(h *Host, found Probe) (refusal *members.Refusal) {
 	q, hello := c.request, found.Hello
 	switch {
 	case h.now >= c.until:
@@ -244,7 +248,7 @@ func (c *change) expire(h *Host) {
 		return
 	}
 	switch {
-	case c.step == identifying || c.step == reaching:
+	case c.step == probing || c.step == reaching:
 		c.end(c.unreachable(h).Reply())
 	case c.step == committing:
 		c.end(unknownOutcome(api.CodeOutcomeUnknown,

@@ -69,8 +69,8 @@ type Config struct {
 
 	// Reach tries to connect to an address. It is called outside the loop.
 	Reach func(address string, timeoutMs uint64) (connected bool)
-	// Identify asks the node at an address who it is. It is called outside the loop.
-	Identify func(address string, timeoutMs uint64) Probe
+	// Probe asks the node at an address who it is. It is called outside the loop.
+	Probe func(address string, timeoutMs uint64) Probe
 }
 
 // New returns the host of a replica.

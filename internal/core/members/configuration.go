@@ -44,7 +44,8 @@ func First(id storage.Identity) raft.Members {
 	return m
 }
 
-// RosterOf reads the directory of a configuration that Legible has accepted.
+// RosterOf reads the roster of a configuration that Legible has accepted. Package raft calls those
+// bytes Directory.
 func RosterOf(m raft.Members) Roster {
 	r, err := DecodeRoster(m.Directory)
 	if err != nil {

@@ -99,7 +99,8 @@ func (p *Promoter) Due(
 	return due
 }
 
-// HasApplied reports whether a learner has caught up, and has reported to the leader since.
+// HasApplied reports whether a learner has caught up, and has reported to the leader since. A
+// learner sends no report while it restores a snapshot (replica/lag.go: restoresAsLearner).
 func (p *Promoter) HasApplied(id raft.NodeID, reportedAt uint64) bool {
 	since, caughtUp := p.since[id]
 	return caughtUp && reportedAt > since

@@ -39,7 +39,7 @@ type Roster []Entry
 // use a boot number that an earlier one may have used.
 const BootsPerGeneration = 1 << 20
 
-// MaxGeneration keeps boot numbers below 2^32.
+// MaxGeneration keeps storage.Identity.Boot below 2^32.
 const MaxGeneration = 1<<12 - 1
 
 // The reasons why an incarnation is not admitted.

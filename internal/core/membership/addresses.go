@@ -65,7 +65,7 @@ func (m *Membership) locate(node uint64) string {
 		vacancy := config.Roster.Newest(node)
 		return cmp.Or(route, vacancy.Peer, held.Peer, m.config.Cluster[node], recorded)
 	}
-	return c.route
+	return c.route // a new member dials the addresses of its grant until its log lists the members
 }
 
 // configuration returns the latest configuration that this node knows.
@@ -74,6 +74,26 @@ func (m *Membership) configuration() *members.Configuration { return cmp.Or(m.in
 func (m *Membership) recordedAddress(e members.Entry) string {
 	peers := members.Peers{Founders: m.identity.Peers}
 	return peers.Recorded(e)
+}
+
+// appendPeers appends the addresses that are new, and are not this node's own.
+func (m *Membership) appendPeers(list []string, addresses ...string) []string {
+	for _, a := range addresses {
+		isOwn := a == m.config.Hello.Peer || a == m.config.Cluster[m.identity.Node]
+		if a != "" && !isOwn && len(list) < maxAddresses && !slices.Contains(list, a) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// givenAddresses returns the addresses of --join and --cluster.
+func (m *Membership) givenAddresses() []string {
+	all := slices.Clone(m.config.Join)
+	for _, node := range m.listed() {
+		all = append(all, m.config.Cluster[node])
+	}
+	return append(all, m.config.Hints...)
 }
 
 // updateDials sets the peers to which the node keeps connections.

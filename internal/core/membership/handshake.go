@@ -82,8 +82,8 @@ func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
 		return refuse(wire.HelloVacant, "node %d was admitted to cluster %s, but has not received the "+
 			"response to its join request: it will send the request again", h.Node, cluster)
 	case c.Roster.Vacant(h.Node):
-		return refuse(wire.HelloVacant, "node %d is expected to join cluster %s, but has not sent a "+
-			"join request: start it with --join", h.Node, cluster)
+		return refuse(wire.HelloVacant, "the ID %d is vacant in cluster %s: this node will now send a "+
+			"join request", h.Node, cluster)
 	case isMember && !c.IsVoter(raft.NodeID(h.Node)) &&
 		members.Supersedes(h.Incarnation, held.Incarnation):
 		return refuse(wire.HelloVacant, "an earlier start of node %d was admitted to cluster %s: this "+

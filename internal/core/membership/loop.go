@@ -97,6 +97,8 @@ func (m *Membership) follow(t *Tick) Standing {
 // onReconfigured hangs up on the peers that are no longer members, dials the new ones, and notices
 // a change of this node's own role.
 func (m *Membership) onReconfigured() {
+	// An earlier configuration lacks members whose addresses the grant has given.
+	_, hasAdmission := m.inForce.Roster.Find(m.identity.Node, m.identity.Incarnation)
 	for _, c := range m.contacts {
 		isOut := m.applied.Dismissed(c.node, c.hello.Incarnation) ||
 			m.inForce.Superseded(c.node, c.hello.Incarnation)
@@ -104,7 +106,7 @@ func (m *Membership) onReconfigured() {
 			*c = contact{node: c.node}
 			m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))
 		}
-		if !c.connected && !members.IsMember(m.inForce.Members, c.node) {
+		if hasAdmission && !c.connected && !members.IsMember(m.inForce.Members, c.node) {
 			c.location = location{}
 		}
 	}

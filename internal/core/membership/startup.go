@@ -50,26 +50,6 @@ type startup struct {
 	quarantine *quarantine // nil unless it asks to be replaced
 }
 
-// appendPeers appends the addresses that are new, and are not this node's own.
-func (m *Membership) appendPeers(list []string, addresses ...string) []string {
-	for _, a := range addresses {
-		isOwn := a == m.config.Hello.Peer || a == m.config.Cluster[m.identity.Node]
-		if a != "" && !isOwn && len(list) < maxAddresses && !slices.Contains(list, a) {
-			list = append(list, a)
-		}
-	}
-	return list
-}
-
-// givenAddresses returns the addresses of --join and --cluster.
-func (m *Membership) givenAddresses() []string {
-	all := slices.Clone(m.config.Join)
-	for _, node := range m.listed() {
-		all = append(all, m.config.Cluster[node])
-	}
-	return append(all, m.config.Hints...)
-}
-
 // Checked takes the result of storage.Precheck. It also takes damage that was found later, while
 // the log was being opened.
 func (m *Membership) Checked(f storage.Finding) {

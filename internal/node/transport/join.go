@@ -60,7 +60,7 @@ func (t *Transport) letJoin(conn net.Conn, h wire.Hello) error {
 		reply = t.config.Join(ctx, h)
 	}
 	reply.Hello = t.hello(h.Node)
-	// The host logs repairs.
+	// Package membership logs repairs.
 	if reply.Code != wire.HelloOK && !onlyAsks && h.Features&wire.FeatureRepair == 0 {
 		t.refusing(h.Node, conn.RemoteAddr(), reply)
 	}

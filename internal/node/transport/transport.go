@@ -130,7 +130,7 @@ type Transport struct {
 	mismatches mismatches
 
 	mu    sync.Mutex
-	peers map[raft.NodeID]*peer // never shrinks: Check accepts only nodes that it knows
+	peers map[raft.NodeID]*peer // never shrinks; only nodes of this cluster get an entry
 }
 
 // Start listens, and accepts from then on. The error is that of listening.

@@ -68,7 +68,7 @@ func (h *server) open() {
 	h.node = host.New(h.replica, host.Config{
 		Boot: h.identity.Boot, Clock: h.memberClock(), Applied: h.state.Config(),
 		Membership: h.withMembership, Store: h.store, Reserve: h.flags.reserveBytes(),
-		Reach: h.reaches, Identify: h.identifies, Admitted: raft.Index(h.identity.Admitted),
+		Reach: h.reaches, Probe: h.identifies, Admitted: raft.Index(h.identity.Admitted),
 		Hash: h.state.ComparedHash(), CompareMs: w.compareMs(),
 		Named: func(t replica.Ticket, serial uint64) { w.clients.named(h, t, serial) },
 	})

@@ -1,0 +1,51 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+// Startup is a directory at the beginning of a node's start.
+type Startup struct {
+	Identity Identity
+	Repair   *Repair // nil unless a repair is under way
+
+	// Unchecked is set if no file has changed yet, and so Identity.Boot does not count this start.
+	// The caller must call Precheck and then OpenIdentity before it speaks under the identity.
+	Unchecked bool
+}
+
+// Start is the first step of a node's start. It continues an interrupted repair, and then calls
+// OpenIdentity. With precheck, it leaves a member's directory unchanged instead. If want.Node is 0,
+// a member keeps its node ID, and any other directory has none.
+func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
+	if s.Repair, err = loadRepair(dir); err != nil {
+		return s, err
+	}
+	id, err := LoadIdentity(dir)
+	if err == nil && id.Cluster != "" {
+		want.Node = cmp.Or(want.Node, id.Node)
+		err = id.mustServe(want)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return s, err
+	}
+	switch r := s.Repair; {
+	case r != nil && r.Damaged == id.Incarnation:
+		s.Identity, err = r.reset(dir, want)
+		return s, err
+	case r != nil && id.Cluster != r.Cluster && (id.Cluster != "" || id.Restored()):
+		s.Repair = nil // the directory has been given other data since
+	case r != nil:
+		want.Node = cmp.Or(want.Node, r.Node)
+	}
+	if s.Unchecked = precheck && id.Cluster != "" && id.Removed == ""; s.Unchecked {
+		s.Identity = id
+		return s, nil
+	}
+	s.Identity, err = OpenIdentity(dir, want)
+	return s, err
+}
