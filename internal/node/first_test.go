@@ -94,6 +94,7 @@ func TestOtherCluster(t *testing.T) {
 		c.Leader()
 	}
 	ours.shutDown(2)
+	theirs.shutDown(1) // or else their node 2 would find it, and only have moved
 	theirs.shutDown(2)
 	config := ours.configs[2]
 	config.Dir = theirs.configs[2].Dir

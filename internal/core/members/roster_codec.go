@@ -146,7 +146,8 @@ func DecodeRoster(b []byte) (Roster, error) {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	if r.format() != format {
-		return nil, fmt.Errorf("%w: version %d, although a lower one holds the entries", ErrMalformed, format)
+		return nil, fmt.Errorf("%w: version %d, although a lower one holds the entries",
+			ErrMalformed, format)
 	}
 	return r, nil
 }

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -219,5 +220,20 @@ func (m *Membership) Inquired(address string, answer wire.Hello) {
 	}
 	if changed {
 		m.updateDials()
+	}
+	m.noteOtherCluster(address, answer)
+}
+
+// noteOtherCluster keeps a cause for the status if a missing member's ID answers at its address of
+// --cluster, but for another cluster. This node may have been started with the wrong directory.
+func (m *Membership) noteOtherCluster(address string, answer wire.Hello) {
+	own := m.identity.Cluster
+	if !m.isMember() || answer.Cluster == own || m.config.Cluster[answer.Node] != address ||
+		!members.Valid(answer.Cluster, "") || answer.Cluster == "" {
+		return
+	}
+	if c := m.contact(answer.Node); !c.connected {
+		c.refusal = fmt.Sprintf("node %d at %s belongs to cluster %s, but this node's data directory "+
+			"belongs to cluster %s", c.node, address, answer.Cluster, own)
 	}
 }

@@ -137,5 +137,6 @@ func (w *world) goesOn() bool {
 
 // incarnation is a fresh name for a directory.
 func (w *world) incarnation() string {
-	return members.NewIncarnation(w.random.next() ^ w.random.next())
+	high, low := w.random.next(), w.random.next()
+	return members.NewIncarnation(high<<32 | low>>32)
 }
