@@ -37,6 +37,7 @@ const maxProblemBytes = 1 << 20
 
 // attempt sends a call once, to an endpoint that belongs to the cluster.
 func (c *Client) attempt(ctx context.Context, k call, e *endpoint) (reply, *Error) {
+	k.via = e
 	meet := func(left time.Duration) *Error {
 		err := c.meet(ctx, e, fairShare(min(left, c.timeout), c.pool.size()))
 		if err != nil && err.useless && k.alone {

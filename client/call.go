@@ -21,6 +21,7 @@ type call struct {
 	contentType string
 	headers     map[string]string // of this operation alone
 	endpoint    string            // ask only this one, and return at once if it is silent; "" for any
+	via         *endpoint         // of the current attempt; nil if it is not one of the pool
 	waits       bool              // the node is asked to wait: one attempt may take all the time
 	alone       bool              // a node can answer it without a majority
 	byName      bool              // of a Caller: some nodes may not have it yet, and it may wait
@@ -288,7 +289,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	if k.forgotten() { // an earlier call's
 		progress.note(ctx, &Error{Code: codeOutcomeUnknown, Title: "Unknown outcome",
 			Outcome: OutcomeUnknown, Detail: "An earlier attempt may have taken effect."})
-		return reply{}, progress.verdict(k, progress.last)
+		return reply{}, progress.verdict(k, progress.cause)
 	}
 	if k.endpoint != "" {
 		return c.ask(ctx, k, &progress)
@@ -298,17 +299,20 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	for {
 		e, wait := way.next()
 		if e = cmp.Or(early.endpoint, e); e == nil {
+			if c.rediscover(ctx, way) {
+				continue
+			}
 			if wait < 0 { // all have turned out to be of no use
-				return reply{}, progress.verdict(k, progress.last)
+				return reply{}, progress.verdict(k, progress.cause)
 			}
 			late := wait >= timeLeft(ctx) // none will take it in time, by its own word
 			if !late {
 				rest(ctx, wait, pause)
 				late = ctx.Err() != nil || k.forgotten() ||
-					(progress.last == nil || progress.refused()) && timeLeft(ctx) < shortestAttempt
+					(progress.cause == nil || progress.refused()) && timeLeft(ctx) < shortestAttempt
 			}
 			if late {
-				if progress.last == nil {
+				if progress.cause == nil {
 					progress.note(ctx, allBusy(wait))
 				}
 				return reply{}, progress.giveUp(ctx, k)
@@ -319,6 +323,10 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		}
 		began, r, err := early.began, early.reply, early.err
 		if early.endpoint == nil {
+			if e.name != "" && !c.pool.wasMet(e) &&
+				c.resolve(ctx, e, fairShare(min(timeLeft(ctx), c.timeout), c.pool.size())) {
+				continue
+			}
 			began = time.Now()
 			r, err = c.attempt(ctx, k, e)
 		}
@@ -327,6 +335,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 			c.pool.succeeded(e)
 			return r, nil
 		}
+		c.pool.attribute(err, e)
 		progress.note(ctx, err)
 		if progress.doubt {
 			k.doubted(began, c.Retention())
@@ -366,9 +375,9 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 			err.Code == codeTableFull && k.makesRoom:
 			return reply{}, progress.verdict(k, err)
 		case err.hopeless, err.Code == CodeOtherCluster,
-			err.Code == CodeNotDrystone && !passing(err.Status):
+			err.Code == CodeNotDrystone && !err.mayPass():
 			way.drop(e)
-		case !passing(err.Status):
+		case !err.mayPass():
 			return reply{}, progress.verdict(k, err)
 		}
 		if k.forgotten() || progress.refused() && timeLeft(ctx) < shortestAttempt {
@@ -384,11 +393,12 @@ func (c *Client) ask(ctx context.Context, k call, progress *attempts) (reply, *E
 		if err == nil {
 			return r, nil
 		}
+		c.pool.attribute(err, c.pool.find(k.endpoint))
 		progress.note(ctx, err)
 		switch {
 		case ctx.Err() != nil && !err.final():
 			return reply{}, progress.giveUp(ctx, k)
-		case err.Status == 0 || err.Refused || !passing(err.Status):
+		case err.Status == 0 || err.Refused || !err.mayPass():
 			return reply{}, progress.verdict(k, err)
 		}
 		rest(ctx, err.retryAfter, pause)
@@ -419,6 +429,9 @@ func rest(ctx context.Context, atLeast, pause time.Duration) {
 func (e *Error) final() bool {
 	return e.Refused || !passing(e.Status) && e.Code != CodeNotDrystone
 }
+
+// mayPass reports whether the same endpoint, or another one, may answer differently later.
+func (e *Error) mayPass() bool { return e.interim || passing(e.Status) }
 
 // passing says whether a status is temporary: this node, or another one, may answer differently
 // later.

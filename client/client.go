@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,8 +25,8 @@ const DefaultTimeout = 10 * time.Second
 // Options configure a Client. The zero value connects to the local development cluster.
 type Options struct {
 	// Endpoints are addresses of nodes, as host:port or as URLs. A URL may have a path, if the node is
-	// mounted in another HTTP server. One is enough: the client discovers the others. If empty,
-	// DefaultEndpoints is used.
+	// mounted in another HTTP server. One is enough: the client discovers the others. Each
+	// address of a DNS name is tried by itself. If empty, DefaultEndpoints is used.
 	Endpoints []string
 	// Fixed turns off discovery, so that only Endpoints are used. Set it behind a load balancer, or if
 	// the addresses that the nodes advertise are unreachable from the client.
@@ -45,7 +46,8 @@ type Options struct {
 	Timeout time.Duration
 	// HTTP is copied. If it or its Transport is nil, the client uses a connection pool of its own,
 	// which needs less CPU time. That pool speaks HTTP/1.1, and has the proxy, dialer and TLS settings
-	// of http.DefaultTransport. Set a Transport for HTTP/2 or package httptrace.
+	// of http.DefaultTransport. Set a Transport for HTTP/2 or package httptrace. With a Transport that
+	// has its own dialer, that dialer chooses among the addresses of a DNS name.
 	HTTP *http.Client
 	// KeepReplies leaves large replies in the cluster's deduplication table until the next write or
 	// FreeReplies, so that a program that fails to deliver a result can fetch it again by retrying
@@ -57,7 +59,8 @@ type Options struct {
 }
 
 // Client sends requests to a cluster, with retries and failover. It is safe for concurrent use. It
-// keeps no goroutine running, except for an open Session and a held Lock.
+// keeps no goroutine running, except for an open Session and a held Lock. From its first call until
+// Close, a timer refreshes its list of members with one request every 40 to 50 seconds.
 type Client struct {
 	pool    pool
 	token   string
@@ -68,6 +71,10 @@ type Client struct {
 	guards  chan struct{} // a semaphore for the watches of held locks
 
 	keepReplies bool
+
+	refresher atomic.Pointer[refresher] // nil before the first call, and after Close
+	// lookup returns the addresses of a name. If it is nil, names are left to the HTTP client.
+	lookup func(ctx context.Context, name string) ([]string, error)
 }
 
 // New returns a client, which connects when it is first used. It returns an error if an endpoint is
@@ -93,10 +100,11 @@ func New(o Options) (*Client, error) {
 		}
 		c.pool.tlsOnly = c.pool.tlsOnly || o.Token != "" && secure
 		if !slices.Contains(c.pool.urls(), normal) {
-			c.pool.all = append(c.pool.all, &endpoint{url: normal, given: true})
+			c.pool.all = append(c.pool.all, newEndpoint(normal, true))
 		}
 	}
 	c.http = newHTTP(o.HTTP)
+	c.lookup = lookupFor(o.HTTP)
 	c.guards = make(chan struct{}, guardLimit(c.http))
 	if o.TLS != nil {
 		t, ok := c.http.Transport.(*http.Transport)
@@ -149,14 +157,17 @@ func normalEndpoint(e string) (string, error) {
 func (c *Client) Endpoints() []string { return c.pool.urls() }
 
 // Close frees this client's large replies in the cluster (see FreeReplies), with a timeout of one
-// second, unless Options.KeepReplies is set. Then it closes idle connections.
+// second, unless Options.KeepReplies is set. Then it stops the refresh of the members, and closes
+// idle connections.
 func (c *Client) Close() {
 	if !c.keepReplies {
 		ctx, cancel := context.WithTimeout(context.Background(), freeTimeout)
 		defer cancel()
 		_ = c.FreeReplies(ctx) // what is left expires with the retention
 	}
+	c.stopRefresher()
 	c.http.CloseIdleConnections()
+	c.pool.closeIdleConnections()
 }
 
 // NewKey returns a new idempotency key with 128 random bits.

@@ -119,11 +119,17 @@
 //
 // # Endpoints and failover
 //
-// Any node accepts any call. One endpoint is enough: the client discovers the others from it, and
-// follows membership changes. It skips a failed node for a while, and tries a node that reports
-// itself unavailable last. Before it uses a new connection, the client checks the node's cluster
-// ID. It sends no request to a node of another cluster, which could not deduplicate a retry. The
-// expected ID is [Options.Cluster], or else the ID of the first node that responds.
+// Any node accepts any call. One endpoint is enough: the client discovers the others from it. It
+// follows membership changes within a minute, busy or idle, and at once when all endpoints fail.
+// Each address of a DNS name counts as an endpoint. The client skips a failed node for a while, and
+// tries a node that reports itself unavailable last. Before it uses a new connection, the client
+// checks the node's cluster ID. It sends no request to a node of another cluster, which could not
+// deduplicate a retry. The expected ID is [Options.Cluster], or else the ID of the first node that
+// responds.
+//
+// A response that is not a node's, such as a proxy's 404, is retried if a node has answered at that
+// endpoint before. If a call fails at several nodes, its error has the cause that must be fixed
+// first: a lost majority, for example, and not the one node that is quarantined.
 //
 // # Reads
 //
@@ -145,4 +151,6 @@
 //   - The key of a held lock is watched over one connection, until [Lock.Unlock]
 //     (lockwatch.go: guard).
 //   - A timer keeps a session alive, until [Session.Close] (session.go: OpenSession).
+//   - A timer refreshes the list of members, until [Client.Close] or until the client is garbage
+//     collected (refresh.go: startRefresher).
 package client

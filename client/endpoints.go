@@ -1,24 +1,29 @@
 package client
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
 // endpoint is an address of the cluster, and its last results. The pool's lock guards all fields
-// but url.
+// but those of the first group, which never change.
 type endpoint struct {
-	url    string
-	given  bool          // by the caller, so it is never removed
-	node   uint64        // the node that answered there; 0: not known
+	url     string
+	given   bool         // by the caller, so its URL is never removed
+	name    string       // the host of url, if that may have several addresses
+	address string       // the one address of name for which this endpoint stands; "": any
+	http    *http.Client // connects to address; nil if that is ""
+
+	node         uint64    // the node that answered there; 0: not known
+	advertised   string    // the address that this node advertised then; "": not known
+	wasNode      bool      // a node has answered at url
+	resolved     time.Time // when name was last looked up
+	rediscovered time.Time // see mayRediscover
+
 	member time.Time     // when it was last known to belong to the cluster; zero: ask it first
 	rested time.Time     // ask others before this time, if there are any
 	pause  time.Duration // its last pause; 0 after a success
@@ -46,6 +51,9 @@ type pool struct {
 	cluster string      // its id; "" until the first node has answered
 	applied uint64      // the applied index of the node that named the members: how new they are
 
+	advertised []string // see Client.Advertised
+	givenFails bool     // a given endpoint has failed, and none has been in service since
+
 	retention time.Duration // of the answers to keys; 0: not told yet
 }
 
@@ -55,7 +63,59 @@ func (p *pool) urls() (urls []string) {
 	for _, e := range p.all {
 		urls = append(urls, e.url)
 	}
-	return urls
+	return slices.Compact(urls) // the addresses of a name are adjacent
+}
+
+// find returns the endpoint with a URL, or nil. Of the addresses of a name it prefers the one that
+// answered last, and then one that has not failed.
+func (p *pool) find(url string) *endpoint {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.current != nil && p.current.url == url {
+		return p.current
+	}
+	var best *endpoint
+	for _, e := range p.all {
+		if e.url == url && (best == nil || best.member.IsZero() && !e.member.IsZero()) {
+			best = e
+		}
+	}
+	return best
+}
+
+// remove removes the matching endpoints, and closes the idle connections that only they use. The
+// caller holds the lock.
+func (p *pool) remove(matches func(*endpoint) bool) {
+	p.all = slices.DeleteFunc(p.all, func(e *endpoint) bool {
+		if !matches(e) {
+			return false
+		}
+		e.closeIdleConnections()
+		return true
+	})
+}
+
+func (p *pool) closeIdleConnections() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, e := range p.all {
+		e.closeIdleConnections()
+	}
+}
+
+func (e *endpoint) closeIdleConnections() {
+	if e.http != nil {
+		e.http.CloseIdleConnections()
+	}
+}
+
+// attribute records in an error the endpoint at which it occurred, which may be nil. If a node has
+// answered there before, another server's answer probably comes from a proxy that is reloading.
+func (p *pool) attribute(err *Error, e *endpoint) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	err.source = e
+	err.interim = err.Code == CodeNotDrystone && e != nil && e.wasNode
 }
 
 func (p *pool) size() int {
@@ -72,6 +132,8 @@ type rotation struct {
 	out   []*endpoint             // not asked any more by this call
 	later map[*endpoint]time.Time // not asked by this call before this time
 	alone bool                    // busy ones are asked once, too
+
+	unavailable []*endpoint // the nodes that have answered 503 in this round
 }
 
 func newRotation(p *pool) *rotation { return &rotation{pool: p} }
@@ -127,6 +189,22 @@ func (r *rotation) next() (e *endpoint, wait time.Duration) {
 // again begins another round.
 func (r *rotation) again() {
 	r.first, r.tried, r.alone = nil, nil, false
+	if len(r.out) > 0 {
+		r.dropSiblings()
+	}
+}
+
+// dropSiblings drops the other addresses of a dropped endpoint's name, if no node has ever answered
+// at that name. A wrong port or certificate is then final, although an address refuses connections.
+func (r *rotation) dropSiblings() {
+	r.pool.mu.Lock()
+	defer r.pool.mu.Unlock()
+	for _, e := range r.pool.all {
+		isSibling := func(out *endpoint) bool { return out.url == e.url }
+		if !e.wasNode && !slices.Contains(r.out, e) && slices.ContainsFunc(r.out, isSibling) {
+			r.drop(e)
+		}
+	}
 }
 
 // failed notes why an endpoint gave the call no result. Most pauses that a node asks for are for
@@ -136,6 +214,9 @@ func (r *rotation) failed(e *endpoint, err *Error) {
 		r.later = map[*endpoint]time.Time{}
 	}
 	r.later[e] = time.Now().Add(err.retryAfter)
+	if err.Status == http.StatusServiceUnavailable && err.Code != CodeNotDrystone && !err.useless {
+		r.unavailable = append(r.unavailable, e)
+	}
 	r.pool.failed(e, err)
 }
 
@@ -146,6 +227,7 @@ func (p *pool) succeeded(e *endpoint) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.current = e
+	p.givenFails = p.givenFails && !e.given
 	e.rested, e.busy, e.pause = time.Time{}, time.Time{}, 0
 }
 
@@ -156,6 +238,7 @@ func (p *pool) failed(e *endpoint, err *Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
+	p.givenFails = p.givenFails || e.given
 	switch err.Code {
 	case codeOverload, codeDraining, codeBootstrapping, codeQuarantined, CodeNotDrystone:
 		e.busy = now.Add(err.retryAfter)
@@ -171,9 +254,10 @@ func (p *pool) failed(e *endpoint, err *Error) {
 // leave notes that a watch has failed at the endpoint with a URL, which may ask for a backoff. The
 // next call begins with another endpoint.
 func (p *pool) leave(url string, retryAfter time.Duration) {
+	e := p.find(url)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if i := slices.IndexFunc(p.all, func(e *endpoint) bool { return e.url == url }); i >= 0 {
+	if i := slices.Index(p.all, e); i >= 0 {
 		p.all[i].busy, p.current = time.Now().Add(retryAfter), p.all[(i+1)%len(p.all)]
 	}
 }
@@ -202,6 +286,13 @@ func (p *pool) isMember(e *endpoint) bool {
 	return fresh
 }
 
+// wasMet reports whether an endpoint has answered as a member, and has not been silent since.
+func (p *pool) wasMet(e *endpoint) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !e.member.IsZero()
+}
+
 // soleMember returns the first endpoint if isMember would return true for it, and otherwise nil.
 func (p *pool) soleMember(now time.Time) *endpoint {
 	if r := p.recent.Load(); r != nil && now.Sub(r.at) < memberFor/2 {
@@ -222,133 +313,4 @@ func (p *pool) soleMember(now time.Time) *endpoint {
 type recentMember struct {
 	endpoint *endpoint
 	at       time.Time
-}
-
-// meet asks an endpoint which node and cluster it is, before a call is sent to it. Another cluster
-// does not know the call's key or session, and would execute a repeated write again. The answer
-// also has the members. An error says that nothing of the call was sent.
-func (c *Client) meet(ctx context.Context, e *endpoint, timeout time.Duration) *Error {
-	k := call{method: http.MethodGet, path: "/v1/status"}
-	r, err := c.exchange(mayDial(ctx), k, e.url, timeout)
-	if err == nil {
-		var s Status
-		if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 && s.Name == "" || s.Health == "" {
-			err = stranger(e.url, r.status)
-		} else {
-			err = c.pool.learn(e, &s)
-		}
-	}
-	if err != nil {
-		err.Outcome, err.RetrySafe = OutcomeNotApplied, true
-	}
-	return err
-}
-
-// learn compares an endpoint's cluster with the client's, and takes over the list of its members.
-func (p *pool) learn(e *endpoint, s *Status) *Error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case s.ClusterID == "" && p.cluster == "":
-		p.retention = s.retention()
-		return nil // send the call: the node answers that it is not ready
-	case s.ClusterID == "":
-		return &Error{
-			Code: codeBootstrapping, Title: "The node has not joined a cluster", Endpoint: e.url,
-			Status: http.StatusServiceUnavailable,
-			Detail: fmt.Sprintf("%s has not joined a cluster yet: %s.", e.url,
-				strings.TrimSuffix(s.Reason, ".")),
-			Next: "Send the request to another node.",
-		}
-	case p.cluster == "":
-		p.cluster = s.ClusterID
-	case p.cluster != s.ClusterID:
-		return &Error{
-			Code: CodeOtherCluster, Title: "The node belongs to another cluster", Endpoint: e.url,
-			Detail: fmt.Sprintf("%s belongs to cluster %s, but this client uses cluster %s.", e.url,
-				s.ClusterID,
-				p.cluster),
-			Next: "Check the endpoints. A restored or recreated cluster has a new ID: create a new " +
-				"client for it.",
-		}
-	}
-	e.node, e.member = s.NodeID, time.Now()
-	p.retention = s.retention()
-	// A node that was removed or is behind has an old list of members.
-	if !p.fixed && s.Health != "quarantined" && s.Applied >= p.applied {
-		p.applied = s.Applied
-		scheme, _, _ := strings.Cut(e.url, "://")
-		if p.tlsOnly {
-			scheme = "https"
-		}
-		p.follow(scheme, s.Members)
-	}
-	if (s.Health == codeNoLeader || s.Health == codeQuarantined) && len(p.all) > 1 {
-		// It would refuse the call only after its time is up. The next round asks it anyway.
-		return &Error{
-			Code: s.Health, Title: "Node unavailable", Endpoint: e.url, useless: true,
-			Status: http.StatusServiceUnavailable,
-			Detail: fmt.Sprintf("%s is unavailable: %s.", e.url, strings.TrimSuffix(s.Reason, ".")),
-			Next:   "Retry the request.",
-		}
-	}
-	return nil
-}
-
-func (s *Status) retention() time.Duration {
-	return time.Duration(s.Settings["request_retention_ms"]) * time.Millisecond
-}
-
-// Retention returns the cluster's retention period: how long it stores the reply to a write with an
-// idempotency key. A later retry is executed as a new write. Retention returns 0 until a node has
-// responded.
-func (c *Client) Retention() time.Duration {
-	c.pool.mu.Lock()
-	defer c.pool.mu.Unlock()
-	return c.pool.retention
-}
-
-// follow adds the members' addresses to the endpoints, and removes those of former members. It
-// adds no non-voter, so that one that hangs delays only the callers that have chosen it.
-func (p *pool) follow(scheme string, members []Member) {
-	told := map[string]uint64{}
-	for _, m := range members {
-		if m.HTTP == "" || m.NonVoter {
-			continue
-		}
-		told[m.url(scheme)] = m.ID
-	}
-	known := map[string]bool{}
-	met := map[uint64]bool{} // by an address that was given
-	for _, e := range p.all {
-		met[e.node] = met[e.node] || e.given
-	}
-	p.all = slices.DeleteFunc(p.all, func(e *endpoint) bool {
-		return !e.given && (told[e.url] == 0 || met[told[e.url]])
-	})
-	for _, e := range p.all {
-		known[e.url] = true
-	}
-	var urls []string
-	for url, id := range told {
-		if !known[url] && !met[id] {
-			urls = append(urls, url)
-		}
-	}
-	slices.Sort(urls)
-	for _, url := range urls {
-		p.all = append(p.all, &endpoint{url: url})
-	}
-}
-
-// url is where a member is reached, by the scheme of the endpoint that named it. A member that says
-// http may stand behind a server that speaks TLS for it; one that says https means it.
-func (m *Member) url(scheme string) string {
-	said, bare, ok := strings.Cut(m.HTTP, "://")
-	if !ok {
-		bare = m.HTTP
-	} else if said == "https" {
-		scheme = said
-	}
-	return scheme + "://" + strings.TrimRight(bare, "/")
 }

@@ -152,6 +152,8 @@ type Error struct {
 	unmet      bool          // there was no connection, and the call may not open one
 	hopeless   bool          // another attempt at this endpoint would fail in the same way
 	useless    bool          // the node says that it cannot reach a majority
+	interim    bool          // another server has answered where a node answered before
+	source     *endpoint     // the endpoint of the attempt; may be nil
 }
 
 // Error returns the cause, the code, and the outcome of the request.

@@ -123,11 +123,11 @@ func (s *responseStream) Close() error {
 // roundTrip sends a request. If the call streams, the body of the response is a *responseStream.
 func (c *Client) roundTrip(r *http.Request, k *call) (*http.Response, error) {
 	if !k.streams {
-		return c.http.Do(r)
+		return c.httpFor(k.via).Do(r)
 	}
 	ctx, abort := context.WithCancel(context.WithoutCancel(r.Context()))
 	detach := context.AfterFunc(r.Context(), abort)
-	response, err := c.http.Do(r.WithContext(ctx))
+	response, err := c.httpFor(k.via).Do(r.WithContext(ctx))
 	if err != nil {
 		return nil, cmp.Or(r.Context().Err(), err)
 	}

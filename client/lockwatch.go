@@ -113,7 +113,7 @@ func (w *lockWatch) listen(ctx context.Context, seen Meta, own string) (gone boo
 	case gone || ctx.Err() != nil:
 	case refused == nil:
 		w.client.pool.leave(seen.Endpoint, 0)
-	case refused.Status == http.StatusBadRequest:
+	case refused.Status == http.StatusBadRequest && refused.Code != CodeNotDrystone:
 		w.legacy = true
 	default:
 		// The backoff is for watches only: renewals and releases must still reach that node.

@@ -63,6 +63,7 @@ func inVirtualTime(t *testing.T, h hosts, o Options, do func(t *testing.T, c *Cl
 		if err != nil {
 			t.Fatal(err)
 		}
+		defer c.stopRefresher()
 		do(t, c)
 	})
 }

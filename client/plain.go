@@ -24,8 +24,9 @@ const maxPlainBytes = 1 << 20
 // preparePlain returns an idle connection and the bytes of a request, or nil if the call needs
 // net/http.
 func (c *Client) preparePlain(k *call, endpoint string, share time.Duration) (*conn, []byte) {
-	t, own := c.http.Transport.(*transport)
-	if !own || c.http.Jar != nil || c.http.Timeout != 0 || k.caller == nil || k.streams ||
+	h := c.httpFor(k.via)
+	t, own := h.Transport.(*transport)
+	if !own || h.Jar != nil || h.Timeout != 0 || k.caller == nil || k.streams ||
 		len(k.body) > largeBodyBytes {
 		return nil, nil
 	}

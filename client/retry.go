@@ -25,7 +25,8 @@ func retry(ctx context.Context, report func(error), call func(WriteOptions) erro
 		if e.permanent() {
 			return cmp.Or(e.masked, e)
 		}
-		if o.Key = ""; e.Outcome == OutcomeUnknown && e.Status != http.StatusGone {
+		o.Key = ""
+		if e.Outcome == OutcomeUnknown && (e.Status != http.StatusGone || e.interim) {
 			o.Key = e.RequestID
 		}
 		if rest(ctx, 0, backoff); ctx.Err() != nil {
@@ -68,7 +69,7 @@ func (e *Error) permanent() bool {
 		return false
 	}
 	return last.hopeless || last.Code == CodeOtherCluster ||
-		!passing(last.Status) && last.Status != http.StatusInternalServerError
+		!last.mayPass() && last.Status != http.StatusInternalServerError
 }
 
 // isTransient reports whether err is the error of a call that may succeed later.

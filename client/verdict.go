@@ -15,10 +15,12 @@ import (
 type attempts struct {
 	began   time.Time
 	end     time.Time // at which the client itself gives up
-	last    *Error    // from a node, if one has answered; otherwise from the network
+	cause   *Error    // the most urgent of failures
 	doubt   bool      // an attempt may have taken effect
 	name    string    // the name that the node gave to that attempt
 	reasons []string  // why endpoints gave no answer, each once
+
+	failures failures
 }
 
 // limit returns a context that ends after this time, or when the caller's does.
@@ -41,25 +43,21 @@ func (a *attempts) note(ctx context.Context, e *Error) {
 	if e.resent || e.Outcome == OutcomeUnknown && !gone {
 		a.doubt, a.name = true, e.RequestID
 	}
-	if a.last != nil && ctx.Err() != nil && e.Status == 0 {
+	if a.cause != nil && ctx.Err() != nil && e.Status == 0 {
 		return
 	}
 	if e.Code == codeNotFound && a.refused() {
 		return // a node with an older program lacks what another one has
 	}
-	if e.Status == 0 {
-		if len(a.reasons) < mostReasons && !slices.Contains(a.reasons, e.Detail) {
-			a.reasons = append(a.reasons, e.Detail)
-		}
-		if a.last != nil && (a.last.Status != 0 || a.last.Outcome == OutcomeUnknown) {
-			return
-		}
+	if e.Status == 0 && len(a.reasons) < mostReasons && !slices.Contains(a.reasons, e.Detail) {
+		a.reasons = append(a.reasons, e.Detail)
 	}
-	a.last = e
+	a.failures.add(e)
+	a.cause = a.failures.mostUrgent()
 }
 
 // refused says whether a node has answered with a reason.
-func (a *attempts) refused() bool { return a.last != nil && a.last.Status != 0 }
+func (a *attempts) refused() bool { return a.cause != nil && a.cause.Status != 0 }
 
 // allBusy is the error of a call for which all nodes have asked to be left alone for longer than
 // its time.
@@ -171,7 +169,7 @@ func (a *attempts) expired(v *Error) *Error {
 
 // giveUp returns the error of a call whose time is up, or whose caller has left.
 func (a *attempts) giveUp(ctx context.Context, k call) *Error {
-	v := a.verdict(k, a.last)
+	v := a.verdict(k, a.cause)
 	v.cause = cmp.Or(ctx.Err(), context.DeadlineExceeded)
 	if deadline, _ := ctx.Deadline(); k.byName && deadline.Equal(a.end) {
 		v.cause = nil // the caller's context goes on
@@ -181,6 +179,10 @@ func (a *attempts) giveUp(ctx context.Context, k call) *Error {
 		v.Code, v.Title = CodeCancelled, "Call cancelled"
 		v.Detail = "The call was cancelled before a response arrived."
 		return v
+	}
+	if a.failures.mayLackMajority() {
+		v.Detail += " The majority may be lost: " + strings.Join(a.reasons, " ")
+		v.Next = "First check that the other nodes are running and reachable. " + v.Next
 	}
 	switch v.Code {
 	case CodeUnreachable:

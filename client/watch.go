@@ -58,8 +58,9 @@ const watchSilence = 40 * time.Second
 // it backs off and retries.
 //
 // The sequence ends with an error: the context's error; an error that no node responds, after which
-// you can resume from the last event; a refusal by a node, or by a proxy at every endpoint; or
-// ErrCompacted, if no node has all events since After, or the cluster has not reached After.
+// you can resume from the last event; a refusal by a node; a refusal by a proxy at every endpoint
+// that lasts for Options.Timeout; or ErrCompacted, if no node has all events since After, or the
+// cluster has not reached After.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := watch{
@@ -106,7 +107,7 @@ func (w *watch) emit(e Event) bool {
 // follow yields changes from one node after another. It returns nil when the caller wants no more.
 func (w *watch) follow(ctx context.Context) error {
 	c := w.client
-	foreign := map[string]bool{} // the endpoints at which a proxy has refused this watch for good
+	foreign := map[string]time.Time{} // since when a proxy has refused this watch at each endpoint
 	for pause := firstPause; !w.left; pause = min(2*pause, lastPause) {
 		// This read finds a node that is well.
 		meta, err := untilAdmitted(ctx, func() (Meta, error) {
@@ -139,10 +140,12 @@ func (w *watch) follow(ctx context.Context) error {
 			clear(foreign)
 		case refused != nil && !passing(refused.Status) &&
 			refused.Status < http.StatusInternalServerError:
-			if foreign[meta.Endpoint] { // no other endpoint is left, or it has answered in the same way
+			// A node has just answered the read there, so the proxy may only be reloading.
+			if since, again := foreign[meta.Endpoint]; !again {
+				foreign[meta.Endpoint] = time.Now()
+			} else if time.Since(since) >= c.timeout {
 				return refused
 			}
-			foreign[meta.Endpoint] = true
 			c.pool.leave(meta.Endpoint, 0)
 		case refused == nil:
 			clear(foreign)
@@ -210,7 +213,7 @@ func (w *watch) receive(
 	if w.last != "" {
 		r.Header.Set("Last-Event-ID", w.last)
 	}
-	reply, err := w.client.http.Do(r)
+	reply, err := w.client.httpFor(w.client.pool.find(endpoint)).Do(r)
 	if err != nil {
 		return unreached(endpoint, false, err)
 	}

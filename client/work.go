@@ -54,6 +54,9 @@ type WorkOptions struct {
 	// OnError gets the errors that the worker outlives, one at a time: a *JobError for each failed
 	// job, and other errors for outages and lost leases. The default prints them with package log.
 	OnError func(error)
+	// OnReady, if not nil, is called once, before the first job, when the cluster has accepted the
+	// worker's first request for jobs. That shows that the endpoints, TLS options and token work.
+	OnReady func()
 }
 
 // Job is one delivery of an item to a function of Work.

@@ -135,12 +135,16 @@ func (w *worker) takeJobs(ctx context.Context) error {
 		}
 		wait, sent := min(max(w.Lease/3*2, minWorkerPoll), maxWorkerPoll), time.Now()
 		// A long poll begins with a round of reads. Under load, the stacks are rarely empty.
-		if w.UntilEmpty || loaded {
+		if w.UntilEmpty || loaded || w.OnReady != nil {
 			wait = idle
 		}
 		items, err := w.reserve(uint64(min(free, MaxReserveCount)), wait)
 		if err != nil {
 			return err
+		}
+		if w.OnReady != nil {
+			w.OnReady()
+			w.OnReady = nil
 		}
 		loaded = len(items) > 1
 		w.busy.Add(int64(len(items)))

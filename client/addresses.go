@@ -1,0 +1,181 @@
+package client
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A dialer connects to the first address of a name that accepts. If the node there hangs or is cut
+// off, every attempt would fail. So a name with several addresses has an endpoint for each of them,
+// with connections of its own. They share the URL, so TLS and the Host header keep the name.
+
+// resolveInterval is the shortest time between two lookups of a name.
+const resolveInterval = time.Second
+
+// lookupFor returns the function that resolves names for a caller's HTTP client. It returns nil if
+// the client has its own way to connect, for which a name need not be in the DNS.
+func lookupFor(given *http.Client) func(context.Context, string) ([]string, error) {
+	if given != nil && given.Transport != nil {
+		t, ok := given.Transport.(*http.Transport)
+		if !ok || t.DialContext != nil || t.DialTLSContext != nil {
+			return nil
+		}
+	}
+	return net.DefaultResolver.LookupHost
+}
+
+// newEndpoint returns the endpoint for a URL whose host has not been resolved yet.
+func newEndpoint(address string, given bool) *endpoint {
+	e := &endpoint{url: address, given: given}
+	u, err := url.Parse(address)
+	// The addresses of localhost are one machine, and refuse a connection without delay.
+	if err == nil && net.ParseIP(u.Hostname()) == nil && u.Hostname() != "localhost" {
+		e.name = u.Hostname()
+	}
+	return e
+}
+
+// resolve looks up the name of an endpoint, and gives the pool an endpoint for each address. It
+// reports whether e itself was replaced. If the lookup fails, the endpoints stay as they are.
+func (c *Client) resolve(ctx context.Context, e *endpoint, timeout time.Duration) (replaced bool) {
+	if c.lookup == nil || e.name == "" {
+		return false
+	}
+	p := &c.pool
+	p.mu.Lock()
+	due := time.Since(e.resolved) >= resolveInterval
+	p.mu.Unlock()
+	var addresses []string
+	if due && !c.usesProxy(e.url) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		addresses, _ = c.lookup(ctx, e.name) // a dial by the name reports the error
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(addresses) > 0 {
+		p.setAddresses(e.url, alternateFamilies(addresses), c.pinnedHTTP)
+	}
+	for _, sibling := range p.all {
+		if due && sibling.url == e.url {
+			sibling.resolved = time.Now()
+		}
+	}
+	return !slices.Contains(p.all, e)
+}
+
+// setAddresses makes the endpoints with a URL match the addresses of its name. The endpoint of a
+// name with one address connects by that name. The caller holds the lock.
+func (p *pool) setAddresses(url string, addresses []string, pin func(string) *http.Client) {
+	first := slices.IndexFunc(p.all, func(e *endpoint) bool { return e.url == url })
+	if first < 0 { // its member has left
+		return
+	}
+	if len(addresses) == 1 {
+		addresses = []string{""}
+	}
+	old := p.all[first]
+	var siblings []*endpoint
+	for _, address := range addresses {
+		isSame := func(e *endpoint) bool { return e.url == url && e.address == address }
+		if i := slices.IndexFunc(p.all, isSame); i >= 0 {
+			siblings = append(siblings, p.all[i])
+			continue
+		}
+		e := &endpoint{
+			url: url, given: old.given, name: old.name, address: address, wasNode: old.wasNode,
+		}
+		if address != "" {
+			e.http = pin(address)
+		}
+		siblings = append(siblings, e)
+	}
+	p.remove(func(e *endpoint) bool { return e.url == url && !slices.Contains(siblings, e) })
+	p.all = slices.DeleteFunc(p.all, func(e *endpoint) bool { return e.url == url })
+	p.all = slices.Insert(p.all, first, siblings...)
+	if p.current != nil && p.current.url == url && !slices.Contains(siblings, p.current) {
+		p.current = siblings[0]
+	}
+}
+
+// alternateFamilies returns each address once, with IPv4 and IPv6 taking turns as in RFC 8305. A
+// family that the network drops then delays a call only once.
+func alternateFamilies(addresses []string) (ordered []string) {
+	var preferred, other []string
+	for i, address := range addresses {
+		switch {
+		case slices.Contains(addresses[:i], address):
+		case strings.Contains(address, ":") == strings.Contains(addresses[0], ":"):
+			preferred = append(preferred, address)
+		default:
+			other = append(other, address)
+		}
+	}
+	for i := range max(len(preferred), len(other)) {
+		if i < len(preferred) {
+			ordered = append(ordered, preferred[i])
+		}
+		if i < len(other) {
+			ordered = append(ordered, other[i])
+		}
+	}
+	return ordered
+}
+
+// usesProxy reports whether requests to a URL go to a proxy, which then resolves the name.
+func (c *Client) usesProxy(url string) bool {
+	t := c.baseTransport()
+	r, err := http.NewRequest(http.MethodGet, url, nil)
+	if t.Proxy == nil || err != nil {
+		return false
+	}
+	proxy, err := t.Proxy(r)
+	return proxy != nil || err != nil
+}
+
+// baseTransport returns the transport with the client's settings. c.lookup must not be nil.
+func (c *Client) baseTransport() *http.Transport {
+	if own, ok := c.http.Transport.(*transport); ok {
+		return own.base
+	}
+	return c.http.Transport.(*http.Transport)
+}
+
+// pinnedHTTP returns a copy of the HTTP client that connects to one address, whatever the host.
+func (c *Client) pinnedHTTP(address string) *http.Client {
+	t := c.baseTransport().Clone()
+	dial := t.DialContext
+	t.DialContext = func(ctx context.Context, network, host string) (net.Conn, error) {
+		_, port, _ := net.SplitHostPort(host)
+		return dial(ctx, network, net.JoinHostPort(address, port))
+	}
+	pinned := *c.http
+	pinned.Transport = t
+	if _, own := c.http.Transport.(*transport); own {
+		pinned.Transport = newTransport(t)
+	}
+	return &pinned
+}
+
+// httpFor returns the HTTP client for an endpoint, which may be nil.
+func (c *Client) httpFor(e *endpoint) *http.Client {
+	if e == nil || e.http == nil {
+		return c.http
+	}
+	return e.http
+}
+
+// hasUntriedSibling reports whether e has never been tried, and its name has another address that
+// has not failed.
+func (p *pool) hasUntriedSibling(e *endpoint) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return e.member.IsZero() && e.pause == 0 && slices.ContainsFunc(p.all, func(o *endpoint) bool {
+		return o != e && o.url == e.url && o.pause == 0
+	})
+}

@@ -1,0 +1,207 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// meet asks an endpoint which node and cluster it is, before a call is sent to it. Another cluster
+// does not know the call's key or session, and would execute a repeated write again. The answer
+// also has the members. An error says that nothing of the call was sent.
+func (c *Client) meet(ctx context.Context, e *endpoint, timeout time.Duration) *Error {
+	if c.pool.hasUntriedSibling(e) {
+		timeout = min(timeout, shortestShare)
+	}
+	_, err := c.identify(ctx, e, timeout)
+	if err == nil || err.useless {
+		c.startRefresher()
+	}
+	if err != nil {
+		err.Outcome, err.RetrySafe = OutcomeNotApplied, true
+	}
+	return err
+}
+
+// identify returns the status of an endpoint, and updates the pool from it.
+func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duration) (
+	*Status, *Error,
+) {
+	k := call{method: http.MethodGet, path: "/v1/status", via: e}
+	r, err := c.exchange(mayDial(ctx), k, e.url, timeout)
+	if err != nil {
+		return nil, err
+	}
+	var s Status
+	if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 && s.Name == "" || s.Health == "" {
+		return nil, stranger(e.url, r.status)
+	}
+	return &s, c.pool.learn(e, &s)
+}
+
+// learn compares an endpoint's cluster with the client's, and takes over the list of its members.
+func (p *pool) learn(e *endpoint, s *Status) *Error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, sibling := range p.all {
+		sibling.wasNode = sibling.wasNode || sibling.url == e.url
+	}
+	switch {
+	case s.ClusterID == "" && p.cluster == "":
+		p.retention = s.retention()
+		return nil // send the call: the node answers that it is not ready
+	case s.ClusterID == "":
+		return &Error{
+			Code: codeBootstrapping, Title: "The node has not joined a cluster", Endpoint: e.url,
+			Status: http.StatusServiceUnavailable,
+			Detail: fmt.Sprintf("%s has not joined a cluster yet: %s.", e.url,
+				strings.TrimSuffix(s.Reason, ".")),
+			Next: "Send the request to another node.",
+		}
+	case p.cluster == "":
+		p.cluster = s.ClusterID
+	case p.cluster != s.ClusterID:
+		return &Error{
+			Code: CodeOtherCluster, Title: "The node belongs to another cluster", Endpoint: e.url,
+			Detail: fmt.Sprintf("%s belongs to cluster %s, but this client uses cluster %s.", e.url,
+				s.ClusterID,
+				p.cluster),
+			Next: "Check the endpoints. A restored or recreated cluster has a new ID: create a new " +
+				"client for it.",
+		}
+	}
+	e.node, e.member = s.NodeID, time.Now()
+	e.advertised = s.advertised()
+	p.retention = s.retention()
+	if e.given && s.isCurrent() {
+		p.givenFails = false
+	}
+	scheme, _, _ := strings.Cut(e.url, "://")
+	if p.tlsOnly {
+		scheme = "https"
+	}
+	switch {
+	case p.fixed || s.Applied < p.applied: // a node that is behind has an old list of members
+	case s.Health == codeQuarantined: // its list may be old too, and may be the only way to the others
+		p.addMembers(scheme, s.Members)
+	default:
+		p.applied = s.Applied
+		p.follow(scheme, s.Members)
+	}
+	if (s.Health == codeNoLeader || s.Health == codeQuarantined) && len(p.all) > 1 {
+		// It would refuse the call only after its time is up. The next round asks it anyway.
+		return &Error{
+			Code: s.Health, Title: "Node unavailable", Endpoint: e.url, useless: true,
+			Status: http.StatusServiceUnavailable,
+			Detail: fmt.Sprintf("%s is unavailable: %s.", e.url, strings.TrimSuffix(s.Reason, ".")),
+			Next:   "Retry the request.",
+		}
+	}
+	return nil
+}
+
+// advertised returns the address that the node itself advertises, without a scheme, or "".
+func (s *Status) advertised() string {
+	for _, m := range s.Members {
+		if m.ID == s.NodeID {
+			return m.address()
+		}
+	}
+	return ""
+}
+
+func (s *Status) retention() time.Duration {
+	return time.Duration(s.Settings["request_retention_ms"]) * time.Millisecond
+}
+
+// Retention returns the cluster's retention period: how long it stores the reply to a write with an
+// idempotency key. A later retry is executed as a new write. Retention returns 0 until a node has
+// responded.
+func (c *Client) Retention() time.Duration {
+	c.pool.mu.Lock()
+	defer c.pool.mu.Unlock()
+	return c.pool.retention
+}
+
+// Advertised returns the URLs that the members advertise, including non-voters, as of the client's
+// latest information. It sends no request. It returns nil until a node has responded, and with
+// Options.Fixed.
+func (c *Client) Advertised() []string {
+	c.pool.mu.Lock()
+	defer c.pool.mu.Unlock()
+	return slices.Clone(c.pool.advertised)
+}
+
+// Fallbacks returns the URLs of the discovered endpoints if one of Options.Endpoints has failed,
+// and none has been in service since. Otherwise it returns nil. Another process that was given the
+// same endpoints may need the fallbacks to reach the cluster.
+func (c *Client) Fallbacks() (urls []string) {
+	c.pool.mu.Lock()
+	defer c.pool.mu.Unlock()
+	for _, e := range c.pool.all {
+		if c.pool.givenFails && !e.given {
+			urls = append(urls, e.url)
+		}
+	}
+	return slices.Compact(urls)
+}
+
+// follow adds the members' addresses to the endpoints, and removes those of former members.
+func (p *pool) follow(scheme string, members []Member) {
+	p.advertised = nil
+	for _, m := range members {
+		if m.HTTP != "" {
+			p.advertised = append(p.advertised, m.url(scheme))
+		}
+	}
+	wanted := p.memberURLs(scheme, members)
+	p.remove(func(e *endpoint) bool { return !e.given && !slices.Contains(wanted, e.url) })
+	p.addMembers(scheme, members)
+}
+
+// addMembers adds the members' addresses that are not endpoints yet.
+func (p *pool) addMembers(scheme string, members []Member) {
+	for _, url := range p.memberURLs(scheme, members) {
+		if !slices.ContainsFunc(p.all, func(e *endpoint) bool { return e.url == url }) {
+			p.all = append(p.all, newEndpoint(url, false))
+		}
+	}
+}
+
+// memberURLs returns the sorted URLs of the members that need an endpoint. A member that has
+// answered at a given endpoint needs none, unless it has moved since. Nor does a non-voter, so that
+// one that hangs delays only the callers that have chosen it.
+func (p *pool) memberURLs(scheme string, members []Member) (urls []string) {
+	for _, m := range members {
+		isGiven := slices.ContainsFunc(p.all, func(e *endpoint) bool {
+			return e.given && e.node == m.ID && (e.advertised == "" || e.advertised == m.address())
+		})
+		if m.HTTP != "" && !m.NonVoter && !isGiven {
+			urls = append(urls, m.url(scheme))
+		}
+	}
+	slices.Sort(urls)
+	return urls
+}
+
+// url is where a member is reached, by the scheme of the endpoint that named it. A member that says
+// http may stand behind a server that speaks TLS for it; one that says https means it.
+func (m *Member) url(scheme string) string {
+	if strings.HasPrefix(m.HTTP, "https://") {
+		scheme = "https"
+	}
+	return scheme + "://" + m.address()
+}
+
+// address returns the member's HTTP address without a scheme.
+func (m *Member) address() string {
+	address := m.HTTP
+	if _, bare, ok := strings.Cut(address, "://"); ok {
+		address = bare
+	}
+	return strings.TrimRight(address, "/")
+}
