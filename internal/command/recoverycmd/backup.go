@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -214,13 +215,14 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 	d.nodes = slices.Clone(d.Servers())
 	var failure *client.Error
 	for deadline := time.Now().Add(d.Timeout); ; {
-		for i := 0; i < len(d.nodes); i++ {
-			h, e := d.fetchFrom(ctx, d.nodes[i])
+		for node, credentials := range d.sources(ctx) {
+			h, e := d.fetchFrom(ctx, node, credentials)
 			switch {
 			case e == nil || d.writeErr != nil:
 				return h, nil
 			case ctx.Err() != nil:
 				return h, cli.Errorf("interrupted; no backup was saved")
+			case failure != nil && failure.Code == string(api.CodeNoLeader) && isOutOfService(e):
 			case e.Status != 0 || failure == nil || failure.Code == client.CodeUnreachable:
 				failure = e // a node's own error says more than that another is down
 			}
@@ -245,6 +247,26 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 	}
 }
 
+// sources yields each address of each node, including the nodes that are added meanwhile.
+func (d *download) sources(ctx context.Context) iter.Seq2[string, httpclient.Credentials] {
+	return func(yield func(string, httpclient.Credentials) bool) {
+		for i := 0; i < len(d.nodes); i++ {
+			for _, credentials := range d.credentials.ForEachAddress(ctx, d.nodes[i]) {
+				if !yield(d.nodes[i], credentials) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// isOutOfService reports whether an error is about one node only, whose repair needs a majority.
+func isOutOfService(e *client.Error) bool {
+	return slices.Contains([]string{
+		string(api.CodeQuarantined), string(api.CodeBootstrapping), string(api.CodeDraining),
+	}, e.Code)
+}
+
 // isPermanent reports whether neither a retry nor another node can help. A node of an older release
 // responds with 404, so that is not permanent.
 func (d *download) isPermanent(e *client.Error) bool {
@@ -253,15 +275,17 @@ func (d *download) isPermanent(e *client.Error) bool {
 }
 
 // fetchFrom copies a backup from one node to the destination, and verifies it on the way.
-func (d *download) fetchFrom(ctx context.Context, node string) (backup.Header, *client.Error) {
-	if e := d.probe(ctx, node); e != nil {
+func (d *download) fetchFrom(ctx context.Context, node string, c httpclient.Credentials) (
+	backup.Header, *client.Error,
+) {
+	if e := d.probe(ctx, node, c); e != nil {
 		return backup.Header{}, e
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(d.Timeout+time.Second, func() { cancel(errBackupStalled) })
 	defer stall.Stop()
-	reply, err := httpclient.Do(ctx, http.MethodGet, node+"/v1/drystone.backup", d.credentials, nil)
+	reply, err := httpclient.Do(ctx, http.MethodGet, node+"/v1/drystone.backup", c, nil)
 	if errors.Is(err, errBackupStalled) {
 		return backup.Header{}, backupError(node, client.CodeNoAnswer,
 			"%s did not start the backup within %v", node, d.Timeout)
@@ -296,8 +320,8 @@ func (d *download) fetchFrom(ctx context.Context, node string) (backup.Header, *
 
 // probe finds out within two seconds whether a node hangs or has no leader. The request for a
 // backup would take its whole timeout for that. Any other failure is left to that request.
-func (d *download) probe(ctx context.Context, node string) *client.Error {
-	s, err := httpclient.Status(ctx, node, d.credentials)
+func (d *download) probe(ctx context.Context, node string, c httpclient.Credentials) *client.Error {
+	s, err := httpclient.Status(ctx, node, c)
 	switch {
 	case err != nil && httpclient.IsTimeout(err):
 		return unreachableError(node, err)

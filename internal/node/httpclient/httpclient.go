@@ -35,14 +35,21 @@ type Credentials struct {
 	TLS   *tls.Config // for https; may be nil
 
 	NoProxy bool // ignore the proxy in the environment
+
+	host, address string // connect to this address of this host; see ForEachAddress
 }
 
 // client returns Default, or a client like it that uses c.TLS and keeps no idle connection.
 func (c Credentials) client() *http.Client {
-	if c.TLS == nil && !c.NoProxy {
+	if c.TLS == nil && !c.NoProxy && c.address == "" {
 		return Default
 	}
-	transport := &http.Transport{TLSClientConfig: c.TLS, DisableKeepAlives: true}
+	// DisableKeepAlives would send "Connection: close". The node would then close first, and reset the
+	// connection when the client's TLS alert arrives, which ends `kubectl port-forward`.
+	transport := &http.Transport{TLSClientConfig: c.TLS, MaxIdleConnsPerHost: -1}
+	if c.address != "" {
+		transport.DialContext = c.dial
+	}
 	if !c.NoProxy {
 		transport.Proxy = http.ProxyFromEnvironment
 	}

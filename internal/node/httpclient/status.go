@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"time"
 
@@ -18,10 +19,45 @@ const StatusTimeout = 2 * time.Second
 // ErrUnauthenticated means that a node has answered 401.
 var ErrUnauthenticated = errors.New("the token is missing, or is not in the node's tokens file")
 
-// Status returns the status of the node at a base URL. It makes one attempt.
+// Status returns the status of the node at a base URL. It makes one attempt at each address of
+// the host, all at once, and prefers the status of a node that has a leader.
 func Status(ctx context.Context, url string, c Credentials) (*api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
+	type result struct {
+		status *api.Status
+		err    error
+	}
+	each := c.ForEachAddress(ctx, url)
+	results := make(chan result, len(each))
+	for _, c := range each {
+		go func() {
+			s, err := fetchStatus(ctx, url, c)
+			results <- result{s, err}
+		}()
+	}
+	var best result
+	for range each {
+		r := <-results
+		switch {
+		case r.err == nil && r.status.LeaderID != 0:
+			return r.status, nil
+		case r.err == nil && (best.status == nil || best.status.ClusterID == ""):
+			best = r
+		case best.status == nil && (best.err == nil || isDialError(best.err)):
+			best = r
+		}
+	}
+	return best.status, best.err
+}
+
+// isDialError reports whether a request failed before it had a connection.
+func isDialError(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
+}
+
+func fetchStatus(ctx context.Context, url string, c Credentials) (*api.Status, error) {
 	reply, err := Do(ctx, http.MethodGet, url+"/v1/status", c, nil)
 	if err != nil {
 		return nil, err
@@ -45,5 +81,7 @@ func Status(ctx context.Context, url string, c Credentials) (*api.Status, error)
 	if err := json.NewDecoder(io.LimitReader(reply.Body, 16<<20)).Decode(&s); err != nil {
 		return nil, errors.New("the response is not the JSON status of a drystone node")
 	}
+	// Closing a connection with unread bytes would reset it.
+	_, _ = io.CopyN(io.Discard, reply.Body, 1<<10)
 	return &s, nil
 }
