@@ -27,6 +27,8 @@ type Command struct {
 	Args  []string // the program and its arguments
 	Env   []string // NAME=VALUE, in addition to the environment of this process
 	Input []byte   // its standard input, unless it is Interactive
+	// Mark is an entry of Env that no other running command has, or "". It helps to find orphans.
+	Mark string
 	// Interactive gives it the standard input and the terminal of this process, which must run no
 	// other command. Otherwise it can write to the terminal, and fails if it tries to read it.
 	Interactive bool
@@ -166,6 +168,7 @@ func (c *Command) start(ctx context.Context, cmd *exec.Cmd) (*group, error) {
 		return nil, context.Cause(ctx)
 	}
 	g := &group{exited: make(chan syscall.WaitStatus, 1), stopped: make(chan syscall.Signal, 1)}
+	g.mark = c.Mark
 	var input *os.File
 	if !c.Interactive {
 		r, w, err := os.Pipe()

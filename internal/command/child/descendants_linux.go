@@ -1,9 +1,7 @@
 package child
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -42,11 +40,12 @@ func (g *group) track(attr *syscall.SysProcAttr, interactive bool) error {
 		}
 	case supportsTags():
 		g.tag = newTag()
-		g.find = func() []int { return jobGroups(g.tag) }
+		g.unregister = g.register()
+		g.find = func() []int { return g.jobGroups(g.tag) }
 	default: // a session identifies the job too, but costs it the terminal and setpgid(2)
 		attr.Setpgid = false
 		attr.Setsid = true
-		g.find = func() []int { return jobGroups(uint64(g.id)) }
+		g.find = func() []int { return g.jobGroups(uint64(g.id)) }
 	}
 	return nil
 }
@@ -82,8 +81,9 @@ func ownerOf(pid int) (owner uint64, exists bool) {
 	return uint64(session), true
 }
 
-// jobGroups returns the groups of the processes that have an owner, in the form of group.find.
-func jobGroups(owner uint64) (ids []int) {
+// jobGroups returns the groups of a job's processes, in the form of group.find. owner is the job's
+// tag or session.
+func (g *group) jobGroups(owner uint64) (ids []int) {
 	if !hasChildren() {
 		return nil
 	}
@@ -92,23 +92,43 @@ func jobGroups(owner uint64) (ids []int) {
 	defer reapMu.Unlock()
 	// Jobs that end together share a list. But a member that was reaped after the list was made may
 	// have left a child that is not in it.
-	if !processes.began.After(called) || slices.ContainsFunc(processes.byOwner[owner], isGone) {
+	if !processes.began.After(called) || slices.ContainsFunc(g.candidates(owner), isGone) {
 		listProcesses()
 	}
-	for _, pid := range processes.byOwner[owner] {
+	for _, pid := range g.candidates(owner) {
 		id, err := unix.Getpgid(pid)
-		if current, _ := ownerOf(pid); err != nil || current != owner {
+		if err != nil || !g.owns(owner, pid) {
 			continue
 		}
-		leaderOwner, hasLeader := ownerOf(id)
-		if id <= 1 || id == unix.Getpgrp() || hasLeader && leaderOwner != owner {
+		if id <= 1 || id == unix.Getpgrp() || !g.owns(owner, id) && !isGone(id) {
 			id = -pid // a signal to its group would reach the worker or another job
 		}
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
+	if len(ids) == 0 && len(g.live) == 0 {
+		// Do this under the same lock, or two jobs that end together could leave an orphan to each other.
+		delete(jobStarts, g)
+	}
 	return ids
+}
+
+// candidates returns the listed processes that may belong to a job. The caller holds reapMu.
+func (g *group) candidates(owner uint64) []int {
+	if g.tag == 0 {
+		return processes.byOwner[owner]
+	}
+	return slices.Concat(processes.byOwner[owner], processes.byOwner[uint64(ownSession)])
+}
+
+// owns reports whether a process exists and belongs to a job. The caller holds reapMu.
+func (g *group) owns(owner uint64, pid int) bool {
+	current, exists := ownerOf(pid)
+	if exists && g.tag != 0 && current == uint64(ownSession) {
+		return g.ownsUntagged(pid)
+	}
+	return exists && current == owner
 }
 
 // descendantGroups returns the groups of this process's descendants in its session.
@@ -165,14 +185,11 @@ func processIDs() (pids []int) {
 // isDescendant reports whether this process is an ancestor of another.
 func isDescendant(pid int) bool {
 	for pid > 1 {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // PID (NAME) STATE PARENT …
-		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-		if len(fields) < 2 {
-			return false
-		}
-		if pid, _ = strconv.Atoi(string(fields[1])); pid == os.Getpid() {
+		s, _ := statOf(pid)
+		if s.parent == os.Getpid() {
 			return true
 		}
+		pid = s.parent
 	}
 	return false
 }

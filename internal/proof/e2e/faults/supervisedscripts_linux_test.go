@@ -199,12 +199,13 @@ esac' "$0"`, proc.Binary(t),
 
 // neighbourJob starts steps that leave its process group, and waits until the file NAME.end exists.
 // One step is an orphan without an environment, one loses its group's leader, and one joins the
-// worker's group, or stays in the job's if that is in another session. The file NAME.signals gets a
-// line for each SIGTERM.
+// worker's group, or stays in the job's if that is in another session. One is an orphan that has
+// lost its tag. The file NAME.signals gets a line for each SIGTERM.
 const neighbourJob = `read name
 export name WORKER=$PPID
 trap 'echo job >>$name.signals' TERM
 (env -i timeout 1h sh step $name &)
+bash -c 'ulimit -Sx hard; timeout 1h sh step $name &'
 bash -c 'set -m; (sh step $name &) & wait'
 perl -e 'setpgrp(0, getpgrp($ENV{WORKER})); exec @ARGV' sh step $name &
 until [ -e $name.end ]; do sleep 0.02; done`
@@ -235,7 +236,7 @@ func TestSupervisedNeighbours(t *testing.T) {
 			w.check(worker.Start())
 			running := []string{"a", "b", "c", "d"}
 			for _, job := range running {
-				w.await("the steps start", func() bool { return len(w.lines(job+".pids")) == 3 })
+				w.await("the steps start", func() bool { return len(w.lines(job+".pids")) == 4 })
 			}
 			for i, job := range running {
 				w.check(os.WriteFile(filepath.Join(w.dir, job+".end"), nil, 0o600))
@@ -254,6 +255,23 @@ func TestSupervisedNeighbours(t *testing.T) {
 			w.check(worker.Wait())
 		})
 	}
+}
+
+// Stopping a job ends its steps, although it has reset its limits and so has lost its tag. The
+// steps have no environment, and have left the job's process group. One of them is an orphan.
+func TestSupervisedResetLimits(t *testing.T) {
+	slow.Needs(t, "bash", "timeout")
+	t.Parallel()
+	w := newWorkshop(t)
+	w.push("job", 1)
+	worker := w.spawn("work", "jobs", "--drain-timeout", "1ms", "--", "bash", "-c", `ulimit -Sx hard
+		step='echo $$ >>pids; exec sleep 600'
+		(env -i timeout 1h sh -c "$step" &)
+		env -i timeout 1h sh -c "$step"; true`)
+	w.await("the steps have started", func() bool { return len(w.lines("pids")) == 2 })
+	w.check(worker.Process.Signal(syscall.SIGTERM))
+	w.check(worker.Wait())
+	w.awaitEnded("pids")
 }
 
 // A command can make itself the leader of a process group, in order to signal its children.

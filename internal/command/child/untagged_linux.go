@@ -1,0 +1,103 @@
+package child
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A process loses its tag if it resets its limits, as pam_limits does under su and runuser. Its
+// ancestors then identify its job. For an orphan, its environment does. An orphan that has lost
+// that too belongs to the last of the jobs that were running when it started, so ending it cannot
+// affect a job that goes on.
+
+// jobStarts has the start time of each running job that has a tag, in ticks. reapMu guards it.
+var jobStarts = map[*group]uint64{}
+
+// inheritedGroups returns the process groups that belong to no job: that of this process, and those
+// of the descendants that it had before its first job.
+var inheritedGroups = sync.OnceValue(func() []int {
+	return append(descendantGroups(), unix.Getpgrp())
+})
+
+// tick is the unit of the start times in /proc, which count from the boot.
+const tick = 10 * time.Millisecond
+
+// register records that a job is about to start, and returns the function that records its end.
+func (g *group) register() (unregister func()) {
+	inheritedGroups()
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now)
+	reapMu.Lock()
+	defer reapMu.Unlock()
+	jobStarts[g] = uint64(now.Nano() / int64(tick))
+	return func() {
+		reapMu.Lock()
+		defer reapMu.Unlock()
+		delete(jobStarts, g)
+	}
+}
+
+// ownsUntagged reports whether a process without a tag belongs to the job. The caller holds reapMu.
+func (g *group) ownsUntagged(pid int) bool {
+	for pid > 1 && pid != os.Getpid() {
+		if tag := tagOf(pid); tag != 0 {
+			return tag == g.tag
+		}
+		s, exists := statOf(pid)
+		switch {
+		case !exists:
+			return false
+		case slices.Contains(g.live, s.group):
+			return true
+		case s.parent == os.Getpid():
+			return g.ownsOrphan(pid, s)
+		}
+		pid = s.parent
+	}
+	return false
+}
+
+// ownsOrphan reports whether a child of this process without a tag belongs to the job.
+func (g *group) ownsOrphan(pid int, s processStat) bool {
+	if slices.Contains(inheritedGroups(), s.group) {
+		return false
+	}
+	environment, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
+	if g.mark != "" && slices.Contains(strings.Split(string(environment), "\x00"), g.mark) {
+		return true
+	}
+	for other, start := range jobStarts {
+		if other != g && start <= s.start {
+			return false
+		}
+	}
+	start, isRunning := jobStarts[g]
+	return isRunning && start <= s.start
+}
+
+// processStat has the fields of /proc/PID/stat that identify a process's job.
+type processStat struct {
+	parent, group int
+	start         uint64 // in ticks
+}
+
+func statOf(pid int) (s processStat, exists bool) {
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // PID (NAME) STATE PARENT GROUP …
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	const parent, group, start = 1, 2, 19
+	if len(fields) <= start {
+		return s, false
+	}
+	s.parent, _ = strconv.Atoi(string(fields[parent]))
+	s.group, _ = strconv.Atoi(string(fields[group]))
+	s.start, _ = strconv.ParseUint(string(fields[start]), 10, 64)
+	return s, true
+}
