@@ -39,7 +39,7 @@ a transaction. Signals are forwarded to its process group. If it dies of Ctrl-C,
 so does this process.
 
 A drystone in the command reaches the same cluster, unless DRYSTONE_ENDPOINTS
-names other nodes than --endpoints: then it inherits that variable, and those of
+names only nodes of another cluster: then it inherits that variable, and those of
 the token and TLS, unchanged.
 
 If the lock cannot be renewed, the command's processes get SIGTERM and then
@@ -87,11 +87,11 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 					}
 				}()
 				notify(syscall.SIGPIPE) // a warning without a reader must not prevent the release
-				env := commandEnvironment(c, g)
 				l, err := cl.Lock(ctx, args[0], o)
 				if err != nil {
 					return acquireFailure(args[0], err)
 				}
+				env := commandEnvironment(c, g, cl).Variables()
 				signals := notify(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT,
 					syscall.SIGUSR1, syscall.SIGUSR2)
 				defer signal.Stop(signals)

@@ -8,14 +8,17 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/child"
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
 func newWorkCommand(g *cli.Globals) *cobra.Command {
@@ -31,7 +34,7 @@ The job's value is on the command's standard input. Its environment has
 DRYSTONE_JOB_ID, DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and
 DRYSTONE_JOB_DELIVERIES. Exit status 0 acknowledges the job; any other returns it
 with backoff, and is recorded as its error. A drystone in the command reaches the
-same cluster, unless DRYSTONE_ENDPOINTS names other nodes than --endpoints: then
+same cluster, unless DRYSTONE_ENDPOINTS names only nodes of another cluster: then
 it inherits that variable, and those of the token and TLS, unchanged.
 
 If the command cannot be started, or the reader of the output is gone, the worker
@@ -78,8 +81,12 @@ returns their jobs uncounted.`,
 					o.Drain = interrupted.Done()
 					r.options = o
 					r.program = program
-					r.env = commandEnvironment(c, g)
+					r.env = commandEnvironment(c, g, cl)
 					r.log = func(l logLine) { l.print(c, g) }
+					if ready := systemd.TakeReadiness(); ready != nil {
+						o.OnReady = sync.OnceFunc(func() { reportReady(ready, r.log) })
+						defer time.AfterFunc(readyTimeout, o.OnReady).Stop()
+					}
 					return cl.Work(ctx, stacks, r.run, o)
 				})
 			}
@@ -113,14 +120,22 @@ returns their jobs uncounted.`,
 	return c
 }
 
-// commandEnvironment returns the variables that direct a supervised command to a cluster. It prints
-// a warning if that is not the supervisor's cluster.
-func commandEnvironment(c *cobra.Command, g *cli.Globals) []string {
-	env, warning := g.Environment()
-	if warning != "" {
-		logLine{Message: warning}.print(c, g)
+// readyTimeout is how long a worker waits for the cluster to accept its settings, before it reports
+// its start to systemd anyway. A worker must be able to start during an outage.
+const readyTimeout = 3 * time.Second
+
+func reportReady(ready func() error, log func(logLine)) {
+	if err := ready(); err != nil {
+		log(logLine{Message: fmt.Sprintf("warning: cannot notify systemd of the start, so it may stop "+
+			"this worker after its timeout: %s; let the worker write to NOTIFY_SOCKET, or give its unit "+
+			"Type=exec", words.Cause(err))})
 	}
-	return env
+}
+
+// commandEnvironment returns the source of the variables that direct a supervised command to a
+// cluster. It prints a warning if that is not the supervisor's cluster.
+func commandEnvironment(c *cobra.Command, g *cli.Globals, cl *client.Client) *cli.Environment {
+	return g.NewEnvironment(cl, func(warning string) { logLine{Message: warning}.print(c, g) })
 }
 
 func checkWorkFlags(c *cobra.Command, o *client.WorkOptions, deadStatuses []int) error {

@@ -26,7 +26,8 @@ const (
 // jobRunner runs the command of `drystone work`, and decides which failures count against a job.
 type jobRunner struct {
 	options      client.WorkOptions
-	program, env []string
+	program      []string
+	env          *cli.Environment
 	grace        time.Duration
 	recordStderr bool
 	deadStatuses []int
@@ -48,15 +49,17 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 	if j.ID != 0 {
 		id = fmt.Sprint(j.ID)
 	}
+	lease := fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease)
 	cmd := child.Command{
 		Args: r.program, Input: j.Value, Expiry: j.Expiry, TTL: r.options.Lease, Grace: r.grace,
 		OnLeftovers: func() { log(formatLeftovers(subject, r.grace)) },
 		Env: append([]string{
 			"DRYSTONE_JOB_ID=" + id,
 			"DRYSTONE_JOB_STACK=" + j.Stack,
-			fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease),
+			lease,
 			fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
-		}, r.env...),
+		}, r.env.Variables()...),
+		Mark: lease,
 	}
 	var stderr outputTail
 	if r.recordStderr {

@@ -2,17 +2,13 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
@@ -82,55 +78,6 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 		}
 	}
 	return httpclient.Credentials{Token: g.Token, TLS: g.tlsConfig}, nil
-}
-
-// Environment returns the variables with which a child process reaches the same cluster with the
-// same credentials, from any directory.
-//
-// If the caller's environment names other nodes than --endpoints, the caller means the child to use
-// those. Environment then returns no variables, and a warning for the user.
-func (g *Globals) Environment() (env []string, warning string) {
-	variable := g.App.Env("endpoints")
-	if inherited := nodeconfig.SplitAddresses(os.Getenv(variable)); len(inherited) > 0 &&
-		!sharesNode(inherited, g.Servers()) {
-		return nil, fmt.Sprintf("warning: %s names other nodes than --endpoints, and the command "+
-			"inherits it with your token and TLS variables, so its own `%s ack` or other request goes "+
-			"to those nodes too; unset the variable to use only --endpoints", variable, g.App.Name)
-	}
-	set := func(flag, value string) {
-		if name := g.App.Env(flag); value != os.Getenv(name) {
-			env = append(env, name+"="+value)
-		}
-	}
-	set("endpoints", strings.Join(g.Servers(), ","))
-	set("token", g.Token)
-	for flag, path := range map[string]string{"ca": g.TLS.CA, "client-cert": g.TLS.Cert} {
-		if dir, err := os.Getwd(); err == nil && path != "" && !filepath.IsAbs(path) {
-			path = dir + "/" + path // filepath.Join would resolve .. wrongly below a symbolic link
-		}
-		set(flag, path)
-	}
-	return env, ""
-}
-
-// sharesNode reports whether two lists of endpoints have a node in common, and so one cluster.
-func sharesNode(a, b []string) bool {
-	return slices.ContainsFunc(a, func(x string) bool {
-		return slices.ContainsFunc(b, func(y string) bool { return nodeName(x) == nodeName(y) })
-	})
-}
-
-// nodeName returns one spelling of an endpoint: its host, port and path, without the scheme.
-func nodeName(endpoint string) string {
-	if url, err := nodeconfig.NodeURL(endpoint); err == nil {
-		_, endpoint, _ = strings.Cut(url, "://")
-	}
-	host, path, _ := strings.Cut(endpoint, "/")
-	host = strings.ToLower(host)
-	if port, isLocal := strings.CutPrefix(host, "localhost:"); isLocal {
-		host = "127.0.0.1:" + port
-	}
-	return host + "/" + path
 }
 
 // CheckTLS returns an error with advice if the TLS settings keep the client from the first node. It

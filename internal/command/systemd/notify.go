@@ -31,6 +31,18 @@ func ReportStart(ctx context.Context, started <-chan struct{}) error {
 	return reportStart(ctx, started, func(message string) error { return notify(path, message) })
 }
 
+// TakeReadiness returns the function that reports that the service is ready, or nil outside
+// systemd. It removes NOTIFY_SOCKET from the environment, so that no child takes itself for the
+// service.
+func TakeReadiness() func() error {
+	path := os.Getenv("NOTIFY_SOCKET")
+	if path == "" {
+		return nil
+	}
+	os.Unsetenv("NOTIFY_SOCKET")
+	return func() error { return notify(path, "READY=1") }
+}
+
 func reportStart(ctx context.Context, started <-chan struct{}, send func(string) error) error {
 	for {
 		// If systemd misses one extension, the next one is still in time.

@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+)
+
+// Environment directs child processes to the cluster of a client. It is safe for concurrent use.
+type Environment struct {
+	globals *Globals
+	client  *client.Client
+	servers []string
+	warn    func(message string)
+
+	isShared atomic.Bool // the caller's variable names a node that is or was in the client's cluster
+	warned   atomic.Bool
+}
+
+// NewEnvironment returns the Environment for the client of Call. It calls warn at most once.
+func (g *Globals) NewEnvironment(cl *client.Client, warn func(message string)) *Environment {
+	return &Environment{globals: g, client: cl, servers: g.Servers(), warn: warn}
+}
+
+// Variables returns the variables with which a child process reaches the same cluster with the
+// same credentials, from any directory. Call it for each child, after a node has responded to the
+// client. It sends no request.
+//
+// If the caller's environment names nodes of another cluster, the caller means the child to use
+// those. Variables then returns nil, and warns the user.
+func (e *Environment) Variables() (env []string) {
+	g := e.globals
+	if e.namesOtherNodes() {
+		if !e.warned.Swap(true) {
+			e.warn(fmt.Sprintf("warning: %s names other nodes than --endpoints, and the command "+
+				"inherits it with your token and TLS variables, so its own `%s ack` or other request goes "+
+				"to those nodes too; unset the variable to use only --endpoints", g.App.Env("endpoints"),
+				g.App.Name))
+		}
+		return nil
+	}
+	set := func(flag, value string) {
+		if name := g.App.Env(flag); value != os.Getenv(name) {
+			env = append(env, name+"="+value)
+		}
+	}
+	set("endpoints", strings.Join(slices.Concat(e.client.Fallbacks(), e.servers), ","))
+	set("token", g.Token)
+	for flag, path := range map[string]string{"ca": g.TLS.CA, "client-cert": g.TLS.Cert} {
+		if dir, err := os.Getwd(); err == nil && path != "" && !filepath.IsAbs(path) {
+			path = dir + "/" + path // filepath.Join would resolve .. wrongly below a symbolic link
+		}
+		set(flag, path)
+	}
+	return env
+}
+
+// namesOtherNodes reports whether the caller's variable has endpoints, none of which is known to
+// belong to the client's cluster. Asking them would send the token to another cluster.
+func (e *Environment) namesOtherNodes() bool {
+	inherited := nodeconfig.SplitAddresses(os.Getenv(e.globals.App.Env("endpoints")))
+	if len(inherited) == 0 || e.isShared.Load() {
+		return false
+	}
+	if !sharesNode(inherited, slices.Concat(e.servers, e.client.Advertised())) {
+		return true
+	}
+	e.isShared.Store(true)
+	return false
+}
+
+// sharesNode reports whether two lists of endpoints have a node in common, and so one cluster.
+func sharesNode(a, b []string) bool {
+	return slices.ContainsFunc(a, func(x string) bool {
+		return slices.ContainsFunc(b, func(y string) bool { return nodeName(x) == nodeName(y) })
+	})
+}
+
+// nodeName returns one spelling of an endpoint: its host, port and path, without the scheme.
+func nodeName(endpoint string) string {
+	if url, err := nodeconfig.NodeURL(endpoint); err == nil {
+		_, endpoint, _ = strings.Cut(url, "://")
+	}
+	host, path, _ := strings.Cut(endpoint, "/")
+	host = strings.ToLower(host)
+	if port, isLocal := strings.CutPrefix(host, "localhost:"); isLocal {
+		host = "127.0.0.1:" + port
+	}
+	return host + "/" + path
+}
