@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/shares"
+	"github.com/drystone-store/drystone/internal/base/suspension"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -122,12 +123,18 @@ type Config struct {
 	BackupQueue *backup.Queue // receives every applied entry; may be nil
 
 	WallClockError time.Duration // is added to the wall clock, in tests
+	// Suspended returns for how long the machine has been suspended in total, and never decreases.
+	// The default reads the system's clocks.
+	Suspended func() time.Duration
 
 	Faults  bool           // Impose makes things go wrong on request
 	Witness faults.Witness // is told of that; nil: nobody is
 }
 
 func (c *Config) setDefaults() error {
+	if c.Suspended == nil {
+		c.Suspended = suspension.NewMeter().Total
+	}
 	if c.ID == 0 && (c.Name == "" || !c.Joins()) {
 		return fmt.Errorf("invalid node ID 0: node IDs start at 1")
 	}

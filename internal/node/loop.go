@@ -3,9 +3,11 @@ package node
 import (
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -86,6 +88,9 @@ func (n *member) turn(ticked bool) {
 	}
 	l.events = n.inbox.take(l.events, false)
 	l.events.SnapshotBehind = n.backpressure.delaysEntries.Load()
+	if ticked || slices.ContainsFunc(l.events.Reads, isStale) { // other turns save the system calls
+		l.events.SuspendedMs = ms(n.config.Suspended())
+	}
 	uptime := time.Since(n.started)
 	l.events.SkippedTicks = l.ticker.takeSkipped(uptime)
 	l.events.Ticked = ticked && l.ticker.takeDue(uptime)
@@ -124,6 +129,8 @@ func (n *member) turn(ticked bool) {
 		return s.Role == raft.Follower && s.Commit <= s.Durable && n.pending.empty()
 	})
 }
+
+func isStale(r host.Read) bool { return r.Options.Consistency == api.Stale }
 
 // crashOnPanic ends the process if a turn panics. The turn may run on the goroutine of a caller who
 // recovers, as net/http does, and the node must not go on after a failed assertion.

@@ -66,7 +66,7 @@ func (n *Node) hostStatus() api.Status {
 	}
 	seen := c.seen.Load()
 	v.Applied, v.Heap = c.applied()
-	v.StaleMs = seen.staleMsAt(n.now())
+	v.StaleMs = seen.staleMsAt(n.now() + ms(n.config.Suspended()))
 	v.Applied.Diverged = v.Applied.Diverged || seen.diverged
 	v.LagMs, v.Self.LeaderServes, v.Skew = seen.lagMs, seen.serves, seen.skew
 	v.NonVoters = seen.nonVoters

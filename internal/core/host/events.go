@@ -12,6 +12,8 @@ import (
 type Events struct {
 	SkippedTicks int // passed while the node was idle: see Host.IdleTicks
 
+	SuspendedMs uint64 // with any tick or stale read: see replica.Replica.SetSuspended
+
 	Space     api.Space // what the log has left; it stays until it is set again
 	Persisted uint64    // the number of the last raft.Append that is durable
 	Received  []Received

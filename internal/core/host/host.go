@@ -88,6 +88,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	r := h.replica
 	h.now, h.space, h.snapshotBehind = now, e.Space, e.SnapshotBehind
 	r.Advance(now)
+	r.SetSuspended(e.SuspendedMs)
 	if e.SkippedTicks > 0 {
 		h.tick(e.SkippedTicks, e.Calendar)
 	}

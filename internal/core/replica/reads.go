@@ -17,6 +17,7 @@ type reads struct {
 		readers []reader
 		id      uint64 // 0: not asked yet, or the answer was no
 		askedAt uint64
+		since   uint64 // askedAt, by Replica.continuousNow
 	}
 	gathering gathering // of the readers for the next round
 
@@ -115,6 +116,7 @@ func (r *Replica) askReads() {
 	due := len(q.round.readers) > 0 || r.now >= q.refreshAt
 	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused && !r.restoresAsLearner() {
 		q.round.id, q.round.askedAt = r.nextReadID(), r.now
+		q.round.since = r.continuousNow()
 		q.refreshAt = r.now + r.config.RetryMs
 		if r.route.leader == r.config.ID {
 			r.onReadAsk(r.config.ID, api.ReadAsk{ID: q.round.id})
@@ -208,7 +210,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 	}
 	r.learnSpace(m.Space)
 	r.reads.servesTo = r.now + 3*r.config.RetryMs // a round begins every RetryMs
-	r.age.answered(round.askedAt, m.Index, r.handed)
+	r.age.answered(round.since, m.Index, r.handed)
 	for i := range round.readers {
 		rd := round.readers[i]
 		rd.need, rd.asked = max(rd.need, m.Index), true
