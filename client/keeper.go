@@ -11,6 +11,13 @@ import (
 // needs a few seconds.
 const MinTTL = 100 * time.Millisecond
 
+// suspensionCheck is how often a keeper that waits looks whether the machine has been suspended.
+const suspensionCheck = time.Second
+
+// continuousNow returns the time on a clock that goes on while the machine is suspended, as the
+// cluster's does. Go's monotonic clock and its timers stop.
+func continuousNow() time.Time { return time.Now().Add(timeSuspended()) }
+
 // keeper renews a lease or a lock, and cancels a context before it can expire.
 //
 // The cluster counts the TTL from when it executes a request. The client knows only that this was
@@ -21,15 +28,25 @@ type keeper struct {
 	renew func(context.Context, WriteOptions) error
 	lost  error // ErrLeaseLost or ErrLockLost
 
+	suspended func() time.Duration // replaces timeSuspended in tests; may be nil
+
 	mu   sync.Mutex
-	sent time.Time // of the last confirmed request
+	sent time.Time // of the last confirmed request, by continuousNow
 }
 
-// after returns the time at which some quarters of the TTL have passed.
+// after returns the time at which some quarters of the TTL have passed, on Go's monotonic clock. A
+// suspension makes it earlier.
 func (k *keeper) after(quarters time.Duration) time.Time {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.sent.Add(k.ttl / 4 * quarters)
+	return k.sent.Add(k.ttl/4*quarters - k.timeSuspended())
+}
+
+func (k *keeper) timeSuspended() time.Duration {
+	if k.suspended != nil {
+		return k.suspended()
+	}
+	return timeSuspended()
 }
 
 // renewBy retries one renewal until a deadline.
@@ -38,7 +55,7 @@ func (k *keeper) renewBy(ctx context.Context, deadline time.Time) error {
 	defer cancel()
 	return retry(ctx, nil, func(WriteOptions) error {
 		// A duplicate renewal is harmless. A new idempotency key lets the TTL count from this call.
-		sent := time.Now()
+		sent := time.Now().Add(k.timeSuspended())
 		err := k.renew(ctx, WriteOptions{})
 		if err == nil {
 			k.mu.Lock()
@@ -70,12 +87,12 @@ func (k *keeper) confirm(ctx context.Context, report func(error)) error {
 }
 
 // keep renews until stop is called, even after parent has ended: the holder may still be at work.
-// Work that ends before the first renewal costs a timer and no goroutine.
+// Work that ends within a second, and before the first renewal, costs a timer and no goroutine.
 func (k *keeper) keep(parent context.Context) (held context.Context, stop func()) {
 	held, cancel := context.WithCancelCause(parent)
 	renewing, stopRenewing := context.WithCancel(context.WithoutCancel(parent))
 	done := make(chan struct{})
-	first := time.AfterFunc(time.Until(k.after(1)), func() {
+	first := time.AfterFunc(min(time.Until(k.after(1)), suspensionCheck), func() {
 		defer close(done)
 		cancel(k.renewUntilLost(renewing))
 	})
@@ -88,7 +105,7 @@ func (k *keeper) keep(parent context.Context) (held context.Context, stop func()
 }
 
 func (k *keeper) renewUntilLost(ctx context.Context) error {
-	for {
+	for k.awaitRenewal(ctx) {
 		switch err := k.renewBy(ctx, k.after(3)); {
 		case isTransient(err):
 			return fmt.Errorf("%w: the cluster did not confirm a renewal in time", k.lost)
@@ -97,10 +114,18 @@ func (k *keeper) renewUntilLost(ctx context.Context) error {
 		case err != nil:
 			return fmt.Errorf("%w: %w", k.lost, err)
 		}
+	}
+	return nil
+}
+
+// awaitRenewal waits until a renewal is due. It returns false if ctx ends first.
+func (k *keeper) awaitRenewal(ctx context.Context) bool {
+	for left := time.Until(k.after(1)); left > 0; left = time.Until(k.after(1)) {
 		select {
-		case <-time.After(time.Until(k.after(1))):
+		case <-time.After(min(left, suspensionCheck)):
 		case <-ctx.Done():
-			return nil
+			return false
 		}
 	}
+	return true
 }

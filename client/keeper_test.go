@@ -31,6 +31,37 @@ func TestKeeperCountsFromSending(t *testing.T) {
 	})
 }
 
+// The machine is suspended at 15 s, between two renewals. A short suspension only brings the next
+// renewal forward. After a long one, the holder learns within a second that its lock is lost.
+func TestKeeperCountsSuspension(t *testing.T) {
+	for _, suspension := range []time.Duration{20 * time.Second, time.Hour} {
+		wantLost := suspension == time.Hour
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			k := keeper{ttl: 40 * time.Second, lost: ErrLockLost, sent: began}
+			k.suspended = func() time.Duration {
+				if time.Since(began) < 15*time.Second {
+					return 0
+				}
+				return suspension
+			}
+			k.renew = func(ctx context.Context, _ WriteOptions) error {
+				if ctx.Err() != nil {
+					return &Error{Code: CodeNoAnswer, cause: ctx.Err()}
+				}
+				return nil
+			}
+			held, stop := k.keep(t.Context())
+			defer stop()
+			<-time.After(15*time.Second + suspensionCheck)
+			lost, left := errors.Is(context.Cause(held), ErrLockLost), time.Until(k.after(4))
+			if lost != wantLost || lost && left > 0 || !lost && left != 39*time.Second {
+				t.Errorf("after a suspension of %v: lost is %t, with %v left", suspension, lost, left)
+			}
+		})
+	}
+}
+
 // An unknown outcome is retried with its key, and does not hide a refusal that comes after it.
 func TestRetryKeepsItsKey(t *testing.T) {
 	keys := ""

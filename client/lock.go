@@ -114,7 +114,7 @@ func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Loc
 	l := &Lock{client: c, name: name, Value: fmt.Sprintf("%s:%d:%s", host, os.Getpid(), NewKey())}
 	renewal := Fields{"do": "put", "key": name, "value": l.Value, "ttl": o.TTL}
 	l.keeper = keeper{
-		ttl: o.TTL, lost: ErrLockLost, sent: time.Now(),
+		ttl: o.TTL, lost: ErrLockLost, sent: continuousNow(),
 		renew: func(ctx context.Context, w WriteOptions) error { return l.ifHeld(ctx, renewal, w) },
 	}
 	err := retryWithin(ctx, o.TTL, o.OnError, func(ctx context.Context, w WriteOptions) error {
@@ -158,7 +158,8 @@ func (l *Lock) release(ctx context.Context) error {
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Expiry returns the earliest time at which the lock can expire, on the local monotonic clock: one
-// TTL after the last confirmed renewal was sent.
+// TTL after the last confirmed renewal was sent. On Linux, a suspension of the machine makes it
+// earlier.
 func (l *Lock) Expiry() time.Time { return l.keeper.after(4) }
 
 // Unlock ends the lock's context and its renewals, and deletes the key. It takes at most the TTL or

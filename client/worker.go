@@ -133,7 +133,7 @@ func (w *worker) takeJobs(ctx context.Context) error {
 			}
 			continue
 		}
-		wait, sent := min(max(w.Lease/3*2, minWorkerPoll), maxWorkerPoll), time.Now()
+		wait, sent := min(max(w.Lease/3*2, minWorkerPoll), maxWorkerPoll), continuousNow()
 		// A long poll begins with a round of reads. Under load, the stacks are rarely empty.
 		if w.UntilEmpty || loaded || w.OnReady != nil {
 			wait = idle

@@ -1,0 +1,33 @@
+package client
+
+import (
+	"sync"
+	"syscall"
+	"time"
+	"unsafe"
+)
+
+// This file repeats a part of internal/base/suspension, because the client imports only the
+// standard library.
+
+const clockMonotonic, clockBoottime = 1, 7
+
+// initialLead is how far CLOCK_BOOTTIME was ahead at the first call. It is read in the opposite
+// order to timeSuspended, so that a delay between two readings never counts as a suspension.
+var initialLead = sync.OnceValue(func() time.Duration {
+	monotonic := readClock(clockMonotonic)
+	return readClock(clockBoottime) - monotonic
+})
+
+// timeSuspended returns for how long the machine has been suspended since the first call.
+func timeSuspended() time.Duration {
+	initial := initialLead()
+	return max(0, readClock(clockBoottime)-readClock(clockMonotonic)-initial)
+}
+
+// readClock returns the time of a clock, or 0 if the system refuses it.
+func readClock(id uintptr) time.Duration {
+	var t syscall.Timespec
+	_, _, _ = syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, id, uintptr(unsafe.Pointer(&t)), 0)
+	return time.Duration(t.Nano())
+}
