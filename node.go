@@ -166,11 +166,7 @@ func start(
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot start: %w", name, err)
 	}
-	n, err := newNode(s)
-	if err == nil {
-		go plan.WarnOfIgnoredSettings(n.running, s.Node(), s.Logger())
-	}
-	return n, err
+	return newNode(s)
 }
 
 func newNode(s *server.Server) (n *Node, err error) {

@@ -77,6 +77,9 @@ func (g *Gateway) complete(s *api.Status) {
 		s.Application = app.Status()
 	}
 	g.warnOfHold(s)
+	if g.config.WarnOfFlags != nil {
+		g.config.WarnOfFlags(s)
+	}
 	if s.Advice != "" {
 		s.Warn(warning.LargePlainCollection, s.Advice)
 	}

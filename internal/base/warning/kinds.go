@@ -30,6 +30,13 @@ var (
 		"More than 1,000 queues match [`--queue-metrics`](#queues), and the others have no metrics")
 )
 
+// Settings.
+var (
+	FlagIgnored = declare("flag_ignored", advisory,
+		"A flag of the node differs from a cluster setting, and has no effect. "+
+			"Run `drystone settings set`, or remove the flag")
+)
+
 // The data directory.
 var (
 	DirectoryDamaged = declare("directory_damaged", urgent,

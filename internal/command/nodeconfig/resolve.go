@@ -138,6 +138,8 @@ func (p *Plan) tune() {
 	c.Settings, c.Faults = in.Settings(), in.enableFaults
 	in.repair.tune(c)
 	in.tuneMemory(c, memory.Limit())
+	ignored := &ignoredFlags{given: in.Given, settings: c.Settings}
+	config.WarnOfFlags = ignored.warn
 }
 
 // warn adds a warning, unless the plan has it already.

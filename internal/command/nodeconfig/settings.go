@@ -1,13 +1,14 @@
 package nodeconfig
 
 import (
-	"context"
-	"log/slog"
-	"slices"
+	"fmt"
+	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/node"
 )
 
 func millis(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
@@ -43,40 +44,39 @@ func (in *Input) SetSettings(s api.Settings) {
 	in.sessionTTL, in.requestRetention = millis(s.SessionTTLMs), millis(s.RequestRetentionMs)
 }
 
-// WarnOfIgnoredSettings logs the flags that differ from the cluster's settings, which are the ones
-// in use. It returns once the node has learned them, or when ctx ends.
-func (p *Plan) WarnOfIgnoredSettings(ctx context.Context, n *node.Node, log *slog.Logger) {
-	isGiven := func(flag string) bool {
-		_, given := p.input.Given[flag]
-		return given
+// ignoredFlags finds the flags of a node that the cluster's settings override.
+type ignoredFlags struct {
+	given    map[string]string // see Input.Given
+	settings api.Settings      // as the flags give them
+
+	// replayTo is the commit index when the node first was up to date, or 0 before that. Until the
+	// node has applied it, its settings may be former ones.
+	replayTo atomic.Uint64
+}
+
+// warn adds a warning to a node's status if a flag that was given differs from the cluster's
+// setting. It is safe for concurrent use.
+func (f *ignoredFlags) warn(s *api.Status) {
+	if s.StaleMs != api.NeverHeardMs {
+		f.replayTo.CompareAndSwap(0, s.Commit)
 	}
-	if !slices.ContainsFunc(SettingFlags, isGiven) {
+	if replayTo := f.replayTo.Load(); replayTo == 0 || s.Applied < replayTo {
 		return
 	}
-	poll := time.NewTicker(100 * time.Millisecond)
-	defer poll.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-poll.C:
+	var clauses, commands []string
+	for _, d := range settingDifferences(f.settings, s.Settings) {
+		if _, isGiven := f.given[d.flag]; isGiven {
+			clauses = append(clauses, fmt.Sprintf("--%s %v is ignored, because it differs from the "+
+				"cluster's setting (%v)", d.flag, d.here, d.cluster))
+			commands = append(commands, fmt.Sprintf("`drystone settings set %s %v`", d.flag, d.here))
 		}
-		status, err := n.Status(ctx, 0)
-		if err != nil {
-			return
-		}
-		// Some entry of this term is applied: the settings are in the log before any request.
-		if status.LeaderID == 0 || status.Op == 0 {
-			continue
-		}
-		for _, d := range settingDifferences(p.input.Settings(), status.Settings) {
-			if isGiven(d.flag) {
-				log.Warn("ignoring a flag that differs from the cluster's setting", "flag", "--"+d.flag,
-					"here", d.here, "cluster", d.cluster)
-			}
-		}
+	}
+	if clauses == nil {
 		return
 	}
+	s.Warn(warning.FlagIgnored, strings.Join(clauses, "; ")+". Such a flag applies only when the "+
+		"cluster is created. Run "+words.List(commands)+", or remove the flag from the node's "+
+		"configuration")
 }
 
 type settingDifference struct {

@@ -154,7 +154,6 @@ func (s *running) run() error {
 	for _, warning := range s.plan.Warnings {
 		s.log.Warn(warning)
 	}
-	go s.plan.WarnOfIgnoredSettings(ctx, s.Node(), s.log)
 	go s.reportStart(ctx)
 	failed := s.work()
 	select {

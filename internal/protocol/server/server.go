@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
@@ -68,6 +69,10 @@ type Config struct {
 	// Process kills, pauses or starts the process of a node of this cluster, for fault injection. If
 	// it is nil, requests for such faults are refused.
 	Process faults.ProcessFunc
+
+	// WarnOfFlags, if not nil, adds the warnings about the node's flags to its status. It is called
+	// concurrently.
+	WarnOfFlags func(*api.Status)
 
 	// FitCollector fits Go's garbage collector to the process's memory while the server runs. Set it
 	// only if the process is nothing but this node.
@@ -201,7 +206,7 @@ func Start(c Config) (*Server, error) {
 	s.gateway = gateway.New(s.node, gateway.Config{
 		Application: c.Application, Version: c.Node.Version, Events: s.events, Freeze: s.freeze,
 		Observe:          s.metrics.ObserveRequest,
-		MaxInflightBytes: c.Node.MaxInflight, Warnings: s.warnings,
+		MaxInflightBytes: c.Node.MaxInflight, Warnings: s.warnings, WarnOfFlags: c.WarnOfFlags,
 		MemoryBytes: c.Node.MemoryBytes, AtQuota: s.node.AtQuota, HeapFull: s.node.HeapFull,
 		Spool: s.node.Spool,
 	})

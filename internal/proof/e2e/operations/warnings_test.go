@@ -36,3 +36,25 @@ func TestHangUpIsIgnored(t *testing.T) {
 		t.Errorf("the node exits with %d", status)
 	}
 }
+
+// The warning names each flag that a setting overrides, and lasts as long as the difference.
+func TestWarningOfIgnoredFlags(t *testing.T) {
+	n := proc.Start(t, proc.Options{Nodes: 1}).Node(1)
+	e2e.MustCall(t, "PUT", n.URL()+"/v1/stacks/s", "create", "")
+	n.Stop()
+	n.Start("--max-data-bytes=200MiB", "--session-ttl=5m", "--max-sessions=10000")
+	message := warningtest.Expect(t, warning.FlagIgnored, watched(n))
+	if strings.Contains(message, "max-sessions") {
+		t.Errorf("the warning names a flag that equals its setting: %s", message)
+	}
+	for _, setting := range []string{"max-data-bytes 200MiB", "session-ttl 5m0s"} {
+		if !strings.Contains(message, "`drystone settings set "+setting+"`") {
+			t.Errorf("the warning does not advise to set %s: %s", setting, message)
+		}
+		args := append([]string{"--endpoints", n.URL(), "settings", "set"}, strings.Fields(setting)...)
+		if out, status := e2e.RunCommand(t, args...); status != 0 {
+			t.Fatalf("settings set %s: exit %d: %s", setting, status, out)
+		}
+	}
+	warningtest.ExpectGone(t, warning.FlagIgnored, watched(n))
+}
