@@ -227,6 +227,8 @@ func (r *reply) setField(name, value string) bool {
 	switch name {
 	case "Content-Type":
 		r.raw = value == bytesType
+	case "Drystone-Expires-In-Ms":
+		r.expiresInMs = number()
 	case "Drystone-Index":
 		r.Index = number()
 	case "Drystone-Op":

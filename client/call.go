@@ -102,6 +102,8 @@ type reply struct {
 	tag  string // its ETag
 	raw  bool   // the body is a value, not JSON
 
+	expiresInMs uint64 // of a key; 0: never, or not known
+
 	stream *responseStream // in place of body, if the call streams; the caller closes it
 }
 

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -65,9 +66,13 @@ type Value struct {
 	Meta
 	Value    []byte
 	Revision string
+	// ExpiresIn is the time that the key had left, in whole milliseconds. It is 0 if the key has no
+	// TTL, and for every key before cluster version 8. A stale read may report up to 10 s too much,
+	// besides its own age.
+	ExpiresIn time.Duration
 }
 
-// Get returns the value and the revision of a key, or ErrNoSuchKey.
+// Get returns the value, the revision and the remaining TTL of a key, or ErrNoSuchKey.
 func (c *Client) Get(ctx context.Context, key string, o ReadOptions) (Value, error) {
 	k := call{method: http.MethodGet, path: keyPath(key), query: url.Values{}}
 	r, err := c.do(ctx, o.read(k))
@@ -75,7 +80,9 @@ func (c *Client) Get(ctx context.Context, key string, o ReadOptions) (Value, err
 		return Value{}, err
 	}
 	revision, _ := strconv.Unquote(r.tag)
-	return Value{Meta: r.Meta, Value: r.body, Revision: revision}, nil
+	const maxMs = uint64(math.MaxInt64 / time.Millisecond)
+	expiresIn := time.Duration(min(r.expiresInMs, maxMs)) * time.Millisecond
+	return Value{Meta: r.Meta, Value: r.body, Revision: revision, ExpiresIn: expiresIn}, nil
 }
 
 // DeleteOptions are the options of Delete.

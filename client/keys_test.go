@@ -33,6 +33,16 @@ func TestKeys(t *testing.T) {
 		return string(v.Value)
 	}
 
+	if _, err := put("lock", "anna", client.PutOptions{TTL: time.Hour}); err != nil {
+		t.Fatal(err)
+	}
+	if v, err := c.Get(ctx, "lock", client.ReadOptions{}); v.ExpiresIn.Round(time.Hour) != time.Hour {
+		t.Errorf("a key with a TTL of 1h expires in %v: %v", v.ExpiresIn, err)
+	}
+	if _, err := c.Delete(ctx, "lock", client.DeleteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+
 	first, err := put("a/b", "{", client.PutOptions{If: client.Condition{Missing: true}})
 	if err != nil || get("a/b") != "{" {
 		t.Errorf("%q, %v", get("a/b"), err)

@@ -102,8 +102,10 @@ func newKVGet(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
-		Long:  `Print the value of a key. The exit status is 4 if the key does not exist.`,
-		Args:  cli.ExactArgs("KEY"),
+		Long: `Print the value of a key. With --json, also print its revision and, if the key
+has a TTL, the time that it has left as expires_in_ms (from cluster version 8).
+The exit status is 4 if the key does not exist.`,
+		Args: cli.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := cl.Get(ctx, args[0], client.ReadOptions{})
@@ -115,11 +117,12 @@ func newKVGet(g *cli.Globals) *cobra.Command {
 				}
 				texts, encoding := cli.JSONStrings([][]byte{r.Value})
 				return cli.PrintJSON(c.OutOrStdout(), struct {
-					Value    string `json:"value"`
-					Encoding string `json:"encoding,omitempty"`
-					Revision string `json:"revision"`
-					Index    uint64 `json:"index"`
-				}{texts[0], encoding, r.Revision, r.Index})
+					Value       string `json:"value"`
+					Encoding    string `json:"encoding,omitempty"`
+					Revision    string `json:"revision"`
+					ExpiresInMs int64  `json:"expires_in_ms,omitempty"`
+					Index       uint64 `json:"index"`
+				}{texts[0], encoding, r.Revision, r.ExpiresIn.Milliseconds(), r.Index})
 			})
 		},
 	}

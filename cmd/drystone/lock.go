@@ -142,8 +142,8 @@ func acquireFailure(name string, err error) error {
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case errors.Is(err, client.ErrLocked):
 		return cli.Errorf("lock %q is held by another process", name).WithNext(
-			"The command did not run. Retry later, or use a longer --wait. `drystone kv get NAME` " +
-				"shows the holder's host and process.")
+			"The command did not run. Retry later, or use a longer --wait. `drystone kv get --json " +
+				"NAME` shows the holder's host and process, and when the lock expires.")
 	case errors.Is(err, context.Canceled):
 		return cli.Errorf("interrupted while waiting for lock %q", name).WithNext(
 			"The command did not run.")

@@ -112,4 +112,6 @@ const (
 // Version 8, of the next release.
 const (
 	ConfirmationsSince = 8 // the roster records that a non-voter has taken part
+
+	KeyExpirySince = 8 // the reply to a read of a key has its expiry
 )

@@ -4,7 +4,10 @@ import (
 	"math/big"
 	"strconv"
 
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
@@ -50,6 +53,14 @@ func (k *Key) Do(argument any, ctx *Context) (*Key, execution.Reply) {
 	default: // native.GetKey
 		return k, execution.Reply{Revision: revision, Values: [][]byte{k.Value}}
 	}
+}
+
+// expiry returns what a read of the key outside a transaction adds to its reply, or nil.
+func (k *Key) expiry(ctx *statemachine.Context) *execution.ObjectInfo {
+	if k.Expires == 0 || ctx.Version < api.KeyExpirySince {
+		return nil
+	}
+	return &execution.ObjectInfo{Type: keyspace.Key, Expires: k.Expires, LogTime: ctx.LogTime}
 }
 
 func (k *Key) incr(c native.IncrKey, ctx *Context) (*Key, execution.Reply) {

@@ -152,7 +152,10 @@ func (s *Store) writeOne(
 
 // Query answers an encoded read as of entry ctx.Index.
 func (s *Store) Query(inputs *statemachine.Context, query []byte) statemachine.Outcome {
-	_, _, reply := s.do(asTrial(NewContext(inputs)), store.ReadOf(query), query)
+	_, thing, reply := s.do(asTrial(NewContext(inputs)), store.ReadOf(query), query)
+	if k, isKey := thing.(*Key); isKey && reply.Code == execution.OK {
+		reply.Object = k.expiry(inputs)
+	}
 	return statemachine.Outcome{Reply: execution.EncodeReply(nil, reply)}
 }
 

@@ -1,11 +1,27 @@
 package storehttp_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/proof/apitest"
 )
+
+func TestKeyHasExpiryHeader(t *testing.T) {
+	f := apitest.Start(t)
+	f.Call("PUT", "/v1/kv/lock?ttl=1h", []byte("anna"))
+	f.Call("PUT", "/v1/kv/color", []byte("red"))
+	for path, want := range map[string]bool{
+		"lock": true, "lock?consistency=stale": true, "color": false,
+	} {
+		header := f.Call("GET", "/v1/kv/"+path, nil).Header.Get("Drystone-Expires-In-Ms")
+		ms, _ := strconv.Atoi(header)
+		if (header != "") != want || want && (ms <= 3_000_000 || ms > 3_600_000) {
+			t.Errorf("%s expires in %q ms", path, header)
+		}
+	}
+}
 
 // The life of a key, and of a decision, with every reply byte for byte.
 func TestKeyRoutes(t *testing.T) {

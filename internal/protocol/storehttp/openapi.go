@@ -101,6 +101,9 @@ func responseHeaders(o *execution.Operation) map[string]openapi.Header {
 	if o.Read || isTransaction(o) {
 		set("Drystone-Op", "Op")
 	}
+	if readsKey(o) {
+		set(expiresInHeader, "ExpiresInMs")
+	}
 	if o.RawIfAsked {
 		set("Vary", "Vary")
 	}

@@ -48,7 +48,7 @@ type form struct {
 
 	parameters  []string        // the names of the fields in the query string
 	bodyFields  []webjson.Field // the parsers of the fields in a JSON body
-	showsExpiry bool            // the reply has expires_in_ms, due_in_ms or oldest_ms
+	showsExpiry bool            // the reply has expires_in_ms, due_in_ms, oldest_ms or expiresInHeader
 }
 
 // newHandler returns the handler for an operation. It reuses its requests, because it takes many
@@ -72,7 +72,7 @@ func newRequest(o *execution.Operation) *parsedRequest {
 		defaults: reflect.ValueOf(o.New()).Elem(),
 		showsExpiry: slices.Contains(o.Reply, "leases") || slices.Contains(o.Reply, "rows") ||
 			slices.Contains(o.Reply, "delayed") || slices.Contains(o.Reply, "objects") ||
-			slices.Contains(o.Reply, "queues"),
+			slices.Contains(o.Reply, "queues") || readsKey(o),
 	}}
 	q.fields = routeFields(o, argument, &q.database)
 	for _, f := range q.fields {
@@ -168,6 +168,10 @@ func (q *parsedRequest) sendReply(r *execution.Reply) {
 		var tag [24]byte
 		q.SetHeader("ETag", appendQuotedRevision(tag[:0], r.Revision))
 	}
+	if key := r.Object; key != nil && readsKey(o) {
+		now := max(key.LogTime, q.Call.Result.LogTime) // see timeLeft
+		q.SetNumber(expiresInHeader, max(1, key.Expires-min(key.Expires, now)))
+	}
 	status := http.StatusOK
 	switch {
 	case q.wantsRaw && len(r.Values) == 0:
@@ -195,6 +199,12 @@ func (q *parsedRequest) sendReply(r *execution.Reply) {
 		return append(appendReply(dst, o.Reply, body), '\n')
 	})
 }
+
+// expiresInHeader has the time that a key has left, at least 1 ms. It is absent without a TTL.
+const expiresInHeader = "Drystone-Expires-In-Ms"
+
+// readsKey reports whether an operation is the read of one key.
+func readsKey(o *execution.Operation) bool { return o.Name == "getKey" }
 
 // sendEmpty reports an empty stack to a client that expects a bare value.
 func sendEmpty(x *web.Exchange) {

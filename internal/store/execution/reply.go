@@ -42,7 +42,7 @@ type Reply struct {
 	DeadBlocked bool   // a nack has returned an item that should have become a dead letter
 
 	Moved  uint64      // items that were requeued
-	Object *ObjectInfo // of Describe and Clock
+	Object *ObjectInfo // of Describe and Clock, and of a GetKey whose key expires
 	Page   *Page
 	Taken  *Taken // of a Redis pop; nil if it would be zero
 

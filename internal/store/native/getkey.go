@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// GetKey asks for a key's value (Reply.Values) and revision.
+// GetKey asks for a key's value (Reply.Values) and revision. If the key expires, the reply also has
+// an Object, except in a transaction, whose reply is stored and hashed.
 type GetKey struct{ Key string }
 
 func (GetKey) query() {}
@@ -24,7 +25,12 @@ func getKey(x *Execution, _ *statemachine.Context, q GetKey) Reply {
 	if code != execution.OK {
 		return Reply{Code: code}
 	}
-	return Reply{Revision: o.Revision, Values: [][]byte{o.Value}}
+	r := Reply{Revision: o.Revision, Values: [][]byte{o.Value}}
+	if o.Expires != 0 && !x.Logged && x.Rules.ReadsKeyExpiry {
+		x.Object = execution.ObjectInfo{Type: o.Type, Expires: o.Expires, LogTime: x.Now}
+		r.Object = &x.Object
+	}
+	return r
 }
 
 // find looks up a name that should stand for a type. The code is nothing if it stands for nothing.

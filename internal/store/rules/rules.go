@@ -63,6 +63,7 @@ type Rules struct {
 	FreshRandomSeeds     bool // each query, and each SPOP of a request, has its own random seed
 	ChecksArityFirst     bool // a script checks the arity even of a command that it may not call
 	ExactGroupLag        bool // a consumer group's lag takes trimmed entries into account
+	ReadsKeyExpiry       bool // a read of a key, outside a transaction, returns its expiry
 
 	// Imports.
 	ImportDiffs    bool // a merge reports the existing values that differ from the imported ones

@@ -53,6 +53,7 @@ func build(version uint64) Rules {
 		DeleteAcceptsAnyName: version >= api.RefusalsSince,
 		FreshRandomSeeds:     version >= api.RefusalsSince,
 		ChecksArityFirst:     version >= api.RefusalsSince,
+		ReadsKeyExpiry:       version >= api.KeyExpirySince,
 		ExactGroupLag:        version >= api.GroupLagSince,
 
 		ImportDiffs:    version >= api.ImportDiffsSince,
