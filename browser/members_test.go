@@ -36,3 +36,24 @@ func TestModelMembership(t *testing.T) {
 		t.Errorf("got\n%q, want\n%q", got, want)
 	}
 }
+
+// A node outside the cluster cannot tell whether the others are up, and neither can its page.
+func TestOutsiderCallsNoNodeDown(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1), 1366, 768)
+	got := value[string](p, `(async () => {
+		const load = (name) => import(new URL("page/" + name + ".js", document.baseURI));
+		const [{ eventsOf }, { Recording }, { sceneAt }, { verdict }] =
+			await Promise.all(["status", "recording", "scene", "verdict"].map(load));
+		const members = [1, 2, 3].map((id) => ({ id, voter: true }));
+		return ["quarantined", "no_leader"].map((health) => {
+			const recording = new Recording("live");
+			const status = { node_id: 1, role: "follower", health, members };
+			for (const e of eventsOf(status, 1)) recording.add(e);
+			return verdict(sceneAt(recording, 1, 0)).head;
+		}).join("; ");
+	})()`)
+	if want := "No news from n2 and n3; No writes: too few nodes"; got != want {
+		t.Errorf("the verdicts are %q, want %q", got, want)
+	}
+}

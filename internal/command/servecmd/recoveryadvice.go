@@ -146,13 +146,12 @@ func (r *recoveryPlan) instructions() string {
 		condition = "The cluster has no leader yet; `" + r.program() + " status` shows when one is " +
 			"elected."
 	}
-	return "The other nodes have the data. " + condition + "\n" + steps +
-		"\nIf you cannot restart enough nodes, keep all data directories, " + statuscmd.RecoverSteps() +
-		r.formatStaleRead()
+	return "The other nodes have the data. " + condition + "\n" + steps + "\n" +
+		statuscmd.LostDataHint + r.formatStaleRead()
 }
 
 // countVoters returns the voters as the other nodes report them. up and down cover the voters
-// other than this node: how many respond with their data, and which do not respond.
+// other than this node: how many respond with their data, and which do not take part.
 func (r *recoveryPlan) countVoters() (voters []uint64, up int, down []uint64) {
 	if r.view == nil {
 		return nil, 0, nil
@@ -164,7 +163,7 @@ func (r *recoveryPlan) countVoters() (voters []uint64, up int, down []uint64) {
 		voters = append(voters, n.ID)
 		switch {
 		case n.ID == r.id, n.IsWithoutData():
-		case n.Answers:
+		case n.Answers && !n.IsQuarantined():
 			up++
 		default:
 			down = append(down, n.ID)

@@ -15,6 +15,10 @@ import (
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
+// networkAdvice follows the advice to start a node, which may instead be cut off.
+const networkAdvice = "If a node is already running, check that the others can reach its " +
+	"peer address."
+
 // advise returns the steps that fix the cluster's problems, or "" if it has none. command is the
 // command line up to the subcommand. dev is true for the dev cluster of the current directory.
 func (o *ClusterView) advise(command string, dev bool) string {
@@ -23,6 +27,7 @@ func (o *ClusterView) advise(command string, dev bool) string {
 	for _, n := range o.Nodes {
 		switch {
 		case !n.Voter, n.Reported:
+		case n.Status == nil && (n.Unknown || n.rejects || o.hasMismatch(n.ID)): // see adviseRunning
 		case n.Status == nil:
 			unreachable = append(unreachable, n.ID)
 		case n.Status.Loads():
@@ -35,7 +40,7 @@ func (o *ClusterView) advise(command string, dev bool) string {
 			stalled = append(stalled, fmt.Sprintf("node %d", n.ID))
 		}
 	}
-	var steps []string
+	steps := o.adviseRunning()
 	_, lost := o.lacksMajority()
 	switch {
 	case o.Verdict == "ok":
@@ -56,20 +61,26 @@ func (o *ClusterView) advise(command string, dev bool) string {
 		return "" // the warning has the steps
 	case lost:
 		return o.adviseRecover()
+	case len(unreachable) > 0 && o.Verdict == "bootstrapping" && !dev:
+		steps = append(steps, "Start "+words.Nodes(unreachable)+". "+networkAdvice)
 	case len(unreachable) > 0:
 		steps = append(steps, adviseRestart(unreachable, o.missing, dev))
-		if o.Verdict == "degraded" {
+		if !dev {
+			steps = append(steps, networkAdvice)
+		}
+		if o.Verdict == "degraded" && o.missing == 0 {
 			steps = append(steps, fmt.Sprintf("If a node's data directory is lost or damaged, run `%s "+
 				"member "+
 				"replace %d`, then start the node with an empty directory.", command, unreachable[0]))
 		} else if o.Verdict == "no_leader" {
 			steps = append(steps, "If a node fails to start, its exit message gives the cause and the "+
-				"steps to recover.")
+				"next steps.")
 		}
-		if o.missing > 0 {
-			steps = append(steps, "If too many data directories are lost for good, "+RecoverSteps())
+		if o.missing > 0 && o.Verdict == "no_leader" {
+			steps = append(steps, LostDataHint)
 		}
-	case o.Verdict == "no_leader" && len(full)+len(stalled)+len(quarantined)+len(loading) == 0:
+	case o.Verdict == "no_leader" && steps == nil &&
+		len(full)+len(stalled)+len(quarantined)+len(loading) == 0:
 		steps = append(steps, "An election may be in progress: check again in a moment. If there is "+
 			"still no leader, see the nodes' logs.")
 	}
@@ -110,7 +121,9 @@ func (o *ClusterView) unreachableError(explicit bool) error {
 		Next: "Is a cluster running? Start a local one with `drystone dev`, or connect to another " +
 			"with --endpoints.",
 	}
-	if explicit {
+	if slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.rejects }) {
+		e.Next = rejectionAdvice
+	} else if explicit {
 		e.Next = "Restart the nodes with the same flags and data directories; a majority must be up. " +
 			"Each node's log shows why it exited.\nIf they are running, check the addresses in --endpoints."
 	}

@@ -45,10 +45,14 @@ type NodeView struct {
 	Reported bool `json:"reported,omitempty"`
 	// NonVoter is true for a learner that only an operator promotes.
 	NonVoter bool `json:"non_voter,omitempty"`
+	// Unknown is true for a node that did not answer, if nothing shows that it is down.
+	Unknown bool `json:"unknown,omitempty"`
+
+	rejects bool // the node is running, but TLS or the token keeps this command out
 }
 
 // isDown reports whether the node is unreachable both for this command and for the other nodes.
-func (v *NodeView) isDown() bool { return v.Status == nil && !v.Reported }
+func (v *NodeView) isDown() bool { return v.Status == nil && !v.Reported && !v.Unknown }
 
 // baseURL returns the URL at which the node was asked.
 func (v *NodeView) baseURL() string { return MemberURL(v.HTTP, "http") }
@@ -129,6 +133,7 @@ func fetchNode(ctx context.Context, url string, c httpclient.Credentials) NodeVi
 	s, err := httpclient.Status(ctx, url, c)
 	if err != nil {
 		v.Error = httpclient.FormatError(err)
+		v.rejects = httpclient.IsRejection(err)
 		if proxy, _ := cli.DescribeProxy([]string{url}); proxy != "" {
 			v.Error += "; " + proxy
 		}
@@ -199,9 +204,7 @@ func (o *ClusterView) mergeMembership() {
 			at := slices.IndexFunc(o.Nodes, func(n NodeView) bool { return n.ID == m.ID })
 			if at < 0 {
 				at = len(o.Nodes)
-				o.Nodes = append(o.Nodes, NodeView{
-					ID: m.ID, HTTP: m.HTTP, Error: "the node has not been reached yet",
-				})
+				o.Nodes = append(o.Nodes, NodeView{ID: m.ID, HTTP: m.HTTP, Error: notAsked})
 			}
 			n := &o.Nodes[at]
 			n.Name = m.Name

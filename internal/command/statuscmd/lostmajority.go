@@ -2,6 +2,7 @@ package statuscmd
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
@@ -9,11 +10,23 @@ import (
 )
 
 // Replacing a member is a membership change, and needs a majority of voters that have their data.
-// Without one, only recover helps.
+// Without one, only recover helps. It can lose acknowledged writes, so it is advised only once the
+// voters themselves have reported that too few of them have data.
 
-// IsWithoutData reports whether a voter responds, but with an empty or damaged directory.
+// LostDataHint is the advice for a majority that does not respond, and so may still have its data.
+const LostDataHint = "Keep all data directories. If some are lost for good, see " +
+	"docs/operate/lost-nodes.md."
+
+// IsWithoutData reports whether a voter responds, but with an empty or damaged directory. A node is
+// also quarantined after its removal, or when an error has stopped it, and then still has its data.
 func (n *NodeView) IsWithoutData() bool {
-	return n.Voter && n.Status != nil && n.Status.Health == api.HealthQuarantined
+	return n.Voter && n.IsQuarantined() &&
+		(n.Status.ClusterID == "" || strings.Contains(n.Status.Reason, "is damaged"))
+}
+
+// IsQuarantined reports whether a node responds, but cannot take part in the cluster.
+func (n *NodeView) IsQuarantined() bool {
+	return n.Status != nil && n.Status.Health == api.HealthQuarantined
 }
 
 // lacksMajority reports whether too few voters are running with their data. If lost is true,
@@ -24,15 +37,17 @@ func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 		switch {
 		case !n.Voter:
 			continue
-		case n.isDown():
-			down++
 		case n.IsWithoutData():
 			withoutData++
+		case n.isDown(), n.IsQuarantined():
+			down++
 		}
 		voters++
 	}
 	spare := (voters - 1) / 2 // the voters that a majority can do without
-	return withoutData+down > spare, withoutData > spare
+	// An empty node lists the nodes of its --cluster flag, and the cluster may have other voters.
+	knowsVoters := o.anyStatus(func(s *api.Status) bool { return s.ClusterID != "" })
+	return withoutData+down > spare, withoutData > spare && knowsVoters
 }
 
 // replaceAdvice matches a sentence that advises member replace.

@@ -37,6 +37,12 @@ func (o *ClusterView) print(w io.Writer) {
 				role = n.learnerRole()
 			}
 			health, note := "unreachable", n.Error
+			if n.Unknown {
+				health = "unknown"
+			}
+			if o.hasMismatch(n.ID) {
+				note = "running, but its TLS settings do not fit those of its peers"
+			}
 			if n.Reported {
 				health, note = "up", "according to its peers; not reachable from here: "+n.Error
 				if n.ID == o.Leader {

@@ -11,6 +11,7 @@ import (
 
 // judge sets the verdict and its reason. If several verdicts apply, the first in the switch wins.
 func (o *ClusterView) judge() {
+	o.markUnknown()
 	if lacks, _ := o.lacksMajority(); lacks {
 		o.dropReplaceAdvice()
 	}
@@ -75,6 +76,8 @@ func (o *ClusterView) judge() {
 		o.Verdict, o.Reason = "diverged", o.diverged()
 	case len(waiting) > 0:
 		o.Verdict, o.Reason = "bootstrapping", strings.Join(waiting, "; ")
+	case o.unknownVoters() != nil:
+		o.Verdict, o.Reason = o.judgeUnknown()
 	case up < majority:
 		o.Verdict = "no_leader"
 		o.Reason = fmt.Sprintf("%s, but a majority needs %d: writes and linearizable reads are rejected",

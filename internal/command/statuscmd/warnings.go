@@ -67,9 +67,9 @@ func (o *ClusterView) oldClusterWarning() string {
 	return "nodes of the old cluster are still running, and accept writes while they have a " +
 		"majority. Their writes since the backup are not in the restored data. To keep them, stop " +
 		words.Nodes(restored) + ", move the restored data away, run " + words.List(commands) +
-		", and start again with an empty directory; without a majority, see `drystone recover " +
-		"--help`. To complete the restore instead, stop the old nodes, move their directories away, " +
-		"and start them again: those writes will be lost"
+		", and start again with an empty directory; without a majority, see " +
+		"docs/operate/lost-nodes.md. To complete the restore instead, stop the old nodes, move " +
+		"their directories away, and start them again: those writes will be lost"
 }
 
 // diverged describes two nodes, other than non-voters, whose states differ. It returns "" if there

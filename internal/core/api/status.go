@@ -122,6 +122,13 @@ func (s *Status) Warn(kind warning.Kind, message string) {
 // Loads says that the node belongs to a cluster, and takes no part before it has loaded its data.
 func (s *Status) Loads() bool { return s.Health == HealthBootstrapping && s.ClusterID != "" }
 
+// IsOutside reports whether the node takes no part in a cluster, or not yet. It then cannot tell
+// whether the members that it lists are up.
+func (s *Status) IsOutside() bool {
+	return s.Health == HealthBootstrapping || s.Health == HealthQuarantined ||
+		s.Health == HealthNeedsUpgrade
+}
+
 // MemberStatus is one member as the answering node sees it. Match and Lag are the leader's
 // knowledge and absent elsewhere.
 type MemberStatus struct {

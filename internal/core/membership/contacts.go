@@ -87,6 +87,11 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 			return
 		}
 	}
+	// A node without a cluster meets no member. With their addresses in its status, `drystone status`
+	// can ask the members themselves.
+	if r.Hello.Node == c.node && m.Hello().Cluster == "" && !m.identity.Restored() {
+		c.http = r.Hello.HTTP
+	}
 	if m.isFromOutsider(c.node, r.Code) {
 		return
 	}

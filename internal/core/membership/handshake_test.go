@@ -136,3 +136,15 @@ func TestVersionNeedsAllMembers(t *testing.T) {
 		}
 	}
 }
+
+// A refusal is all that an empty node gets from the members, so it takes their addresses from that.
+func TestEmptyNodeLearnsAddressesFromRefusals(t *testing.T) {
+	m := start(storage.Identity{Node: 1, Incarnation: who("e")},
+		Config{Cluster: map[uint64]string{1: "p:1", 2: "p:2"}})
+	m.Refused(2, wire.HelloReply{
+		Code: wire.HelloWiped, Hello: wire.Hello{Node: 2, Cluster: "c1", HTTP: "h:2"},
+	})
+	if got := m.viewOf(1, 2).HTTP; got != "h:2" {
+		t.Errorf("the HTTP address of node 2 is %q", got)
+	}
+}

@@ -126,3 +126,8 @@ type Absence struct {
 func Absent(node uint64, up, paused bool, reason string) []byte {
 	return Event{now(), node, Absence{Up: up, Paused: paused, Reason: reason}}.Append(nil)
 }
+
+// Unknown is like Absent, for a node that nobody has tried to reach. Its health is "unknown".
+func Unknown(node uint64, reason string) []byte {
+	return Event{now(), node, Absence{Health: "unknown", Reason: reason}}.Append(nil)
+}

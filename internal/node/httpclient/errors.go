@@ -42,6 +42,15 @@ func FormatError(err error) string {
 	return words.Cause(err)
 }
 
+// IsRejection reports whether Status has reached a running server, and has failed only because of
+// TLS, the token or the host name.
+func IsRejection(err error) bool {
+	return errors.Is(err, ErrUnauthenticated) || errors.Is(err, errRequiresTLS) ||
+		errors.Is(err, errForeignHost) || errors.Is(err, http.ErrSchemeMismatch) ||
+		errors.As(err, new(*tls.CertificateVerificationError)) ||
+		errors.As(err, new(tls.RecordHeaderError)) || strings.Contains(err.Error(), "remote error: tls: ")
+}
+
 // IsTimeout reports whether a request failed because of a timeout.
 func IsTimeout(err error) bool {
 	var t interface{ Timeout() bool }

@@ -19,6 +19,11 @@ const StatusTimeout = 2 * time.Second
 // ErrUnauthenticated means that a node has answered 401.
 var ErrUnauthenticated = errors.New("the token is missing, or is not in the node's tokens file")
 
+var (
+	errRequiresTLS = errors.New("requires TLS")
+	errForeignHost = errors.New("does not accept this host name: start it with --hostname")
+)
+
 // Status returns the status of the node at a base URL. It makes one attempt at each address of
 // the host, all at once, and prefers the status of a node that has a leader.
 func Status(ctx context.Context, url string, c Credentials) (*api.Status, error) {
@@ -71,9 +76,9 @@ func fetchStatus(ctx context.Context, url string, c Credentials) (*api.Status, e
 		_ = json.NewDecoder(io.LimitReader(reply.Body, 1<<20)).Decode(&problem) // it may be a proxy's
 		switch problem.Code {
 		case "tls_required":
-			return nil, errors.New("requires TLS")
+			return nil, errRequiresTLS
 		case "foreign_host":
-			return nil, errors.New("does not accept this host name: start it with --hostname")
+			return nil, errForeignHost
 		}
 		return nil, fmt.Errorf("unexpected response %s", reply.Status)
 	}

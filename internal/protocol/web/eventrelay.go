@@ -130,7 +130,7 @@ func (n *source) pass(ctx context.Context, b batch) {
 func (n *source) listen(ctx context.Context) batch {
 	gone := func() batch { return absent(n.id, false, false, "node %d does not respond") }
 	if n.address == "" {
-		return absent(n.id, false, false, "the address of node %d is not known yet")
+		return n.withoutAddress()
 	}
 	url := n.nodeURL(n.address) + "/v1/events?local=true"
 	if len(n.at) == 0 {
@@ -164,4 +164,14 @@ func (n *source) listen(ctx context.Context) batch {
 		n.pass(ctx, batch{node: n.id, lines: b.Lines, end: b.At[n.id], gap: b.Gap})
 	}
 	return gone()
+}
+
+// withoutAddress returns the batch for a node that this node has never met. Only a member of the
+// cluster has tried to, and can call it down.
+func (n *source) withoutAddress() batch {
+	const why = "the address of node %d is not known yet"
+	if s, _ := n.api.gateway.LocalStatus(); s.IsOutside() {
+		return batch{node: n.id, lines: [][]byte{events.Unknown(n.id, fmt.Sprintf(why, n.id))}}
+	}
+	return absent(n.id, false, false, why)
 }

@@ -116,6 +116,17 @@ func TestEventsOfAbsentNodes(t *testing.T) {
 	}
 }
 
+// A node outside the cluster has not tried to reach the nodes that it lists.
+func TestEventsOfUnknownNodes(t *testing.T) {
+	f := apitest.StartWith(t, gateway.Config{Events: events.NewHub(1)})
+	f.API.Config().Others = httpclient.Direct.Transport
+	f.Service.With(func(s *webtest.Service) {
+		s.View.Health = api.HealthQuarantined
+		s.View.Members = []api.MemberStatus{{ID: 1}, {ID: 2}}
+	})
+	readEvents(f, "", "", `"node":2,"kind":"node","up":false,"paused":false,"health":"unknown"`)
+}
+
 // A sign of life takes the place of no event.
 func TestEventsAfterSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

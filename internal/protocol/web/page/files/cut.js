@@ -27,7 +27,7 @@ const termOf = (s) => s.term || 0;
 /** @param {Event} s */
 const lastOf = (s) => s.last || 0;
 /** @type {(s:Event, heardAt:number)=>Node["life"]} */
-const lifeOf = (s, heardAt) => (s.up === false ? "down" : s.paused ? "paused" : heardAt - s.at > silentMs ? "silent" : "up");
+const lifeOf = (s, heardAt) => (s.up === false ? (s.health === "unknown" ? "silent" : "down") : s.paused ? "paused" : heardAt - s.at > silentMs ? "silent" : "up");
 
 /**
  * Returns the nodes at a moment.

@@ -12,6 +12,9 @@ function roleOf(status, member) {
 /** @type {(status:any, member:any)=>boolean} */
 const responds = (status, member) => member.id === status.node_id || !!member.responding;
 
+/** Whether a member's silence means nothing, because the answering node takes no part in the cluster. @type {(status:any, member:any)=>boolean} */
+const isUnknown = (status, member) => !responds(status, member) && ["bootstrapping", "quarantined", "needs_upgrade"].includes(status.health);
+
 /**
  * Converts a status to one event for each member, so that the ring can show the cluster.
  * @param {any} status
@@ -23,7 +26,7 @@ export function eventsOf(status, at) {
   const members = { voters: ids(true), learners: ids(false) };
   return status.members.map((/** @type {any} */ m) => ({
     at, kind: "node", node: m.id, polled: true, up: responds(status, m), role: roleOf(status, m),
-    term: status.term, leader: status.leader_id, members,
+    term: status.term, leader: status.leader_id, members, ...(isUnknown(status, m) && { health: "unknown" }),
   }));
 }
 
@@ -34,7 +37,7 @@ export function Members({ status }) {
     <caption><span>Members</span><small>as ${name(status.node_id)} sees them. Messages and logs need a token with the role admin.</small></caption>
     <thead><tr><th>node</th><th>role</th><th>responds</th><th>lag (entries)</th><th>address</th></tr></thead>
     <tbody>${status.members.map((/** @type {any} */ m) => html`<tr key=${m.id}><th>${name(m.id)}${m.name && html` <small>${m.name}</small>`}</th>
-      <td>${m.non_voter ? "non-voter" : roleOf(status, m).replaceAll("_", " ")}</td><td>${responds(status, m) ? "yes" : "no"}</td>
+      <td>${m.non_voter ? "non-voter" : roleOf(status, m).replaceAll("_", " ")}</td><td>${responds(status, m) ? "yes" : isUnknown(status, m) ? "unknown" : "no"}</td>
       <td>${m.lag === null ? "–" : number(m.lag)}</td><td>${m.http}</td></tr>`)}</tbody>
   </table>`;
 }

@@ -1,0 +1,115 @@
+package statuscmd
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// outsideVoter returns a voter that takes no part in a cluster, and lists three members.
+func outsideVoter(id uint64, health api.Health, cluster, reason string) NodeView {
+	n := upVoter(id, "follower", health, 0, "")
+	n.Status.ClusterID = cluster
+	n.Status.Reason = reason
+	n.Status.Members = []api.MemberStatus{
+		{ID: 1, Peer: "p:1"}, {ID: 2, Peer: "p:2"}, {ID: 3, Peer: "p:3"},
+	}
+	return n
+}
+
+func TestAdviceFollowsTheCause(t *testing.T) {
+	const (
+		rejected = "node 3 rejected this node: it has a different data directory. If it is lost, run " +
+			"`drystone member replace 1`"
+		otherCA = "; the peer at p:2 has a TLS certificate of an unknown CA; the peer at p:3 has too"
+		damaged = "the data directory is damaged: file x"
+	)
+	unasked := func(id uint64) NodeView { return NodeView{ID: id, Voter: true, Error: notAsked} }
+	rejecting := func(id uint64) NodeView { return NodeView{ID: id, Voter: true, rejects: true} }
+	quarantined := func(id uint64, cluster, reason string) NodeView {
+		return outsideVoter(id, api.HealthQuarantined, cluster, reason)
+	}
+	alone := func(reason string) NodeView { return outsideVoter(1, api.HealthNoLeader, "c1", reason) }
+	founder := func(reason string) NodeView {
+		return outsideVoter(1, api.HealthBootstrapping, "", "bootstrap is waiting for node 2"+reason)
+	}
+	for name, c := range map[string]struct {
+		nodes       []NodeView
+		want, wrong string // phrases, separated by |
+	}{
+		"an empty node that knows no address": {
+			[]NodeView{quarantined(1, "", rejected), unasked(2), unasked(3)},
+			"nodes 2 and 3 is unknown|member replace 1|--endpoints", "unreachable|0 of 3|Restart|recover",
+		},
+		"an empty node behind a proxy": {
+			[]NodeView{quarantined(1, "", rejected), downVoter(2), downVoter(3)},
+			"nodes 2 and 3 is unknown", "unreachable|Restart|recover",
+		},
+		"a node that loads its data": {
+			[]NodeView{outsideVoter(1, api.HealthBootstrapping, "c1", "loading"), unasked(2), unasked(3)},
+			"is unknown|Wait for node 1", "unreachable|Restart|recover",
+		},
+		"two empty nodes, whose cluster may have grown": {
+			[]NodeView{quarantined(1, "", rejected), quarantined(2, "", rejected), unasked(3)},
+			"node 3 is unknown", "recover",
+		},
+		"two removed nodes": {
+			[]NodeView{quarantined(1, "c1", "node 1 was removed"),
+				quarantined(2, "c1", "node 2 was removed"), unasked(3)},
+			"node 3 is unknown", "recover",
+		},
+		"founders with different CAs": {
+			[]NodeView{founder(otherCA), unasked(2), unasked(3)},
+			"one CA|running, but", "Restart|Start|recover",
+		},
+		"members with different CAs": {
+			[]NodeView{alone(otherCA), unasked(2), unasked(3)}, "one CA", "Restart|election|recover",
+		},
+		"founders that have not started": {
+			[]NodeView{founder(""), unasked(2), unasked(3)}, "Start nodes 2 and 3", "any one|recover",
+		},
+		"nodes that reject the command": {
+			[]NodeView{alone(""), rejecting(2), rejecting(3)}, "--ca", "Restart|recover",
+		},
+		"a majority that a member cannot reach": {
+			[]NodeView{alone(""), unasked(2), downVoter(3)},
+			"unreachable|Restart nodes 2 and 3|peer address|lost-nodes.md", "unknown|recover",
+		},
+		"one damaged node, and one that is down": {
+			[]NodeView{alone(""), quarantined(2, "c1", damaged), downVoter(3)}, "Restart node 3", "recover",
+		},
+		"a majority without data": {
+			[]NodeView{alone(""), quarantined(2, "c1", damaged), quarantined(3, "", rejected)},
+			"recover DIR", "Restart|member replace",
+		},
+	} {
+		o := &ClusterView{Nodes: c.nodes}
+		o.judge()
+		o.Next = o.advise("drystone", false)
+		var out strings.Builder
+		o.print(&out)
+		for phrase := range strings.SplitSeq(c.want, "|") {
+			if !strings.Contains(out.String(), phrase) {
+				t.Errorf("%s: %q is missing in\n%s", name, phrase, &out)
+			}
+		}
+		for phrase := range strings.SplitSeq(c.wrong, "|") {
+			if strings.Contains(out.String(), phrase) {
+				t.Errorf("%s: %q is in\n%s", name, phrase, &out)
+			}
+		}
+		if o.fullyHealthy() {
+			t.Errorf("%s: the check passes", name)
+		}
+	}
+}
+
+func TestRejectionIsNoReasonToRestart(t *testing.T) {
+	o := &ClusterView{Nodes: []NodeView{{HTTP: "h", Error: "requires TLS", rejects: true}}}
+	if e, _ := errors.AsType[*client.Error](o.unreachableError(true)); e.Next != rejectionAdvice {
+		t.Errorf("the advice is %q", e.Next)
+	}
+}
