@@ -4,7 +4,7 @@ package resp
 
 import (
 	"bytes"
-	"io"
+	"errors"
 	"slices"
 	"strconv"
 )
@@ -28,6 +28,9 @@ const (
 	minBufferBytes, maxBufferBytes = 512, 32 << 10
 )
 
+// ErrNeedInput is returned by Reader.Next when no complete command is left.
+var ErrNeedInput = errors.New("the next command has not arrived")
+
 // ProtocolError is a request that is not RESP. Nothing more can be read after it.
 type ProtocolError string
 
@@ -48,20 +51,24 @@ const (
 
 func (e *DroppedError) Error() string { return e.Cause.Error() }
 
-// Reader parses the commands of a client. It allocates only for bytes that have arrived.
+// Reader parses the commands of a client. It does no I/O: call Next until it returns ErrNeedInput,
+// read into Space, and report the bytes to Received. It allocates only for bytes that have arrived.
 type Reader struct {
-	// Source is read only when no complete command is left in the buffer.
-	Source io.Reader
 	// Admit is called before a command takes more than FreeBytes, and again whenever it grows. An
 	// error drops the command. If Admit is nil, everything is admitted.
 	Admit func(Size) error
 	// Frugal limits the Reader to a few KiB, for a client that has not logged in.
 	Frugal bool
 
-	buffer     []byte // the bytes from next on have not been parsed
-	next       int
-	filled     bool // the last read has filled the buffer
-	incomplete bool // a command has begun
+	buffer []byte // the bytes from next on have not been parsed
+	next   int
+	filled bool // the last read has filled the buffer
+
+	step          step
+	searched      int   // the bytes from next on that have no line ending
+	argumentsLeft int64 // of the array, with the current one
+	bulkLength    int   // of the current argument
+	bulkLeft      int   // its bytes that have not arrived
 
 	content   []byte        // the arguments, one after the other
 	ends      []uint32      // of each in content
@@ -71,6 +78,18 @@ type Reader struct {
 	headEnded bool          // dropped.Head is complete
 }
 
+// step is the part of a command that the Reader parses next.
+type step uint8
+
+const (
+	betweenCommands step = iota
+	inlineLine
+	arrayCount
+	bulkLength
+	bulkContent
+	bulkEnding
+)
+
 // Size is the memory of a command that is being read, in bytes.
 type Size struct {
 	Held     int // that it is about to take
@@ -79,7 +98,7 @@ type Size struct {
 }
 
 // Incomplete reports whether a part of a command has been read, and the rest has not.
-func (r *Reader) Incomplete() bool { return r.incomplete || r.next < len(r.buffer) }
+func (r *Reader) Incomplete() bool { return r.step != betweenCommands || r.next < len(r.buffer) }
 
 // Bytes returns the memory that the Reader holds, besides what Admit has allowed.
 func (r *Reader) Bytes() int {
@@ -106,25 +125,25 @@ func (r *Reader) limit(usual int) int {
 }
 
 // Next returns the arguments of the next command, at least one. They are valid until the next call.
-// The error is a *DroppedError, a ProtocolError, or that of Source.
+// The error is a *DroppedError, a ProtocolError, or ErrNeedInput, after which the next call goes on
+// where this one has stopped.
 func (r *Reader) Next() ([][]byte, error) {
 	for {
-		r.Release()
-		if r.next == len(r.buffer) {
-			if err := r.fill(); err != nil {
-				return nil, err
+		if r.step == betweenCommands {
+			r.Release()
+			switch {
+			case r.next == len(r.buffer):
+				return nil, ErrNeedInput
+			case r.takeShortArray():
+				return r.arguments, nil
+			case r.buffer[r.next] == '*':
+				r.step = arrayCount
+			default:
+				r.step = inlineLine
 			}
 		}
-		if r.takeShortArray() {
-			return r.arguments, nil
-		}
-		var err error
-		if r.incomplete = true; r.buffer[r.next] == '*' {
-			err = r.readArray()
-		} else {
-			err = r.readInline()
-		}
-		switch r.incomplete = false; {
+		err := r.readCommand()
+		switch {
 		case err != nil:
 			return nil, err
 		case r.dropped != nil:
@@ -152,8 +171,9 @@ func (r *Reader) Release() {
 	r.admitted, r.dropped, r.headEnded = r.limit(FreeBytes), nil, false
 }
 
-// fill reads more bytes into the buffer, behind those that have not been parsed.
-func (r *Reader) fill() error {
+// Space returns the free part of the buffer, which is never empty. The caller reads input into it,
+// and then calls Received.
+func (r *Reader) Space() []byte {
 	rest, size := r.buffer[r.next:], max(cap(r.buffer), minBufferBytes)
 	if len(rest) == size || r.filled && size < r.limit(maxBufferBytes) {
 		size *= 2
@@ -164,31 +184,54 @@ func (r *Reader) fill() error {
 		r.buffer = make([]byte, 0, size)
 		r.arguments = nil // they may point into the old buffer
 	}
-	r.buffer, r.next = append(r.buffer[:0], rest...), 0
-	n, err := io.ReadAtLeast(r.Source, r.buffer[len(rest):size], 1)
-	r.buffer, r.filled = r.buffer[:len(rest)+n], len(rest)+n == size
-	return err
+	r.buffer = append(r.buffer[:0], rest...)
+	r.next = 0
+	r.filled = false
+	return r.buffer[len(rest):size]
+}
+
+// Received adds the first n bytes of the last Space to the input.
+func (r *Reader) Received(n int) {
+	r.buffer = r.buffer[:len(r.buffer)+n]
+	r.filled = len(r.buffer) == cap(r.buffer)
 }
 
 // line returns the next line without its ending. what names the line in an error.
 func (r *Reader) line(what string) ([]byte, error) {
-	for searched := 0; ; {
-		rest := r.buffer[r.next:]
-		end := bytes.IndexByte(rest[searched:], '\n')
-		if end >= 0 && searched+end <= r.limit(MaxLineBytes) {
-			r.next += searched + end + 1
-			return bytes.TrimSuffix(rest[:searched+end], []byte("\r")), nil
-		}
-		if searched = len(rest); searched > r.limit(MaxLineBytes) {
-			return nil, ProtocolError("too big " + what)
-		}
-		if err := r.fill(); err != nil {
-			return nil, err
-		}
+	rest := r.buffer[r.next:]
+	found := bytes.IndexByte(rest[r.searched:], '\n')
+	if end := r.searched + found; found >= 0 && end <= r.limit(MaxLineBytes) {
+		r.next += end + 1
+		r.searched = 0
+		return bytes.TrimSuffix(rest[:end], []byte("\r")), nil
 	}
+	if len(rest) > r.limit(MaxLineBytes) {
+		return nil, ProtocolError("too big " + what)
+	}
+	r.searched = len(rest)
+	return nil, ErrNeedInput
 }
 
-func (r *Reader) readArray() error {
+// readCommand parses the rest of a command, as far as it has arrived.
+func (r *Reader) readCommand() (err error) {
+	for err == nil && r.step != betweenCommands {
+		switch r.step {
+		case inlineLine:
+			err = r.readInline()
+		case arrayCount:
+			err = r.readArrayCount()
+		case bulkLength:
+			err = r.readBulkLength()
+		case bulkContent:
+			err = r.readBulkContent()
+		case bulkEnding:
+			err = r.readBulkEnding()
+		}
+	}
+	return err
+}
+
+func (r *Reader) readArrayCount() error {
 	line, err := r.line("mbulk count string")
 	if err != nil {
 		return err
@@ -197,12 +240,20 @@ func (r *Reader) readArray() error {
 	if !ok || count > MaxArrayCount {
 		return ProtocolError("invalid multibulk length")
 	}
-	for ; count > 0 && err == nil; count-- {
-		if !r.takeShortBulk() {
-			err = r.readBulk()
-		}
+	r.expectArguments(count)
+	return nil
+}
+
+// expectArguments takes the short arguments among the next count, and sets the step for the rest.
+func (r *Reader) expectArguments(count int64) {
+	for count > 0 && r.takeShortBulk() {
+		count--
 	}
-	return err
+	r.argumentsLeft = count
+	r.step = bulkLength
+	if count <= 0 {
+		r.step = betweenCommands
+	}
 }
 
 func parseLength(digits []byte) (int64, bool) {
@@ -248,7 +299,7 @@ func (r *Reader) takeShortArray() bool {
 	return count > 0
 }
 
-// takeShortBulk is readBulk for the usual argument: valid, whole in the buffer, below 10,000 bytes,
+// takeShortBulk reads the usual argument: valid, whole in the buffer, below 10,000 bytes,
 // and admitted already. For any other it does nothing, and returns false.
 func (r *Reader) takeShortBulk() bool {
 	length, start := shortLength(r.buffer, r.next, '$')
@@ -263,7 +314,7 @@ func (r *Reader) takeShortBulk() bool {
 	return true
 }
 
-func (r *Reader) readBulk() error {
+func (r *Reader) readBulkLength() error {
 	line, err := r.line("bulk count string")
 	if err != nil {
 		return err
@@ -275,21 +326,35 @@ func (r *Reader) readBulk() error {
 	if !ok || length < 0 || length > MaxBulkBytes {
 		return ProtocolError("invalid bulk length")
 	}
-	for left := int(length); ; {
-		piece := r.buffer[r.next:][:min(left, len(r.buffer)-r.next)]
-		r.keep(piece, left, int(length))
-		if r.next, left = r.next+len(piece), left-len(piece); left == 0 {
-			break
-		}
-		if err := r.fill(); err != nil {
-			return err
-		}
+	r.bulkLength = int(length)
+	r.bulkLeft = int(length)
+	r.step = bulkContent
+	return nil
+}
+
+func (r *Reader) readBulkContent() error {
+	piece := r.buffer[r.next:][:min(r.bulkLeft, len(r.buffer)-r.next)]
+	r.keep(piece, r.bulkLeft, r.bulkLength)
+	r.next += len(piece)
+	r.bulkLeft -= len(piece)
+	if r.bulkLeft > 0 {
+		return ErrNeedInput
 	}
 	r.endArgument()
-	if line, err = r.line("bulk string"); err == nil && len(line) > 0 {
+	r.step = bulkEnding
+	return nil
+}
+
+func (r *Reader) readBulkEnding() error {
+	line, err := r.line("bulk string")
+	if err != nil {
+		return err
+	}
+	if len(line) > 0 {
 		return ProtocolError("a bulk string is longer than its length")
 	}
-	return err
+	r.expectArguments(r.argumentsLeft - 1)
+	return nil
 }
 
 // keep adds a piece of an argument to the command, unless that is dropped. left is what remains of
@@ -353,6 +418,10 @@ var errQuotes = ProtocolError("unbalanced quotes in request")
 // readInline reads a command as a person types it: words on one line, with optional quotes.
 func (r *Reader) readInline() error {
 	line, err := r.line("inline request")
+	if err != nil {
+		return err
+	}
+	r.step = betweenCommands
 	for err == nil {
 		if line = bytes.TrimLeft(line, spaces); len(line) == 0 {
 			break

@@ -11,10 +11,25 @@ import (
 	"testing/iotest"
 )
 
-// readAll returns each command of a stream in words, and then the error that has ended it.
-func readAll(r *Reader) (all []string) {
+// next returns the next command, and reads from source until that has arrived.
+func next(r *Reader, source io.Reader) ([][]byte, error) {
 	for {
 		arguments, err := r.Next()
+		if err != ErrNeedInput {
+			return arguments, err
+		}
+		n, err := io.ReadAtLeast(source, r.Space(), 1)
+		if err != nil {
+			return nil, err
+		}
+		r.Received(n)
+	}
+}
+
+// readAll returns each command of a stream in words, and then the error that has ended it.
+func readAll(r *Reader, source io.Reader) (all []string) {
+	for {
+		arguments, err := next(r, source)
 		if err == nil {
 			all = append(all, fmt.Sprintf("%q", arguments))
 			continue
@@ -48,7 +63,7 @@ var streams = map[string]string{
 func TestReader(t *testing.T) {
 	check := func(stream, want string) {
 		t.Helper()
-		if got := strings.Join(readAll(&Reader{Source: strings.NewReader(stream)}), "; "); got != want {
+		if got := strings.Join(readAll(new(Reader), strings.NewReader(stream)), "; "); got != want {
 			t.Errorf("%.40q: got %.200s, want %s", stream, got, want)
 		}
 	}
@@ -65,7 +80,7 @@ func TestReaderAllocatesOnlyForWhatHasArrived(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	stream := fmt.Sprintf("*%d\r\n$%d\r\nabc", MaxArrayCount, MaxBulkBytes)
-	readAll(&Reader{Source: strings.NewReader(stream), Admit: func(Size) error { return nil }})
+	readAll(&Reader{Admit: func(Size) error { return nil }}, strings.NewReader(stream))
 	runtime.ReadMemStats(&after)
 	if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 2*FreeBytes {
 		t.Errorf("%d bytes were allocated", bytes)
@@ -79,7 +94,7 @@ func TestReaderGoesOnAfterADroppedCommand(t *testing.T) {
 	w.String("more")
 	w.Raw([]byte("PING\r\n"))
 	refuse := func(Size) error { return errors.New("too large") }
-	got := readAll(&Reader{Source: bytes.NewReader(w.Bytes()), Admit: refuse})
+	got := readAll(&Reader{Admit: refuse}, bytes.NewReader(w.Bytes()))
 	if want := `[too large ["PING"] EOF]`; fmt.Sprint(got) != want {
 		t.Errorf("got %.200s, want %s", got, want)
 	}
@@ -99,9 +114,9 @@ func TestDroppedCommandKeepsItsHead(t *testing.T) {
 		for _, argument := range arguments {
 			w.String(argument)
 		}
-		r := Reader{Source: bytes.NewReader(w.Bytes()), Frugal: true}
+		r := Reader{Frugal: true}
 		r.Admit = func(Size) error { return errors.New("too large") }
-		_, err := r.Next()
+		_, err := next(&r, bytes.NewReader(w.Bytes()))
 		if d, ok := errors.AsType[*DroppedError](err); !ok || fmt.Sprintf("%q", d.Head) != want {
 			t.Errorf("got %#v, want the head %s", err, want)
 		}
@@ -118,21 +133,21 @@ func FuzzReader(f *testing.F) {
 		f.Add([]byte(stream))
 	}
 	f.Fuzz(func(t *testing.T, stream []byte) {
-		whole := readAll(&Reader{Source: bytes.NewReader(stream)})
-		cut := readAll(&Reader{Source: iotest.OneByteReader(bytes.NewReader(stream))})
+		whole := readAll(new(Reader), bytes.NewReader(stream))
+		cut := readAll(new(Reader), iotest.OneByteReader(bytes.NewReader(stream)))
 		if fmt.Sprint(whole) != fmt.Sprint(cut) {
 			t.Fatalf("at once: %s; byte by byte: %s", whole, cut)
 		}
 		var w Writer
-		r := Reader{Source: bytes.NewReader(stream)}
-		for arguments, err := r.Next(); err == nil; arguments, err = r.Next() {
+		r, source := new(Reader), bytes.NewReader(stream)
+		for arguments, err := next(r, source); err == nil; arguments, err = next(r, source) {
 			w.Array(len(arguments))
 			for _, argument := range arguments {
 				w.Bulk(argument)
 			}
 		}
 		whole[len(whole)-1] = io.EOF.Error()
-		again := readAll(&Reader{Source: bytes.NewReader(w.Bytes())})
+		again := readAll(new(Reader), bytes.NewReader(w.Bytes()))
 		if fmt.Sprint(again) != fmt.Sprint(whole) {
 			t.Fatalf("read: %s; written and read again: %s", whole, again)
 		}

@@ -15,7 +15,6 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/node/sockets"
-	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 const (
@@ -32,7 +31,7 @@ const (
 	drainTimeout = 5 * time.Second
 )
 
-// Errors of conn.Read.
+// Errors of conn.wait.
 var (
 	errQuiet   = errors.New("no command has arrived for a while")
 	errNoLogin = errors.New("the client has not logged in")
@@ -95,19 +94,38 @@ func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
 	}
 	c.socket = &socket{Conn: tcp, stats: &s.stats, claim: s.kept.Claim(), stalled: c.holdBuffers}
 	c.stream = c.socket
-	c.in = resp.Reader{Source: c, Admit: c.admit}
+	c.in = resp.Reader{Admit: c.admit}
 	c.shown.Store(&clientInfo{protocol: 2})
 	return c
 }
 
+// serve is the connection's goroutine.
 func (c *conn) serve() {
 	defer c.close()
+	if !c.open() {
+		return
+	}
+	for c.parse() {
+		c.flushPipeline()
+		if c.closing || c.readRestOfPipeline() {
+			continue
+		}
+		if c.reply() != nil || !c.wait() {
+			return
+		}
+	}
+	c.hangUp()
+}
+
+// open reports whether the handshake has succeeded. A client that may not stay gets an error.
+func (c *conn) open() bool {
 	c.socket.SetIdle(true)
 	refusal, err := c.handshake()
 	if err != nil {
-		return
+		return false
 	}
-	c.outbox.stream, c.out.Sink = c.stream, &c.outbox
+	c.outbox.stream = c.stream
+	c.out.Sink = &c.outbox
 	c.authenticate("")
 	if e := c.socket.CheckLimit(); e != nil {
 		refusal = "ERR max number of clients reached. " + e.Detail
@@ -117,35 +135,79 @@ func (c *conn) serve() {
 		c.out.Error(refusal)
 		c.closing = true
 	}
+	return true
+}
+
+// parse handles all commands that have arrived. Most of them only join the pipeline. It returns
+// false if the connection must be closed.
+func (c *conn) parse() bool {
 	for !c.closing && c.out.Err() == nil && !c.socket.killed.Load() {
 		arguments, err := c.in.Next()
-		dropped, isDropped := errors.AsType[*resp.DroppedError](err)
-		malformed, isMalformed := errors.AsType[resp.ProtocolError](err)
-		switch {
-		case err == nil:
+		if err == resp.ErrNeedInput {
+			return true
+		}
+		if err == nil {
 			c.handle(arguments)
-		case isDropped:
-			c.command = c.server.stats.commands[commands.Named(dropped.Head[0])]
-			c.recordIfLimit(dropped.Head, dropped.Cause)
-			c.reject(dropped.Head, dropped.Cause)
-			c.afterDropped(dropped.Head)
-		case isMalformed:
-			c.endWith("ERR " + malformed.Error())
-		case err == errNoLogin && c.askedSentinel.Load(): // a pool would take an error for a reply
-			c.closing = true
-		case err == errNoLogin:
-			c.endWith("NOAUTH The connection has shown no valid token for 5 s, and is closed.")
-		case err == errQuiet:
-			c.shrink()
-			c.shrunk = true
-		case err == errStuck, c.socket.interrupted.Load():
-			c.closing = true
-		default:
-			return
+		} else if dropped, ok := err.(*resp.DroppedError); ok {
+			c.rejectDropped(dropped)
+		} else {
+			c.endWith("ERR " + err.Error())
 		}
 		c.afterCommand()
 	}
-	c.hangUp()
+	c.endUpload()
+	return false
+}
+
+// readRestOfPipeline reads on before the client gets its replies, after a refusal or during a
+// handover. It returns false if nothing has arrived, and the replies are due.
+func (c *conn) readRestOfPipeline() bool {
+	if c.refusal != nil && (c.readRefused() || c.closing) {
+		return true
+	}
+	return c.handoverAwaitsPipeline() && c.readWithin(handoverGap)
+}
+
+// readWithin reports whether input has arrived within the timeout. It ignores errors, because the
+// next read gets them again.
+func (c *conn) readWithin(timeout time.Duration) bool {
+	space := c.in.Space()
+	c.holdBuffers()
+	c.socket.SetReadDeadline(time.Now().Add(timeout))
+	n, _ := c.stream.Read(space)
+	c.in.Received(n)
+	return n > 0
+}
+
+// reply sends the replies to all commands that have been executed.
+func (c *conn) reply() error {
+	err := c.flush()
+	if err == nil {
+		c.endWrites()
+	}
+	return err
+}
+
+// wait returns when input has arrived, or the client's time is over. It returns false if the
+// connection has ended.
+func (c *conn) wait() bool {
+	c.working.Store(c.multi.open || c.in.Incomplete())
+	err := c.readInput()
+	switch {
+	case err == nil:
+		return true
+	case err == errNoLogin:
+		c.onLoginTimeout()
+	case err == errQuiet:
+		c.shrink()
+		c.shrunk = true
+		c.afterCommand()
+	case err == errStuck, c.socket.interrupted.Load():
+		c.closing = true
+	default:
+		return false
+	}
+	return true
 }
 
 // endWith answers the commands that have arrived, and ends the connection with an error.
@@ -237,52 +299,49 @@ func (c *conn) handshake() (refusal string, err error) {
 	return "", nil
 }
 
-// Read is the source of c.in, which has parsed all commands that have arrived. So Read first
-// executes them, and sends their replies.
-func (c *conn) Read(p []byte) (int, error) {
-	if c.flushPipeline(); c.closing {
-		return 0, errStuck
-	} else if c.refusal != nil {
-		if n, err := c.readRefused(p); n > 0 || err != nil {
-			return n, err
-		}
-	}
-	if n := c.readRestOfPipeline(p); n > 0 {
-		return n, nil
-	}
-	if err := c.flush(); err != nil {
-		return 0, err
-	}
-	c.endWrites()
+// readInput reads from the client once, with the deadline that the connection's state calls for.
+func (c *conn) readInput() error {
+	space := c.in.Space()
 	c.holdBuffers()
-	c.working.Store(c.multi.open || c.in.Incomplete())
 	deadline, timedOut := c.uploadBy, error(os.ErrDeadlineExceeded)
 	switch {
 	case !c.socket.loginBy.IsZero():
 		deadline, timedOut = c.socket.loginBy, errNoLogin
 	case c.shrunk || !c.socket.IsCharged() || c.in.Incomplete():
 	case c.socket.HoldsScarceMemory():
-		return 0, errQuiet
+		return errQuiet
 	default:
 		deadline, timedOut = time.Now().Add(quietTimeout), errQuiet
 	}
-	n, err := c.readUntil(p, deadline)
-	if c.shrunk = false; errors.Is(err, os.ErrDeadlineExceeded) && !c.socket.interrupted.Load() {
-		err = timedOut
+	n, err := c.readUntil(space, deadline)
+	c.in.Received(n)
+	c.shrunk = false
+	switch {
+	case n > 0: // the next read gets the error again
+		return nil
+	case errors.Is(err, os.ErrDeadlineExceeded) && !c.socket.interrupted.Load():
+		return timedOut
 	}
-	if err == errNoLogin {
-		if c.followTokens(); c.principal.Role != 0 { // its token is in the file again
-			return c.Read(p)
-		}
-		if c.server.pauses.recent() { // the node has used up the client's time
-			c.socket.loginBy = time.Now().Add(loginTimeout)
-			return c.Read(p)
-		}
-		if len(c.subscribed.events) > 0 && !c.in.Incomplete() { // clients never close such a connection
-			c.socket.loginBy, err = time.Now().Add(loginTimeout), errQuiet
-		}
+	return err
+}
+
+// onLoginTimeout ends a connection that has had no role for loginTimeout, or gives it more time.
+func (c *conn) onLoginTimeout() {
+	c.followTokens()
+	switch {
+	case c.principal.Role != 0: // its token is in the file again
+		return
+	case c.server.pauses.recent(): // the node has used up the client's time
+		c.socket.loginBy = time.Now().Add(loginTimeout)
+	case len(c.subscribed.events) > 0 && !c.in.Incomplete(): // clients never close such a connection
+		c.socket.loginBy = time.Now().Add(loginTimeout)
+		c.shrink()
+		c.shrunk = true
+	case c.askedSentinel.Load(): // a pool would take an error for a reply
+		c.closing = true
+	default:
+		c.endWith("NOAUTH The connection has shown no valid token for 5 s, and is closed.")
 	}
-	return n, err
 }
 
 func (c *conn) readUntil(p []byte, deadline time.Time) (int, error) {
@@ -293,125 +352,4 @@ func (c *conn) readUntil(p []byte, deadline time.Time) (int, error) {
 	c.socket.SetIdle(c.uploadBy.IsZero())
 	defer c.socket.SetIdle(false)
 	return c.stream.Read(p)
-}
-
-// handle plans a command, and queues or executes it.
-func (c *conn) handle(arguments [][]byte) {
-	c.server.commands.Add(1)
-	c.working.Store(true)
-	c.received.Add(1)
-	c.followTokens()
-	if c.server.Plain != nil && (c.plain || c.server.HasTokens && c.principal.Name == "") {
-		c.server.Plain()
-	}
-	if isHTTP(arguments[0]) {
-		c.server.warn("closing a connection to the Redis port that sent an HTTP request; a web page "+
-			"may have tried to run commands", "client", c.socket.RemoteAddr())
-		c.flushPipeline()
-		c.closing = true
-		return
-	}
-	cmd, err := commands.LookUp(arguments)
-	if err == nil {
-		err = c.checkAllowed(cmd)
-	} else {
-		cmd = commands.Named(arguments[0])
-	}
-	c.command = c.server.stats.commands[cmd]
-	if err == nil && !c.multi.open && c.hasLeft() {
-		err = errClientLeft
-	}
-	switch {
-	case err != nil:
-		c.reject(arguments, err)
-	case cmd.Flags&(redis.Reads|redis.Writes) != 0, runners[cmd] == nil,
-		cmd.Plan != nil && c.multi.open:
-		c.enqueue(cmd, arguments)
-	default:
-		c.flushPipeline()
-		c.inOnce = cmd.Name == "once"
-		c.command.calls.Add(1)
-		if err := runners[cmd](c, arguments); err != nil {
-			if c.command.failed.Add(1); !c.inOnce { // makePlan has recorded the command of ONCE
-				c.recordIfLimit(nil, err)
-			}
-			c.writeError(err)
-		}
-		c.countError()
-		c.inOnce = false
-	}
-}
-
-// isHTTP reports whether a command is a line of an HTTP request. A web page can make a browser post
-// to this port, and the body would be read as inline commands.
-func isHTTP(name []byte) bool { return redis.Is(name, "post") || redis.Is(name, "host:") }
-
-func (c *conn) checkAllowed(cmd *redis.Command) error {
-	switch {
-	case c.multi.open && cmd.Name == "discard": // after a revocation too: AUTH must follow it
-	case len(c.subscribed.events) > 0 && cmd.Name == "ping": // a health check of a sentinel
-	case c.principal.Role == 0 && cmd.Flags&redis.Public == 0:
-		return errNoAuth
-	case c.onlySentinel && !isOfSentinel(cmd):
-		return notOfSentinel(cmd)
-	case c.isListening():
-		return checkWhileListening(cmd)
-	case c.multi.open && cmd.Flags&redis.NotInMulti != 0:
-		return redis.ReplyError("ERR Command not allowed inside a transaction")
-	}
-	return nil
-}
-
-// reject answers a command that cannot even be queued. That aborts a transaction, and ends it if
-// the command was meant to.
-func (c *conn) reject(arguments [][]byte, err error) {
-	c.command.rejected.Add(1)
-	c.server.countAuthFailure(err)
-	e, isRefusal := err.(*gateway.Error)
-	if isRefusal = isRefusal && stopsPipeline(e); isExec(arguments) {
-		if c.endTransaction(); !isRefusal {
-			err = execAborted(err)
-		}
-	} else if c.multi.open {
-		c.abortTransaction(err)
-	}
-	if isRefusal {
-		c.flushPipeline()
-		c.writeError(err)
-	} else {
-		c.pipeline.addError(err, nil)
-	}
-}
-
-// enqueue plans a command, and adds it to the transaction or the pipeline.
-func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
-	into := &c.pipeline
-	if c.multi.open {
-		into = &c.multi.batch
-	}
-	p, err := c.makePlan(into, cmd, arguments)
-	if _, isFinal := err.(redis.ReplyError); isFinal && redis.LimitOfError(err) == "" {
-		p.discard()
-		into.addError(err, c.command)
-		err = nil
-	} else if (p.Blocks || p.FollowUp != nil) && !c.multi.open {
-		c.command.calls.Add(1)
-		c.runBlocking(p, err)
-		return
-	} else if err != nil {
-		p.discard()
-	} else {
-		p.commit()
-	}
-	if err == nil && c.multi.open {
-		err = c.keepQueued()
-		c.recordIfLimit(arguments, err)
-	}
-	if err != nil {
-		c.reject(nil, err)
-	} else if c.multi.open {
-		c.pipeline.addStatus("QUEUED")
-	} else {
-		c.command.calls.Add(1)
-	}
 }

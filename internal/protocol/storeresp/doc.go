@@ -7,9 +7,9 @@
 // A connection has one goroutine. It parses all commands that have arrived, and plans each: a plan
 // has the command's steps, which are encoded operations, and a function that formats their replies.
 // A command that the node answers by itself, such as PING, has its finished reply instead. Plans
-// collect in a batch. Before the goroutine reads the socket again, it executes the batch as one
-// request: a write if any step is one, and otherwise a linearizable read. So a pipeline takes
-// effect in order, costs one round, and is refused as a whole or not at all.
+// collect in a batch, which the goroutine then executes as one request: a write if any step is one,
+// and otherwise a linearizable read. It sends the replies, and waits for more (conn.go: serve). So
+// a pipeline takes effect in order, costs one round, and is refused as a whole or not at all.
 //
 // MULTI collects its plans in a second batch. EXEC, WATCH, ONCE, blocking commands and those that
 // change the connection first execute what is before them, and then run alone.

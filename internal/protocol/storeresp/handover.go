@@ -154,18 +154,12 @@ func (c *conn) awaitHandover() *gateway.Error {
 	return nil
 }
 
-// readRestOfPipeline reads on during a handover, before the client gets the replies to its writes.
-// Whatever arrives now was sent without waiting for those replies, so the client would resend it
-// together with them. It returns 0 if nothing arrives.
-func (c *conn) readRestOfPipeline(p []byte) int {
+// handoverAwaitsPipeline reports whether the connection must read on, before the client gets the
+// replies to its writes. Whatever arrives now was sent without waiting for those replies, so the
+// client would resend it together with them.
+func (c *conn) handoverAwaitsPipeline() bool {
 	h := c.server.handover.Load()
-	if h == nil || !h.waitsForPipelines() || !c.inFlight.Load() || len(c.out.Bytes()) == 0 {
-		return 0
-	}
-	c.holdBuffers()
-	c.socket.SetReadDeadline(time.Now().Add(handoverGap))
-	n, _ := c.stream.Read(p) // the next read gets the same error, unless it is the timeout
-	return n
+	return h != nil && h.waitsForPipelines() && c.inFlight.Load() && len(c.out.Bytes()) > 0
 }
 
 // endWrites records that the client has been sent all its replies.

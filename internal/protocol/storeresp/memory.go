@@ -138,6 +138,11 @@ func (c *conn) afterCommand() {
 		c.in.Release() // the steps have their own copy, and may wait for long
 	}
 	c.flushPipeline()
+	c.endUpload()
+}
+
+// endUpload releases the memory of a large command.
+func (c *conn) endUpload() {
 	c.uploadBy = time.Time{}
 	c.socket.SetUploading(false)
 	c.claim.Release()

@@ -184,14 +184,6 @@ func watch(c *conn, a [][]byte) error {
 // unguarded.
 var errUnguarded = notSent("an earlier WATCH in its pipeline has failed.")
 
-// afterDropped refuses the rest of the pipeline if a command that was not read whole is WATCH.
-func (c *conn) afterDropped(head [][]byte) {
-	if redis.Is(head[0], "watch") && !c.multi.open && c.principal.Role != 0 {
-		c.flushPipeline()
-		c.refuseRest(errUnguarded)
-	}
-}
-
 func unwatch(c *conn, _ [][]byte) error {
 	c.endTransaction()
 	c.out.Status("OK")

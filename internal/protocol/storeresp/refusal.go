@@ -61,25 +61,23 @@ func (r *refusals) refuseRest(e *gateway.Error) {
 }
 
 // readRefused reads the rest of a refused pipeline, before the client gets the first refusal and
-// may begin to retry. It returns 0 and nil if nothing comes, and errStuck if the connection must
-// end. Each command that has been read has its reply by then.
-func (c *conn) readRefused(p []byte) (int, error) {
+// may begin to retry. It reports whether more has arrived. It may close the connection, because
+// each command that has been read has its reply.
+func (c *conn) readRefused() bool {
 	refusedFor := time.Since(c.refusedAt)
 	if refusedFor > maxRefusedFor && len(c.socket.ahead) == 0 {
-		return 0, errStuck
-	} else if refusedFor > maxRefusalDelay {
+		c.closing = true
+		return false
+	}
+	if refusedFor > maxRefusalDelay {
 		c.out.Flush()
 	}
-	c.holdBuffers()
-	c.socket.SetReadDeadline(time.Now().Add(pipelineGap))
-	if n, _ := c.stream.Read(p); n > 0 { // the next read gets the same error, unless it is the timeout
-		return n, nil
+	if c.readWithin(pipelineGap) {
+		return true
 	}
-	if c.in.Incomplete() {
-		return 0, nil
+	if !c.in.Incomplete() {
+		c.refusal = nil
+		c.closing = c.stuck || c.server.Gateway.IsDraining()
 	}
-	if c.refusal = nil; c.stuck || c.server.Gateway.IsDraining() {
-		return 0, errStuck
-	}
-	return 0, nil
+	return false
 }

@@ -1,0 +1,140 @@
+package storeresp
+
+import (
+	"github.com/drystone-store/drystone/internal/base/resp"
+	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/store/redis"
+)
+
+// handle plans a command, and queues or executes it.
+func (c *conn) handle(arguments [][]byte) {
+	c.server.commands.Add(1)
+	c.working.Store(true)
+	c.received.Add(1)
+	c.followTokens()
+	if c.server.Plain != nil && (c.plain || c.server.HasTokens && c.principal.Name == "") {
+		c.server.Plain()
+	}
+	if isHTTP(arguments[0]) {
+		c.server.warn("closing a connection to the Redis port that sent an HTTP request; a web page "+
+			"may have tried to run commands", "client", c.socket.RemoteAddr())
+		c.flushPipeline()
+		c.closing = true
+		return
+	}
+	cmd, err := commands.LookUp(arguments)
+	if err == nil {
+		err = c.checkAllowed(cmd)
+	} else {
+		cmd = commands.Named(arguments[0])
+	}
+	c.command = c.server.stats.commands[cmd]
+	if err == nil && !c.multi.open && c.hasLeft() {
+		err = errClientLeft
+	}
+	switch {
+	case err != nil:
+		c.reject(arguments, err)
+	case cmd.Flags&(redis.Reads|redis.Writes) != 0, runners[cmd] == nil,
+		cmd.Plan != nil && c.multi.open:
+		c.enqueue(cmd, arguments)
+	default:
+		c.flushPipeline()
+		c.inOnce = cmd.Name == "once"
+		c.command.calls.Add(1)
+		if err := runners[cmd](c, arguments); err != nil {
+			if c.command.failed.Add(1); !c.inOnce { // makePlan has recorded the command of ONCE
+				c.recordIfLimit(nil, err)
+			}
+			c.writeError(err)
+		}
+		c.countError()
+		c.inOnce = false
+	}
+}
+
+// isHTTP reports whether a command is a line of an HTTP request. A web page can make a browser post
+// to this port, and the body would be read as inline commands.
+func isHTTP(name []byte) bool { return redis.Is(name, "post") || redis.Is(name, "host:") }
+
+func (c *conn) checkAllowed(cmd *redis.Command) error {
+	switch {
+	case c.multi.open && cmd.Name == "discard": // after a revocation too: AUTH must follow it
+	case len(c.subscribed.events) > 0 && cmd.Name == "ping": // a health check of a sentinel
+	case c.principal.Role == 0 && cmd.Flags&redis.Public == 0:
+		return errNoAuth
+	case c.onlySentinel && !isOfSentinel(cmd):
+		return notOfSentinel(cmd)
+	case c.isListening():
+		return checkWhileListening(cmd)
+	case c.multi.open && cmd.Flags&redis.NotInMulti != 0:
+		return redis.ReplyError("ERR Command not allowed inside a transaction")
+	}
+	return nil
+}
+
+// reject answers a command that cannot even be queued. That aborts a transaction, and ends it if
+// the command was meant to.
+func (c *conn) reject(arguments [][]byte, err error) {
+	c.command.rejected.Add(1)
+	c.server.countAuthFailure(err)
+	e, isRefusal := err.(*gateway.Error)
+	if isRefusal = isRefusal && stopsPipeline(e); isExec(arguments) {
+		if c.endTransaction(); !isRefusal {
+			err = execAborted(err)
+		}
+	} else if c.multi.open {
+		c.abortTransaction(err)
+	}
+	if isRefusal {
+		c.flushPipeline()
+		c.writeError(err)
+	} else {
+		c.pipeline.addError(err, nil)
+	}
+}
+
+// rejectDropped answers a command that was not read whole. If that is WATCH, it refuses the rest of
+// the pipeline.
+func (c *conn) rejectDropped(d *resp.DroppedError) {
+	c.command = c.server.stats.commands[commands.Named(d.Head[0])]
+	c.recordIfLimit(d.Head, d.Cause)
+	c.reject(d.Head, d.Cause)
+	if redis.Is(d.Head[0], "watch") && !c.multi.open && c.principal.Role != 0 {
+		c.flushPipeline()
+		c.refuseRest(errUnguarded)
+	}
+}
+
+// enqueue plans a command, and adds it to the transaction or the pipeline.
+func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
+	into := &c.pipeline
+	if c.multi.open {
+		into = &c.multi.batch
+	}
+	p, err := c.makePlan(into, cmd, arguments)
+	if _, isFinal := err.(redis.ReplyError); isFinal && redis.LimitOfError(err) == "" {
+		p.discard()
+		into.addError(err, c.command)
+		err = nil
+	} else if (p.Blocks || p.FollowUp != nil) && !c.multi.open {
+		c.command.calls.Add(1)
+		c.runBlocking(p, err)
+		return
+	} else if err != nil {
+		p.discard()
+	} else {
+		p.commit()
+	}
+	if err == nil && c.multi.open {
+		err = c.keepQueued()
+		c.recordIfLimit(arguments, err)
+	}
+	if err != nil {
+		c.reject(nil, err)
+	} else if c.multi.open {
+		c.pipeline.addStatus("QUEUED")
+	} else {
+		c.command.calls.Add(1)
+	}
+}
