@@ -5,6 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
@@ -22,8 +23,8 @@ type batch struct {
 // command end.
 type planned struct {
 	stepsEnd, localEnd int
-	format             redis.Format  // nil if the reply is local
-	stats              *commandStats // nil for QUEUED, and for a rejected command
+	format             redis.Format   // nil if the reply is local
+	stats              *stats.Command // nil for QUEUED, and for a rejected command
 }
 
 // step is an operation of dispatch.Operations.
@@ -54,8 +55,8 @@ func (b *batch) reset() {
 }
 
 // add ends a command, after its steps or its local reply have been added.
-func (b *batch) add(f redis.Format, stats *commandStats) {
-	b.commands = append(b.commands, planned{len(b.steps), len(b.local.Bytes()), f, stats})
+func (b *batch) add(f redis.Format, counted *stats.Command) {
+	b.commands = append(b.commands, planned{len(b.steps), len(b.local.Bytes()), f, counted})
 }
 
 func (b *batch) addStatus(text string) {
@@ -63,9 +64,9 @@ func (b *batch) addStatus(text string) {
 	b.add(nil, nil)
 }
 
-func (b *batch) addError(err error, stats *commandStats) {
+func (b *batch) addError(err error, counted *stats.Command) {
 	b.local.Error(formatError(err))
-	b.add(nil, stats)
+	b.add(nil, counted)
 }
 
 // startOf returns where the steps and the local reply of a command begin.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
@@ -112,14 +113,14 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 		stopDelivery = c.deliverWhileBlocked(cancel)
 	}
 	c.callOptions.OutageTolerance = c.server.Wait
-	var pendingHandover *handover // the change of master that has refused the woken write, or nil
-	c.callOptions.OnSleep = func() { c.inFlight.Store(false) }
+	var pendingHandover *sentinel.Handover // that has refused the woken write, or nil
+	c.callOptions.OnSleep = c.gate.Withdraw
 	c.callOptions.OnWake = func() (refusal api.Code) {
 		woken = true
 		if c.server.stopping.Load() || c.socket.killed.Load() {
 			return api.CodeDraining
 		}
-		pendingHandover = c.beginWokenWrite()
+		pendingHandover = c.gate.BeginWoken()
 		if pendingHandover != nil {
 			return api.CodeDraining
 		}
@@ -129,7 +130,7 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	e = c.retryThroughOutage(ctx, call, p)
 	for pendingHandover != nil && awaitHandoverEnd(ctx, pendingHandover) &&
 		!c.server.stopping.Load() {
-		pendingHandover = c.beginWokenWrite()
+		pendingHandover = c.gate.BeginWoken()
 		if pendingHandover == nil {
 			call.Wait = max(time.Until(waitEnds), time.Millisecond)
 			e = c.retryThroughOutage(ctx, call, p)
@@ -145,14 +146,4 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	}
 	c.closing = true // drop the commands that arrived after the blocking command
 	return woken, e
-}
-
-// awaitHandoverEnd waits for the end of a planned change of the master. It returns false if ctx has
-// ended.
-func awaitHandoverEnd(ctx context.Context, h *handover) bool {
-	select {
-	case <-ctx.Done():
-	case <-h.lasting.Done():
-	}
-	return ctx.Err() == nil
 }

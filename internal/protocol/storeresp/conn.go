@@ -15,6 +15,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/node/sockets"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
 )
 
 const (
@@ -48,9 +50,7 @@ type conn struct {
 	received atomic.Int64 // commands
 	working  atomic.Bool  // a command or transaction has begun, and has no reply yet
 	done     atomic.Bool  // it has written its last reply
-	inFlight atomic.Bool  // a write of the current pipeline has begun, and does not sleep
-
-	answeredIn *handover // the handover during which its last pipeline with a write ended
+	gate     *sentinel.Gate
 
 	socket *socket
 	stream io.ReadWriter // socket, or TLS over it
@@ -73,7 +73,7 @@ type conn struct {
 
 	pipeline    batch // the commands that have arrived, and have no reply yet
 	multi       transaction
-	command     *commandStats           // the current one
+	command     *stats.Command          // the current one
 	plan        plan                    // of the current command
 	call        *gateway.Call           // the current call; its memory is reused
 	callOptions gateway.ProtocolOptions // the options of the current call
@@ -92,8 +92,9 @@ func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
 	c := &conn{
 		server: s, id: id, began: time.Now(), claim: s.Gateway.Budget().Claim(), kept: s.kept.Claim(),
 	}
-	c.socket = &socket{Conn: tcp, stats: &s.stats, claim: s.kept.Claim(), stalled: c.holdBuffers}
+	c.socket = &socket{Conn: tcp, stats: s.stats, claim: s.kept.Claim(), stalled: c.holdBuffers}
 	c.stream = c.socket
+	c.gate = s.sentinel.NewGate()
 	c.in = resp.Reader{Admit: c.admit}
 	c.shown.Store(&clientInfo{protocol: 2})
 	return c
@@ -129,7 +130,7 @@ func (c *conn) open() bool {
 	c.authenticate("")
 	if e := c.socket.CheckLimit(); e != nil {
 		refusal = "ERR max number of clients reached. " + e.Detail
-		c.server.stats.rejectedConnections.Add(1)
+		c.server.stats.RejectedConnections.Add(1)
 	}
 	if refusal != "" {
 		c.out.Error(refusal)
@@ -165,7 +166,7 @@ func (c *conn) readRestOfPipeline() bool {
 	if c.refusal != nil && (c.readRefused() || c.closing) {
 		return true
 	}
-	return c.handoverAwaitsPipeline() && c.readWithin(handoverGap)
+	return c.gate.AwaitsPipeline() && len(c.out.Bytes()) > 0 && c.readWithin(sentinel.PipelineGap)
 }
 
 // readWithin reports whether input has arrived within the timeout. It ignores errors, because the
@@ -182,8 +183,8 @@ func (c *conn) readWithin(timeout time.Duration) bool {
 // reply sends the replies to all commands that have been executed.
 func (c *conn) reply() error {
 	err := c.flush()
-	if err == nil {
-		c.endWrites()
+	if err == nil && !c.in.Incomplete() {
+		c.gate.EndPipeline()
 	}
 	return err
 }
@@ -226,7 +227,7 @@ func (c *conn) hangUp() {
 		return
 	}
 	c.done.Store(true)
-	c.inFlight.Store(false)
+	c.gate.Withdraw()
 	c.endTransaction()
 	c.shrink()
 	c.endTLS()

@@ -39,19 +39,23 @@
 //
 // # How to read it
 //
-//	server, socket, conn       accepting; bytes, with read-ahead; the loop over commands
+//	server, socket, conn       accepting; bytes, with read-ahead; the loop
 //	memory, refusal            what a connection may hold; its state after a refusal
 //	outage, call, stop         when a request waits, fails or is closed; carrying that out; a stop
 //	handover                   holding back writes while the master changes as planned
 //	leaving, outbox, returns   whether a client has left; its unwritten items; putting them back
-//	commands, plan             the connection's own commands; adding a command to a batch
+//	commands, handle, plan     the connection's own commands; taking one; adding it to a batch
 //	batch, execute, format     collecting plans; running them; passing on their replies
 //	multi, session, info       transactions; the connection's own commands; those about the node
 //	databases                  SELECT, and the counts of INFO
 //	subscribe, feed, channels  subscriptions; sending their messages; counting them
-//	master, events             which node the sentinels name; announcing a change
-//	sentinel, sentinelport     the command SENTINEL; the port that has little else
+//	sentinel, events           the command SENTINEL; subscribing to its events
+//	sentinelport               the port that has little else
+//	stats, slowlog             counting commands and refusals; the command SLOWLOG
 //	errors, cursors            the gateway's errors; the names that SCAN's cursors stand for
+//
+// Two packages below this one know no connection. Package sentinel chooses the master, and carries
+// out its handover. Package stats has the counters, the slow log and the reply to INFO.
 //
 // # Where to look
 //
@@ -60,13 +64,12 @@
 //   - Ending a connection after a refusal (refusal.go: readRefused).
 //   - Whether a command waits, fails or loses its connection in an outage (outage.go: policyOf),
 //     and at a planned stop (stop.go: Stop).
-//   - Holding writes back while the master changes (handover.go: PrepareTransfer).
-//   - Choosing the master that the sentinels name (master.go: chooseMaster), and announcing it
-//     (events.go: announce).
+//   - Waiting with a write while the master changes (handover.go: awaitHandover), and announcing
+//     the new master (events.go: announce).
 //   - Putting back a popped item that reached no client (returnsender.go: sendAll), and the store's
 //     part in that (internal/store/redis/returns.go: returnPops).
 //   - Timing a command (internal/store/execution/stopwatch.go: Stop), and recording it as slow
-//     (slowlog.go: claimSlow) or refused (limitlog.go: recordRefusal).
+//     (slowlog.go: operations) or refused (stats.go: recordRefusal).
 //   - Sending published messages to a subscriber (feed.go: readOrDeliver).
 //
 // # Goroutines
@@ -76,8 +79,6 @@
 //   - Background goroutines check for a new master, watch for outages, and put undelivered items
 //     back (server.go: Serve). They own the items that are not back yet, and end when the server
 //     shuts down.
-//   - One goroutine at a time carries out a planned change of the master, and owns the writes that
-//     it holds back (handover.go: beginHandover). It ends by itself.
 //   - While a connection is blocked in a command or a write, a second goroutine owns the socket's
 //     reads (socket.go: readAhead).
 //   - While a subscriber waits in a blocking command, a second goroutine owns the socket's writes,

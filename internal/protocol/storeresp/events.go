@@ -1,19 +1,17 @@
 package storeresp
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // Sentinel's events come from the node's own view, and not from the log or the hub. So they need no
-// token and no majority. They are not queued either: a slow subscriber gets only the latest master.
-
-const switchMaster = "+switch-master"
+// token and no majority.
 
 // Limits on subscriptions.events, which draws on no budget.
 const maxEventTopics, maxEventTopicBytes = 64, 64
@@ -58,25 +56,21 @@ func (c *conn) checkEvents(topics []pubsub.Topic) error {
 	return nil
 }
 
-// announce writes +switch-master if the master has changed since the last call. A node's first
-// master is announced as its own predecessor, for the clients that have asked too early.
+// announce writes +switch-master if the master has changed since the last call.
 func (c *conn) announce(f *feed) {
-	master := c.server.master.last.Load()
-	if master == f.announced {
+	const channel = sentinel.SwitchMaster
+	payloads := f.masters.Switches(c.socket.LocalAddr())
+	if payloads == nil {
 		return
 	}
-	oldHost, oldPort := c.splitAddress(cmp.Or(f.announced, master).RESP)
-	host, port := c.splitAddress(master.RESP)
-	f.announced = master
 	topics := c.subscribed.events
 	if f.Subscriber != nil && (c.principal.Name == "" || c.askedSentinel.Load()) {
 		topics = slices.Concat(topics, f.Topics(true))
 	}
-	for _, name := range masterNames {
-		payload := fmt.Appendf(nil, "%s %s %s %s %s", name, oldHost, oldPort, host, port)
+	for _, payload := range payloads {
 		for _, t := range topics {
-			if t.Name == switchMaster || t.IsPattern && redis.MatchGlob([]byte(t.Name), switchMaster) {
-				c.writeMessage(t, keyspace.Message{Channel: switchMaster, Payload: payload})
+			if t.Name == channel || t.IsPattern && redis.MatchGlob([]byte(t.Name), channel) {
+				c.writeMessage(t, keyspace.Message{Channel: channel, Payload: payload})
 			}
 		}
 	}

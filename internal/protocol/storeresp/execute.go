@@ -86,7 +86,7 @@ func (c *conn) fail(s span, e *gateway.Error) {
 		if s.commands[i].format == nil {
 			c.writeLocal(s.batch, i)
 		} else {
-			s.commands[i].stats.failed.Add(1)
+			s.commands[i].stats.Failed.Add(1)
 			c.writeError(e)
 		}
 	}
@@ -145,7 +145,7 @@ func (c *conn) runBlocking(p *plan, err error) {
 		err = c.replyTo(policy{blocks: blocks}, e)
 	}
 	if err != nil {
-		c.command.failed.Add(1)
+		c.command.Failed.Add(1)
 		c.writeError(err)
 	}
 }
@@ -187,9 +187,11 @@ func (c *conn) execute(group *commandGroup) (groupResult, *gateway.Error) {
 	if call.IsScripted() {
 		c.callOptions.ClientGaveUp = c.hasAbandoned
 	}
-	firstSlowLogID := c.server.slow.nextID.Load()
+	firstSlowLogID := c.server.slow.NextID()
 	e := c.runCall(call, p)
-	c.claimSlow(group, call.Encoded, firstSlowLogID)
+	if c.server.slow.NextID() != firstSlowLogID {
+		c.server.slow.Claim(firstSlowLogID, c.sender(""), group.operations(call.Encoded))
+	}
 	if e == nil {
 		c.failingSince = time.Time{}
 		return c.writeReplies(call, group, p)

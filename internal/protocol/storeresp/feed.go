@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node/sockets"
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -36,7 +36,7 @@ var (
 type feed struct {
 	*pubsub.Subscriber // nil if the connection gets only events
 	leaveHub           func()
-	announced          *api.MemberStatus // the master at the last delivery
+	masters            *sentinel.Subscription
 
 	socket *socket
 	ready  chan struct{} // holds an element after Wake

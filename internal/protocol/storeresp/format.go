@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
@@ -62,24 +63,25 @@ func (c *conn) writeLocal(b *batch, command int) {
 	reply := b.localReply(command)
 	c.out.Raw(reply)
 	if c.noteEncoded(reply); c.countError() && b.commands[command].stats != nil {
-		b.commands[command].stats.failed.Add(1)
+		b.commands[command].stats.Failed.Add(1)
 	}
 }
 
 // record counts a command whose reply has been written, if it was slow or has failed.
 func (f *formatter) record(r *commandGroup, command int) {
-	c, stats := f.conn, r.commands[command].stats
+	c, counted := f.conn, r.commands[command].stats
 	start, _ := r.startOf(command)
 	if micros := f.viewTime.Microseconds(); micros > execution.SlowMicros {
-		c.server.slow.add(slowEntry{
-			micros: micros, Subject: r.subjectOf(start), sender: c.sender(stats.Name),
+		c.server.slow.Add(stats.SlowEntry{
+			Micros: micros, Subject: r.subjectOf(start), Sender: c.sender(counted.Name),
 		})
 	}
 	if c.countError() {
-		if stats.failed.Add(1); f.limit != "" {
+		counted.Failed.Add(1)
+		if f.limit != "" {
 			first, _ := r.stepRange()
 			c.callOptions.MarkAtLimit(start-first, f.end-first)
-			c.recordRefusal(f.limit, stats.Name, func() redis.Subject { return r.subjectOf(f.limitStep) })
+			c.recordRefusal(f.limit, counted.Name, func() redis.Subject { return r.subjectOf(f.limitStep) })
 		}
 	}
 	f.limit, f.viewTime = "", 0
@@ -107,7 +109,7 @@ func (f *formatter) refused(r *commandGroup, reply execution.Reply) bool {
 		return false
 	}
 	c.countError()
-	c.command.failed.Add(1)
+	c.command.Failed.Add(1)
 	if first, end := r.stepRange(); first < end {
 		step := first
 		if reply.Refusal != nil {

@@ -8,7 +8,7 @@ import (
 
 // handle plans a command, and queues or executes it.
 func (c *conn) handle(arguments [][]byte) {
-	c.server.commands.Add(1)
+	c.server.stats.Received.Add(1)
 	c.working.Store(true)
 	c.received.Add(1)
 	c.followTokens()
@@ -28,7 +28,7 @@ func (c *conn) handle(arguments [][]byte) {
 	} else {
 		cmd = commands.Named(arguments[0])
 	}
-	c.command = c.server.stats.commands[cmd]
+	c.command = c.server.stats.Of(cmd)
 	if err == nil && !c.multi.open && c.hasLeft() {
 		err = errClientLeft
 	}
@@ -41,9 +41,9 @@ func (c *conn) handle(arguments [][]byte) {
 	default:
 		c.flushPipeline()
 		c.inOnce = cmd.Name == "once"
-		c.command.calls.Add(1)
+		c.command.Calls.Add(1)
 		if err := runners[cmd](c, arguments); err != nil {
-			if c.command.failed.Add(1); !c.inOnce { // makePlan has recorded the command of ONCE
+			if c.command.Failed.Add(1); !c.inOnce { // makePlan has recorded the command of ONCE
 				c.recordIfLimit(nil, err)
 			}
 			c.writeError(err)
@@ -76,7 +76,7 @@ func (c *conn) checkAllowed(cmd *redis.Command) error {
 // reject answers a command that cannot even be queued. That aborts a transaction, and ends it if
 // the command was meant to.
 func (c *conn) reject(arguments [][]byte, err error) {
-	c.command.rejected.Add(1)
+	c.command.Rejected.Add(1)
 	c.server.countAuthFailure(err)
 	e, isRefusal := err.(*gateway.Error)
 	if isRefusal = isRefusal && stopsPipeline(e); isExec(arguments) {
@@ -97,7 +97,7 @@ func (c *conn) reject(arguments [][]byte, err error) {
 // rejectDropped answers a command that was not read whole. If that is WATCH, it refuses the rest of
 // the pipeline.
 func (c *conn) rejectDropped(d *resp.DroppedError) {
-	c.command = c.server.stats.commands[commands.Named(d.Head[0])]
+	c.command = c.server.stats.Of(commands.Named(d.Head[0]))
 	c.recordIfLimit(d.Head, d.Cause)
 	c.reject(d.Head, d.Cause)
 	if redis.Is(d.Head[0], "watch") && !c.multi.open && c.principal.Role != 0 {
@@ -118,7 +118,7 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 		into.addError(err, c.command)
 		err = nil
 	} else if (p.Blocks || p.FollowUp != nil) && !c.multi.open {
-		c.command.calls.Add(1)
+		c.command.Calls.Add(1)
 		c.runBlocking(p, err)
 		return
 	} else if err != nil {
@@ -135,6 +135,6 @@ func (c *conn) enqueue(cmd *redis.Command, arguments [][]byte) {
 	} else if c.multi.open {
 		c.pipeline.addStatus("QUEUED")
 	} else {
-		c.command.calls.Add(1)
+		c.command.Calls.Add(1)
 	}
 }

@@ -3,119 +3,32 @@ package storeresp
 import (
 	"fmt"
 	"maps"
-	"math/bits"
 	"slices"
 	"strconv"
-	"strings"
 
-	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// infoSection is a part of the reply to INFO.
-type infoSection struct {
-	title string
-	lines func(c *conn, s *api.Status) []any // names and values in turn
-}
-
-// Every node takes writes, so each is a master to a Redis client.
-var infoSections = []infoSection{
-	{"Server", serverLines},
-	{"Clients", func(c *conn, _ *api.Status) []any {
-		return []any{"connected_clients", c.server.count().open, "cluster_connections", 0,
-			"maxclients", c.server.MaxConnections(), "blocked_clients", c.server.blocked.Load(),
-			"tracking_clients", 0}
-	}},
-	{"Memory", memoryLines},
-	{"Persistence", func(_ *conn, s *api.Status) []any {
-		return append([]any{"loading", 0, "aof_enabled", 1, "aof_current_size", s.WALBytes},
-			zeros(`async_loading current_cow_peak current_cow_size rdb_bgsave_in_progress rdb_saves
-				aof_rewrite_in_progress aof_rewrite_scheduled aof_rewrites module_fork_in_progress`)...)
-	}},
-	{"Stats", statsLines},
-	{"Replication", func(*conn, *api.Status) []any {
-		return []any{"role", "master", "connected_slaves", 0, "master_failover_state", "no-failover",
-			"repl_backlog_active", 0}
-	}},
-	{"CPU", cpuLines},
-	{"Modules", func(*conn, *api.Status) []any { return nil }},
-	{"Commandstats", commandLines},
-	{"Errorstats", errorLines},
-	{"Raft", func(_ *conn, s *api.Status) []any {
-		return []any{"raft_node_id", s.NodeID, "raft_role", s.Role, "raft_leader_id", s.LeaderID,
-			"raft_term", s.Term, "raft_applied", s.Applied, "raft_health", s.Health}
-	}},
-	{"Cluster", func(*conn, *api.Status) []any { return []any{"cluster_enabled", 0} }},
-	{"Keyspace", keyspaceLines},
-}
-
-// zeros returns the fields, separated by spaces, that count features which a node does not have.
-func zeros(names string) (lines []any) {
-	for name := range strings.FieldsSeq(names) {
-		lines = append(lines, name, 0)
-	}
-	return lines
-}
-
-func memoryLines(c *conn, s *api.Status) []any {
-	peak, quota := c.server.samplePeak(s.DataBytes), s.Settings.MaxDataBytes
-	return slices.Concat([]any{
-		"used_memory", s.DataBytes, "used_memory_human", formatMemory(s.DataBytes),
-		"used_memory_peak", peak, "used_memory_peak_human", formatMemory(peak),
-		"used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*float64(s.DataBytes)/float64(max(peak, 1))),
-		"used_memory_dataset", s.DataBytes, "maxmemory", quota, "maxmemory_human", formatMemory(quota),
-		"maxmemory_policy", "noeviction", "mem_allocator", "go",
-		"number_of_cached_scripts", countScripts(c, s), "used_memory_lua", 0,
-	}, sizeIfKnown("used_memory_rss", residentBytes()),
-		sizeIfKnown("total_system_memory", uint64(c.server.Gateway.MemoryBytes())),
-		zeros(`number_of_functions number_of_libraries used_memory_functions mem_replication_backlog
-			mem_clients_slaves mem_cluster_links active_defrag_running lazyfree_pending_objects`))
-}
-
-// samplePeak records a size of the data, and returns the largest that it has recorded.
-func (s *Server) samplePeak(bytes uint64) uint64 {
-	for {
-		peak := s.peakBytes.Load()
-		if bytes <= peak || s.peakBytes.CompareAndSwap(peak, bytes) {
-			return max(peak, bytes)
-		}
-	}
-}
-
-// formatMemory formats a size as the fields of INFO that dashboards show, such as 1.50M.
-func formatMemory(bytes uint64) string {
-	if bytes < 1024 {
-		return fmt.Sprint(bytes, "B")
-	}
-	power := (bits.Len64(bytes) - 1) / 10
-	return fmt.Sprintf("%.2f%c", float64(bytes)/float64(uint64(1)<<(10*power)), "BKMGTPE"[power])
-}
-
 // info runs INFO [section...]. It needs no majority.
 func info(p *plan, a [][]byte) {
-	names := func(word string) bool {
-		return slices.ContainsFunc(a[1:], func(section []byte) bool { return redis.Is(section, word) })
+	c, s := p.conn, p.conn.server
+	status, _ := s.Gateway.LocalStatus()
+	connections := s.count()
+	facts := stats.Info{
+		Status: &status, Counters: s.stats,
+		RedisVersion: redisVersion, Mode: c.mode(), RunID: s.runID,
+		LocalAddress: c.socket.LocalAddr().String(), SystemBytes: uint64(s.Gateway.MemoryBytes()),
+		Connected: connections.open, Accepted: connections.accepted, Blocked: s.blocked.Load(),
+		MaxClients: s.MaxConnections(),
+
+		Scripts:  func() uint64 { return countScripts(c, &status) },
+		Keyspace: func() []any { return keyspaceLines(c, &status) },
+		Sentinel: func() []any { return c.sentinelView().InfoLines() },
 	}
-	all, defaults := names("all") || names("everything"), len(a) == 1 || names("default")
-	status, _ := p.conn.server.Gateway.LocalStatus()
-	var sections []string
-	known := infoSections
-	if p.conn.onlySentinel {
-		known = sentinelSections
-	}
-	for _, section := range known {
-		isDefault := defaults && section.title != "Commandstats"
-		if !all && !isDefault && !names(strings.ToLower(section.title)) {
-			continue
-		}
-		text := []byte("# " + section.title + "\r\n")
-		for pair := range slices.Chunk(section.lines(p.conn, &status), 2) {
-			text = fmt.Appendf(text, "%s:%v\r\n", pair...)
-		}
-		sections = append(sections, string(text))
-	}
-	p.local.Text(strings.Join(sections, "\r\n"))
+	facts.Channels, facts.Patterns = s.hub.TopicCounts()
+	p.local.Text(facts.Text(a[1:]))
 }
 
 // parameters are those of CONFIG GET that have the same value on every node.
@@ -123,7 +36,7 @@ var parameters = map[string]string{
 	"appendonly": "yes", "appendfsync": "always", "maxmemory-policy": "noeviction",
 	"timeout": "0", "notify-keyspace-events": "",
 	"slowlog-log-slower-than": strconv.Itoa(execution.SlowMicros),
-	"slowlog-max-len":         strconv.Itoa(maxSlowEntries),
+	"slowlog-max-len":         strconv.Itoa(stats.MaxSlowEntries),
 }
 
 // tunings are the parameters that only concern how Redis stores its data, with its defaults. CONFIG

@@ -31,8 +31,8 @@ func (c *conn) hasAbandoned(waited time.Duration) bool {
 // hasLeftForNewMaster reports whether the client has closed its connection within switchWindow of a
 // change of the master. It then resends its commands there.
 func (c *conn) hasLeftForNewMaster() bool {
-	changedAt := c.server.master.changedAt.Load()
-	return changedAt != 0 && uptime()-changedAt < int64(switchWindow) && c.hasClosedAfterReply()
+	changedAt := c.server.sentinel.ChangedAt()
+	return !changedAt.IsZero() && time.Since(changedAt) < switchWindow && c.hasClosedAfterReply()
 }
 
 // hasClosedAfterReply reports whether the connection was killed, or its input has ended after the

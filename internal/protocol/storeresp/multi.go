@@ -123,7 +123,7 @@ func (c *conn) exec(key string) error {
 	}
 	if !result.undone {
 		for _, cmd := range t.commands {
-			cmd.stats.calls.Add(1)
+			cmd.stats.Calls.Add(1)
 		}
 	}
 	if l := t.labels; l != nil && !result.undone {
@@ -172,7 +172,7 @@ func watch(c *conn, a [][]byte) error {
 		err = c.runAlone(&c.plan, "")
 	}
 	if err != nil {
-		c.command.failed.Add(1)
+		c.command.Failed.Add(1)
 		c.recordIfLimit(a, err)
 		c.writeError(err)
 		c.refuseRest(errUnguarded)
@@ -210,8 +210,8 @@ func once(c *conn, a [][]byte) error {
 	if cmd.Flags&redis.Writes == 0 {
 		return redis.ReplyError("ERR ONCE needs a command that writes, and '" + cmd.Name + "' does not")
 	}
-	c.command = c.server.stats.commands[cmd]
-	c.command.calls.Add(1)
+	c.command = c.server.stats.Of(cmd)
+	c.command.Calls.Add(1)
 	p, err := c.makePlan(&c.pipeline, cmd, a[2:])
 	if err != nil {
 		p.discard()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -131,8 +132,8 @@ func (s *Server) isCutOff() bool {
 func (s *Server) watchForOutages(done <-chan struct{}) {
 	for again := time.Tick(cutOffEvery); ; {
 		s.pauses.tick()
-		s.stats.sample(s.commands.Load())
-		s.refused.endSeries(time.Now())
+		s.stats.Sample()
+		s.refused.EndSeries(time.Now())
 		select {
 		case <-done:
 			return
@@ -154,7 +155,7 @@ func (s *Server) watchForOutages(done <-chan struct{}) {
 // Any node may have named this one. But a client with a fixed address expects a refusal, so without
 // --resp-wait, this node must have seen Sentinel in use.
 func (s *Server) failOver() bool {
-	if !s.master.wasSelf.Load() || s.Wait == 0 && !s.master.wasAsked.Load() || !s.isCutOff() {
+	if !s.sentinel.WasMaster() || s.Wait == 0 && !s.wasAsked.Load() || !s.isCutOff() {
 		return false
 	}
 	now, last := time.Now().UnixNano(), s.failedOverAt.Load()
@@ -177,21 +178,10 @@ func (c *conn) awaitMaster() {
 		outageAfter = electionWait
 	}
 	for end := time.Now().Add(electionWait); time.Now().Before(end) && !c.socket.interrupted.Load(); {
-		master, missingFor := s.refreshMaster()
+		master, missingFor := s.sentinel.Refresh()
 		if master != nil || missingFor > outageAfter || c.flush() != nil ||
-			!sleep(s.running, masterPollEvery) {
+			!sleep(s.running, sentinel.PollEvery) {
 			return
 		}
 	}
-}
-
-// namedMaster returns the master that the node self names, or nil. With --resp-wait, that is the
-// last one for so long, because clients fail without a master, but wait at one that stalls.
-func (s *Server) namedMaster(self uint64) *api.MemberStatus {
-	master, missingFor := s.refreshMaster()
-	last := s.master.last.Load()
-	if master == nil && last != nil && missingFor < s.Wait && (last.ID != self || !s.isLeaving()) {
-		return last
-	}
-	return master
 }

@@ -1,12 +1,10 @@
 package storeresp
 
 import (
-	"fmt"
 	"net"
 	"slices"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -35,25 +33,4 @@ func (c *conn) mode() string {
 		return "sentinel"
 	}
 	return "standalone"
-}
-
-var sentinelSections = append(slices.DeleteFunc(slices.Clone(infoSections), isAboutData),
-	infoSection{"Sentinel", sentinelLines})
-
-func isAboutData(s infoSection) bool {
-	return !slices.Contains([]string{"Server", "Clients", "Stats", "Raft"}, s.title)
-}
-
-func sentinelLines(c *conn, status *api.Status) []any {
-	master := c.server.namedMaster(status.NodeID)
-	if master == nil {
-		return []any{"sentinel_masters", 0, "sentinel_tilt", 0}
-	}
-	lines := []any{"sentinel_masters", len(masterNames), "sentinel_tilt", 0}
-	host, port := c.splitAddress(master.RESP)
-	for i, name := range masterNames {
-		lines = append(lines, fmt.Sprint("master", i), fmt.Sprintf("name=%s,status=ok,address=%s:%s,"+
-			"slaves=0,sentinels=%d", name, host, port, len(c.otherSentinels(status))+1))
-	}
-	return lines
 }

@@ -11,10 +11,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/shares"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/protocol/pubsub"
 	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -29,9 +32,9 @@ type Server struct {
 	pauses  pauses
 
 	runID   string
-	stats   stats
-	slow    slowLog
-	refused limitLog
+	stats   *stats.Counters
+	slow    stats.SlowLog
+	refused *stats.LimitLog
 
 	stopping   atomic.Bool     // it gives out no more items
 	parking    context.Context // ends when the connections with such requests must close
@@ -39,15 +42,13 @@ type Server struct {
 	running    context.Context // ends with Shutdown
 	shutDown   func()
 
-	closing   atomic.Bool
-	blocked   atomic.Int64  // connections in a blocking command
-	commands  atomic.Int64  // received since the start
-	peakBytes atomic.Uint64 // the largest used_memory that INFO has reported
-	warnedAt  atomic.Int64  // Unix nanoseconds
+	closing  atomic.Bool
+	blocked  atomic.Int64 // connections in a blocking command
+	warnedAt atomic.Int64 // Unix nanoseconds
 
-	master       masterView
-	handover     atomic.Pointer[handover] // nil outside a planned change of the master
-	failedOverAt atomic.Int64             // Unix nanoseconds; see failOver
+	sentinel     *sentinel.Sentinel
+	wasAsked     atomic.Bool  // a client has asked this node for the master
+	failedOverAt atomic.Int64 // Unix nanoseconds; see failOver
 
 	authFailures gateway.AuthFailures
 
@@ -65,12 +66,15 @@ func New(port server.Port) server.Protocol {
 		conns: map[*conn]struct{}{}, hub: pubsub.NewHub(port.Gateway.Budget()),
 	}
 	s.runID = redis.DigestOf([]byte(rand.Text()))
-	s.stats.init()
-	s.refused = limitLog{warnings: port.Warnings, limits: map[redis.Limit]limitCount{}}
+	s.stats = stats.NewCounters(allCommands)
+	s.refused = stats.NewLimitLog(port.Warnings)
 	s.returns.ready = make(chan struct{}, 1)
 	s.parking, s.endParking = context.WithCancel(context.Background())
 	s.running, s.shutDown = context.WithCancel(context.Background())
-	s.master.lostAt, s.master.feeds = time.Now(), map[*feed]struct{}{}
+	s.sentinel = sentinel.New(s.running, sentinel.Node{
+		Status: s.status, Leadership: port.Leadership, Wait: port.Wait, IsLeaving: s.isLeaving,
+		HasClients: s.hasClients, HasWritesInFlight: s.hasWritesInFlight,
+	})
 	port.Gateway.OnNewMachine(s.listenTo)
 	return s
 }
@@ -80,7 +84,7 @@ func New(port server.Port) server.Protocol {
 func (s *Server) Serve(l net.Listener) error {
 	go s.watchForOutages(s.running.Done())
 	go s.returnItems(s.running)
-	go s.watchMaster()
+	go s.sentinel.Watch()
 	return s.accept(l, false)
 }
 
@@ -126,6 +130,15 @@ func (s *Server) connections() []*conn {
 	defer s.mu.Unlock()
 	return slices.SortedFunc(maps.Keys(s.conns), func(a, b *conn) int { return int(a.id - b.id) })
 }
+
+func (s *Server) status() api.Status {
+	status, _ := s.Gateway.LocalStatus()
+	return status
+}
+
+func (s *Server) isLeaving() bool { return s.stopping.Load() || s.Gateway.IsDraining() }
+
+func (s *Server) hasClients() bool { return s.count().open > 0 }
 
 type connectionCount struct{ open, accepted int64 }
 

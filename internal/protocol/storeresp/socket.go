@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/node/sockets"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
 )
 
 const (
@@ -33,7 +34,7 @@ var errBacklog = errors.New("a backlog has waited too long")
 // a client going that sends a long pipeline before it reads the first reply.
 type socket struct {
 	*gateway.Conn
-	stats       *stats
+	stats       *stats.Counters
 	interrupted atomic.Bool // the server ends the connection: no more bytes are read
 	killed      atomic.Bool // by CLIENT KILL; it is interrupted too
 	readBy      time.Time   // the current read deadline
@@ -71,7 +72,7 @@ func (s *socket) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-func (s *socket) Read(p []byte) (int, error) { return s.stats.input.count(s.read(p)) }
+func (s *socket) Read(p []byte) (int, error) { return s.stats.Input.Count(s.read(p)) }
 
 func (s *socket) read(p []byte) (int, error) {
 	s.writeBy = time.Time{}
@@ -107,7 +108,7 @@ func (s *socket) extendHandshake(err error) bool {
 	return true
 }
 
-func (s *socket) Write(p []byte) (int, error) { return s.stats.output.count(s.write(p)) }
+func (s *socket) Write(p []byte) (int, error) { return s.stats.Output.Count(s.write(p)) }
 
 func (s *socket) write(p []byte) (int, error) {
 	written := s.TryWrite(p)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 )
 
 // A planned stop gives no error. At the master, it begins with a handover (handover.go). Workers
@@ -20,6 +21,8 @@ const (
 	// has just received a reply may be in the middle of a pipeline or a job. After half as long
 	// again, briefQuiet is enough, and after a second stopGrace all are closed.
 	stopQuiet, briefQuiet = 50 * time.Millisecond, 2 * time.Millisecond
+
+	readyPollEvery = 5 * time.Millisecond
 )
 
 // Stop moves the clients to other nodes while this one still works. It returns when they have their
@@ -29,7 +32,7 @@ func (s *Server) Stop(ctx context.Context) {
 	s.stopping.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, 4*stopGrace)
 	defer cancel()
-	for end := time.Now().Add(stopGrace); s.count().open > 0 && time.Now().Before(end); {
+	for end := time.Now().Add(stopGrace); s.hasClients() && time.Now().Before(end); {
 		if !sleep(ctx, stopQuiet) {
 			break
 		}
@@ -47,19 +50,19 @@ func (s *Server) Stop(ctx context.Context) {
 // handOver makes the sentinels announce another master, if this node is the master and has clients.
 func (s *Server) handOver(ctx context.Context) {
 	status, _ := s.Gateway.LocalStatus()
-	master := chooseMaster(&status, false)
+	master := sentinel.ChooseMaster(&status, false)
 	isLeader := status.LeaderID == status.NodeID
 	isMaster := isLeader || master != nil && master.ID == status.NodeID
 	hasSuccessor := slices.ContainsFunc(status.Members, func(m api.MemberStatus) bool {
 		return m.ID != status.NodeID && !m.NonVoter
 	})
-	if !isMaster || !hasSuccessor || s.count().open == 0 {
+	if !isMaster || !hasSuccessor || !s.hasClients() {
 		return
 	}
-	for !s.PrepareTransfer() && sleep(ctx, handoverPollEvery) {
+	for !s.PrepareTransfer() && sleep(ctx, readyPollEvery) {
 	}
-	h := s.beginHandover()
-	defer h.end()
+	h := s.sentinel.BeginHandover()
+	defer h.End()
 	s.stopping.Store(true)
 	if !isLeader || s.transferLeadership(ctx) {
 		awaitHandoverEnd(ctx, h)
@@ -114,7 +117,7 @@ func (c *conn) park() *gateway.Error {
 	if c.flush(); c.subscribed.feed != nil {
 		defer c.deliverWhileBlocked(func(error) {})()
 	}
-	c.inFlight.Store(false)
+	c.gate.Withdraw()
 	<-c.server.parking.Done()
 	return errHangUp
 }

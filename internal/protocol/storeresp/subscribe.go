@@ -75,7 +75,7 @@ func subscribe(c *conn, a [][]byte) error {
 	}
 	if s.feed == nil {
 		s.feed = &feed{socket: c.socket, ready: make(chan struct{}, 1)}
-		c.server.master.follow(s.feed)
+		s.feed.masters = c.server.sentinel.Subscribe(s.feed.Wake)
 	}
 	added, err := c.addTopics(fed)
 	if err != nil {
@@ -241,7 +241,7 @@ func (c *conn) afterSubscribing() {
 		s.feed.leaveHub()
 	}
 	if s.feed != nil && s.count() == 0 {
-		c.server.master.unfollow(s.feed)
+		s.feed.masters.Close()
 		s.feed = nil
 	}
 	c.show(func(i *clientInfo) { i.channels, i.patterns = s.channels, s.patterns })

@@ -8,8 +8,8 @@
 // A BullMQ worker sends EVALSHA to the Redis port.
 //
 //  1. The connection's goroutine looks the command up in the command table
-//     (internal/protocol/storeresp/handle.go: handle). The table's row has a function that turns the
-//     arguments into a plan: the operations to execute, and a format, which will write the reply.
+//     (internal/protocol/storeresp/handle.go: handle). The table's row has a function that turns
+//     the arguments into a plan: the operations to execute, and a format that writes the reply.
 //  2. This plan has one operation (evalcommands.go: planEval): an Eval with the digest and the
 //     arguments. It also has the token's role and prefix, because applying an entry never reads a
 //     node's tokens.

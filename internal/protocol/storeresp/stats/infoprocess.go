@@ -1,4 +1,4 @@
-package storeresp
+package stats
 
 import (
 	"fmt"
@@ -8,22 +8,21 @@ import (
 	"runtime"
 	"syscall"
 	"time"
-
-	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // The fields of INFO that describe the process.
 
-func serverLines(c *conn, s *api.Status) []any {
-	_, port, _ := net.SplitHostPort(c.socket.LocalAddr().String())
-	return []any{"redis_version", redisVersion, "redis_mode", c.mode(), "drystone_version", s.Version,
+func serverLines(i *Info) []any {
+	s := i.Status
+	_, port, _ := net.SplitHostPort(i.LocalAddress)
+	return []any{"redis_version", i.RedisVersion, "redis_mode", i.Mode, "drystone_version", s.Version,
 		"os", runtime.GOOS + " " + runtime.GOARCH, "arch_bits", bits.UintSize,
-		"process_id", os.Getpid(), "run_id", c.server.runID, "tcp_port", port,
+		"process_id", os.Getpid(), "run_id", i.RunID, "tcp_port", port,
 		"server_time_usec", time.Now().UnixMicro(),
 		"uptime_in_seconds", s.UptimeMs / 1000, "uptime_in_days", s.UptimeMs / (24 * 3600 * 1000)}
 }
 
-func cpuLines(*conn, *api.Status) []any {
+func cpuLines(*Info) []any {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
 		return nil

@@ -1,4 +1,4 @@
-package storeresp
+package sentinel
 
 import (
 	"testing"
@@ -27,7 +27,7 @@ func TestChooseMaster(t *testing.T) {
 			{ID: 2, Responding: c.down != 2, RESP: "b:1", StartedMs: 20},
 			{ID: 3, Responding: c.down != 3, RESP: "c:1", StartedMs: 10},
 		}
-		got := chooseMaster(&s, c.stopping)
+		got := ChooseMaster(&s, c.stopping)
 		if got == nil && c.want != 0 || got != nil && got.ID != c.want {
 			t.Errorf("%s: got %+v, want node %d", name, got, c.want)
 		}
@@ -40,11 +40,11 @@ func TestMasterIsNeverANonVoter(t *testing.T) {
 		{ID: 2, Voter: true, Responding: true, RESP: "b:1", StartedMs: 20},
 		{ID: 3, NonVoter: true, Responding: true, RESP: "c:1", StartedMs: 10},
 	}}
-	if got := chooseMaster(&s, false); got == nil || got.ID != 2 {
+	if got := ChooseMaster(&s, false); got == nil || got.ID != 2 {
 		t.Errorf("got %+v, want node 2", got)
 	}
 	s.Members[1].Responding = false
-	if got := chooseMaster(&s, false); got != nil {
+	if got := ChooseMaster(&s, false); got != nil {
 		t.Errorf("got %+v, want no master", got)
 	}
 }

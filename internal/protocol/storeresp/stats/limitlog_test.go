@@ -1,4 +1,4 @@
-package storeresp
+package stats
 
 import (
 	"log/slog"
@@ -11,14 +11,14 @@ import (
 
 func TestLimitLogRateAndWarning(t *testing.T) {
 	board := warning.NewBoard(slog.New(slog.DiscardHandler))
-	l := limitLog{warnings: board, limits: map[redis.Limit]limitCount{}}
+	l := NewLimitLog(board)
 	for _, want := range []struct {
 		second      int64
 		logs, warns bool
 	}{{0, true, false}, {1, false, false}, {9, false, true}, {99, true, true}, {220, true, false}} {
 		now := time.Unix(want.second, 0)
-		l.endSeries(now)
-		_, logs := l.add(redis.NameLimit, now)
+		l.EndSeries(now)
+		_, logs := l.Add(redis.NameLimit, now)
 		if warns := len(board.Messages()) > 0; logs != want.logs || warns != want.warns {
 			t.Errorf("logs %t and warns %t, want %+v", logs, warns, want)
 		}

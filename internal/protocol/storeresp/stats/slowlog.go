@@ -1,0 +1,112 @@
+package stats
+
+import (
+	"hash/maphash"
+	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+)
+
+// Every node applies every write, so the store reports slow operations whichever node or protocol
+// has accepted them. The log holds neither the Redis command nor its client. The connection that
+// has sent the operation adds both when it gets the result.
+
+// MaxSlowEntries is how many entries a SlowLog holds.
+const MaxSlowEntries = 128
+
+// SlowLog holds a node's latest slow operations. It implements execution.Profiler. The zero value
+// is an empty log.
+type SlowLog struct {
+	nextID atomic.Int64
+
+	mu      sync.Mutex
+	entries []SlowEntry // newest first
+}
+
+// SlowEntry is an operation that has run for more than execution.SlowMicros.
+type SlowEntry struct {
+	ID, UnixSeconds int64 // set by Add
+	Micros          int64
+	redis.Subject
+	Sender
+
+	hash uint64 // of the encoded operation
+}
+
+// Sender is the origin of an operation. Without an address, Command is the operation's name.
+type Sender struct{ Command, Address, ClientName string }
+
+var slowSeed = maphash.MakeSeed()
+
+// Micros returns a monotonic time in microseconds.
+func (*SlowLog) Micros() int64 { return time.Since(processStart).Microseconds() }
+
+// Slow adds an operation that the store has timed. It has no client yet.
+func (l *SlowLog) Slow(o *execution.Operation, encoded []byte, micros int64) {
+	l.Add(SlowEntry{
+		Micros: micros, Subject: dispatch.SubjectOf(o, encoded), Sender: Sender{Command: o.Name},
+		hash: maphash.Bytes(slowSeed, encoded),
+	})
+}
+
+// Add adds an entry, and drops the oldest one if the log is full.
+func (l *SlowLog) Add(e SlowEntry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e.ID = l.nextID.Add(1) - 1
+	e.UnixSeconds = time.Now().Unix()
+	l.entries = slices.Insert(l.entries[:min(len(l.entries), MaxSlowEntries-1)], 0, e)
+}
+
+// NextID returns the ID that the next entry gets.
+func (l *SlowLog) NextID() int64 { return l.nextID.Load() }
+
+// Newest returns a copy of at most count entries, newest first.
+func (l *SlowLog) Newest(count int64) []SlowEntry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.entries[:min(count, int64(len(l.entries)))])
+}
+
+// Reset deletes all entries. Their IDs are not reused.
+func (l *SlowLog) Reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.entries = nil
+}
+
+// Claim gives a client to the entries that its request has caused. fromID is NextID at the
+// request's start. operations yields each encoded operation of the request, with its command.
+func (l *SlowLog) Claim(fromID int64, client Sender, operations iter.Seq2[[]byte, string]) {
+	unclaimed := map[uint64]int{}
+	for _, e := range l.Newest(MaxSlowEntries) {
+		if e.ID >= fromID {
+			unclaimed[e.hash]++
+		}
+	}
+	for encoded, command := range operations {
+		if hash := maphash.Bytes(slowSeed, encoded); unclaimed[hash] > 0 {
+			unclaimed[hash]--
+			client.Command = command
+			l.setSender(fromID, hash, client)
+		}
+	}
+}
+
+// setSender completes the oldest entry from an ID on that has a hash and no client.
+func (l *SlowLog) setSender(fromID int64, hash uint64, s Sender) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := len(l.entries) - 1; i >= 0; i-- {
+		if e := &l.entries[i]; e.ID >= fromID && e.hash == hash && e.Address == "" {
+			e.Sender = s
+			return
+		}
+	}
+}
