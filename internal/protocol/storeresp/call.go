@@ -58,7 +58,7 @@ func (c *conn) runCall(call *gateway.Call, p policy) *gateway.Error {
 		s.returns.add(dispatch.PoppedBy(call.Encoded, call.Result.Reply, call.Result.Op))
 		return errHangUp
 	}
-	c.outbox.track(call)
+	c.out.outbox.track(call)
 	c.format.tracksPops = true
 	return nil
 }
@@ -97,7 +97,7 @@ func (c *conn) doWithoutRetry(ctx context.Context, call *gateway.Call, p policy)
 // doBlocking runs a call that may block, until the client leaves or the node ends the connection.
 // It reports whether the call is a write that was woken from the wait queue.
 func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.Error) {
-	c.flush() // if this fails, the next read of the socket fails too
+	c.out.send() // if this fails, the next read of the socket fails too
 	c.holdBuffers()
 	if c.socket.IsCharged() {
 		c.shrink()
@@ -110,7 +110,7 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 	defer c.setBlocked(false)
 	stopDelivery := func() {}
 	if c.subscribed.feed != nil {
-		stopDelivery = c.deliverWhileBlocked(cancel)
+		stopDelivery = c.subscribed.deliverWhileBlocked(cancel)
 	}
 	c.callOptions.OutageTolerance = c.server.Wait
 	var pendingHandover *sentinel.Handover // that has refused the woken write, or nil

@@ -22,7 +22,7 @@ func (f *formatter) Receivers() int {
 func pubsubCommand() *redis.Command {
 	forReaders := func(name string, arity int, reply func(*plan, [][]byte)) *redis.Command {
 		return local("pubsub|"+name, arity, func(p *plan, a [][]byte) {
-			if e := p.conn.principal.CheckRole(operation.Reader); e != nil {
+			if e := p.conn.login.principal.CheckRole(operation.Reader); e != nil {
 				p.Fail(e)
 			} else {
 				reply(p, a[2:])
@@ -39,7 +39,7 @@ func (p *plan) topicNames(patterns bool) (names []string) {
 	c, bytes := p.conn, 0
 	each := func(visit func(name string)) {
 		c.server.hub.Each(func(t pubsub.Topic) {
-			if t.IsPattern == patterns && strings.HasPrefix(t.Scope(), c.principal.Prefix) {
+			if t.IsPattern == patterns && strings.HasPrefix(t.Scope(), c.login.principal.Prefix) {
 				visit(t.Name)
 			}
 		})
@@ -86,7 +86,7 @@ func pubsubChannels(p *plan, a [][]byte) {
 func pubsubNumSub(p *plan, channels [][]byte) {
 	p.local.Array(2 * len(channels))
 	for _, channel := range channels {
-		if e := p.conn.principal.CheckName(string(channel)); e != nil {
+		if e := p.conn.login.principal.CheckName(string(channel)); e != nil {
 			p.Fail(e)
 			return
 		}

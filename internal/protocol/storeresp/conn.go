@@ -1,19 +1,14 @@
 package storeresp
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"runtime/debug"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/gateway/budget"
 	"github.com/drystone-store/drystone/internal/node/sockets"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
@@ -40,36 +35,17 @@ var (
 	errStuck   = errors.New("the client should connect to another node")
 )
 
-// conn is a client connection. Other goroutines may use only id, began, socket and the atomics.
+// conn is a client connection. Other goroutines may use only its client.
 type conn struct {
+	*client
 	server *Server
-	id     int64
-	began  time.Time
-	shown  atomic.Pointer[clientInfo]
 
-	received atomic.Int64 // commands
-	working  atomic.Bool  // a command or transaction has begun, and has no reply yet
-	done     atomic.Bool  // it has written its last reply
-	gate     *sentinel.Gate
-
-	socket *socket
-	stream io.ReadWriter // socket, or TLS over it
-	in     resp.Reader
-	out    resp.Writer
-	outbox outbox // the sink of out
-
-	claim    budget.Claim  // for a large command and its reply, from the byte budget
-	kept     budget.Claim  // for a transaction or a blocked command; see Server.kept
-	uploadBy time.Time     // when a large command must have arrived; zero if there is none
-	queued   time.Duration // how long the command or transaction has waited for memory
-	shrunk   bool          // nothing has been read since errQuiet
-
-	token     string
-	tokens    uint64 // the gateway's TokensVersion when token was looked up
-	principal gateway.Principal
-	plain     bool // the port has TLS, and the client does not use it
-
-	hasDatabases bool // requireDatabases has succeeded
+	stream     stream
+	in         resp.Reader
+	out        output
+	memory     claims
+	login      login
+	subscribed subscriptions
 
 	pipeline    batch // the commands that have arrived, and have no reply yet
 	multi       transaction
@@ -80,23 +56,29 @@ type conn struct {
 	format      formatter               // reused
 	refusals
 	departure departure
-	inOnce    bool // the current command is ONCE
-	closing   bool // close once the replies have been sent
 
-	subscribed    subscriptions
-	askedSentinel atomic.Bool
-	onlySentinel  bool // it came to the port of --sentinel
+	hasDatabases bool // requireDatabases has succeeded
+	shrunk       bool // nothing has been read since errQuiet
+	inOnce       bool // the current command is ONCE
+	closing      bool // close once the replies have been sent
 }
 
 func newConn(s *Server, tcp *gateway.Conn, id int64) *conn {
-	c := &conn{
-		server: s, id: id, began: time.Now(), claim: s.Gateway.Budget().Claim(), kept: s.kept.Claim(),
-	}
-	c.socket = &socket{Conn: tcp, stats: s.stats, claim: s.kept.Claim(), stalled: c.holdBuffers}
-	c.stream = c.socket
-	c.gate = s.sentinel.NewGate()
-	c.in = resp.Reader{Admit: c.admit}
+	c := &conn{server: s, client: &client{id: id, began: time.Now(), gate: s.sentinel.NewGate()}}
 	c.shown.Store(&clientInfo{protocol: 2})
+	c.socket = &socket{Conn: tcp, stats: s.stats, claim: s.kept.Claim(), stalled: c.holdBuffers}
+	c.stream = stream{ReadWriter: c.socket, socket: c.socket}
+	c.in.Admit = c.admit
+	c.out.Sink = &c.out.outbox
+	c.out.stats = s.stats
+	c.memory = claims{
+		server: s, socket: c.socket, command: s.Gateway.Budget().Claim(), kept: s.kept.Claim(),
+	}
+	c.login = login{server: s, client: c.client, in: &c.in}
+	c.subscribed = subscriptions{
+		server: s, client: c.client, login: &c.login, out: &c.out,
+		onEnded: func() { c.closing = true },
+	}
 	return c
 }
 
@@ -121,13 +103,12 @@ func (c *conn) serve() {
 // open reports whether the handshake has succeeded. A client that may not stay gets an error.
 func (c *conn) open() bool {
 	c.socket.SetIdle(true)
-	refusal, err := c.handshake()
+	refusal, err := c.stream.handshake(c.server)
 	if err != nil {
 		return false
 	}
-	c.outbox.stream = c.stream
-	c.out.Sink = &c.outbox
-	c.authenticate("")
+	c.out.outbox.stream = c.stream.ReadWriter
+	c.login.authenticate("")
 	if e := c.socket.CheckLimit(); e != nil {
 		refusal = "ERR max number of clients reached. " + e.Detail
 		c.server.stats.RejectedConnections.Add(1)
@@ -156,7 +137,7 @@ func (c *conn) parse() bool {
 		}
 		c.afterCommand()
 	}
-	c.endUpload()
+	c.memory.endUpload()
 	return false
 }
 
@@ -182,7 +163,7 @@ func (c *conn) readWithin(timeout time.Duration) bool {
 
 // reply sends the replies to all commands that have been executed.
 func (c *conn) reply() error {
-	err := c.flush()
+	err := c.out.send()
 	if err == nil && !c.in.Incomplete() {
 		c.gate.EndPipeline()
 	}
@@ -221,17 +202,17 @@ func (c *conn) endWith(text string) {
 // hangUp sends the replies, half-closes the connection, and discards its input until the client
 // closes it too. A close with unread input is a reset, which can destroy replies.
 func (c *conn) hangUp() {
-	c.countError()
-	c.endSubscriptions()
-	if c.flush() != nil {
+	c.out.countError()
+	c.subscribed.endAll()
+	if c.out.send() != nil {
 		return
 	}
 	c.done.Store(true)
 	c.gate.Withdraw()
 	c.endTransaction()
 	c.shrink()
-	c.endTLS()
-	if c.principal.Role == 0 || c.server.stopping.Load() || c.socket.interrupted.Load() {
+	c.stream.endTLS()
+	if c.login.principal.Role == 0 || c.server.stopping.Load() || c.socket.interrupted.Load() {
 		sockets.Linger(c.socket.Conn)
 	} else if c.socket.CloseWrite() == nil {
 		c.socket.SetReadDeadline(time.Now().Add(drainTimeout))
@@ -247,64 +228,22 @@ func (c *conn) close() {
 	if c.call != nil && c.call.Operation != nil {
 		c.call.Finish()
 	}
-	c.server.returns.add(c.outbox.takeUnwritten())
+	c.server.returns.add(c.out.outbox.takeUnwritten())
 	c.working.Store(false)
-	c.endSubscriptions()
-	c.claim.Release()
-	c.kept.Release()
-	c.endTLS()
+	c.subscribed.endAll()
+	c.memory.release()
+	if c.out.Err() == nil {
+		c.stream.endTLS()
+	}
 	c.socket.claim.Release()
 	c.socket.Close()
-}
-
-// endTLS sends TLS's closure alert, without which OpenSSL reports the end as an error.
-func (c *conn) endTLS() {
-	if secure, ok := c.stream.(*tls.Conn); ok && c.out.Err() == nil {
-		_ = secure.CloseWrite() // the connection is closed anyway
-	}
-}
-
-// handshake runs the TLS handshake if the port has TLS. It returns the error to send to a client
-// that must use TLS, and does not.
-func (c *conn) handshake() (refusal string, err error) {
-	if c.server.TLS == nil {
-		return "", nil
-	}
-	c.socket.SetReadDeadline(time.Now().Add(handshakeTimeout))
-	c.socket.handshakePauses = &c.server.pauses
-	defer func() { c.socket.handshakePauses = nil }()
-	isTLS, err := sockets.BeginsWithTLS(c.socket.Conn)
-	if c.socket.extendHandshake(err) {
-		isTLS, err = sockets.BeginsWithTLS(c.socket.Conn)
-	}
-	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded) && c.server.Plain != nil:
-		// A pool may open a plain connection long before its first command.
-	case err != nil:
-		return "", err
-	case isTLS:
-		secure := tls.Server(c.socket, c.server.TLS)
-		c.stream = secure
-		if err = c.socket.Handshake(secure); err != nil && strings.Contains(err.Error(), "tls: ") {
-			c.server.authFailures.Handshake.Add(1)
-			c.server.warn("a TLS handshake on the Redis port failed", "client", c.socket.RemoteAddr(),
-				"cause", err)
-			sockets.Linger(c.socket.Conn) // so that the client receives the alert with the reason
-		}
-		return "", err
-	case c.server.Plain == nil:
-		c.server.authFailures.Handshake.Add(1)
-		return "ERR this port requires TLS: connect with rediss://, or with redis-cli --tls", nil
-	}
-	c.plain = true
-	return "", nil
 }
 
 // readInput reads from the client once, with the deadline that the connection's state calls for.
 func (c *conn) readInput() error {
 	space := c.in.Space()
 	c.holdBuffers()
-	deadline, timedOut := c.uploadBy, error(os.ErrDeadlineExceeded)
+	deadline, timedOut := c.memory.uploadBy, error(os.ErrDeadlineExceeded)
 	switch {
 	case !c.socket.loginBy.IsZero():
 		deadline, timedOut = c.socket.loginBy, errNoLogin
@@ -328,9 +267,9 @@ func (c *conn) readInput() error {
 
 // onLoginTimeout ends a connection that has had no role for loginTimeout, or gives it more time.
 func (c *conn) onLoginTimeout() {
-	c.followTokens()
+	c.login.followTokens()
 	switch {
-	case c.principal.Role != 0: // its token is in the file again
+	case c.login.principal.Role != 0: // its token is in the file again
 		return
 	case c.server.pauses.recent(): // the node has used up the client's time
 		c.socket.loginBy = time.Now().Add(loginTimeout)
@@ -350,7 +289,7 @@ func (c *conn) readUntil(p []byte, deadline time.Time) (int, error) {
 		return c.readOrDeliver(p, deadline)
 	}
 	c.socket.SetReadDeadline(deadline)
-	c.socket.SetIdle(c.uploadBy.IsZero())
+	c.socket.SetIdle(c.memory.uploadBy.IsZero())
 	defer c.socket.SetIdle(false)
 	return c.stream.Read(p)
 }

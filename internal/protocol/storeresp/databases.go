@@ -69,7 +69,7 @@ func (c *conn) requireDatabases() *gateway.Error {
 	} else if c.refusal != nil {
 		return c.refusal
 	}
-	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
+	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.login.principal})
 	defer call.Finish()
 	call.SetAnyTimeout(c.defaultPolicy().timeout)
 	call.Operation = &anyCommand
@@ -92,7 +92,7 @@ func (c *conn) lacksDatabases() bool {
 // keyspaceLines counts the names of each database in this node's state. It returns nothing if the
 // node cannot read its state, or if the caller may not read all names.
 func keyspaceLines(c *conn, s *api.Status) (lines []any) {
-	if c.principal.Prefix != "" || s.ClusterVersion < api.RedisSince {
+	if c.login.principal.Prefix != "" || s.ClusterVersion < api.RedisSince {
 		return nil
 	}
 	var counts dispatch.ReadExec

@@ -39,8 +39,10 @@
 //
 // # How to read it
 //
-//	server, socket, conn       accepting; bytes, with read-ahead; the loop
-//	memory, refusal            what a connection may hold; its state after a refusal
+//	server, conn, client       accepting; the loop; what other goroutines see of a connection
+//	socket, stream, output     bytes, with read-ahead; TLS; the buffer of replies
+//	memory, claims             what a connection may hold; its share of the budgets
+//	login, refusal             its token; its state after a refusal
 //	outage, call, stop         when a request waits, fails or is closed; carrying that out; a stop
 //	handover                   holding back writes while the master changes as planned
 //	leaving, outbox, returns   whether a client has left; its unwritten items; putting them back

@@ -31,8 +31,8 @@ func execAborted(cause error) error {
 		strings.TrimPrefix(formatError(cause), "ERR "))
 }
 
-func (c *conn) valueTooLarge(limit uint64) error {
-	if e := c.server.Gateway.ValueLimitUnknown(); e != nil {
+func (s *Server) valueTooLarge(limit uint64) error {
+	if e := s.Gateway.ValueLimitUnknown(); e != nil {
 		return e
 	}
 	return refusedAt(redis.ValueLimit, "ERR string exceeds maximum allowed size (max-value-bytes "+

@@ -20,12 +20,12 @@ var errManyEvents = redis.ReplyError(fmt.Sprintf("ERR a connection may have %d s
 	"Sentinel's events, of at most %d bytes each; none was added", maxEventTopics, maxEventTopicBytes))
 
 // isEvent reports whether a topic gets nothing but events on this connection.
-func (c *conn) isEvent(t pubsub.Topic) bool {
+func (s *subscriptions) isEvent(t pubsub.Topic) bool {
 	switch {
-	case c.onlySentinel, c.subscribed.eventIndex(t) >= 0:
+	case s.client.onlySentinel, s.eventIndex(t) >= 0:
 		return true
 	case t.IsPattern:
-		return c.principal.Role == 0
+		return s.login.principal.Role == 0
 	}
 	return slices.Contains(redis.SentinelChannels, t.Name)
 }
@@ -45,10 +45,10 @@ func (s *subscriptions) addEvent(t pubsub.Topic) bool {
 }
 
 // checkEvents returns an error if the events among the topics would exceed the limits.
-func (c *conn) checkEvents(topics []pubsub.Topic) error {
-	trial := subscriptions{events: slices.Clip(c.subscribed.events)}
+func (s *subscriptions) checkEvents(topics []pubsub.Topic) error {
+	trial := subscriptions{events: slices.Clip(s.events)}
 	for _, t := range topics {
-		if c.isEvent(t) && trial.addEvent(t) &&
+		if s.isEvent(t) && trial.addEvent(t) &&
 			(len(trial.events) > maxEventTopics || len(t.Name) > maxEventTopicBytes) {
 			return errManyEvents
 		}
@@ -57,20 +57,20 @@ func (c *conn) checkEvents(topics []pubsub.Topic) error {
 }
 
 // announce writes +switch-master if the master has changed since the last call.
-func (c *conn) announce(f *feed) {
+func (s *subscriptions) announce(f *feed) {
 	const channel = sentinel.SwitchMaster
-	payloads := f.masters.Switches(c.socket.LocalAddr())
+	payloads := f.masters.Switches(s.client.socket.LocalAddr())
 	if payloads == nil {
 		return
 	}
-	topics := c.subscribed.events
-	if f.Subscriber != nil && (c.principal.Name == "" || c.askedSentinel.Load()) {
+	topics := s.events
+	if f.Subscriber != nil && (s.login.principal.Name == "" || s.client.askedSentinel.Load()) {
 		topics = slices.Concat(topics, f.Topics(true))
 	}
 	for _, payload := range payloads {
 		for _, t := range topics {
 			if t.Name == channel || t.IsPattern && redis.MatchGlob([]byte(t.Name), channel) {
-				c.writeMessage(t, keyspace.Message{Channel: channel, Payload: payload})
+				s.writeMessage(t, keyspace.Message{Channel: channel, Payload: payload})
 			}
 		}
 	}

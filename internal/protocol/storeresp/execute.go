@@ -84,7 +84,7 @@ func maySucceedIfSplit(e *gateway.Error) bool {
 func (c *conn) fail(s span, e *gateway.Error) {
 	for i := s.from; i < s.to; i++ {
 		if s.commands[i].format == nil {
-			c.writeLocal(s.batch, i)
+			c.out.writeLocal(s.batch, i)
 		} else {
 			s.commands[i].stats.Failed.Add(1)
 			c.writeError(e)
@@ -173,7 +173,7 @@ func (c *conn) execute(group *commandGroup) (groupResult, *gateway.Error) {
 	first, end := group.stepRange()
 	f := &c.format
 	*f = formatter{conn: c, batch: group.batch, step: first}
-	f.out = redis.Formatter{ReplyWriter: &c.out, Replies: f}
+	f.out = redis.Formatter{ReplyWriter: &c.out.Writer, Replies: f}
 	if first == end && len(group.watched) == 0 { // the node answers all commands itself, as for PING
 		return groupResult{answered: f.write(group, 0)}, nil
 	}
@@ -209,7 +209,7 @@ func (c *conn) execute(group *commandGroup) (groupResult, *gateway.Error) {
 // pipeline. For a write, it also waits for the end of a planned change of the master.
 func (c *conn) checkSendable(group *commandGroup, p policy) *gateway.Error {
 	switch {
-	case c.outbox.muted, p.putsBack && c.out.Err() != nil:
+	case c.out.outbox.muted, p.putsBack && c.out.Err() != nil:
 		return errHangUp
 	case c.refusal != nil:
 		return c.replyTo(p, c.refusal)
@@ -249,27 +249,11 @@ func (c *conn) writeReplies(call *gateway.Call, group *commandGroup, p policy) (
 	default:
 		reply := storeapi.MustDecode(call.Result.Reply)
 		if reply.Code != execution.OK {
-			return c.writeExecFailure(group, reply)
+			return f.writeExecFailure(group, reply)
 		}
 		f.replies = reply.Values
 	}
 	return groupResult{answered: f.write(group, len(f.replies))}, nil
-}
-
-// writeExecFailure answers a group whose Exec has failed as a whole.
-func (c *conn) writeExecFailure(group *commandGroup, reply execution.Reply) (
-	groupResult, *gateway.Error,
-) {
-	switch reply.Code {
-	case execution.RevisionMismatch: // a watched name has changed
-		c.out.NullArray()
-		return groupResult{answered: group.count(), undone: true}, nil
-	case execution.Refused:
-		undone := c.format.refused(group, reply)
-		return groupResult{answered: group.count(), undone: undone}, nil
-	}
-	return groupResult{}, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be "+
-		"read through the leader, as this node must while its disk is full.")
 }
 
 // timeoutReply is the reply to a blocking command that has found no item.
@@ -282,7 +266,7 @@ func (c *conn) newCall(group *commandGroup, timeout time.Duration) *gateway.Call
 		c.call = new(gateway.Call)
 	}
 	call := c.call
-	caller := gateway.Caller{Principal: c.principal, Conn: c.socket.Conn}
+	caller := gateway.Caller{Principal: c.login.principal, Conn: c.socket.Conn}
 	c.server.Gateway.InitCall(call, caller, time.Now())
 	call.SetAnyTimeout(timeout)
 	if group.key != "" {
@@ -290,7 +274,7 @@ func (c *conn) newCall(group *commandGroup, timeout time.Duration) *gateway.Call
 	}
 	call.Options.Timed = true
 	call.Wait = group.wait
-	c.callOptions.SharedClaim = &c.claim
+	c.callOptions.SharedClaim = &c.memory.command
 	call.SetProtocolOptions(&c.callOptions)
 	if first, end := group.stepRange(); end == first+1 && len(group.watched) == 0 {
 		call.Operation = &group.steps[first].operation.Description
@@ -324,7 +308,7 @@ func (c *conn) finish(call *gateway.Call, group *commandGroup) {
 	if c.format.tracksPops && len(call.Result.Reply) > resp.FreeBytes {
 		c.out.Flush() // send the large reply before Finish releases its memory reservation
 	}
-	c.outbox.release()
+	c.out.outbox.release()
 	call.Publish("")
 	elapsed := call.Finish()
 	if group.wait == 0 {
@@ -360,7 +344,7 @@ func (c *conn) readIn(database int, query any, role operation.Role, consistency 
 ) {
 	description := dispatch.Operations.Of(query).Description
 	description.Role = role
-	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal})
+	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.login.principal})
 	defer call.Finish()
 	call.SetAnyTimeout(c.defaultPolicy().timeout)
 	call.Operation = &description

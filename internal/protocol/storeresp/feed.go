@@ -47,14 +47,15 @@ type feed struct {
 
 // joinHub makes the feed a subscriber of the hub, which counts as a blocked connection, and ends
 // with the call's token.
-func (c *conn) joinHub(call *gateway.Call) *gateway.Error {
+func (s *subscriptions) joinHub(call *gateway.Call) *gateway.Error {
 	release, e := call.ReserveWait()
 	if e != nil {
 		return e
 	}
-	_ = sockets.LimitUnsent(c.socket.TCPConn, feedUnsentBytes) // without it, the kernel buffers more
-	f := c.subscribed.feed
-	subscriber := c.server.hub.NewSubscriber(f)
+	// If this fails, the kernel only buffers more.
+	_ = sockets.LimitUnsent(s.client.socket.TCPConn, feedUnsentBytes)
+	f := s.feed
+	subscriber := s.server.hub.NewSubscriber(f)
 	stop := context.AfterFunc(call.Revocation(), func() { subscriber.End(errRevoked) })
 	f.Subscriber, f.leaveHub = subscriber, func() {
 		stop()
@@ -97,7 +98,7 @@ func (c *conn) readOrDeliver(p []byte, deadline time.Time) (int, error) {
 			c.socket.SetReadDeadline(time.Now().Add(busyReadTimeout))
 		}
 		// An idle connection may be closed for a new one.
-		c.socket.SetIdle(c.uploadBy.IsZero() && (c.in.Incomplete() || f.Subscriber == nil))
+		c.socket.SetIdle(c.memory.uploadBy.IsZero() && (c.in.Incomplete() || f.Subscriber == nil))
 		n, err := c.stream.Read(p)
 		c.socket.SetIdle(false)
 		woken := f.setReading(false)
@@ -107,7 +108,7 @@ func (c *conn) readOrDeliver(p []byte, deadline time.Time) (int, error) {
 		if n > 0 || c.socket.interrupted.Load() { // what was published before comes first
 			c.server.hub.CatchUp()
 		}
-		if !c.deliver() || c.out.Flush() != nil {
+		if !c.subscribed.deliver() || c.out.Flush() != nil {
 			return 0, errStuck
 		}
 		if n > 0 || !woken || !errors.Is(err, os.ErrDeadlineExceeded) || c.socket.interrupted.Load() ||
@@ -119,8 +120,8 @@ func (c *conn) readOrDeliver(p []byte, deadline time.Time) (int, error) {
 
 // deliver writes the messages that are waiting. It reports false if the subscriber has ended, and
 // the connection must be closed.
-func (c *conn) deliver() bool {
-	f := c.subscribed.feed
+func (s *subscriptions) deliver() bool {
+	f := s.feed
 	if f == nil {
 		return true
 	}
@@ -128,20 +129,21 @@ func (c *conn) deliver() bool {
 	case <-f.ready:
 	default:
 	}
-	if c.announce(f); f.Subscriber == nil {
+	s.announce(f)
+	if f.Subscriber == nil {
 		return true
 	}
-	err := f.Deliver(c.writeMessage)
+	err := f.Deliver(s.writeMessage)
 	if err != nil {
-		c.server.warn("closing the connection of a Redis subscriber", "client", c.socket.RemoteAddr(),
-			"cause", err)
-		c.closing = true
+		s.server.warn("closing the connection of a Redis subscriber",
+			"client", s.client.socket.RemoteAddr(), "cause", err)
+		s.onEnded()
 	}
 	return err == nil
 }
 
-func (c *conn) writeMessage(t pubsub.Topic, m keyspace.Message) {
-	w := &c.out
+func (s *subscriptions) writeMessage(t pubsub.Topic, m keyspace.Message) {
+	w := &s.out.Writer
 	if t.IsPattern {
 		w.Push(4)
 		writeStrings(w, "pmessage", t.Name, m.Channel)
@@ -154,14 +156,14 @@ func (c *conn) writeMessage(t pubsub.Topic, m keyspace.Message) {
 
 // deliverWhileBlocked sends messages on another goroutine until stop is called, for a subscriber in
 // RESP3 that runs a blocking command. It calls leave if the connection must end.
-func (c *conn) deliverWhileBlocked(leave func(cause error)) (stop func()) {
+func (s *subscriptions) deliverWhileBlocked(leave func(cause error)) (stop func()) {
 	stopped, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
-		for c.deliver() && c.out.Flush() == nil {
+		for s.deliver() && s.out.Flush() == nil {
 			select {
-			case <-c.subscribed.feed.ready:
-				c.socket.writeBy = time.Time{}
+			case <-s.feed.ready:
+				s.client.socket.writeBy = time.Time{}
 			case <-stopped:
 				return
 			}

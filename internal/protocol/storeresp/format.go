@@ -49,22 +49,13 @@ func (f *formatter) write(r *commandGroup, steps int) (done int) {
 			break
 		}
 		if f.end = cmd.stepsEnd; cmd.format == nil {
-			f.conn.writeLocal(r.batch, r.from+done)
+			f.conn.out.writeLocal(r.batch, r.from+done)
 		} else {
 			cmd.format(&f.out)
 			f.record(r, r.from+done)
 		}
 	}
 	return done
-}
-
-// writeLocal writes the reply to a command without steps.
-func (c *conn) writeLocal(b *batch, command int) {
-	reply := b.localReply(command)
-	c.out.Raw(reply)
-	if c.noteEncoded(reply); c.countError() && b.commands[command].stats != nil {
-		b.commands[command].stats.Failed.Add(1)
-	}
 }
 
 // record counts a command whose reply has been written, if it was slow or has failed.
@@ -76,7 +67,7 @@ func (f *formatter) record(r *commandGroup, command int) {
 			Micros: micros, Subject: r.subjectOf(start), Sender: c.sender(counted.Name),
 		})
 	}
-	if c.countError() {
+	if c.out.countError() {
 		counted.Failed.Add(1)
 		if f.limit != "" {
 			first, _ := r.stepRange()
@@ -91,7 +82,8 @@ func (f *formatter) record(r *commandGroup, command int) {
 func (f *formatter) inspectReply() {
 	c, limit := f.conn, redis.LimitOf(&f.reply)
 	if limit == "" && f.batch.steps[f.step-1].operation.Scripted && len(f.reply.Values) > 0 {
-		if c.noteEncoded(f.reply.Values[0]); c.out.LastError != "" {
+		c.out.noteEncoded(f.reply.Values[0])
+		if c.out.LastError != "" {
 			if status, _ := c.server.Gateway.LocalStatus(); status.ClusterVersion < api.RefusalsSince {
 				limit = scripting.LimitOfScriptError(c.out.LastError)
 			}
@@ -108,7 +100,7 @@ func (f *formatter) refused(r *commandGroup, reply execution.Reply) bool {
 	if limit == "" || !f.out.Failed(&reply) {
 		return false
 	}
-	c.countError()
+	c.out.countError()
 	c.command.Failed.Add(1)
 	if first, end := r.stepRange(); first < end {
 		step := first
@@ -121,6 +113,22 @@ func (f *formatter) refused(r *commandGroup, reply execution.Reply) bool {
 			func() redis.Subject { return r.subjectOf(step) })
 	}
 	return true
+}
+
+// writeExecFailure answers a group whose Exec has failed as a whole.
+func (f *formatter) writeExecFailure(group *commandGroup, reply execution.Reply) (
+	groupResult, *gateway.Error,
+) {
+	switch reply.Code {
+	case execution.RevisionMismatch: // a watched name has changed
+		f.conn.out.NullArray()
+		return groupResult{answered: group.count(), undone: true}, nil
+	case execution.Refused:
+		undone := f.refused(group, reply)
+		return groupResult{answered: group.count(), undone: undone}, nil
+	}
+	return groupResult{}, gateway.NewError(api.CodeValueTooLarge, "The reply is too large to be "+
+		"read through the leader, as this node must while its disk is full.")
 }
 
 // writeFrom is like write for a read whose replies come from a view.
@@ -149,7 +157,7 @@ func (f *formatter) Next() (_ *execution.Reply, elements int) {
 	if f.step++; f.view == nil {
 		f.reply, f.replies = storeapi.MustDecode(f.replies[0]), f.replies[1:]
 		if f.offsets = nil; f.tracksPops && redis.IsPop(f.batch.steps[f.step-1].operation) {
-			f.offsets = f.conn.outbox.addOffsets(f.conn.offset(), len(f.reply.Values))
+			f.offsets = f.conn.out.outbox.addOffsets(f.conn.out.offset(), len(f.reply.Values))
 		}
 		f.inspectReply()
 		return &f.reply, len(f.reply.Values)
@@ -186,7 +194,7 @@ func (f *formatter) Each(w redis.ReplyWriter, write func(redis.ReplyWriter, []by
 	if f.view == nil {
 		for i, element := range f.reply.Values {
 			if f.offsets != nil {
-				f.offsets[i] = f.conn.offset()
+				f.offsets[i] = f.conn.out.offset()
 			}
 			write(w, element)
 		}

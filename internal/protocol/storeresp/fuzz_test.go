@@ -14,7 +14,7 @@ func FuzzDiagnosisArguments(f *testing.F) {
 		if count, _ := parseSlowCount(arguments); count < 0 {
 			t.Errorf("SLOWLOG GET would return %d entries", count)
 		}
-		if _, err := new(conn).parseKillFilters(arguments); err == nil && len(arguments)%2 != 0 {
+		if _, err := new(client).parseKillFilters(arguments); err == nil && len(arguments)%2 != 0 {
 			t.Error("CLIENT KILL takes a filter without a value")
 		}
 	})

@@ -11,8 +11,9 @@ func (c *conn) handle(arguments [][]byte) {
 	c.server.stats.Received.Add(1)
 	c.working.Store(true)
 	c.received.Add(1)
-	c.followTokens()
-	if c.server.Plain != nil && (c.plain || c.server.HasTokens && c.principal.Name == "") {
+	c.login.followTokens()
+	lacksToken := c.server.HasTokens && c.login.principal.Name == ""
+	if c.server.Plain != nil && (c.stream.plain || lacksToken) {
 		c.server.Plain()
 	}
 	if isHTTP(arguments[0]) {
@@ -29,7 +30,7 @@ func (c *conn) handle(arguments [][]byte) {
 		cmd = commands.Named(arguments[0])
 	}
 	c.command = c.server.stats.Of(cmd)
-	if err == nil && !c.multi.open && c.hasLeft() {
+	if err == nil && !c.multi.open && c.memory.hasLeft() {
 		err = errClientLeft
 	}
 	switch {
@@ -48,7 +49,7 @@ func (c *conn) handle(arguments [][]byte) {
 			}
 			c.writeError(err)
 		}
-		c.countError()
+		c.out.countError()
 		c.inOnce = false
 	}
 }
@@ -61,11 +62,11 @@ func (c *conn) checkAllowed(cmd *redis.Command) error {
 	switch {
 	case c.multi.open && cmd.Name == "discard": // after a revocation too: AUTH must follow it
 	case len(c.subscribed.events) > 0 && cmd.Name == "ping": // a health check of a sentinel
-	case c.principal.Role == 0 && cmd.Flags&redis.Public == 0:
+	case c.login.principal.Role == 0 && cmd.Flags&redis.Public == 0:
 		return errNoAuth
 	case c.onlySentinel && !isOfSentinel(cmd):
 		return notOfSentinel(cmd)
-	case c.isListening():
+	case c.subscribed.isListening():
 		return checkWhileListening(cmd)
 	case c.multi.open && cmd.Flags&redis.NotInMulti != 0:
 		return redis.ReplyError("ERR Command not allowed inside a transaction")
@@ -100,7 +101,7 @@ func (c *conn) rejectDropped(d *resp.DroppedError) {
 	c.command = c.server.stats.Of(commands.Named(d.Head[0]))
 	c.recordIfLimit(d.Head, d.Cause)
 	c.reject(d.Head, d.Cause)
-	if redis.Is(d.Head[0], "watch") && !c.multi.open && c.principal.Role != 0 {
+	if redis.Is(d.Head[0], "watch") && !c.multi.open && c.login.principal.Role != 0 {
 		c.flushPipeline()
 		c.refuseRest(errUnguarded)
 	}

@@ -14,12 +14,12 @@ import (
 func (s *Server) PrepareTransfer() bool { return s.sentinel.PrepareTransfer() }
 
 func (s *Server) hasWritesInFlight() bool {
-	return slices.ContainsFunc(s.connections(), func(c *conn) bool { return c.gate.InFlight() })
+	return slices.ContainsFunc(s.connections(), func(c *client) bool { return c.gate.InFlight() })
 }
 
 // awaitHandover returns when a write may begin, or errHangUp if its client has left meanwhile.
 func (c *conn) awaitHandover() *gateway.Error {
-	for h := c.gate.Begin(c.flush); h != nil; h = c.gate.Begin(c.flush) {
+	for h := c.gate.Begin(c.out.send); h != nil; h = c.gate.Begin(c.out.send) {
 		<-h.Done()
 		if c.hasClosedAfterReply() {
 			return errHangUp

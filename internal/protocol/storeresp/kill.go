@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
@@ -20,10 +19,10 @@ func clientKill(c *conn, a [][]byte) error {
 		return err
 	}
 	killed := int64(0)
-	for _, other := range c.visibleConnections() {
+	for _, other := range c.login.visibleConnections() {
 		switch {
 		case !matches(other):
-		case other == c:
+		case other == c.client:
 			c.closing = true
 			killed++
 		case other.socket.kill():
@@ -41,22 +40,13 @@ func clientKill(c *conn, a [][]byte) error {
 	return nil
 }
 
-// visibleConnections returns the connections that the caller may list and kill: all for an admin,
-// and otherwise those of its token.
-func (c *conn) visibleConnections() []*conn {
-	return slices.DeleteFunc(c.server.connections(), func(other *conn) bool {
-		return other.socket.killed.Load() || other.done.Load() ||
-			c.principal.Role != operation.Admin && other.shown.Load().user != c.principal.Name
-	})
-}
-
 var clientTypes = []string{"normal", "pubsub", "master", "replica", "slave"}
 
 // parseKillFilters returns a function that reports whether a connection passes all filters. If a
 // filter is given twice, the last value counts.
-func (c *conn) parseKillFilters(a [][]byte) (func(*conn) bool, error) {
-	isOther := func(o *conn) bool { return o != c }
-	filters := map[string]func(*conn) bool{"skipme": isOther}
+func (c *client) parseKillFilters(a [][]byte) (func(*client) bool, error) {
+	isOther := func(o *client) bool { return o != c }
+	filters := map[string]func(*client) bool{"skipme": isOther}
 	for ; len(a) >= 2; a = a[2:] {
 		switch name, value := redis.Lowered(a[0]), a[1]; {
 		case name == "id":
@@ -64,18 +54,18 @@ func (c *conn) parseKillFilters(a [][]byte) (func(*conn) bool, error) {
 			if !ok || id < 1 {
 				return nil, redis.ReplyError("ERR client-id should be greater than 0")
 			}
-			filters[name] = func(o *conn) bool { return o.id == id }
+			filters[name] = func(o *client) bool { return o.id == id }
 		case name == "type":
 			if !slices.Contains(clientTypes, redis.Lowered(value)) {
 				return nil, redis.ReplyError("ERR Unknown client type '" + redis.Excerpt(value) + "'")
 			}
-			filters[name] = func(o *conn) bool { return redis.Is(value, o.shown.Load().kind()) }
+			filters[name] = func(o *client) bool { return redis.Is(value, o.shown.Load().kind()) }
 		case name == "addr":
-			filters[name] = func(o *conn) bool { return o.socket.RemoteAddr().String() == string(value) }
+			filters[name] = func(o *client) bool { return o.socket.RemoteAddr().String() == string(value) }
 		case name == "laddr":
-			filters[name] = func(o *conn) bool { return o.socket.LocalAddr().String() == string(value) }
+			filters[name] = func(o *client) bool { return o.socket.LocalAddr().String() == string(value) }
 		case name == "user":
-			filters[name] = func(o *conn) bool {
+			filters[name] = func(o *client) bool {
 				return cmp.Or(o.shown.Load().user, "default") == string(value)
 			}
 		case name == "skipme" && redis.Is(value, "yes"):
@@ -89,7 +79,7 @@ func (c *conn) parseKillFilters(a [][]byte) (func(*conn) bool, error) {
 	if len(a) > 0 {
 		return nil, redis.ErrSyntax
 	}
-	return func(o *conn) bool {
+	return func(o *client) bool {
 		for _, passes := range filters {
 			if !passes(o) {
 				return false

@@ -24,7 +24,7 @@ func uptime() int64 { return int64(time.Since(processStart)) }
 
 // hasAbandoned reports whether the client has given up on a command that has waited so long here.
 func (c *conn) hasAbandoned(waited time.Duration) bool {
-	mayHaveTimedOut := c.queued+waited > stalledClient || c.server.pauses.recent()
+	mayHaveTimedOut := c.memory.queued+waited > stalledClient || c.server.pauses.recent()
 	return mayHaveTimedOut && c.socket.hasEnded() || c.hasLeftForNewMaster()
 }
 
@@ -38,7 +38,7 @@ func (c *conn) hasLeftForNewMaster() bool {
 // hasClosedAfterReply reports whether the connection was killed, or its input has ended after the
 // client has had a reply. A client that only half-closes does that before its first reply.
 func (c *conn) hasClosedAfterReply() bool {
-	return c.socket.killed.Load() || c.outbox.written > 0 && c.socket.hasEnded()
+	return c.socket.killed.Load() || c.out.outbox.written > 0 && c.socket.hasEnded()
 }
 
 // departure notices that a client leaves while its request waits. A quick request costs no system

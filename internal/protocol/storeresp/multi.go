@@ -34,7 +34,7 @@ func (c *conn) keepQueued() error {
 	if t.bytes()+t.watchedBytes > maxCommandBytes || len(t.steps) > redis.MaxExecSteps {
 		return errCommandTooLarge
 	}
-	if err := c.checkContent(t.content, &t.room); err != nil {
+	if err := c.server.checkContent(t.content, &t.room); err != nil {
 		return err
 	}
 	return c.keep(0)
@@ -47,7 +47,7 @@ func (c *conn) abortTransaction(cause error) {
 		failure = execAborted(cause)
 	}
 	c.multi = transaction{open: true, failure: cmp.Or(c.multi.failure, failure)}
-	c.kept.Release()
+	c.memory.kept.Release()
 }
 
 // endTransaction forgets the queued commands and the watched names.
@@ -57,7 +57,7 @@ func (c *conn) endTransaction() {
 		reused = batch{}
 	}
 	c.multi = transaction{batch: reused}
-	c.kept.Release()
+	c.memory.kept.Release()
 }
 
 // isExec reports whether a command, valid or not, was meant to end a transaction.
@@ -106,14 +106,14 @@ func (c *conn) exec(key string) error {
 		return t.failure
 	}
 	if bytes := t.bytes() + t.watchedBytes; bytes > resp.FreeBytes {
-		if err := c.claimCommand(resp.Size{Held: bytes / 2}); err != nil { // two more copies
+		if err := c.memory.claimCommand(resp.Size{Held: bytes / 2}); err != nil { // two more copies
 			return err
 		}
 	}
-	if c.hasLeft() {
+	if c.memory.hasLeft() {
 		return errClientLeft
 	}
-	if e := c.checkGranted(); e != nil {
+	if e := t.checkGranted(&c.login.principal); e != nil {
 		return e
 	}
 	r := commandGroup{span: t.all(), watched: t.watched, atomic: true, key: key}

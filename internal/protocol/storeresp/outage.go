@@ -179,7 +179,7 @@ func (c *conn) awaitMaster() {
 	}
 	for end := time.Now().Add(electionWait); time.Now().Before(end) && !c.socket.interrupted.Load(); {
 		master, missingFor := s.sentinel.Refresh()
-		if master != nil || missingFor > outageAfter || c.flush() != nil ||
+		if master != nil || missingFor > outageAfter || c.out.send() != nil ||
 			!sleep(s.running, sentinel.PollEvery) {
 			return
 		}

@@ -75,21 +75,12 @@ func (o *outbox) takeUnwritten() (all []redis.Popped) {
 	return all
 }
 
-// offset returns where the next byte of a reply will be in the stream.
-func (c *conn) offset() int64 { return c.outbox.written + int64(len(c.out.Bytes())) }
-
-// flush writes the buffered replies between two requests.
-func (c *conn) flush() error {
-	defer c.outbox.release()
-	return c.out.Flush()
-}
-
 // omitReplies closes the connection after the replies so far. If those have popped items and the
 // client may have left, they are omitted too.
 func (c *conn) omitReplies() {
-	if len(c.outbox.offsets) == 0 || !c.socket.hasEnded() {
-		c.flush()
+	if len(c.out.outbox.offsets) == 0 || !c.socket.hasEnded() {
+		c.out.send()
 	}
-	c.outbox.muted, c.closing = true, true
-	c.server.returns.add(c.outbox.takeUnwritten())
+	c.out.outbox.muted, c.closing = true, true
+	c.server.returns.add(c.out.outbox.takeUnwritten())
 }

@@ -24,7 +24,7 @@ func (c *conn) executeBlocking(r *commandGroup) *gateway.Error {
 		if overloadedSince.IsZero() {
 			overloadedSince = time.Now()
 		}
-		if time.Since(overloadedSince) > maxOverloadWait || c.flush() != nil ||
+		if time.Since(overloadedSince) > maxOverloadWait || c.out.send() != nil ||
 			!sleep(c.server.running, retryBackoff) || c.hasAbandoned(time.Since(began)) {
 			return errHangUp
 		}

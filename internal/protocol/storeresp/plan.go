@@ -40,7 +40,7 @@ func (c *conn) makePlan(into *batch, cmd *redis.Command, arguments [][]byte) (*p
 	for _, argument := range arguments[1:] {
 		p.content += len(argument)
 	}
-	if err := c.checkContent(p.content, new(0)); err != nil {
+	if err := c.server.checkContent(p.content, new(0)); err != nil {
 		return p, err
 	}
 	cmd.Plan(&p.Plan, arguments)
@@ -68,7 +68,7 @@ func (p *plan) AddStep(o *execution.Operation, argument any) error {
 	b, database := p.batch, p.conn.database()
 	start := len(b.encoded)
 	b.encoded = dispatch.EncodeIn(b.encoded, database, argument)
-	narrowed, e := p.conn.principal.Authorize(&o.Description, b.encoded[start:])
+	narrowed, e := p.conn.login.principal.Authorize(&o.Description, b.encoded[start:])
 	if e == nil && database != 0 {
 		e = p.conn.requireDatabases()
 	}
@@ -83,21 +83,21 @@ func (p *plan) AddStep(o *execution.Operation, argument any) error {
 }
 
 // CheckValue returns an error if a value exceeds the setting max_value_bytes.
-func (p *plan) CheckValue(bytes int) error { return p.conn.checkValue(bytes) }
+func (p *plan) CheckValue(bytes int) error { return p.conn.server.checkValue(bytes) }
 
-func (c *conn) checkValue(bytes int) error {
-	if limit, ok := c.server.Gateway.BodyLimit(gateway.Raw, uint64(bytes)); !ok {
-		return c.valueTooLarge(limit)
+func (s *Server) checkValue(bytes int) error {
+	if limit, ok := s.Gateway.BodyLimit(gateway.Raw, uint64(bytes)); !ok {
+		return s.valueTooLarge(limit)
 	}
 	return nil
 }
 
 // CheckHashValue is like CheckValue, with the margin that a value in a hash has.
-func (p *plan) CheckHashValue(bytes int) error { return p.conn.checkHashValue(bytes) }
+func (p *plan) CheckHashValue(bytes int) error { return p.conn.server.checkHashValue(bytes) }
 
-func (c *conn) checkHashValue(bytes int) error {
-	if limit, ok := c.server.Gateway.HashValueFits(uint64(bytes)); !ok {
-		return c.valueTooLarge(limit)
+func (s *Server) checkHashValue(bytes int) error {
+	if limit, ok := s.Gateway.HashValueFits(uint64(bytes)); !ok {
+		return s.valueTooLarge(limit)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (c *conn) writeError(err error) {
 	}
 	c.server.countAuthFailure(err)
 	c.out.Error(formatError(err))
-	c.countError()
+	c.out.countError()
 	switch {
 	case !ok || !stopsPipeline(e):
 	case e.Outcome == gateway.Unknown:

@@ -14,23 +14,11 @@ import (
 // Access returns the role and the prefix that a script or a handler takes into the log.
 func (p *plan) Access() redis.Access {
 	c := p.conn
-	access := redis.Access{Role: c.principal.Role, Prefix: c.principal.Prefix}
+	access := redis.Access{Role: c.login.principal.Role, Prefix: c.login.principal.Prefix}
 	if t := &c.multi; t.open && !slices.Contains(t.granted, access) {
 		t.granted = append(t.granted, access)
 	}
 	return access
-}
-
-// checkGranted returns an error if a queued script may do more than the token allows by now.
-func (c *conn) checkGranted() *gateway.Error {
-	for _, access := range c.multi.granted {
-		if !c.principal.Role.Includes(access.Role) ||
-			!strings.HasPrefix(access.Prefix, c.principal.Prefix) {
-			return gateway.NewError(api.CodeForbidden,
-				"The token has been restricted since a command of this transaction was queued.")
-		}
-	}
-	return nil
 }
 
 // countScripts returns the number of scripts in this node's state, or 0 if it cannot read that.
@@ -40,4 +28,15 @@ func countScripts(c *conn, s *api.Status) uint64 {
 	}
 	r, _ := c.readIn(0, scripting.FindScripts{}, operation.Monitor, api.Stale)
 	return r.Size
+}
+
+// checkGranted returns an error if a queued script may do more than the token allows by now.
+func (t *transaction) checkGranted(p *gateway.Principal) *gateway.Error {
+	for _, access := range t.granted {
+		if !p.Role.Includes(access.Role) || !strings.HasPrefix(access.Prefix, p.Prefix) {
+			return gateway.NewError(api.CodeForbidden,
+				"The token has been restricted since a command of this transaction was queued.")
+		}
+	}
+	return nil
 }

@@ -44,7 +44,7 @@ func sentinelCommands() []*redis.Command {
 // sentinelView returns what this connection's client may learn about the master now.
 func (c *conn) sentinelView() *sentinel.View {
 	return c.server.sentinel.View(sentinel.Client{
-		Local: c.socket.LocalAddr(), AtSentinelPort: c.onlySentinel, HasRole: c.principal.Role != 0,
+		Local: c.socket.LocalAddr(), AtSentinelPort: c.onlySentinel, HasRole: c.login.principal.Role != 0,
 	})
 }
 

@@ -28,7 +28,7 @@ func notOfSentinel(cmd *redis.Command) error {
 }
 
 // mode returns the kind of server that INFO and HELLO report.
-func (c *conn) mode() string {
+func (c *client) mode() string {
 	if c.onlySentinel {
 		return "sentinel"
 	}

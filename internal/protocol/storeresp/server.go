@@ -54,7 +54,7 @@ type Server struct {
 
 	mu        sync.Mutex
 	listeners []net.Listener
-	conns     map[*conn]struct{}
+	conns     map[*client]struct{}
 	lastID    int64
 	open      sync.WaitGroup // counts conns
 }
@@ -63,7 +63,7 @@ type Server struct {
 func New(port server.Port) server.Protocol {
 	s := &Server{
 		Port: port, kept: budget.New(shares.RedisState.Of(port.Gateway.MaxInflightBytes())),
-		conns: map[*conn]struct{}{}, hub: pubsub.NewHub(port.Gateway.Budget()),
+		conns: map[*client]struct{}{}, hub: pubsub.NewHub(port.Gateway.Budget()),
 	}
 	s.runID = redis.DigestOf([]byte(rand.Text()))
 	s.stats = stats.NewCounters(allCommands)
@@ -115,20 +115,20 @@ func (s *Server) add(socket *gateway.Conn, onlySentinel bool) {
 	c := newConn(s, socket, s.lastID)
 	c.onlySentinel = onlySentinel
 	c.askedSentinel.Store(onlySentinel)
-	s.conns[c] = struct{}{}
+	s.conns[c.client] = struct{}{}
 	s.open.Go(func() {
 		c.serve()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		delete(s.conns, c)
+		delete(s.conns, c.client)
 	})
 }
 
 // connections returns the open connections, oldest first.
-func (s *Server) connections() []*conn {
+func (s *Server) connections() []*client {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(s.conns), func(a, b *conn) int { return int(a.id - b.id) })
+	return slices.SortedFunc(maps.Keys(s.conns), func(a, b *client) int { return int(a.id - b.id) })
 }
 
 func (s *Server) status() api.Status {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/store/redis"
@@ -14,29 +13,6 @@ import (
 
 // redisVersion is the release of Redis whose commands and options this package follows.
 const redisVersion = "7.0.0"
-
-// clientInfo is what CLIENT LIST shows of a connection. It is replaced, and never changed.
-type clientInfo struct {
-	name, library, libraryVersion string
-	user                          string // the name of its token
-	protocol, database            int
-	blocked                       bool
-	channels, patterns            int // its subscriptions
-}
-
-// kind returns the connection's TYPE in CLIENT LIST.
-func (i *clientInfo) kind() string {
-	if i.channels+i.patterns > 0 {
-		return "pubsub"
-	}
-	return "normal"
-}
-
-func (c *conn) show(change func(*clientInfo)) {
-	info := *c.shown.Load()
-	change(&info)
-	c.shown.Store(&info)
-}
 
 func (c *conn) setBlocked(blocked bool) {
 	if c.show(func(i *clientInfo) { i.blocked = blocked }); blocked {
@@ -46,42 +22,17 @@ func (c *conn) setBlocked(blocked bool) {
 	}
 }
 
-// authenticate makes a token that of the connection. Without a known one, the caller has no role,
-// unless the node does not require tokens.
-func (c *conn) authenticate(token string) {
-	c.tokens = c.server.Gateway.TokensVersion()
-	c.token, c.principal = token, c.server.Gateway.Authenticate(token)
-	if c.principal.Name == "" && len(token) > maxLabelBytes { // a node without tokens takes any
-		c.token = ""
-	}
-	if c.in.Frugal = c.principal.Role == 0; !c.in.Frugal {
-		c.socket.loginBy = time.Time{}
-	} else if c.socket.loginBy.IsZero() {
-		c.socket.loginBy = time.Now().Add(loginTimeout)
-	}
-	if c.principal.Name != c.shown.Load().user {
-		c.show(func(i *clientInfo) { i.user = c.principal.Name })
-		c.socket.SetAuthenticated()
-	}
-}
-
-// followTokens looks the connection's token up again if the node's tokens have changed.
-func (c *conn) followTokens() {
-	if c.tokens != c.server.Gateway.TokensVersion() {
-		c.authenticate(c.token)
-	}
-}
-
 // logIn checks a token. user is its name, or "default", which clients send if they have none.
 func (c *conn) logIn(user, token []byte) error {
 	p := c.server.Gateway.Authenticate(string(token))
 	if p.Role == 0 || p.Name != "" && string(user) != p.Name && string(user) != "default" {
 		return redis.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
 	}
-	if c.subscribed.usesHub() && string(token) != c.token && p.Name+c.principal.Name != "" {
+	changesToken := string(token) != c.login.token && p.Name+c.login.principal.Name != ""
+	if changesToken && c.subscribed.usesHub() {
 		return redis.ReplyError("ERR a subscriber cannot change its token; unsubscribe first")
 	}
-	c.authenticate(string(token))
+	c.login.authenticate(string(token))
 	return nil
 }
 
@@ -125,7 +76,7 @@ func hello(c *conn, a [][]byte) error {
 			return err
 		}
 	}
-	if c.principal.Role == 0 {
+	if c.login.principal.Role == 0 {
 		// ioredis asks its sentinels in RESP2 only if this error has the word NOPROTO.
 		return redis.ReplyError("NOAUTH HELLO must be called with the client already authenticated, " +
 			"otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and " +
@@ -133,7 +84,7 @@ func hello(c *conn, a [][]byte) error {
 			"go on in RESP2, as after NOPROTO")
 	}
 	c.show(func(i *clientInfo) { i.name, i.protocol = info.name, info.protocol })
-	w := &c.out
+	w := &c.out.Writer
 	w.RESP3 = info.protocol == 3
 	kind := []string{"mode", c.mode(), "role", "master", "modules"}
 	if c.onlySentinel {
@@ -156,11 +107,11 @@ func writeStrings(w *resp.Writer, all ...string) {
 }
 
 func reset(c *conn, _ [][]byte) error {
-	c.deliver() // PUBLISH has counted these messages; after a failure the connection closes
-	c.endSubscriptions()
+	c.subscribed.deliver() // PUBLISH has counted these messages; after a failure the connection closes
+	c.subscribed.endAll()
 	c.endTransaction()
 	c.out.RESP3 = false
-	c.authenticate("")
+	c.login.authenticate("")
 	c.show(func(i *clientInfo) { i.name, i.protocol, i.database = "", 2, 0 })
 	c.out.Status("RESET")
 	return nil
@@ -174,7 +125,7 @@ func quit(c *conn, _ [][]byte) error {
 
 func ping(p *plan, a [][]byte) {
 	switch {
-	case len(a) <= 2 && p.conn.isListening():
+	case len(a) <= 2 && p.conn.subscribed.isListening():
 		p.local.Array(2)
 		p.local.String("pong")
 		p.local.Bulk(bytes.Join(a[1:], nil))
@@ -252,10 +203,10 @@ const clientLineBytes = 1024
 // clientList plans CLIENT LIST [TYPE type | ID id...]. Only an admin sees the connections of other
 // tokens.
 func clientList(p *plan, a [][]byte) {
-	c, all := p.conn, p.conn.visibleConnections()
+	c, all := p.conn, p.conn.login.visibleConnections()
 	switch {
 	case len(a) == 4 && redis.Is(a[2], "type"):
-		all = slices.DeleteFunc(all, func(other *conn) bool {
+		all = slices.DeleteFunc(all, func(other *client) bool {
 			return !redis.Is(a[3], other.shown.Load().kind())
 		})
 	case len(a) > 3 && redis.Is(a[2], "id"):
@@ -263,7 +214,7 @@ func clientList(p *plan, a [][]byte) {
 		for _, id := range a[3:] {
 			ids[p.IntegerAtLeast(1, id, "ERR Invalid client ID")] = true
 		}
-		all = slices.DeleteFunc(all, func(other *conn) bool { return !ids[other.id] })
+		all = slices.DeleteFunc(all, func(other *client) bool { return !ids[other.id] })
 	case len(a) != 2:
 		p.Fail(redis.ErrSyntax)
 	}
@@ -277,22 +228,4 @@ func clientList(p *plan, a [][]byte) {
 		list.WriteString(other.describe())
 	}
 	p.local.Text(list.String())
-}
-
-// describe returns the connection's line of CLIENT LIST.
-func (c *conn) describe() string {
-	i := c.shown.Load()
-	flags, user := "N", i.user
-	if i.blocked {
-		flags = "b"
-	} else if i.kind() == "pubsub" {
-		flags = "P"
-	}
-	if user == "" {
-		user = "default"
-	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=%d sub=%d psub=%d user=%s "+
-		"resp=%d lib-name=%s lib-ver=%s\n", c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), i.name,
-		int(time.Since(c.began).Seconds()), flags, i.database, i.channels, i.patterns, user, i.protocol,
-		i.library, i.libraryVersion)
 }

@@ -9,12 +9,6 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-func (c *conn) sender(command string) stats.Sender {
-	return stats.Sender{
-		Command: command, Address: c.socket.RemoteAddr().String(), ClientName: c.shown.Load().name,
-	}
-}
-
 // operations yields the steps of a group and then its whole request, each with the name of the
 // command that the slow log shows for it.
 func (g commandGroup) operations(request []byte) iter.Seq2[[]byte, string] {
@@ -48,7 +42,7 @@ func slowlogCommand() *redis.Command {
 // before it, also in a transaction.
 func adminRow(name string, arity int, reply func(c *conn, count int64)) *redis.Command {
 	run := func(c *conn, count int64, err error) error {
-		if e := c.principal.CheckRole(operation.Admin); e != nil {
+		if e := c.login.principal.CheckRole(operation.Admin); e != nil {
 			return e
 		} else if err == nil {
 			reply(c, count)
@@ -63,7 +57,7 @@ func adminRow(name string, arity int, reply func(c *conn, count int64)) *redis.C
 				c.out.Error(formatError(err))
 			}
 		}
-		if e := c.principal.CheckRole(operation.Admin); e != nil {
+		if e := c.login.principal.CheckRole(operation.Admin); e != nil {
 			p.Fail(e)
 		}
 	})
@@ -92,7 +86,7 @@ func parseSlowCount(a [][]byte) (int64, error) {
 }
 
 func slowlogGet(c *conn, count int64) {
-	w, entries := &c.out, c.server.slow.Newest(count)
+	w, entries := &c.out.Writer, c.server.slow.Newest(count)
 	w.Array(len(entries))
 	for _, e := range entries {
 		w.Array(6)

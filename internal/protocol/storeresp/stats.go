@@ -2,7 +2,6 @@ package storeresp
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/store/redis"
@@ -12,24 +11,6 @@ import (
 func resetStats(c *conn, _ int64) {
 	c.server.stats.Reset()
 	c.out.Status("OK")
-}
-
-// countError counts the error that was last written, once, and reports whether there was one.
-func (c *conn) countError() bool {
-	text := c.out.LastError
-	if text != "" {
-		c.out.LastError = ""
-		c.server.stats.CountError(text)
-	}
-	return text != ""
-}
-
-// noteEncoded sets the last error if an encoded reply is one.
-func (c *conn) noteEncoded(reply []byte) {
-	const maxNoted = 256
-	if len(reply) > 0 && reply[0] == '-' {
-		c.out.LastError = strings.TrimSuffix(string(reply[1:min(len(reply), maxNoted)]), "\r\n") + " "
-	}
 }
 
 // addTime divides the time of a request evenly among the commands of a span.

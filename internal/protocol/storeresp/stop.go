@@ -84,14 +84,14 @@ func (s *Server) interruptWhenQuiet(ctx context.Context) {
 	defer s.endParking()
 	began, quiet := time.Now(), stopQuiet
 	for left := s.connections(); len(left) > 0; {
-		received := map[*conn]int64{} // of the connections that are quiet now
+		received := map[*client]int64{} // of the connections that are quiet now
 		for _, c := range left {
 			if count := c.received.Load(); !c.working.Load() || c.shown.Load().blocked {
 				received[c] = count
 			}
 		}
 		isLast := !sleep(ctx, quiet) || time.Since(began) > stopGrace
-		left = slices.DeleteFunc(left, func(c *conn) bool {
+		left = slices.DeleteFunc(left, func(c *client) bool {
 			before, wasQuiet := received[c]
 			ends := isLast || c.done.Load() || wasQuiet && before == c.received.Load()
 			if ends {
@@ -108,14 +108,14 @@ func (s *Server) interruptWhenQuiet(ctx context.Context) {
 
 // isBusy reports whether a connection or a return still needs the node.
 func (s *Server) isBusy() bool {
-	return slices.ContainsFunc(s.connections(), func(c *conn) bool { return !c.done.Load() }) ||
+	return slices.ContainsFunc(s.connections(), func(c *client) bool { return !c.done.Load() }) ||
 		!s.returns.isIdle()
 }
 
 // park holds a request that would take an item from a node that stops.
 func (c *conn) park() *gateway.Error {
-	if c.flush(); c.subscribed.feed != nil {
-		defer c.deliverWhileBlocked(func(error) {})()
+	if c.out.send(); c.subscribed.feed != nil {
+		defer c.subscribed.deliverWhileBlocked(func(error) {})()
 	}
 	c.gate.Withdraw()
 	<-c.server.parking.Done()

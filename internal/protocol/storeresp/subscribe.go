@@ -18,6 +18,12 @@ import (
 
 // subscriptions is a connection's state of SUBSCRIBE and PSUBSCRIBE.
 type subscriptions struct {
+	server  *Server
+	client  *client
+	login   *login
+	out     *output
+	onEnded func() // closes the connection, after the hub has ended its subscriber
+
 	channels, patterns int            // how many it has
 	events             []pubsub.Topic // those that get only Sentinel's events; the hub has the others
 	feed               *feed          // nil without subscriptions
@@ -38,7 +44,7 @@ func subscribeCommands() []*redis.Command {
 
 // isListening reports whether the connection is in RESP2's subscribed mode, in which a client could
 // not tell the replies to most commands from messages.
-func (c *conn) isListening() bool { return c.subscribed.count() > 0 && !c.out.RESP3 }
+func (s *subscriptions) isListening() bool { return s.count() > 0 && !s.out.RESP3 }
 
 func checkWhileListening(cmd *redis.Command) error {
 	switch cmd.Name {
@@ -50,11 +56,11 @@ func checkWhileListening(cmd *redis.Command) error {
 }
 
 // topicsOf returns the name of one of subscribeCommands, and its arguments.
-func (c *conn) topicsOf(a [][]byte) (name string, topics []pubsub.Topic) {
+func (s *subscriptions) topicsOf(a [][]byte) (name string, topics []pubsub.Topic) {
 	name, topics = redis.Lowered(a[0]), make([]pubsub.Topic, len(a)-1)
 	for i, argument := range a[1:] {
 		if name[0] == 'p' {
-			topics[i] = pubsub.Pattern(argument, c.principal.Prefix)
+			topics[i] = pubsub.Pattern(argument, s.login.principal.Prefix)
 		} else {
 			topics[i].Name = string(argument)
 		}
@@ -64,14 +70,15 @@ func (c *conn) topicsOf(a [][]byte) (name string, topics []pubsub.Topic) {
 
 // subscribe runs SUBSCRIBE and PSUBSCRIBE, for all their arguments or for none.
 func subscribe(c *conn, a [][]byte) error {
-	defer c.afterSubscribing()
-	name, topics := c.topicsOf(a)
-	if err := c.checkEvents(topics); err != nil {
+	s := &c.subscribed
+	defer s.afterSubscribing()
+	name, topics := s.topicsOf(a)
+	if err := s.checkEvents(topics); err != nil {
 		return err
 	}
-	s, fed := &c.subscribed, topics
-	if slices.ContainsFunc(topics, c.isEvent) {
-		fed = slices.DeleteFunc(slices.Clone(topics), c.isEvent)
+	fed := topics
+	if slices.ContainsFunc(topics, s.isEvent) {
+		fed = slices.DeleteFunc(slices.Clone(topics), s.isEvent)
 	}
 	if s.feed == nil {
 		s.feed = &feed{socket: c.socket, ready: make(chan struct{}, 1)}
@@ -83,7 +90,7 @@ func subscribe(c *conn, a [][]byte) error {
 	}
 	for _, t := range topics {
 		var isNew bool
-		if c.isEvent(t) {
+		if s.isEvent(t) {
 			isNew = s.addEvent(t)
 		} else {
 			isNew, added = added[0], added[1:]
@@ -91,7 +98,7 @@ func subscribe(c *conn, a [][]byte) error {
 		if isNew {
 			s.note(t, 1)
 		}
-		c.confirm(name, &t)
+		s.confirm(name, &t)
 	}
 	return nil
 }
@@ -112,9 +119,9 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.principal, Conn: c.socket.Conn})
+	call := c.server.Gateway.NewCall(gateway.Caller{Principal: c.login.principal, Conn: c.socket.Conn})
 	defer call.Finish()
-	if err := c.checkTopics(topics); err != nil {
+	if err := c.subscribed.checkTopics(topics); err != nil {
 		return nil, err
 	} else if c.refusal != nil {
 		return nil, c.refusal
@@ -127,22 +134,22 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 		_, e = call.Status(context.Background(), call.Result.Index)
 	}
 	if e == nil && !c.subscribed.usesHub() {
-		e = c.joinHub(&call)
+		e = c.subscribed.joinHub(&call)
 	}
 	if e != nil {
 		return nil, e
 	}
 	c.failingSince = time.Time{}
 	added, err = c.subscribed.feed.Add(topics)
-	return added, c.subscribeError(err)
+	return added, c.subscribed.subscribeError(err)
 }
 
-func (c *conn) checkTopics(topics []pubsub.Topic) error {
-	if c.principal.Role == 0 {
+func (s *subscriptions) checkTopics(topics []pubsub.Topic) error {
+	if s.login.principal.Role == 0 {
 		return errNoAuth
 	}
 	for _, t := range topics {
-		switch e := c.principal.CheckName(t.Scope()); {
+		switch e := s.login.principal.CheckName(t.Scope()); {
 		case !t.IsPattern && len(t.Name) > redis.MaxChannelBytes:
 			return redis.ErrLongChannel
 		case len(t.Name) > redis.MaxPatternBytes:
@@ -155,7 +162,7 @@ func (c *conn) checkTopics(topics []pubsub.Topic) error {
 }
 
 // subscribeError returns an error of pubsub.Subscriber.Add as the client gets it.
-func (c *conn) subscribeError(err error) error {
+func (s *subscriptions) subscribeError(err error) error {
 	switch err {
 	case nil:
 		return nil
@@ -163,27 +170,27 @@ func (c *conn) subscribeError(err error) error {
 		return refusedAt(redis.SubscriptionsLimit,
 			"ERR the subscriptions at this node may take at most %s, a quarter of "+
 				"--max-inflight-bytes; none was added: subscribe to less, or raise that limit",
-			words.Size(uint64(c.server.hub.MaxSubscribedBytes())))
+			words.Size(uint64(s.server.hub.MaxSubscribedBytes())))
 	case pubsub.ErrWildcards:
 		return refusedAt(redis.SubscriptionsLimit,
 			"ERR the patterns at this node may have at most %d bytes from their first "+
 				"wildcards on; none was added: use channels, or patterns like prefix*",
 			pubsub.MaxWildcardBytes)
 	}
-	c.closing = true
+	s.onEnded()
 	return fmt.Errorf("TRYAGAIN the connection's subscriptions have ended, because %w", err)
 }
 
 // unsubscribe runs UNSUBSCRIBE and PUNSUBSCRIBE.
 func unsubscribe(c *conn, a [][]byte) error {
-	defer c.afterSubscribing()
-	name, topics := c.topicsOf(a)
 	s := &c.subscribed
+	defer s.afterSubscribing()
+	name, topics := s.topicsOf(a)
 	if len(topics) == 0 {
 		topics = s.all(name[0] == 'p')
 	}
-	if len(topics) == 0 && c.deliver() {
-		c.confirm(name, nil)
+	if len(topics) == 0 && s.deliver() {
+		s.confirm(name, nil)
 	}
 	for _, t := range topics {
 		if i := s.eventIndex(t); i >= 0 {
@@ -192,10 +199,10 @@ func unsubscribe(c *conn, a [][]byte) error {
 		} else if s.usesHub() && s.feed.Remove(t) {
 			s.note(t, -1)
 		}
-		if !c.deliver() { // no message of the topic may follow its confirmation
+		if !s.deliver() { // no message of the topic may follow its confirmation
 			break
 		}
-		c.confirm(name, &t)
+		s.confirm(name, &t)
 	}
 	return nil
 }
@@ -224,19 +231,19 @@ func (s *subscriptions) note(t pubsub.Topic, by int) {
 }
 
 // confirm writes the reply for one topic of a command, or for none.
-func (c *conn) confirm(command string, t *pubsub.Topic) {
-	c.out.Push(3)
-	if c.out.String(command); t == nil {
-		c.out.Null()
+func (s *subscriptions) confirm(command string, t *pubsub.Topic) {
+	s.out.Push(3)
+	s.out.String(command)
+	if t == nil {
+		s.out.Null()
 	} else {
-		c.out.String(t.Name)
+		s.out.String(t.Name)
 	}
-	c.out.Integer(int64(c.subscribed.count()))
+	s.out.Integer(int64(s.count()))
 }
 
 // afterSubscribing closes the feed if it is not needed, and updates CLIENT LIST.
-func (c *conn) afterSubscribing() {
-	s := &c.subscribed
+func (s *subscriptions) afterSubscribing() {
 	if s.usesHub() && s.count() == len(s.events) {
 		s.feed.leaveHub()
 	}
@@ -244,11 +251,13 @@ func (c *conn) afterSubscribing() {
 		s.feed.masters.Close()
 		s.feed = nil
 	}
-	c.show(func(i *clientInfo) { i.channels, i.patterns = s.channels, s.patterns })
+	s.client.show(func(i *clientInfo) { i.channels, i.patterns = s.channels, s.patterns })
 }
 
-// endSubscriptions ends all subscriptions without a reply.
-func (c *conn) endSubscriptions() {
-	c.subscribed = subscriptions{feed: c.subscribed.feed}
-	c.afterSubscribing()
+// endAll ends all subscriptions without a reply.
+func (s *subscriptions) endAll() {
+	s.channels = 0
+	s.patterns = 0
+	s.events = nil
+	s.afterSubscribing()
 }
