@@ -93,6 +93,8 @@ func finishRedis(
 	if x.Scripts.TrialExceeded {
 		outcome.Refusal = statemachine.OutOfSteps
 	}
+	x.Pages.Failed = x.Pages.Large && outcome.Refusal == statemachine.NotRefused &&
+		redis.LimitOf(reply) != ""
 	return outcome
 }
 

@@ -14,6 +14,7 @@ import (
 type Execution struct {
 	keyspace.Editor
 	Budget
+	Pages Pages
 
 	Values      Values     // of the reply to the current operation
 	Object      ObjectInfo // likewise
@@ -51,6 +52,7 @@ func (x *Execution) Begin(ctx *statemachine.Context) {
 	x.Editor.Begin(ctx)
 	x.Budget = Budget{allowance: ctx.Allowance, replyBytesLeft: MaxReplyBytes}
 	x.Scripts.Trial = ctx.Trial
+	x.Pages = Pages{}
 }
 
 // End frees the memory of the reply, which must have been encoded.

@@ -170,7 +170,9 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 		d, code := dict(x, keyspace.Stream, p.Name)
 		s := p.rest(&d).Page(0, cmp.Or(q.Count, math.MaxUint64), false)
 		if q.Count > 0 && x.MayStretch() && x.Stream == nil { // a View streams all entries
-			s = fitting(x, &d, s, r.Size == 0)
+			if short := fitting(x, &d, s, r.Size == 0); short.len() < s.len() && x.CutsPage() {
+				s = short
+			}
 		}
 		switch {
 		case code != execution.OK && !q.Waiting:

@@ -33,6 +33,7 @@ type Rules struct {
 	Refusals          bool // reaching a limit undoes the whole script or MULTI
 	CommandTrials     bool // plain Redis writes, like scripts, first run with low limits
 	StretchedReplies  bool // a reply can hold one element of any size
+	WholePages        bool // a read with COUNT is cut only after its request has reached a limit
 
 	// The quota.
 	QuotaByEffect      bool // a write at the quota is checked by its effect, not by its kind

@@ -28,6 +28,7 @@ func build(version uint64) Rules {
 		Refusals:          version >= api.RefusalsSince,
 		CommandTrials:     version >= api.RefusalsSince,
 		StretchedReplies:  version >= api.DeliverySince,
+		WholePages:        version >= api.WholePagesSince,
 
 		QuotaByEffect:      version >= api.JudgedSince,
 		SmallStackDiscount: version >= api.SmallStacksSince,

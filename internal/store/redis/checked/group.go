@@ -71,7 +71,7 @@ func (c *Call) ChargeDelivery(consumer, entry string, delivered int, hasCount bo
 	const headerBytes = 4 * keyspace.MaxNameBytes
 	c.RequireWrite()
 	x := c.unchecked
-	if delivered > 0 && hasCount && !c.hasSpareRoom(redis.RoomOfEntry(x, entry)) {
+	if delivered > 0 && hasCount && !c.hasSpareRoom(redis.RoomOfEntry(x, entry)) && x.CutsPage() {
 		return false
 	}
 	paid := x.ChargeWork(execution.Steps, PendingSteps+len(consumer)/redis.CostPerStep) &&

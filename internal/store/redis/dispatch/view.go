@@ -32,6 +32,18 @@ func NewView(x *Execution, ctx *statemachine.Context) *View {
 // or Scan to each, in place of Reply.Values. If each returns false or stopped returns true, the
 // query ends with a code other than OK.
 func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) Reply {
+	scripts := v.x.Scripts
+	v.x.Pages = execution.Pages{}
+	r := v.attempt(query, each, stopped)
+	if v.x.Pages.Large && redis.LimitOf(&r) != "" { // only a script has such pages
+		v.x.Scripts = scripts
+		v.x.Pages.Cut = true
+		r = v.attempt(query, each, stopped)
+	}
+	return r
+}
+
+func (v *View) attempt(query []byte, each func([]byte) bool, stopped func() bool) Reply {
 	o := Operations.Read(query)
 	a, err := o.Decode(query)
 	if err != nil {
