@@ -100,7 +100,7 @@ type Config struct {
 	// a cluster at the version of an older release.
 	MaxClusterVersion uint64
 
-	// PrepareTransfer is replica.Config.PrepareTransfer. It may be nil.
+	// PrepareTransfer is host.Config.PrepareClients. It may be nil.
 	PrepareTransfer func() bool
 
 	// ScrubInterval is how often a running node reads its files to find damage.

@@ -11,8 +11,9 @@ import (
 )
 
 // A call is a request that one node sends to another, and that has one reply (api.Call). There are
-// three kinds: an operator's request (admin.go), a read that a node with a full disk forwards
-// (forwarding.go), and a hash check (comparison.go). The first two are relayed to the leader.
+// four kinds: an operator's request (admin.go), a read that a node with a full disk forwards
+// (forwarding.go), a hash check (comparison.go), and the preparation of a transfer (handover.go).
+// The first two are relayed to the leader.
 
 // maxCallMs bounds how long a node works on a peer's call.
 const maxCallMs = 60_000
@@ -160,6 +161,8 @@ func (h *Host) onCall(from raft.NodeID, m api.Call) {
 		serveCall(h, from, m, h.executeRead)
 	case opHash:
 		serveCall(h, from, m, h.executeHashCheck)
+	case opHandover:
+		serveCall(h, from, m, h.executeHandover)
 	default:
 		serveCall(h, from, m, func(q api.AdminRequest, reply func(api.AdminReply)) {
 			q.TimeoutMs = min(q.TimeoutMs, maxCallMs)
@@ -185,8 +188,13 @@ func serveCall[Request, Reply any](
 	})
 }
 
-// onCallReply passes a reply to the relay or comparison that awaits it.
+// onCallReply passes a reply to the relay, comparison or preparation that awaits it.
 func (h *Host) onCallReply(from raft.NodeID, m api.CallReply) {
+	if p := h.preparation; p != nil && m.ID == p.callID {
+		take := decode(m.Body, func(r handoverReply) { p.ready[from] = r.Ready })
+		take()
+		return
+	}
 	if m.ID == h.comparison.id {
 		h.inBackground(func() func() {
 			return decode(m.Body, func(r hashReply) { h.takeHash(from, m.ID, r) })

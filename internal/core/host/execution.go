@@ -91,11 +91,11 @@ func (t *transferTask) advance(h *Host) {
 	}
 }
 
-// newTransfer returns the transfer for a request with a deadline. The transfer waits for the node's
-// clients (replica.Config.PrepareTransfer), but leaves half of the time to the election.
+// newTransfer returns the transfer for a request with a deadline. The transfer waits for the
+// members' clients (PrepareTransfer), but leaves half of the time to the election.
 func (h *Host) newTransfer(to raft.NodeID, until uint64) *members.Transfer {
 	beginBy := (h.now + until) / 2
-	prepare := func() bool { return h.replica.PrepareTransfer() || h.now >= beginBy }
+	prepare := func() bool { return h.PrepareTransfer() || h.now >= beginBy }
 	return &members.Transfer{To: to, Clock: h.config.Clock, Prepare: prepare}
 }
 

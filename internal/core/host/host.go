@@ -30,9 +30,10 @@ type Host struct {
 	inMemory       backlog // the log
 	snapshotBehind bool    // see Events
 
-	callers    callers
-	calls      calls
-	comparison comparison
+	callers     callers
+	calls       calls
+	comparison  comparison
+	preparation *preparation // of the last planned transfer, or nil
 
 	draining  bool             // the node is about to stop, and takes no more requests
 	drainEnds uint64           // ms; from then on it stops though it leads
@@ -67,6 +68,10 @@ type Config struct {
 	// Named is told which number a request gets in the log; it may be nil.
 	Named func(t replica.Ticket, serial uint64)
 
+	// PrepareClients gets this node's clients ready for a planned change of the leader, and reports
+	// whether they are. It is called repeatedly, and must not block. It may be nil.
+	PrepareClients func() bool
+
 	// Reach tries to connect to an address. It is called outside the loop.
 	Reach func(address string, timeoutMs uint64) (connected bool)
 	// Probe asks the node at an address who it is. It is called outside the loop.
@@ -76,6 +81,7 @@ type Config struct {
 // New returns the host of a replica.
 func New(r *replica.Replica, c Config) *Host {
 	h := &Host{config: c, replica: r, handover: members.Transfer{Clock: c.Clock}}
+	h.handover.Prepare = h.prepareToStop
 	h.callers.reads = make(map[replica.Ticket]func(api.ReadResult))
 	h.setApplied(c.Applied)
 	h.comparison.record(uint64(r.Status().SnapshotIndex), c.Hash)
@@ -175,10 +181,16 @@ func (h *Host) HandOver(now uint64) bool {
 		return done
 	}
 	if refusal.Code == api.CodeTransferFailed { // another node may take over
-		*t = members.Transfer{Clock: t.Clock, Passed: append(t.Passed, t.To)}
+		*t = members.Transfer{Clock: t.Clock, Passed: append(t.Passed, t.To), Prepare: t.Prepare}
 	}
 	nobody := refusal.Code == api.CodeNotVoter && len(t.Passed) == 0
 	return nobody || h.replica.Status().Role != raft.Leader
+}
+
+// prepareToStop waits for the other members' clients, but leaves half of the time to the election.
+// This node's own clients have left.
+func (h *Host) prepareToStop() bool {
+	return h.prepareMembers() || h.now+handoverPatience/2*h.config.Clock.Election >= h.drainEnds
 }
 
 // setInForce takes the latest configuration in the log. The index of its entry would not tell

@@ -33,6 +33,7 @@ type Contact struct {
 	Supports    uint64 // the highest cluster version of its release
 	Connected   bool
 	TookPart    bool // it belonged to the cluster at that handshake
+	HasRESP     bool // it has a Redis port
 }
 
 // contactOf returns the contact with an incarnation, or a zero Contact.

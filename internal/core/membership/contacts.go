@@ -162,7 +162,7 @@ func (m *Membership) announcement(node uint64) members.Contact {
 	}
 	return members.Contact{
 		Node: node, Incarnation: h.Incarnation, Address: h.Peer, Name: h.Name, Supports: h.Supports(),
-		Connected: connected, TookPart: h.Cluster != "",
+		Connected: connected, TookPart: h.Cluster != "", HasRESP: h.RESP != "",
 	}
 }
 

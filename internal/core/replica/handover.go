@@ -35,7 +35,7 @@ func (r *Replica) handOver() {
 		return p.ID == r.config.ID || !s.Members.IsVoter(p.ID) || p.QuietTicks > quiet ||
 			peer.space >= needed || mayBeBehind || r.space.own < api.SpaceLow && r.keptPace(peer)
 	})
-	if len(able) == 0 || !r.PrepareTransfer() {
+	if len(able) == 0 || !r.prepareTransfer() {
 		return
 	}
 	// The voters take turns, because one may refuse: it reports no lag before api.LagSince.
@@ -49,8 +49,8 @@ func (r *Replica) handOver() {
 	_ = r.Engine().Transfer(best.ID) // it fails if this node leads no more, or hands over already
 }
 
-// PrepareTransfer reports whether a planned transfer of the leadership may begin; see
+// prepareTransfer reports whether a planned transfer of the leadership may begin; see
 // Config.PrepareTransfer.
-func (r *Replica) PrepareTransfer() bool {
+func (r *Replica) prepareTransfer() bool {
 	return r.config.PrepareTransfer == nil || r.config.PrepareTransfer()
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
@@ -113,7 +112,7 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 		stopDelivery = c.subscribed.deliverWhileBlocked(cancel)
 	}
 	c.callOptions.OutageTolerance = c.server.Wait
-	var pendingHandover *sentinel.Handover // that has refused the woken write, or nil
+	var pendingHandover <-chan struct{} // of the handover that has refused the woken write, or nil
 	c.callOptions.OnSleep = c.gate.Withdraw
 	c.callOptions.OnWake = func() (refusal api.Code) {
 		woken = true

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 )
 
 // Package sentinel explains the handover at a planned change of the master.
@@ -19,8 +18,8 @@ func (s *Server) hasWritesInFlight() bool {
 
 // awaitHandover returns when a write may begin, or errHangUp if its client has left meanwhile.
 func (c *conn) awaitHandover() *gateway.Error {
-	for h := c.gate.Begin(c.out.send); h != nil; h = c.gate.Begin(c.out.send) {
-		<-h.Done()
+	for held := c.gate.Begin(c.out.send); held != nil; held = c.gate.Begin(c.out.send) {
+		<-held
 		if c.hasClosedAfterReply() {
 			return errHangUp
 		}
@@ -33,10 +32,10 @@ func (c *conn) awaitHandover() *gateway.Error {
 
 // awaitHandoverEnd waits for the end of a planned change of the master. It returns false if ctx has
 // ended.
-func awaitHandoverEnd(ctx context.Context, h *sentinel.Handover) bool {
+func awaitHandoverEnd(ctx context.Context, held <-chan struct{}) bool {
 	select {
 	case <-ctx.Done():
-	case <-h.Done():
+	case <-held:
 	}
 	return ctx.Err() == nil
 }

@@ -65,7 +65,7 @@ func (s *Server) handOver(ctx context.Context) {
 	defer h.End()
 	s.stopping.Store(true)
 	if !isLeader || s.transferLeadership(ctx) {
-		awaitHandoverEnd(ctx, h)
+		awaitHandoverEnd(ctx, h.Done())
 	}
 }
 
@@ -74,7 +74,7 @@ func (s *Server) handOver(ctx context.Context) {
 func (s *Server) transferLeadership(ctx context.Context) bool {
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
 	defer call.Finish()
-	call.SetTimeout(stopGrace)
+	call.SetTimeout(2 * sentinel.MaxHandoverDelay) // half of it is for the clients of other nodes
 	call.Operation = &anyCommand
 	_, e := call.Administer(ctx, api.AdminRequest{Op: api.AdminTransfer})
 	return e == nil || e.Outcome == gateway.Unknown

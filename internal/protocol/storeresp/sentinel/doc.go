@@ -11,6 +11,9 @@
 // back new writes, and lets those in flight finish. A moment after the change, it runs the held
 // writes of the clients that are still there. Reads go on, because a resent read is harmless.
 //
+// Such a client may have a connection to any node, so the leader has every node prepare
+// (internal/core/host/handover.go: PrepareTransfer).
+//
 // The package knows no connection. Package storeresp gives each one a [Gate] for its writes, a
 // [Subscription] for events, and a [View] for each question.
 //

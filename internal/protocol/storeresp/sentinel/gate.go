@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 )
@@ -10,23 +11,24 @@ import (
 // connection's goroutine; any goroutine may call the other methods.
 type Gate struct {
 	sentinel   *Sentinel
+	opened     time.Time
 	inFlight   atomic.Bool // a write of the current pipeline has begun, and does not sleep
 	answeredIn *Handover   // the handover during which the last pipeline with a write ended
 }
 
 // NewGate returns the gate for a new connection.
-func (s *Sentinel) NewGate() *Gate { return &Gate{sentinel: s} }
+func (s *Sentinel) NewGate() *Gate { return &Gate{sentinel: s, opened: time.Now()} }
 
 // InFlight reports whether a write has begun whose reply has not been sent.
 func (g *Gate) InFlight() bool { return g.inFlight.Load() }
 
-// Begin marks a write as in flight, unless a handover holds it back. It then returns that handover,
-// and the caller must call Begin again when that is done. Before it holds a pipeline that has
+// Begin marks a write as in flight, unless a handover holds it back. It then returns a channel,
+// and the caller must call Begin again when that is closed. Before it holds a pipeline that has
 // begun, it calls sendReplies.
-func (g *Gate) Begin(sendReplies func() error) (holder *Handover) {
+func (g *Gate) Begin(sendReplies func() error) (held <-chan struct{}) {
 	// The mark comes first, so either the handover sees it, or this write sees the handover.
 	continuesPipeline := g.inFlight.Swap(true)
-	h := g.sentinel.handover.Load()
+	h, hold := g.hold()
 	if h == nil {
 		return nil
 	}
@@ -39,17 +41,35 @@ func (g *Gate) Begin(sendReplies func() error) (holder *Handover) {
 		_ = sendReplies() // an error also ends the connection's reads
 	}
 	g.inFlight.Store(false)
-	return h
+	return hold.Done()
 }
 
 // BeginWoken is Begin for a blocking write that has slept. It does not block.
-func (g *Gate) BeginWoken() (holder *Handover) {
+func (g *Gate) BeginWoken() (held <-chan struct{}) {
 	g.inFlight.Store(true)
-	h := g.sentinel.handover.Load()
-	if h != nil {
-		g.inFlight.Store(false)
+	h, hold := g.hold()
+	if h == nil {
+		return nil
 	}
-	return h
+	g.inFlight.Store(false)
+	return hold.Done()
+}
+
+// hold returns the handover that holds this connection's writes, and a context that ends when it
+// no longer does. Without such a handover it returns nil.
+func (g *Gate) hold() (*Handover, context.Context) {
+	h := g.sentinel.handover.Load()
+	if h == nil {
+		return nil, nil
+	}
+	hold := h.holdsOld
+	if g.opened.After(h.began) {
+		hold = h.holdsNew
+	}
+	if hold.Err() != nil {
+		return nil, nil
+	}
+	return h, hold
 }
 
 // Withdraw removes the mark of a write that sleeps, or whose connection ends.

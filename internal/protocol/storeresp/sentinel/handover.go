@@ -4,11 +4,15 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 const (
 	// MaxHandoverDelay is how long the change of the master waits for the writes in flight.
 	MaxHandoverDelay = 2 * time.Second
+	// maxLeaderDelay is how long the leader may go on asking, while it waits for other nodes.
+	maxLeaderDelay = MaxHandoverDelay + time.Second
 	// maxPipelineDelay is how long a pipeline that has begun may go on. It ends the turn of a client
 	// that never pauses, such as one that shares a connection between its callers.
 	maxPipelineDelay = time.Second
@@ -22,13 +26,19 @@ const (
 	handoverPollEvery = 5 * time.Millisecond
 )
 
-// Handover is one planned change of the master. Writes are held back for as long as it lasts.
+// Handover is one planned change of the master, at one node. Writes are held back while it lasts.
 type Handover struct {
-	began time.Time
-	ready atomic.Bool // the master may change now
+	began  time.Time
+	leader uint64            // at the beginning
+	master *api.MemberStatus // likewise; nil if there has been none
 
-	lasting context.Context
-	end     func()
+	ready      atomic.Bool  // the master may change now
+	askedAfter atomic.Int64 // the time.Duration from began to the last call of PrepareTransfer
+
+	// A connection's writes are held until one of these ends: holdsOld if it was open when the
+	// handover began, and otherwise holdsNew, which ends no later.
+	holdsOld, holdsNew context.Context
+	end, admitNew      func()
 }
 
 // waitsForPipelines reports whether a pipeline that has begun may still go on.
@@ -36,8 +46,8 @@ func (h *Handover) waitsForPipelines() bool {
 	return time.Since(h.began) < maxPipelineDelay && !h.ready.Load()
 }
 
-// Done returns a channel that is closed when the held writes may run.
-func (h *Handover) Done() <-chan struct{} { return h.lasting.Done() }
+// Done returns a channel that is closed when the handover has ended.
+func (h *Handover) Done() <-chan struct{} { return h.holdsOld.Done() }
 
 // End lets the held writes run now.
 func (h *Handover) End() { h.end() }
@@ -45,7 +55,11 @@ func (h *Handover) End() { h.end() }
 // PrepareTransfer holds back new writes, and reports whether the leadership may move now. Call it
 // again until it returns true, which takes at most MaxHandoverDelay. It does not block. The writes
 // resume by themselves, whether or not the leadership moves.
-func (s *Sentinel) PrepareTransfer() bool { return s.BeginHandover().ready.Load() }
+func (s *Sentinel) PrepareTransfer() bool {
+	h := s.BeginHandover()
+	h.askedAfter.Store(int64(time.Since(h.began)))
+	return h.ready.Load()
+}
 
 // BeginHandover returns the current handover, and starts one if there is none.
 func (s *Sentinel) BeginHandover() *Handover {
@@ -54,8 +68,10 @@ func (s *Sentinel) BeginHandover() *Handover {
 	if h := s.handover.Load(); h != nil {
 		return h
 	}
-	h := &Handover{began: time.Now()}
-	h.lasting, h.end = context.WithCancel(s.running)
+	leadership, _ := s.node.Leadership()
+	h := &Handover{began: time.Now(), leader: leadership.Leader, master: s.last.Load()}
+	h.holdsOld, h.end = context.WithCancel(s.running)
+	h.holdsNew, h.admitNew = context.WithCancel(h.holdsOld)
 	s.handover.Store(h)
 	h.ready.Store(!s.node.HasClients()) // a later client sees the handover
 	go s.runHandover(h)
@@ -67,10 +83,13 @@ func (s *Sentinel) runHandover(h *Handover) {
 	defer s.handover.Store(nil)
 	s.awaitWritesInFlight(h)
 	h.ready.Store(true)
-	changed := s.awaitOtherLeader(h)
+	changed, isMaster := s.awaitChange(h)
 	h.ready.Store(false) // a further transfer needs a handover of its own
+	if isMaster {        // clients are connecting here to stay
+		h.admitNew()
+	}
 	if changed {
-		sleep(h.lasting, switchGrace)
+		sleep(h.holdsOld, switchGrace)
 	}
 }
 
@@ -78,7 +97,7 @@ func (s *Sentinel) runHandover(h *Handover) {
 func (s *Sentinel) awaitWritesInFlight(h *Handover) {
 	busyAt := h.began.Add(PipelineGap)
 	for time.Since(busyAt) < replyGrace && time.Since(h.began) < MaxHandoverDelay {
-		if !sleep(h.lasting, handoverPollEvery) {
+		if !sleep(h.holdsOld, handoverPollEvery) {
 			return
 		}
 		if s.node.HasWritesInFlight() {
@@ -87,19 +106,24 @@ func (s *Sentinel) awaitWritesInFlight(h *Handover) {
 	}
 }
 
-// awaitOtherLeader reports whether the sentinels have a master under another leader. It gives up
-// after two election timeouts, by which time the transfer has failed.
-func (s *Sentinel) awaitOtherLeader(h *Handover) bool {
-	for began := time.Now(); sleep(h.lasting, handoverPollEvery); {
+// awaitChange reports whether there is a new master, or a master under a new leader, and whether
+// that master is this node. It gives up two election timeouts after the leader has last asked, by
+// which time the transfer has failed.
+func (s *Sentinel) awaitChange(h *Handover) (changed, isMaster bool) {
+	readyAfter := time.Since(h.began)
+	for sleep(h.holdsOld, handoverPollEvery) {
 		status := s.node.Status()
-		if master, _ := s.Refresh(); master != nil && status.LeaderID != status.NodeID {
-			return true
+		master, _ := s.Refresh()
+		if master != nil && (status.LeaderID != h.leader || h.master != nil && master.ID != h.master.ID) {
+			return true, master.ID == status.NodeID
 		}
-		if time.Since(began) > time.Duration(status.SilentMs)*time.Millisecond {
+		askedAfter := min(time.Duration(h.askedAfter.Load()), maxLeaderDelay)
+		timeout := time.Duration(status.SilentMs) * time.Millisecond
+		if time.Since(h.began) > max(readyAfter, askedAfter)+timeout {
 			break
 		}
 	}
-	return false
+	return false, false
 }
 
 // sleep reports whether the time has passed before ctx has ended.
