@@ -204,7 +204,7 @@ func (c *conn) endWith(text string) {
 func (c *conn) hangUp() {
 	c.out.countError()
 	c.subscribed.endAll()
-	if c.out.send() != nil {
+	if c.out.sendLast() != nil {
 		return
 	}
 	c.done.Store(true)

@@ -21,13 +21,20 @@ func (c *conn) awaitHandover() *gateway.Error {
 	for held := c.gate.Begin(c.out.send); held != nil; held = c.gate.Begin(c.out.send) {
 		<-held
 		if c.hasClosedAfterReply() {
-			return errHangUp
+			return c.dropRest()
 		}
 	}
 	if c.hasLeftForNewMaster() {
-		return errHangUp
+		return c.dropRest()
 	}
 	return nil
+}
+
+// dropRest returns errHangUp for a write that has not been sent, because its client seems to have
+// left for the new master.
+func (c *conn) dropRest() *gateway.Error {
+	c.out.lastReply = errRestNotRun
+	return errHangUp
 }
 
 // awaitHandoverEnd waits for the end of a planned change of the master. It returns false if ctx has

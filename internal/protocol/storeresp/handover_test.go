@@ -1,7 +1,9 @@
 package storeresp_test
 
 import (
+	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +53,7 @@ func TestHandoverHoldsBackWrites(t *testing.T) {
 
 	stays.expect("the held write", ":1")
 	worker.expect("the sleeping pop", `["l" "a"]`)
+	leaves.expect("the dropped write", "-TRYAGAIN …were not run…")
 	leaves.expectClosed()
 	reader.run("EXISTS leaves", ":0")
 }
@@ -85,4 +88,37 @@ func TestHandoverLetsAPipelineFinish(t *testing.T) {
 		t.Errorf("the master may change after %s of the pipeline's 2 writes", n)
 	}
 	r.expect("the rest", ":2")
+}
+
+// A client that half-closes gets a reply to each command that has run, and an error for the rest.
+func TestHalfClosedLoadAtAChangeOfTheMaster(t *testing.T) {
+	t.Parallel()
+	const pushes = 1000 // they arrive in several reads
+	c := startCluster(t, 2, func(c *server.Config) { advertiseNames(c); c.RESPWait = timeout })
+	c.elect(0, 0, 0, 1)
+	older := c.connect(1)
+	older.run("PING", "+PONG")
+	c.elect(1, 1, 0, 1)
+	newer := c.connect(1)
+	newer.run("PING", "+PONG")
+
+	load := func(r client, list string) (replies int, last string) {
+		r.send(strings.Repeat("RPUSH "+list+" x; ", pushes) + "PING")
+		r.halfClose()
+		for reply, err := r.Receive(); err == nil; reply, err = r.Receive() {
+			replies++
+			last = reply.String()
+		}
+		return replies - 1, last
+	}
+	if replies, last := load(newer, "newer"); replies != pushes || last != "+PONG" {
+		t.Errorf("a connection from after the change gets %d replies, and then %s", replies, last)
+	}
+	replies, last := load(older, "older")
+	if replies < pushes {
+		c.match("the last reply", last, "-… The client closed its sending side during a change…")
+	}
+	if !strings.HasPrefix(last, "-UNKNOWN") {
+		c.connect(1).run("LLEN older", fmt.Sprint(":", replies))
+	}
 }

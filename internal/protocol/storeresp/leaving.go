@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // The end of a connection's input does not prove that its client has left: `echo LPOP q | nc` only
@@ -17,6 +19,17 @@ const stalledClient = time.Second
 // switchWindow is how long after a change of the master clients close their connections for it.
 const switchWindow = 2 * time.Second
 
+// A client that is taken to have left for a new master may have only half-closed its connection, as
+// a bulk load does. So the last reply on such a connection is one of these errors.
+const (
+	errRestNotRun = redis.ReplyError("TRYAGAIN " + closedAtChange + "This command and all behind it " +
+		"were not run. Send them again on a new connection.")
+	errRestUnknown = redis.ReplyError("UNKNOWN " + closedAtChange + "The commands without a reply " +
+		"may have taken effect, but popped items are put back. Read the data to find out.")
+
+	closedAtChange = "The client closed its sending side during a change of the master. "
+)
+
 var processStart = time.Now()
 
 // uptime is a monotonic time that fits an atomic.
@@ -29,10 +42,11 @@ func (c *conn) hasAbandoned(waited time.Duration) bool {
 }
 
 // hasLeftForNewMaster reports whether the client has closed its connection within switchWindow of a
-// change of the master. It then resends its commands there.
+// change of the master. It then resends its commands there. A connection that was opened after the
+// change is not closed for it.
 func (c *conn) hasLeftForNewMaster() bool {
 	changedAt := c.server.sentinel.ChangedAt()
-	return !changedAt.IsZero() && time.Since(changedAt) < switchWindow && c.hasClosedAfterReply()
+	return changedAt.After(c.began) && time.Since(changedAt) < switchWindow && c.hasClosedAfterReply()
 }
 
 // hasClosedAfterReply reports whether the connection was killed, or its input has ended after the

@@ -78,9 +78,20 @@ func (o *outbox) takeUnwritten() (all []redis.Popped) {
 // omitReplies closes the connection after the replies so far. If those have popped items and the
 // client may have left, they are omitted too.
 func (c *conn) omitReplies() {
-	if len(c.out.outbox.offsets) == 0 || !c.socket.hasEnded() {
-		c.out.send()
+	o := &c.out
+	if o.outbox.muted {
+		return
 	}
-	c.out.outbox.muted, c.closing = true, true
-	c.server.returns.add(c.out.outbox.takeUnwritten())
+	if len(o.outbox.offsets) == 0 || !c.socket.hasEnded() {
+		o.send()
+	}
+	switch {
+	case c.socket.killed.Load(), o.mayHaveBegunReply(): // an error would be read as part of that
+		o.lastReply = ""
+	case o.lastReply == "" && c.hasLeftForNewMaster(), o.lastReply != "" && len(o.Bytes()) > 0:
+		o.lastReply = errRestUnknown
+	}
+	o.outbox.muted = true
+	c.closing = true
+	c.server.returns.add(o.outbox.takeUnwritten())
 }

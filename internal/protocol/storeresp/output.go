@@ -5,22 +5,50 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/resp"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp/stats"
+	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
 // output buffers a connection's replies, and counts the errors among them.
 type output struct {
 	resp.Writer
-	outbox outbox // the sink of Writer
-	stats  *stats.Counters
+	outbox    outbox // the sink of Writer
+	stats     *stats.Counters
+	flushedAt int64 // outbox.written after the last Flush, and so between two replies
+
+	// lastReply, unless it is "", takes the place of the replies that the outbox has left out.
+	lastReply redis.ReplyError
 }
 
 // offset returns where the next byte of a reply will be in the stream.
 func (o *output) offset() int64 { return o.outbox.written + int64(len(o.Bytes())) }
 
+// Flush writes the buffered replies, which must be complete.
+func (o *output) Flush() error {
+	err := o.Writer.Flush()
+	o.flushedAt = o.outbox.written
+	return err
+}
+
+// mayHaveBegunReply reports whether the stream may end within a reply whose rest is buffered.
+func (o *output) mayHaveBegunReply() bool {
+	return len(o.Bytes()) > 0 && o.outbox.written != o.flushedAt
+}
+
 // send writes the buffered replies between two requests.
 func (o *output) send() error {
 	defer o.outbox.release()
 	return o.Flush()
+}
+
+// sendLast writes the buffered replies of a connection that ends, and then lastReply.
+func (o *output) sendLast() error {
+	if err := o.send(); err != nil || o.lastReply == "" {
+		return err
+	}
+	o.outbox.muted = false
+	o.Error(string(o.lastReply))
+	o.countError()
+	return o.send()
 }
 
 // writeLocal writes the reply to a command without steps.
