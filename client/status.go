@@ -72,6 +72,10 @@ type Member struct {
 	// Responding reports that the member is connected and, if the node expects regular messages from
 	// it, sends them. Nodes of release 0.2 and earlier never set it.
 	Responding bool `json:"responding,omitempty"`
+	// Availability is "available" if a voter would help a write now. Otherwise it is the cause:
+	// "silent", "behind", "full" or "stopping". It is "" for other members, at a node that does not
+	// lead, up to release 0.6, and in the result of Members before cluster version 8.
+	Availability string `json:"availability,omitempty"`
 
 	// Name is the member's name, or "" if it has none.
 	Name string `json:"name,omitempty"`

@@ -25,6 +25,8 @@ x-node: &node
   environment:
     # In an outage, Redis commands wait this long.
     DRYSTONE_RESP_WAIT: 20s
+    # At a stop, a voter serves until a majority is available without it, for this long at most.
+    DRYSTONE_STOP_WAIT: 2m
     # For `docker compose exec drystone-1 drystone ...`.
     DRYSTONE_CA: /certs/ca.pem
     DRYSTONE_ENDPOINTS: drystone-1:12380,drystone-2:12380,drystone-3:12380
@@ -37,7 +39,8 @@ x-node: &node
   # A new cluster limits its data to a quarter of this.
   mem_limit: 2g
   restart: unless-stopped
-  stop_grace_period: 30s
+  # Longer than DRYSTONE_STOP_WAIT.
+  stop_grace_period: 150s
 
 services:
   drystone-1:

@@ -82,7 +82,8 @@ spec:
       automountServiceAccountToken: false
       # The Service drystone would add variables such as DRYSTONE_PORT, which look like settings.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      # Longer than DRYSTONE_STOP_WAIT.
+      terminationGracePeriodSeconds: 150
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -136,6 +137,9 @@ spec:
             # An older image ignores a variable that it lacks, but would not start with the flag.
             - name: DRYSTONE_RESP_WAIT
               value: 20s
+            # At a stop, a voter serves until a majority is available without it, for this long at most.
+            - name: DRYSTONE_STOP_WAIT
+              value: 2m
           ports:
             - name: peer
               containerPort: 12379

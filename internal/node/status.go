@@ -70,6 +70,8 @@ func (n *Node) hostStatus() api.Status {
 	v.Applied.Diverged = v.Applied.Diverged || seen.diverged
 	v.LagMs, v.Self.LeaderServes, v.Skew = seen.lagMs, seen.serves, seen.skew
 	v.NonVoters = seen.nonVoters
+	v.Voters = seen.voters
+	v.StopWait = seen.stopWait
 	space := c.diskSpace()
 	v.Disk = health.Disk{
 		Name: n.config.Dir, Space: space.Left(), Full: space.Full(), LogBytes: c.store.Bytes(),

@@ -58,6 +58,9 @@ var (
 	NonVoterUnavailable = declare("non_voter_unavailable", advisory,
 		"A [non-voter](cluster.md#non-voters) is down, full or behind, or holds back a cluster "+
 			"version. Writes are not affected")
+	WaitingToStop = declare("waiting_to_stop", advisory,
+		"The node was asked to stop, and [waits](cluster.md#restarting-nodes) until a majority is "+
+			"available without it")
 	NameNotRegistered = declare("name_not_registered", advisory,
 		"Another member has the node's [name](lost-nodes.md#names), or the cluster version is below 7")
 )

@@ -59,6 +59,7 @@ type Input struct {
 	ConfigFile string
 	LogFormat  string
 	LogLevel   string
+	StopWait   time.Duration
 	Dev        string // directory of the dev cluster that has started the node; "": none has
 
 	embedded bool     // the input comes from Options
@@ -142,6 +143,11 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 		"election timeout T; each timeout is random in [T, 2T)")
 	fs.DurationVar(&in.diskTimeout, "disk-timeout", 2*time.Second,
 		"a leader steps down if a disk write stalls for longer than this")
+	if !in.embedded { // a program stops its node by itself
+		fs.DurationVar(&in.StopWait, "stop-wait", 0, "at SIGTERM or Ctrl-C, go on serving for up to "+
+			"this long, until a majority of the voters is available without this node (default off)")
+		ZeroMeansDefault(fs, "stop-wait")
+	}
 	fs.Uint64Var(&in.snapshotEntries, "snapshot-entries", 100_000, "take a snapshot after this "+
 		"many log entries")
 	fs.Var(&in.snapshotBytes, "snapshot-bytes", "take a snapshot after this many bytes of log")
@@ -229,6 +235,9 @@ func (in *Input) CheckBounds() error {
 	if in.election < 2*in.heartbeat {
 		return failure.Usage("--election %v is shorter than two heartbeats of %v: followers would "+
 			"campaign against a healthy leader", in.election, in.heartbeat)
+	}
+	if in.StopWait < 0 {
+		return failure.Usage("--stop-wait %v is negative: use 0 to turn it off", in.StopWait)
 	}
 	if in.snapshotEntries == 0 {
 		return failure.Usage("--snapshot-entries 0: must be at least 1")

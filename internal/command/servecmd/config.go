@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/BurntSushi/toml"
@@ -65,6 +66,10 @@ func checkLateVariable(flag, value string) error {
 	case "non-voter":
 		if _, err := strconv.ParseBool(nodeconfig.TrimNumber(value)); err != nil {
 			return errors.New("is neither true nor false")
+		}
+	case "stop-wait":
+		if wait, err := time.ParseDuration(strings.TrimSpace(value)); err != nil || wait < 0 {
+			return errors.New("is not a time such as 2m")
 		}
 	}
 	return nil

@@ -24,10 +24,6 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
-// loadStopTimeout replaces StopTimeout while the node is loading its data. No request is in
-// progress then, and the directory is consistent at any moment.
-const loadStopTimeout = time.Second
-
 // New returns the serve command.
 func New(g *cli.Globals) *cobra.Command {
 	var in *nodeconfig.Input
@@ -72,7 +68,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 			for _, warning := range defaultWarnings(g.App, c.LocalNonPersistentFlags(), from) {
 				logger.Warn(warning)
 			}
-			s := &running{app: g.App, plan: plan, dev: in.Dev, log: logger}
+			s := &running{app: g.App, plan: plan, dev: in.Dev, stopWait: in.StopWait, log: logger}
 			if err := s.run(); err != nil {
 				// Write it through the log's queue, because standard error may hang.
 				var stderr io.Writer = escaping{lines}
@@ -112,6 +108,8 @@ type running struct {
 	plan *nodeconfig.Plan
 	dev  string // see nodeconfig.Input.Dev
 	log  *slog.Logger
+
+	stopWait time.Duration // --stop-wait
 
 	*server.Server
 	advice  *servePlan
@@ -158,9 +156,14 @@ func (s *running) run() error {
 	failed := s.work()
 	select {
 	case sig := <-signals:
-		return s.stop(signals, "signal", sig.String())
+		signalledAt := time.Now()
+		if second := s.awaitStop(signals, signalledAt); second != nil {
+			return stoppedImmediately(second)
+		}
+		return s.stop(signals, signalledAt, "signal", sig.String())
 	case err := <-failed:
-		return errors.Join(cli.Errorf("the node has stopped: %v", err), s.stop(signals, "error", err))
+		stopErr := s.stop(signals, time.Now(), "error", err)
+		return errors.Join(cli.Errorf("the node has stopped: %v", err), stopErr)
 	case <-s.Done():
 		return exitError(s.advice, s.Err())
 	}
@@ -199,65 +202,6 @@ func (s *running) work() <-chan error {
 
 // waits logs why the node has not started yet.
 func (s *running) waits(why string) { s.log.Warn(why) }
-
-// stop ends the node gracefully, and logs why. Another signal ends it at once, and so does a limit,
-// because a disk may hang.
-func (s *running) stop(signals <-chan os.Signal, why ...any) error {
-	what, limit := "rejecting new requests, and finishing those in progress",
-		cli.StopTimeout+server.Grace
-	select {
-	case <-s.Loaded():
-	default:
-		what, limit = "the node was still loading its data; the data is unchanged", loadStopTimeout
-	}
-	s.log.Info("stopping: "+what, why...)
-	ctx, cancel := context.WithTimeout(context.Background(), cli.StopTimeout)
-	defer cancel()
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		s.endWork()
-		if err := s.Close(ctx); err != nil {
-			s.log.Warn(err.Error(), "bound", cli.StopTimeout)
-		}
-	}()
-	if sig := another(signals, time.Now(), earlier(stopped, limit)); sig != nil {
-		return cli.Errorf("stopped immediately by a second signal (%s); the log on disk is intact", sig)
-	}
-	if err := s.Err(); err != nil { // it had failed as the signal came
-		return exitError(s.advice, err)
-	}
-	s.log.Info("stopped")
-	return nil
-}
-
-// earlier is closed with done, or after a limit.
-func earlier(done <-chan struct{}, limit time.Duration) chan struct{} {
-	either := make(chan struct{})
-	go func() {
-		defer close(either)
-		select {
-		case <-done:
-		case <-time.After(limit):
-		}
-	}()
-	return either
-}
-
-// another waits for a second signal, and ignores one that belongs to the first. nil: the node has
-// stopped before.
-func another(signals <-chan os.Signal, first time.Time, stopped <-chan struct{}) os.Signal {
-	for {
-		select {
-		case <-stopped:
-			return nil
-		case sig := <-signals:
-			if time.Since(first) > cli.SignalDebounce {
-				return sig
-			}
-		}
-	}
-}
 
 // config returns the server's configuration, without its listeners.
 func (s *running) config() server.Config {

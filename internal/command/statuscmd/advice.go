@@ -93,6 +93,7 @@ func (o *ClusterView) advise(command string, dev bool) string {
 	if len(full) > 0 {
 		steps = append(steps, "Free disk space on "+words.List(full)+"; writes resume automatically.")
 	}
+	steps = append(steps, o.adviseUnavailable()...)
 	steps = append(steps, o.adviseMemory(command)...)
 	if len(stalled) > 0 {
 		steps = append(steps, "Check the disk of "+words.List(stalled)+".")

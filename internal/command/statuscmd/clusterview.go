@@ -47,6 +47,8 @@ type NodeView struct {
 	NonVoter bool `json:"non_voter,omitempty"`
 	// Unknown is true for a node that did not answer, if nothing shows that it is down.
 	Unknown bool `json:"unknown,omitempty"`
+	// Availability is "" unless the node is a voter, and the cluster has a leader.
+	Availability api.Availability `json:"availability,omitempty"`
 
 	rejects bool // the node is running, but TLS or the token keeps this command out
 }

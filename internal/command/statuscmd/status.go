@@ -23,7 +23,9 @@ nodes that it reaches have different tokens in force.
 
 The exit status is 0 if any node responded. With --check it is 0 only if the
 cluster is ok, has no urgent warning, and no node is still joining or a learner.
-Every node that responds must be a member, unless it was removed.
+Each voter must be available: it follows the leader, and has the entries that
+were committed a few seconds ago. Every node that responds must be a member,
+unless it was removed.
 A non-voter that is slow, full or down is only a warning.`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -37,6 +39,7 @@ A non-voter that is slow, full or down is only a warning.`,
 			o.askIndirectly(c.Context(), g)
 			if leader, _ := o.reportedLeader(); leader != 0 || o.bestStatus().Role == "leader" {
 				o.fetchExpected(c.Context(), g)
+				o.fetchAvailability(c.Context(), g)
 			}
 			o.judge()
 			o.Warnings = o.compareNodes()

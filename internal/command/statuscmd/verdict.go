@@ -62,10 +62,15 @@ func (o *ClusterView) judge() {
 	}
 	majority := voters/2 + 1
 	o.missing = max(0, majority-up)
-	count := fmt.Sprintf("%d of %s available", up, words.Plural(voters, "voter"))
+	unavailable := o.upButUnavailable()
+	available := up - len(unavailable)
+	count := fmt.Sprintf("%d of %s available", available, words.Plural(voters, "voter"))
 	down := "" // a clause that names the unreachable voters
 	if len(unreachable) > 0 {
 		down = "; " + words.List(unreachable) + " unreachable"
+	}
+	if len(unavailable) > 0 {
+		down += "; " + unavailable.FormatUnavailable()
 	}
 	switch {
 	case len(o.clusterMismatch()) > 0:
@@ -90,7 +95,16 @@ func (o *ClusterView) judge() {
 	case up < voters:
 		o.Verdict = "degraded"
 		o.Reason = fmt.Sprintf("node %d is the leader%s; %s, %s", o.Leader, down, count,
-			formatTolerance(up-majority)) + strings.Join(quarantined, "")
+			formatTolerance(available-majority)) + strings.Join(quarantined, "")
+	case available < voters:
+		o.Verdict = "degraded"
+		o.Reason = fmt.Sprintf("node %d is the leader%s; %s, %s", o.Leader, down, count,
+			formatTolerance(available-majority))
+		for _, problem := range unhealthy {
+			if !strings.HasSuffix(problem, down) { // the leader reports the same voters
+				o.Reason += "; " + problem
+			}
+		}
 	case len(unhealthy) > 0:
 		o.Verdict, o.Reason = "degraded", strings.Join(unhealthy, "; ")
 	case o.hasFormedPartly():
@@ -133,6 +147,9 @@ func (n *NodeView) formatLearner() string {
 }
 
 func formatTolerance(n int) string {
+	if n < 0 {
+		return "writes may have to wait"
+	}
 	if n == 0 {
 		return "cannot tolerate a failure"
 	}

@@ -143,6 +143,8 @@ type MemberStatus struct {
 	// Responding is false if the member is not connected, or is silent although it should send to the
 	// answering node regularly. Followers send nothing to each other.
 	Responding bool `json:"responding,omitempty"`
+	// Availability is the leader's verdict on a voter, and "" elsewhere.
+	Availability Availability `json:"availability,omitempty"`
 
 	Name string `json:"name,omitempty"`
 	// NonVoter is set for a member that is no voter, and becomes one only at an operator's request.
@@ -151,6 +153,18 @@ type MemberStatus struct {
 	Sentinel  string `json:"-"` // see wire.Hello
 	StartedMs uint64 `json:"-"`
 }
+
+// Availability says whether a voter would help a write now, or why not: see health.Tracker.
+type Availability string
+
+// All verdicts on a voter.
+const (
+	VoterAvailable Availability = "available"
+	VoterSilent    Availability = "silent"   // it does not answer the leader
+	VoterBehind    Availability = "behind"   // it lacks committed entries
+	VoterFull      Availability = "full"     // its disk takes no more entries
+	VoterStopping  Availability = "stopping" // it has decided to stop
+)
 
 // NeverHeardMs is the age of the state of a node that has not caught up with a leader since it
 // started: nobody knows how old it is. It is the largest integer that JSON's numbers hold exactly.

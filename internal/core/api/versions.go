@@ -112,8 +112,8 @@ const (
 // Version 8, of the next release.
 const (
 	ConfirmationsSince = 8 // the roster records that a non-voter has taken part
-
-	KeyExpirySince = 8 // the reply to a read of a key has its expiry
-	HandoversSince  = 8 // all members hold their Redis writes before a planned transfer
-	WholePagesSince = 8 // a read with COUNT takes fewer entries only if its request fails otherwise
+	KeyExpirySince     = 8 // the reply to a read of a key has its expiry
+	HandoversSince     = 8 // all members hold their Redis writes before a planned transfer
+	WholePagesSince    = 8 // a read with COUNT takes fewer entries only if its request fails otherwise
+	StopCallsSince     = 8 // voters call the leader before they stop; its list shows who is available
 )

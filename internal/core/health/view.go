@@ -43,6 +43,8 @@ type View struct {
 	CalledBy string
 
 	NonVoters NonVoterProblems
+	Voters    Availabilities
+	StopWait  *StopVerdict // on which this node is waiting to stop; nil: it is not waiting
 }
 
 // State is the applied state as others may see it.
@@ -143,6 +145,7 @@ func (v *View) Status() api.Status {
 	v.addNonVoterWarning(&s)
 	v.addListedWarning(&s)
 	v.addCalledByWarning(&s)
+	v.addStopWarning(&s)
 	for _, id := range r.Members.All() {
 		if v.Contact(uint64(id)).HoldsUpgrades {
 			s.HeldBy = append(s.HeldBy, uint64(id))
@@ -179,6 +182,9 @@ func (v *View) Members(of raft.Members) (rows []api.MemberStatus) {
 func (v *View) Member(of raft.Members, id raft.NodeID) api.MemberStatus {
 	m := v.member(uint64(id), of.IsVoter(id))
 	m.Responding = !v.isSilent(id)
+	if v.Raft.Role == raft.Leader {
+		m.Availability = v.Voters[id]
+	}
 	for _, p := range v.Raft.Progress {
 		if p.ID == id {
 			match := uint64(p.Match)
@@ -238,6 +244,8 @@ func (v *View) health() (api.Health, string) {
 			leads + "; the nodes' states have diverged, and no majority has the same state"
 	case len(silent) > 0:
 		return api.HealthDegraded, leads + "; " + formatSilent(silent) + " to this node"
+	case v.Raft.Role == raft.Leader && len(v.Voters.Unavailable()) > 0:
+		return api.HealthDegraded, leads + "; " + v.Voters.FormatUnavailable()
 	case table == warning.DeduplicationFull:
 		return api.HealthDegraded, leads + "; the deduplication table is full"
 	}

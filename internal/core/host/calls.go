@@ -6,14 +6,15 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // A call is a request that one node sends to another, and that has one reply (api.Call). There are
-// four kinds: an operator's request (admin.go), a read that a node with a full disk forwards
-// (forwarding.go), a hash check (comparison.go), and the preparation of a transfer (handover.go).
-// The first two are relayed to the leader.
+// five kinds: an operator's request (admin.go), a read that a node with a full disk forwards
+// (forwarding.go), a hash check (comparison.go), the preparation of a transfer (handover.go), and
+// a stop call (stopping.go). The first two are relayed to the leader.
 
 // maxCallMs bounds how long a node works on a peer's call.
 const maxCallMs = 60_000
@@ -163,6 +164,10 @@ func (h *Host) onCall(from raft.NodeID, m api.Call) {
 		serveCall(h, from, m, h.executeHashCheck)
 	case opHandover:
 		serveCall(h, from, m, h.executeHandover)
+	case opStop:
+		serveCall(h, from, m, func(call stopCall, reply func(health.StopVerdict)) {
+			h.onStopCall(from, call, reply)
+		})
 	default:
 		serveCall(h, from, m, func(q api.AdminRequest, reply func(api.AdminReply)) {
 			q.TimeoutMs = min(q.TimeoutMs, maxCallMs)
@@ -188,7 +193,7 @@ func serveCall[Request, Reply any](
 	})
 }
 
-// onCallReply passes a reply to the relay, comparison or preparation that awaits it.
+// onCallReply passes a reply to the relay, comparison, preparation or stop that awaits it.
 func (h *Host) onCallReply(from raft.NodeID, m api.CallReply) {
 	if p := h.preparation; p != nil && m.ID == p.callID {
 		take := decode(m.Body, func(r handoverReply) { p.ready[from] = r.Ready })
@@ -199,6 +204,10 @@ func (h *Host) onCallReply(from raft.NodeID, m api.CallReply) {
 		h.inBackground(func() func() {
 			return decode(m.Body, func(r hashReply) { h.takeHash(from, m.ID, r) })
 		})
+		return
+	}
+	if m.ID == h.stop.callID && h.stop.step == stopWaiting {
+		h.inBackground(func() func() { return decode(m.Body, h.takeStopVerdict) })
 		return
 	}
 	for _, r := range h.calls.relays {

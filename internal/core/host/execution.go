@@ -29,6 +29,12 @@ func (h *Host) leaderReply() api.AdminReply {
 	s := h.replica.Status()
 	reply := h.describe(&s, s.Members, min(s.MembersIndex, s.Commit))
 	reply.Commit = uint64(s.Commit)
+	if h.replica.Version() >= api.StopCallsSince {
+		h.observeVoters(&s)
+		for i, m := range reply.Members {
+			reply.Members[i].Availability = h.voters.current[raft.NodeID(m.ID)]
+		}
+	}
 	return reply
 }
 

@@ -34,7 +34,9 @@ type Host struct {
 	calls       calls
 	comparison  comparison
 	preparation *preparation // of the last planned transfer, or nil
+	voters      voterWatch
 
+	stop      stopState
 	draining  bool             // the node is about to stop, and takes no more requests
 	drainEnds uint64           // ms; from then on it stops though it leads
 	handover  members.Transfer // to the node that leads after it
@@ -83,6 +85,7 @@ func New(r *replica.Replica, c Config) *Host {
 	h := &Host{config: c, replica: r, handover: members.Transfer{Clock: c.Clock}}
 	h.handover.Prepare = h.prepareToStop
 	h.callers.reads = make(map[replica.Ticket]func(api.ReadResult))
+	h.voters = newVoterWatch()
 	h.setApplied(c.Applied)
 	h.comparison.record(uint64(r.Status().SnapshotIndex), c.Hash)
 	h.setInForce(r.Status().Members)
@@ -109,6 +112,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	for _, id := range e.Lost {
 		r.Lost(id)
 		h.calls.onLost(id)
+		h.voters.onLost(id)
 	}
 	for i := range e.Applied {
 		h.reportApplied(&e.Applied[i])
@@ -164,6 +168,7 @@ func (h *Host) drain() {
 	if !h.draining {
 		h.draining, h.drainEnds = true, h.now+handoverPatience*h.config.Clock.Election
 	}
+	h.DecideStop()
 	h.replica.Drain()
 	h.refuseWaiters(sleeping, lapsed)
 }
@@ -222,7 +227,13 @@ func (h *Host) receive(p *Received) {
 	for _, m := range p.Messages {
 		switch peer := m.Peer.(type) {
 		case nil:
-			if (counts || !isReply(m.Raft)) && h.mayStep(&before, m.Raft) {
+			if isReply(m.Raft) {
+				if !counts {
+					continue
+				}
+				h.voters.answeredAt[p.From] = h.now
+			}
+			if h.mayStep(&before, m.Raft) {
 				h.replica.Engine().Step(*m.Raft)
 			}
 		case api.Call:

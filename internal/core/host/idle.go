@@ -6,7 +6,7 @@ package host
 //
 // Each timer of the host must be covered here. The simulator checks that.
 func (h *Host) IdleTicks() (ticks int, until uint64) {
-	if h.draining || h.HasCalls() || len(h.catchingUp) > 0 || h.awaitsPromotion() ||
+	if h.stop.step != serving || h.HasCalls() || len(h.catchingUp) > 0 || h.awaitsPromotion() ||
 		h.isOutOfDate() {
 		return 0, 0
 	}

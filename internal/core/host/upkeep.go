@@ -27,6 +27,8 @@ func (h *Host) tendMembers() {
 		h.drain()
 		return
 	}
+	h.observeVoters(&s)
+	h.advanceStop(&s)
 	h.replica.Agree(s.Members, standing.Version)
 	due := h.promoter.Due(s, h.inForce.Roster, h.now, h.config.Clock, h.replica.ReportedAt)
 	if h.inUpkeep || s.Role != raft.Leader {

@@ -52,6 +52,15 @@ func (g Guarded) Contact(id raft.NodeID) (c members.Contact) {
 	return c
 }
 
+// Silent returns the voters that do not respond to this node; see health.View.Silent.
+func (g Guarded) Silent(now uint64, s *raft.Status) (ids []uint64) {
+	g(func(m *Membership) {
+		v := m.View(now, *s)
+		ids = v.Silent()
+	})
+	return ids
+}
+
 // Describe returns a reply that lists the members of a configuration, as of a log index.
 func (g Guarded) Describe(
 	now uint64, s *raft.Status, of raft.Members, index raft.Index,

@@ -36,6 +36,8 @@ type Hub struct {
 	lastTold uint64 // the number of the last request that was told
 	health   string
 	reason   string
+
+	unavailable []uint64 // see State
 }
 
 // sampling says which requests are told, until it is replaced.
@@ -100,6 +102,7 @@ func (h *Hub) tell(e Event) {
 	if s, ok := e.Of.(State); ok {
 		h.mu.Lock()
 		s.Health, s.Reason, s.Answered = h.health, h.reason, h.answered.Load()
+		s.Unavailable = h.unavailable
 		h.state = e.At
 		h.mu.Unlock()
 		e.Of = s
@@ -149,10 +152,11 @@ func (h *Hub) Answers(index uint64, arrived time.Time) (tell bool) {
 }
 
 // SetHealth says what the node thinks of itself. A node that takes no part in a cluster tells
-// nothing else.
-func (h *Hub) SetHealth(health, reason string) {
+// nothing else. unavailable has the voters that answer this leader, but would not help a write.
+func (h *Hub) SetHealth(health, reason string, unavailable []uint64) {
 	h.mu.Lock()
 	h.health, h.reason = health, reason
+	h.unavailable = unavailable
 	silent := now()-h.state >= 2*unwatchedEach
 	h.mu.Unlock()
 	if silent {

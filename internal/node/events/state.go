@@ -24,7 +24,10 @@ type State struct {
 	Answered uint64          `json:"answered"` // requests of clients, since it started
 	Health   string          `json:"health"`
 	Reason   string          `json:"reason"` // a sentence
-	Stack    *Stack          `json:"stack,omitempty"`
+
+	// Unavailable has the voters that answer this leader, but would not help a write.
+	Unavailable []uint64 `json:"unavailable,omitempty"`
+	Stack       *Stack   `json:"stack,omitempty"`
 }
 
 // Members are who takes part. While they change, Next are the new voters.

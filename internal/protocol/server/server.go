@@ -327,7 +327,7 @@ func (s *Server) run(served <-chan error, stopIfRemoved bool) {
 		select {
 		case <-health.C:
 			if v, ok := s.gateway.FullStatus(); ok {
-				s.events.SetHealth(string(v.Health), v.Reason)
+				s.events.SetHealth(string(v.Health), v.Reason, answeringButUnavailable(&v))
 			}
 		case err := <-loaded:
 			if err != nil {
@@ -354,6 +354,16 @@ func (s *Server) run(served <-chan error, stopIfRemoved bool) {
 			return
 		}
 	}
+}
+
+// answeringButUnavailable returns the voters that follow this leader, but would not help a write.
+func answeringButUnavailable(s *api.Status) (ids []uint64) {
+	for _, m := range s.Members {
+		if a := m.Availability; a != "" && a != api.VoterAvailable && a != api.VoterSilent {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // fail stops the server with an error. It does nothing if Close or fail was called before.

@@ -69,6 +69,7 @@ function Member({ app, report: { id, status: s }, health, cluster }) {
   const lag = leads ? 0 : member.lag;
   const rows = [
     member.name && ["name", member.name], ["address", member.http || "unknown"], member.resp && ["Redis port", member.resp],
+    member.availability && ["for writes", member.availability],
     ["lag", typeof lag !== "number" ? "unknown" : lag ? `${number(lag)} ${lag === 1 ? "entry" : "entries"}` : "none"],
     ...(s ? [
       ["release", `${s.version}, engine ${s.engine}`], ["up for", timeSpan(s.uptime_ms)],

@@ -48,6 +48,7 @@
  * @property {number} [answered] requests, since it started
  * @property {string} [health]
  * @property {string} [reason]
+ * @property {number[]} [unavailable] the voters that answer this leader, but would not help a write
  * @property {number} [to]
  * @property {number} [from]
  * @property {string} [type]

@@ -35,6 +35,13 @@ export function verdict(s) {
   const count = `${answer.length} of ${s.voters.length} nodes respond`;
   if (s.leader && spare >= 0) {
     const head = `${name(s.leader.id)} leads term ${s.leader.state.term}`;
+    const unavailable = answer.filter((id) => s.leader?.state.unavailable?.includes(id));
+    if (unavailable.length > 0) {
+      const left = spare - unavailable.length;
+      const outlook = left < 0 ? "Writes may have to wait." : left === 0 ? "One more failure stops writes." : `${left} more may fail.`;
+      const all = answer.length === s.voters.length ? `All ${s.voters.length} nodes respond` : count;
+      return { tone: "warn", head, rest: `${all}, but ${names(unavailable)} would not help a write now. ${outlook}` };
+    }
     if (spare === 0) {
       const alone = s.voters.length === 1;
       const rest = alone ? "It is the only node, so the data is not replicated." : `${count}. One more failure stops writes.`;

@@ -1,0 +1,140 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// A voter is available if it would help a write now: it follows the leader, and has the entries
+// that were committed a few seconds ago. Being connected is not enough, because a write that needs
+// a voter waits until that voter has the whole log before it.
+//
+// The status command, the dashboard and serve --stop-wait all use the verdict of Tracker.Observe.
+
+// currentMs is how old an entry may be that an available voter lacks. Under full load, a healthy
+// follower lacks the entries of a fraction of a second.
+const currentMs = 4000
+
+// sampleMs is the time between two samples of the commit index.
+const sampleMs = 100
+
+// Voter is what a leader knows of a voter, or of itself.
+type Voter struct {
+	ID         raft.NodeID
+	Match      raft.Index
+	Follows    bool // it has answered this leader recently, and since its connection last broke
+	IsFull     bool // its disk takes no more entries
+	IsStopping bool // it has decided to stop
+}
+
+// Availabilities has the availability of each voter. It is nil at a node that does not lead.
+type Availabilities map[raft.NodeID]api.Availability
+
+// Tracker decides the availability of the voters, under one leader. Its zero value is ready for
+// use.
+type Tracker struct {
+	commits []commitSample // oldest first; only the first may be older than currentMs
+
+	// missed has, for each voter, the commit index at which it last did not follow. A voter that
+	// returns must have all that it has missed, however recent that is.
+	missed map[raft.NodeID]raft.Index
+}
+
+type commitSample struct {
+	at    uint64 // monotonic ms
+	index raft.Index
+}
+
+// Observe takes the leader's commit index at a time, in monotonic ms, and returns the availability
+// of each voter. Call it regularly. At the first call a voter must have all committed entries.
+func (t *Tracker) Observe(now uint64, commit raft.Index, voters []Voter) Availabilities {
+	due := t.sample(now, commit)
+	if t.missed == nil {
+		t.missed = make(map[raft.NodeID]raft.Index)
+	}
+	all := make(Availabilities, len(voters))
+	for _, v := range voters {
+		if _, known := t.missed[v.ID]; !known || !v.Follows {
+			t.missed[v.ID] = commit
+		}
+		switch {
+		case !v.Follows:
+			all[v.ID] = api.VoterSilent
+		case v.IsStopping:
+			all[v.ID] = api.VoterStopping
+		case v.IsFull:
+			all[v.ID] = api.VoterFull
+		case v.Match < max(due, t.missed[v.ID]):
+			all[v.ID] = api.VoterBehind
+		default:
+			all[v.ID] = api.VoterAvailable
+		}
+	}
+	return all
+}
+
+// sample records the commit index, and returns that of currentMs ago, or 0 if there is none yet.
+func (t *Tracker) sample(now uint64, commit raft.Index) raft.Index {
+	if n := len(t.commits); n == 0 || now-t.commits[n-1].at >= sampleMs {
+		t.commits = append(t.commits, commitSample{now, commit})
+	}
+	for len(t.commits) > 1 && now-t.commits[1].at >= currentMs {
+		t.commits = slices.Delete(t.commits, 0, 1)
+	}
+	if now-t.commits[0].at < currentMs {
+		return 0
+	}
+	return t.commits[0].index
+}
+
+// ObserveRows is Observe for a leader's list of members that lacks their availability, as it does
+// before cluster version 8. Such a list does not show who is full or stopping.
+func (t *Tracker) ObserveRows(now, commit uint64, rows []api.MemberStatus) Availabilities {
+	var voters []Voter
+	for _, m := range rows {
+		if m.Voter && m.Match != nil {
+			voter := Voter{ID: raft.NodeID(m.ID), Match: raft.Index(*m.Match), Follows: m.Responding}
+			voters = append(voters, voter)
+		}
+	}
+	return t.Observe(now, raft.Index(commit), voters)
+}
+
+// Unavailable returns the voters that are not available, in ascending order.
+func (a Availabilities) Unavailable() (ids []raft.NodeID) {
+	for id, availability := range a {
+		if availability != api.VoterAvailable {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// FormatUnavailable returns a clause such as "node 3 is catching up with the log" for each voter
+// that is not available, or "" if all are.
+func (a Availabilities) FormatUnavailable() string {
+	var clauses []string
+	for _, id := range a.Unavailable() {
+		clauses = append(clauses, fmt.Sprintf("node %d %s", id, formatAvailability(a[id])))
+	}
+	return strings.Join(clauses, "; ")
+}
+
+func formatAvailability(a api.Availability) string {
+	switch a {
+	case api.VoterSilent:
+		return "does not answer the leader"
+	case api.VoterStopping:
+		return "is stopping"
+	case api.VoterFull:
+		return "has no space for new entries"
+	case api.VoterBehind:
+		return "is catching up with the log"
+	}
+	return "is not available" // for a cause that a later release has added
+}

@@ -1,0 +1,69 @@
+package host
+
+import (
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// voterWatch has what a leader needs to decide which voters are available (health.Tracker).
+type voterWatch struct {
+	answeredAt map[raft.NodeID]uint64     // ms; a peer's last reply, since its connection last broke
+	notices    map[raft.NodeID]stopNotice // of the voters that were asked to stop
+
+	// Of the present leadership.
+	term    raft.Term
+	ledAt   uint64 // ms; when it began
+	tracker health.Tracker
+	current health.Availabilities // as of the last tick
+}
+
+func newVoterWatch() voterWatch {
+	return voterWatch{answeredAt: map[raft.NodeID]uint64{}, notices: map[raft.NodeID]stopNotice{}}
+}
+
+// onLost forgets a peer whose connection has broken. Another process may come back in its place.
+func (w *voterWatch) onLost(id raft.NodeID) {
+	delete(w.answeredAt, id)
+	delete(w.notices, id)
+}
+
+// Availabilities returns the availability of the voters as of the last tick, or nil if this node
+// does not lead. The caller may keep the result.
+func (h *Host) Availabilities() health.Availabilities { return h.voters.current }
+
+// observeVoters brings the availability of the voters up to date.
+func (h *Host) observeVoters(s *raft.Status) {
+	w := &h.voters
+	if s.Role != raft.Leader {
+		w.current = nil
+		return
+	}
+	if w.term != s.Hard.CurrentTerm {
+		w.term = s.Hard.CurrentTerm
+		w.ledAt = h.now
+		w.tracker = health.Tracker{}
+	}
+	voters := make([]health.Voter, 0, len(s.Progress))
+	for _, p := range s.Progress {
+		if s.Members.IsVoter(p.ID) {
+			voters = append(voters, h.describeVoter(s, p))
+		}
+	}
+	w.current = w.tracker.Observe(h.now, s.Commit, voters)
+}
+
+func (h *Host) describeVoter(s *raft.Status, p raft.Progress) health.Voter {
+	v := health.Voter{ID: p.ID, Match: p.Match}
+	if p.ID == s.ID {
+		v.Follows = true
+		v.IsFull = h.space == api.SpaceNone
+		v.IsStopping = h.stop.step == stopDecided
+		return v
+	}
+	answeredAt, hasAnswered := h.voters.answeredAt[p.ID]
+	v.Follows = hasAnswered && h.now-answeredAt <= 2*h.config.Clock.Election
+	v.IsFull = h.replica.PeerSpace(p.ID) == api.SpaceNone
+	v.IsStopping = h.noticeOf(p.ID) == stopDecided
+	return v
+}

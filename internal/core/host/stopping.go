@@ -1,0 +1,198 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// A voter that is asked to stop may first wait until a majority is available without it (serve
+// --stop-wait). It repeats a stop call to the leader, which answers by health.DecideStop, and
+// counts a voter as unavailable from the moment that it lets it go. So waiting voters leave one at
+// a time. A voter that has decided to stop keeps calling, for the sake of the next leader.
+//
+// Before cluster version 8 there is no such call. A voter then decides by itself, from the leader's
+// list of members, and does not learn who else is waiting or stopping.
+
+const (
+	opStop = "stop"
+
+	stopCallMs = 100 // between two stop calls
+	// noticeMs is how long a leader remembers a stop call.
+	noticeMs = 2000
+	// stopGraceMs is how long a new leader lets nobody go, because it has yet to get the stop calls.
+	// A wait that is no longer than this has no warning.
+	stopGraceMs = 500
+	// cutOffStopMs is added to two election timeouts. A voter that has not reached a majority for
+	// that long does not wait.
+	cutOffStopMs = 1000
+)
+
+type stopStep uint8
+
+const (
+	serving stopStep = iota
+	stopWaiting
+	stopDecided
+)
+
+// stopState is this node's own way to its stop.
+type stopState struct {
+	step       stopStep
+	onDecided  func()
+	askedAt    uint64 // ms
+	majorityAt uint64 // ms; when this node last reached a majority
+	verdict    health.StopVerdict
+
+	leader raft.NodeID // that gets the calls
+	callID uint64      // of all calls to that leader, because a reply may take several stopCallMs
+	nextAt uint64      // ms
+
+	// Before cluster version 8.
+	isListing bool
+	tracker   health.Tracker
+}
+
+type stopCall struct {
+	Op      string `json:"op"`
+	Decided bool   `json:"decided,omitempty"` // the caller stops, and needs no reply
+}
+
+// stopNotice is a peer's last stop call, or the permission that it was given.
+type stopNotice struct {
+	step stopStep
+	at   uint64 // ms
+}
+
+// RequestStop calls onDecided once this node can stop without costing the cluster its majority, or
+// once waiting cannot help. The node serves as usual until then.
+func (h *Host) RequestStop(onDecided func()) {
+	if h.stop.step != serving {
+		onDecided()
+		return
+	}
+	h.stop = stopState{step: stopWaiting, onDecided: onDecided, askedAt: h.now, majorityAt: h.now}
+}
+
+// DecideStop ends any wait, and lets the leader know that this node is about to stop.
+func (h *Host) DecideStop() {
+	was := h.stop.step
+	h.stop.step = stopDecided
+	if was == stopWaiting {
+		h.stop.onDecided()
+	}
+}
+
+// StopWait returns the last verdict on which this node is waiting to stop, or nil if it is not
+// waiting. The caller may keep the result.
+func (h *Host) StopWait() *health.StopVerdict {
+	if h.stop.step != stopWaiting || h.now-h.stop.askedAt <= stopGraceMs {
+		return nil
+	}
+	return new(h.stop.verdict)
+}
+
+// advanceStop continues a stop, at each tick.
+func (h *Host) advanceStop(s *raft.Status) {
+	own := &h.stop
+	if own.step == stopWaiting && !h.waitingHelps(s) {
+		h.DecideStop()
+	}
+	if own.step == serving || !s.Members.IsVoter(s.ID) {
+		return
+	}
+	if s.Leader != own.leader {
+		own.leader = s.Leader
+		own.callID = h.nextCallID()
+		own.nextAt = h.now
+		own.tracker = health.Tracker{}
+	}
+	if s.Leader == 0 || h.now < own.nextAt {
+		return
+	}
+	own.nextAt = h.now + stopCallMs
+	switch {
+	case s.Leader == s.ID:
+		h.takeStopVerdict(h.decideStop(s, s.ID))
+	case h.replica.Version() >= api.StopCallsSince:
+		body := encode(stopCall{Op: opStop, Decided: own.step == stopDecided})
+		h.sendPeer(s.Leader, api.Call{ID: own.callID, Body: body})
+	case own.step == stopWaiting && !own.isListing:
+		own.isListing = true
+		h.Administer(api.AdminRequest{Op: api.AdminList}, noticeMs, h.onListedForStop)
+	}
+}
+
+// waitingHelps reports whether this node is one of at least three voters, and reaches a majority.
+func (h *Host) waitingHelps(s *raft.Status) bool {
+	voters := len(s.Members.Voters)
+	if voters-len(h.config.Membership.Silent(h.now, s)) > voters/2 {
+		h.stop.majorityAt = h.now
+	}
+	isCutOff := h.now-h.stop.majorityAt > 2*h.config.Clock.Election+cutOffStopMs
+	return s.Members.IsVoter(s.ID) && voters >= 3 && !isCutOff
+}
+
+func (h *Host) takeStopVerdict(v health.StopVerdict) {
+	h.stop.verdict = v
+	if v.MayStop {
+		h.DecideStop()
+	}
+}
+
+// onListedForStop decides from a list of members, before cluster version 8.
+func (h *Host) onListedForStop(r api.AdminReply) {
+	own := &h.stop
+	own.isListing = false
+	if r.Code != "" {
+		return
+	}
+	s := h.replica.Status()
+	voters := own.tracker.ObserveRows(h.now, r.Commit, r.Members)
+	h.takeStopVerdict(health.DecideStop(s.ID, s.Members, voters, nil))
+}
+
+// onStopCall records a peer's stop call, and answers it if this node leads.
+func (h *Host) onStopCall(from raft.NodeID, call stopCall, reply func(health.StopVerdict)) {
+	step := max(stopWaiting, h.noticeOf(from)) // the reply that has let it go may have been lost
+	if call.Decided {
+		step = stopDecided
+	}
+	if s := h.replica.Status(); !call.Decided && s.Role == raft.Leader {
+		verdict := health.StopVerdict{MayStop: true}
+		if step == stopWaiting {
+			verdict = h.decideStop(&s, from)
+		}
+		if verdict.MayStop {
+			step = stopDecided
+		}
+		reply(verdict)
+	}
+	h.voters.notices[from] = stopNotice{step, h.now}
+}
+
+// decideStop decides, at the leader, whether a voter may stop.
+func (h *Host) decideStop(s *raft.Status, voter raft.NodeID) health.StopVerdict {
+	h.observeVoters(s) // another voter may have been let go since the last tick
+	if h.now-h.voters.ledAt < stopGraceMs {
+		return health.StopVerdict{}
+	}
+	waiting := slices.DeleteFunc(slices.Clone(s.Members.All()), func(id raft.NodeID) bool {
+		if id == s.ID {
+			return h.stop.step != stopWaiting
+		}
+		return h.noticeOf(id) != stopWaiting
+	})
+	return health.DecideStop(voter, s.Members, h.voters.current, waiting)
+}
+
+// noticeOf returns how far a peer is on its way to a stop.
+func (h *Host) noticeOf(id raft.NodeID) stopStep {
+	notice := h.voters.notices[id]
+	if h.now-notice.at > noticeMs {
+		return serving
+	}
+	return notice.step
+}

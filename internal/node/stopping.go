@@ -1,0 +1,21 @@
+package node
+
+import "context"
+
+// AwaitStop returns once this node can stop without costing the cluster its majority, once waiting
+// cannot help, or when ctx ends. The node serves as usual meanwhile. Afterwards the leader counts
+// it as unavailable, so the caller must close it.
+func (n *Node) AwaitStop(ctx context.Context) {
+	c := n.joined()
+	if c == nil {
+		return
+	}
+	decided := make(chan struct{})
+	c.call(func() { c.host.RequestStop(func() { close(decided) }) })
+	select {
+	case <-decided:
+	case <-c.ended:
+	case <-ctx.Done():
+		c.call(c.host.DecideStop)
+	}
+}
