@@ -96,8 +96,12 @@ func (t *Tracker) sample(now uint64, commit raft.Index) raft.Index {
 func (t *Tracker) ObserveRows(now, commit uint64, rows []api.MemberStatus) Availabilities {
 	var voters []Voter
 	for _, m := range rows {
-		if m.Voter && m.Match != nil {
-			voter := Voter{ID: raft.NodeID(m.ID), Match: raft.Index(*m.Match), Follows: m.Responding}
+		match := commit // the leader's own row has none
+		if m.Match != nil {
+			match = *m.Match
+		}
+		if m.Voter {
+			voter := Voter{ID: raft.NodeID(m.ID), Match: raft.Index(match), Follows: m.Responding}
 			voters = append(voters, voter)
 		}
 	}

@@ -44,23 +44,23 @@ func (h *Host) observeVoters(s *raft.Status) {
 		w.ledAt = h.now
 		w.tracker = health.Tracker{}
 	}
-	voters := make([]health.Voter, 0, len(s.Progress))
+	voters := make([]health.Voter, 0, 1+len(s.Progress))
+	if s.Members.IsVoter(s.ID) {
+		voters = append(voters, health.Voter{
+			ID: s.ID, Match: s.LastIndex, Follows: true, IsFull: h.space == api.SpaceNone,
+			IsStopping: h.stop.step == stopDecided,
+		})
+	}
 	for _, p := range s.Progress {
-		if s.Members.IsVoter(p.ID) {
-			voters = append(voters, h.describeVoter(s, p))
+		if p.ID != s.ID && s.Members.IsVoter(p.ID) {
+			voters = append(voters, h.describeFollower(p))
 		}
 	}
 	w.current = w.tracker.Observe(h.now, s.Commit, voters)
 }
 
-func (h *Host) describeVoter(s *raft.Status, p raft.Progress) health.Voter {
+func (h *Host) describeFollower(p raft.Progress) health.Voter {
 	v := health.Voter{ID: p.ID, Match: p.Match}
-	if p.ID == s.ID {
-		v.Follows = true
-		v.IsFull = h.space == api.SpaceNone
-		v.IsStopping = h.stop.step == stopDecided
-		return v
-	}
 	answeredAt, hasAnswered := h.voters.answeredAt[p.ID]
 	v.Follows = hasAnswered && h.now-answeredAt <= 2*h.config.Clock.Election
 	v.IsFull = h.replica.PeerSpace(p.ID) == api.SpaceNone
