@@ -72,14 +72,15 @@ func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
 	}
 	id, met := &m.identity, &m.contact(h.Node).hello
 	wasMet := met.Incarnation == h.Incarnation
+	isSameProcess := wasMet && met.Boot == h.Boot && met.Life == h.Life
 	switch {
+	case isSameProcess: // its hello may be older than one that it has sent as a member
+		return wire.HelloReply{}
 	case wasMet && met.Cluster != "":
 		return refuse(wire.HelloWiped, "node %d has a copy of its data directory from before cluster %s "+
 			"formed, so it cannot participate. If the original directory still exists, start the node "+
 			"with it. If it is lost, run `drystone member replace %[1]d`, and start the node with an "+
 			"empty directory", h.Node, id.Cluster)
-	case wasMet && met.Boot == h.Boot && met.Life == h.Life:
-		return wire.HelloReply{} // the very process with which this node has formed the cluster
 	case m.inForce == nil:
 		return refuse(wire.HelloNotNow, "node %d is reading its log", id.Node)
 	case m.term > id.Origin.Base().Term:

@@ -70,6 +70,7 @@ func TestIncarnationOfALateFounder(t *testing.T) {
 		"the process that was met":      {boot: 1, term: 1, want: wire.HelloOK},
 		"a restart before any election": {boot: 2, want: wire.HelloOK},
 		"a restart after an election":   {boot: 2, term: 1, want: wire.HelloVacant},
+		"an overtaken hello":            {boot: 1, tookPart: true, want: wire.HelloOK},
 		"a copy of a member":            {boot: 2, tookPart: true, want: wire.HelloWiped},
 	} {
 		m := founder(1, 2)
