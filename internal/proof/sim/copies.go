@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // People copy a machine whose node has no cluster yet, as they do to make an image. All machines
@@ -24,6 +26,9 @@ const maxImages = 3
 type images struct {
 	random random // its own, so that the other draws of a seed stay as they are
 	made   int
+	// founder is the ID of the founder whose directory is copied. Copies of all but one founder would
+	// form a cluster of their own with that one, once it is wiped.
+	founder raft.NodeID
 }
 
 // planImage may plan a copy of a directory without a cluster, whose process has just started. It
@@ -51,11 +56,13 @@ func (h *server) planImage() {
 func (h *server) makeImage() {
 	w, r := h.world, &h.world.images.random
 	isFounder := h.listed != nil
-	// A copy of one of two founders would form a cluster of its own with the other, once that is
-	// wiped.
-	if h.identity.Cluster != "" || w.images.made == maxImages || isFounder && len(h.listed) < 3 ||
+	isOnlyFounder := len(h.listed) >= 3 && cmp.Or(w.images.founder, h.id) == h.id
+	if h.identity.Cluster != "" || w.images.made == maxImages || isFounder && !isOnlyFounder ||
 		w.healing || !w.strikes(churn) {
 		return
+	}
+	if isFounder {
+		w.images.founder = h.id
 	}
 	w.images.made++
 	w.trace.line(h, "its data directory is copied")
