@@ -44,6 +44,11 @@ func (h *Host) observeVoters(s *raft.Status) {
 		w.ledAt = h.now
 		w.tracker = health.Tracker{}
 	}
+	w.current = w.tracker.Observe(h.now, s.Commit, h.describeVoters(s))
+}
+
+// describeVoters returns what this leader knows of each voter.
+func (h *Host) describeVoters(s *raft.Status) []health.Voter {
 	voters := make([]health.Voter, 0, 1+len(s.Progress))
 	if s.Members.IsVoter(s.ID) {
 		voters = append(voters, health.Voter{
@@ -56,7 +61,7 @@ func (h *Host) observeVoters(s *raft.Status) {
 			voters = append(voters, h.describeFollower(p))
 		}
 	}
-	w.current = w.tracker.Observe(h.now, s.Commit, voters)
+	return voters
 }
 
 func (h *Host) describeFollower(p raft.Progress) health.Voter {

@@ -45,14 +45,13 @@ type stopState struct {
 	askedAt    uint64 // ms
 	majorityAt uint64 // ms; when this node last reached a majority
 	verdict    health.StopVerdict
+	tracker    health.Tracker // used if this node leads, or before cluster version 8
 
 	leader raft.NodeID // that gets the calls
 	callID uint64      // of all calls to that leader, because a reply may take several stopCallMs
 	nextAt uint64      // ms
 
-	// Before cluster version 8.
-	isListing bool
-	tracker   health.Tracker
+	isListing bool // before cluster version 8: a list of members is on its way
 }
 
 type stopCall struct {
@@ -62,8 +61,9 @@ type stopCall struct {
 
 // stopNotice is a peer's last stop call, or the permission that it was given.
 type stopNotice struct {
-	step stopStep
-	at   uint64 // ms
+	step    stopStep
+	at      uint64 // ms
+	tracker health.Tracker
 }
 
 // RequestStop calls onDecided once this node can stop without costing the cluster its majority, or
@@ -115,7 +115,7 @@ func (h *Host) advanceStop(s *raft.Status) {
 	own.nextAt = h.now + stopCallMs
 	switch {
 	case s.Leader == s.ID:
-		h.takeStopVerdict(h.decideStop(s, s.ID))
+		h.takeStopVerdict(h.decideStop(s, s.ID, &own.tracker))
 	case h.replica.Version() >= api.StopCallsSince:
 		body := encode(stopCall{Op: opStop, Decided: own.step == stopDecided})
 		h.sendPeer(s.Leader, api.Call{ID: own.callID, Body: body})
@@ -156,26 +156,31 @@ func (h *Host) onListedForStop(r api.AdminReply) {
 
 // onStopCall records a peer's stop call, and answers it if this node leads.
 func (h *Host) onStopCall(from raft.NodeID, call stopCall, reply func(health.StopVerdict)) {
-	step := max(stopWaiting, h.noticeOf(from)) // the reply that has let it go may have been lost
+	notice := h.voters.notices[from]
+	if h.noticeOf(from) == serving {
+		notice = stopNotice{step: stopWaiting}
+	}
+	notice.at = h.now
 	if call.Decided {
-		step = stopDecided
+		notice.step = stopDecided
 	}
 	if s := h.replica.Status(); !call.Decided && s.Role == raft.Leader {
-		verdict := health.StopVerdict{MayStop: true}
-		if step == stopWaiting {
-			verdict = h.decideStop(&s, from)
+		verdict := health.StopVerdict{MayStop: true} // an earlier such reply may have been lost
+		if notice.step == stopWaiting {
+			verdict = h.decideStop(&s, from, &notice.tracker)
 		}
 		if verdict.MayStop {
-			step = stopDecided
+			notice.step = stopDecided
 		}
 		reply(verdict)
 	}
-	h.voters.notices[from] = stopNotice{step, h.now}
+	h.voters.notices[from] = notice
 }
 
 // decideStop decides, at the leader, whether a voter may stop.
-func (h *Host) decideStop(s *raft.Status, voter raft.NodeID) health.StopVerdict {
-	h.observeVoters(s) // another voter may have been let go since the last tick
+func (h *Host) decideStop(s *raft.Status, voter raft.NodeID, t *health.Tracker) health.StopVerdict {
+	h.observeVoters(s) // this node may have become the leader since the last tick
+	voters := t.Observe(h.now, s.Commit, h.describeVoters(s))
 	if h.now-h.voters.ledAt < stopGraceMs {
 		return health.StopVerdict{}
 	}
@@ -185,7 +190,7 @@ func (h *Host) decideStop(s *raft.Status, voter raft.NodeID) health.StopVerdict 
 		}
 		return h.noticeOf(id) != stopWaiting
 	})
-	return health.DecideStop(voter, s.Members, h.voters.current, waiting)
+	return health.DecideStop(voter, s.Members, voters, waiting)
 }
 
 // noticeOf returns how far a peer is on its way to a stop.
