@@ -13,6 +13,9 @@ import (
 // counts a voter as unavailable from the moment that it lets it go. So waiting voters leave one at
 // a time. A voter that has decided to stop keeps calling, for the sake of the next leader.
 //
+// Each wait has a health.Tracker of its own. So the other voters must also have all that was
+// committed when the wait began: after a burst, a slow one may need much longer than a few seconds.
+//
 // Before cluster version 8 there is no such call. A voter then decides by itself, from the leader's
 // list of members, and does not learn who else is waiting or stopping.
 
