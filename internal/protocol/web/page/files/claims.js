@@ -48,7 +48,7 @@ export function falseClaim(claims, scene, faults) {
     ["the nodes that are down", down, living("down")], ["the paused nodes", paused, living("paused")], ["the nodes without news", [], living("silent")],
     ["the faults", faults, scene.faults.map((e) => e.id)], ["the partition", cut, scene.faults.flatMap((e) => e.fault?.cut || [])],
     ["the client", claims.replied, scene.exchanges.every((x) => x.phase === "done")],
-    ["the nodes that respond", true, !leader || scene.voters.length === 1 || verdict(scene).rest.includes(responding)],
+    ["the nodes that respond", true, !leader || scene.voters.length === 1 || verdict(scene, true).rest.includes(responding)],
   ];
   for (const c of claims.nodes || []) {
     for (const id of c.ids) {

@@ -33,7 +33,7 @@ export function Top({ app }) {
   const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
   const locked = source instanceof Live && source.locked && { tone: /** @type {const} */ ("wait"), head: "A token is required", rest: "" };
   const v = locked ? locked : source.trouble ? blind : check?.wrong.length ? wrong
-    : source instanceof RuleRecording ? source.verdict(app.player.at) : verdict(app.view === "raft" ? app.scene : app.now);
+    : source instanceof RuleRecording ? source.verdict(app.player.at) : verdict(app.view === "raft" ? app.scene : app.now, !!lesson);
   const choose = () => {
     const input = Object.assign(document.createElement("input"), { type: "file", accept: ".gz,.jsonl,.json,.txt" });
     input.onchange = () => input.files?.length && app.open(input.files[0]);

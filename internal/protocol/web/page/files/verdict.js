@@ -15,9 +15,10 @@ const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
 
 /**
  * @param {Scene} s
+ * @param {boolean} [inLesson] a lesson pauses at one event, and the leader reports its voters' availability a moment later
  * @returns {{tone:"good"|"warn"|"bad"|"wait", head:string, rest:string}}
  */
-export function verdict(s) {
+export function verdict(s, inLesson = false) {
   if (s.nodes.length === 0) return { tone: "wait", head: "Waiting for the first event", rest: "" };
   if (s.unheard > silentMs) {
     return { tone: "wait", head: "No news from the cluster", rest: `The page has heard nothing for ${Math.round(s.unheard / 1000)} s, and shows the last known state.` };
@@ -35,19 +36,18 @@ export function verdict(s) {
   const count = `${answer.length} of ${s.voters.length} nodes respond`;
   if (s.leader && spare >= 0) {
     const head = `${name(s.leader.id)} leads term ${s.leader.state.term}`;
-    const unavailable = answer.filter((id) => s.leader?.state.unavailable?.includes(id));
+    const all = answer.length === s.voters.length ? `All ${s.voters.length} nodes respond` : count;
+    const unavailable = inLesson ? [] : answer.filter((id) => s.leader?.state.unavailable?.includes(id));
     if (unavailable.length > 0) {
       const left = spare - unavailable.length;
       const outlook = left < 0 ? "Writes may have to wait." : left === 0 ? "One more failure stops writes." : `${left} more may fail.`;
-      const all = answer.length === s.voters.length ? `All ${s.voters.length} nodes respond` : count;
-      return { tone: "warn", head, rest: `${all}, but ${names(unavailable)} would not help a write now. ${outlook}` };
+      return { tone: "warn", head, rest: `${all}. But ${names(unavailable)} would not help a write now. ${outlook}` };
     }
     if (spare === 0) {
       const alone = s.voters.length === 1;
       const rest = alone ? "It is the only node, so the data is not replicated." : `${count}. One more failure stops writes.`;
       return { tone: "warn", head, rest };
     }
-    const all = answer.length === s.voters.length ? `All ${s.voters.length} nodes respond` : count;
     const may = `${numbers[spare] || spare} ${all === count ? "more " : ""}may fail`;
     return { tone: all === count ? "warn" : "good", head, rest: `${all}. ${may[0].toUpperCase()}${may.slice(1)}.` };
   }
