@@ -55,7 +55,7 @@ func TestStopWaitsForAVoterThatIsDown(t *testing.T) {
 			if exit := waiting.Exited(); exit != 0 {
 				t.Errorf("the node exits with %d", exit)
 			}
-			e2e.MustCall(t, "POST", down.URL()+"/v1/stacks/s/push", "push", "x")
+			e2e.MustCall(t, "PUT", down.URL()+"/v1/stacks/t", "create-again", "")
 		})
 	}
 }
