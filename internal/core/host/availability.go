@@ -67,7 +67,8 @@ func (h *Host) describeVoters(s *raft.Status) []health.Voter {
 func (h *Host) describeFollower(p raft.Progress) health.Voter {
 	v := health.Voter{ID: p.ID, Match: p.Match}
 	answeredAt, hasAnswered := h.voters.answeredAt[p.ID]
-	v.Follows = hasAnswered && h.now-answeredAt <= 2*h.config.Clock.Election
+	isRecent := hasAnswered && h.now-answeredAt <= 2*h.config.Clock.Election
+	v.Follows = isRecent && h.isConnected(p.ID) // a last reply may arrive after the news of the loss
 	v.IsFull = h.replica.PeerSpace(p.ID) == api.SpaceNone
 	v.IsStopping = h.noticeOf(p.ID) == stopDecided
 	return v
