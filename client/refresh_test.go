@@ -183,9 +183,9 @@ func TestRefreshCostInOutage(t *testing.T) {
 func TestRefreshEndsWithClose(t *testing.T) {
 	m := newMovingCluster("a:1")
 	var asked chan context.Context
-	hangs := false
+	var hangs atomic.Bool
 	h := hosts{"a:1": func(r *http.Request) *http.Response {
-		if !hangs {
+		if !hangs.Load() {
 			return m.serve(r)
 		}
 		asked <- r.Context()
@@ -195,7 +195,7 @@ func TestRefreshEndsWithClose(t *testing.T) {
 		asked = make(chan context.Context, 1)
 		c, _ := New(Options{Endpoints: []string{"a:1"}, HTTP: &http.Client{Transport: h}})
 		wantPushAt(t, c, "a:1")
-		hangs = true
+		hangs.Store(true)
 		request := <-asked
 		c.Close()
 		if request.Err() != context.Canceled {
