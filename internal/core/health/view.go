@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
@@ -201,6 +202,7 @@ func (v *View) health() (api.Health, string) {
 	silent, disk := v.Silent(), &v.Disk
 	table, _ := v.Applied.tableWarning()
 	memoryFull := v.whyMemoryFull()
+	unavailable := v.whyFollowersUnavailable()
 	switch {
 	case v.Removed != "":
 		return api.HealthQuarantined, v.Removed
@@ -244,12 +246,23 @@ func (v *View) health() (api.Health, string) {
 			leads + "; the nodes' states have diverged, and no majority has the same state"
 	case len(silent) > 0:
 		return api.HealthDegraded, leads + "; " + formatSilent(silent) + " to this node"
-	case v.Raft.Role == raft.Leader && len(v.Voters.Unavailable()) > 0:
-		return api.HealthDegraded, leads + "; " + v.Voters.FormatUnavailable()
+	case unavailable != "":
+		return api.HealthDegraded, leads + "; " + unavailable
 	case table == warning.DeduplicationFull:
 		return api.HealthDegraded, leads + "; the deduplication table is full"
 	}
 	return api.HealthOK, leads
+}
+
+// whyFollowersUnavailable describes the other voters that would not help a write of this leader, or
+// returns "".
+func (v *View) whyFollowersUnavailable() string {
+	if v.Raft.Role != raft.Leader {
+		return ""
+	}
+	followers := maps.Clone(v.Voters)
+	delete(followers, v.Raft.ID)
+	return followers.FormatUnavailable()
 }
 
 // whyLagging describes a node whose LagMs is not 0.

@@ -16,10 +16,21 @@ type voterWatch struct {
 	ledAt   uint64 // ms; when it began
 	tracker health.Tracker
 	current health.Availabilities // as of the last tick
+
+	// isOutdated is set if an unavailable voter has answered since. An idle leader's next tick may be
+	// later than the moment at which that voter reports that it is ready.
+	isOutdated bool
 }
 
 func newVoterWatch() voterWatch {
 	return voterWatch{answeredAt: map[raft.NodeID]uint64{}, notices: map[raft.NodeID]stopNotice{}}
+}
+
+func (w *voterWatch) onReply(from raft.NodeID, now uint64) {
+	w.answeredAt[from] = now
+	if a, isVoter := w.current[from]; isVoter && a != api.VoterAvailable {
+		w.isOutdated = true
+	}
 }
 
 // onLost forgets a peer whose connection has broken. Another process may come back in its place.
@@ -35,6 +46,7 @@ func (h *Host) Availabilities() health.Availabilities { return h.voters.current 
 // observeVoters brings the availability of the voters up to date.
 func (h *Host) observeVoters(s *raft.Status) {
 	w := &h.voters
+	w.isOutdated = false
 	if s.Role != raft.Leader {
 		w.current = nil
 		return

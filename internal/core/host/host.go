@@ -144,6 +144,9 @@ func (h *Host) Handle(now uint64, e *Events) {
 		r.SetApplying(e.Applying)
 		h.tick(1, e.Calendar)
 	}
+	if h.voters.isOutdated {
+		h.observeVoters(new(r.Status()))
+	}
 	h.advanceCalls()
 	h.resumeWoken()
 }
@@ -231,7 +234,7 @@ func (h *Host) receive(p *Received) {
 				if !counts {
 					continue
 				}
-				h.voters.answeredAt[p.From] = h.now
+				h.voters.onReply(p.From, h.now)
 			}
 			if h.mayStep(&before, m.Raft) {
 				h.replica.Engine().Step(*m.Raft)
