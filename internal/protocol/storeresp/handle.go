@@ -44,7 +44,8 @@ func (c *conn) handle(arguments [][]byte) {
 		c.inOnce = cmd.Name == "once"
 		c.command.Calls.Add(1)
 		if err := runners[cmd](c, arguments); err != nil {
-			if c.command.Failed.Add(1); !c.inOnce { // makePlan has recorded the command of ONCE
+			c.command.Failed.Add(1)
+			if !c.inOnce { // makePlan has recorded the command of ONCE
 				c.recordIfLimit(nil, err)
 			}
 			c.writeError(err)
@@ -81,7 +82,8 @@ func (c *conn) reject(arguments [][]byte, err error) {
 	c.server.countAuthFailure(err)
 	e, isRefusal := err.(*gateway.Error)
 	if isRefusal = isRefusal && stopsPipeline(e); isExec(arguments) {
-		if c.endTransaction(); !isRefusal {
+		c.endTransaction()
+		if !isRefusal {
 			err = execAborted(err)
 		}
 	} else if c.multi.open {

@@ -114,7 +114,8 @@ func (s *Server) isBusy() bool {
 
 // park holds a request that would take an item from a node that stops.
 func (c *conn) park() *gateway.Error {
-	if c.out.send(); c.subscribed.feed != nil {
+	c.out.send()
+	if c.subscribed.feed != nil {
 		defer c.subscribed.deliverWhileBlocked(func(error) {})()
 	}
 	c.gate.Withdraw()
