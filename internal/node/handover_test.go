@@ -42,7 +42,7 @@ func testLeaderWaitsForHandover(t *testing.T, request func(leader uint64) api.Ad
 	c.Converge()
 	term := asked.status().Term
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	replies := make(chan api.AdminReply, 1)
 	go func() { replies <- asked.Administer(ctx, request(leader)) }()
@@ -87,7 +87,7 @@ func TestFollowersPrepareForHandover(t *testing.T) {
 			do(t, cluster.Nodes[follower], "x")
 			cluster.Converge()
 
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			request := api.AdminRequest{Op: api.AdminTransfer}
 			if c.stops {

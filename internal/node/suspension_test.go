@@ -33,7 +33,7 @@ func TestSuspensionAgesTheState(t *testing.T) {
 
 	c.Stop(2)
 	poll.Eventually(t, "the node has no leader", func() bool { return n.status().LeaderID == 0 })
-	if r := read(time.Hour, patience); r.Code != "" {
+	if r := read(time.Hour, time.Minute); r.Code != "" {
 		t.Fatalf("a read before the suspension fails with %s", r.Code)
 	}
 	suspended.Add(int64(2 * time.Hour))
@@ -43,7 +43,7 @@ func TestSuspensionAgesTheState(t *testing.T) {
 	if r := read(time.Hour, 50*time.Millisecond); r.Code == "" {
 		t.Errorf("a read with max_stale=1h succeeds, with an age of %d ms", r.StaleMs)
 	}
-	if r := read(0, patience); r.StaleMs < ms(2*time.Hour) || r.StaleMs > ms(3*time.Hour) {
+	if r := read(0, time.Minute); r.StaleMs < ms(2*time.Hour) || r.StaleMs > ms(3*time.Hour) {
 		t.Errorf("the state's age is %d ms (%s), want about 2h", r.StaleMs, r.Code)
 	}
 }

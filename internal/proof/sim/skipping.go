@@ -20,7 +20,7 @@ const tickMs = 10
 
 // drawSkipsTicks returns whether the idle nodes of a seed skip ticks as real nodes do. In the other
 // half of the seeds they run these ticks, to check idleTicks. The choice is a hash, so it is
-// independent of all that follows from the seed's remainders.
+// independent of the options that the seed selects by a modulus.
 func drawSkipsTicks(seed uint64) bool {
 	chance := random{^seed}
 	return chance.below(2) == 0
