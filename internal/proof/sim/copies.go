@@ -29,6 +29,18 @@ type images struct {
 	// founder is the ID of the founder whose directory is copied. Copies of all but one founder would
 	// form a cluster of their own with that one, once it is wiped.
 	founder raft.NodeID
+	wiped   raft.NodeID // the only other founder that has been wiped since, or 0
+}
+
+// mayWipe reports whether a machine may be wiped, and records the founder that will be. A founder's
+// copy keeps the pledge of each empty directory that it meets, so it could form a cluster with
+// founders that were wiped one after another.
+func (x *images) mayWipe(h *server) bool {
+	if x.founder == 0 || h.listed == nil || h.id == x.founder {
+		return true
+	}
+	x.wiped = cmp.Or(x.wiped, h.id)
+	return x.wiped == h.id
 }
 
 // planImage may plan a copy of a directory without a cluster, whose process has just started. It

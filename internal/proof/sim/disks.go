@@ -65,7 +65,7 @@ func (h *server) mount(m *disk.Mem, r *record) {
 func (w *world) wipe(h *server) {
 	fresh := func(n uint64) bool { return w.hosts[n-1] != h && w.hosts[n-1].record.cluster == "" }
 	if h.disks.shelf != nil || h.record.cluster == "" || h.gone || !w.founded() ||
-		len(h.listed) == 1 || slices.ContainsFunc(h.listed, fresh) {
+		len(h.listed) == 1 || slices.ContainsFunc(h.listed, fresh) || !w.images.mayWipe(h) {
 		return
 	}
 	w.faults[faultWipe]++

@@ -221,8 +221,12 @@ func (c *checker) checkAdmission(leader, h *server, before *configuration, e mem
 	}
 	owners, _ := ownersOf(before)
 	former, reserved := owners[n.name]
+	name := n.name
+	if vacant && w.truth.Version < api.NamesSince {
+		name = "" // an operator has given it the ID, and it registers its name after the upgrade
+	}
 	// The member may be renamed by the same entry, but a vacant ID is not.
-	if e.Name != n.name || reserved && former.Incarnation == "" && former.Node != e.Node {
+	if e.Name != name || reserved && former.Incarnation == "" && former.Node != e.Node {
 		leader.fail(uniqueNames, "admits %s as n%d with the name %q; the name's owner was %+v", n.name,
 			e.Node, e.Name, former)
 	}
