@@ -183,9 +183,9 @@ func (t *Transport) SetNode(id uint64) { t.self.Store(id) }
 func (t *Transport) Addr() net.Addr { return t.listener.Addr() }
 
 // SetPeers sets the nodes to keep connections to, with their addresses. Connections
-// with other nodes are closed, and Lost is not called for them. A changed address is used for the
-// next dial, which begins at once if there is no connection. This node itself may be among them,
-// and is ignored.
+// with other nodes are closed, and Lost is not called for them (see Handler). A changed address is
+// used for the next dial, which begins at once if there is no connection. This node itself may be
+// among them, and is ignored.
 func (t *Transport) SetPeers(addresses map[raft.NodeID]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

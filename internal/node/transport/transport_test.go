@@ -166,7 +166,10 @@ func TestForgottenPeerIsLeftQuietly(t *testing.T) {
 	a, b := newHost(t, 1).start(), newHost(t, 2).start()
 	meet(a, b)
 	met := len(b.told().met)
+	events := &a.tr.peer(2).events // Lost is called for a connection that is closed during Met
+	events.Lock()
 	a.tr.SetPeers(nil)
+	events.Unlock()
 	b.await("to lose node 1", func() bool { return len(b.lost) > 0 })
 	b.await("to dial node 1 again", func() bool { return len(b.met) > met })
 	if len(a.told().lost) != 0 {

@@ -100,7 +100,7 @@ func TestHalfClosedLoadAtAChangeOfTheMaster(t *testing.T) {
 	older.run("PING", "+PONG")
 	c.elect(1, 1, 0, 1)
 	newer := c.connect(1)
-	newer.run("PING", "+PONG")
+	newer.run("SET k v", "+OK") // a write waits until the handover has ended for this connection
 
 	load := func(r client, list string) (replies int, last string) {
 		r.send(strings.Repeat("RPUSH "+list+" x; ", pushes) + "PING")
