@@ -33,9 +33,9 @@ type Options struct {
 	// Join makes the node join a running cluster. Cluster then lists the peer addresses of existing
 	// members, and Peer is this node's own.
 	//
-	// Such a node never forms a cluster. If Cluster is empty, a member resumes, a restored directory
-	// is refused, and any other node waits with the health "bootstrapping" until [Node.AddMember] is
-	// called at a member.
+	// Such a node never forms a cluster by itself. If Cluster is empty, a member resumes, a restored
+	// directory is refused, and any other node waits with the health "bootstrapping", until
+	// [Node.AddMember] is called at a member, or [Node.Bootstrap] at this node.
 	Join bool
 	// NonVoter makes a node that joins a read replica: it gets all the data, serves reads and
 	// forwards writes, but never votes or leads until [Node.PromoteMember]. It requires Join, and

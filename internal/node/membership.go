@@ -86,13 +86,13 @@ func (n *Node) Removal() error {
 
 // enter takes the steps of a start, makes this node's identity durable, and opens the log.
 func (n *Node) enter(fx membership.Effects) (err error) {
-	for fx.Step != nil {
-		if fx, err = n.takeStep(fx.Step); err != nil {
-			return err
+	for fx.Step != nil || fx.Save != nil {
+		if fx.Step != nil {
+			fx, err = n.takeStep(fx.Step)
+		} else {
+			fx, err = n.saveIdentity(*fx.Save)
 		}
-	}
-	if fx.Save != nil {
-		if fx, err = n.saveIdentity(*fx.Save); err != nil {
+		if err != nil {
 			return err
 		}
 	}

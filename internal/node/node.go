@@ -47,6 +47,8 @@ type Node struct {
 	left     chan struct{} // closed by markLeft; see Left
 	markLeft func()
 
+	bootstrapping chan struct{} // holds a token during a call of Bootstrap
+
 	savingIdentity sync.Mutex // held while the identity file is written; lock it before mu
 
 	mu         sync.Mutex
@@ -89,6 +91,7 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		inbox:  newInbox(),
 		opened: make(chan struct{}), done: make(chan struct{}), closing: make(chan struct{}),
 		ending: make(chan struct{}), diskDone: make(chan struct{}),
+		bootstrapping: make(chan struct{}, 1),
 	}
 	n.leadership.Store(&leadership{changed: make(chan struct{})})
 	n.id.Store(config.ID)

@@ -55,6 +55,17 @@ type Identity struct {
 // Restored reports whether the directory holds restored data, and belongs to no cluster yet.
 func (id Identity) Restored() bool { return id.Cluster == "" && !id.Origin.IsZero() }
 
+// Founders returns the peer addresses of the nodes with which a directory without a cluster has
+// agreed to form one, in the order of their IDs, or nil.
+func (id Identity) Founders() (addresses []string) {
+	for _, p := range id.Peers {
+		if id.Cluster == "" && p.Peer != "" {
+			addresses = append(addresses, p.Peer)
+		}
+	}
+	return addresses
+}
+
 // PeerIdentity is one incarnation of a node.
 type PeerIdentity struct {
 	Node        uint64 `json:"node"`

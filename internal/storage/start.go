@@ -20,13 +20,13 @@ type Startup struct {
 
 // Start is the first step of a node's start. It continues an interrupted repair, and then calls
 // OpenIdentity. With precheck, it leaves a member's directory unchanged instead. If want.Node is 0,
-// a member keeps its node ID, and any other directory has none.
+// a member or a founder keeps its node ID, and any other directory has none.
 func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
 	if s.Repair, err = loadRepair(dir); err != nil {
 		return s, err
 	}
 	id, err := LoadIdentity(dir)
-	if err == nil && id.Cluster != "" {
+	if err == nil && (id.Cluster != "" || id.Founders() != nil) {
 		want.Node = cmp.Or(want.Node, id.Node)
 		err = id.mustServe(want)
 	}

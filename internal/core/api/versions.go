@@ -112,6 +112,7 @@ const (
 // Version 8, of the next release.
 const (
 	ConfirmationsSince = 8 // the roster records that a non-voter has taken part
+	FoundingSince      = 8 // waiting nodes agree on a list of founders
 	KeyExpirySince     = 8 // the reply to a read of a key has its expiry
 	HandoversSince     = 8 // all members hold their Redis writes before a planned transfer
 	WholePagesSince    = 8 // a read with COUNT takes fewer entries only if its request fails otherwise

@@ -11,6 +11,7 @@ type Rules struct {
 	Version       uint64 // as applied; 0 before the first entry
 	Names         bool   // the roster has names and non-voters, and waiting nodes can be added
 	Confirmations bool   // the roster has Entry.Confirmed
+	Founding      bool   // a hello may have a list of founders
 
 	// Required is the version that a joiner must support. It may be above Version, because the leader
 	// may have raised the version in an entry that is not applied yet.
@@ -31,6 +32,7 @@ func LeaderRules(applied, required uint64) Rules {
 		Version:           applied,
 		Names:             applied >= api.NamesSince,
 		Confirmations:     applied >= api.ConfirmationsSince,
+		Founding:          applied >= api.FoundingSince,
 		Required:          required,
 		NamesSoon:         applied == 0 || required >= api.NamesSince,
 		NamedReplacements: required > 1,

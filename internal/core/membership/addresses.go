@@ -88,13 +88,13 @@ func (m *Membership) appendPeers(list []string, addresses ...string) []string {
 	return list
 }
 
-// givenAddresses returns the addresses of --join and --cluster.
+// givenAddresses returns the addresses of --join, --cluster and Node.Bootstrap.
 func (m *Membership) givenAddresses() []string {
 	all := slices.Clone(m.config.Join)
 	for _, node := range m.listed() {
 		all = append(all, m.config.Cluster[node])
 	}
-	return append(all, m.config.Hints...)
+	return slices.Concat(all, m.config.Hints, m.config.Discovered)
 }
 
 // updateDials sets the peers to which the node keeps connections.
@@ -201,6 +201,7 @@ func (m *Membership) inquire(address string) {
 // answered.
 func (m *Membership) Inquired(address string, answer wire.Hello) {
 	m.inquiries[address] = false
+	m.onProposalAnswered(address, answer)
 	changed := false
 	for _, c := range m.contacts {
 		if c.awaits == address {

@@ -91,6 +91,11 @@ func (m *Membership) joinRequestOf(h wire.Hello) api.AdminRequest {
 func (m *Membership) joinRequestFor(
 	add api.AdminRequest, h wire.Hello,
 ) (api.AdminRequest, *members.Refusal) {
+	if h.Features&wire.FeatureFounder != 0 {
+		return add, members.Refuse(api.CodeBadRequest, "the node at %s has confirmed a list of founders "+
+			"in Bootstrap, and takes no other cluster: to add it, start it with an empty data directory",
+			add.Peer)
+	}
 	if add.Name != "" && add.Name != h.Name {
 		return add, members.Refuse(api.CodeBadRequest, "the node at %s is not named %s: its name is %s",
 			add.Peer, words.Quote(add.Name), words.Quote(h.Name))

@@ -33,6 +33,9 @@ func (m *Membership) checkFounder(h wire.Hello) wire.HelloReply {
 	case !slices.Contains(m.listed(), h.Node):
 		return refuse(wire.HelloNotMember, "node %d is not in the --cluster list of node %d", h.Node,
 			m.identity.Node)
+	case h.Cluster == "" && h.Founders != m.Hello().Founders:
+		return refuse(wire.HelloNotMember, "nodes %d and %d have different lists of founders", h.Node,
+			m.identity.Node)
 	case h.Cluster == "" && !m.hasPledged():
 		m.pledge()
 		return refuse(wire.HelloNotNow, "node %d is saving its identity", m.identity.Node)

@@ -79,6 +79,9 @@ func (m *Membership) Lost(id raft.NodeID) { m.contact(uint64(id)).connected = fa
 
 // Refused takes the verdict of a peer that has refused this node's handshake.
 func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
+	if m.hasStoredList() && m.bootstrap != nil && !m.onFounderRefused(uint64(by), r) {
+		return
+	}
 	c := m.contact(uint64(by))
 	if r.Hello.Node == c.node && r.Hello.Cluster == m.Hello().Cluster {
 		c.http = r.Hello.HTTP

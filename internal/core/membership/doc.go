@@ -36,6 +36,7 @@
 //   - All checks of a handshake, in their order (handshake.go: Check).
 //   - Where a member can be reached (addresses.go: locate), and the search for one that has moved
 //     (addresses.go: Missed).
+//   - Founders that discover each other, and agree on their list (founding.go: Propose).
 //   - Keeping copies of a directory apart (incarnation.go).
 //   - A join, at the joiner (join.go: beginJoin) and at the member that it asks
 //     (admission.go: JoinRequest).

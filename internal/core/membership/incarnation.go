@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -47,8 +49,9 @@ func (m *Membership) pledge() {
 
 // hasPledged reports whether a directory without a cluster has stored a founder's incarnation.
 func (m *Membership) hasPledged() bool {
-	id := &m.identity
-	return len(id.Peers) == 1 && id.Peers[0].Node == id.Node && id.Peers[0].Incarnation == m.stored
+	return slices.ContainsFunc(m.identity.Peers, func(p storage.PeerIdentity) bool {
+		return p.Node == m.identity.Node && p.Incarnation == m.stored
+	})
 }
 
 // mayStillForm reports whether a peer is a founder that can still form the cluster. It must meet

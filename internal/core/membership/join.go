@@ -76,7 +76,7 @@ func (m *Membership) sendJoin(afterMs uint64) {
 // onDialed makes a waiting node send its join request to a member that has dialed it.
 func (m *Membership) onDialed(h wire.Hello) {
 	j, self := m.joining, m.identity.Node
-	if j == nil || !j.isWaiting || h.Cluster == "" || self != 0 && h.To != self {
+	if j == nil || !j.isWaiting || m.hasStoredList() || h.Cluster == "" || self != 0 && h.To != self {
 		return
 	}
 	if h.Peer == "" || !members.Valid(h.Incarnation, h.Peer) {

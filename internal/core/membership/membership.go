@@ -30,6 +30,8 @@ type Membership struct {
 	joining   *joining
 	startup   *startup
 
+	founding *founding // the list of Node.Bootstrap, until the node has a cluster
+
 	// The log as of the last tick.
 	inForce *members.Configuration // the latest in the log; nil until the log is open
 	applied *members.Configuration // the one in the applied state
@@ -52,6 +54,7 @@ type Config struct {
 	Cluster     map[uint64]string // the peer addresses of --cluster, by node ID
 	Join        []string          // the addresses to which an empty node sends its join request
 	Hints       []string          // all addresses of --cluster, at any of which any member may be
+	Discovered  []string          // further hints, from a call of Node.Bootstrap at a member
 	ElectionMs  uint64
 	Random      uint32 // drawn at each start; see members.Derive
 	HasPosition bool   // its program has started with the database of some cluster
@@ -98,6 +101,8 @@ func New(opened storage.Startup, c Config) *Membership {
 		m.preferListed()
 	case m.repair != nil:
 		m.beginJoin(m.repairAddresses())
+	case id.Founders() != nil:
+		m.beginFounding()
 	case mustJoin && !id.Restored():
 		m.beginJoin(c.Join)
 	default:
@@ -172,6 +177,12 @@ func (m *Membership) Hello() wire.Hello {
 	if m.config.HasPosition && id.Cluster == "" {
 		h.Features |= wire.FeatureDatabase
 	}
+	if m.founding != nil {
+		h.Founders = m.founding.encoded
+	}
+	if id.Founders() != nil {
+		h.Features |= wire.FeatureFounder
+	}
 	if h.Features&wire.FeatureHold != 0 {
 		h.MaxVersion = h.Knows
 		h.Knows = m.allowedVersion()
@@ -202,6 +213,10 @@ func (m *Membership) Saved() {
 	m.stored = m.saving.Incarnation
 	m.saving = nil
 	switch id := &m.identity; {
+	case id.Founders() != nil:
+		m.beginFounding()
+		m.updateDials()
+		m.formCluster()
 	case id.Cluster == "": // a founder's pledge
 		m.formCluster()
 	case id.Removed != "":
@@ -220,6 +235,7 @@ func (m *Membership) Saved() {
 func (m *Membership) becomeMember() {
 	m.bootstrap = nil
 	m.joining = nil
+	m.founding = nil
 	m.applied = members.ConfigurationOf(members.First(m.identity))
 	m.hangUpAll()
 	m.effects.Open = m.begun

@@ -62,9 +62,11 @@ func (m *Membership) viewOf(now, node uint64) health.Contact {
 
 // Obstacle returns why this node does not take part in a cluster, or "" if nothing keeps it out.
 func (m *Membership) Obstacle() string {
-	switch {
+	switch founding := m.FoundingObstacle(); {
 	case m.Quarantined():
 		return m.startup.quarantine.reason()
+	case founding.Detail != "":
+		return "the founders have not formed their cluster yet: " + founding.Detail
 	case m.joining != nil:
 		return m.joinObstacle()
 	case m.bootstrap != nil:

@@ -46,6 +46,10 @@ type Hello struct {
 	// is then encoded within this field. So an older release, which would admit the node as a voter,
 	// finds no incarnation and refuses.
 	NonVoter bool
+
+	// Founders is the list that a node without a cluster has from Node.Bootstrap: the sorted peer
+	// addresses, as a JSON array. It is "" for any other node.
+	Founders string
 }
 
 // FeatureShip, in a dialer's Hello, says that the connection is to carry one snapshot instead of
@@ -72,6 +76,10 @@ const FeatureHold = 1 << 4
 // A leader admits it at an operator's request. The mark stays after that, so that a retry of the
 // request has the same result.
 const FeatureWaiting = 1 << 5
+
+// FeatureFounder marks the Hello of a node that has stored its list of Founders, and has no cluster
+// yet. No operator can add it to another cluster.
+const FeatureFounder = 1 << 6
 
 // Supports returns the highest cluster version at which the node can take part. A hold that comes
 // after the version was raised must not cost the cluster a member.
@@ -131,6 +139,7 @@ const (
 	tagStarted     = 15
 	tagName        = 16
 	tagNonVoter    = 17
+	tagFounders    = 18
 )
 
 // The tagged fields of a HelloReply.
@@ -169,7 +178,7 @@ func EncodeHello(dst []byte, h Hello) []byte {
 	if h.NonVoter {
 		dst = appendBytes(append(dst, tagNonVoter), []byte(h.Incarnation))
 	}
-	return dst
+	return appendTagged(dst, tagFounders, h.Founders)
 }
 
 // appendTaggedNumber appends a tagged u64, unless it is 0.
@@ -234,6 +243,8 @@ func DecodeHello(b []byte) (Hello, error) {
 		case tagNonVoter:
 			h.NonVoter = true
 			h.Incarnation = c.text(value)
+		case tagFounders:
+			h.Founders = c.text(value)
 		}
 	}
 	if err := c.err("hello"); err != nil {

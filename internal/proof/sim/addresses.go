@@ -34,7 +34,10 @@ type moving struct {
 }
 
 // mayMove reports whether machines move now.
-func (w *world) mayMove() bool { return w.story == nil && !w.healing && !w.hasStaleDNS() }
+func (w *world) mayMove() bool {
+	needsListed := w.hasFounding() && !w.founded() // a stored list has the present addresses
+	return w.story == nil && !w.healing && !w.hasStaleDNS() && !needsListed
+}
 
 // hasStaleDNS reports whether a run has a stale DNS entry in place of moves. A machine with one can
 // be found only by those that it can reach, and cannot join, so the members must stay as they are.

@@ -216,6 +216,7 @@ func (h *server) meets(p *contact, side **conn, c *conn, hello wire.Hello) {
 			"copy", p.id)
 	}
 	h.world.check.met(h, hello.Incarnation)
+	h.world.checkLists(c)
 	*side, p.hello = c, hello
 	if p.out == nil { // it lives: dial now
 		h.redial(p, 0)

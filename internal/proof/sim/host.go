@@ -42,7 +42,8 @@ type server struct {
 	seeds    []*server // the machines of its --join
 	replaces mark      // what it means that it is let in
 	naming   naming
-	echo     echo // of this boot and of the one before
+	founders []string // its list for Node.Bootstrap; nil: it makes no such call
+	echo     echo     // of this boot and of the one before
 
 	process
 }
@@ -138,6 +139,7 @@ func (h *server) start() {
 	h.membership = h.newMembership(opened)
 	h.planImage()
 	h.withMembership((*membership.Membership).Begin)
+	h.planBootstrap()
 }
 
 // keepAlive is within how long a connection is found dead whose other end is no more.

@@ -33,6 +33,7 @@ func (h *server) newMembership(opened storage.Startup) *membership.Membership {
 		}
 	}
 	h.addNaming(&c)
+	h.addFounding(&c)
 	return membership.New(opened, c)
 }
 
@@ -91,6 +92,7 @@ func (h *server) onIdentity() {
 	}
 	if id.Cluster == "" {
 		w.trace.line(h, "pledges its incarnation")
+		w.reachIf(id.Founders() != nil, markListStored)
 		h.identity, h.saves = id, nil
 		h.withMembership((*membership.Membership).Saved)
 		return

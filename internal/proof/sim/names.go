@@ -104,7 +104,7 @@ func (h *server) addNaming(c *membership.Config) {
 
 // configuredID returns the node ID with which a process opens its directory.
 func (h *server) configuredID() uint64 {
-	if h.naming.withoutID {
+	if h.naming.withoutID || h.callsBootstrap() && h.naming.name != "" {
 		return h.identity.Node // 0 at the start
 	}
 	return uint64(h.id)

@@ -40,7 +40,7 @@ func (h *server) drawNonVoter(opened storage.Startup) bool {
 		chance = random{chance.next() + uint64(h.boot)}
 		return chance.below(2) == 0
 	}
-	h.record.nonVoter = h.index >= w.plan.nodes && chance.below(2) == 0
+	h.record.nonVoter = h.index >= w.plan.nodes && h.founders == nil && chance.below(2) == 0
 	return h.record.nonVoter
 }
 

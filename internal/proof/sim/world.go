@@ -22,6 +22,7 @@ type world struct {
 	operators  operators
 	images     images
 	moving     moving
+	founding   founding
 	net        network
 	clients    clients
 	truth      truth
@@ -84,6 +85,7 @@ func newPlannedWorld(o Options, p plan, chance random) *world {
 			h.listed = append(h.listed, uint64(i+1))
 		}
 	}
+	w.drawFounding()
 	w.operators = operators{world: w, random: w.random.fork()}
 	w.images.random = random{o.Seed << 34}
 	w.moving.random = random{o.Seed << 35}

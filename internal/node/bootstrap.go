@@ -1,0 +1,97 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/membership"
+)
+
+const (
+	// conflictGrace is how long Bootstrap keeps its list on show after it has found a conflict. The
+	// other founders find the same conflict meanwhile, and their calls fail with it too.
+	conflictGrace = 2 * time.Second
+
+	bootstrapPollEvery = 20 * time.Millisecond
+)
+
+// Bootstrap makes a waiting node a founder of a cluster of the nodes at these peer addresses, and
+// returns once the node is a member. Calls run one at a time.
+func (n *Node) Bootstrap(ctx context.Context, addresses []string) (err error) {
+	select {
+	case n.bootstrapping <- struct{}{}:
+	default:
+		if err := n.awaitOtherBootstrap(ctx); err != nil {
+			return err
+		}
+	}
+	defer func() { <-n.bootstrapping }()
+
+	n.withMembership(func(m *membership.Membership) { err = m.Propose(addresses) })
+	if err != nil {
+		return err
+	}
+	defer n.withMembership((*membership.Membership).Withdraw)
+	return n.awaitFounding(ctx)
+}
+
+// awaitOtherBootstrap waits for the end of another call of Bootstrap, and takes its place.
+func (n *Node) awaitOtherBootstrap(ctx context.Context) error {
+	select {
+	case n.bootstrapping <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("an earlier call of Bootstrap is still waiting: %w", ctx.Err())
+	}
+}
+
+// awaitFounding waits until the node is a member, or the proposal has failed.
+func (n *Node) awaitFounding(ctx context.Context) error {
+	poll := time.NewTicker(bootstrapPollEvery)
+	defer poll.Stop()
+	lastWithoutConflict := time.Now()
+	for {
+		var obstacle membership.Finding
+		var isMember bool
+		n.withMembership(func(m *membership.Membership) {
+			obstacle = m.FoundingObstacle()
+			isMember = m.Identity().Cluster != ""
+		})
+		if obstacle.Kind < membership.Conflicts {
+			lastWithoutConflict = time.Now()
+		}
+		switch {
+		case isMember:
+			return n.Removal()
+		case obstacle.Kind == membership.OtherCluster, time.Since(lastWithoutConflict) > conflictGrace:
+			return errors.New(obstacle.Detail)
+		case ctx.Err() != nil && obstacle.Kind == membership.Conflicts:
+			return fmt.Errorf("%s: %w", obstacle.Detail, ctx.Err())
+		case ctx.Err() != nil:
+			return fmt.Errorf("%s. Call Bootstrap again with the same list: %w", n.obstacle(), ctx.Err())
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+		case <-n.done:
+			return n.Err()
+		case <-n.closing:
+			return errClosed
+		}
+	}
+}
+
+// obstacle returns why this node has no cluster yet.
+func (n *Node) obstacle() (text string) {
+	n.withMembership(func(m *membership.Membership) { text = m.Obstacle() })
+	return text
+}
+
+// HasDial reports whether the program opens the connections to the peers, so that a peer address
+// may be any string.
+func (n *Node) HasDial() bool { return n.config.Dial != nil }
+
+// IsMember reports whether the node belongs to a cluster, or has been removed from one.
+func (n *Node) IsMember() bool { return n.identity().Cluster != "" }

@@ -1,0 +1,145 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/membership"
+	"github.com/drystone-store/drystone/internal/core/wire"
+)
+
+// In some runs the first nodes have no --cluster. They wait, and their programs call
+// Node.Bootstrap, each with the list in an order of its own, and at first perhaps with a wrong one.
+// Two rivals may call it with a list that overlaps theirs. Once the shared node has connected to a
+// founder, it may restart with the rivals' list. The property Identity finds a second cluster.
+
+// oneList: two nodes without a cluster connect only if their programs have the same list.
+const oneList = "One List"
+
+var (
+	markListStored    = newMark("list stored")    // by a waiting node
+	markListsDiffer   = newMark("lists differ")   // a node has found that out
+	markListWithdrawn = newMark("list withdrawn") // the call has timed out, and the node still waits
+	markRivalRefused  = newMark("rival refused")  // by the shared node, after a restart
+)
+
+// founding is the state of the calls of Node.Bootstrap.
+type founding struct {
+	random    random   // its own, so that the other draws of a seed stay as they are
+	rivals    []string // their list; nil: there are none
+	shared    *server  // the founder that is on that list
+	confirmed bool     // it has connected to another founder
+}
+
+// hasFounding reports whether the first nodes call Node.Bootstrap. That needs the newest release on
+// all of them.
+func (w *world) hasFounding() bool {
+	kind := w.Options.Seed % 12
+	return w.story == nil && w.Options.Scenario == "" && (kind == 1 || kind == 4)
+}
+
+// drawFounding gives the first machines their lists, and may add the rivals.
+func (w *world) drawFounding() {
+	if !w.hasFounding() {
+		return
+	}
+	x := &w.founding
+	x.random = random{w.Options.Seed << 36}
+	list := addressesOf(w.hosts)
+	for _, h := range w.hosts {
+		h.founders = list
+		if h.naming.name != "" { // Bootstrap refuses a name that two founders have
+			h.naming.name = fmt.Sprintf("m%d", h.index+1)
+		}
+	}
+	if len(list) < 3 || x.random.below(4) == 0 {
+		return
+	}
+	x.shared = pick(&x.random, w.hosts[0], w.hosts[0], pick(&x.random, w.hosts...))
+	group := []*server{x.shared, w.newHost(2), w.newHost(3)} // the IDs that their list gives them
+	x.rivals = addressesOf(group)
+	for _, h := range group[1:] {
+		h.founders = x.rivals
+		h.naming = naming{waits: true}
+	}
+}
+
+func addressesOf(machines []*server) (addresses []string) {
+	for _, h := range machines {
+		addresses = append(addresses, h.address)
+	}
+	return addresses
+}
+
+// callsBootstrap reports whether a machine's program calls Node.Bootstrap at this start. It does so
+// for its first directory.
+func (h *server) callsBootstrap() bool {
+	r := h.record
+	return h.founders != nil && r.cluster == "" && !r.repaired && h.disks.shelf == nil &&
+		(h.listed != nil || h.naming.waits)
+}
+
+// addFounding makes the node of such a program a waiting node.
+func (h *server) addFounding(c *membership.Config) {
+	if h.callsBootstrap() {
+		c.Cluster = nil
+		c.Hello.Features |= wire.FeatureWaiting
+	}
+}
+
+// planBootstrap plans the next call of Node.Bootstrap.
+func (h *server) planBootstrap() {
+	if h.up && h.callsBootstrap() {
+		h.world.after(h.world.founding.random.spread(200*ms), h, h.callBootstrap)
+	}
+}
+
+// callBootstrap proposes a list, and withdraws it after a timeout.
+func (h *server) callBootstrap() {
+	w, r := h.world, &h.world.founding.random
+	list, isRival := h.drawList()
+	var err error
+	h.withMembership(func(m *membership.Membership) { err = m.Propose(list) })
+	w.trace.line(h, "calls Bootstrap with %v: %v", list, err)
+	w.reachIf(isRival && err != nil, markRivalRefused)
+	w.after(r.between(300*ms, 2*second), h, func() {
+		w.reachIf(h.membership.FoundingObstacle().Kind == membership.Conflicts, markListsDiffer)
+		w.reachIf(err == nil && h.identity.Peers == nil, markListWithdrawn)
+		h.withMembership((*membership.Membership).Withdraw)
+		h.planBootstrap()
+	})
+}
+
+// drawList returns the list of one call, and whether a founder has taken it from the rivals.
+func (h *server) drawList() (list []string, isRival bool) {
+	w, x := h.world, &h.world.founding
+	list = slices.Clone(h.founders)
+	switch {
+	case w.healing:
+	case h == x.shared && x.confirmed:
+		return x.rivals, true
+	case x.random.below(6) == 0: // no other node has this list
+		list = append(list, "typo-of-"+h.address)
+	}
+	at := x.random.below(len(list))
+	return slices.Concat(list[at:], list[:at]), false
+}
+
+// checkLists checks a connection that a node has accepted. If that is the shared node's first, the
+// node may crash soon.
+func (w *world) checkLists(c *conn) {
+	x := &w.founding
+	if !c.from.callsBootstrap() || !c.to.callsBootstrap() {
+		return
+	}
+	if !slices.Equal(c.from.founders, c.to.founders) {
+		c.from.fail(oneList, "connects to n%d, whose program has another list", c.to.id)
+	}
+	if x.confirmed || c.from != x.shared && c.to != x.shared {
+		return
+	}
+	x.confirmed = true
+	if x.random.below(4) > 0 {
+		w.disturb(0, func() { w.strike(faultKill, x.shared) })
+	}
+}
