@@ -15,6 +15,7 @@ type Attempt struct {
 	ticket       replica.Ticket
 	deadline     uint64   // in ms on the node's clock
 	done         bell     // wakes Submit when the attempt has its result
+	doneOwner    *Node    // the node that has made done
 	nextFinished *Attempt // links the list pending.finished
 
 	TimeoutMs uint64    // counted from Submit; a blocking attempt uses Wait.TimeoutMs instead
@@ -80,7 +81,7 @@ func (a *Attempt) Release() {
 	if a.ticket != 0 { // Submit has panicked, and the node may still store a result here
 		return
 	}
-	*a = Attempt{done: a.done, Read: a.Read}
+	*a = Attempt{done: a.done, doneOwner: a.doneOwner, Read: a.Read}
 	if a.Read == nil {
 		writePool.Put(a)
 		return
