@@ -2,9 +2,7 @@ package drystone_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"log"
 	"net"
 	"os"
@@ -76,44 +74,6 @@ func Example() {
 	// 5
 	// 7
 	// 7
-}
-
-// A program with its own state gets the committed commands in a loop.
-func ExampleOpenLog() {
-	ctx := context.Background()
-	dir := must(os.MkdirTemp("", "words"))
-	defer os.RemoveAll(dir)
-
-	commands := must(drystone.OpenLog(drystone.Options{Dir: dir}))
-	defer commands.Close()
-	commands.UseFreeze()
-	go func() {
-		var words []string
-		for e := range commands.Committed() {
-			switch {
-			case e.Restore != nil:
-				words = nil
-				must(0, json.NewDecoder(e.Restore).Decode(&words))
-			case e.Freeze != nil:
-				frozen := words // later commands only append
-				e.Freeze(func(w io.Writer) error { return json.NewEncoder(w).Encode(frozen) })
-			default:
-				words = append(words, string(e.Command))
-				e.Reply(fmt.Append(nil, words))
-			}
-		}
-	}()
-
-	fmt.Printf("%s\n", must(commands.Propose(ctx, []byte("one"))))
-	batch := [][]byte{[]byte("two"), []byte("three")}
-	for _, result := range must(commands.ProposeBatch(ctx, "", batch)) {
-		fmt.Printf("%s\n", result)
-	}
-
-	// Output:
-	// [one]
-	// [one two]
-	// [one two three]
 }
 
 // A non-voter gets all the data and serves reads, but never votes or leads. So it may be slow or

@@ -18,8 +18,8 @@ import (
 )
 
 // Log is a replicated log for a program that applies the commands itself, in a loop over
-// [Log.Committed]. Prefer an [App], which needs less code and can be checked by drystonetest,
-// unless the program already has its own state or server.
+// [Log.Committed]. Prefer an [App], which needs less code, unless the program already has its own
+// state or server. Test the loop with drystonetest.CheckLoop.
 type Log struct {
 	node  *Node
 	loop  *loop
@@ -81,13 +81,14 @@ func (e *Entry) Reply(result []byte) {
 // that survives a restart, use [OpenDiskLog].
 func OpenLog(o Options) (*Log, error) {
 	l := &Log{loop: newLoop()}
-	newMachine := func() statemachine.Machine {
-		return &application.LogMachine{Loop: l.loop, IsFreeing: l.isFreeing, Views: l.views.Load}
-	}
-	if err := l.start(&o, newMachine); err != nil {
+	if err := l.start(&o, func() statemachine.Machine { return l.newMachine() }); err != nil {
 		return nil, err
 	}
 	return l, nil
+}
+
+func (l *Log) newMachine() *application.LogMachine {
+	return &application.LogMachine{Loop: l.loop, IsFreeing: l.isFreeing, Views: l.views.Load}
 }
 
 func (l *Log) start(
@@ -131,7 +132,10 @@ func (l *Log) isFreeing(command []byte) bool {
 
 // Node returns the log's node, for example to wait until it stops, or to serve its status and
 // membership routes.
-func (l *Log) Node() *Node { return l.node }
+func (l *Log) Node() *Node {
+	l.mustHaveNode()
+	return l.node
+}
 
 // Committed returns an iterator over the committed entries. Every node sees the commands in the
 // same order. An entry counts as applied when the loop body finishes; only then do the Propose and
@@ -146,6 +150,10 @@ func (l *Log) Node() *Node { return l.node }
 // "reentrant_call".
 func (l *Log) Committed() iter.Seq[*Entry] {
 	return func(yield func(*Entry) bool) {
+		if l.isDetached() {
+			l.loop.serve(yield, l.node.running.Done())
+			return
+		}
 		l.node.server.Node().RunAsApplier(func() { l.loop.serve(yield, l.node.server.Done()) })
 	}
 }
@@ -196,6 +204,7 @@ func (l *Log) ProposeBatch(ctx context.Context, id string, commands [][]byte) (
 
 // write calls the named operation with an encoded command, and returns its encoded reply.
 func (l *Log) write(ctx context.Context, name, id string, command []byte) ([]byte, error) {
+	l.mustHaveNode()
 	var w client.LocalWrite
 	var result []byte
 	var failure *Error
@@ -209,8 +218,14 @@ func (l *Log) write(ctx context.Context, name, id string, command []byte) ([]byt
 // Sync blocks until this node's loop has applied every command that any node acknowledged before
 // the call. A read of the state after Sync is linearizable. A non-nil error is an [*Error].
 func (l *Log) Sync(ctx context.Context) error {
-	return l.node.Read(ctx, application.Sync.Name, nil, nil)
+	return l.Node().Read(ctx, application.Sync.Name, nil, nil)
 }
 
 // Close stops the node, which ends the loop over [Log.Committed].
-func (l *Log) Close() error { return l.node.Close() }
+func (l *Log) Close() error {
+	if l.isDetached() {
+		l.node.cancel()
+		return nil
+	}
+	return l.node.Close()
+}

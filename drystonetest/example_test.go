@@ -12,6 +12,8 @@ import (
 // ExampleCheck ends its process, so go test runs the check from here.
 func TestExampleOfCheck(t *testing.T) { checkParking(t) }
 
+func TestExampleOfCheckLoop(t *testing.T) { checkGuests(t) }
+
 // A Machine is one copy of the state, with a clock that only the test moves.
 func ExampleMachine() {
 	m := drystonetest.NewMachine(parking)

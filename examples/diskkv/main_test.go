@@ -11,12 +11,22 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/drystonetest"
 )
 
 var kills = flag.Int("kills", 20, "how often TestKills kills nodes")
 
 // often makes nodes compact their logs often, so that one that was down needs the whole state.
 var often = []string{"--snapshot-entries=100", "--trailing-bytes=1"}
+
+func TestLoop(t *testing.T) {
+	drystonetest.CheckLoop(t, func(c *drystonetest.Copy) {
+		s := openStore(filepath.Join(c.Dir, "values.db"))
+		defer func() { must(s.db.Close()) }() // a Restore replaces s.db
+		s.apply(c.OpenDiskLog(s.position()))
+	}, "POST\na\n1", "PUT\nb\n22", "POST\nb\n333", "nonsense")
+}
 
 // Nodes are killed at random, at times all three, while clients retry their appends at any node.
 // Each append takes effect once, and each retry gets the first reply.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/drystonetest"
 )
 
 // node is one of three nodes in this process.
@@ -74,4 +75,9 @@ func TestOneOfThreeMayStop(t *testing.T) {
 			t.Errorf("node %d has %q again, not %q", i+1, got, want)
 		}
 	}
+}
+
+func TestLoop(t *testing.T) {
+	drystonetest.CheckLoop(t, func(c *drystonetest.Copy) { apply(c.OpenLog()) },
+		"GET\n/color\n", "PUT\n/color\ngr", "POST\n/size\n1", "POST\n/color\neen", "GET\n/size\n")
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -16,6 +17,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/drystonetest"
 )
 
 func must[T any](value T, err error) T {
@@ -23,6 +26,16 @@ func must[T any](value T, err error) T {
 		panic(err)
 	}
 	return value
+}
+
+func TestLoop(t *testing.T) {
+	drystonetest.CheckLoop(t, func(c *drystonetest.Copy) {
+		b := &book{numbers: map[string]string{}}
+		c.CompareState(func() string { return fmt.Sprint(b.numbers) })
+		commands := c.OpenLog()
+		commands.UseFreeze()
+		b.follow(commands)
+	}, change{"anna", "1"}.encode(), change{"ben", "2"}.encode(), change{"anna", ""}.encode())
 }
 
 // newCerts writes what a node needs of `drystone cert init`: a CA, and a tokens file.

@@ -11,7 +11,16 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/drystonetest"
 )
+
+func TestLoop(t *testing.T) {
+	drystonetest.CheckLoop(t, func(c *drystonetest.Copy) {
+		s := openStore(filepath.Join(c.Dir, "visits.db"))
+		defer func() { must(s.db.Close()) }() // a Restore replaces s.db
+		s.apply(c.OpenDiskLog(s.position()))
+	}, "home", "about", "home")
+}
 
 func TestFreezeKeepsItsMoment(t *testing.T) {
 	dir := t.TempDir()

@@ -1,0 +1,33 @@
+package drystone
+
+import (
+	"context"
+
+	"github.com/drystone-store/drystone/internal/service/application"
+)
+
+func init() { application.NewDetachedLog = newDetachedLog }
+
+// newDetachedLog returns a Log for drystonetest.CheckLoop. Its node has no server.
+func newDetachedLog() application.DetachedLog {
+	l := &Log{loop: newLoop(), node: &Node{}}
+	l.node.running, l.node.cancel = context.WithCancel(context.Background())
+	l.node.running.Done() // creates the channel here, outside the loop's synctest bubble
+	return application.DetachedLog{
+		Log: l, Loop: l.loop, Machine: l.newMachine(),
+		Stop: func() {
+			l.node.cancel()
+			l.loop.end()
+		},
+	}
+}
+
+func (l *Log) isDetached() bool { return l.node.server == nil }
+
+// mustHaveNode panics if the log is detached.
+func (l *Log) mustHaveNode() {
+	if l.isDetached() {
+		panic("the Log of drystonetest.CheckLoop has no node, so Node, Propose and Sync do not work: " +
+			"run only the loop over Log.Committed")
+	}
+}

@@ -1,0 +1,155 @@
+package loopcheck
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+const (
+	// minReplicas makes the order of a map show. Go iterates over a map with two keys in the less
+	// common order one time in eight, which so many replicas miss once in a million checks.
+	minReplicas = 104
+	// maxCuts limits the places in the log at which replicas are saved, restored and restarted.
+	maxCuts = 24
+)
+
+// checker holds what the replicas of one check share.
+type checker struct {
+	t       *testing.T
+	program func(*Process)
+	log     [][]byte // the commands, twice: the second round reads what the first has written
+	dir     string   // holds the directories of the replicas
+
+	reference    observations
+	onDisk       bool // the program calls OpenDiskLog
+	freezes      bool // its loop gets Freeze in place of Save
+	formatsState bool // it calls CompareState
+
+	snapshots map[int]snapshot // by the number of commands that they include
+	opaque    bool             // equal states have had snapshots with different bytes
+	replicas  int              // started so far
+	notes     []string
+}
+
+// Check runs a program on many replicas, and returns the first fault that it finds. The notes say
+// what it could not check.
+func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []string, err error) {
+	if len(commands) == 0 {
+		return nil, errors.New("CheckLoop has no commands to apply: pass some of each kind that " +
+			"the program proposes")
+	}
+	c := &checker{
+		t: t, program: program, log: slices.Concat(commands, commands), dir: tempDir(t),
+		snapshots: map[int]snapshot{},
+	}
+	for _, check := range []func() error{
+		c.recordReference, c.checkClocks, c.checkSnapshots, c.checkLateViews, c.checkOldData,
+		c.checkRestarts, c.checkRepeats, c.checkPauses,
+	} {
+		if err := check(); err != nil {
+			return c.notes, err
+		}
+	}
+	return c.notes, nil
+}
+
+// tempDir returns a directory that is removed when the test ends. A database syncs its files about
+// a thousand times during a check, so the directory is in Linux's memory file system, unless that
+// is small or the user has chosen a place.
+func tempDir(t *testing.T) string {
+	const memory, minBytes = "/dev/shm", 1 << 30
+	if os.Getenv("TMPDIR") != "" || disk.Capacity(memory) < minBytes {
+		return t.TempDir()
+	}
+	dir, err := os.MkdirTemp(memory, "drystonetest")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+// recordReference runs the replica with which all others are compared. It runs outside a bubble, so
+// the goroutines and channels that a library creates on first use belong to none.
+func (c *checker) recordReference() error {
+	r := c.run(plain, len(c.log))
+	if r.err != nil {
+		return r.err
+	}
+	c.reference = r.seen
+	c.onDisk = r.disk != nil
+	c.freezes = c.onDisk || r.process.log.Machine.Views() != nil
+	c.formatsState = r.process.format != nil
+	if !c.formatsState && c.reference.allEqual() {
+		c.note("all commands have the same reply, so CheckLoop sees little of the state: call " +
+			"Copy.CompareState")
+	}
+	return nil
+}
+
+// run plays a scenario on a new replica, which then applies the log up to end commands.
+func (c *checker) run(s scenario, end int) *replica {
+	c.replicas++
+	r := newReplica(c, s)
+	r.start()
+	if s.play != nil {
+		s.play(r)
+	}
+	r.applyTo(end)
+	r.stop()
+	r.removeFiles()
+	return r
+}
+
+// check plays scenarios, and returns the first fault.
+func (c *checker) check(scenarios ...scenario) error {
+	for _, s := range scenarios {
+		r := c.run(s, len(c.log))
+		if r.difference != nil {
+			return c.diagnose(s, *r.difference)
+		}
+		if r.err != nil {
+			return r.err
+		}
+	}
+	return nil
+}
+
+// cuts returns numbers of commands from 0 to one round, in ascending order.
+func (c *checker) cuts() (cuts []int) {
+	round := len(c.log) / 2
+	steps := min(round, maxCuts)
+	for i := range steps + 1 {
+		cuts = append(cuts, i*round/steps)
+	}
+	return cuts
+}
+
+func (c *checker) note(text string) {
+	if !slices.Contains(c.notes, text) {
+		c.notes = append(c.notes, text)
+	}
+}
+
+// command names the command at an index of the log, and quotes it.
+func (c *checker) command(index int) string {
+	round := len(c.log) / 2
+	name := fmt.Sprintf("commands[%d] = %s", index%round, quote(string(c.log[index]), 0))
+	if index >= round {
+		name += " in the second round"
+	}
+	return name
+}
+
+// after names the place in the log that follows a number of commands.
+func (c *checker) after(count int) string {
+	if count == 0 {
+		return "before the first command"
+	}
+	return "after " + c.command(count-1)
+}

@@ -1,0 +1,139 @@
+package loopcheck
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/service/application"
+)
+
+// confirmations is how often the bytes of snapshots must show a fault before it is reported.
+const confirmations = 20
+
+// snapshot is a saved state. The zero value is the empty stream of a state on disk.
+type snapshot struct {
+	count   int // of the commands that it includes
+	content []byte
+}
+
+// state returns the bytes that the program has written.
+func (s snapshot) state() string {
+	if s.content == nil {
+		return ""
+	}
+	return string(application.ProgramState(s.content))
+}
+
+// view is a snapshot that may not have been written yet.
+type view struct {
+	snapshot              // its content is valid once write has returned
+	write    func() error // writes it once, and waits for that
+}
+
+func newView(count int, frozen io.WriterTo) *view {
+	v := &view{snapshot: snapshot{count: count}}
+	v.write = sync.OnceValue(func() error {
+		var b bytes.Buffer
+		_, err := frozen.WriteTo(&b)
+		v.content = b.Bytes()
+		return err
+	})
+	return v
+}
+
+func (c *checker) describe(s snapshot) string {
+	return fmt.Sprintf("a snapshot of %s, taken %s", words.Plural(len(s.state()), "byte"),
+		c.after(s.count))
+}
+
+// largestCut returns the last cut with the largest snapshot.
+func (c *checker) largestCut() (largest int) {
+	for _, cut := range c.cuts() {
+		if len(c.snapshots[cut].content) >= len(c.snapshots[largest].content) {
+			largest = cut
+		}
+	}
+	return largest
+}
+
+// isPermutation reports whether two strings have the same bytes in any order, as two encodings of
+// one map do.
+func isPermutation(a, b string) bool {
+	var surplus [256]int
+	for i := range len(a) {
+		surplus[a[i]]++
+	}
+	for i := range len(b) {
+		surplus[b[i]]--
+	}
+	return surplus == [256]int{}
+}
+
+// checkOverwrittenBytes finds old data that no reply shows. The scenario restores s over the state
+// after old commands, and saves the result in again. That is a fault if the result is always larger
+// than s, although a new replica always reproduces s.
+//
+// A correct Restore may leave an empty map where s has none. So s must not be the empty state, and
+// a replica that was ahead of s must have kept all of its state.
+func (c *checker) checkOverwrittenBytes(
+	overwriting scenario, old int, s snapshot, again *snapshot,
+) error {
+	if c.formatsState || c.opaque || len(s.content) <= len(c.snapshots[0].content) {
+		return nil
+	}
+	for range confirmations {
+		keptAll := isPermutation(again.state(), c.snapshots[old].state())
+		if len(again.content) <= len(s.content) || old > s.count && !keptAll {
+			return nil
+		}
+		var fresh snapshot
+		reproducing := c.restoring(s)
+		reproducing.play = func(r *replica) {
+			r.restore(s)
+			fresh = r.save()
+		}
+		if err := c.check(reproducing, overwriting); err != nil {
+			return err
+		}
+		if !isPermutation(fresh.state(), s.state()) {
+			c.opaque = true
+			return nil
+		}
+	}
+	return report("the next snapshot", s.state(), again.state(), overwriting)
+}
+
+// checkViewBytes finds a function of Freeze that reads the live state, where no reply shows it. A
+// view that is written late then always has the bytes of the later state, and not of its own.
+func (c *checker) checkViewBytes() error {
+	if c.formatsState {
+		return nil
+	}
+	cut := c.largestCut()
+	if cut == 0 {
+		return nil
+	}
+	var early, later snapshot
+	var late *view
+	s := scenario{
+		story: "took it " + c.after(0) + ", but wrote it " + c.after(cut), cause: causeLiveView,
+		play: func(r *replica) {
+			early = r.save()
+			late = r.freeze()
+			r.applyTo(cut)
+			later = r.save()
+		},
+	}
+	for range confirmations {
+		if err := c.check(s); err != nil {
+			return err
+		}
+		if len(late.content) == len(early.content) || !isPermutation(late.state(), later.state()) {
+			return nil
+		}
+	}
+	return report("a snapshot", early.state(), late.state(), s)
+}

@@ -1,0 +1,17 @@
+package application
+
+// DetachedLog is a drystone.Log without a node. A test takes the node's place, and drives the
+// program's loop through a state machine.
+type DetachedLog struct {
+	Log     any // the *drystone.Log, for the program
+	Loop    LogLoop
+	Machine *LogMachine // the one that drystone.OpenLog would use
+	Stop    func()      // ends the loop
+}
+
+// NewDetachedLog returns a new DetachedLog. Package drystone sets it, so that it adds nothing to
+// the public API.
+var NewDetachedLog func() DetachedLog
+
+// ProgramState returns the part of a log's whole snapshot that the program has written.
+func ProgramState(snapshot []byte) []byte { return snapshot[resultsBytes:] }
