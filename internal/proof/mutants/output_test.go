@@ -29,7 +29,8 @@ func TestReadsWhatTheSimulatorPrints(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 		}
-		if want := (verdict{c.seeds, c.tried, c.seed, c.property}); v != want {
+		want := verdict{seeds: c.seeds, tried: c.tried, seed: c.seed, property: c.property}
+		if v != want {
 			t.Errorf("%s: %+v, not %+v", c.name, v, want)
 		}
 	}

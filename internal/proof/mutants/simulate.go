@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"os/exec"
@@ -70,12 +69,12 @@ func simulate(binary string, m *mutant, l limits) (outcome, error) {
 			return o, err
 		}
 		o.tried += v.tried
+		o.took += v.cpu
 		o.seeds = append(o.seeds, v.seeds)
 		if v.seeds != survived {
 			o.by = append(o.by, v.property)
 		}
 	}
-	o.took = time.Since(began)
 	return o, nil
 }
 
@@ -85,10 +84,11 @@ type verdict struct {
 	tried    int
 	seed     int // that failed
 	property string
+	cpu      time.Duration // the processor time, which a busy machine does not change
 }
 
 func simulateFrom(binary string, m *mutant, first, seeds int, within time.Duration, workers int) (
-	verdict, error,
+	v verdict, err error,
 ) {
 	ctx, cancel := context.WithTimeout(context.Background(), within+hangGrace)
 	defer cancel()
@@ -98,16 +98,18 @@ func simulateFrom(binary string, m *mutant, first, seeds int, within time.Durati
 	c.Args = append(c.Args, strings.Fields(m.flags)...)
 	var out bytes.Buffer
 	c.Stdout, c.Stderr = &out, &out
-	err := selecting(m.id, c).Run()
+	err = selecting(m.id, c).Run()
+	if c.ProcessState == nil {
+		return v, fmt.Errorf("run the simulator: %w", err)
+	}
 	if ctx.Err() != nil {
 		// One seed does not end. Anybody would notice that, so it counts as a kill.
-		return hung(out.String(), first), nil
+		v, err = hung(out.String(), first), nil
+	} else {
+		v, err = read(out.String(), first)
 	}
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		return verdict{}, fmt.Errorf("run the simulator: %w", err)
-	}
-	return read(out.String(), first)
+	v.cpu = c.ProcessState.UserTime() + c.ProcessState.SystemTime()
+	return v, err
 }
 
 // hung returns the verdict on a run that hung and was ended. The simulator prints now and then how
