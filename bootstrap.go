@@ -21,16 +21,17 @@ const bootstrapTimeout = 10 * time.Second
 //
 // Bootstrap returns nil when the node is a member; the cluster may have no leader yet. A node that
 // is a member already returns at once, and takes the addresses as hints, like [Options.Cluster]. So
-// call it at every start, and all members may come back at new addresses.
+// if a member calls it with the nodes that it has discovered, all members may move at once.
 //
 // The call waits until the deadline of ctx, or for 10
 // seconds if there is none, and the error then wraps that of ctx. It fails earlier if another
 // founder has a different list, or if a listed node belongs to a cluster already. The error says
 // what to do, and a retry is always safe.
 //
-// As soon as another founder has the same list, the node stores it. From then on the node takes no
-// other list and no [Node.AddMember], and it goes on to form that cluster even after the call has
-// failed, or after a restart. So two lists that share a node form at most one cluster.
+// The node stores the list once another founder has the same one, and none differs. From then on
+// the node takes no other list and no [Node.AddMember], and it goes on to form that cluster even
+// after the call has failed, or after a restart. So two lists that share a node form at most one
+// cluster.
 func (n *Node) Bootstrap(ctx context.Context, peers []string) error {
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc

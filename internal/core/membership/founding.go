@@ -209,7 +209,7 @@ func (m *Membership) recordFinding(address string, h wire.Hello, isOtherCluster 
 	if finding.Kind == Pending && before.Kind > Pending {
 		return
 	}
-	if finding.Kind > Pending && finding != before {
+	if finding.Kind > Pending && finding != before && m.founding.isStored { // no call may be waiting
 		m.log(health.Warn, "cannot form a cluster", "cause", finding.Detail)
 	}
 	m.founding.findings[address] = finding
@@ -235,7 +235,11 @@ func (m *Membership) classify(address string, h wire.Hello, isOtherCluster bool)
 		return found(Conflicts, "is not waiting for a cluster: start it with Options.Join, and with an "+
 			"empty Options.Cluster")
 	case json.Unmarshal([]byte(h.Founders), &theirs) != nil:
-		return found(Pending, "has not called Bootstrap")
+		return found(Pending, "is not calling Bootstrap")
+	case h.Founders != m.founding.encoded && h.Features&wire.FeatureFounder != 0:
+		return found(Conflicts, "has confirmed another list of founders, which %s. Use that list, or "+
+			"start the nodes that have confirmed it with empty data directories",
+			formatDifference(theirs, m.founding.addresses))
 	case h.Founders != m.founding.encoded:
 		return found(Conflicts, "has another list of founders, which %s: give all founders the same "+
 			"addresses", formatDifference(theirs, m.founding.addresses))
@@ -245,6 +249,8 @@ func (m *Membership) classify(address string, h wire.Hello, isOtherCluster bool)
 	case h.Name != "" && h.Name == m.config.Hello.Name && m.isProposing():
 		return found(Conflicts, "is also named %s: give each node an Options.Name of its own",
 			words.Quote(h.Name))
+	case !m.isProposing():
+		return found(Pending, "has the same list, but has not accepted this node yet: see its own error")
 	}
 	return Finding{}
 }

@@ -216,5 +216,6 @@ func (m *Membership) joinObstacle() string {
 		self = strconv.FormatUint(id, 10)
 	}
 	return fmt.Sprintf("this node is waiting to be added to a cluster: run `drystone member add %s "+
-		"%s` at a member, or call AddMember there", self, words.Shell(m.config.Hello.Peer))
+		"%s` at a member, or call AddMember there. A founder calls Bootstrap instead", self,
+		words.Shell(m.config.Hello.Peer))
 }

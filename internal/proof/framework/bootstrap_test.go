@@ -140,7 +140,7 @@ func TestBootstrapFindsMovedMembers(t *testing.T) {
 
 func TestBootstrapGoesOnAfterARestart(t *testing.T) {
 	discover(t, "a b c", func(t *testing.T, d *discoverers) {
-		const late = ` ! the node at "c" has not called Bootstrap`
+		const late = ` ! the node at "c" is not calling Bootstrap`
 		d.bootstrap("a: a b c"+late, "b: a b c"+late)
 		d.restart("b") // without a further call
 		d.bootstrap("c: a b c")
@@ -166,7 +166,7 @@ func TestBootstrapKeepsAConfirmedList(t *testing.T) {
 		d.bootstrap("a: a b c ! deadline exceeded", "c: a b c ! deadline exceeded")
 
 		d.restart("c")
-		const differs = ` ! "c" has another list of founders, which lacks "d" and "e", and also has "a"`
+		const differs = ` ! "c" has confirmed another list of founders, which lacks "d" and "e", and`
 		d.bootstrap("c: c d e ! has confirmed another list", "d: c d e"+differs, "e: c d e"+differs)
 		for _, id := range []uint64{0, 3} {
 			_, err := d.nodes["other"].AddMember(t.Context(), id, "c")

@@ -110,9 +110,17 @@ func report(subject, want, got string, s scenario) error {
 	for common < min(len(want), len(got)) && want[common] == got[common] {
 		common++
 	}
-	return fmt.Errorf("%s differs between two copies:\n\t%s\n\t%s\nThe second is from a copy that "+
-		"%s.\n%s", subject, quote(want, common), quote(got, common), s.story, s.cause)
+	var where string
+	if common > maxObvious {
+		where = fmt.Sprintf("They differ from byte %d on: %.20q and %.20q.\n", common, want[common:],
+			got[common:])
+	}
+	return fmt.Errorf("%s differs between two copies:\n\t%s\n\t%s\n%sThe second is from a copy that "+
+		"%s.\n%s", subject, quote(want, common), quote(got, common), where, s.story, s.cause)
 }
+
+// maxObvious is the longest common prefix after which a reader sees a difference without help.
+const maxObvious = 30
 
 // maxQuoted is how many bytes of a command, reply or state a message shows.
 const maxQuoted = 200
