@@ -89,6 +89,9 @@ func (t *Transport) accept() {
 		}
 		if err != nil {
 			pause = min(max(2*pause, 5*time.Millisecond), acceptPauseMax)
+			if pause == acceptPauseMax {
+				t.acceptFailure.Store(&acceptFailure{err, time.Now()})
+			}
 			t.warn("accept", 0, "cannot accept peer connections", "cause", err)
 			select {
 			case <-time.After(pause):
@@ -98,11 +101,27 @@ func (t *Transport) accept() {
 			continue
 		}
 		pause = 0
+		t.acceptFailure.Store(nil)
 		if t.pending.add(conn) {
 			t.counters.evicted.Add(1)
 		}
 		t.running.Go(func() { t.serve(conn) })
 	}
+}
+
+// acceptFailure is the latest error of a listener that has been failing for over a second.
+type acceptFailure struct {
+	err error
+	at  time.Time
+}
+
+// AcceptError returns the listener's error while it keeps failing, and otherwise nil.
+func (t *Transport) AcceptError() error {
+	// A listener that has recovered blocks in Accept, and may get no connection for a long time.
+	if f := t.acceptFailure.Load(); f != nil && time.Since(f.at) < 5*acceptPauseMax {
+		return f.err
+	}
+	return nil
 }
 
 // serve is one accepted connection, from its hello to its end.

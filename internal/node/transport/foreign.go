@@ -26,6 +26,9 @@ const (
 
 	// bridgeLinger is how long a closed bridge may take to write its last bytes.
 	bridgeLinger = time.Second
+
+	// foreignCloseTimeout is how long the node waits for the Close of a program's listener.
+	foreignCloseTimeout = time.Second
 )
 
 // AdaptDial returns a Config.Dial for a program's function, which may return any kind of
@@ -37,11 +40,36 @@ func AdaptDial(dial DialFunc) DialFunc {
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, foreignDialTimeout)
 		defer cancel()
-		conn, err := dial(ctx, address)
-		if err != nil {
-			return nil, err
+		return awaitConn(ctx, func() (net.Conn, error) { return dial(ctx, address) })
+	}
+}
+
+// awaitConn calls a program's function that opens a connection, and adapts the result. It returns
+// when ctx ends, even if the function does not, and closes a connection that comes too late.
+func awaitConn(ctx context.Context, open func() (net.Conn, error)) (net.Conn, error) {
+	type result struct {
+		conn net.Conn
+		err  error
+	}
+	opened := make(chan result)
+	go func() {
+		conn, err := open()
+		select {
+		case opened <- result{conn, err}:
+		case <-ctx.Done():
+			if err == nil {
+				conn.Close()
+			}
 		}
-		return adapt(conn), nil
+	}()
+	select {
+	case r := <-opened:
+		if r.err != nil {
+			return nil, r.err
+		}
+		return adapt(r.conn), nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 }
 
@@ -51,22 +79,36 @@ func AdaptListener(l net.Listener) net.Listener {
 	if l == nil {
 		return nil
 	}
-	return &foreignListener{l, sync.OnceValue(l.Close)}
+	foreign := &foreignListener{Listener: l}
+	foreign.open, foreign.cancel = context.WithCancel(context.Background())
+	return foreign
 }
 
+// foreignListener is a program's listener. A part of a shared port, as with package cmux, may block
+// in Accept long after Close.
 type foreignListener struct {
 	net.Listener
-	closeOnce func() error
+	open      context.Context
+	cancel    context.CancelFunc
+	closeOnce sync.Once
 }
 
-func (l *foreignListener) Close() error { return l.closeOnce() }
+// Close ends Accept, and waits up to foreignCloseTimeout for the program's listener to close.
+func (l *foreignListener) Close() error {
+	l.closeOnce.Do(func() {
+		l.cancel()
+		closing, closed := context.WithTimeout(context.Background(), foreignCloseTimeout)
+		go func() {
+			defer closed()
+			l.Listener.Close()
+		}()
+		<-closing.Done()
+	})
+	return nil
+}
 
 func (l *foreignListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return adapt(conn), nil
+	return awaitConn(l.open, l.Listener.Accept)
 }
 
 // adapt returns a TCP socket as it is, and a bridge for any other connection.

@@ -127,7 +127,8 @@ type Transport struct {
 	inbound  receiving // of snapshots
 	counters counters
 
-	mismatches mismatches
+	mismatches    mismatches
+	acceptFailure atomic.Pointer[acceptFailure] // see AcceptError
 
 	mu    sync.Mutex
 	peers map[raft.NodeID]*peer // never shrinks; only nodes of this cluster get an entry

@@ -37,6 +37,7 @@ import (
 	"github.com/drystone-store/drystone/internal/node/faults"
 	"github.com/drystone-store/drystone/internal/node/memory"
 	"github.com/drystone-store/drystone/internal/node/sockets"
+	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/http1"
 )
@@ -153,7 +154,7 @@ func Start(c Config) (*Server, error) {
 	if listener == nil && c.HTTP != "" {
 		var err error
 		if listener, err = net.Listen("tcp", c.HTTP); err != nil {
-			closeListener(c.Node.PeerListener)
+			closeListener(transport.AdaptListener(c.Node.PeerListener))
 			closeListener(c.RESP)
 			closeListener(c.Sentinel)
 			return nil, fmt.Errorf("listen for HTTP: %w", err)
@@ -197,7 +198,7 @@ func Start(c Config) (*Server, error) {
 		s.node, err = node.Open(c.Node)
 	}
 	if err != nil {
-		closeListener(c.Node.PeerListener)
+		closeListener(transport.AdaptListener(c.Node.PeerListener))
 		closeListener(listener)
 		closeListener(c.RESP)
 		closeListener(c.Sentinel)
