@@ -15,6 +15,8 @@ type Write struct {
 	Request api.Request
 	Until   uint64    // deadline in monotonic ms; ignored if Wait is set
 	Wait    *api.Wait // if not nil, the write blocks until the state machine is ready for it
+
+	AwaitsResult bool // see replica.Replica.AwaitResult
 }
 
 // Read is a client's read. The host returns it exactly once: either in Effects.Queries, for the
@@ -99,12 +101,15 @@ func (h *Host) write(w *Write) {
 	case w.Until <= h.now:
 		h.refuse(&waiter{Write: *w}, api.CodeExpired)
 	default:
-		h.toReplica(w.Ticket, w.Request, w.Until)
+		h.toReplica(w.Ticket, w.Request, w.Until, w.AwaitsResult)
 	}
 }
 
-func (h *Host) toReplica(t replica.Ticket, r api.Request, until uint64) {
+func (h *Host) toReplica(t replica.Ticket, r api.Request, until uint64, awaitsResult bool) {
 	serial := h.replica.Submit(t, r, until-h.now)
+	if awaitsResult {
+		h.replica.AwaitResult(serial)
+	}
 	if h.config.Named != nil {
 		h.config.Named(t&^ownRead, serial)
 	}

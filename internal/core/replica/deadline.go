@@ -17,7 +17,8 @@ func (r *Replica) answerNow(code api.Code, which func(t Ticket, deadline uint64)
 	r.refuseUnsent(code, func(_ *api.Request, w *waiter) bool { return which(w.ticket, w.deadline) })
 	for i := range r.origin.inFlight {
 		for j := range r.origin.inFlight[i].waiters {
-			if w := &r.origin.inFlight[i].waiters[j]; !w.answered && which(w.ticket, w.deadline) {
+			w := &r.origin.inFlight[i].waiters[j]
+			if !w.answered && which(w.ticket, w.resultDeadline()) {
 				r.answer(w, unknown())
 			}
 		}
@@ -37,6 +38,16 @@ func (r *Replica) expire(until uint64) {
 		}
 		return deadline <= until
 	})
+}
+
+// AwaitResult changes the write that Submit has just queued under a serial. Once the write is sent,
+// its caller gets no unknown outcome at the timeout, but waits for the result or for Leave. The log
+// still refuses the write after its timeout, so the caller learns for certain whether to retry.
+func (r *Replica) AwaitResult(serial uint64) {
+	waiters := r.origin.unsent.waiters
+	if last := len(waiters) - 1; last >= 0 && waiters[last].serial == serial {
+		waiters[last].awaits = true
+	}
 }
 
 // Leave answers a caller who has left, or seems to have, as if its deadline had come.

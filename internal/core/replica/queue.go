@@ -25,6 +25,15 @@ type waiter struct {
 	answered   bool   // the caller has its answer, although its request may still be in a batch
 	internal   bool   // the replica has made the request itself, and needs no answer
 	gotUnknown bool   // the caller's answer was an unknown outcome
+	awaits     bool   // see Replica.AwaitResult
+}
+
+// resultDeadline returns when the caller of a request that was sent must have its answer.
+func (w *waiter) resultDeadline() uint64 {
+	if w.awaits {
+		return never
+	}
+	return w.deadline
 }
 
 // unsentQueue holds the writes that are not in a batch yet, in order of arrival. A batch is encoded
