@@ -52,6 +52,9 @@ var (
 	CalledByOtherCluster = declare("called_by_other_cluster", urgent,
 		"The node formed its cluster alone, and members of another cluster keep calling it. It is "+
 			"probably their first node, and has [lost its disk](lost-nodes.md#the-first-node)")
+	PeerListenerFailing = declare("peer_listener_failing", urgent,
+		"The node cannot accept connections from its peers, for example because the program has "+
+			"closed `Options.Listener`. Fix the cause in the message, or restart the node")
 	ListedNotMember = declare("listed_not_member", advisory,
 		"`--cluster` lists a node that has never been a member. "+
 			"[Add it](lost-nodes.md#add-or-remove-a-node), or correct the flag")
@@ -126,6 +129,9 @@ var (
 	SnapshotFailing = declare("snapshot_failing", urgent,
 		"A service's own encoder [cannot write its state]"+
 			"(../reference/service-reference.md#a-state-that-cannot-be-saved), so the log grows")
+	LoopMistake = declare("loop_mistake", urgent,
+		"A service's loop [left `Restore` unread, or wrote a snapshot too late]"+
+			"(../reference/service-reference.md#mistakes-in-the-loop). Fix the program")
 	LargePlainCollection = declare("large_plain_collection", advisory,
 		"A service's state has a large Go map or slice, which belongs in a `drystone.Map`")
 )

@@ -34,6 +34,9 @@ type External interface {
 var ErrExternalState = errors.New(
 	"the program's own files lack the state that this snapshot refers to")
 
+// ErrNotRestored means that a program has left a snapshot unread, so its state is incomplete.
+var ErrNotRestored = errors.New("the loop over Log.Committed did not restore its state")
+
 // referenceBit is set in the version of a snapshot whose machine's part is a reference.
 const referenceBit = 0x80
 

@@ -31,13 +31,6 @@ func (c *chunkBuffer) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// ReadByte keeps decoders such as gob's from reading ahead, so a state may use several in turn.
-func (c *chunkBuffer) ReadByte() (byte, error) {
-	var b [1]byte
-	_, err := c.Read(b[:])
-	return b[0], err
-}
-
 func (c *chunkBuffer) WriteTo(w io.Writer) (written int64, err error) {
 	for len(c.chunks) > 0 && err == nil {
 		var n int

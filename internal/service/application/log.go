@@ -30,6 +30,9 @@ type LogMachine struct {
 
 	results    uint64        // running hash of all commands and their results
 	savedBytes atomic.Uint64 // see statemachine.Quota.SavedBytes
+
+	mistake       Mistake
+	ignoresFreeze bool // see checkEmptyState
 }
 
 // LogLoop is the user's loop over Log.Committed.
@@ -38,7 +41,7 @@ type LogLoop interface {
 	// work panics with an error.
 	Run(work func()) error
 	// Deliver runs the loop's body for a task. It must be called within Run. It panics with an error
-	// if the loop ends.
+	// if the loop ends. The reply to Save is nil only if the loop has not called Entry.Reply.
 	Deliver(LogTask) (reply []byte)
 	// Fail makes the current Deliver panic with an error, once the loop's body has returned.
 	Fail(error)
@@ -129,7 +132,7 @@ func (m *LogMachine) Traits() statemachine.Traits {
 	return statemachine.Traits{
 		Hashing: statemachine.Hashing{Hash: m.Hash, Compared: true},
 		Quota:   statemachine.Quota{Measure: m.Measure, SavedBytes: m.savedBytes.Load},
-		Frees:   m.Frees, Run: m.Run, Lists: true,
+		Frees:   m.Frees, Run: m.Run, Lists: true, Warnings: m.mistake.Warnings,
 	}
 }
 
@@ -142,35 +145,50 @@ func (m *LogMachine) Snapshot() io.WriterTo {
 	head := binary.LittleEndian.AppendUint64(nil, m.results)
 	saved := &chunkBuffer{}
 	_, _ = saved.Write(head) // cannot fail
-	if frozen := m.freezeOrSave(head, saved); frozen != nil {
-		return logSnapshot{frozen, &m.savedBytes}
+	var frozen io.WriterTo
+	var isSilent bool
+	m.Run(func() { frozen, isSilent = m.freezeOrSave(head, saved) })
+	if isSilent {
+		if err := m.checkEmptyState(); err != nil {
+			return failedView{err}
+		}
 	}
-	return logSnapshot{saved, &m.savedBytes}
+	if frozen != nil {
+		return logSnapshot{frozen, m}
+	}
+	return logSnapshot{saved, m}
 }
 
 // freezeOrSave returns a snapshot of head and a view of the loop's state. If the loop does not use
-// Entry.Freeze, it has the loop write its state to save, and returns nil.
-func (m *LogMachine) freezeOrSave(head []byte, save io.Writer) (frozen io.WriterTo) {
-	m.Run(func() {
-		if views := m.Views(); views != nil {
-			frozen = views.Freeze(m.Loop, head)
-		} else {
-			m.Loop.Deliver(LogTask{Save: save})
-		}
-	})
-	return frozen
+// Entry.Freeze, it has the loop write its state to a writer, and returns nil, or after a mistake a
+// snapshot that fails. isSilent is that of save. It must be called within Run.
+func (m *LogMachine) freezeOrSave(head []byte, to io.Writer) (frozen io.WriterTo, isSilent bool) {
+	if err := m.mistake.snapshotError(); err != nil {
+		return failedView{err}, false
+	}
+	if views := m.Views(); views != nil {
+		return views.Freeze(m.Loop, head, &m.mistake), false
+	}
+	isSilent, err := m.save(to)
+	if err != nil {
+		return failedView{err}, false
+	}
+	return nil, isSilent
 }
 
 // logSnapshot is the snapshot of a LogMachine. It records the size of the program's state.
 type logSnapshot struct {
-	content    io.WriterTo
-	savedBytes *atomic.Uint64
+	content io.WriterTo
+	machine *LogMachine
 }
 
 func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
 	written, err := s.content.WriteTo(to)
 	if err == nil {
-		s.savedBytes.Store(uint64(written - resultsBytes))
+		err = s.machine.mistake.snapshotError() // the program may still have been writing
+	}
+	if err == nil {
+		s.machine.savedBytes.Store(uint64(written - resultsBytes))
 	}
 	return written, err
 }
@@ -178,7 +196,8 @@ func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
 // Measure is like Snapshot, but keeps only the length of the state.
 func (m *LogMachine) Measure() func(canceled func() error) (uint64, error) {
 	var counter byteCounter
-	frozen := m.freezeOrSave(nil, &counter)
+	var frozen io.WriterTo
+	m.Run(func() { frozen, _ = m.freezeOrSave(nil, &counter) })
 	return func(canceled func() error) (size uint64, err error) {
 		if frozen != nil {
 			counter.canceled = canceled
@@ -212,12 +231,30 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	if views := m.Views(); views != nil {
 		views.Abandon()
 	}
-	if err := m.Loop.Run(func() { m.Loop.Deliver(LogTask{Restore: state}) }); err != nil {
+	if err := m.Loop.Run(func() { m.restore(state) }); err != nil {
 		return err
 	}
 	m.results = binary.LittleEndian.Uint64(results[:])
 	m.savedBytes.Store(uint64(size))
 	return nil
+}
+
+// restore gives the loop a state, and records a mistake if the loop does not take it. It must be
+// called within Run.
+func (m *LogMachine) restore(state io.Reader) {
+	reader := NewRestoreReader(state)
+	m.Loop.Deliver(LogTask{Restore: reader})
+	if err := reader.Verify(m.writeState); err != nil {
+		m.mistake.record(err)
+	}
+}
+
+// writeState writes the loop's state before it returns. It must be called within Run.
+func (m *LogMachine) writeState(to io.Writer) (err error) {
+	if frozen, _ := m.freezeOrSave(nil, to); frozen != nil {
+		_, err = frozen.WriteTo(to)
+	}
+	return err
 }
 
 // Run is statemachine.Traits.Run: the commands of an entry reach the loop's goroutine

@@ -6,49 +6,89 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-var errNoFreeze = errors.New("the loop over Log.Committed did not call Entry.Freeze")
+// releaseTimeout is how long a node that stops waits for a function of Entry.Freeze.
+const releaseTimeout = 10 * time.Second
+
+var (
+	errNoFreeze = errors.New("the loop over Log.Committed did not call Entry.Freeze before its " +
+		"body ended")
+	errExtraFreeze = errors.New("Entry.Freeze must be called once, before the loop's body ends")
+	errEncoderExit = &statemachine.EncoderError{Cause: "the function of Entry.Freeze has exited its " +
+		"goroutine"}
+)
 
 // view is the state of a Log's program at one position, as passed to Entry.Freeze. Its function is
 // called exactly once, because it also releases the transaction that it reads from.
 type view struct {
-	write     func(io.Writer) error
-	once      sync.Once
-	abandoned atomic.Bool
+	write   func(io.Writer) error
+	head    []byte
+	mistake *Mistake
+	relay   *relay
+	started atomic.Bool
 }
 
-// writeTo calls the function, unless it was called before.
-func (v *view) writeTo(to io.Writer, head []byte) (written int64, err error) {
-	err = statemachine.ErrAbandoned
-	v.once.Do(func() {
-		written, err = statemachine.Encode(&viewWriter{view: v, to: to}, func(w io.Writer) error {
-			_, _ = w.Write(head) // Encode returns the error, and the function must run in any case
-			return v.write(w)
-		})
-	})
-	return written, err
-}
-
-// abandon makes the function's writes fail, and waits until it has returned.
-func (v *view) abandon() {
-	v.abandoned.Store(true)
-	_, _ = v.writeTo(io.Discard, nil)
-}
-
-type viewWriter struct {
-	view *view
-	to   io.Writer
-}
-
-func (w *viewWriter) Write(b []byte) (int, error) {
-	if w.view.abandoned.Load() {
-		return 0, statemachine.ErrAbandoned
+// start calls the function on a new goroutine. It returns false if it was called before.
+func (v *view) start() bool {
+	if v.started.Swap(true) {
+		return false
 	}
-	return w.to.Write(b)
+	go func() {
+		defer v.relay.end(errEncoderExit)
+		_, err := statemachine.Encode(v.relay, v.encode)
+		v.relay.end(err)
+	}()
+	return true
 }
+
+func (v *view) encode(to io.Writer) error {
+	_, _ = to.Write(v.head) // Encode returns the error, and the function must run in any case
+	lent := &lentWriter{to: to}
+	defer lent.revoke(nil)
+	err := v.write(lent)
+	if err == nil {
+		lent.revoke(v.mistake)
+	}
+	return err
+}
+
+// abandon makes the function's writes fail, and has it called if it was not yet.
+func (v *view) abandon() {
+	v.relay.fail(statemachine.ErrAbandoned)
+	v.start()
+}
+
+// requestView delivers a task with Freeze, and returns the function that the loop has passed, or
+// nil. A second or late function is only called to release its view.
+func requestView(loop LogLoop, task LogTask) func(io.Writer) error {
+	var closed atomic.Bool
+	first := make(chan func(io.Writer) error, 1)
+	task.Freeze = func(write func(io.Writer) error) {
+		if closed.Swap(true) {
+			go statemachine.Encode(failingWriter{errExtraFreeze}, write)
+			return
+		}
+		first <- write
+	}
+	defer func() {
+		if len(first) > 0 { // Deliver has panicked, because the loop has ended
+			go statemachine.Encode(failingWriter{statemachine.ErrAbandoned}, <-first)
+		}
+	}()
+	loop.Deliver(task)
+	if closed.Swap(true) {
+		return <-first
+	}
+	return nil
+}
+
+type failingWriter struct{ err error }
+
+func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
 // Views holds the views whose function may not have returned yet. It is safe for concurrent use.
 type Views struct {
@@ -57,15 +97,18 @@ type Views struct {
 }
 
 // Freeze asks the loop for a view of its state, and returns a snapshot that has head and then that
-// state. The snapshot can be written once. Freeze must be called within LogLoop.Run.
-func (all *Views) Freeze(loop LogLoop, head []byte) io.WriterTo {
-	v := &view{write: func(io.Writer) error { return errNoFreeze }}
-	loop.Deliver(LogTask{Freeze: func(write func(io.Writer) error) { v.write = write }})
+// state. The snapshot can be written once, and fails after a mistake of the loop. Freeze must be
+// called within LogLoop.Run.
+func (all *Views) Freeze(loop LogLoop, head []byte, mistake *Mistake) io.WriterTo {
+	v := &view{write: requestView(loop, LogTask{}), head: head, mistake: mistake, relay: newRelay()}
+	if v.write == nil {
+		v.write = func(io.Writer) error { return errNoFreeze }
+	}
 	all.open.Store(v, nil)
 	if all.closed.Load() {
 		all.release(v)
 	}
-	s := &viewSnapshot{head, v, all}
+	s := &viewSnapshot{v, all}
 	// A backup may be dropped before it is written, for example if its client has left.
 	runtime.AddCleanup(s, func(v *view) { go all.release(v) }, v)
 	return s
@@ -73,24 +116,34 @@ func (all *Views) Freeze(loop LogLoop, head []byte) io.WriterTo {
 
 // Abandon makes the writes of all open views fail, and waits until their functions have returned.
 func (all *Views) Abandon() {
+	for v := range all.open.Range { // all at once, because one function may wait for another
+		v.(*view).abandon()
+	}
 	for v := range all.open.Range {
 		all.release(v.(*view))
 	}
 }
 
-// Close abandons the open views, and all later ones.
+// Close abandons the open views, and all later ones. After releaseTimeout, neither Close nor a
+// snapshot waits for an open view's function any more.
 func (all *Views) Close() {
 	all.closed.Store(true)
+	defer time.AfterFunc(releaseTimeout, func() {
+		for v := range all.open.Range {
+			v.(*view).relay.end(statemachine.ErrAbandoned)
+		}
+	}).Stop()
 	all.Abandon()
 }
 
+// release abandons a view, and waits until its function has returned.
 func (all *Views) release(v *view) {
 	v.abandon()
+	v.relay.wait()
 	all.open.Delete(v)
 }
 
 type viewSnapshot struct {
-	head  []byte
 	view  *view
 	views *Views
 }
@@ -98,5 +151,11 @@ type viewSnapshot struct {
 func (s *viewSnapshot) WriteTo(to io.Writer) (int64, error) {
 	defer runtime.KeepAlive(s)
 	defer s.views.release(s.view)
-	return s.view.writeTo(to, s.head)
+	if err := s.view.mistake.snapshotError(); err != nil {
+		return 0, err
+	}
+	if !s.view.start() {
+		return 0, statemachine.ErrAbandoned
+	}
+	return s.view.relay.WriteTo(to)
 }

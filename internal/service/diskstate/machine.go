@@ -26,6 +26,7 @@ type Machine struct {
 	owner   string // of the positions that it gives out
 	journal *journal
 	views   application.Views
+	mistake application.Mistake
 
 	at       position // of the application, if it stores what it was given
 	given    bool     // the application has asked for that position
@@ -139,7 +140,7 @@ func (m *Machine) Hash() uint64 { return m.results }
 func (m *Machine) Traits() statemachine.Traits {
 	return statemachine.Traits{
 		Hashing: statemachine.Hashing{Hash: m.Hash, Compared: true},
-		Frees:   m.Frees, Run: m.Run, Lists: true, External: m,
+		Frees:   m.Frees, Run: m.Run, Lists: true, External: m, Warnings: m.mistake.Warnings,
 	}
 }
 

@@ -1,8 +1,8 @@
 package diskstate
 
 import (
-	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,7 +19,8 @@ import (
 func (m *Machine) Snapshot() (whole io.WriterTo) {
 	m.Run(func() {
 		m.begin()
-		whole = m.views.Freeze(m.loop, binary.LittleEndian.AppendUint64(nil, m.results))
+		head := binary.LittleEndian.AppendUint64(nil, m.results)
+		whole = m.views.Freeze(m.loop, head, &m.mistake)
 	})
 	m.hasWhole = true // a restored cluster's first snapshot is made so
 	return whole
@@ -118,9 +119,8 @@ func (m *Machine) begin() {
 
 func (m *Machine) replaceWith(op uint64, from io.Reader) (err error) {
 	state := &checkedReader{from: from}
-	// A decoder such as gob's reads no further than it must if it has an io.ByteReader.
-	ended := m.loop.Run(func() { err = m.replace(op, bufio.NewReader(state)) })
-	if err = errors.Join(state.err, ended, err); err != nil {
+	ended := m.loop.Run(func() { err = m.replace(op, state) })
+	if err = cmp.Or(errors.Join(state.err, ended), err); err != nil {
 		m.at = position{} // the state may be incomplete
 	}
 	return err
@@ -133,8 +133,12 @@ func (m *Machine) replace(op uint64, state io.Reader) error {
 		return err
 	}
 	m.at, m.given, m.replayed = position{owner: m.owner, op: op}, false, nil
-	m.store(application.LogTask{Restore: state})
-	return nil
+	reader := application.NewRestoreReader(state)
+	m.store(application.LogTask{Restore: reader})
+	return reader.Verify(func(to io.Writer) error {
+		_, err := m.views.Freeze(m.loop, nil, &m.mistake).WriteTo(to)
+		return err
+	})
 }
 
 // checkedReader keeps an error that the application may wrap or ignore.

@@ -1,0 +1,114 @@
+package application
+
+import (
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// A snapshot lets the node drop its log, so one that lacks a part of the state loses that part for
+// good. If a loop over Log.Committed seems to give such a snapshot, the snapshot fails. The node
+// then keeps its earlier snapshots and its log, from which a fixed program gets the whole state.
+
+var (
+	errSaveTakenForCommand = &statemachine.EncoderError{Cause: "the loop over Log.Committed took an " +
+		"entry with Save for a command: it must write its state to Entry.Save and not call " +
+		"Entry.Reply, or the program must call Log.UseFreeze before the loop begins"}
+	errLateWrite = errors.New("the program wrote a snapshot after the node had taken it as " +
+		"complete: all writes must be done before the loop's body ends, or before the function of " +
+		"Entry.Freeze returns")
+)
+
+// Mistake holds the first mistake of a loop after which none of its snapshots can be trusted. It is
+// safe for concurrent use.
+type Mistake struct{ cause atomic.Pointer[error] }
+
+func (m *Mistake) record(cause error) { m.cause.CompareAndSwap(nil, &cause) }
+
+// snapshotError returns the error of a snapshot after a mistake, and otherwise nil.
+func (m *Mistake) snapshotError() error {
+	if cause := m.cause.Load(); cause != nil {
+		return &statemachine.EncoderError{Cause: (*cause).Error()}
+	}
+	return nil
+}
+
+// Warnings is statemachine.Traits.Warnings.
+func (m *Mistake) Warnings() []warning.Warning {
+	cause := m.cause.Load()
+	if cause == nil {
+		return nil
+	}
+	return []warning.Warning{{Kind: warning.LoopMistake, Message: (*cause).Error() + ". This node " +
+		"saves its state no more, and keeps its log. Fix the program, and restart it"}}
+}
+
+// lentWriter is the writer that a program gets for one snapshot.
+type lentWriter struct {
+	mu      sync.Mutex
+	to      io.Writer // nil after revoke
+	mistake *Mistake  // records a write after revoke; may be nil
+	used    bool      // Write was called
+	written int64
+}
+
+func (w *lentWriter) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.to == nil {
+		if w.mistake != nil && len(b) > 0 {
+			w.mistake.record(errLateWrite)
+		}
+		return 0, errLateWrite
+	}
+	n, err := w.to.Write(b)
+	w.used = true
+	w.written += int64(n)
+	return n, err
+}
+
+// revoke makes later writes fail, and record a mistake unless that is nil. Only the first call
+// counts. Afterwards the other fields no longer change.
+func (w *lentWriter) revoke(mistake *Mistake) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.to != nil {
+		w.to = nil
+		w.mistake = mistake
+	}
+}
+
+// save has the loop write its state. It must be called within LogLoop.Run. isSilent is true if the
+// loop has neither written nor replied.
+func (m *LogMachine) save(to io.Writer) (isSilent bool, err error) {
+	lent := &lentWriter{to: to}
+	reply := m.Loop.Deliver(LogTask{Save: lent})
+	lent.revoke(&m.mistake)
+	if reply != nil && lent.written == 0 {
+		return false, errSaveTakenForCommand
+	}
+	return !lent.used, nil
+}
+
+// checkEmptyState returns an error if a loop that was silent about Save has a state all the same,
+// because it expects Freeze. To find out, it offers the loop both, until the loop has ignored
+// Freeze.
+func (m *LogMachine) checkEmptyState() error {
+	if m.ignoresFreeze {
+		return nil
+	}
+	var write func(io.Writer) error
+	m.Run(func() { write = requestView(m.Loop, LogTask{Save: io.Discard}) })
+	if write == nil {
+		m.ignoresFreeze = true
+		return nil
+	}
+	if written, err := statemachine.Encode(io.Discard, write); written > 0 || err != nil {
+		return errSaveTakenForCommand
+	}
+	return nil
+}
