@@ -3,10 +3,10 @@ package gateway
 import (
 	"context"
 	"io"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // Backup is the operation that streams a full backup.
@@ -44,7 +44,11 @@ func (c *Call) readAcknowledged(ctx context.Context, kind api.QueryKind) (
 ) {
 	o := api.ReadOptions{Kind: api.SettingsQuery, Timed: kind == api.ViewQuery}
 	for range 2 {
-		r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), nil, o)
+		a := node.NewRead(nil, o, c.remainingMs())
+		a.AwaitsResult = c.AwaitsResult
+		c.submit(ctx, a)
+		r := a.Read.Result
+		a.Release()
 		if r.Code != "" {
 			return api.ReadResult{}, c.readError(r.Code, o)
 		}

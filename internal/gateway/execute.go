@@ -67,10 +67,12 @@ func (c *Call) newAttempt() *node.Attempt {
 		a := node.NewRead(c.Encoded, c.Options, c.remainingMs())
 		a.Read.Options.Kind = op.QueryKind
 		a.Read.Options.MaxReply = api.SmallReply
+		a.AwaitsResult = c.AwaitsResult
 		return a
 	}
 	c.submitted = true
 	a := node.NewWrite(c.request(), c.remainingMs())
+	a.AwaitsResult = c.AwaitsResult
 	a.LateResult = c.protocol.LateResult
 	a.PutsBack = c.protocol.PutsBack
 	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {

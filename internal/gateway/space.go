@@ -3,8 +3,10 @@ package gateway
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -88,13 +90,24 @@ func noSpaceError(s api.Status) *Error {
 	own := fmt.Sprintf("Node %d: %s", s.NodeID, words.WithPeriod(s.Reason))
 	disks := fmt.Sprintf("There is not enough disk space for a request of this size on node %d, or "+
 		"on so many voters that no majority can store it.", s.NodeID)
+	keepsLog := slices.ContainsFunc(s.Warnings, func(w warning.Warning) bool {
+		return w.Kind == warning.SnapshotFailing
+	})
+	const fixEncoder = "Fix the state with a small write, or fix the program's encoder: the warning " +
+		"snapshot_failing has the cause. Writes resume after the next snapshot."
 	switch {
+	case s.Health == api.HealthMemoryFull && keepsLog:
+		return memoryError(own).Advise(fixEncoder)
 	case s.Health == api.HealthMemoryFull:
 		return memoryError(own).Advise("Remove data, or give the nodes that `drystone status` names " +
 			"more memory. Writes resume automatically. If only one node is full, the others still " +
 			"accept writes.")
 	case s.Health == api.HealthDiskFull:
 		return diskError(own)
+	case keepsLog:
+		return NewError(api.CodeNoSpace, "Too many voters are short of memory or disk space, and they "+
+			"may be unable to compact their logs: the program cannot write a snapshot of its state.").
+			Advise(fixEncoder)
 	case s.Settings.MaxDataBytes == 0: // a full heap refuses nothing
 		return diskError(disks)
 	}

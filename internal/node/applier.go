@@ -22,7 +22,8 @@ type applier struct {
 	encoder       encoderHealth
 	snapshotRetry *time.Timer // wakes the applier when a failed snapshot is due again
 
-	stopMeasuring func() // ends the last measurement, which frees its copy of the state; may be nil
+	stopMeasuring func()         // cancels the last measurement; may be nil
+	measuring     sync.WaitGroup // done when that measurement has freed its copy of the state
 
 	mu    sync.Mutex
 	queue []host.Effects
@@ -125,11 +126,16 @@ func (a *applier) restore(meta *raft.SnapshotMeta) error {
 	if a.stopMeasuring != nil {
 		a.stopMeasuring()
 	}
+	// The encoder of a program's loop may wait for a stalled backup, which only the restore ends.
+	if a.traits.Run == nil {
+		a.measuring.Wait()
+	}
 	n, began := a.node, time.Now()
 	restored, err := a.Restore(meta, n.store)
 	if err != nil || restored == nil {
-		return err
+		return n.recordNotRestored(err)
 	}
+	a.measuring.Wait()
 	a.snapshots.with(func(s *host.Snapshots) { s.Restored(a.Applied, n.store.SnapshotBytes()) })
 	n.config.BackupQueue.Skip(restored.Point.Index)
 	n.memory.with(func(s *memory) { s.gauge.Restored() })

@@ -20,6 +20,10 @@ type Attempt struct {
 
 	TimeoutMs uint64    // counted from Submit; a blocking attempt uses Wait.TimeoutMs instead
 	Wait      *api.Wait // nil if the attempt does not block
+	// AwaitsResult lets the attempt wait for its result beyond its timeout, until the context of
+	// Submit ends. That context must have a deadline. The timeout still limits how long the attempt
+	// blocks, and how late a write may enter the log.
+	AwaitsResult bool
 	// Read is nil if the attempt is a write. The fields below it are used only by a write.
 	Read *ReadPart
 

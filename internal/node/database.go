@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -36,6 +37,9 @@ func (n *member) refuseDiverged(machine statemachine.External) error {
 	if fault.Kind != storage.DatabaseDiverged || !machine.OwnsPosition() {
 		return nil
 	}
+	if strings.Contains(fault.Cause, statemachine.ErrNotRestored.Error()) {
+		return n.adviseNotRestored(fmt.Errorf("in an earlier run, %w", statemachine.ErrNotRestored))
+	}
 	return n.adviseDiverged(fmt.Errorf("%w, as an earlier run has found", host.ErrDiverged))
 }
 
@@ -50,6 +54,23 @@ func (n *member) adviseDiverged(err error) error {
 		"deterministic. Move the database away, and start the node without a position: it then gets "+
 		"the state anew. To start with this database all the same, delete %s", err,
 		filepath.Join(n.config.Dir, storage.DatabaseFaultName))
+}
+
+// recordNotRestored returns err, with advice if it means that the program has left a snapshot
+// unread. It records that, because the database has the snapshot's position, and would pass at a
+// restart.
+func (n *member) recordNotRestored(err error) error {
+	if !errors.Is(err, statemachine.ErrNotRestored) {
+		return err
+	}
+	n.recordDatabase(storage.DatabaseFault{Kind: storage.DatabaseDiverged, Cause: err.Error()})
+	return n.adviseNotRestored(err)
+}
+
+func (n *member) adviseNotRestored(err error) error {
+	return fmt.Errorf("%w. Fix the program, move its database away, and start the node without a "+
+		"position: it then gets the state anew. To start with this database all the same, delete %s",
+		err, filepath.Join(n.config.Dir, storage.DatabaseFaultName))
 }
 
 // recordDatabase records what is wrong with the database, or that nothing is. The node does the

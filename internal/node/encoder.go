@@ -26,6 +26,7 @@ const externalWarningMs = 60_000
 // encoderHealth holds the last failure of the program's encoder, until a snapshot succeeds.
 type encoderHealth struct {
 	failure atomic.Pointer[encoderFailure]
+	reserve writeReserve
 }
 
 type encoderFailure struct {
@@ -40,6 +41,11 @@ func (h *encoderHealth) addWarning(s *api.Status, now uint64) {
 			". This node keeps its log, goes on, and retries, but it cannot write a backup, and a new "+
 			"member may get no data. Fix the state with a write, or fix the program's encoder")
 	}
+}
+
+// keepsLog reports whether the log cannot be compacted, because the program's encoder fails.
+func (a *applier) keepsLog() bool {
+	return a.traits.External == nil && a.encoder.failure.Load() != nil
 }
 
 // recordEncoderError raises the warning if err comes from the program's encoder, which has run

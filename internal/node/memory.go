@@ -61,6 +61,9 @@ func (n *member) applied() (at health.State, heap health.Heap) {
 	heap.Own = int64(at.DataBytes)
 	if seen := n.seen.Load(); seen != nil {
 		heap.Own += seen.logBytes
+		if n.applier.keepsLog() {
+			heap.KeptLog = seen.logBytes
+		}
 	}
 	return at, heap
 }
@@ -114,13 +117,10 @@ func (a *applier) measureIfDue() {
 	count := a.traits.Quota.Measure()
 	n.memory.with(func(s *memory) { s.gauge.Frozen(n.now()) })
 	ctx, cancel := context.WithCancel(n.ctx)
-	ended := make(chan struct{})
-	a.stopMeasuring = func() {
-		cancel()
-		<-ended
-	}
+	a.stopMeasuring = cancel
+	a.measuring.Add(1)
 	n.running.Go(func() {
-		defer close(ended)
+		defer a.measuring.Done()
 		defer cancel()
 		began := time.Now()
 		bytes, err := count(ctx.Err)

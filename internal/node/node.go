@@ -219,6 +219,7 @@ func (n *Node) Close(ctx context.Context) error {
 	var cut error
 	if m != nil {
 		n.inbox.put(func(p *host.Events) { p.Drain = true })
+		defer time.AfterFunc(awaitDrainTimeout, m.cancelAwaiting).Stop()
 		select {
 		case <-m.drained:
 		case <-m.ended:

@@ -46,14 +46,15 @@ func (p *pending) add(a *Attempt, e *host.Events) {
 		w.Request = a.Request
 		w.Until = a.deadline
 		w.Wait = a.Wait
+		w.AwaitsResult = a.AwaitsResult
 	}
 	p.mu.Unlock()
 }
 
 // abandon is called when the context of a Submit has ended. It fails an unfinished read, and
 // reports whether the event loop must cancel the attempt. cancelled is false if the context has
-// only timed out. Then only a blocking attempt must be cancelled, because the event loop times out
-// other attempts itself.
+// only timed out. Then only an attempt that blocks or awaits its result must be cancelled, because
+// the event loop times out other attempts itself.
 func (p *pending) abandon(a *Attempt, cancelled bool) (mustCancel bool) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -65,7 +66,24 @@ func (p *pending) abandon(a *Attempt, cancelled bool) (mustCancel bool) {
 	case a.Read != nil:
 		p.refuse(a, api.CodeNoLeader)
 	}
-	return cancelled || a.Wait != nil
+	return cancelled || a.Wait != nil || a.AwaitsResult
+}
+
+// abandonAwaiting abandons the attempts with AwaitsResult, which may have no timeout of their own.
+// It returns their tickets, which the event loop must cancel.
+func (p *pending) abandonAwaiting() (tickets []replica.Ticket) {
+	p.mu.Lock()
+	defer p.unlock()
+	for a := range p.attempts.all() {
+		if !a.AwaitsResult {
+			continue
+		}
+		tickets = append(tickets, a.ticket)
+		if a.Read != nil {
+			p.refuse(a, api.CodeDraining)
+		}
+	}
+	return tickets
 }
 
 // answer stores the results of writes and reads in their attempts. It ignores a result whose

@@ -86,6 +86,7 @@ func (a *applier) snapshotIfDue() {
 		}
 		if err == nil && a.traits.External == nil {
 			a.encoder.failure.Store(nil)
+			a.encoder.reserve.used.Store(0)
 		}
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) {

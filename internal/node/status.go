@@ -46,6 +46,13 @@ func (n *Node) status() api.Status {
 			s.Reason = strings.TrimSuffix(s.Reason, ".") + "; " + mismatch
 		}
 	}
+	if n.peers != nil && !n.closed {
+		if err := n.peers.AcceptError(); err != nil {
+			s.Warn(warning.PeerListenerFailing, "this node cannot accept connections from its peers: "+
+				err.Error()+". The existing connections go on, but a peer that restarts cannot reach "+
+				"this node. Fix the cause, or restart the node with a working listener")
+		}
+	}
 	return s
 }
 
@@ -56,8 +63,14 @@ func (n *Node) hostStatus() api.Status {
 	if c != nil {
 		s = c.seen.Load().status
 	}
+	if n.closed { // the loop's last status may be that of a leader
+		s.Role = raft.Follower
+		s.Leader = 0
+		s.Progress = nil
+	}
 	v := n.membership.View(n.now(), s)
 	v.Stopped = n.err
+	v.Closed = n.closed
 	v.Self.Version, v.Self.Engine = n.config.Version, n.config.Engine.Name
 	v.Self.Settings, v.Self.Flags, v.Self.UptimeMs = n.config.Settings, n.config.Flags, n.now()
 	if c == nil {

@@ -19,7 +19,7 @@ type DatabaseFault struct {
 // The kinds of a DatabaseFault.
 const (
 	DatabaseOutdated = "outdated" // or lost, or foreign: it lacks the state of the node's snapshot
-	DatabaseDiverged = "diverged" // its replies differed from the majority's
+	DatabaseDiverged = "diverged" // its replies differed from the majority's, or it lacks a Restore
 )
 
 // ReadDatabaseFault returns the fault that is recorded in a directory, if any is readable.

@@ -36,6 +36,7 @@ var (
 	UnappliedLog      = Share{1, 16} // committed entries that wait for a follower's applier
 	LogSinceSnapshot  = Share{1, 16} // makes the next snapshot due
 	LogDuringSnapshot = Share{1, 32} // by which a follower's log may outrun its snapshot
+	WriteReserve      = Share{1, 32} // for small writes while a service cannot save its state
 	RetainedLog       = Share{1, 6}  // for followers that catch up
 
 	// Clients.

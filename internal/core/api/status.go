@@ -94,6 +94,9 @@ type Status struct {
 	LagMs uint64 `json:"-"`
 	// HeldBy lists the members that ran with --hold-upgrades when this node last met them.
 	HeldBy []uint64 `json:"-"`
+	// RaisesVersion is true if this release knows a later cluster version, and no member is known to
+	// hold that version back.
+	RaisesVersion bool `json:"-"`
 }
 
 // Application is how far an application has been upgraded. 0: it has no versions, or the node does

@@ -20,6 +20,8 @@ type Heap struct {
 	Shared bool
 	// Own is the size of the node's data and of its log in memory.
 	Own int64
+	// KeptLog is the size of the log in memory while the program's encoder fails, and otherwise 0.
+	KeptLog int64
 }
 
 // MaxLive returns the size at which the live heap is low on memory, or 0 if that is not known. The
@@ -65,6 +67,11 @@ func (h Heap) Warning(s *api.Settings) string {
 	switch {
 	case !h.Low():
 		return ""
+	case h.Full(s) && h.KeptLog > 0:
+		return h.describe() + ". The log takes " + words.Size(uint64(h.KeptLog)) + ", and cannot be " +
+			"compacted, because the program cannot write a snapshot of its state. This node accepts " +
+			"only small writes, until their reserve is used up; a restart renews it. Fix the state " +
+			"with a small write, or fix the program's encoder"
 	case h.Full(s):
 		return h.describe() + ": this node rejects writes that add data, and resumes automatically. " +
 			"Remove data, or give the node more memory; max_data_bytes (" + words.Size(s.MaxDataBytes) +

@@ -19,6 +19,7 @@ import (
 type View struct {
 	Self    api.Status // what does not change while it runs, and what only the node itself can tell
 	Stopped error      // why it ended by itself; nil: it has not
+	Closed  bool       // its program has closed it
 	Removed string     // why it is no member any more; "": it is one
 
 	// Until the node takes part in a cluster.
@@ -152,7 +153,16 @@ func (v *View) Status() api.Status {
 			s.HeldBy = append(s.HeldBy, uint64(id))
 		}
 	}
+	s.RaisesVersion = len(s.HeldBy) == 0 && v.mayRaise(s.ClusterVersion)
 	return s
+}
+
+// mayRaise reports whether each member knows a later cluster version, or has not been met yet.
+func (v *View) mayRaise(version uint64) bool {
+	return !slices.ContainsFunc(v.Raft.Members.All(), func(id raft.NodeID) bool {
+		c := v.Contact(uint64(id))
+		return (c.Connected || c.Knows > 0) && c.Knows <= version
+	})
 }
 
 func (v *View) member(id uint64, voter bool) api.MemberStatus {
@@ -222,6 +232,8 @@ func (v *View) health() (api.Health, string) {
 			reason = v.Refusal
 		}
 		return health, reason
+	case v.Closed:
+		return api.HealthNoLeader, "the node was closed"
 	case disk.Space >= api.SpaceLow:
 		return api.HealthDiskFull, "the disk with " + disk.Name + " is full: this node rejects " +
 			"writes, and resumes automatically once space is available. Free disk space, or delete " +
