@@ -52,6 +52,9 @@ func (c *Client) attempt(ctx context.Context, k call, e *endpoint) (reply, *Erro
 	}
 	// The number of endpoints is known only now.
 	share := timeLeft(ctx)
+	if c.local != nil {
+		share = min(share, c.maxLocalShare(&k))
+	}
 	if !k.known.IsZero() {
 		share = min(share, time.Until(k.known))
 	}

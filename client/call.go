@@ -280,7 +280,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	k.patience.begin()
 	k.caller = ctx
 	caller, progress := ctx, attempts{began: early.began, doubt: k.again}
-	ctx, cancel := progress.limit(caller, c.timeout+k.patience.wait-time.Since(early.began))
+	ctx, cancel := c.limit(caller, &progress, c.timeout+k.patience.wait-time.Since(early.began))
 	defer func() { cancel() }()
 	if early.endpoint == nil && ctx.Err() != nil {
 		e := unreached("", false, ctx.Err())
@@ -346,6 +346,11 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 			c.pool.succeeded(e)
 			return reply{}, progress.verdict(k, err)
 		}
+		if !err.final() && c.localHasStopped() {
+			closed := progress.verdict(k, progress.cause)
+			closed.Closed = true
+			return reply{}, closed
+		}
 		if ctx.Err() != nil && !err.final() {
 			if err.Status == 0 && time.Since(began) >= longSilence {
 				c.pool.turnFrom(e)
@@ -359,7 +364,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 			err.retryAfter, pause, k.waits = 0, firstPause, true
 			if limited {
 				cancel()
-				ctx, cancel = progress.limit(caller, max(c.timeout, waitPart))
+				ctx, cancel = c.limit(caller, &progress, max(c.timeout, waitPart))
 			}
 			// The node has answered a little early. One more write would go to the log in that moment.
 			if waited && k.write && timeLeft(ctx) < 3*shortestAttempt {
@@ -373,7 +378,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		case err.Code == codeNotReady && k.byName: // it waits on
 		case err.Code == codeNotFound && (k.byName || k.streams): // a later release may have it
 			way.drop(e)
-		case err.Code == codeNeedsUpgrade && time.Since(progress.began) > upgradePatience,
+		case err.Code == codeNeedsUpgrade && !c.awaitsUpgrade(&progress),
 			err.Code == codeTableFull && k.makesRoom:
 			return reply{}, progress.verdict(k, err)
 		case err.hopeless, err.Code == CodeOtherCluster,

@@ -56,6 +56,9 @@ var (
 	// ErrPanicked means that an application's operation panicked. The nodes log the details. Nothing
 	// was changed.
 	ErrPanicked = errors.New("the operation panicked")
+	// ErrClosed means that a node in this process was closed, or has stopped by itself, so a retry at
+	// that node cannot succeed. A write that was in flight may also match ErrUnknown.
+	ErrClosed = errors.New("the node has stopped")
 )
 
 // The values of Error.Outcome.
@@ -121,6 +124,9 @@ type Error struct {
 
 	// Refused reports that an application's operation returned this error, with this code and status.
 	Refused bool `json:"refused,omitempty"`
+
+	// Closed reports that the node in this process has stopped: see ErrClosed.
+	Closed bool `json:"-"`
 
 	// Step is the number of the transaction step that failed, counted from 1, or 0.
 	Step int `json:"step,omitempty"`
@@ -223,6 +229,8 @@ func (e *Error) Is(target error) bool {
 		return e.Code == "forbidden"
 	case ErrPanicked:
 		return e.Code == "panicked"
+	case ErrClosed:
+		return e.Closed
 	}
 	return false
 }

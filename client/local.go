@@ -24,6 +24,54 @@ type LocalNode interface {
 	) (result []byte, err *Error)
 }
 
+// localStatus is an optional part of a LocalNode.
+type localStatus interface {
+	// HasStopped reports whether the node was closed, or has stopped by itself.
+	HasStopped() bool
+	// IsRaisingVersion reports whether the cluster may be about to raise its version.
+	IsRaisingVersion() bool
+}
+
+// localHasStopped reports whether the client has a node in this process that serves no more calls.
+func (c *Client) localHasStopped() bool {
+	node, ok := c.local.(localStatus)
+	return ok && node.HasStopped()
+}
+
+// awaitsUpgrade reports whether to retry a call that was refused with needs_upgrade. A new cluster
+// begins with an old version too, and a slow machine may take any time to raise it.
+func (c *Client) awaitsUpgrade(progress *attempts) bool {
+	node, isLocal := c.local.(localStatus)
+	if !isLocal {
+		return time.Since(progress.began) <= upgradePatience
+	}
+	if progress.upgradeWaitBegan.IsZero() || node.IsRaisingVersion() {
+		progress.upgradeWaitBegan = time.Now()
+	}
+	return time.Since(progress.upgradeWaitBegan) <= upgradePatience
+}
+
+// limit returns a context that ends after a timeout, or when the caller's does. At a node in this
+// process, a deadline of the caller takes the place of the timeout.
+func (c *Client) limit(caller context.Context, progress *attempts, timeout time.Duration) (
+	context.Context, context.CancelFunc,
+) {
+	if _, hasDeadline := caller.Deadline(); hasDeadline && c.local != nil {
+		return caller, func() {}
+	}
+	return progress.limit(caller, timeout)
+}
+
+// maxLocalShare limits an attempt at a node in this process, however distant the deadline. The
+// cluster refuses a write after the timeout of its attempt, so an abandoned write cannot be applied
+// after the idempotency key of its retry has expired.
+func (c *Client) maxLocalShare(k *call) time.Duration {
+	if k.waits {
+		return waitPart
+	}
+	return c.timeout
+}
+
 // isLocal reports whether the node in this process can serve a call directly.
 func (c *Client) isLocal(k *call) bool {
 	return c.local != nil && k.byName && k.session == nil &&

@@ -65,6 +65,10 @@ func unreached(endpoint string, sent bool, err error) *Error {
 		e.Next = "Check Options.TLS: RootCAs must have the cluster's CA, and a node with --client-ca " +
 			"requires Certificates. The endpoint's host must be a name of the node (--hostname)."
 	}
+	if errors.Is(err, http.ErrServerClosed) { // a node in this process has no endpoint to name
+		e.Detail = "The node was closed."
+		e.Next = "Start the node again, or call another node."
+	}
 	if sent {
 		e.Code, e.Title, e.Outcome = CodeNoAnswer, "No response", OutcomeUnknown
 		e.Next = "Retry the request."
@@ -114,8 +118,6 @@ func inWords(err error) string {
 		return "does not speak TLS: it can be reached only by http://, without a CA"
 	case errors.As(err, &alert):
 		return "aborted the TLS handshake: " + alert.Error()
-	case errors.Is(err, http.ErrServerClosed):
-		return "is closed"
 	case errors.Is(err, context.Canceled):
 		return "had not responded when the call was cancelled"
 	case errors.As(err, &timeout) && timeout.Timeout():

@@ -7,13 +7,36 @@ import (
 	"net/url"
 )
 
+// The values of Status.Role.
+const (
+	RoleLeader       = "leader"
+	RoleFollower     = "follower"      // also a node that has no cluster yet, or has stopped
+	RolePreCandidate = "pre_candidate" // it asks whether it could win an election
+	RoleCandidate    = "candidate"
+	RoleLearner      = "learner" // a member that does not vote, such as a read replica
+)
+
+// The values of Status.Health. Status.Reason has the details. A later release may add values.
+const (
+	HealthOK            = "ok"
+	HealthBootstrapping = "bootstrapping" // the node is loading its data, or has no cluster yet
+	HealthNoLeader      = "no_leader"     // the node knows no leader, or was closed
+	HealthDegraded      = "degraded"      // there is a leader, but a voter is unavailable or behind
+	HealthDiskFull      = "disk_full"
+	HealthMemoryFull    = "memory_full" // the heap is full, or the data has reached its quota
+	HealthDiskStalled   = "disk_stalled"
+	HealthQuarantined   = "quarantined"   // the node is damaged, was removed, or has failed
+	HealthNeedsUpgrade  = "needs_upgrade" // the node's release or the cluster's version is too old
+)
+
 // Status is the state of a node, and of the cluster as this node sees it.
 type Status struct {
-	Version       string `json:"version"`
-	Engine        string `json:"engine"`
-	ClusterID     string `json:"cluster_id"`
-	NodeID        uint64 `json:"node_id"`
-	Incarnation   string `json:"incarnation"`
+	Version     string `json:"version"`
+	Engine      string `json:"engine"`
+	ClusterID   string `json:"cluster_id"`
+	NodeID      uint64 `json:"node_id"`
+	Incarnation string `json:"incarnation"`
+	// Role is RoleLeader, RoleFollower, RolePreCandidate, RoleCandidate or RoleLearner.
 	Role          string `json:"role"`
 	Term          uint64 `json:"term"`
 	LeaderID      uint64 `json:"leader_id"` // 0: not known
@@ -36,11 +59,13 @@ type Status struct {
 	Members        []Member          `json:"members"`
 	Joint          bool              `json:"joint"`
 	Settings       map[string]uint64 `json:"settings"`
-	Health         string            `json:"health"`
-	Reason         string            `json:"reason"`
-	Warning        string            `json:"warning"` // an impending problem; "": none
-	Flags          map[string]string `json:"flags"`
-	UptimeMs       uint64            `json:"uptime_ms"`
+	// Health is HealthOK, HealthBootstrapping, HealthNoLeader, HealthDegraded, HealthDiskFull,
+	// HealthMemoryFull, HealthDiskStalled, HealthQuarantined or HealthNeedsUpgrade.
+	Health   string            `json:"health"`
+	Reason   string            `json:"reason"`
+	Warning  string            `json:"warning"` // an impending problem; "": none
+	Flags    map[string]string `json:"flags"`
+	UptimeMs uint64            `json:"uptime_ms"`
 	// AppVersion is the version to which the application's state was upgraded, and AppProgram is the
 	// highest version that this node's binary supports. Both are 0 if the application has no versions.
 	AppVersion int `json:"app_version"`

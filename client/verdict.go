@@ -21,6 +21,8 @@ type attempts struct {
 	reasons []string  // why endpoints gave no answer, each once
 
 	failures failures
+
+	upgradeWaitBegan time.Time // see Client.awaitsUpgrade
 }
 
 // limit returns a context that ends after this time, or when the caller's does.
