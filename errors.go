@@ -56,6 +56,10 @@ var (
 
 	// ErrPanicked means that the operation panicked. Nothing was changed.
 	ErrPanicked = client.ErrPanicked
+
+	// ErrClosed means that the node was closed, or has stopped by itself; [Node.Wait] returns the
+	// reason. A write that was in flight may also match ErrUnknown.
+	ErrClosed = client.ErrClosed
 )
 
 // ErrRemoved matches the error of [Node.Wait] after the node was removed from its cluster. Its data

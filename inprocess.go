@@ -63,6 +63,22 @@ func (n inProcess) CallOperation(
 // RetriesByID implements client.LocalNode.
 func (n inProcess) RetriesByID() bool { return n.server.Gateway().RetriesByID() }
 
+// HasStopped reports whether the node was closed, or has stopped by itself.
+func (n inProcess) HasStopped() bool {
+	select {
+	case <-n.server.Done():
+		return true
+	default:
+		return n.closing.Load()
+	}
+}
+
+// IsRaisingVersion reports whether the cluster may be about to raise its version.
+func (n inProcess) IsRaisingVersion() bool {
+	s, _ := n.server.Gateway().LocalStatus()
+	return s.RaisesVersion
+}
+
 // write is like CallOperation, for the first attempt of a client.LocalWrite.
 func (n inProcess) write(
 	ctx context.Context, name string, command []byte, w *client.LocalWrite, now time.Time,
@@ -136,6 +152,7 @@ func (n inProcess) run(
 			call.Fail(call.PanicError())
 		}
 	}()
+	_, call.AwaitsResult = ctx.Deadline()
 	var e *gateway.Error
 	if key != "" {
 		e = call.SetIdempotencyKey(key)

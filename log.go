@@ -2,6 +2,8 @@ package drystone
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"slices"
@@ -31,6 +33,11 @@ type Log struct {
 // state. If Save is not nil, it saves its state. If Flush or Freeze is set, which happens only
 // after [OpenDiskLog] or [Log.UseFreeze], it does what they say. Otherwise it applies Command.
 //
+// An entry is valid until the loop's body ends; only Command may be used later. The loop must read
+// Restore to its end. If it does not, or writes to Save too late, the node of [OpenLog] warns and
+// keeps its log, and saves no further snapshot. The node of [OpenDiskLog] stops after an unread
+// Restore.
+//
 // Unless the setting max_data_bytes is 0, the node of [OpenLog] also uses Save or Freeze to measure
 // the state. Those entries then come more often than snapshots: after writes, and at most once a
 // second unless the limit is near. The node pauses between them for 5 to 20 times as long as the
@@ -52,25 +59,57 @@ type Entry struct {
 	// returned before any Restore, which gets these bytes.
 	//
 	// If the function returns an error of its own or panics, the node keeps its log, warns, and tries
-	// again later.
+	// again later. It does the same if the loop does not call Freeze before its body ends.
+	//
+	// If a loop writes nothing to Save, the next entry may have both Save and Freeze, to detect a
+	// missing [Log.UseFreeze]. The loop may answer either.
 	//
 	// After [OpenDiskLog], the state is needed only for a backup or another node. Restore gets it as a
 	// stream, or no bytes for the empty state. The loop must store [Entry.Position] with the new
 	// state, and must have no position while the state is incomplete.
 	Freeze func(write func(io.Writer) error)
 
+	loop       *loop // nil if the program has made the entry itself
 	reply      []byte
 	position   func(reply []byte) []byte
 	positioned bool // Position was called
 }
 
-// Reply sets the result that [Log.Propose] returns for the entry's command. It panics after
-// [Entry.Position], which includes the result.
+// Reply sets the result that [Log.Propose] returns for the entry's command. The last call counts,
+// and without a call the result is empty. Reply panics after [Entry.Position], which includes the
+// result. After the loop's body has ended, it has no effect but a line in the node's log.
+//
+// Only a command has a result. An entry with Save that gets a Reply and no bytes is a failed
+// snapshot, because the loop has probably taken it for a command.
 func (e *Entry) Reply(result []byte) {
 	if e.positioned {
 		panic("drystone: Entry.Reply must be called before Entry.Position")
 	}
+	if e.loop != nil && !e.loop.checkReply(e) {
+		return
+	}
+	if result == nil && e.Save != nil {
+		result = []byte{} // see application.LogLoop.Deliver
+	}
 	e.reply = result
+}
+
+// Fail stops the node, and makes [Node.Wait] return an error that wraps err. Call it if the loop
+// cannot go on, for example because its database has failed. The loop ends once its body has
+// returned, and the entry counts as not applied: the loop gets it again after a restart, unless it
+// has stored the entry's [Entry.Position]. Callers that wait for the entry get [ErrUnknown].
+//
+// Fail may be called from any goroutine, also after the body has ended. Only the first error
+// counts. To refuse a bad command, use [Entry.Reply] instead: every node would fail at that
+// command.
+func (e *Entry) Fail(err error) {
+	if e.loop == nil {
+		return
+	}
+	if err == nil {
+		err = errors.New("Entry.Fail was called without an error")
+	}
+	e.loop.stop(fmt.Errorf("the loop over Log.Committed has failed: %w", err))
 }
 
 // OpenLog starts a node whose state the caller manages. The caller must then run a loop over
@@ -102,9 +141,9 @@ func (l *Log) start(
 		Operations: []*op.Description{&propose, &batch, &application.Sync},
 	}, adjust...)
 	if err == nil {
-		l.node.runInBackground(func(ctx context.Context) error {
-			return l.loop.supervise(ctx, l.node.server.Logger())
-		})
+		l.node.loop = l.loop
+		l.loop.log = l.node.server.Logger()
+		l.node.runInBackground(l.loop.supervise)
 	}
 	return err
 }
@@ -144,7 +183,8 @@ func (l *Log) Node() *Node {
 // The nodes compare their replies periodically, and one that differs from the majority stops.
 //
 // There must be exactly one such loop, and only that loop may modify the state. The loop ends when
-// the node stops, and [Node.Wait] returns the reason. Leaving the loop earlier stops the node.
+// the node stops, and [Node.Wait] returns the reason. Leaving the loop earlier stops the node, as
+// do [Entry.Fail] and a second loop.
 // Close waits for the loop body, so break out of the loop instead of calling Close in it. Propose,
 // Sync and other calls that would wait for the loop fail in its body, with the code
 // "reentrant_call".
@@ -162,6 +202,8 @@ func (l *Log) Committed() iter.Seq[*Entry] {
 // [Entry.Reply]. It can be called on any node. The command is never applied twice, even if nodes or
 // connections fail. A non-nil error is an [*Error], whose Outcome says whether it was applied.
 //
+// Propose waits until the deadline of ctx, or for 10 seconds if ctx has none.
+//
 // A command may have 4.5 times as many bytes as the setting max_value_bytes, 4.5 MiB by default.
 func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	return l.ProposeOnce(ctx, "", command)
@@ -171,9 +213,10 @@ func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err e
 // characters, or is empty for none.
 //
 // A retry with the same id, at any node, returns the first result and is not applied again. That
-// holds for --request-retention, 10 minutes by default. A different command with the same id fails
-// with the code "key_reused". To retry a Propose that failed with [ErrUnknown], pass its
-// Error.RequestID as id. That also works as the Idempotency-Key of an HTTP request.
+// holds for --request-retention, 10 minutes by default, so give a retry a deadline within that
+// time. A different command with the same id fails with the code "key_reused". To retry a Propose
+// that failed with [ErrUnknown], pass its Error.RequestID as id. That also works as the
+// Idempotency-Key of an HTTP request.
 func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 	result []byte, err error,
 ) {
@@ -216,7 +259,8 @@ func (l *Log) write(ctx context.Context, name, id string, command []byte) ([]byt
 }
 
 // Sync blocks until this node's loop has applied every command that any node acknowledged before
-// the call. A read of the state after Sync is linearizable. A non-nil error is an [*Error].
+// the call. A read of the state after Sync is linearizable. Sync waits until the deadline of ctx,
+// or for 10 seconds if ctx has none. A non-nil error is an [*Error].
 func (l *Log) Sync(ctx context.Context) error {
 	return l.Node().Read(ctx, application.Sync.Name, nil, nil)
 }

@@ -1,6 +1,7 @@
 package drystone
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -14,6 +15,9 @@ import (
 
 var errLoopEnded = errors.New("the loop over Log.Committed has ended, so this node can no longer " +
 	"apply log entries")
+
+var errSecondLoop = errors.New("the program has started a second loop over Log.Committed, and " +
+	"each loop would get only a part of the commands; run exactly one")
 
 // startPatience is how long a program may take to start its loop before the node warns.
 const startPatience = 3 * time.Second
@@ -31,9 +35,16 @@ type loop struct {
 
 	cause atomic.Pointer[error] // of the work that has ended the loop; nil if none has
 
+	failure atomic.Pointer[error] // see stop
+	failing chan struct{}         // closed when failure is set
+
+	log       *slog.Logger
+	current   atomic.Pointer[Entry] // that the body has; nil between entries
+	lateReply sync.Once             // logs that mistake
+	idleReply sync.Once             // logs a reply to Flush
+
 	// Used only on the loop's goroutine.
 	body    func(*Entry) bool
-	inBody  bool
 	failed  error   // see Fail
 	entries []Entry // not delivered yet; each is delivered once, so the user may keep it
 }
@@ -43,6 +54,8 @@ const entriesPerAllocation = 8
 
 func newLoop() *loop {
 	l := &loop{work: make(chan func()), result: make(chan error, 1), ended: make(chan struct{})}
+	l.failing = make(chan struct{})
+	l.log = slog.New(slog.DiscardHandler)
 	l.end = sync.OnceFunc(func() { close(l.ended) })
 	return l
 }
@@ -67,7 +80,47 @@ func (l *loop) endError() error {
 	if cause := l.cause.Load(); cause != nil {
 		return *cause
 	}
-	return errLoopEnded
+	return cmp.Or(l.opaqueFailure(), errLoopEnded)
+}
+
+// stop ends the loop with an error, once its body has returned. It does nothing if the loop has
+// ended already. It is safe for concurrent use.
+func (l *loop) stop(failure error) {
+	select {
+	case <-l.ended:
+		return
+	default:
+	}
+	if l.failure.CompareAndSwap(nil, &failure) {
+		close(l.failing)
+	}
+}
+
+// opaqueFailure returns the text of stop's error, or nil. It does not wrap that error, which may
+// concern the program's own files, and must not be taken for a failure of the node's disk.
+func (l *loop) opaqueFailure() error {
+	if failure := l.failure.Load(); failure != nil {
+		return errors.New((*failure).Error())
+	}
+	return nil
+}
+
+// checkReply reports whether a reply to an entry is in time. It logs each kind of mistake once.
+func (l *loop) checkReply(e *Entry) bool {
+	if l.current.Load() != e {
+		l.lateReply.Do(func() {
+			l.log.Warn("the program called Entry.Reply after the loop's body had ended, or on a copy of " +
+				"the entry, so the caller got an empty result")
+		})
+		return false
+	}
+	if e.Flush {
+		l.idleReply.Do(func() {
+			l.log.Warn("the loop over Log.Committed replied to an entry with Flush; make sure that it " +
+				"does not apply such an entry as a command")
+		})
+	}
+	return true
 }
 
 // Deliver runs the loop's body for a task. If the loop ends, it panics to abandon the work.
@@ -84,11 +137,13 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	e.Flush = task.Flush
 	e.Freeze = task.Freeze
 	e.position = task.Position
-	l.inBody = true
+	e.loop = l
+	l.current.Store(e)
 	more := l.body(e)
-	l.inBody, e.position = false, nil
-	if l.failed != nil {
-		panic(l.failed)
+	l.current.Store(nil)
+	e.position = nil
+	if err := cmp.Or(l.failed, l.opaqueFailure()); err != nil {
+		panic(err)
 	}
 	select {
 	case <-l.ended:
@@ -105,8 +160,11 @@ func (l *loop) Fail(err error) { l.failed = err }
 
 // serve does the node's work on the calling goroutine, until the body or the node stops.
 func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
+	if l.started.Swap(true) {
+		l.stop(errSecondLoop)
+		return
+	}
 	defer l.end()
-	l.started.Store(true)
 	for {
 		select {
 		case work := <-l.work:
@@ -118,6 +176,8 @@ func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
 			if l.result <- err; err != nil {
 				return
 			}
+		case <-l.failing:
+			return
 		case <-stopped:
 			return
 		}
@@ -127,7 +187,7 @@ func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
 // do calls work, and returns its panic as an error. A panic of the loop's body is left to the user.
 func (l *loop) do(work func()) (err error) {
 	defer func() {
-		if l.inBody {
+		if l.current.Load() != nil {
 			return
 		}
 		if p := recover(); p != nil {
@@ -141,10 +201,10 @@ func (l *loop) do(work func()) (err error) {
 // supervise waits for the user's loop to end, and then returns an error, which stops the node. If
 // the node is closed first, supervise makes sure that a loop which hangs or never started cannot
 // block the shutdown.
-func (l *loop) supervise(ctx context.Context, log *slog.Logger) error {
+func (l *loop) supervise(ctx context.Context) error {
 	defer time.AfterFunc(startPatience, func() {
 		if !l.started.Load() {
-			log.Warn("the program has not started its loop over Log.Committed, so this node applies " +
+			l.log.Warn("the program has not started its loop over Log.Committed, so this node applies " +
 				"nothing, and its calls time out")
 		}
 	}).Stop()

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/loghandler"
 	op "github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -21,9 +23,14 @@ import (
 
 // Node is a cluster member that runs in this process. It is a [Caller] that needs no network
 // connection, and an http.Handler. It is safe for concurrent use.
+//
+// A call waits until the deadline of its context, however distant, or for 10 seconds if the context
+// has none. Meanwhile it is retried after errors that may pass, such as a missing leader or a full
+// quota. The retries never apply a write twice.
 type Node struct {
 	server  *server.Server
 	calls   *client.Client
+	loop    *loop       // nil unless the node is that of a Log
 	closing atomic.Bool // set when the node accepts no more calls
 
 	running   context.Context // canceled when the node stops, begins to close, or is removed
@@ -63,8 +70,8 @@ func (a *App[S]) Start(o Options) (*Node, error) {
 }
 
 // Write calls the named write with the input in, and decodes its result into out unless out is nil.
-// It waits as long as ctx allows, but at most 10 seconds unless the operation was declared with
-// [WriteWhen]. A non-nil error is an [*Error]. [Operation.Call] is the type-safe form.
+// It waits until the deadline of ctx, or for 10 seconds if ctx has none. A non-nil error is an
+// [*Error]. [Operation.Call] is the type-safe form.
 func (n *Node) Write(ctx context.Context, operation string, in, out any) error {
 	return n.calls.Write(ctx, operation, in, out)
 }
@@ -85,10 +92,14 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // Wait blocks until the node has stopped. It returns nil after [Node.Close], and otherwise the
-// error that stopped the node, such as a disk failure, a worker's error, or its removal from the
-// cluster ([ErrRemoved]). A removed node stops again at once after each start.
+// error that stopped the node, such as a disk failure, a worker's error, the error of [Entry.Fail],
+// or its removal from the cluster ([ErrRemoved]). A removed node stops again at once after each
+// start.
 func (n *Node) Wait() error {
 	<-n.server.Done()
+	if n.loop != nil && n.loop.failure.Load() != nil {
+		return *n.loop.failure.Load()
+	}
 	select {
 	case <-n.workDone:
 		return cmp.Or(n.server.Err(), n.workError)
@@ -99,6 +110,8 @@ func (n *Node) Wait() error {
 
 // Close stops the workers, finishes the requests in flight, and stops the node. It waits up to 10
 // seconds for the workers and the requests. The data directory is kept.
+//
+// Afterwards calls fail with [ErrClosed], and [Node.Status] shows no leader.
 func (n *Node) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
@@ -151,6 +164,9 @@ func start(
 	name string, o *Options, newMachine func() statemachine.Machine, app gateway.Application,
 	adjust ...func(*server.Config),
 ) (*Node, error) {
+	if o.Log != nil {
+		o.Log = slog.New(loghandler.NonBlocking(o.Log.Handler()))
+	}
 	plan, err := o.plan(name, app)
 	if err != nil {
 		o.closeListener()

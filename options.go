@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node/transport"
 )
 
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster
@@ -53,7 +54,9 @@ type Options struct {
 
 	// Listener, if not nil, takes the place of Peer: the node opens no peer port, and accepts its
 	// peers from Listener. It may be a part of a port that the program shares with its own server,
-	// and its connections need not be TCP. The node closes it when it stops, or fails to start.
+	// and its connections need not be TCP. The node closes it when it stops, or fails to start,
+	// and does not wait for Accept to return. While Accept keeps failing, the node has the warning
+	// "peer_listener_failing".
 	//
 	// The node advertises Advertise, or else its entry in Cluster, or else Listener.Addr. Any client
 	// that reaches Listener can join the cluster, so a TCP address other than loopback requires the
@@ -62,8 +65,9 @@ type Options struct {
 	// Dial, if not nil, opens every connection to a peer. A peer address is then any string of 1 to
 	// 300 bytes of UTF-8 that Dial understands. The flags for peer TLS apply on top.
 	//
-	// Dial is called from several goroutines, and must return when ctx ends, after 5 seconds at most.
-	// The connection must outlive ctx, and its Close must end a blocked Read or Write.
+	// Dial is called from several goroutines, and should return when ctx ends, after 5 seconds at
+	// most. The node does not wait longer, and closes a connection that comes too late. The connection
+	// must outlive ctx, and its Close must end a blocked Read or Write.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	// HTTP is the address (host:port) at which the node listens for clients. If it is empty, the node
@@ -73,7 +77,8 @@ type Options struct {
 	// path. The default is the address in the HTTP field.
 	URL string
 
-	// Log receives the node's log messages. If it is nil, nothing is logged.
+	// Log receives the node's log messages. If it is nil, nothing is logged. If its handler blocks
+	// for a second, the node goes on, and queues up to 1,024 messages for it.
 	Log *slog.Logger
 
 	// Flags holds any other flags of the serve command, written as on the command line, such as
@@ -124,6 +129,6 @@ func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, 
 // took it over.
 func (o *Options) closeListener() {
 	if o.Listener != nil {
-		o.Listener.Close()
+		transport.AdaptListener(o.Listener).Close()
 	}
 }
