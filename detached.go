@@ -2,6 +2,7 @@ package drystone
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -9,8 +10,9 @@ import (
 func init() { application.NewDetachedLog = newDetachedLog }
 
 // newDetachedLog returns a Log for drystonetest.CheckLoop. Its node has no server.
-func newDetachedLog() application.DetachedLog {
+func newDetachedLog(log *slog.Logger) application.DetachedLog {
 	l := &Log{loop: newLoop(), node: &Node{}}
+	l.loop.log = log
 	l.node.running, l.node.cancel = context.WithCancel(context.Background())
 	l.node.running.Done() // creates the channel here, outside the loop's synctest bubble
 	return application.DetachedLog{

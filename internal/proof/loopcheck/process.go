@@ -1,7 +1,9 @@
 package loopcheck
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -18,6 +20,7 @@ type Process struct {
 	Dir string
 
 	log    application.DetachedLog
+	logged firstMessage  // a mistake of the loop
 	opened chan struct{} // closed when the program has its log
 	exited chan struct{} // closed when the program has returned or panicked
 
@@ -29,10 +32,21 @@ type Process struct {
 }
 
 func newProcess(dir string) *Process {
-	return &Process{
-		Dir: dir, log: application.NewDetachedLog(),
-		opened: make(chan struct{}), exited: make(chan struct{}),
-	}
+	p := &Process{Dir: dir, opened: make(chan struct{}), exited: make(chan struct{})}
+	p.log = application.NewDetachedLog(slog.New(&p.logged))
+	return p
+}
+
+// firstMessage is a slog.Handler that keeps the first message.
+type firstMessage struct{ text atomic.Pointer[string] }
+
+func (h *firstMessage) Enabled(context.Context, slog.Level) bool { return true }
+func (h *firstMessage) WithAttrs([]slog.Attr) slog.Handler       { return h }
+func (h *firstMessage) WithGroup(string) slog.Handler            { return h }
+
+func (h *firstMessage) Handle(_ context.Context, record slog.Record) error {
+	h.text.CompareAndSwap(nil, &record.Message)
+	return nil
 }
 
 // OpenLog returns the log of a program whose state is in memory.

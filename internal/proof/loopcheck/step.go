@@ -62,6 +62,9 @@ func (r *replica) step(where string, work func() error) bool {
 
 // warning returns the first warning that a node would give about the loop, or nil.
 func (r *replica) warning() error {
+	if text := r.process.logged.text.Load(); text != nil {
+		return errors.New(*text)
+	}
 	if warnings := r.machine.Traits().Warnings; warnings != nil {
 		if all := warnings(); len(all) > 0 {
 			return errors.New(all[0].Message)

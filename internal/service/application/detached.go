@@ -1,5 +1,7 @@
 package application
 
+import "log/slog"
+
 // DetachedLog is a drystone.Log without a node. A test takes the node's place, and drives the
 // program's loop through a state machine.
 type DetachedLog struct {
@@ -9,9 +11,9 @@ type DetachedLog struct {
 	Stop    func()      // ends the loop
 }
 
-// NewDetachedLog returns a new DetachedLog. Package drystone sets it, so that it adds nothing to
-// the public API.
-var NewDetachedLog func() DetachedLog
+// NewDetachedLog returns a new DetachedLog, which logs the mistakes of its loop. Package drystone
+// sets it, so that it adds nothing to the public API.
+var NewDetachedLog func(log *slog.Logger) DetachedLog
 
 // ProgramState returns the part of a log's whole snapshot that the program has written.
 func ProgramState(snapshot []byte) []byte { return snapshot[resultsBytes:] }
