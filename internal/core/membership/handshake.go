@@ -76,6 +76,9 @@ func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
 	held, hasHolder := c.Roster.Holder(h.Node)
 	isMember := members.IsMember(c.Members, h.Node)
 	switch {
+	case !isAdmitted && h.Features&wire.FeatureFounder != 0:
+		return refuse(wire.HelloOtherCluster, "node %d has confirmed a list of founders, but is not a "+
+			"founder of cluster %s", h.Node, cluster)
 	case isAdmitted && m.mayStillForm(h):
 		return m.checkLateFounder(h)
 	case isAdmitted:

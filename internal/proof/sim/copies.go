@@ -68,10 +68,9 @@ func (h *server) planImage() {
 func (h *server) makeImage() {
 	w, r := h.world, &h.world.images.random
 	isFounder := h.listed != nil
-	isRival := h.founders != nil && !isFounder // see founding.go
 	isOnlyFounder := len(h.listed) >= 3 && cmp.Or(w.images.founder, h.id) == h.id
 	if h.identity.Cluster != "" || w.images.made == maxImages || isFounder && !isOnlyFounder ||
-		isRival || w.healing || !w.strikes(churn) {
+		h.isRival() || w.healing || !w.strikes(churn) {
 		return
 	}
 	if isFounder {

@@ -13,7 +13,8 @@ import (
 // Two rivals may call it with a list that overlaps theirs. Once the shared node has connected to a
 // founder, it may restart with the rivals' list. The property Identity finds a second cluster.
 
-// oneList: two nodes without a cluster connect only if their programs have the same list.
+// oneList: two nodes without a cluster connect only if their programs have the same list, and a
+// node that has confirmed a list enters no other cluster.
 const oneList = "One List"
 
 var (
@@ -78,6 +79,8 @@ func (h *server) callsBootstrap() bool {
 	return h.founders != nil && r.cluster == "" && !r.repaired && h.disks.shelf == nil &&
 		(h.listed != nil || h.naming.waits)
 }
+
+func (h *server) isRival() bool { return h.founders != nil && h.index >= h.world.plan.nodes }
 
 // addFounding makes the node of such a program a waiting node.
 func (h *server) addFounding(c *membership.Config) {

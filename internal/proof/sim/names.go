@@ -209,6 +209,9 @@ func (c *checker) checkNames(leader *server, f *configuration) {
 // checkAdmission checks the entry with which a leader admits the directory of the machine h.
 func (c *checker) checkAdmission(leader, h *server, before *configuration, e members.Entry) {
 	w, n, vacant := c.world, &h.naming, before.Roster.Vacant(e.Node)
+	if h.isRival() && h.identity.Founders() != nil {
+		leader.fail(oneList, "admits n%d, which has confirmed another list of founders", e.Node)
+	}
 	if n.waits {
 		if !vacant && !h.record.added {
 			leader.fail(addedFirst, "admits the waiting n%d, which no operator has added", e.Node)
