@@ -2,6 +2,7 @@ package drystone
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -38,13 +39,21 @@ func (n *Node) Bootstrap(ctx context.Context, peers []string) error {
 		ctx, cancel = context.WithTimeout(ctx, bootstrapTimeout)
 		defer cancel()
 	}
-	self := n.server.Node()
-	addresses, err := nodeconfig.Founders(peers, self.HasDial())
-	if err == nil || self.IsMember() {
-		err = self.Bootstrap(ctx, addresses)
+	err := n.bootstrap(ctx, peers)
+	if (inProcess{n}).HasStopped() && !errors.Is(err, ErrRemoved) {
+		err = ErrClosed
 	}
 	if err != nil {
 		return fmt.Errorf("cannot bootstrap: %w", err)
 	}
 	return nil
+}
+
+func (n *Node) bootstrap(ctx context.Context, peers []string) error {
+	self := n.server.Node()
+	addresses, err := nodeconfig.Founders(peers, self.HasDial())
+	if err != nil && !self.IsMember() {
+		return err
+	}
+	return self.Bootstrap(ctx, addresses)
 }

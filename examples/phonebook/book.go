@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"io"
-	"log"
 	"maps"
 	"sync"
 
@@ -37,8 +36,7 @@ func (b *book) follow(commands *drystone.Log) {
 			err = b.apply(e)
 		}
 		if err != nil {
-			log.Print("the phone book cannot follow its log: ", err)
-			return // which stops the node
+			e.Fail(err) // stops the node, and Wait returns err
 		}
 	}
 }

@@ -231,7 +231,7 @@ func TestBootstrapRefusals(t *testing.T) {
 		time.AfterFunc(time.Minute, func() { d.nodes["a"].Close() })
 		began := time.Now()
 		err := d.nodes["a"].Bootstrap(ctx, []string{"a", "absent"})
-		if waited := time.Since(began); err == nil || waited != time.Minute {
+		if waited := time.Since(began); !errors.Is(err, drystone.ErrClosed) || waited != time.Minute {
 			t.Errorf("a call that is closed after a minute returns after %v: %v", waited, err)
 		}
 	})
