@@ -34,7 +34,7 @@ site: ## the lessons and recordings as a static web site in dist/site
 	@echo 'Serve dist/site with any web server, such as: python3 -m http.server --bind 127.0.0.1 -d dist/site'
 
 reproducible: ## check that a second `make dist`, elsewhere and with an empty build cache, gives the same bytes
-	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -timeout 0 -v ./internal/proof/deploy -run TestReproducible -dist.full
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -timeout 0 -v ./test/deploy -run TestReproducible -dist.full
 
 quick: ## format, vet and the short tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
@@ -48,11 +48,11 @@ check dist: export GOGC = 400
 check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . bench browser redisclients tools examples/* $(if $(TEST_NIGHTLY),bench/dragonboat); do \
+	for module in . bench test/browser test/redisclients tools examples/* $(if $(TEST_NIGHTLY),bench/dragonboat); do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
-	$(GO) test -count=1 ./internal/proof/tidy
+	$(GO) test -count=1 ./test/tidy
 
 fix: ## format the tree and tidy go.mod
 	gofmt -w .
@@ -65,7 +65,7 @@ golden: ## rewrite the golden scripts; read the diff, commit only what you can e
 
 # Without tables for debuggers the tests, and the programs that they build, are linked in half the time.
 test test-slow race browser pictures: export GOFLAGS += -ldflags=-w
-SUITE = GO='$(GO)' sh internal/proof/slow/suite.sh
+SUITE = GO='$(GO)' sh internal/testkit/slow/suite.sh
 
 test: ## the unit tests, and a sample of the simulator and of real clusters; needs only Go and make
 	@$(SUITE) unit
@@ -78,7 +78,7 @@ nightly: ## before a release: all tests, also of older releases, packages, arm64
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS) --engine etcd
 
 test-hosts: ## the Debian package under a real systemd, and the image in podman; needs root, debootstrap, systemd-container, podman and crun; ONLY=Systemd
-	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./internal/proof/hosts
+	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./test/hosts
 
 .PHONY: test-hosts
 
@@ -89,11 +89,11 @@ browser: ## the page in a real browser; needs Chromium
 	@$(SUITE) browser
 
 pictures: ## retake the screenshots in docs/pictures; needs Chromium
-	cd browser && $(GO) test -count=1 -run '^Test(LiveCluster|SiteLessons|Partition|ClusterView|ConcurrentEdit|DeadLetters)$$' . -pictures ../docs/pictures
+	cd test/browser && $(GO) test -count=1 -run '^Test(LiveCluster|SiteLessons|Partition|ClusterView|ConcurrentEdit|DeadLetters)$$' . -pictures ../../docs/pictures
 	rm -f docs/pictures/*.png
 
 recordings: ## record the page's "Break a rule" again, from package raft with and without five mutants
-	$(GO) run ./internal/proof/mutants -record internal/protocol/web/page/files
+	$(GO) run ./test/mutants -record internal/protocol/web/page/files
 
 types: ## type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/protocol/web/page
@@ -111,10 +111,10 @@ tears: ## recovery from a torn write at each of the log's last 4096 bytes
 	$(GO) test -count=1 ./internal/proof/sim -run TestEveryTear -tears.apart 1
 
 explore: ## all histories of small clusters, EXPLORETIME=10m for each of the bounds
-	$(GO) test -count=1 -timeout 0 -v ./internal/proof/explore -run NothingIsBroken -explore.time $(EXPLORETIME)
+	$(GO) test -count=1 -timeout 0 -v ./test/explore -run NothingIsBroken -explore.time $(EXPLORETIME)
 
 mutants: ## plant each bug of mutants/testdata and report which test finds it; MUTANTS='-only A1,B1'; 30 minutes
-	$(GO) run ./internal/proof/mutants -write $(MUTANTS)
+	$(GO) run ./test/mutants -write $(MUTANTS)
 
 # A run may end with "context deadline exceeded" and no input (go.dev/issue/75804, fixed in Go 1.27):
 # what a run has found fails again when the corpus is tested.
@@ -130,13 +130,13 @@ fuzz: ## every decoder, FUZZTIME=10s each
 FAILOVER_TESTS = $(if $(filter resp-wait%,$(ONLY)),PlannedHandover,Failover|PlannedHandover)
 
 failover: ## the jobs and workers that restarts, stalls and failovers cost seven libraries, here and on Redis (Linux), 30 minutes; ONLY=drystone/1
-	cd redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^Test($(FAILOVER_TESTS))$$/$(ONLY)' -failover.full
+	cd test/redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^Test($(FAILOVER_TESTS))$$/$(ONLY)' -failover.full
 
 housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
-	cd redisclients && TEST_COMPLETE=1 TEST_SLOW=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
+	cd test/redisclients && TEST_COMPLETE=1 TEST_SLOW=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
 
 quota: ## the workers of five libraries start at the quota and drain their queues, 2 minutes; ONLY=RQ
-	cd redisclients && TEST_COMPLETE=1 $(GO) test -v -run '^TestWorkersStartAtTheQuota$$/$(ONLY)' -quota.libraries
+	cd test/redisclients && TEST_COMPLETE=1 $(GO) test -v -run '^TestWorkersStartAtTheQuota$$/$(ONLY)' -quota.libraries
 
 bench: ## benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
@@ -174,7 +174,7 @@ bench/out/etcd: bench/etcd/go.mod
 bench/out/nats-server:
 	GOBIN='$(CURDIR)/bench/out' $(GO) install github.com/nats-io/nats-server/v2@v2.15.3
 
-bench/out/.npm/node_modules: redisclients/testdata/package.json
+bench/out/.npm/node_modules: test/redisclients/testdata/package.json
 	mkdir -p $(@D) && cp $< $(@D)
 	npm install --prefix $(@D) --ignore-scripts --no-audit --no-fund
 	@touch $@

@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/replica"
-	"github.com/drystone-store/drystone/internal/proof/rafttest"
+	"github.com/drystone-store/drystone/internal/testkit/rafttest"
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Tests that hold for every engine, and tests of whole clusters, are in internal/proof/rafttest.
+// Tests that hold for every engine, and tests of whole clusters, are in internal/testkit/rafttest.
 
 func TestClaims(t *testing.T) { rafttest.Claims(t, replica.Native) }
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // self returns the path of this test binary under the name drystone. It behaves like drystone then:

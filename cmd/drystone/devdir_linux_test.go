@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // Without --dir, the subcommands of dev name a cluster that runs elsewhere, and leave it alone.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // Any node of a dev cluster has the others killed and frozen, and itself. The commands of dev fault

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // A second dev cluster on one machine is told which base port works beside the first.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // A command under lock reads the terminal, also in a pipeline, and the script gets it back. Ctrl-C

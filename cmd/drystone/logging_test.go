@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/process"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // startLogging starts a single node that logs to a file or pipe, and waits until it accepts writes.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // TestProxyIsNamed: errors name the proxy between the command line and the cluster, whatever it

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // status --node judges one node whatever the others do, with TLS and without a token.

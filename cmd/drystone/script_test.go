@@ -13,8 +13,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/drystone-store/drystone/internal/proof/oldcluster"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/oldcluster"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 func TestMain(m *testing.M) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/process"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // TestStopWhileItWaits: a node that waits for others, at its first start or to be admitted, reports

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // TestWhatIsLeftAlone: all nodes stop, and one comes back. Whoever asks for what it has gets all

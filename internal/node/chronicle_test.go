@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // said is what a log was told, a line each, without the time.

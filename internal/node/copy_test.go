@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/host"
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // copied gives a cluster whose node 3 was started once more since its directory was copied, and had

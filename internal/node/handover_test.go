@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // TestLeaderWaitsForHandover: a request that takes the leadership from a node waits until

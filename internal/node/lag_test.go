@@ -9,7 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // A leader hangs in a query while no entry waits. It is not healthy, hands over, and is not given

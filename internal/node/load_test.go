@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // slowRead is a disk that stops to read a file at its second chunk or later, when it is told to.

@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/etcdraft"
 	"github.com/drystone-store/drystone/internal/core/replica"
-	"github.com/drystone-store/drystone/internal/proof/pipenet"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/raft"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // A connection's goroutine that hangs in a write is replaced, so the follower still responds to the

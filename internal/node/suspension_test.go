@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // A node that wakes from a suspension, and reaches no leader, counts that time in its state's age.

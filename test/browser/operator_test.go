@@ -15,8 +15,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 var manyKeys = flag.Int("keys", 30_000, "how many keys TestManyKeys writes")
@@ -197,7 +197,7 @@ func TestHostileNames(t *testing.T) {
 func TestServiceForms(t *testing.T) {
 	t.Parallel()
 	binary := filepath.Join(t.TempDir(), "counter")
-	build := exec.Command("go", "build", "-C", "../examples/counter", "-o", binary, ".")
+	build := exec.Command("go", "build", "-C", "../../examples/counter", "-o", binary, ".")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

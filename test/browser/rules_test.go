@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// drawnPicture reads the ring and the logs, in the notation of internal/proof/rules.
+// drawnPicture reads the ring and the logs, in the notation of test/recordings.
 const drawnPicture = `[...document.querySelectorAll("#ring .node")].map((node, i) => {
 	const role = ["down", "leader", "candidate", "pre_candidate", "follower"]
 		.find((c) => node.classList.contains(c));

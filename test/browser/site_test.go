@@ -19,7 +19,7 @@ import (
 func openSite(t *testing.T) (p *tab, url, dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	build := exec.Command("go", "run", "-C", "../tools", "-buildvcs=false", "./site", "-out", dir)
+	build := exec.Command("go", "run", "-C", "../../tools", "-buildvcs=false", "./site", "-out", dir)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

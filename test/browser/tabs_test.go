@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // A browser opens six connections to a host. More tabs than that show the cluster and take calls,

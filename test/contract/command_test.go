@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // command runs a drystone that asks one node, and compares the answer: the exit status, then

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var (
@@ -78,7 +78,7 @@ func checkInstructions(t *testing.T, program string) {
 			case word>>24 == 0x1f: // FMADD, FMSUB, FNMADD or FNMSUB
 				path, line, _ := symbols.PCToLine(pc)
 				_, inStore, _ := strings.Cut(path, store)
-				source, err := os.ReadFile("../../store" + inStore)
+				source, err := os.ReadFile("../../internal/store" + inStore)
 				if err == nil && strings.Contains(strings.Split(string(source), "\n")[line-1], "math.FMA") {
 					explicit++
 				} else {

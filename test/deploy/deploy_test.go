@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
-const root = "../../.."
+const root = "../.."
 
 func must(t *testing.T, err error) {
 	t.Helper()

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var full = flag.Bool("dist.full", false,

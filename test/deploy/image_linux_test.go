@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const imageFile = "drystone_1.2.3-rc.1_oci.tar"

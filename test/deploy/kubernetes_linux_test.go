@@ -21,8 +21,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/process"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const namespace = "store"

@@ -19,8 +19,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/process"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // The main thread must not become a machine's thread, because /proc/self describes it.

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const publicName = "drystone.example.com"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // withRedis enables the lines for the Redis port in haproxy.cfg or kubernetes.yaml.

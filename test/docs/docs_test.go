@@ -18,13 +18,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
-const root = "../../.."
+const root = "../.."
 
 func TestPages(t *testing.T) {
 	followPages(t, "README.md", "docs/reference/http.md", "docs/guides/faults.md",

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // StartUpgraded starts a cluster, and waits until it has the cluster version of this release.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // Pushers push unique values to the stack "secure". A push that fails fails the test.

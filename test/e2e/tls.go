@@ -9,7 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // PeerTLSConfig returns the TLS configuration of a node with the CA in dir. It trusts every server.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/proof/pipenet"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 )
 
 // discoverers are waiting nodes in a synctest bubble. Each has its address as its name, in upper

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/proof/pipenet"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 )
 
 // bubble runs nodes over pipes in a testing/synctest bubble, so that waiting takes no real time.

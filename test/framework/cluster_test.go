@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
-	"github.com/drystone-store/drystone/internal/proof/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 // cluster is a cluster in this process. Its nodes are indexed from 0. Each pair of nodes is

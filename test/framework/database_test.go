@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // database stands for a program's own files, and outlives its node. Its state is all commands,

@@ -10,7 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/warning"
-	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 // text is a program whose state is all its commands, joined.

@@ -16,7 +16,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // Nodes can be mounted in the user's own HTTP servers. Clients and the command line discover all of

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A service written against a release builds with this tree, and opens the data that it wrote then.
@@ -52,7 +52,7 @@ func (p *releasedProgram) run(name string, args ...string) {
 
 // build builds the program with this tree in place of its release.
 func (p *releasedProgram) build() {
-	tree, err := filepath.Abs("../../..")
+	tree, err := filepath.Abs("../..")
 	p.must(err)
 	p.run("go", "mod", "edit", "-replace", "github.com/drystone-store/drystone="+tree)
 	p.run("go", "build", "-mod=mod", "-buildvcs=false", "-o", p.binary, ".")

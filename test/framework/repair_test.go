@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // TestLogRepairsItself: OpenLog succeeds on a damaged directory, refuses calls until a majority

@@ -27,7 +27,7 @@ var unpinned = regexp.MustCompile(`Since$|Format$|Kept|Prefetched|Shrunk|Chunked
 // one for each error text.
 func constants() (lines []string) {
 	for _, pattern := range appliedFiles {
-		for _, path := range must(filepath.Glob("../../" + pattern)) {
+		for _, path := range must(filepath.Glob("../../internal/" + pattern)) {
 			if !strings.HasSuffix(path, "_test.go") {
 				file := must(parser.ParseFile(token.NewFileSet(), path, nil, 0))
 				if strings.HasPrefix(pattern, "store/redis/") { // its packages share one list

@@ -9,5 +9,5 @@
 // A recording never changes. If a test fails, put the change behind the next cluster version. To
 // record a version at its release, add its commands to testdata/commands.txt and run
 //
-//	go test ./internal/proof/goldenlog -record
+//	go test ./test/goldenlog -record
 package goldenlog

@@ -66,7 +66,8 @@ func record(version uint64) {
 	}
 	snippets := []string{"testdata/defined", "testdata/language", "library/testdata/snippets"}
 	for _, name := range snippets {
-		for line := range strings.Lines(string(must(os.ReadFile("../../store/lua/" + name + ".txt")))) {
+		text := must(os.ReadFile("../../internal/store/lua/" + name + ".txt"))
+		for line := range strings.Lines(string(text)) {
 			if line[0] != '\t' {
 				r.add(entry{Command: line}, "script", evalOf(
 					"return cmsgpack.pack(pcall(function(...) "+line+" end))", admin, nil))

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-const root = "../../.."
+const root = "../.."
 
 // waitTimeout ends a wait for a condition. It is long enough for a boot on a busy machine.
 const waitTimeout = 5 * time.Minute

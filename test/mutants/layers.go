@@ -28,7 +28,7 @@ func layers(packages []string) []layer {
 			all = append(all,
 				layer{"scripts", "raft", []string{"-test.run=^TestScripts$"}},
 				layer{"raft", "raft", []string{"-test.short", "-test.skip=^TestScripts$"}},
-				layer{"explorer", "internal/proof/explore",
+				layer{"explorer", "test/explore",
 					[]string{"-test.short", "-test.run=^TestNothingIsBroken$"}})
 			continue
 		}

@@ -52,7 +52,7 @@ func (c *command) run() error {
 	if err != nil {
 		return err
 	}
-	all, err := load(filepath.Join(root, "internal/proof/mutants/testdata"))
+	all, err := load(filepath.Join(root, "test/mutants/testdata"))
 	if err != nil {
 		return err
 	}

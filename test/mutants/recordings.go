@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// record runs the program internal/proof/rules, which writes the page's recordings below dir: once
+// record runs the program test/recordings, which writes the page's recordings below dir: once
 // unchanged, and once with each mutant whose ID that first run prints.
 func record(code *tree, all []mutant, temp, dir string) error {
 	run := func(overlay string, args ...string) (string, error) {
 		var stderr bytes.Buffer
 		c := exec.Command("go", append([]string{"run", "-overlay=" + overlay,
-			"./internal/proof/rules", "-o", dir}, args...)...)
+			"./test/recordings", "-o", dir}, args...)...)
 		c.Dir, c.Stderr = code.root, &stderr
 		out, err := c.Output()
 		if err != nil {

@@ -59,7 +59,7 @@ func tally(names []string) string {
 // writeTable puts rows into the document, in place of older rows of the same mutants. It removes
 // the rows of mutants that no longer exist, and the older summary.
 func writeTable(root string, all []mutant, rows map[string]string, summary string) error {
-	path := filepath.Join(root, "internal", "proof", "mutants", "README.md")
+	path := filepath.Join(root, "test", "mutants", "README.md")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err

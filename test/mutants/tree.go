@@ -14,12 +14,15 @@ import (
 	"strings"
 )
 
-// tree is the code that mutants may change: the whole module without its tests and internal/proof.
+// tree is the code that mutants may change: the whole module without its tests and testFolders.
 type tree struct {
 	root         string
 	texts        map[string]string // of files, by path from the root
 	declarations []declaration
 }
+
+// testFolders have the code that checks the rest.
+var testFolders = []string{"internal/proof", "internal/testkit", "test"}
 
 // declaration is a function, a type, a constant or a variable.
 type declaration struct {
@@ -45,7 +48,7 @@ func readTree(root string) (*tree, error) {
 		}
 		if d.IsDir() {
 			hidden := file != "." && strings.HasPrefix(d.Name(), ".")
-			if hidden || d.Name() == "testdata" || file == "internal/proof" {
+			if hidden || d.Name() == "testdata" || slices.Contains(testFolders, file) {
 				return fs.SkipDir
 			}
 			return nil

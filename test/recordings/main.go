@@ -2,7 +2,7 @@
 // which runs on three nodes of package raft: unchanged, and with a mutant that breaks the rule.
 // The first run must lose no acknowledged value, and the second must lose one.
 //
-// `make recordings` runs it through internal/proof/mutants, which compiles the mutants in.
+// `make recordings` runs it through test/mutants, which compiles the mutants in.
 package main
 
 import (

@@ -9,7 +9,7 @@ import (
 
 func TestRulesNameTheirFunctions(t *testing.T) {
 	for _, r := range rules {
-		code, err := os.ReadFile(filepath.Join("../../..", r.File))
+		code, err := os.ReadFile(filepath.Join("../..", r.File))
 		if !strings.Contains(string(code), "\nfunc (r *Raft) "+r.Function+"(") {
 			t.Errorf("%s: %s has no function %s: %v", r.ID, r.File, r.Function, err)
 		}

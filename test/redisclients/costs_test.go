@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // costRows has every command on data, with the commands that undo it. "big" is a string, and "list"

@@ -22,7 +22,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/proof/launch"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // redisPeerHost is the loopback address from which replicas and Sentinels connect. A server's proxy

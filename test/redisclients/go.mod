@@ -1,11 +1,11 @@
-module github.com/drystone-store/drystone/redisclients
+module github.com/drystone-store/drystone/test/redisclients
 
 go 1.26.0
 
 // The tests build it.
 tool github.com/drystone-store/drystone/cmd/drystone
 
-replace github.com/drystone-store/drystone => ..
+replace github.com/drystone-store/drystone => ../..
 
 require (
 	github.com/drystone-store/drystone v0.0.0

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/oldcluster"
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/testkit/oldcluster"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 var groupPatterns = strings.FieldsFunc(`XADD queue 1-* f value; XADD q 1-* f v; XADD q 1-* f v g w

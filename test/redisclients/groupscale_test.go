@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 var groupSize = flag.Int("pending", 1_000_000, "the larger size of BenchmarkGroups")

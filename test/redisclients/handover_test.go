@@ -13,13 +13,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 const handoverClients = 8 // of each kind
 
 // TestPlannedHandover moves the leadership of a healthy cluster, by transfers and by stops of the
-// leader, while go-redis works behind Sentinel with its defaults. `make failover` runs the full form.
+// leader, while go-redis works behind Sentinel with its defaults. `make failover` runs the full
+// form.
 func TestPlannedHandover(t *testing.T) {
 	transfers, stops, waits := 3, 1, []string{"0"}
 	if *fullFailover {

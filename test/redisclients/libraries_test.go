@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // libraryTimeout ends a library that retries for ever.
@@ -111,7 +111,7 @@ func TestLibrariesGuide(t *testing.T) {
 	for _, path := range append(must(filepath.Glob("testdata/libraries/*.*")), "golibraries_test.go") {
 		tested += compact(must(os.ReadFile(path)))
 	}
-	guide := must(os.ReadFile("../docs/guides/redis-libraries.md"))
+	guide := must(os.ReadFile("../../docs/guides/redis-libraries.md"))
 	snippets := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllSubmatch(guide, -1)
 	if len(snippets) < 10 {
 		t.Errorf("the guide has only %d snippets", len(snippets))

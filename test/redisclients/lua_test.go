@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/luagen"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/testkit/luagen"
 )
 
 var luaPrograms = flag.Int("lua-programs", 200, "programs that TestLuaPrograms generates")
@@ -58,7 +58,7 @@ func TestLuaPrograms(t *testing.T) {
 func TestLuaSnippets(t *testing.T) {
 	t.Parallel()
 	servers := startLuaServers(t)
-	snippets := must(os.ReadFile("../internal/store/lua/library/testdata/snippets.txt"))
+	snippets := must(os.ReadFile("../../internal/store/lua/library/testdata/snippets.txt"))
 	for snippet := range strings.Lines(string(snippets)) {
 		if snippet[0] != '\t' {
 			servers.compare(t, snippet, luagen.Snippet(snippet))

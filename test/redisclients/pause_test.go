@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // TestPauseDuringLogin pauses a node for longer than a handshake or a login may take, with a

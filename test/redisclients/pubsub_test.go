@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // The commands of subscribers, and those of a publisher, which ", " joins into a pipeline.

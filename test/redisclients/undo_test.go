@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestUndoFlushUnderBullMQ runs the commands of the manual.
@@ -16,7 +16,7 @@ func TestUndoFlushUnderBullMQ(t *testing.T) {
 	slow.Needs(t, "redis-cli")
 	dir, backups := filepath.Join(installScripts(t), "libraries"), t.TempDir()
 	undo := regexp.MustCompile(`(?m)^    index=.*flush.*\n.*drystone import$`).
-		Find(must(os.ReadFile("../docs/operate/backup.md")))
+		Find(must(os.ReadFile("../../docs/operate/backup.md")))
 	if undo == nil {
 		t.Fatal("the manual has no commands that undo a flush")
 	}

@@ -109,7 +109,7 @@ func TestDecisionsAreListed(t *testing.T) {
 func documents(t *testing.T) (paths []string) {
 	t.Helper()
 	for _, pattern := range []string{
-		"*.md", "docs/*.md", "docs/*/*.md", "internal/proof/*/README.md",
+		"*.md", "docs/*.md", "docs/*/*.md", "internal/proof/*/README.md", "test/*/README.md",
 		"internal/proof/torture/*/README.md",
 	} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))

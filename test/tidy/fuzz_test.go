@@ -12,7 +12,7 @@ var decoders = regexp.MustCompile(`^([Dd]ecode|[Pp]arse)([A-Z]|$)`)
 
 // notFuzzed are decoders of what the same process wrote to its own memory.
 var notFuzzed = map[string]bool{
-	"proof/explore.decode": true, // a queue of the search
+	"test/explore.decode": true, // a queue of the search
 }
 
 // through has functions that are called through an interface, by their names, and the function

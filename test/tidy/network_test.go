@@ -14,8 +14,8 @@ var dialing = regexp.MustCompile(`^((net|tls)\.Dial\w*|` +
 // client, the examples, and the tools for tests and benchmarks. systemd's socket is local.
 var mayDial = regexp.MustCompile(
 	`^(internal/node/transport/dialer\.go|internal/command/systemd/notify\.go|` +
-		`(bench|client|examples|` +
-		`internal/(node/httpclient|node/proxy|proof|command/bench))/.*)$`)
+		`(bench|client|examples|test|` +
+		`internal/(node/httpclient|node/proxy|proof|testkit|command/bench))/.*)$`)
 
 // commandPackages matches the packages that implement commands.
 var commandPackages = regexp.MustCompile(`^(command(/(cli|dev|\w+cmd))?|cmd/.*)$`)

@@ -13,7 +13,7 @@ func TestNoTestIsLost(t *testing.T) {
 	skips := regexp.MustCompile(`\b(t|tb)\.(Skip|Skipf|SkipNow)\(`)
 	slow := regexp.MustCompile(`slow\.Only\(`)
 	for _, s := range sources(t) {
-		if s.room == "proof/slow" {
+		if s.room == "testkit/slow" {
 			continue
 		}
 		inTest := false
@@ -24,7 +24,7 @@ func TestNoTestIsLost(t *testing.T) {
 			if s.test && skips.MatchString(line) {
 				t.Errorf("%s:%d skips a test: use package slow", s.path, i+1)
 			}
-			ownModule := s.room == "browser" || strings.HasPrefix(s.room, "examples/") ||
+			ownModule := s.room == "test/browser" || strings.HasPrefix(s.room, "examples/") ||
 				strings.HasPrefix(s.path, "bench/")
 			if slow.MatchString(line) && (!inTest || ownModule) {
 				t.Errorf("%s:%d: call slow.Only in a Test function of the main module", s.path, i+1)

@@ -17,7 +17,7 @@ import (
 	"unicode/utf8"
 )
 
-const root = "../../.."
+const root = "../.."
 
 // module is the path that all import paths of this repository begin with.
 const module = "github.com/drystone-store/drystone/"
@@ -37,8 +37,9 @@ var ranks = map[string]int{
 	".":        10,
 	"proof":    11,
 
-	"drystonetest": 12, "cmd": 12, "bench": 12, "browser": 12, "redisclients": 12, "tools": 12,
-	"examples": 13,
+	"drystonetest": 12, "cmd": 12, "testkit": 12,
+	"test": 13, "bench": 13, "tools": 13,
+	"examples": 14,
 }
 
 // public are the packages that other programs, and so the examples, may import.
@@ -47,7 +48,7 @@ var public = []string{".", "client", "drystonetest", "raft"}
 // pure folders and packages are deterministic: equal inputs give equal outputs.
 var pure = []string{"raft", "base/codec", "base/persistent", "base/resp", "core/api",
 	"core/etcdraft", "core/health", "core/host", "core/members", "core/membership", "core/operation",
-	"core/replica", "core/statemachine", "store", "proof/explore", "proof/logmodel",
+	"core/replica", "core/statemachine", "store", "test/explore", "proof/logmodel",
 	"proof/model", "proof/workload"}
 
 var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "context", "log",
@@ -57,7 +58,7 @@ var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "contex
 var stdlibOnly = []string{"raft", "client", "base", "storage", "store", "service", "node",
 	"protocol", "core/api", "core/health", "core/host", "core/members", "core/membership",
 	"core/operation", "core/replica", "core/statemachine",
-	"core/wire", "gateway/auth", "gateway/budget", "proof/explore",
+	"core/wire", "gateway/auth", "gateway/budget", "test/explore",
 	"proof/logmodel", "proof/model"}
 
 // within reports whether a package is one of some, or below one of them.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // TestListenPortOfConnection checks that Listen waits for a port that an outgoing connection uses,

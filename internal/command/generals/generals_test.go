@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/ports"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var hours = [Count]string{"dawn", "noon", "midnight"}

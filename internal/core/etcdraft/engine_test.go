@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/replica"
-	"github.com/drystone-store/drystone/internal/proof/rafttest"
+	"github.com/drystone-store/drystone/internal/testkit/rafttest"
 	"github.com/drystone-store/drystone/raft"
 )
 
-// The tests that hold for every engine are in internal/proof/rafttest. Here they run for this
+// The tests that hold for every engine are in internal/testkit/rafttest. Here they run for this
 // engine, and for clusters of both.
 
 var itself = replica.EngineKind{

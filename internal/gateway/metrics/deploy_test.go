@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // These tests keep the alert rules, the dashboard and the docs in step with the metrics.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
-	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const patience = time.Minute

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/proof/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 // breakable starts a cluster that makes faults. Nobody stands by himself within the election

@@ -18,8 +18,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs/certstest"
 	"github.com/drystone-store/drystone/internal/node/backup"
-	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 // watched is a node whose warnings a test reads. Its requests need no token.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // The seed's README, call by call.

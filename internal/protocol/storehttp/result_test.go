@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // What a request was answered is told in the shape of that request's answers, whatever it was.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 func TestBrowserCannotRunCommands(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // failingHandover is how long a single node holds back writes, since no other node takes over.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // These tests cover what differs from Redis. The module redisclients compares the rest with a real

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
-	"github.com/drystone-store/drystone/internal/proof/warningtest"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 func paddedScript(result, bytes int) string {

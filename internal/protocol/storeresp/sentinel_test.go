@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 const askMaster = "SENTINEL get-master-addr-by-name drystone"

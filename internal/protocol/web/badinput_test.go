@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 func TestMethods(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/node/sockets"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
-	"github.com/drystone-store/drystone/internal/proof/rafttest"
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/rafttest"
 )
 
 // repeater is a node that, once frozen, repeats its last result without an allocation.

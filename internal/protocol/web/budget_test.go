@@ -12,8 +12,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/shares"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // budgetIs waits until the usage of the budget meets a condition.

@@ -2,8 +2,8 @@ package web_test
 
 import (
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // follows is a follower of node 3, which was paused: it has not been heard for a while.

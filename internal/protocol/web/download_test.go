@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // largeExport returns a node whose export does not fit into the buffers of a socket.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/idempotency"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // faultReply returns a record, of a request whose digest repeats one character.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 const toLocal = " HTTP/1.1\r\nHost: localhost\r\n"

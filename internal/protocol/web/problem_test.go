@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 var update = flag.Bool("update", false, "write golden files and docs/reference/errors.md anew")

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // A panic of a handler ends its request and nothing else; what it says depends on how far the

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // TestSettings: a change leaves what it does not name, and a repeat gets the first answer though

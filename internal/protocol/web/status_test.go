@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // The status has every field of the contract, also on a node that knows nothing yet.

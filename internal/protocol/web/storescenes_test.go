@@ -3,10 +3,10 @@ package web_test
 import (
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/proof/apitest"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 var keyScenes = []scene{

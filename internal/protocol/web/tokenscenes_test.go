@@ -1,6 +1,6 @@
 package web_test
 
-import "github.com/drystone-store/drystone/internal/proof/apitest"
+import "github.com/drystone-store/drystone/internal/testkit/apitest"
 
 var tokenScenes = []scene{
 	{"unauthenticated", fine, func(f *apitest.Server) apitest.Reply {

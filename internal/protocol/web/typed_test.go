@@ -7,7 +7,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"github.com/drystone-store/drystone/internal/proof/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
 // Requests as people type them and programs save them, and the same in the form of the documents.

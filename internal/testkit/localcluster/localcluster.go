@@ -14,7 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/poll"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // Member is the configuration that the cluster assigns to a node. It stays valid over restarts.

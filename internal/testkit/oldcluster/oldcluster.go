@@ -10,8 +10,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
-	"github.com/drystone-store/drystone/internal/proof/poll"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // Found writes into dir the data directory of node 1, the only member of an empty cluster at a

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 //go:embed testdata/released/*/*.tar.gz

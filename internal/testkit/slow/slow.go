@@ -3,7 +3,7 @@
 // `make test` passes with Go and make alone, in a few minutes. `make test-slow` runs the long
 // packages that suite.sh lists, and the tests that call [Only]. To run one of those by hand:
 //
-//	TEST_SLOW=1 go test ./internal/proof/e2e/faults -run TestChaos
+//	TEST_SLOW=1 go test ./test/e2e/faults -run TestChaos
 //
 // The tests that call [Nightly] also need TEST_NIGHTLY=1, which `make nightly` sets.
 //

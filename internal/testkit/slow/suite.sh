@@ -18,16 +18,16 @@ directories() { $GO list -e "$@" | sed "s|^$($GO list -m)|.|"; }
 
 # These packages belong to the part of the same name. The part "unit" runs all other packages, and of
 # the sampled ones the tests that $sample names.
-e2e=$(directories ./internal/proof/e2e/...)
-simulator="$(printf './internal/proof/%s ' sim mutants seeds) ./internal/core/etcdraft"
-framework="./drystonetest ./internal/proof/framework"
-commands="./cmd/drystone $(printf './internal/proof/%s ' docs deploy torture crossarch hosts)"
+e2e=$(directories ./test/e2e/...)
+simulator="./internal/proof/sim ./test/mutants ./internal/proof/seeds ./internal/core/etcdraft"
+framework="./drystonetest ./test/framework"
+commands="./cmd/drystone ./internal/proof/torture $(printf './test/%s ' docs deploy crossarch hosts)"
 long="$e2e $simulator $framework $commands"
 
 sample='TestAllKilled|TestSeedCalls|TestSnapshotCatchUp|TestReleasedData|TestReleasedRefusals04'
 sample="$sample|TestSeeds|TestScripts|TestCallJobQueue|TestLogLeaderStops|TestCommandReference"
-sampled="$(grep -rlE "^func ($sample)\(" internal/proof/e2e | sed 's|\(.*\)/.*|./\1|' | sort -u)"
-sampled="$sampled ./internal/proof/sim ./internal/proof/framework ./cmd/drystone"
+sampled="$(grep -rlE "^func ($sample)\(" test/e2e | sed 's|\(.*\)/.*|./\1|' | sort -u)"
+sampled="$sampled ./internal/proof/sim ./test/framework ./cmd/drystone"
 examples=$(ls -d examples/*/)
 
 # except prints its input without the lines that equal an argument.
@@ -68,7 +68,7 @@ suite_unit() {
 		$(directories ./... | except $long) || result=1
 	wait $running || result=1
 
-	modules=$(find bench browser redisclients -name '*_test.go' -exec dirname {} \; | sort -u)
+	modules=$(find bench test/browser test/redisclients -name '*_test.go' -exec dirname {} \; | sort -u)
 	unrun=$(($(tests_in $long $examples $modules | wc -l) - $(tests_in $sampled | grep -cxE "$sample")))
 }
 
@@ -94,7 +94,7 @@ suite_commands() {
 }
 
 suite_clients() {
-	(cd redisclients && TEST_SLOW=1 gotest .) || result=1
+	(cd test/redisclients && TEST_SLOW=1 gotest .) || result=1
 	(cd bench && gotest ./...) || result=1
 }
 
@@ -114,7 +114,7 @@ race() {
 # suite_race covers the packages whose goroutines serve a request. The released service that it
 # skips is a program of its own, built without the detector.
 suite_race() {
-	race -skip TestReleasedService ./client $(printf './internal/%s ' proof/framework node node/transport \
+	race -skip TestReleasedService ./client ./test/framework $(printf './internal/%s ' node node/transport \
 		service/application gateway gateway/budget command/logqueue protocol/server protocol/storeresp \
 		protocol/pubsub protocol/watch protocol/storehttp protocol/web protocol/web/http1)
 }
@@ -123,14 +123,14 @@ suite_race() {
 suite_raceall() {
 	without='raft|drystonetest|internal/(core/(api|etcdraft|health|host|members|membership|operation|replica)'
 	without="$without|base/codec|service/exact|storage|storage/wal"
-	without="$without|proof/(contract|deploy|docs|e2e.*|explore|mutants|seeds|sim|tidy))"
+	without="$without|proof/(seeds|sim))|test/(contract|deploy|docs|e2e.*|explore|mutants|tidy)"
 	race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$")
 }
 
 suite_browser() {
 	for program in chromium chromium-browser google-chrome; do
 		if command -v $program >/dev/null; then
-			(cd browser && gotest .) || result=1
+			(cd test/browser && gotest .) || result=1
 			return
 		fi
 	done
@@ -138,7 +138,7 @@ suite_browser() {
 }
 
 echo "Building drystone and the tests. With an empty build cache, this takes a few minutes."
-GOGC=400 $GO build -o "$temp/" ./cmd/drystone ./internal/proof/slow/report || exit 1
+GOGC=400 $GO build -o "$temp/" ./cmd/drystone ./internal/testkit/slow/report || exit 1
 
 failed=
 unrun=0 # the number of slow tests that did not even begin

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/torture"
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // book keeps the history of clients, which is checked at the end. All clients use the same stack,

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // TestDrain: clients push one value after another, each over a connection of its own, until the

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // hangable builds a drystone in which one function is replaced (testdata/hanging): its fdatasync
@@ -26,7 +26,7 @@ func hangable(t *testing.T) string {
 	if runtime.GOOS == "linux" {
 		real = "datasync_linux.go"
 	}
-	return e2e.BuildWith(t, filepath.Join("../../../storage/disk", real),
+	return e2e.BuildWith(t, filepath.Join("../../../internal/storage/disk", real),
 		"testdata/hanging/datasync.go")
 }
 

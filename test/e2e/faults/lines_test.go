@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/node/proxy"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // lined is a cluster whose nodes reach each other through proxies, which can cause faults. Each

@@ -23,7 +23,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/e2e"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 func TestMain(m *testing.M) {

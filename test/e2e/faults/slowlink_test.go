@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/node/proxy"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 var slowLinkKB = flag.Int("slowlink.kb", 1500, "state that TestSlowLink transfers, in KiB")

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // ordinaryScripts each run the script "step" in another way.

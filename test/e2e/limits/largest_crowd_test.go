@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/node/sockets"
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var largestConnections = flag.Int("largest.connections", 700,

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 var largestSubscribers = flag.Int("largest.subscribers", 100,

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/proof/respclient"
-	"github.com/drystone-store/drystone/internal/proof/slow"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // largestOnSorted is like largestOnHashes, for sorted sets and streams.

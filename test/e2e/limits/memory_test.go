@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 var (
@@ -189,7 +189,8 @@ func (p producers) report(when string) {
 // TestDivergedStoreNodeEnds restarts one node with a binary that pushes each value twice.
 func TestDivergedStoreNodeEnds(t *testing.T) {
 	slow.Only(t)
-	const file, push = "../../../store/native/push.go", "x.Push(stack, c.End, c.Values)"
+	const file = "../../../internal/store/native/push.go"
+	const push = "x.Push(stack, c.End, c.Values)"
 	source, err := os.ReadFile(file)
 	if err != nil || !strings.Contains(string(source), push) {
 		t.Fatalf("%s does not contain %s: %v", file, push, err)

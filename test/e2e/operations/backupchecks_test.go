@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
-	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 func asOperatorSees(n *proc.Node) warningtest.Node {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // newMoves starts three members with load. Their logs are so short that a new node needs a

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var rounds = flag.Int("members.rounds", 1, "rounds of TestGrowReplaceShrink")

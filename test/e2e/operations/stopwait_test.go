@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 func terminate(t *testing.T, n *proc.Node) {

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/warningtest"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 func watched(n *proc.Node) warningtest.Node { return warningtest.Node{Get: n.Get, Log: n.Log} }

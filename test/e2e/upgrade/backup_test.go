@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // TestBackupReleasedDirectory reads times and writes from a directory of release 0.2, which has a

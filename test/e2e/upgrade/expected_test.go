@@ -19,13 +19,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	membership "github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/poll"
-	"github.com/drystone-store/drystone/internal/proof/proc"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/raft"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // expected is the expected.json of released data: the state that its nodes had when they were

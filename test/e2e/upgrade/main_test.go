@@ -9,7 +9,7 @@ package upgrade
 import (
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/e2e"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m) }

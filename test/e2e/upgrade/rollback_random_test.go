@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 var heldRounds = flag.Int("held-rounds", 12, "rounds of 200 requests in TestRollbackRandom*")

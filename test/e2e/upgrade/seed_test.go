@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/process"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // seedCall sends one of the six original calls: POST with a plain body, and an answer of one line.
@@ -280,7 +280,7 @@ func (p seedPorts) in(words []string) (out []string) {
 // procfile returns the lines of the repository's Procfile: the name and the arguments of drystone.
 func procfile(t *testing.T) (lines [][]string) {
 	t.Helper()
-	text, err := os.ReadFile("../../../../Procfile")
+	text, err := os.ReadFile("../../../Procfile")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -291,7 +291,7 @@ func procfile(t *testing.T) (lines [][]string) {
 		name, command, _ := strings.Cut(line, ":")
 		// Some tools run it without a shell, and others put exec before it.
 		first := strings.Fields(command)[0]
-		if info, err := os.Stat(filepath.Join("../../../..", first)); strings.ContainsAny(command, "&|;<>()$`'\"*~") ||
+		if info, err := os.Stat(filepath.Join("../../..", first)); strings.ContainsAny(command, "&|;<>()$`'\"*~") ||
 			err != nil || info.Mode()&0o111 == 0 {
 			t.Errorf("a line of the Procfile is no plain command: %s", command)
 		}

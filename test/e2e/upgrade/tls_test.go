@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // TestTLSMigration: a cluster of release 0.2 is upgraded and moved to TLS and tokens, node by node

@@ -10,9 +10,9 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/proof/e2e"
-	"github.com/drystone-store/drystone/internal/proof/proc"
-	"github.com/drystone-store/drystone/internal/proof/slow"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // TestWorkAcrossRelease04 runs this build's workers against a node of release 0.4 and through its

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/proof/luagen"
 	"github.com/drystone-store/drystone/internal/store/lua"
+	"github.com/drystone-store/drystone/internal/testkit/luagen"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the results in testdata")

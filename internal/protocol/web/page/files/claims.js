@@ -1,5 +1,5 @@
 // The claims of a lesson's step about its picture, as data. A step pauses only at a scene that satisfies them,
-// and browser/pause_test.go compares the same data with what is drawn.
+// and test/browser/pause_test.go compares the same data with what is drawn.
 import { entryAt } from "./cut.js";
 import { healthLabel } from "./ring.js";
 import { name, verdict } from "./verdict.js";

@@ -1,5 +1,5 @@
 // Break a rule: recordings of package raft with a planted bug, and of the same faults without it.
-// internal/proof/rules makes them.
+// test/recordings makes them.
 import { open } from "./events.js";
 import { html } from "./html.js";
 import { Legend } from "./legend.js";
