@@ -15,10 +15,11 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/oldcluster"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"drystone": main})
+	testscript.Main(slow.Package(m), map[string]func(){"drystone": main})
 }
 
 // TestScripts runs testdata/*.txtar with this binary. Besides testscript's own commands there are

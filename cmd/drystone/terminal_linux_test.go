@@ -119,7 +119,6 @@ var completionCases = []struct {
 
 // In real shells, the tab key runs nothing, and inserts a name so that the command gets it whole.
 func TestCompletionInShells(t *testing.T) {
-	slow.Only(t)
 	node := fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3")
 	for i, c := range completionCases {
 		for _, key := range c.keys {

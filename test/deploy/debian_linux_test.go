@@ -103,7 +103,6 @@ func (s system) startUnit() *daemon {
 
 // TestPackage follows a package from its installation to its purge.
 func TestPackage(t *testing.T) {
-	slow.Only(t)
 	slow.Needs(t, "ip")
 	t.Parallel()
 	s := newSystem(newMachine(t, "server"))
@@ -159,7 +158,6 @@ func TestPackage(t *testing.T) {
 
 // TestPackageCluster enables the settings for a cluster in the package's configuration file.
 func TestPackageCluster(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	n := newNetwork(t)
 	nodes, operator := n.addNodes(), n.add("operator")

@@ -73,7 +73,6 @@ func releaseFile(t *testing.T, name string) string {
 
 // TestReproducible builds the same commit in a different environment.
 func TestReproducible(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	first, home := releaseTree(t), t.TempDir()
 	script := `umask 077 && git clone --quiet "$1" 'second tree' && cd 'second tree' &&
@@ -98,7 +97,6 @@ func TestReproducible(t *testing.T) {
 }
 
 func TestTarball(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	machines := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
 	for _, arch := range architectures() {

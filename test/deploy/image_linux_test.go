@@ -55,7 +55,6 @@ func (im *image) command(m *machine, uid, gid uint32, volumes, args []string) *e
 
 // TestImage runs the image's default command as its user.
 func TestImage(t *testing.T) {
-	slow.Only(t)
 	slow.Needs(t, "ip")
 	t.Parallel()
 	m, im := newMachine(t, "container"), unpackImage(t)

@@ -235,7 +235,6 @@ func (p pod) waitProbes(spec podSpec) {
 // through the steps of docs/operate/deploy.md: first start, a full restart, a new volume,
 // a restore, and a restore to a moment.
 func TestKubernetes(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	var objects map[string]object
 	t.Run("dry run", func(t *testing.T) { objects = startAPIServer(t).validate(t) })

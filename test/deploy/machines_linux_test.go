@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	status := proc.Main(m)
+	status := proc.Main(slow.Package(m))
 	os.RemoveAll(shared.dir)
 	os.Exit(status)
 }
@@ -81,7 +81,6 @@ func (m *machine) serve(operator *machine, flags ...string) *daemon {
 
 // TestThreeMachines secures a cluster with `cert init` and one command line for all machines.
 func TestThreeMachines(t *testing.T) {
-	slow.Only(t)
 	slow.Needs(t, "curl")
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {

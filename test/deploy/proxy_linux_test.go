@@ -29,14 +29,12 @@ http {
 }`
 
 func TestHAProxy(t *testing.T) {
-	slow.Only(t)
 	testProxy(t, "haproxy", "haproxy.cfg", func(m *machine) *exec.Cmd {
 		return m.command("haproxy", "-db", "-f", "/etc/haproxy/haproxy.cfg")
 	})
 }
 
 func TestNginx(t *testing.T) {
-	slow.Only(t)
 	testProxy(t, "nginx", "nginx.conf", func(m *machine) *exec.Cmd {
 		writeFile(t, m.path("main.conf"), nginxMain, 0o644)
 		return m.command("nginx", "-e", "stderr", "-p", m.home, "-c", "main.conf")

@@ -22,7 +22,7 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(proc.Main(slow.Package(m))) }
 
 const root = "../.."
 
@@ -39,12 +39,10 @@ func TestTutorial(t *testing.T) {
 
 // TestPagesThatCompile follows the pages whose readers build programs.
 func TestPagesThatCompile(t *testing.T) {
-	slow.Only(t)
 	followPages(t, "docs/guides/service.md", "docs/guides/lock.md")
 }
 
 func TestRedisPage(t *testing.T) {
-	slow.Only(t)
 	slow.Needs(t, "redis-cli")
 	followPages(t, "docs/guides/redis.md")
 }
@@ -121,7 +119,7 @@ func spared(typed string, base int) string {
 		"-p 22381", fmt.Sprint("-p ", base+10_002)).Replace(typed)
 	typed = strings.Replace(typed, "go run ./cmd/drystone ", "./drystone ", 1)
 	switch {
-	case strings.HasPrefix(typed, "make test"): // it is what runs
+	case strings.HasPrefix(typed, "make test"), typed == "go test ./...\n": // it is what runs
 		return "true\n"
 	case typed == "go build -o drystone ./cmd/drystone\n":
 		return "test -x drystone\n"

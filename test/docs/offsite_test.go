@@ -30,7 +30,6 @@ var offsite = regexp.MustCompile(`(?s)\n## Off the machine\n.*`)
 
 // TestOffsiteBackup runs the page's commands against `rclone serve s3`, while a client writes.
 func TestOffsiteBackup(t *testing.T) {
-	slow.Only(t)
 	slow.Needs(t, "rclone", "curl")
 	if exec.Command("rclone", "serve", "s3", "--auth-key=a,b", "--help").Run() != nil {
 		slow.Lacks(t, "rclone") // one that can serve S3

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var (
@@ -30,7 +31,7 @@ func Main(m *testing.M) {
 		// The nodes read this flag from the environment, which they inherit.
 		os.Setenv("DRYSTONE_ENGINE", *engine)
 	}
-	os.Exit(proc.Main(m))
+	os.Exit(proc.Main(slow.Package(m)))
 }
 
 // ElectionTimeout returns the value of --election for tests that fail if there is an election. It

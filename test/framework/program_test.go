@@ -17,11 +17,12 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestMain makes this binary the program of an application when it is called by its name.
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){
+	testscript.Main(slow.Package(m), map[string]func(){
 		"jobs":            func() { program().Main() },
 		"killed-in-batch": killInBatch,
 		"fills-heap":      fillHeap,

@@ -1,6 +1,7 @@
 package tidy
 
 import (
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -8,26 +9,25 @@ import (
 )
 
 // TestNoTestIsLost checks that a test is skipped only through package slow, which records it, and
-// that `make test-slow` finds each slow test: it looks for the call in the Test function itself.
+// that a part of `make test-slow` names each package with slow tests.
 func TestNoTestIsLost(t *testing.T) {
 	skips := regexp.MustCompile(`\b(t|tb)\.(Skip|Skipf|SkipNow)\(`)
-	slow := regexp.MustCompile(`slow\.Only\(`)
+	isSlow := regexp.MustCompile(`\bslow\.(Only|Sample)\(t\b`)
+	suite := strings.Join(readLines(t, filepath.Join(root, "internal/testkit/slow/suite.sh")), "\n")
+	parts := strings.Join(regexp.MustCompile(`(?m)^.*TEST_SLOW=1 gotest(.*\\\n)*.*`).
+		FindAllString(suite, -1), " ")
 	for _, s := range sources(t) {
 		if s.room == "testkit/slow" {
 			continue
 		}
-		inTest := false
+		dir := filepath.ToSlash(filepath.Dir(s.path))
+		isNamed := strings.Contains(parts, dir+" ") || strings.Contains(parts, path.Dir(dir)+"/... ")
 		for i, line := range s.lines {
-			if strings.HasPrefix(line, "func ") {
-				inTest = strings.HasPrefix(line, "func Test")
-			}
 			if s.test && skips.MatchString(line) {
 				t.Errorf("%s:%d skips a test: use package slow", s.path, i+1)
 			}
-			ownModule := s.room == "test/browser" || strings.HasPrefix(s.room, "examples/") ||
-				strings.HasPrefix(s.path, "bench/")
-			if slow.MatchString(line) && (!inTest || ownModule) {
-				t.Errorf("%s:%d: call slow.Only in a Test function of the main module", s.path, i+1)
+			if isSlow.MatchString(line) && !isNamed {
+				t.Errorf("%s:%d: no part in suite.sh runs this package with TEST_SLOW=1", s.path, i+1)
 			}
 		}
 	}

@@ -13,9 +13,10 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(proc.Main(slow.Package(m))) }
 
 func options(t *testing.T) Options {
 	return Options{

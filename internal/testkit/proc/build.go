@@ -23,7 +23,7 @@ var build struct {
 
 // Main is for a TestMain: it runs the tests, then removes the binary that Binary built, and
 // returns the exit status.
-func Main(m *testing.M) int {
+func Main(m interface{ Run() int }) int {
 	defer func() {
 		if build.dir != "" {
 			os.RemoveAll(build.dir)
@@ -56,7 +56,7 @@ func noteSources() error {
 }
 
 // Binary returns the path of a drystone that is built from this module, once for each test binary.
-// Main removes its directory. `make test` builds one for all packages, and sets TEST_BINARY to it.
+// Main removes its directory. `make test-slow` builds one for all packages, and sets TEST_BINARY to it.
 func Binary(tb testing.TB) string {
 	tb.Helper()
 	if binary := os.Getenv("TEST_BINARY"); binary != "" {

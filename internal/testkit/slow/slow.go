@@ -1,9 +1,10 @@
-// Package slow sorts tests into suites, and records each test that a run leaves out.
+// Package slow has the rule for slow tests, and records each test that a run leaves out.
 //
-// `make test` passes with Go and make alone, in a few minutes. `make test-slow` runs the long
-// packages that suite.sh lists, and the tests that call [Only]. To run one of those by hand:
+// `go test ./...` passes with Go alone, in a few minutes. A slow test calls [Only], and a slow
+// package calls [Package]. They run only if they are asked for, by TEST_SLOW or by the flag -run:
 //
-//	TEST_SLOW=1 go test ./test/e2e/faults -run TestChaos
+//	TEST_SLOW=1 go test ./test/e2e/faults
+//	go test ./test/e2e/faults -run TestChaos
 //
 // The tests that call [Nightly] also need TEST_NIGHTLY=1, which `make nightly` sets.
 //
@@ -11,6 +12,7 @@
 package slow
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -35,13 +37,20 @@ const (
 	notesVariable = "TEST_NOTES"
 )
 
-// Only skips the test unless the slow suite runs. Call it in the body of the Test function, or of
-// a subtest written there, and not in a helper: the Makefile finds the slow tests by this call.
+const slowReason = "slow (make test-slow runs them)"
+
+// Only skips the test unless slow tests are asked for.
 func Only(tb testing.TB) {
 	tb.Helper()
-	if os.Getenv(slowVariable) == "" {
-		skip(tb, "slow (make test-slow runs them)")
+	if !isAsked() {
+		skip(tb, slowReason)
 	}
+}
+
+// isAsked reports whether the slow tests run.
+func isAsked() bool {
+	selected := flag.Lookup("test.run").Value.String()
+	return os.Getenv(slowVariable) != "" || selected != "" && !strings.Contains(selected, sampleName)
 }
 
 // Nightly skips the test unless `make nightly` runs it, also in CI. It is for tests that only a

@@ -33,6 +33,7 @@ func TestOutcomes(t *testing.T) {
 		{"only", "", "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
 		{"only", completeVariable, "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
 		{"only", slowVariable, "PASS", ""},
+		{"only", "-test.run=Outcomes", "PASS", ""},
 		{"nightly", slowVariable, "SKIP", "for a release (make nightly runs them)\tTestOutcomes\n"},
 		{"nightly", nightlyVariable, "PASS", ""},
 		{"present", completeVariable, "PASS", ""},
@@ -41,9 +42,11 @@ func TestOutcomes(t *testing.T) {
 		{"optional", completeVariable, "SKIP", "missing no-such-program\tTestOutcomes\n"},
 	} {
 		path := filepath.Join(t.TempDir(), "notes")
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestOutcomes$")
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v")
 		child.Env = []string{callVariable + "=" + c.call, notesVariable + "=" + path}
-		if c.variable != "" {
+		if strings.HasPrefix(c.variable, "-") {
+			child.Args = append(child.Args, c.variable)
+		} else if c.variable != "" {
 			child.Env = append(child.Env, c.variable+"=1")
 		}
 		out, _ := child.CombinedOutput()

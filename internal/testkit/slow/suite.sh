@@ -13,32 +13,6 @@ export TEST_NOTES="$temp/notes" TEST_BINARY="$temp/drystone"
 trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 
-# directories prints the packages that match some patterns, as relative paths.
-directories() { $GO list -e "$@" | sed "s|^$($GO list -m)|.|"; }
-
-# These packages belong to the part of the same name. The part "unit" runs all other packages, and of
-# the sampled ones the tests that $sample names.
-e2e=$(directories ./test/e2e/...)
-simulator="./internal/proof/sim ./test/mutants ./internal/proof/seeds ./internal/core/etcdraft"
-framework="./drystonetest ./test/framework"
-commands="./cmd/drystone ./internal/proof/torture $(printf './test/%s ' docs deploy crossarch hosts)"
-long="$e2e $simulator $framework $commands"
-
-sample='TestAllKilled|TestSeedCalls|TestSnapshotCatchUp|TestReleasedData|TestReleasedRefusals04'
-sample="$sample|TestSeeds|TestScripts|TestCallJobQueue|TestLogLeaderStops|TestCommandReference"
-sampled="$(grep -rlE "^func ($sample)\(" test/e2e | sed 's|\(.*\)/.*|./\1|' | sort -u)"
-sampled="$sampled ./internal/proof/sim ./test/framework ./cmd/drystone"
-examples=$(ls -d examples/*/)
-
-# except prints its input without the lines that equal an argument.
-except() { grep -vxF "$(printf '%s\n' "$@")"; }
-
-# tests_in prints the names of the tests in some directories.
-tests_in() {
-	find "$@" -maxdepth 1 -name '*_test.go' -exec cat {} + |
-		sed -n 's/^func \(Test[^(]*\)(.*testing\.T).*/\1/p'
-}
-
 # gotest never takes results from the cache: a cached test would not record that it is left out.
 # `make check` runs vet. More packages than cores run at a time, since tests of clusters mostly wait.
 # GOGC speeds up the compiler and the linker, and does not reach the tests.
@@ -56,41 +30,25 @@ lacks() {
 	[ -z "${TEST_COMPLETE:-}" ]
 }
 
-suite_unit() {
-	for name in $(echo "$sample" | tr '|' ' '); do
-		tests_in $sampled | grep -x "$name" >/dev/null ||
-			{ echo "$0: the sample names $name, which does not exist" && result=1; }
-	done
-	gotest -short -run "^($sample)\$" $sampled &
-	running=$!
-	# The packages that take longest begin first.
-	gotest ./internal/node ./internal/protocol/web ./internal/store \
-		$(directories ./... | except $long) || result=1
-	wait $running || result=1
+suite_unit() { gotest ./... || result=1; }
 
-	modules=$(find bench test/browser test/redisclients -name '*_test.go' -exec dirname {} \; | sort -u)
-	unrun=$(($(tests_in $long $examples $modules | wc -l) - $(tests_in $sampled | grep -cxE "$sample")))
+suite_simulator() {
+	TEST_SLOW=1 gotest -p 2 ./internal/proof/sim ./test/mutants ./internal/proof/seeds \
+		./internal/core/etcdraft || result=1
 }
 
-suite_simulator() { TEST_SLOW=1 gotest -p 2 $simulator || result=1; }
-
-suite_e2e() { TEST_SLOW=1 gotest -p 3 $e2e || result=1; }
+suite_e2e() { TEST_SLOW=1 gotest -p 3 ./test/e2e/... || result=1; }
 
 suite_framework() {
-	TEST_SLOW=1 gotest $framework || result=1
-	for example in $examples; do
+	TEST_SLOW=1 gotest ./drystonetest ./test/framework || result=1
+	for example in examples/*/; do
 		(cd "$example" && gotest .) || result=1
 	done
 }
 
-# suite_commands also runs the tests that call slow.Only in the packages of the part "unit".
 suite_commands() {
-	TEST_SLOW=1 gotest -p 2 $commands || result=1
-	for dir in $(directories ./... | except $long); do
-		tests=$(find "$dir" -maxdepth 1 -name '*_test.go' -exec cat {} + |
-			awk -F '[ (]' '/^func / { name = $2 } /slow\.Only\(/ { print name }' | paste -s -d '|' -)
-		[ -z "$tests" ] || TEST_SLOW=1 gotest -run "^($tests)\$" "$dir" || result=1
-	done
+	TEST_SLOW=1 gotest -p 2 ./cmd/drystone ./test/docs ./test/deploy ./internal/proof/torture \
+		./test/crossarch ./test/hosts ./internal/base/words || result=1
 }
 
 suite_clients() {
@@ -106,7 +64,7 @@ race() {
 	fi
 	# A program would wait a second before it ends, and the tests start hundreds.
 	export GORACE=atexit_sleep_ms=10
-	gotest -race -p 3 "$@" || result=1
+	TEST_SLOW=1 gotest -race -p 3 "$@" || result=1
 	gotest -race -run 'TestSizes|TestPrepareBesideAppend' ./internal/proof/sim ./internal/storage/wal ||
 		result=1
 }
@@ -141,15 +99,13 @@ echo "Building drystone and the tests. With an empty build cache, this takes a f
 GOGC=400 $GO build -o "$temp/" ./cmd/drystone ./internal/testkit/slow/report || exit 1
 
 failed=
-unrun=0 # the number of slow tests that did not even begin
 for suite in "$@"; do
 	result=0
 	"suite_$suite" || result=1
 	[ $result = 0 ] || failed="$failed $suite"
 done
 
-slow=$((unrun + $(sort -u "$TEST_NOTES" | grep -c '^slow ')))
-case " $* " in *" unit "*) ;; *) slow=0 ;; esac # the part "race" repeats tests of other parts
+slow=$(grep -c '^slow ' "$TEST_NOTES")
 lacking=$(sort -u "$TEST_NOTES" | grep -v '^slow ')
 
 echo
@@ -163,5 +119,5 @@ printf '%s' "$lacking" | awk -F '\t' '
 	width > 0 && width + length($2) > 94 { printf ",\n "; width = 0; comma = "" }
 	{ printf "%s %s", comma, $2; width += length($2) + 2; comma = "," }
 	END { if (NR > 0) print "" }'
-[ $slow = 0 ] || echo "Left out $slow slow tests: make test-slow runs them."
+[ $slow = 0 ] || echo "Left out the slow tests: make test-slow runs them."
 [ -z "$failed" ]

@@ -33,7 +33,6 @@ var (
 // So nothing falls due while operations run, provided that they take less than a unit. If the
 // machine is too busy for that, the sequence starts over with a longer unit.
 func TestBeanstalkd(t *testing.T) {
-	slow.Only(t)
 	slow.Needs(t, "beanstalkd")
 	t.Parallel()
 	port := proc.FreePorts(t, 1)[0]

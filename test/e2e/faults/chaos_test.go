@@ -9,7 +9,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -22,7 +21,6 @@ var (
 // TestChaosKillLeader: eight clients push keyed values through random nodes while the leader is
 // killed again and again. Every value is there exactly once, and all nodes agree.
 func TestChaosKillLeader(t *testing.T) {
-	slow.Only(t)
 	for _, nodes := range []int{5, 3, 1} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			for run := range *chaosRuns {

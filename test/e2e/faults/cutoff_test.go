@@ -9,7 +9,6 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -17,7 +16,6 @@ import (
 // of their own, so they ask it to wait for the whole time. They get the items that are pushed
 // elsewhere.
 func TestWaitMovesOnFromACutOffNode(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	c := startLined(t, e2e.StableLeader())
 	leader, cut := c.WaitLeader(), c.Followers()[0]

@@ -14,7 +14,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -111,7 +110,6 @@ func (s *jobSchedule) receive(stack string, left int) {
 // TestDelayedJobs lets jobs fall due across killed leaders, a restart of all nodes and a restore.
 // None is early, lost or doubled. Further jobs are due in a day, and must outlast all of that.
 func TestDelayedJobs(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	const pushes, path = 100, "/v1/stacks/jobs"
 	c := e2e.StartUpgraded(t, proc.Options{})
@@ -169,7 +167,6 @@ func TestDelayedJobs(t *testing.T) {
 // TestDelayedAcrossOutage stops all nodes for some seconds. The outage counts for jobs that were
 // pushed with a time, and not for those that were pushed with a delay.
 func TestDelayedAcrossOutage(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	const outage, accuracy = 4 * time.Second, time.Second
 	c := e2e.StartUpgraded(t, proc.Options{})

@@ -11,7 +11,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -32,7 +31,6 @@ var (
 // reports what is wrong, answers each request by its deadline and claims nothing that it does not
 // know, and becomes a follower when its disk works again.
 func TestLeaderDiskHangs(t *testing.T) {
-	slow.Only(t)
 	const diskTimeout, election = 2 * time.Second, 500 * time.Millisecond
 	c := proc.Start(t, proc.Options{Binary: hangable(t), Flags: []string{
 		"--disk-timeout", diskTimeout.String(), "--election", election.String(),
@@ -138,7 +136,6 @@ func checkTruth(t *testing.T, url string, all []asked) {
 // TestSlowDisks: every fdatasync takes an election timeout longer. There is no election, and writes
 // go on.
 func TestSlowDisks(t *testing.T) {
-	slow.Only(t)
 	binary, election := hangable(t), 800*time.Millisecond
 	if *e2e.Quiet {
 		election = 300 * time.Millisecond // the default

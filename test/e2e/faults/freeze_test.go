@@ -10,7 +10,6 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -20,7 +19,6 @@ var freezes = flag.Int("freezes", 5, "SIGSTOPs of the leader in TestFreeze")
 // twenty of them. Reads from all nodes are linearizable, and a client that goes from node to node
 // never sees an older state than before.
 func TestFreeze(t *testing.T) {
-	slow.Only(t)
 	const election = 150 * time.Millisecond
 	c := proc.Start(t, proc.Options{Nodes: 3, Flags: append([]string{
 		"--election", election.String(), "--heartbeat", "30ms",

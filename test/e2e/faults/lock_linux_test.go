@@ -75,7 +75,6 @@ func (w *workshop) handOver(at []*proc.Node, waiters int, ttl time.Duration, que
 }
 
 func TestLockHandoverCost(t *testing.T) {
-	slow.Only(t)
 	w := newWorkshop(t)
 	few := w.handOver(w.Nodes, 20, time.Hour, func() {})
 	many := w.handOver(w.Nodes, 200, time.Hour, func() {})
@@ -87,7 +86,6 @@ func TestLockHandoverCost(t *testing.T) {
 // A holder notices the loss of its key without a renewal, and a waiter and a worker leave a node
 // that hangs, also at nodes of release 0.4.
 func TestLockLossAndHungNode(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	for _, release := range []string{"current", "0.4"} {
 		t.Run(release, func(t *testing.T) {
@@ -151,7 +149,6 @@ var lockContenders = map[string]string{
 // Holders of this release, of release 0.4 and of the guide's recipe never overlap under torture's
 // faults, and their tokens rise.
 func TestSupervisedLockMixed(t *testing.T) {
-	slow.Only(t)
 	slow.Needs(t, "flock")
 	t.Parallel()
 	w := &workshop{t: t, dir: t.TempDir()}

@@ -16,7 +16,6 @@ import (
 	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/testkit/httpproxy"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -56,7 +55,6 @@ type onceClient struct {
 // logs are short. Each pushed value is there once, each popped value went to one key, and all
 // answers to the same key are equal, byte for byte.
 func TestOnce(t *testing.T) {
-	slow.Only(t)
 	c := startLined(t, proc.Options{Flags: e2e.ShortLogFlags})
 	var urls []string
 	for _, n := range c.Nodes {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -32,7 +31,6 @@ const sessionTTL = time.Second
 // differ. Sessions that are used stay. The others expire on all nodes alike, and execute nothing
 // more. The memory of the nodes does not grow.
 func TestSessions(t *testing.T) {
-	slow.Only(t)
 	c := proc.New(t, proc.Options{Flags: append([]string{
 		// Sessions are opened with keys. The replies to these keys should not use the memory.
 		"--session-ttl", sessionTTL.String(), "--request-retention", "5s",

@@ -8,7 +8,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -17,7 +16,6 @@ var slowLinkKB = flag.Int("slowlink.kb", 1500, "state that TestSlowLink transfer
 // TestSlowLink: a follower gets its snapshot at 64 KiB/s while writes go on and the leader takes
 // newer snapshots. The link breaks once. The follower needs one snapshot, and then the log.
 func TestSlowLink(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	const rate = 64 << 10
 	c := startLined(t, proc.Options{Flags: append([]string{"--election", "3s"}, e2e.ShortLogFlags...)})

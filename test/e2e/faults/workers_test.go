@@ -16,7 +16,6 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -29,7 +28,6 @@ var (
 // random, and so is the leader. Some items kill every worker that has them. In the end each item
 // was acknowledged once, or is a dead one, and none is lost.
 func TestWorkers(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	cluster := proc.Start(t, proc.Options{Nodes: 3})
 	c := e2e.NewClient(t, time.Minute, cluster.URLs()...)

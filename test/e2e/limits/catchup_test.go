@@ -8,7 +8,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -21,7 +20,6 @@ var (
 // TestLogCatchUp: a follower that was away gets a large part of the log while writes go on.
 // Meanwhile no node takes the leader for dead.
 func TestLogCatchUp(t *testing.T) {
-	slow.Only(t)
 	c := proc.Start(t, proc.Options{Flags: []string{
 		"--trailing-bytes", "8GiB", "--snapshot-bytes", "8GiB", "--snapshot-entries", "1000000000",
 		"--election", e2e.ElectionTimeout(),

@@ -19,7 +19,6 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/testkit/httpproxy"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -185,7 +184,6 @@ func writeFor(t *testing.T, c *client.Client, writers int, d time.Duration) int6
 // bounded. In a run of 30 minutes, the peak memory of the nodes in minutes 25 to 30 is within 10 %
 // of that in minutes 12 to 17.
 func TestClientSpeed(t *testing.T) {
-	slow.Only(t)
 	c := proc.Start(t, proc.Options{})
 	began, over := time.Now(), make(chan struct{})
 	var beside sync.WaitGroup

@@ -17,7 +17,6 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -27,7 +26,6 @@ var allLargestJobs = flag.Bool("largest.jobs", false,
 // TestLargestJobs stores, in every way that there is, a job of the largest size that the node
 // accepts. Its first consumer leaves, and the second one must get it, once.
 func TestLargestJobs(t *testing.T) {
-	slow.Only(t)
 	type setup struct{ memoryMiB, maxValueMiB int } // 0: the default for that memory
 	setups := []setup{{512, 0}}
 	if *allLargestJobs {

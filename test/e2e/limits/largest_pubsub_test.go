@@ -11,7 +11,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -21,7 +20,6 @@ var largestSubscribers = flag.Int("largest.subscribers", 100,
 // TestLargestSubscribers publishes to many subscribers that never read, at a node with 512 MiB,
 // until it has closed them all. A subscriber that reads gets every message, and the node restarts.
 func TestLargestSubscribers(t *testing.T) {
-	slow.Only(t)
 	o := e2e.StableLeader()
 	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
@@ -66,7 +64,6 @@ func TestLargestSubscribers(t *testing.T) {
 
 // TestLargestOfPubSub is TestLargest for the commands of pub/sub and Sentinel.
 func TestLargestOfPubSub(t *testing.T) {
-	slow.Only(t)
 	o := e2e.StableLeader()
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}

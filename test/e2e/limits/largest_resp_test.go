@@ -37,7 +37,6 @@ func TestLargestOverRESP(t *testing.T) {
 // TestLargestFitsAnIdleNode sends commands at the documented limits, one at a time, to a node with
 // 512 MiB. None gets TRYAGAIN.
 func TestLargestFitsAnIdleNode(t *testing.T) {
-	slow.Only(t)
 	o := proc.Options{Nodes: 1, RESP: true, Binary: withMemory(t, proc.Binary(t), 512)}
 	c := limited{proc.Start(t, o), t}
 	c.fill()

@@ -16,7 +16,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -30,7 +29,6 @@ var (
 // data was replaced catches up. By default the quota is small; -memory.full leaves it at its share
 // of the memory, and adds the remaining cases.
 func TestQuota(t *testing.T) {
-	slow.Only(t)
 	service := filepath.Join(t.TempDir(), "hoard")
 	if out, err := exec.Command("go", "build", "-o", service, "./testdata/hoard").
 		CombinedOutput(); err != nil {
@@ -188,7 +186,6 @@ func (p producers) report(when string) {
 
 // TestDivergedStoreNodeEnds restarts one node with a binary that pushes each value twice.
 func TestDivergedStoreNodeEnds(t *testing.T) {
-	slow.Only(t)
 	const file = "../../../internal/store/native/push.go"
 	const push = "x.Push(stack, c.End, c.Values)"
 	source, err := os.ReadFile(file)

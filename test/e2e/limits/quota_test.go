@@ -8,7 +8,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -101,7 +100,6 @@ func TestRetryAtTheQuotaWithoutMajority(t *testing.T) {
 
 // TestQuotaAfterUpgrade: the setting waits for the last node of release 0.2, and then is 0.
 func TestQuotaAfterUpgrade(t *testing.T) {
-	slow.Only(t)
 	o := e2e.StableLeader()
 	o.Binary = proc.ReleasedAt(t, proc.Release02).Binary
 	c := limited{proc.New(t, o), t}

@@ -15,7 +15,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -32,7 +31,6 @@ const snapshotEntries = 50
 // docs/reference/limits.md allows, and in the end all are equal. Then the same, with the sender
 // killed at random moments.
 func TestSnapshotUnderLoad(t *testing.T) {
-	slow.Only(t)
 	state := *snapshotMB << 20
 	f := &far{t: t, state: state, each: max(state/5000, 1<<10), c: proc.Start(t, proc.Options{
 		Flags: []string{

@@ -24,7 +24,6 @@ import (
 // from 127.0.0.2, which stay silent or stop within the handshake. Clients with a token are served
 // on old and on new connections, and a peer that restarts connects again.
 func TestTLSSilentConnections(t *testing.T) {
-	slow.Only(t)
 	const connections = 5000
 	if sockets.Descriptors() < 2*connections+1000 {
 		slow.Lacks(t, "11,000 file descriptors")

@@ -11,7 +11,6 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 	"github.com/drystone-store/drystone/test/e2e"
 )
@@ -47,7 +46,6 @@ func TestBackupWarnsOfItsFolder(t *testing.T) {
 
 // TestBackupOfNodeCutOff: the metric of the last success stands still while the others take writes.
 func TestBackupOfNodeCutOff(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	c, folder := proc.New(t, proc.Options{Flags: []string{"--enable-faults"}}), t.TempDir()
 	n := c.Node(3)

@@ -22,7 +22,6 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -66,7 +65,6 @@ func TestExportSample(t *testing.T) {
 // into an empty cluster. The reference is a restore of the log up to the export's index, and both
 // clusters are read by ordinary commands.
 func TestExportRoundTrip(t *testing.T) {
-	slow.Only(t)
 	for seed := range *exportSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { exportRoundTrip(t, seed) })
 	}

@@ -20,7 +20,6 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -42,7 +41,6 @@ func numberedLines(tb testing.TB, count int, format string) (path string) {
 // TestImportKilled kills an import at random points, and restarts the cluster. The last run loses
 // its leader. In the end the stack has each item once, in order.
 func TestImportKilled(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	const count = 120_000
 	c, temporary, kills := proc.Start(t, e2e.StableLeader()), t.TempDir(), 0
@@ -179,7 +177,6 @@ func measureCommand(b *testing.B, args ...string) {
 // TestImportResumesRelease04 lets the quota interrupt an import of release 0.4, at a node of that
 // release. This release resumes it from the same lines with absolute times.
 func TestImportResumesRelease04(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	const count = 5000
 	old := proc.ReleasedAt(t, proc.Release04).Binary

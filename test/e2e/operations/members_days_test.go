@@ -12,7 +12,6 @@ import (
 	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -54,7 +53,6 @@ func waitLetIn(t *testing.T, n *proc.Node) {
 // after it has restored it, and while it becomes a voter. Each time the others go on, and the new
 // node continues after its restart.
 func TestJoinerKilled(t *testing.T) {
-	slow.Only(t)
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(100)
@@ -85,7 +83,6 @@ func TestJoinerKilled(t *testing.T) {
 // answer says in words what is known. The change is made once or not at all, and can be requested
 // again.
 func TestLeaderKilledInAChange(t *testing.T) {
-	slow.Only(t)
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(40)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var rounds = flag.Int("members.rounds", 1, "rounds of TestGrowReplaceShrink")
@@ -18,7 +17,6 @@ var rounds = flag.Int("members.rounds", 1, "rounds of TestGrowReplaceShrink")
 // it shrinks to three. The leader is removed as well. Meanwhile clients read and write through all
 // members. Only a member that is being removed may refuse a request.
 func TestGrowReplaceShrink(t *testing.T) {
-	slow.Only(t)
 	m := newMoves(t, 1)
 	defer m.x.halt()
 	m.x.goesOn(200)

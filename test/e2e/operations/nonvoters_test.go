@@ -15,7 +15,6 @@ import (
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/testkit/oldcluster"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 	"github.com/drystone-store/drystone/test/e2e"
 )
@@ -47,7 +46,6 @@ func wantOutput(t *testing.T, n *proc.Node, want string, args ...string) {
 }
 
 func TestNonVotersFrozenAndWithoutMajority(t *testing.T) {
-	slow.Only(t)
 	c := newRepairCluster(t, e2e.StableLeader())
 	leader := c.WaitLeader()
 	followers := c.Followers()
@@ -113,7 +111,6 @@ func TestNonVotersFrozenAndWithoutMajority(t *testing.T) {
 }
 
 func TestNonVoterKeepsItsRoleUntilPromoted(t *testing.T) {
-	slow.Only(t)
 	c := newRepairCluster(t, e2e.StableLeader())
 	n := joinNonVoter(c.Cluster)
 	url := c.Node(1).URL()
@@ -168,7 +165,6 @@ func TestWarningOfNonVoter(t *testing.T) {
 }
 
 func TestNonVoterWaitsForVersion7(t *testing.T) {
-	slow.Only(t)
 	t.Run("release 0.5", func(t *testing.T) {
 		old := proc.ReleasedAt(t, proc.Release05).Binary
 		joinBeforeVersion7(t, proc.Start(t, proc.Options{Nodes: 1, Binary: old}))

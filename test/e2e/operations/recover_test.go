@@ -15,7 +15,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -198,7 +197,6 @@ func TestRecoverDamaged(t *testing.T) {
 // TestRestoredBootstrap: nodes with other data and nodes of the old cluster are refused by name.
 // Nodes with the same data form a cluster with an empty one, and its members can be replaced.
 func TestRestoredBootstrap(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	t.Run("current", func(t *testing.T) { restoreBeside(t, proc.Binary(t)) })
 	t.Run("0.2", func(t *testing.T) { restoreBeside(t, proc.ReleasedAt(t, proc.Release02).Binary) })

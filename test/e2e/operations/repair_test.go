@@ -20,7 +20,6 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -150,7 +149,6 @@ func bitPlace(t *testing.T, dir, kind string, i int) (file string, offset int64)
 // TestRepairFlippedBits: whichever bit of a stopped node is flipped, the node comes back without an
 // operator, and no value is lost.
 func TestRepairFlippedBits(t *testing.T) {
-	slow.Only(t)
 	sizes := []int{3, 5}
 	if *repairPlaces == 0 {
 		sizes = sizes[:1]
@@ -278,7 +276,6 @@ func TestRepairWaitsForMajority(t *testing.T) {
 
 // TestRepairTwoOfFive: both nodes are repaired, each through the three others.
 func TestRepairTwoOfFive(t *testing.T) {
-	slow.Only(t)
 	c := newRepairCluster(t, proc.Options{Nodes: 5})
 	damaged := []*proc.Node{c.WaitLeader(), c.Followers()[0]}
 	for _, n := range damaged {
@@ -294,7 +291,6 @@ func TestRepairTwoOfFive(t *testing.T) {
 // TestRepairOfACopy: a damaged copy of a directory replaces neither the running original nor its
 // successor.
 func TestRepairOfACopy(t *testing.T) {
-	slow.Only(t)
 	c := newRepairCluster(t, e2e.StableLeader())
 	n := c.Followers()[0]
 	n.Stop()
@@ -353,7 +349,6 @@ func TestRepairFindsLaterMembers(t *testing.T) {
 // TestRepairDuringUpgrade: a leader of release 0.2 cannot repair a node, which reports that. The
 // repair goes on once the others are upgraded, although the cluster version cannot rise before.
 func TestRepairDuringUpgrade(t *testing.T) {
-	slow.Only(t)
 	c := newRepairCluster(t, proc.Options{Binary: proc.ReleasedAt(t, proc.Release02).Binary})
 	n := c.Node(3)
 	n.Kill()
@@ -372,7 +367,6 @@ func TestRepairDuringUpgrade(t *testing.T) {
 // TestRepairWhileRunning: a running node finds damage in any of its files and rewrites them from
 // memory, even as the only member. Compaction and writes raise no false alarm.
 func TestRepairWhileRunning(t *testing.T) {
-	slow.Only(t)
 	c := newRepairCluster(t, proc.Options{Nodes: 1, Flags: []string{"--scrub-interval", "5ms"}})
 	n := c.Node(1)
 	if c.push(600); strings.Contains(n.Log(), "damage") {

@@ -16,7 +16,6 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -31,7 +30,6 @@ func readCertFile(t *testing.T, certs proc.Certs, name string) []byte {
 // TestTLSRotation: the token, the CA and with it the nodes' certificates are replaced as
 // docs/operate/tls.md describes, while clients open a connection for each request and never retry.
 func TestTLSRotation(t *testing.T) {
-	slow.Only(t)
 	old, next := proc.NewCerts(t), proc.NewCerts(t)
 	c := proc.StartSecure(t, e2e.StableLeader(), old)
 	replace := func(name string, parts ...[]byte) {
@@ -105,7 +103,6 @@ func TestTLSRotation(t *testing.T) {
 // TestTLSJoinAndForward: a node joins a secure cluster that asks for client certificates, and gets
 // its snapshot. A request for faults reaches it through another node.
 func TestTLSJoinAndForward(t *testing.T) {
-	slow.Only(t)
 	certs, clients := proc.NewCerts(t), proc.NewCerts(t)
 	certs.TLS.GetClientCertificate = e2e.PeerTLSConfig(t, clients.Dir).GetClientCertificate
 	c := proc.StartSecure(t, proc.Options{Nodes: 1, Flags: append([]string{

@@ -17,7 +17,6 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -164,7 +163,6 @@ func TestTokens(t *testing.T) {
 // TestTokensBeside02: while a member runs release 0.2, a retry with a token runs once, a request ID
 // reveals nothing to another name, and all states stay equal.
 func TestTokensBeside02(t *testing.T) {
-	slow.Only(t)
 	f := newTokenFile(t, "root --role admin", "a --role write", "b --role write")
 	o := e2e.StableLeader()
 	o.Binary = proc.ReleasedAt(t, proc.Release02).Binary

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -21,7 +20,6 @@ var undoItems = flag.Int("undo.items", 10_000, "items that TestUndo deletes; ten
 // TestUndo deletes a stack and a prefix of keys, and brings them back from the continuous backup in
 // one pipe, while writers use the same names. No request fails, and no later write is lost.
 func TestUndo(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	const stack, writers = "shop/jobs", 3
 	folder := t.TempDir()

@@ -13,7 +13,6 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -22,7 +21,6 @@ var undoSeeds = flag.Uint64("undo.seeds", 2, "runs of TestUndoAmongProducers")
 // TestUndoAmongProducers deletes a stack while producers push over HTTP and in Redis pipelines.
 // After the manual's undo, it has every acknowledged item once.
 func TestUndoAmongProducers(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	folder := t.TempDir()
 	c := proc.Start(t, proc.Options{RESP: true,

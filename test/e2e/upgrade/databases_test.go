@@ -6,14 +6,12 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // While a member runs release 0.3, there is only database 0, and FLUSHALL works.
 // Afterwards, databases are in the continuous backup.
 func TestDatabasesAfterUpgrade(t *testing.T) {
-	slow.Only(t)
 	folder := t.TempDir()
 	c := proc.Start(t, proc.Options{
 		Binary: proc.ReleasedAt(t, proc.Release03).Binary, RESP: true,

@@ -15,7 +15,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -25,7 +24,6 @@ var failovers = flag.Int("failovers", 3,
 // TestHandOver: the leader is told to stop while a client writes every 5 ms through the other
 // nodes. The leader hands over leadership first, so no write fails.
 func TestHandOver(t *testing.T) {
-	slow.Only(t)
 	c := proc.Start(t, e2e.StableLeader())
 	leaderless(t, c, "SIGTERM", func(leader *proc.Node) {
 		before, _ := e2e.StatusOf(leader.URL())
@@ -42,7 +40,6 @@ func TestHandOver(t *testing.T) {
 // TestFailover: the leader is killed instead. The others notice by their connections, and send the
 // writes that it had not answered to the next leader. So writes are delayed, and none fails.
 func TestFailover(t *testing.T) {
-	slow.Only(t)
 	c := proc.Start(t, proc.Options{})
 	leaderless(t, c, "SIGKILL", (*proc.Node).Kill)
 }
@@ -137,7 +134,6 @@ func postPatiently(url, key, body string) (int, string) {
 // requests before it ends. Those that it never sent to another node are reported as not applied;
 // for the others, the answer has an id by which the client can find the outcome.
 func TestStopWithoutAMajority(t *testing.T) {
-	slow.Only(t)
 	t.Parallel() // it waits most of the time
 	c := proc.Start(t, proc.Options{Flags: []string{"--election", "2s"}})
 	leader := c.WaitLeader()

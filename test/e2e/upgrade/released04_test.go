@@ -10,7 +10,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -48,7 +47,6 @@ func wantExport(t *testing.T, dir, backup, export string, flags ...string) {
 
 // TestExportAtVersion5: a cluster of release 0.4 can leave for Redis, and refuses groups whole.
 func TestExportAtVersion5(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	old := proc.ReleasedAt(t, proc.Release04).Binary
 	at := "--endpoints=" + proc.Start(t, proc.Options{Nodes: 1, Binary: old}).Node(1).URL()

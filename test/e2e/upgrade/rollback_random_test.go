@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -77,7 +76,6 @@ POST stacks/l/cancel {"job":<lease>}`, -1)
 )
 
 func TestRollbackRandom03(t *testing.T) {
-	slow.Only(t)
 	old := proc.ReleasedAt(t, proc.Release03).Binary
 	held, other := swapReleases(t, old, old, 4)
 
@@ -99,19 +97,16 @@ func TestRollbackRandom03(t *testing.T) {
 }
 
 func TestRollbackRandom04(t *testing.T) {
-	slow.Only(t)
 	old := proc.ReleasedAt(t, proc.Release04).Binary
 	swapReleases(t, old, old, 5)
 }
 
 func TestRollbackRandom05(t *testing.T) {
-	slow.Only(t)
 	old := proc.ReleasedAt(t, proc.Release05).Binary
 	swapReleases(t, old, old, 6)
 }
 
 func TestRollbackRandom06(t *testing.T) {
-	slow.Only(t)
 	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release06).Binary, 7)
 }
 

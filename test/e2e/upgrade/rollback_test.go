@@ -14,7 +14,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 	"github.com/drystone-store/drystone/test/e2e"
 )
@@ -31,22 +30,18 @@ func awaitClusterVersion(c *proc.Cluster, version uint64) {
 }
 
 func TestRollback03(t *testing.T) {
-	slow.Only(t)
 	rollBack(t, proc.Release03, 4)
 }
 
 func TestRollback04(t *testing.T) {
-	slow.Only(t)
 	rollBack(t, proc.Release04, 5)
 }
 
 func TestRollback05(t *testing.T) {
-	slow.Only(t)
 	rollBack(t, proc.Release05, 6)
 }
 
 func TestRollback06(t *testing.T) {
-	slow.Only(t)
 	rollBack(t, proc.Release06, 7)
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -76,7 +75,6 @@ func TestSeedCalls(t *testing.T) {
 // TestManyPushes tests B2 and B5: no update is lost, with one client or with eight, and there is no
 // limit of 100 items.
 func TestManyPushes(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 5})
 	one := &e2e.Load{Stack: "one", URLs: c.URLs()[:1], PushesPerClient: 1000, Clients: 1}

@@ -14,7 +14,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -22,7 +21,6 @@ import (
 // TTLs, leases and transactions. No call fails, a watcher misses no change, old and new nodes have
 // equal states, and the cluster version rises only after the last node.
 func TestUpgrade02(t *testing.T) {
-	slow.Only(t)
 	c := proc.Start(t, proc.Options{Binary: proc.ReleasedAt(t, proc.Release02).Binary,
 		Flags: e2e.ShortLogFlags})
 	(&mixedLoad{t: t}).upgrade(c, 3)

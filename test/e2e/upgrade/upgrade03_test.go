@@ -11,7 +11,6 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -20,7 +19,6 @@ import (
 // rises. Nothing is lost or doubled, neither in the cluster nor in the continuous backup that both
 // releases have written to.
 func TestUpgrade03(t *testing.T) {
-	slow.Only(t)
 	folder := t.TempDir()
 	c := proc.Start(t, proc.Options{
 		Binary: proc.ReleasedAt(t, proc.Release03).Binary, RESP: true,

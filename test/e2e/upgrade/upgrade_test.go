@@ -15,7 +15,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -25,7 +24,6 @@ import (
 // run, a node is killed as well while old and new nodes work together. No acknowledged push is lost
 // or done twice, and the nodes agree.
 func TestUpgrade(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	old := proc.Released(t)
 	users := map[string]string{

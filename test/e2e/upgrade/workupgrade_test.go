@@ -11,14 +11,12 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // TestWorkAcrossRelease04 runs this build's workers against a node of release 0.4 and through its
 // upgrade, and then the worker of 0.4 against this build.
 func TestWorkAcrossRelease04(t *testing.T) {
-	slow.Only(t)
 	t.Parallel()
 	old := proc.ReleasedAt(t, proc.Release04).Binary
 	n := proc.Start(t, proc.Options{Nodes: 1, Binary: old}).Node(1)

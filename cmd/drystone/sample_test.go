@@ -1,0 +1,9 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+func TestSample(t *testing.T) { slow.Sample(t, TestScripts, TestCommandReference) }

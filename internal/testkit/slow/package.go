@@ -1,0 +1,60 @@
+package slow
+
+import (
+	"flag"
+	"path"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// sampleName is the only test that runs in a slow package that is not asked for.
+const sampleName = "TestSample"
+
+// Runner runs the tests of a package, as testing.M does.
+type Runner interface{ Run() (exitStatus int) }
+
+// Package makes all tests of a package slow, except for TestSample, which must call [Sample]. The
+// package's TestMain uses the result in place of m.
+func Package(m *testing.M) Runner { return slowPackage{m} }
+
+type slowPackage struct{ m *testing.M }
+
+func (p slowPackage) Run() int {
+	flag.Parse()
+	if !isAsked() {
+		setFlag("test.run", "^"+sampleName+"$")
+	}
+	return p.m.Run()
+}
+
+// Sample runs some tests of a slow package that is not asked for, as with the flag -short. With that
+// flag, it runs none.
+//
+// Every slow package needs the call, even without tests. Go's cache of results depends only on the
+// variables that a test reads, and not on those that TestMain reads.
+func Sample(t *testing.T, tests ...func(*testing.T)) {
+	if isAsked() {
+		return
+	}
+	t.Run("others", func(t *testing.T) { skip(t, slowReason) })
+	if testing.Short() {
+		return
+	}
+	setFlag("test.short", "true")
+	for _, test := range tests {
+		t.Run(nameOf(test), test)
+	}
+}
+
+func nameOf(test func(*testing.T)) string {
+	full := runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name()
+	return strings.TrimPrefix(path.Ext(full), ".")
+}
+
+func setFlag(name, value string) {
+	if err := flag.Set(name, value); err != nil {
+		panic(err)
+	}
+}

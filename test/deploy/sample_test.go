@@ -1,0 +1,9 @@
+package deploy
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+func TestSample(t *testing.T) { slow.Sample(t) }

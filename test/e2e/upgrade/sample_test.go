@@ -1,0 +1,11 @@
+package upgrade
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+func TestSample(t *testing.T) {
+	slow.Sample(t, TestSeedCalls, TestReleasedData, TestReleasedRefusals04)
+}
