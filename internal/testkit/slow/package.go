@@ -29,8 +29,8 @@ func (p slowPackage) Run() int {
 	return p.m.Run()
 }
 
-// Sample runs some tests of a slow package that is not asked for, as with the flag -short. With that
-// flag, it runs none.
+// Sample runs some tests of a slow package that is not asked for, as with the flag -short. With
+// that flag, it runs none.
 //
 // Every slow package needs the call, even without tests. Go's cache of results depends only on the
 // variables that a test reads, and not on those that TestMain reads.
