@@ -183,8 +183,9 @@ func (w *world) cureAll() {
 	for _, h := range w.hosts {
 		h.ill = false
 		w.cure(h)
-		if h.up && h.identity.Cluster == "" && !h.naming.waits &&
-			(h.joins || w.founded() || w.check.known[h.record.incarnation]) {
+		// Before the first election, a founder may be needed to form the cluster.
+		isLate := w.check.known[h.record.incarnation] && len(w.check.committed) > 0
+		if h.up && h.identity.Cluster == "" && !h.naming.waits && (h.joins || w.founded() || isLate) {
 			// Those who run it know by now whom to ask, and start it again with --join.
 			h.listed, h.seeds = nil, w.machinesOf(w.check.latest())
 			h.crash(lifeKilled)
