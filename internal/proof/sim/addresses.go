@@ -35,7 +35,7 @@ type moving struct {
 
 // mayMove reports whether machines move now.
 func (w *world) mayMove() bool {
-	needsListed := w.hasFounding() && !w.founded() // a stored list has the present addresses
+	needsListed := w.plan.founding && !w.founded() // a stored list has the present addresses
 	return w.story == nil && !w.healing && !w.hasStaleDNS() && !needsListed
 }
 

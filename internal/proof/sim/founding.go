@@ -32,16 +32,13 @@ type founding struct {
 	confirmed bool     // it has connected to another founder
 }
 
-// hasFounding reports whether the first nodes call Node.Bootstrap. That needs the newest release on
-// all of them.
-func (w *world) hasFounding() bool {
-	kind := w.Options.Seed % 12
-	return w.story == nil && w.Options.Scenario == "" && (kind == 1 || kind == 4)
-}
+// usesBootstrap reports whether the first nodes of a seed call Node.Bootstrap. In these seeds, all
+// of them have the newest release.
+func usesBootstrap(seed uint64) bool { return seed%12 == 1 || seed%12 == 4 }
 
 // drawFounding gives the first machines their lists, and may add the rivals.
 func (w *world) drawFounding() {
-	if !w.hasFounding() {
+	if !w.plan.founding {
 		return
 	}
 	x := &w.founding

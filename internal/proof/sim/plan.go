@@ -85,6 +85,7 @@ type plan struct {
 	removesLeader int  // chance that an operator asks the leader to remove itself
 	allWallClocks bool // the wall clocks of all machines jump, and not only one
 	skipsTicks    bool // idle nodes sleep through their ticks
+	founding      bool // the first nodes call Node.Bootstrap
 
 	raft raft.Config // but ID, Seed and Trace
 	flags

@@ -63,6 +63,7 @@ func newWorld(o Options) *world {
 	p := draw(&shape, o.Nodes)
 	p.selfRepair = o.Seed%4 != 0
 	p.skipsTicks = drawSkipsTicks(o.Seed)
+	p.founding = usesBootstrap(o.Seed)
 	p.applyFocus(&shape, o)
 	return newPlannedWorld(o, p, chance)
 }
