@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var pushed = says(200, `{"size":1,"index":5}`, "Drystone-Index", "5", "Drystone-Request-Id", "k")
@@ -18,6 +20,7 @@ func push(c *Client, key string) (Pushed, error) {
 
 // Whatever happens, a call is repeated with the same key until it has an answer.
 func TestRepeatsUnderOneKey(t *testing.T) {
+	slow.Long(t)
 	for name, steps := range map[string][]step{
 		"at once":           {pushed},
 		"no leader":         {fails(503, "no_leader", "not_applied"), pushed},
@@ -271,6 +274,7 @@ func testDeadlines(t *testing.T) {
 
 // If something other than drystone answers, the error says so. It never counts as a success.
 func TestStrangers(t *testing.T) {
+	slow.Waits(t)
 	for name, s := range map[string]step{
 		"a page": page(200, "<html>hello</html>"), "its 404": page(404, "not found"),
 		"its problem": page(400, "{}", "Content-Type", "application/problem+json"),

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // member sets what a node reports about itself and the members of its cluster.
@@ -164,6 +166,7 @@ func (p *pool) expire() {
 // The client sends no request to a node of another cluster, where a repeated write would be
 // executed again.
 func TestStrangeCluster(t *testing.T) {
+	slow.Long(t)
 	ours, theirs := newNode(t, breaks, pushed), newNode(t, pushed)
 	theirs.member("other", 1, 9)
 	c := newLearner(t, Options{Endpoints: []string{ours.URL, theirs.URL}})

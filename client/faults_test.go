@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // wire is a TCP server that answers requests for its identity like a node. For any other request it
@@ -215,6 +217,7 @@ func TestNoKey(t *testing.T) {
 // If a node asks for a pause, the client asks other nodes meanwhile. No pause lasts longer than the
 // call.
 func TestRetryAfter(t *testing.T) {
+	slow.Waits(t)
 	busy := says(429, `{"code":"overload","title":"T","detail":"D.","outcome":"not_applied",`+
 		`"next":"N."}`, "Content-Type", "application/problem+json", "Retry-After", "1")
 	began := time.Now()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func clientAt(t *testing.T, address string, keepReplies bool) *client.Client {
@@ -23,6 +24,7 @@ func clientAt(t *testing.T, address string, keepReplies bool) *client.Client {
 // A large reply is freed by Close, and a huge one before its call returns. A late copy of the pop
 // takes nothing then.
 func TestFreeReplies(t *testing.T) {
+	slow.Waits(t)
 	address, stop := oneNode()
 	t.Cleanup(stop)
 	observer := clientAt(t, address, false)

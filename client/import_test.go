@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // importNode is a real node, and a client whose writes of batches a test can intercept.
@@ -185,6 +186,7 @@ var importModes = []client.ImportMode{
 }
 
 func TestImportAgainstModel(t *testing.T) {
+	slow.Long(t)
 	n := newImportNode(t)
 	for seed := range uint64(10) {
 		r, prefix, model := rand.New(rand.NewPCG(seed, 0)), fmt.Sprint(seed), map[string]exported{}
@@ -238,6 +240,7 @@ func longStack(name string) exported {
 }
 
 func TestImportResumesAfterEachBatch(t *testing.T) {
+	slow.Long(t)
 	n := newImportNode(t)
 	for _, mode := range importModes {
 		for batch := 1; batch <= 3; batch++ {

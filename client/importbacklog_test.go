@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // streamLine returns the stream s with the IDs 1-0, 1-1 and so on.
@@ -32,6 +33,7 @@ func (n *importNode) wantClaimable(consumer string, want int) {
 }
 
 func TestImportBelowAGroupBecomesPending(t *testing.T) {
+	slow.Long(t)
 	n, o := newImportNode(t), client.ImportOptions{Mode: client.ImportMerge}
 	n.mustImport(`{"type":"stream","name":"s","entries":[{"id":"1-50","fields":{"a":"b"}}]}`+"\n"+
 		groupLine("g", "1-4499", "")+groupLine("new", "1-6", "")+groupLine("slow", "0-0", ""), o)

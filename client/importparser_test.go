@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/importer"
 	"github.com/drystone-store/drystone/internal/store/rules"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const (
@@ -200,6 +201,7 @@ func TestImportOfAHashValueWithinItsMargin(t *testing.T) {
 }
 
 func TestImportEndlessLine(t *testing.T) {
+	slow.Long(t)
 	var read endlessLine
 	_, err := identify(t, io.MultiReader(strings.NewReader(keyLine), &read))
 	if !strings.HasPrefix(fmt.Sprint(err), "line 2: the line is longer") || read > 41<<20 {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // What a program does with keys and decisions of a real node.
@@ -132,6 +133,7 @@ func TestKeys(t *testing.T) {
 
 // Who watches hears each change once, also when he leaves and comes back.
 func TestWatch(t *testing.T) {
+	slow.Waits(t)
 	address, stop := oneNode()
 	defer stop()
 	c, err := client.New(client.Options{

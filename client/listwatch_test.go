@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // mirror is a copy of keys that is kept by the events of a watch.
@@ -37,6 +38,7 @@ func (m *mirror) apply(e client.Event) {
 // Keys change all through a listing of two pages, ahead of it and behind it, and while the watch
 // begins. The copy ends up equal, and no key goes back or has a change twice.
 func TestListThenWatch(t *testing.T) {
+	slow.Long(t)
 	c := clientOfOneNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

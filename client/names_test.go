@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // anyName returns 1 to 512 bytes of UTF-8. Most of the characters have a meaning in URLs.
@@ -42,6 +43,7 @@ func anyName(r *rand.Rand) string {
 // A call reaches the right stack, whatever its name is, and also if the endpoint has a path with
 // characters that should be escaped.
 func TestAnyNameArrives(t *testing.T) {
+	slow.Long(t)
 	node := httptest.NewServer(webtest.NewAPI(webtest.New()))
 	defer node.Close()
 	c, err := client.New(client.Options{Endpoints: []string{node.URL}, Fixed: true})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // lossyLine passes requests on to a node. Instead of every third answer to a write, it breaks the
@@ -41,6 +42,7 @@ func lossyLine(t *testing.T, address string) string {
 // With a real node whose answers get lost: goroutines push with keys and in a shared session. Each
 // value is there once, and the outcome of each push can be asked for.
 func TestRealNode(t *testing.T) {
+	slow.Waits(t)
 	address, stop := oneNode()
 	defer stop()
 	c, err := client.New(client.Options{

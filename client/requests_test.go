@@ -11,13 +11,19 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	slow.Overlap()
+	goleak.VerifyTestMain(m)
+}
 
 // Answers are lost after the server has executed the request, and some callers give up and repeat
 // their call with the same key. Still everything is done once.
 func TestNothingTwice(t *testing.T) {
+	slow.Waits(t)
 	server := newCluster()
 	lossy := func(n int, _ *http.Request) loss {
 		return [...]loss{answer, nothing, halfAnswer, request, nothing}[n%5]

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func openSession(t *testing.T, c *Client) *Session {
@@ -41,6 +43,7 @@ func numbered(n int) (out []string) {
 // Each write of a session takes effect once and in order, whatever the network loses. Each request
 // says which replies have arrived.
 func TestSessionKeepsOrder(t *testing.T) {
+	slow.Waits(t)
 	server := newCluster()
 	var mu sync.Mutex
 	var acks []uint64
@@ -86,6 +89,7 @@ func TestSessionKeepsOrder(t *testing.T) {
 
 // Several goroutines use the same session. Every write takes effect once.
 func TestSessionIsShared(t *testing.T) {
+	slow.Long(t)
 	server := newCluster()
 	l := newLine(t, server, func(n int, _ *http.Request) loss {
 		return [...]loss{nothing, answer, nothing, request, nothing, halfAnswer, nothing}[n%7]

@@ -8,12 +8,14 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // However little time a call has, a node that hangs uses at most half of it: neither by not
 // answering the call, nor by not telling its identity.
 func TestShortCallOutlivesHangingNodes(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	good := newNode(t, pushed)
 	deaf := newNode(t, hangs)
 	ended := make(chan bool)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestTLSEndpoints(t *testing.T) {
@@ -35,6 +37,7 @@ func TestTLSEndpoints(t *testing.T) {
 
 // A node advertises a plain member and redirects to it. The token must not get there.
 func TestTLSKeepsTheToken(t *testing.T) {
+	slow.Waits(t)
 	plain := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		t.Error("a request arrived without TLS")
 	}))

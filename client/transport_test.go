@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // pooled is a server, and a transport that counts its connections to it.
@@ -91,6 +93,7 @@ func TestTransportResendsOnlySafeRequests(t *testing.T) {
 }
 
 func TestTransportReceivesEarlyResponse(t *testing.T) {
+	slow.Long(t)
 	p := newPooled(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "no") })
 	if got, err := p.send(t.Context(), "POST", "/", make([]byte, 32<<20)); got != "no" {
 		t.Errorf("got %q, %v", got, err)

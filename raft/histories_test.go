@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/testkit/rafttest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -14,7 +15,8 @@ import (
 func TestClaims(t *testing.T) { rafttest.Claims(t, replica.Native) }
 
 func TestRandomHistories(t *testing.T) {
-	histories := 120
+	slow.Long(t)
+	histories := slow.Rounds(15, 120)
 	if raft.DeepChecks || testing.Short() {
 		histories = 15
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestRules checks that every numbered rule of Figures 2 and 13 is cited in the code that follows
@@ -51,6 +53,7 @@ var sources = func() (all []source) {
 type tally struct{ good, all int }
 
 func TestRules(t *testing.T) {
+	slow.Long(t)
 	c, host := replayScripts(t), ShowHostSteps(t)
 	tour := readTour(t)
 	here, everywhere := citedIn(t, "raft"), citedIn(t, "")
@@ -190,6 +193,7 @@ func TestRoleMessageTable(t *testing.T) {
 // TestDivergencesAreExplained checks that docs/internals/divergence.md has an entry for every
 // DIFFERS(n).
 func TestDivergencesAreExplained(t *testing.T) {
+	slow.Long(t)
 	text, err := os.ReadFile("../docs/internals/divergence.md")
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // At any node, a read sees the writes before it.
@@ -120,6 +121,7 @@ func TestSmallReplyNeedsNoBudget(t *testing.T) {
 
 // Random calls at all nodes at once give the replies of a plain stack.
 func TestRandomCalls(t *testing.T) {
+	slow.Long(t)
 	var clients sync.WaitGroup
 	for i, p := range startCluster(t, 3) {
 		clients.Go(func() {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // said is what a log was told, a line each, without the time.
@@ -40,6 +41,7 @@ func (s *said) logger() *slog.Logger {
 
 // A running node tells its log that the majority is lost, and who leads when it is back.
 func TestOutageInTheLog(t *testing.T) {
+	slow.Waits(t)
 	log := new(said)
 	c := newCluster(t, 3)
 	config := c.configs[1]

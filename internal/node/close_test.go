@@ -15,11 +15,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // What never left the node is answered, when it closes, as what it is: not applied.
 func TestCloseWithRequestsThatWait(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 2)
 	c.Start(1, 2)
 	c.Leader()
@@ -251,6 +253,7 @@ func TestMachinePanics(t *testing.T) {
 
 // A failed fsync ends a node at once, and its peers go on without it.
 func TestDiskFails(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	broken := map[uint64]*atomic.Bool{}
 	for id := uint64(1); id <= 3; id++ {

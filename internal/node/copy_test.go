@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // copied gives a cluster whose node 3 was started once more since its directory was copied, and had
@@ -57,6 +58,7 @@ func TestSetBack(t *testing.T) {
 // TestForked: two nodes have gone on without what the third holds, because one of them was set back
 // to an older copy while the other was away. The third ends with words, and overwrites nothing.
 func TestForked(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.mems[2] = disk.NewMem(2)
 	c.Start(1, 2, 3)
@@ -86,6 +88,7 @@ func TestForked(t *testing.T) {
 // TestCopiedDirectory: a process whose directory is a copy, and of whom nobody remembers that, is
 // never told what the other one had asked for.
 func TestCopiedDirectory(t *testing.T) {
+	slow.Waits(t)
 	c, older := copied(t)
 	c.mems[3] = older
 	c.shutDown(1)

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A disk that hangs: fdatasync does not return, and gives no error either.
@@ -72,6 +73,7 @@ func (c *cluster) same(commands ...string) string {
 // times that and the election timeout. It says why, answers nothing it cannot know, and follows
 // when its disk is back.
 func TestLeaderDiskHangs(t *testing.T) {
+	slow.Long(t)
 	t.Parallel() // it mostly waits
 	const diskTimeout, election = time.Second, 500 * time.Millisecond
 	c, gates := hangable(t, 3, diskTimeout, election)
@@ -121,6 +123,7 @@ func TestLeaderDiskHangs(t *testing.T) {
 
 // The disk of a follower that hangs is nobody else's concern.
 func TestFollowerDiskHangs(t *testing.T) {
+	slow.Long(t)
 	c, gates := hangable(t, 3, 200*time.Millisecond, time.Second)
 	leader, hangs := c.Leader(), c.Follower()
 	do(t, c.Nodes[leader], "a")
@@ -147,6 +150,7 @@ func TestFollowerDiskHangs(t *testing.T) {
 
 // A cluster of one has nobody else to turn to: callers are answered in time, with what is known.
 func TestOnlyDiskHangs(t *testing.T) {
+	slow.Long(t)
 	c, gates := hangable(t, 1, 200*time.Millisecond, 100*time.Millisecond)
 	n := c.Nodes[c.Leader()]
 	idle(t, n)
@@ -174,6 +178,7 @@ func TestOnlyDiskHangs(t *testing.T) {
 
 // A vote that the disk does not hold is none: where it is needed, nobody leads.
 func TestNoVoteWhileDiskHangs(t *testing.T) {
+	slow.Long(t)
 	t.Parallel() // it mostly waits
 	const diskTimeout, election = 500 * time.Millisecond, 400 * time.Millisecond
 	c, gates := hangable(t, 3, diskTimeout, election)
@@ -211,6 +216,7 @@ func TestNoVoteWhileDiskHangs(t *testing.T) {
 // The node with the longest log cannot lead while its disk hangs, and what it alone has must not
 // hold up the others.
 func TestDiskHangsOfWhoIsAhead(t *testing.T) {
+	slow.Long(t)
 	t.Parallel() // it mostly waits
 	c, gates := hangable(t, 3, time.Second, 2*time.Second)
 	ahead := c.Leader()

@@ -11,11 +11,13 @@ import (
 	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // Nobody votes before everybody has met; afterwards a majority is enough.
 func TestFirstStart(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.Start(1, 2)
 	for _, id := range []uint64{1, 2} {
@@ -88,6 +90,7 @@ func TestWipedNode(t *testing.T) {
 
 // A node of another cluster is refused, whoever dials.
 func TestOtherCluster(t *testing.T) {
+	slow.Waits(t)
 	ours, theirs := newCluster(t, 2), newCluster(t, 2)
 	for _, c := range []*cluster{ours, theirs} {
 		c.Start(1, 2)
@@ -113,6 +116,7 @@ func TestOtherCluster(t *testing.T) {
 
 // A directory is another's: the start says so and changes nothing.
 func TestOtherNode(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 2)
 	c.Start(1, 2)
 	c.Leader()
@@ -247,6 +251,7 @@ func (n *Node) hears(id uint64, incarnation string) bool {
 
 // TestFrozenVoters: whose connections stand, and who says nothing, does not answer.
 func TestFrozenVoters(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	for _, g := range c.haunt(nil) {
 		g.tr.SetPeers(map[raft.NodeID]string{1: c.configs[1].Cluster[1]})

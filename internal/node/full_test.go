@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // brief is a tape of large commands, which shows how many there are and the last one.
@@ -50,6 +51,7 @@ func refuses(n *Node) bool {
 // TestOneFullDisk: a leader whose disk is full hands over and refuses writes. The others go on. It
 // falls behind them, and its readers see all the same what was written last.
 func TestOneFullDisk(t *testing.T) {
+	slow.Waits(t)
 	c := fullCluster(t)
 	id := c.Leader()
 	full := c.Nodes[id]
@@ -80,6 +82,7 @@ func TestOneFullDisk(t *testing.T) {
 // TestAllDisksFull: every node refuses writes and answers reads, also after a start, for which no
 // disk has a byte; and all go on once there is room.
 func TestAllDisksFull(t *testing.T) {
+	slow.Waits(t)
 	c := fullCluster(t)
 	for id := range c.Nodes {
 		c.mems[id].SetQuota(c.mems[id].Used())
@@ -125,6 +128,7 @@ func TestAllDisksFull(t *testing.T) {
 // TestLargeRequestOnNearlyFullDisks: what exceeds the log's reserve is refused before the log where
 // there is no room for it. In the log it would stand before everything else, votes too.
 func TestLargeRequestOnNearlyFullDisks(t *testing.T) {
+	slow.Waits(t)
 	c := fullCluster(t)
 	for id := range c.Nodes {
 		c.mems[id].SetQuota(c.mems[id].Used() + 3<<20)
@@ -152,6 +156,7 @@ func TestLargeRequestOnNearlyFullDisks(t *testing.T) {
 // TestNoRoomToCatchUp: a node that was away needs a snapshot, and its disk has room for a part of
 // it. It refuses writes, has its readers answered, and catches up once there is room.
 func TestNoRoomToCatchUp(t *testing.T) {
+	slow.Waits(t)
 	c := fullCluster(t)
 	id := c.Follower()
 	away := c.Nodes[id].status().LastIndex
@@ -180,6 +185,7 @@ func TestNoRoomToCatchUp(t *testing.T) {
 // TestSmallDiskGetsItsReserveAtOnce: without a reserve, the write that fills a disk has an unknown
 // outcome instead of being refused.
 func TestSmallDiskGetsItsReserveAtOnce(t *testing.T) {
+	slow.Waits(t)
 	c := fullCluster(t)
 	for quota, want := range map[int64]time.Duration{0: spareDelay, 100 << 20: 0} {
 		c.mems[1].SetQuota(quota)
@@ -192,6 +198,7 @@ func TestSmallDiskGetsItsReserveAtOnce(t *testing.T) {
 // TestFullDiskDropsNextSpare: a snapshot exceeds the user's quota, which the free space does not
 // show. The node deletes the segment that it keeps for reuse.
 func TestFullDiskDropsNextSpare(t *testing.T) {
+	slow.Waits(t)
 	c := fullCluster(t)
 	id := c.Leader()
 	hasNextSpare := func() bool {

@@ -19,11 +19,13 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestMain(m *testing.M) {
 	// Other tests of this package start processes, from a goroutine that stays for that.
 	const starter = "github.com/drystone-store/drystone/internal/base/process.runThread"
+	slow.Overlap()
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(starter))
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestTickerSkips(t *testing.T) {
@@ -68,6 +69,7 @@ func TestTickerMovedAfterItFired(t *testing.T) {
 func (t *ticker) skipsTicks() bool { return t.next < t.wakeAt }
 
 func TestIdleClusterSkipsTicks(t *testing.T) {
+	slow.Waits(t)
 	c, _ := hangable(t, 3, time.Minute, time.Second)
 	do(t, c.Nodes[c.Leader()], "a")
 	for _, n := range c.Nodes {
@@ -85,6 +87,7 @@ func TestIdleClusterSkipsTicks(t *testing.T) {
 
 // The test makes the node's sleep endless, so that a lost wake-up is more than a short delay.
 func TestIdleNodeResumesTicks(t *testing.T) {
+	slow.Waits(t)
 	for name, event := range map[string]func(*testing.T, *member){
 		"a write": func(t *testing.T, m *member) { do(t, m.Node, "a") },
 		"a read":  func(t *testing.T, m *member) { tapeOf(t, m.Node) },

@@ -10,12 +10,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A leader hangs in a query while no entry waits. It is not healthy, hands over, and is not given
 // the leadership again before it has recovered.
 func TestHungApplierGivesUpLeadership(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	held, asked := make(chan struct{}), make(chan struct{}, 1)
 	release := sync.OnceFunc(func() { close(held) })
@@ -58,7 +59,7 @@ func TestHungApplierGivesUpLeadership(t *testing.T) {
 // All nodes are busy for longer than the apply timeout, and the followers finish first. The leader
 // gets at least another timeout before it counts as hung.
 func TestSharedLagDelaysTheTransfer(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	const timeout = time.Second
 	c, release, asked := newCluster(t, 3), map[uint64]func(){}, make(chan struct{}, 3)
 	for id := uint64(1); id <= 3; id++ {

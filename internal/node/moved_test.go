@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // move has a node start at another address next time. Nobody's --cluster names that.
@@ -57,6 +58,7 @@ func (c *cluster) moveFollower() uint64 {
 // TestMovedNodes: nodes that start again at other addresses are found there by everybody, also
 // after all have started again.
 func TestMovedNodes(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.Start(1, 2, 3)
 	for range 2 {
@@ -74,6 +76,7 @@ func TestMovedNodes(t *testing.T) {
 // TestMovedTogether: all nodes move at a time, and --cluster says where to, while the log still
 // tells where they were.
 func TestMovedTogether(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.Start(1, 2, 3)
 	id := c.moveFollower()
@@ -100,6 +103,7 @@ func TestMovedTogether(t *testing.T) {
 
 // All nodes move, and each gets the new addresses only as hints, without IDs.
 func TestMovedTogetherWithHints(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.Start(1, 2, 3)
 	do(t, c.Nodes[c.Leader()], "before")

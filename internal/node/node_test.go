@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A cluster of one takes requests at once, and has them after a restart.
@@ -109,6 +110,7 @@ func TestLeaderEnds(t *testing.T) {
 // --cluster of a restart gives addresses. Who votes is for the directory to say: else one node of
 // three, started without the list, would be a cluster of its own.
 func TestRestartKeepsMembers(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.Start(1, 2, 3)
 	c.Leader()
@@ -184,6 +186,7 @@ func TestStatusEnds(t *testing.T) {
 
 // Deadlines hold without a leader, for requests and reads, and say that nothing was done.
 func TestDeadlinesWithoutLeader(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.Start(1, 2, 3)
 	c.Leader()
@@ -249,6 +252,7 @@ func TestSlowQuery(t *testing.T) {
 
 // A caller who leaves takes along what never left this node.
 func TestCallerLeaves(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 2)
 	c.Start(1, 2)
 	c.Leader()

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // startNonVoter starts a non-voter behind a link that carries 16 KiB a second. That is enough to
@@ -62,6 +63,7 @@ func (x *trio) startNonVoter(id uint64) (dir string, speedUp func()) {
 // TestNonVoterTransferGivesWay: a voter gets its snapshot while two slow non-voters are receiving
 // theirs, and they catch up afterwards.
 func TestNonVoterTransferGivesWay(t *testing.T) {
+	slow.Waits(t)
 	x := newTrioAdvertising(t, "")
 	leader := x.Leader()
 	away, _ := x.others(leader)

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // What callers are told is true, whatever ends under them: applied is once, not applied is never,
 // unknown is at most once.
 func TestOutcomesAreTrue(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	c.Start(1, 2, 3)
 	c.Leader()

@@ -8,11 +8,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestRepairOfLateDamage: a snapshot passes the check, and is damaged when the state is restored
 // from it. The node has met its peers by then, and is repaired all the same.
 func TestRepairOfLateDamage(t *testing.T) {
+	slow.Waits(t)
 	c := newCluster(t, 3)
 	for id, config := range c.configs {
 		config.SelfRepair, config.SnapshotCount = true, 1

@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A connection's goroutine that hangs in a write is replaced, so the follower still responds to the
 // leader's heartbeats, which a linearizable read needs.
 func TestBorrowedWriteHangs(t *testing.T) {
+	slow.Long(t)
 	c, gates := hangable(t, 2, patience, time.Second)
 	leader, follower := c.Nodes[c.Leader()], c.Follower()
 	do(t, leader, "a")

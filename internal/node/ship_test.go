@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // trio is a cluster of three nodes whose links a test can block.
@@ -220,6 +221,7 @@ func size(t *testing.T, n *node.Node, stack string) uint64 {
 // TestSlowReceiver: while one peer takes nothing of its snapshot, it keeps its leader, the others
 // go on, and the leader retains the log behind it; when the line is free again it gets there.
 func TestSlowReceiver(t *testing.T) {
+	slow.Waits(t)
 	x := newTrio(t)
 	leader := x.Leader()
 	away, _ := x.others(leader)
@@ -252,6 +254,7 @@ func TestSlowReceiver(t *testing.T) {
 
 // TestSenderEndsHalfWay: the next leader sees to a peer that its leader left with half a snapshot.
 func TestSenderEndsHalfWay(t *testing.T) {
+	slow.Long(t)
 	x := newTrio(t)
 	leader := x.Leader()
 	away, _ := x.others(leader)
@@ -277,6 +280,7 @@ func TestSenderEndsHalfWay(t *testing.T) {
 // TestDamagedSnapshotIsReplaced: what a leader's disk lost of its snapshot is found out by who gets
 // it; the leader takes another, of its state, which is whole.
 func TestDamagedSnapshotIsReplaced(t *testing.T) {
+	slow.Long(t)
 	x := newTrio(t)
 	leader := x.Leader()
 	away, _ := x.others(leader)

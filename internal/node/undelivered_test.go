@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // hold lets the loop stand still, when it has been fed what gathered by now, until release.
@@ -83,6 +84,7 @@ func TestWhatIsCancelledIsSettled(t *testing.T) {
 // A question that the loop does not get to is given up by its deadline, and not later because it
 // asked the loop two things.
 func TestAQuestionHasOneDeadline(t *testing.T) {
+	slow.Waits(t)
 	n := alone(t, disk.NewMem(1))
 	leads(t, n)
 	held, release := n.hold()

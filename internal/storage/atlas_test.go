@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -74,6 +75,7 @@ func (r *replicas) damage() (disk.Promise, error) {
 // TestAtlas: the disks have any damage that the atlas allows. If a majority starts, it has
 // everything that a majority had before. If the atlas promises survival, a majority does start.
 func TestAtlas(t *testing.T) {
+	slow.Long(t)
 	ends := map[string]int{}
 	for seed := range uint64(600) {
 		r, err := replicate(seed)

@@ -6,11 +6,13 @@ import (
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestCheckSaysWhatAStartSays: whatever was done to a directory, Check reports the same as a start,
 // and changes nothing.
 func TestCheckSaysWhatAStartSays(t *testing.T) {
+	slow.Long(t)
 	seen, redundant := map[wal.Class]int{}, 0
 	for seed := range uint64(400) {
 		l := newLife(seed)

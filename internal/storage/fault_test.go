@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // forSeeds runs a test on many disks, one for each seed.
@@ -30,6 +31,7 @@ func forSeeds(t *testing.T, n uint64, story func(l *ledger) error) {
 // TestGarbledByCrash: a crash leaves noise in the sectors of an unfinished write. That is no
 // damage, since they had no acknowledged data.
 func TestGarbledByCrash(t *testing.T) {
+	slow.Long(t)
 	garbled := 0
 	forSeeds(t, 400, func(l *ledger) error {
 		l.mem.SetGarble(90)
@@ -62,6 +64,7 @@ func TestGarbledByCrash(t *testing.T) {
 
 // TestGarbledRecovery: the same if the disk also crashes during starts.
 func TestGarbledRecovery(t *testing.T) {
+	slow.Long(t)
 	forSeeds(t, 200, func(l *ledger) error {
 		l.mem.SetGarble(100)
 		l.mem.Crash()
@@ -121,6 +124,7 @@ func (o *outcomes) check(t *testing.T) {
 // generation, number and chain of a group, and by the header that is part of a snapshot's
 // checksums.
 func TestLostAndMisdirectedWrites(t *testing.T) {
+	slow.Long(t)
 	for _, fault := range []disk.Fault{disk.WriteLost, disk.WriteMisdirected} {
 		var o outcomes
 		forSeeds(t, 400, func(l *ledger) error {
@@ -146,6 +150,7 @@ func TestLostAndMisdirectedWrites(t *testing.T) {
 
 // TestFlippedBits flips bits at random places of every file of the directory.
 func TestFlippedBits(t *testing.T) {
+	slow.Long(t)
 	var o outcomes
 	forSeeds(t, 500, func(l *ledger) error {
 		l.mem.Crash()
@@ -272,6 +277,7 @@ func TestShortWrite(t *testing.T) {
 // lost. The store works again as soon as there is space, without a restart, and a start needs no
 // space.
 func TestNoSpace(t *testing.T) {
+	slow.Long(t)
 	refused, started := 0, 0
 	forSeeds(t, 300, func(l *ledger) error {
 		l.mem.SetQuota(l.mem.Used() + int64(l.random.IntN(1500)))

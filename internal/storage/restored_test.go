@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -139,6 +140,7 @@ func TestRestoreInterrupted(t *testing.T) {
 // TestRecoverInterrupted: a node finds an interrupted recovery not begun, unfinished or complete.
 // It can always be run again, and keeps all old files.
 func TestRecoverInterrupted(t *testing.T) {
+	slow.Long(t)
 	recoverDir := func(dir disk.Dir) error {
 		s, err := ReadStopped(dir)
 		if unfinished := (*UnfinishedError)(nil); errors.As(err, &unfinished) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -421,6 +422,7 @@ func newLife(seed uint64) *life {
 // TestCrashAtEveryOperation crashes at every operation on identity, log and snapshots, from the
 // first start on.
 func TestCrashAtEveryOperation(t *testing.T) {
+	slow.Long(t)
 	seeds := uint64(5)
 	if testing.Short() {
 		seeds = 1
@@ -456,6 +458,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 }
 
 func TestCrashLoop(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(60) {
 		l := newLife(500 + seed)
 		for boot := range 25 {

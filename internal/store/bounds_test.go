@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // replica applies one batch of node 1 with each entry.
@@ -79,6 +80,7 @@ func TestBoundsOfResultsAndValues(t *testing.T) {
 
 // Past its budget, a batch executes only cheap commands. The others change nothing.
 func TestBoundOfABatch(t *testing.T) {
+	slow.Long(t)
 	r := newReplica(t, 4)
 	all := append(slices.Repeat([]native.Command{reads(12)}, 20), native.IncrKey{Key: "n", By: 10})
 	for i, result := range r.do("", all...) {
@@ -93,6 +95,7 @@ func TestBoundOfABatch(t *testing.T) {
 
 // An entry of release 0.2 keeps its effect and the hash that 0.2 computes, in little memory.
 func TestBoundlessEntryOfARelease(t *testing.T) {
+	slow.Long(t)
 	r := newReplica(t, 3)
 	var before, after runtime.MemStats
 	runtime.GC()

@@ -7,10 +7,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // Each page comes from another replica, which has only the cursor. The caller deletes its names.
 func TestScanPageCostsTheSameAtAnySize(t *testing.T) {
+	slow.Long(t)
 	for _, size := range []int{300, 3000, 30_000} {
 		s := newStoreOfVersion(t, 5)
 		for i := range size {

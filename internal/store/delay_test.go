@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func reserveMany(count uint64, stacks ...string) native.ReserveMany {
@@ -178,6 +179,7 @@ func TestReserveManyIDsRiseAndUncountedItemsKeepTheirOrder(t *testing.T) {
 }
 
 func TestReserveManyBoundsItsReply(t *testing.T) {
+	slow.Long(t)
 	s := newJobStore(t)
 	s.write(overHTTP(native.Push{Stack: "q", Values: valuesOf(20, 1<<20)}))
 	rows := s.write(overHTTP(reserveMany(20, "q"))).Page.Rows

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/rules"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // importPart returns a part of the object "q" with one element.
@@ -82,6 +83,7 @@ func TestImportAtTheQuota(t *testing.T) {
 }
 
 func TestImportRecordsAreBounded(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	s := newJobStore(t)
 	s.wantPosition(importItem(0, 0, 0), 1)

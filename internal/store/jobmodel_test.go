@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var jobSeeds = flag.Uint64("job-seeds", 4, "the seeds of the model tests of jobs and ages")
@@ -173,6 +174,7 @@ func (r modelRun) drawEdit(name string, trimmed int64) any {
 // TestJobsFollowTheModel has longer lives of jobs than random commands give. Its listings keep
 // their cursors while the stacks change.
 func TestJobsFollowTheModel(t *testing.T) {
+	slow.Long(t)
 	eachModelRun(t, func(r modelRun) {
 		names := []string{"a", "b", "a.dead"}
 		dead, queues := native.ListDead{Stack: "a", Limit: 2}, native.ListQueues{}
@@ -200,6 +202,7 @@ func TestJobsFollowTheModel(t *testing.T) {
 // TestAgesOverDays edits a long list without jobs, which moves its items in bulk. It then drains
 // the list, so that the age of every item is compared with the true one.
 func TestAgesOverDays(t *testing.T) {
+	slow.Long(t)
 	eachModelRun(t, func(r modelRun) {
 		for i := 0; i < 400 || r.m.Stack(r.ctx.Index, "a").Size() > 0; i++ {
 			r.begin(r.Uint64N(1<<r.IntN(max(1, 28-i/16))), i == 10)

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // mixedCommands returns commands of both protocols on a few names, with short and long values.
@@ -72,6 +73,7 @@ func (l *changeLog) Restored(uint64)                   {}
 
 // Version 5 stores long values in another way, which neither callers nor watchers may notice.
 func TestLongValuesBehaveLikeShortOnes(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(10) {
 		old, s, replica := newRedisStore(t), newRedisStore(t), newRedisStore(t)
 		var want, got changeLog

@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // liveBytes is the heap in use, after a collection.
@@ -83,6 +84,7 @@ func benchmarkMemory(b *testing.B, value []byte, commands ...func(i int) native.
 
 // TestSmallStackMemory also covers stacks that have had more items.
 func TestSmallStackMemory(t *testing.T) {
+	slow.Long(t)
 	const stacks = 50_000
 	s, value := newRedisStore(t), []byte("0123456789")
 	before := liveBytes()

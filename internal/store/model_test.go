@@ -22,6 +22,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func drawName(t *rapid.T) string {
@@ -263,6 +264,7 @@ func argumentOf(o *execution.Operation, encoded []byte) string {
 // must hold, in the end, what the model held at its moment. A second store that gets the same
 // commands and is never frozen must agree on every reply and hash.
 func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
+	slow.Long(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		type moment struct {
 			view  io.WriterTo

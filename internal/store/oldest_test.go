@@ -8,12 +8,14 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestOldestFollowsTheModel compares the age after each entry with the model, in which every item
 // has its exact time. The stacks grow and drain in turn, through two upgrades, rollbacks and
 // restores.
 func TestOldestFollowsTheModel(t *testing.T) {
+	slow.Long(t)
 	eachModelRun(t, func(r modelRun) {
 		for i := range 2000 {
 			r.begin(r.Uint64N(1<<r.IntN(12+i/400*3)), i == 50)

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A reply of 16 MiB holds 15 entries of this size, and its spare room holds 14.
@@ -59,6 +60,7 @@ func (s *pagedStore) fromView(script string) execution.Reply {
 }
 
 func TestPageIsCutOnlyIfItsRequestWouldFail(t *testing.T) {
+	slow.Long(t)
 	words := func(format string, count int) any {
 		return redistest.WordsOf(fmt.Sprintf(format, count))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func newQueueStore(t testing.TB) jobStore {
@@ -85,6 +86,7 @@ func TestQuotaDropsTheErrorButNoJobCommand(t *testing.T) {
 
 // TestJobMemoryIsCounted compares the heap with the quota's count, for long and short stacks.
 func TestJobMemoryIsCounted(t *testing.T) {
+	slow.Long(t)
 	const jobs = 1000
 	for _, state := range []string{"returned", "delayed", "dead", "requeued", "moved"} {
 		for _, c := range []struct{ each, errorBytes int }{{1, 0}, {1000, 0}, {1000, 1024}} {

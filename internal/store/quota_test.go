@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func newStoreOfVersion(t testing.TB, version uint64) *redisStore {
@@ -64,6 +65,7 @@ func (s *redisStore) moveUntilRefused() (moved int) {
 }
 
 func TestQuotaJudgesByEffect(t *testing.T) {
+	slow.Long(t)
 	const (
 		always        = iota
 		withinReserve // past it, the command is refused
@@ -154,6 +156,7 @@ func TestQuotaLetsAQueueDrain(t *testing.T) {
 
 // Each loop tries to grow the data by commands that are harmless one by one.
 func TestQuotaBoundsEveryLoop(t *testing.T) {
+	slow.Long(t)
 	const quota, rounds, ceiling = 1 << 20, 25_000, 16<<20 + 1<<19
 	jobs := strings.Repeat("j", 500)
 	name := func(i int) string { return fmt.Sprintf("%0500d", i) }

@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestReturnAfterOtherCommands(t *testing.T) {
@@ -61,6 +62,7 @@ func TestReturnAfterOtherCommands(t *testing.T) {
 // A return is not refused at a limit on its work, but drops its items. So its parts must stay
 // within the lowest limits, which are those of a full entry.
 func TestReturnInPartsDropsNothing(t *testing.T) {
+	slow.Long(t)
 	const items = redis.MaxMembers + 1
 	members, scores := make([][]byte, items), redis.Scores(nil)
 	for i := range members {

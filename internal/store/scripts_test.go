@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func evalOf(text string) scripting.Eval {
@@ -259,6 +260,7 @@ func TestReadsOfOneStateDrawIndependently(t *testing.T) {
 }
 
 func TestLongReplyIsDelivered(t *testing.T) {
+	slow.Long(t)
 	l, settings := newScriptLog(t), api.DefaultSettings()
 	settings.MaxScriptBytes = 256 << 20
 	change := api.EncodeSettings(nil, api.SettingsChange{Settings: settings})

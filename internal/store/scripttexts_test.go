@@ -13,10 +13,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestScriptTextsGoLeastRecentlyUsedFirst compares the table with two lists.
 func TestScriptTextsGoLeastRecentlyUsedFirst(t *testing.T) {
+	slow.Long(t)
 	const size = keyspace.MaxScriptsBytes / 4
 	var texts []scripting.Eval
 	for i := range 26 {
@@ -96,6 +98,7 @@ func TestScriptTextsAreUsedWithoutAllocation(t *testing.T) {
 
 // A node of 512 MiB may refuse writes from about half of that on, and its data takes 128 MiB.
 func TestScriptTextsFitASmallNode(t *testing.T) {
+	slow.Long(t)
 	heap := func() int {
 		var m runtime.MemStats
 		runtime.GC()

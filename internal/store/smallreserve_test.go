@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // newFullStore returns a store far above its quota, with a small reserve of 64 KiB.
@@ -44,6 +45,7 @@ func (s *redisStore) addUntilRefused(commands string) uint64 {
 }
 
 func TestSmallReserveAdmitsByKind(t *testing.T) {
+	slow.Long(t)
 	const never, long, short, expiring = 0, 1, 2, 3 // the number of the fills below that refuse it
 	fills := []string{"set %d v ex 9999", "sadd %d m", "set %d v ex 9"}
 	x := func(bytes int) string { return strings.Repeat("x", bytes) }

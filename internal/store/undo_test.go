@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var undoSeeds = flag.Uint64("undo-seeds", 20, "the seeds of TestUndoRestoresTheState")
@@ -166,8 +167,9 @@ func (u *undoRun) round() {
 }
 
 func TestUndoRestoresTheState(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
-	for seed := range *undoSeeds {
+	for seed := range slow.Rounds(4, *undoSeeds) {
 		t.Run("seed", func(t *testing.T) {
 			version := api.ClusterVersion - seed%(api.ClusterVersion-api.RefusalsSince+1)
 			u := undoRun{rand.New(rand.NewPCG(seed, 0)), t, store.New(), store.New(), statemachine.Context{

@@ -1,6 +1,6 @@
 // Package contract holds a cluster of three real nodes against what users are promised. The tables
 // under testdata say what is sent, and what comes back: calls.txt over HTTP, and commands.txt on
-// the command line. Each line is done three times, each time by another node.
+// the command line. In CI, each line is done three times, each time by another node.
 package contract
 
 import (
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
@@ -33,7 +34,7 @@ func TestContractThroughNetHTTP(t *testing.T) {
 // line is for the next node. So each line is done by every node, and every node sees what others
 // did.
 func everywhere(t *testing.T, c *proc.Cluster, file, signs string, do doer) {
-	for round, sign := range signs {
+	for round, sign := range signs[:slow.Rounds(1, len(signs))] {
 		follow(t, table(t, file), sign, do, func(line int) *proc.Node {
 			return c.Nodes[(round+line)%nodes]
 		})
@@ -44,7 +45,7 @@ func everywhere(t *testing.T, c *proc.Cluster, file, signs string, do doer) {
 // are for when they are back.
 func alone(t *testing.T, c *proc.Cluster) {
 	silent, back, _ := strings.Cut(table(t, "alone.txt"), "# The others are back")
-	for i, sign := range "xyz" {
+	for i, sign := range "xyz"[:slow.Rounds(1, nodes)] {
 		this := func(int) *proc.Node { return c.Nodes[i] }
 		for _, n := range c.Nodes {
 			if n != c.Nodes[i] {

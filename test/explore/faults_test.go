@@ -3,6 +3,7 @@ package explore
 import (
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -127,6 +128,7 @@ var planted = []struct {
 }
 
 func TestPlantedFaultsAreFound(t *testing.T) {
+	slow.Long(t)
 	for _, p := range planted {
 		t.Run(p.name, func(t *testing.T) {
 			r := Search(p.bounds, Options{faults: p.faults, Ignore: p.ignore, MaxWorlds: 300_000})

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // appliedFiles matches the code that decides what an entry does, below internal/.
@@ -86,6 +88,7 @@ func textOf(node ast.Node) string {
 }
 
 func TestReleasedConstantsKeepTheirValues(t *testing.T) {
+	slow.Long(t)
 	current := constants()
 	for _, version := range released() {
 		for line := range strings.Lines(string(must(os.ReadFile(pathOf(version, "constants"))))) {

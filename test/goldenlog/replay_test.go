@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // entry is a line of a recording. Each begins at the state that the Setup entries have built.
@@ -125,10 +126,17 @@ func entriesOf(version uint64) iter.Seq[*entry] {
 }
 
 func TestReleasedEntriesKeepTheirEffect(t *testing.T) {
+	slow.Long(t)
+	// Each write begins at the same state, so a quick run may leave some out.
+	const sampleEvery = 11
+	tried := slow.Rounds(1, sampleEvery)
 	for _, version := range released() {
 		p, count, failures := newPlayer(version), 0, 0
 		for e := range entriesOf(version) {
 			count++
+			if !e.Setup && !e.Read && count%sampleEvery >= tried {
+				continue
+			}
 			if got := p.apply(e); got != e.Result {
 				t.Errorf("version %d: %s (%s):\n got %s\nwant %s", version, e.Command, e.Mode, got, e.Result)
 				if failures++; failures == 5 {
@@ -142,6 +150,7 @@ func TestReleasedEntriesKeepTheirEffect(t *testing.T) {
 
 // A command that the recording never calls must be unknown to the scripts of its version.
 func TestNewCommandsHaveAVersion(t *testing.T) {
+	slow.Long(t)
 	for _, version := range released() {
 		p, recorded := newPlayer(version), map[string]bool{}
 		for e := range entriesOf(version) {

@@ -95,7 +95,9 @@ func (b *bench) try(l layer, id string) (string, error) {
 	}
 	c := exec.Command(binary, append([]string{"-test.timeout=5m", "-test.failfast"}, l.args...)...)
 	c.Dir = filepath.Join(b.root, l.dir)
-	out, err := selecting(id, c).CombinedOutput()
+	c = selecting(id, c)
+	c.Env = append(c.Env, "TEST_COMPLETE=1") // or -short would leave out the long tests
+	out, err := c.CombinedOutput()
 	var exit *exec.ExitError
 	switch {
 	case err == nil:

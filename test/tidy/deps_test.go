@@ -8,11 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestTransitiveImports checks what layers cannot: that a package does not link another one through
 // any chain of imports. A ban on an internal package covers those below it.
 func TestTransitiveImports(t *testing.T) {
+	slow.Long(t)
 	const internal = module + "internal/"
 	for pkg, banned := range map[string][]string{
 		".":                              {internal + "store"},
@@ -43,6 +46,7 @@ func TestTransitiveImports(t *testing.T) {
 // Package drystone imports the command line for Main, so only the linker can drop it, and it keeps
 // the initializers of packages.
 func TestEmbeddingLinksNoCommandLine(t *testing.T) {
+	slow.Long(t)
 	binary := filepath.Join(t.TempDir(), "embedded")
 	build := exec.Command("go", "build", "-ldflags=-w", "-o", binary, "./testdata/embedded")
 	if out, err := build.CombinedOutput(); err != nil {

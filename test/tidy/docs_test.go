@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // named matches `package.Function`, `file.go: function` and `Type.Method` in documentation.
@@ -15,6 +17,7 @@ var named = regexp.MustCompile("`([a-zA-Z/0-9_]+\\.go): ?([A-Za-z0-9_.]+)`")
 
 // TestDocsNameWhatExists checks that a function exists that a document names beside its file.
 func TestDocsNameWhatExists(t *testing.T) {
+	slow.Long(t)
 	functions := declarations(t)
 	checked := 0
 	for _, doc := range documents(t) {

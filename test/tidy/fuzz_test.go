@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // decoders are functions that turn bytes or text into values, by their names.
@@ -30,6 +32,7 @@ var through = map[string]string{
 // TestEveryDecoderIsFuzzed checks that a Fuzz function of the same package calls each decoder,
 // directly or through others. It goes by names only.
 func TestEveryDecoderIsFuzzed(t *testing.T) {
+	slow.Long(t)
 	callers := map[string]map[string]bool{} // package.name → functions that use it
 	found := map[string]string{}            // decoder → its package
 	targets := map[string][]string{}        // package → its Fuzz functions

@@ -6,11 +6,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestNoTestIsLost checks that a test is skipped only through package slow, which records it, and
 // that a part of `make test-slow` names each package with slow tests.
 func TestNoTestIsLost(t *testing.T) {
+	slow.Long(t)
 	skips := regexp.MustCompile(`\b(t|tb)\.(Skip|Skipf|SkipNow)\(`)
 	isSlow := regexp.MustCompile(`\bslow\.(Only|Sample)\(t\b`)
 	suite := strings.Join(readLines(t, filepath.Join(root, "internal/testkit/slow/suite.sh")), "\n")

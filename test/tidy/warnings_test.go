@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestEachWarningIsCaused checks that some test calls warningtest.Expect with each declared kind.
 func TestEachWarningIsCaused(t *testing.T) {
+	slow.Long(t)
 	expected := map[string]bool{}
 	call := regexp.MustCompile(`(?m)^[^/\n]*warningtest\.Expect\(t, warning\.(\w+),`)
 	err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {

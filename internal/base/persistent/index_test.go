@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // checkIndex fails unless the index has only pages of the map, each under its number.
@@ -30,6 +31,7 @@ func checkIndex(t *testing.T, m *Packed) {
 // TestIndexFollowsForksAndRollbacks changes a map at random, with nested checkpoints, and compares
 // each Seek with a plain map.
 func TestIndexFollowsForksAndRollbacks(t *testing.T) {
+	slow.Long(t)
 	type checkpoint struct {
 		m    Packed
 		want map[string]string

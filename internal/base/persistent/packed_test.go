@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestPackedIsAMapOfItsMoment changes a map at random, in runs that ascend, descend or jump, and
@@ -110,6 +111,7 @@ func comparePacked(t *rapid.T, m *Packed, want map[string]string) {
 
 // Records take little more than their bytes, in whatever order they come, and leave nothing.
 func TestPackedTakesLittle(t *testing.T) {
+	slow.Long(t)
 	const records = 50_000
 	for name, c := range map[string]struct {
 		number func(i int) int

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestPackedShrinks(t *testing.T) {
+	slow.Long(t)
 	const keys, pageOverhead = 10_007, 100
 	for _, stride := range []int{1, keys - 1, 3571} { // ascending, descending and scattered
 		for _, oneIn := range []int{2, 3, 10, 50, 200} {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // server stands for a node, and keeps the requests that it gets.
@@ -110,6 +111,7 @@ func TestScheduleOmitsNoRequest(t *testing.T) {
 }
 
 func TestErrorsAreCountedByCode(t *testing.T) {
+	slow.Long(t)
 	s := newServer(t)
 	s.node.With(func(n *webtest.Service) { n.Refuse = api.CodeNoLeader })
 	r, err := s.run(t, Options{})

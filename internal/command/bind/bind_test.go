@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestListenPortOfConnection checks that Listen waits for a port that an outgoing connection uses,
@@ -70,6 +71,7 @@ func TestListenPortOfConnection(t *testing.T) {
 }
 
 func TestListenWaitsForItsName(t *testing.T) {
+	slow.Long(t)
 	original := listen
 	defer func() { listen = original }()
 	var failures []error

@@ -110,6 +110,7 @@ func serve(t *testing.T) [Count]string {
 // The curl lines of docs/start/generals.md are typed as they stand there, but for the ports, and
 // print what stands below them.
 func TestCurlLines(t *testing.T) {
+	slow.Long(t)
 	slow.Needs(t, "curl")
 	page, err := os.ReadFile("../../../docs/start/generals.md")
 	if err != nil {
@@ -139,6 +140,7 @@ func TestCurlLines(t *testing.T) {
 
 // The calls of the exercise, each on every node.
 func TestCalls(t *testing.T) {
+	slow.Long(t)
 	addresses := serve(t)
 	call := func(i int, method, path, body string) string {
 		t.Helper()

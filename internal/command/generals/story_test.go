@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // reader reads a story while it is told. A line waits until on has returned.
@@ -36,6 +37,7 @@ func (r *reader) endsWith(t *testing.T, want string) {
 // Messengers are caught for longer than a general without hope would ask. These have hope: they go
 // on, the story says so, and all learn the hour once messengers arrive again.
 func TestAsksOn(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	story := &reader{}
 	c, err := pitch(t.Context(), Options{Hours: hours, Story: story})

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -127,6 +128,7 @@ func matches(got, want string) bool {
 }
 
 func TestIdentityOfMember(t *testing.T) {
+	slow.Long(t)
 	const abc = "{1=a:1,2=b:1,3=c:1}"
 	for _, c := range []struct {
 		name          string

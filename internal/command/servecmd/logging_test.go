@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/command/logqueue"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // gate is a writer that blocks until it is opened.
@@ -22,6 +23,7 @@ func (g *gate) Write(p []byte) (int, error) {
 // TestLogReaderStalls: nobody reads the log for a while. The program goes on, and drops the oldest
 // lines. The log says where lines are missing, in its own format.
 func TestLogReaderStalls(t *testing.T) {
+	slow.Long(t)
 	for _, c := range []struct{ format, notice, line string }{
 		{"text", " WRN dropped log lines: ", " line="},
 		{"json", `"level":"WARN","msg":"dropped log lines: `, `,"line":`},

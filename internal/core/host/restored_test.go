@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -387,11 +388,12 @@ func (r *simCluster) run(steps int) {
 // TestRestoredBootstrap: whichever nodes have the restored data, and whenever nodes crash, no node
 // leads or reads without it, the first entry is written once, and no write is lost or doubled.
 func TestRestoredBootstrap(t *testing.T) {
+	slow.Long(t)
 	for name, engine := range map[string]func(raft.Config, raft.Restored) replica.Engine{
 		"native": replica.Native.New,
 		"etcd":   func(c raft.Config, d raft.Restored) replica.Engine { return etcdraft.New(c, d) },
 	} {
-		for seed := range *restoreSeeds {
+		for seed := range slow.Rounds(8, *restoreSeeds) {
 			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
 				r := &simCluster{T: t, random: rand.New(rand.NewPCG(seed, 1)), engine: engine, faults: true}
 				r.prepare([]int{1, 3, 3, 5}[seed%4])

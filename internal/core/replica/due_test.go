@@ -6,6 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // timed is a store in which something is due a while after each write.
@@ -168,6 +169,7 @@ func TestTheCalendarIsCorrected(t *testing.T) {
 
 // TestRollingRestartKeepsLogTime: what will be due is not put off by the time since the last entry.
 func TestRollingRestartKeepsLogTime(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(6) {
 		o := defaults(3, seed)
 		o.dueMs = 3_600_000

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -33,6 +34,7 @@ func (n *node) copiesInLog(node raft.NodeID, boot, number uint64) (copies int) {
 // TestLeaderChangeAtEveryStep: whatever the moment at which the leader dies, hands over, or is
 // cut off for a while, every request takes effect once or not at all, as its caller was told.
 func TestLeaderChangeAtEveryStep(t *testing.T) {
+	slow.Long(t)
 	faults := []struct {
 		name  string
 		fault func(w *world, l *node)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // storm runs clients and faults against a cluster for a while, as its seed decides.
@@ -79,6 +80,7 @@ func stormFault(w *world) {
 // TestStorms runs short histories under loss, repetition, reordering, partitions, crashes, slow
 // disks and appliers, leader changes and snapshots, and judges every one of them.
 func TestStorms(t *testing.T) {
+	slow.Long(t)
 	histories := 160
 	if testing.Short() {
 		histories = 50

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/proof/logmodel"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // step is one entry of a history: what a command entry holds, or another kind with its data.
@@ -156,6 +157,7 @@ func (r *replica) applyStep(s step) statemachine.EntryDone {
 // TestAStateDoesWhatTheModelDoes compares all results of random histories, and what is known of
 // each request after each entry, with the model's.
 func TestAStateDoesWhatTheModelDoes(t *testing.T) {
+	slow.Long(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		r, m := newReplica(t), logmodel.NewLog(&journal{})
 		config, all := "config 0", []logmodel.Done(nil)

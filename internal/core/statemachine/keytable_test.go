@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // listRows returns each row as its key and reply.
@@ -32,6 +33,7 @@ func collidingKey(i int) string {
 
 // The table agrees with a list, and so do its snapshots while it changes.
 func TestKeyTableModel(t *testing.T) {
+	slow.Long(t)
 	table, random := newKeyTable(mixB), rand.New(rand.NewPCG(1, 2))
 	var want []string
 	var frozen keyRows
@@ -87,6 +89,7 @@ func TestKeyTableModel(t *testing.T) {
 
 // A slot that stays idle must not keep the replaced rows around it in memory.
 func TestKeyTableCompacts(t *testing.T) {
+	slow.Long(t)
 	if size := unsafe.Sizeof(packedRow{}); size > packedRowBytes {
 		t.Fatalf("a row takes %d bytes, and counts as %d", size, packedRowBytes)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func fenceOf(id api.RequestID) api.Request {
@@ -295,6 +296,7 @@ func TestKeptResultsGiveWay(t *testing.T) {
 }
 
 func TestFencesOfNodesAreBounded(t *testing.T) {
+	slow.Long(t)
 	r := limited(t, roomy)
 	b := api.Batch{Node: 3, Boot: 1, Number: 1}
 	for i := range uint64(4097) {

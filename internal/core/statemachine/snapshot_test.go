@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // full returns a replica that has some of everything a snapshot holds.
@@ -61,6 +62,7 @@ func stream(t testing.TB, w io.WriterTo) []byte {
 // TestBadSnapshotsAreRefused restores every truncation of a snapshot, and it with every byte
 // changed. No change may pass: the hash covers all of it.
 func TestBadSnapshotsAreRefused(t *testing.T) {
+	slow.Long(t)
 	t.Run("version 1", func(t *testing.T) { badSnapshots(t, stream(t, plain(t).Snapshot()), 1) })
 	t.Run("version 2", func(t *testing.T) { badSnapshots(t, stream(t, full(t).Snapshot()), 2) })
 	t.Run("version 3", func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // witness knows nothing of how a State decides: only what was executed, and what was said of whom.
@@ -117,6 +118,7 @@ func (w *witness) askAll() {
 // TestWhatIsToldIsTrue: no name is executed twice, nor after it was said to be over; nothing that
 // was executed is absent, refused or fenced.
 func TestWhatIsToldIsTrue(t *testing.T) {
+	slow.Long(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		w := &witness{t: rt, r: newReplica(t), executed: map[api.RequestID]uint64{},
 			boots: map[[2]uint64]bool{}, over: map[api.RequestID]ending{},

@@ -44,6 +44,7 @@ func promtool(t *testing.T, stdin []byte, args ...string) {
 func TestPromtoolAcceptsMetrics(t *testing.T) { promtool(t, allMetrics(), "check", "metrics") }
 
 func TestAlertsFire(t *testing.T) {
+	slow.Long(t)
 	promtool(t, nil, "check", "rules", "../../../deploy/alerts.yml")
 	promtool(t, nil, "test", "rules", "../../../deploy/alerts_test.yml")
 }

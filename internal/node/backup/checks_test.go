@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func (n *testNode) wantSuccessAge(least, most time.Duration) {
@@ -67,6 +68,7 @@ func flipByte(path string) error {
 // Whatever happens to a file, while the node runs or before it starts, the subfolder soon restores
 // the latest state again, and as many earlier ones as its intact files allow.
 func TestContinuousFindsDamage(t *testing.T) {
+	slow.Long(t)
 	cut := func(path string) error { return os.Truncate(path, HeaderOffset+5) }
 	for _, c := range []struct {
 		name   string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -144,6 +145,7 @@ func TestAcceptorThatSpeaksIsCutOff(t *testing.T) {
 // A paused peer accepts only what fits into the system's buffers. Send does not wait for it, its
 // queue stays within its limit, and in the end its connection is closed.
 func TestPeerThatReadsNothing(t *testing.T) {
+	slow.Long(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -7,11 +7,13 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // While the receiver does not read, a direct write fills the socket in the middle of a frame. The
 // rest of it, and all later messages, must follow in order.
 func TestDirectWriteFillsTheSocket(t *testing.T) {
+	slow.Long(t)
 	for name, security := range map[string]*Security{"plain": nil, "TLS": newSecurity(t)} {
 		t.Run(name, func(t *testing.T) {
 			reading := make(chan struct{})

@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -57,6 +58,7 @@ func TestForeignConnectionsCarryEverything(t *testing.T) {
 // Over a bare net.Pipe, a side that aborts the handshake and a side that goes on would both block
 // in a write, and report a timeout.
 func TestForeignConnectionsNameATLSMismatch(t *testing.T) {
+	slow.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		own, other := newSecurity(t), newSecurity(t)
 		distrusted := &Security{Server: own.Server, Client: own.Client.Clone()}

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -69,34 +70,35 @@ func (s *shelf) accept(_ raft.NodeID, meta raft.SnapshotMeta, size int64) (Incom
 	return s.Receive(meta, size)
 }
 
-// slow is an Incoming that calls functions before it writes and commits, and after it was closed.
-type slow struct {
+// slowIntake is an Incoming that calls functions before it writes and commits, and after it was
+// closed.
+type slowIntake struct {
 	Incoming
 	write, commit, closed func()
 }
 
-func (s slow) Close() error {
+func (s slowIntake) Close() error {
 	if s.closed != nil {
 		defer s.closed()
 	}
 	return s.Incoming.Close()
 }
 
-func (s slow) Write(b []byte) error {
+func (s slowIntake) Write(b []byte) error {
 	if s.write != nil {
 		s.write()
 	}
 	return s.Incoming.Write(b)
 }
 
-func (s slow) Commit(sum uint32) error {
+func (s slowIntake) Commit(sum uint32) error {
 	if s.commit != nil {
 		s.commit()
 	}
 	return s.Incoming.Commit(sum)
 }
 
-func (s *shelf) slowly(how slow) func(*Config) {
+func (s *shelf) slowly(how slowIntake) func(*Config) {
 	return func(c *Config) {
 		c.Accept = func(from raft.NodeID, m raft.SnapshotMeta, n int64) (Incoming, error) {
 			in, err := s.accept(from, m, n)
@@ -196,7 +198,7 @@ func TestShipGoesOnAfterABreak(t *testing.T) {
 	w := &wires{}
 	closed := make(chan struct{}, 3)
 	h1 := newHost(t, 1).start(w.use)
-	h2 := newHost(t, 2).start(b.slowly(slow{closed: func() { closed <- struct{}{} }}))
+	h2 := newHost(t, 2).start(b.slowly(slowIntake{closed: func() { closed <- struct{}{} }}))
 	meet(h1, h2)
 	for range 2 {
 		w.set(func(at int64, _ []byte) bool { return at < snapshotBytes/3 })
@@ -304,7 +306,7 @@ func TestShipSlowReceiver(t *testing.T) {
 	s.Content = counting{o, &read}
 	open, waits := make(chan struct{}), make(chan struct{}, 1000)
 	h1 := newHost(t, 1).start()
-	h2 := newHost(t, 2).start(b.slowly(slow{write: func() { waits <- struct{}{}; <-open }}))
+	h2 := newHost(t, 2).start(b.slowly(slowIntake{write: func() { waits <- struct{}{}; <-open }}))
 	meet(h1, h2)
 	shipped := make(chan error, 1)
 	go func() { shipped <- ship(t, h1, h2, s) }()
@@ -353,7 +355,7 @@ func TestShipBusyIsNotDead(t *testing.T) {
 		h2 := newHost(t, 2).start(func(c *Config) {
 			c.Listener = theirs
 			c.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return ours.dial(ctx) }
-		}, b.slowly(slow{commit: func() { time.Sleep(25 * time.Second) }}))
+		}, b.slowly(slowIntake{commit: func() { time.Sleep(25 * time.Second) }}))
 		meet(h1, h2)
 		if err := h1.tr.Ship(t.Context(), 2, s); err != nil {
 			t.Fatal(err)
@@ -366,6 +368,7 @@ func TestShipBusyIsNotDead(t *testing.T) {
 
 // TestShipNothingMoves: the sender gives up if the receiver accepts no more data.
 func TestShipNothingMoves(t *testing.T) {
+	slow.Long(t)
 	a := newShelf(t, 1)
 	_, s := a.snapshot(32<<20, 1)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -454,6 +457,7 @@ func TestShipNewerOfferWins(t *testing.T) {
 
 // TestShipEndsWithEitherSide: a transfer ends completely when its transport, context or peer ends.
 func TestShipEndsWithEitherSide(t *testing.T) {
+	slow.Long(t)
 	for name, end := range map[string]func(h1, h2 *host, cancel func()){
 		"sender":    func(h1, _ *host, _ func()) { h1.tr.Close() },
 		"context":   func(_, _ *host, cancel func()) { cancel() },
@@ -464,7 +468,7 @@ func TestShipEndsWithEitherSide(t *testing.T) {
 		o, s := a.snapshot(16<<20, 1)
 		waits, open := make(chan struct{}, 1000), make(chan struct{})
 		h1 := newHost(t, 1).start()
-		h2 := newHost(t, 2).start(b.slowly(slow{write: func() { waits <- struct{}{}; <-open }}))
+		h2 := newHost(t, 2).start(b.slowly(slowIntake{write: func() { waits <- struct{}{}; <-open }}))
 		meet(h1, h2)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)

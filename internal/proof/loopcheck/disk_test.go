@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // onDisk is a correct program with two files, unless it has a mistake.
@@ -87,6 +88,7 @@ func (d onDisk) run(p *Process) {
 }
 
 func TestFaultyDiskLoops(t *testing.T) {
+	slow.Long(t)
 	faults := map[string]fault{}
 	for mistake, want := range map[string][]string{
 		"no position":              {"passes no position", "was restarted after commands[0]"},
@@ -105,6 +107,7 @@ func TestFaultyDiskLoops(t *testing.T) {
 }
 
 func TestCorrectDiskLoops(t *testing.T) {
+	slow.Long(t)
 	expectPasses(t, map[string]func(*Process){
 		"commits at Flush":     onDisk{}.run,
 		"commits each command": onDisk{commitsEach: true}.run,

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // commands have two keys at most, which is the hardest case for the order of a map.
@@ -170,6 +171,7 @@ func expectPasses(t *testing.T, programs map[string]func(*Process)) {
 const atList = `the reply to commands[2] = "list" differs`
 
 func TestFaultyReplies(t *testing.T) {
+	slow.Long(t)
 	calls, isWarm := 0, false
 	expectFaults(t, map[string]fault{
 		"clock":  {listing(func() any { return time.Now().UnixNano() }), []string{atList, causeClock}},
@@ -213,6 +215,7 @@ func TestFaultyReplies(t *testing.T) {
 }
 
 func TestFaultySnapshots(t *testing.T) {
+	slow.Long(t)
 	live := func(s *state) *state { return s }
 	shallow := func(s *state) *state { return &state{s.Values, s.Count} }
 	expectFaults(t, map[string]fault{
@@ -258,6 +261,7 @@ func TestFaultySnapshots(t *testing.T) {
 }
 
 func TestFaultyLoops(t *testing.T) {
+	slow.Long(t)
 	expectFaults(t, map[string]fault{
 		"panic": {
 			listing(func() any { panic("boom") }),
@@ -291,6 +295,7 @@ func TestHangingLoop(t *testing.T) {
 }
 
 func TestCorrectLoops(t *testing.T) {
+	slow.Long(t)
 	reuseGob := func(s *state, r io.Reader) error {
 		clear(s.Values) // an empty map has a longer encoding than none
 		s.Count = 0
@@ -390,6 +395,7 @@ func TestNoteOfEqualReplies(t *testing.T) {
 }
 
 func TestNoteOfStuckClock(t *testing.T) {
+	slow.Long(t)
 	set(t, &pauseTimeout, 100*time.Millisecond)
 	outside := make(chan int)
 	defer close(outside)

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // breakable starts a cluster that makes faults. Nobody stands by himself within the election
@@ -76,6 +77,7 @@ func (b *broken) leader() (leader uint64, others [2]uint64) {
 // A leader that is cut off commits nothing, and another is elected. Once it is healed, it gives up
 // what it had written.
 func TestCutOffLeader(t *testing.T) {
+	slow.Long(t)
 	t.Parallel() // it mostly waits
 	b := breakable(t, 2*time.Second, patience)
 	old, others := b.leader()
@@ -110,6 +112,7 @@ func TestCutOffLeader(t *testing.T) {
 
 // A leader whose disk hangs gives up, and follows again once it works.
 func TestStalledDisk(t *testing.T) {
+	slow.Long(t)
 	t.Parallel() // it mostly waits
 	b := breakable(t, time.Second, time.Second)
 	old, others := b.leader()

@@ -11,11 +11,12 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 func TestQueueMetricsAreBoundedAndNarrowed(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c, log := alone(t), &warningtest.Log{}
 	c.HTTP, c.Node.Logger, c.QueueMetrics = "127.0.0.1:0", log.Logger(), []string{"b", "a1", "a", "a"}
 	c.Queues = &QueueListing{storeapi.QueuesQuery, storeapi.DecodeQueues}

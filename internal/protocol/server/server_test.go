@@ -26,9 +26,13 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	slow.Overlap()
+	goleak.VerifyTestMain(m)
+}
 
 // patience is how long a test waits for what must come; it bounds failures only.
 const patience = time.Minute
@@ -232,6 +236,7 @@ func TestDamagedData(t *testing.T) {
 // TestHangUp: the node ends while it writes an answer. The client still gets the whole answer. A
 // request without an answer does not delay the end.
 func TestHangUp(t *testing.T) {
+	slow.Waits(t)
 	began, write, never := make(chan struct{}, 2), make(chan struct{}), make(chan struct{})
 	front := web.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began <- struct{}{}

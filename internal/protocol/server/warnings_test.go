@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs/certstest"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/protocol/web"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
@@ -136,7 +137,7 @@ func TestWarningOfAFailingBackup(t *testing.T) {
 }
 
 func TestWarningsOfTheTokensFile(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := alone(t)
 	c.Tokens, c.AllowPlain = writeFile(t, filepath.Join(t.TempDir(), "tokens"), ""), true
 	n := startWatched(t, c).Node
@@ -160,7 +161,7 @@ func peerFiles(t *testing.T, root *certstest.Cert, chain ...*certstest.Cert) cer
 }
 
 func TestWarningsOfCertificates(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c, root := alone(t), certstest.Root("root")
 	c.TLS = peerFiles(t, root, root.Node(certstest.Days(-9, -1)))
 	c.TLS.HTTP, c.TLS.ClientCA = c.TLS.Peer, c.TLS.PeerCA
@@ -182,7 +183,7 @@ func TestWarningsOfCertificates(t *testing.T) {
 
 // The files of one node agree with each other, but not with those of its peer.
 func TestWarningOfANodeWithAnotherCA(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	old, next := certstest.Root("old"), certstest.Root("next")
 	first, second := alone(t), alone(t)
 	second.Node.ID, first.Node.Cluster[2] = 2, second.Node.Cluster[1]
@@ -202,7 +203,7 @@ func TestWarningOfANodeWithAnotherCA(t *testing.T) {
 }
 
 func TestWarningOfAWrongClock(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	first, second := alone(t), alone(t)
 	second.Node.ID, first.Node.Cluster[2] = 2, second.Node.Cluster[1]
 	second.Node.Cluster, second.Node.WallClockError = first.Node.Cluster, 24*time.Hour

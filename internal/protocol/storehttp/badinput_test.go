@@ -7,10 +7,12 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // Every route, every kind of bad input: the right code, nothing done, nothing left out.
 func TestBadInput(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	f.Curl("/v1/stacks/a/push", "1")
 	before := f.Service.Ops()

@@ -7,9 +7,11 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestJobsNeedClusterVersion5(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	f.Service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.JobsSince - 1 })
 	refused := func(method, path, body string) {

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // What a request was answered is told in the shape of that request's answers, whatever it was.
 func TestResultsHaveTheirShape(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	for range 520 { // the session's id then reads like a reply of the store, byte for byte
 		f.Curl("/v1/stacks/many/push", "1")

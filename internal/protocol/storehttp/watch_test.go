@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // watcher reads the events of a watch.
@@ -117,6 +118,7 @@ func (w *watcher) passes(id string) {
 // Changes of other keys push the last event of a watcher out of what nodes keep. So a node tells
 // him how far it is, soon and when it stops. He goes on from there, and has missed nothing.
 func TestWatchOfQuietKeys(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	w := startWatch(f, "?prefix=quiet", "")
 	f.Call("PUT", "/v1/kv/other", []byte("x"))
@@ -168,6 +170,7 @@ func TestWatchFromTheFuture(t *testing.T) {
 }
 
 func TestWatchQueue(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	wantTurn := func(w *watcher) {
 		t.Helper()

@@ -22,6 +22,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/storehttp"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // secureNode is a node with TLS, and with the tokens "root", "reader" and "shop".
@@ -116,6 +117,7 @@ func inline(commands string) string {
 }
 
 func TestEveryFailedLoginIsCountedOnce(t *testing.T) {
+	slow.Waits(t)
 	n := startSecureNode(t)
 	ports := map[string]string{"http": n.nodes[0].Address(), "redis": n.resp[0], "peer": n.peer}
 	want := n.authFailures()

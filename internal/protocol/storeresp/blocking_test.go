@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // block sends each command on a connection of its own to a node, and waits until it is blocked.
@@ -19,7 +21,7 @@ func (c *cluster) block(node int, commands ...string) (blocked []client) {
 }
 
 func TestBlockingKindsShareAName(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	r := c.connect(0)
 	b := c.block(1, "BLPOP k 0", "XREAD BLOCK 0 STREAMS k 5", "BZPOPMAX k 0", "BZPOPMIN other k 0",
@@ -38,7 +40,7 @@ func TestBlockingKindsShareAName(t *testing.T) {
 }
 
 func TestBlockingReadOfStreams(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 1, nil)
 	r := c.connect(0)
 	r.run("XADD s 1 f old; XREAD BLOCK 1 STREAMS s $; BZPOPMIN z 0.001", `"1-0"; *nil; *nil`,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestBrowserCannotRunCommands(t *testing.T) {
@@ -38,6 +39,7 @@ func TestLongPipeline(t *testing.T) {
 }
 
 func TestTokens(t *testing.T) {
+	slow.Waits(t)
 	path, lines := filepath.Join(t.TempDir(), "tokens"), ""
 	for _, token := range []string{"root admin ", "reader read ", "shop write shop."} {
 		name, _, _ := strings.Cut(token, " ")
@@ -67,6 +69,7 @@ func TestTokens(t *testing.T) {
 
 // Without a majority, a retryable prefix must mean that nothing was applied.
 func TestOutcomesWithoutAMajority(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	leader := -1
 	poll.Eventually(t, "a leader", func() bool {
@@ -93,6 +96,7 @@ func TestOutcomesWithoutAMajority(t *testing.T) {
 }
 
 func TestStoppingNodeClosesBlockedClients(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 1, nil)
 	blocked := c.connect(0)
 	blocked.send("BLPOP q 0; INCR n")

@@ -6,10 +6,11 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestDeliveryOfAnEntryAboveTheReplyLimit(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	r, add := startCluster(t, 1, withoutTimeouts).connect(0), []string{"XADD", "s", "1"}
 	for range 17 {
 		add = append(add, "page", strings.Repeat("x", 1<<20))

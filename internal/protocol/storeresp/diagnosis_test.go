@@ -9,12 +9,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 // On a busy machine any command may be slow, so this test only looks for entries.
 func TestSlowlogNamesScriptKeyAndClient(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 2, withoutTimeouts)
 	r := c.connect(0)
 	sha := r.do("SCRIPT", "LOAD", "for i = 1, 1.8e7 do end").Text

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // These tests cover the state of a connection after a failure. TestFailures in the module
@@ -42,6 +43,7 @@ func TestFailedWatchGuardsOnlyItsPipeline(t *testing.T) {
 }
 
 func TestWatchedOnceCanBeRetried(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	for node := range 3 {
 		c.connect(node).run("WATCH q; MULTI; LPUSH q a; ONCE k EXEC", "+OK; +OK; +QUEUED; [:1]")
@@ -52,6 +54,7 @@ func TestWatchedOnceCanBeRetried(t *testing.T) {
 }
 
 func TestOnceWithRequestID(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	c.connect(0).run("SET warm 1", "+OK")
 	poll.Eventually(t, "the cluster version", func() bool {
@@ -106,7 +109,7 @@ func TestExecChecksPermissionsAgain(t *testing.T) {
 }
 
 func TestConnectionsEndAtANodeWithoutAMajority(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	worker, shared, pooled := c.connect(0), c.connect(0), c.connect(0)
 	worker.send("BRPOP jobs 0; INCR n")
@@ -142,7 +145,7 @@ func TestConnectionsEndAtANodeWithoutAMajority(t *testing.T) {
 }
 
 func TestConnectionWithoutATokenGetsLittle(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 1, nil)
 	c.setRole(operation.Writer, "")
 	silent, long, r := c.connect(0), c.connect(0), c.connect(0)

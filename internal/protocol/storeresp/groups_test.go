@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func awaitEntry(group, consumer string) string {
@@ -11,7 +13,7 @@ func awaitEntry(group, consumer string) string {
 }
 
 func TestGroupsWakeOneConsumerEach(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 3, withoutTimeouts)
 	r := c.connect(0)
 	r.run("XGROUP CREATE s g 0 MKSTREAM; XGROUP CREATE s h 0", "+OK; +OK")

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // failingHandover is how long a single node holds back writes, since no other node takes over.
@@ -29,6 +30,7 @@ func startHandingOver(t *testing.T) (*cluster, *stallingStore, server.Protocol) 
 }
 
 func TestHandoverHoldsBackWrites(t *testing.T) {
+	slow.Long(t)
 	c, _, port := startHandingOver(t)
 	reader, stays, leaves, worker := c.connect(0), c.connect(0), c.connect(0), c.connect(0)
 	leaves.run("PING", "+PONG")
@@ -59,6 +61,7 @@ func TestHandoverHoldsBackWrites(t *testing.T) {
 }
 
 func TestHandoverWaitsForWritesInFlight(t *testing.T) {
+	slow.Long(t)
 	c, s, port := startHandingOver(t)
 	r := c.connect(0)
 	s.stall(t)
@@ -92,7 +95,7 @@ func TestHandoverLetsAPipelineFinish(t *testing.T) {
 
 // A client that half-closes gets a reply to each command that has run, and an error for the rest.
 func TestHalfClosedLoadAtAChangeOfTheMaster(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	const pushes = 1000 // they arrive in several reads
 	c := startCluster(t, 2, func(c *server.Config) { advertiseNames(c); c.RESPWait = timeout })
 	c.elect(0, 0, 0, 1)

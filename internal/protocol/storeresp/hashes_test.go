@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestHashesAndSets(t *testing.T) {
@@ -38,7 +39,7 @@ func TestHashesAndSets(t *testing.T) {
 }
 
 func TestMembersLimitOnlyWrites(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	r, add := startCluster(t, 1, withoutTimeouts).connect(0), []string{"SADD", "s"}
 	for i := range redis.MaxMembers + 1 {
 		add = append(add, strconv.Itoa(i))

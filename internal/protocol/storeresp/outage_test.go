@@ -17,6 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // stallingStore applies no command while its gate is locked, so outcomes stay unknown.
@@ -93,6 +94,7 @@ func TestPopsOfAClientThatLeftAreReturned(t *testing.T) {
 }
 
 func TestPopWaitsLongerThanOtherWrites(t *testing.T) {
+	slow.Long(t)
 	c, s := startStalling(t, nil)
 	worker, single, mixed := c.connect(0), c.connect(0), c.connect(0)
 	worker.run("RPUSH l a b; RPUSH purged a", ":2; :1")
@@ -147,6 +149,7 @@ func TestUnwrittenItemsAreReturned(t *testing.T) {
 }
 
 func TestWaitClosesInPlaceOfAnError(t *testing.T) {
+	slow.Long(t)
 	c, s := startStalling(t, func(c *server.Config) { c.RESPWait = 3 * time.Second })
 	r, once := c.connect(0), c.connect(0)
 	r.run("SET k 1", "+OK")
@@ -158,7 +161,7 @@ func TestWaitClosesInPlaceOfAnError(t *testing.T) {
 }
 
 func TestWaitOutlastsAnOutage(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 3, func(c *server.Config) { c.RESPWait, c.Node.Faults = 2*timeout, true })
 	worker, subscriber, r, left := c.connect(0), c.connect(0), c.connect(0), c.connect(0)
 	subscriber.run("SUBSCRIBE news", "…")
@@ -182,7 +185,7 @@ func TestWaitOutlastsAnOutage(t *testing.T) {
 
 // A pipeline may arrive in pieces, and redis-rb does not resend one that has a part of its replies.
 func TestStopDoesNotTakeASlowCommitForSilence(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	for range 10 { // a busy machine can use up the second for which the node waits
 		s := &stallingStore{Store: store.New()}
 		c := startCluster(t, 1, func(c *server.Config) {
@@ -206,7 +209,7 @@ func TestStopDoesNotTakeASlowCommitForSilence(t *testing.T) {
 }
 
 func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	var status api.Status
 	poll.Eventually(t, "a leader", func() bool {
@@ -241,6 +244,7 @@ func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
 
 // A pop may take more items than a push over HTTP may add.
 func TestLargePopIsReturned(t *testing.T) {
+	slow.Waits(t)
 	const count = 30_000
 	c := startCluster(t, 1, withoutTimeouts)
 	r, slow := c.connect(0), c.connect(0)

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // forms has the arguments of the commands whose row in the table does not give a valid call. NAME
@@ -119,7 +120,7 @@ func (n secureNode) logInTo(token string, database int) client {
 // TestPrefixMatrix sends every command of the table with the token of the prefix shop/, in every
 // database: with names inside the prefix, and with each name in turn outside it.
 func TestPrefixMatrix(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	n, cells := startSecureNode(t), 0
 	root, listener := n.logInTo("root", 0), n.logInTo("root", 0)
 	listener.run("CLIENT SETNAME secret; SUBSCRIBE secret; PSUBSCRIBE secret?", "+OK; …; …")

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
@@ -53,7 +54,7 @@ func (c client) awaitRefilled(name string, items int) {
 }
 
 func TestReturnOfAPopAboveTheRequestLimit(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 1, withoutTimeouts)
 	c.http(`PUT /v1/settings {"max_script_bytes":268435456}`, "", "200 …")
 	r := c.connect(0)
@@ -76,7 +77,7 @@ func (s *refusingStore) Apply(ctx *statemachine.Context, command []byte) statema
 }
 
 func TestReturnThatIsRefusedBlocksNoOther(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	var log warningtest.Log
 	s := &refusingStore{Store: store.New()}
 	c := startCluster(t, 1, func(c *server.Config) {

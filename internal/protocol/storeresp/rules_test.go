@@ -8,12 +8,14 @@ import (
 
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // These tests cover what differs from Redis. The module redisclients compares the rest with a real
 // redis-server.
 
 func TestOneKeyspace(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	r := c.connect(1)
 	r.run("LPUSH q a b c d", ":4")
@@ -51,6 +53,7 @@ func TestDecisions(t *testing.T) {
 }
 
 func TestTimeGoesOnInAnIdleCluster(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	r := c.connect(2)
 	r.run("LPUSH q a; PEXPIRE q 50; SET k v EX 1000", ":1; :1; +OK")
@@ -87,6 +90,7 @@ func TestLargeRepliesAreWhole(t *testing.T) {
 }
 
 func TestWatchSeesEveryChange(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	r, other := c.connect(0), c.connect(1)
 	for _, x := range [][4]string{ // before, between WATCH and EXEC, the replies to that, and to EXEC
@@ -104,6 +108,7 @@ func TestWatchSeesEveryChange(t *testing.T) {
 }
 
 func TestBlocking(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	r, left, first, second := c.connect(0), c.connect(0), c.connect(0), c.connect(0)
 	for i, blocked := range []client{left, first, second} {
@@ -122,6 +127,7 @@ func TestBlocking(t *testing.T) {
 
 // A scan goes on at any node, and misses no name while the caller deletes what it finds.
 func TestScanAcrossNodes(t *testing.T) {
+	slow.Waits(t)
 	c := startCluster(t, 3, nil)
 	clients := []client{c.connect(0), c.connect(1), c.connect(2)}
 	for i := range 50 {

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // eval returns the inline command for a script without keys.
@@ -41,6 +42,7 @@ func startForScripts(t *testing.T, size int, options ...func(*server.Config)) *c
 }
 
 func TestScriptsAreReplicated(t *testing.T) {
+	slow.Long(t)
 	c := startForScripts(t, 3)
 	a, b, digest := c.connect(0), c.connect(1), redis.DigestOf([]byte(increment))
 	a.run(evalSHA(increment)+"; "+eval(increment)+"; "+evalSHA(increment), "-NOSCRIPT…; :1; :2")

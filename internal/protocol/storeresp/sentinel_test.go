@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const askMaster = "SENTINEL get-master-addr-by-name drystone"
@@ -59,7 +60,7 @@ func (c client) expectSwitch(head string, from, to any) {
 }
 
 func TestSentinelReplies(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c, _ := startWithTokens(t, 3)
 	c.elect(1, 1, 0, 1, 2)
 	root, subscriber := c.connect(0), c.connect(0)
@@ -91,7 +92,7 @@ func TestSentinelReplies(t *testing.T) {
 }
 
 func TestSentinelAnnouncements(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c, _ := startWithTokens(t, 3)
 	c.elect(0, 0, 0, 1, 2)
 	channel, pattern, asked, other := c.connect(1), c.connect(2), c.connect(0), c.connect(0)
@@ -120,7 +121,7 @@ func TestSentinelAnnouncements(t *testing.T) {
 }
 
 func TestSentinelLeaderWithoutPort(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 3, func(c *server.Config) {
 		if advertiseNames(c); c.Node.ID == 1 {
 			c.RESP.Close()
@@ -137,7 +138,7 @@ func TestSentinelLeaderWithoutPort(t *testing.T) {
 }
 
 func TestSentinelKeepsMasterWhileWaiting(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 2, func(c *server.Config) { advertiseNames(c); c.RESPWait = timeout })
 	c.elect(0, 0, 0, 1)
 	c.nodes[1].Close(context.Background())
@@ -158,7 +159,7 @@ func startWithSentinelPorts(t *testing.T) (c *cluster, ports []string) {
 }
 
 func TestSentinelPort(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c, ports := startWithSentinelPorts(t)
 	c.connect(0).run("INFO server", "…redis_mode:standalone…")
 	c.resp = ports
@@ -180,7 +181,7 @@ func TestSentinelPort(t *testing.T) {
 // TestSentinelClientsOfJavaAndDotNet sends what Jedis 7.5, Redisson 3.52 and StackExchange.Redis
 // 3.1 were recorded to send, and checks the parts of the replies that they depend on.
 func TestSentinelClientsOfJavaAndDotNet(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	const ask, first = "SENTINEL GET-MASTER-ADDR-BY-NAME drystone", `["node1.invalid" "6379"]`
 	c, ports := startWithSentinelPorts(t)
 	c.resp = append(c.resp, ports[1])

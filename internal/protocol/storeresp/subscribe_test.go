@@ -11,10 +11,11 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/protocol/server"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestPubSubHasOneOrder(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	const each = 300
 	c := startCluster(t, 3, nil)
 	var subscribers []client
@@ -60,7 +61,7 @@ func TestPubSubDeliversOnce(t *testing.T) {
 }
 
 func TestPubSubWhileBlockedOrSending(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c := startCluster(t, 1, nil)
 	r, s := c.connect(0), c.connect(0)
 	s.run("HELLO 3; PSUBSCRIBE c*; BLPOP q 0", `%…; >["psubscribe" "c*" :1]`)
@@ -97,7 +98,7 @@ func startWithTokens(t *testing.T, size int) (_ *cluster, file string) {
 }
 
 func TestPubSubWithTokens(t *testing.T) {
-	t.Parallel()
+	slow.Waits(t)
 	c, file := startWithTokens(t, 1)
 	root, reader, shop := c.connect(0), c.connect(0), c.connect(0)
 	reader.run("SUBSCRIBE +sdown c; PUBSUB NUMPAT", "-NOAUTH …; -NOAUTH …",

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestMethods(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	f.Curl("/v1/stacks/a/push", "1")
 	routes := map[string]string{

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // budgetIs waits until the usage of the budget meets a condition.
@@ -33,6 +34,7 @@ func unused(bytes int64, waiting int) bool { return bytes == 0 && waiting == 0 }
 // With the budget used up, every request with a large body or reply is refused and changes nothing,
 // and small requests go on. Afterwards the same requests succeed.
 func TestBudgetRefusesLargeRequests(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	large := strings.Repeat("x", 100_000)
 	f.Call("PUT", "/v1/kv/k", []byte(large))

@@ -13,10 +13,12 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // The Go client and the front understand each other: any name, any bytes.
 func TestClient(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	c, err := client.New(client.Options{Endpoints: []string{f.Address}})
 	if err != nil {
@@ -93,6 +95,7 @@ func TestClientCodes(t *testing.T) {
 
 // The answer is lost again and again, and yet each push takes effect once.
 func TestClientOnBadDays(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	c, _ := client.New(client.Options{
 		Endpoints: []string{f.Address}, HTTP: &http.Client{Transport: &badDays{service: f.Service}},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // kept is a connection that a client keeps.
@@ -139,6 +140,7 @@ func TestWaitersLeaveRoom(t *testing.T) {
 
 // TestStalledBodiesMakeRoom: who sends half a body, and then nothing, holds up nobody else.
 func TestStalledBodiesMakeRoom(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	allowDescriptors(f, descriptors32)
 	for range 12 {

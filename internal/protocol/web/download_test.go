@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // largeExport returns a node whose export does not fit into the buffers of a socket.
@@ -29,6 +30,7 @@ func tryDownload(f *apitest.Server, path string) int {
 }
 
 func TestExportKeepsItsMomentAndItsSlot(t *testing.T) {
+	slow.Long(t)
 	f := largeExport(t, gateway.Config{HeapFull: func() bool { return true }})
 	var stream io.Reader
 	for range 4 {
@@ -46,6 +48,7 @@ func TestExportKeepsItsMomentAndItsSlot(t *testing.T) {
 }
 
 func TestExportEnds(t *testing.T) {
+	slow.Long(t)
 	var heapFull atomic.Bool
 	f := largeExport(t, gateway.Config{HeapFull: heapFull.Load})
 	wantCut := func(why string, cause func()) {

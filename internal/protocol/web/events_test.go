@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // readEvents reads the data of events until one has the text, and returns the last id.
@@ -54,6 +55,7 @@ func readEvents(f *apitest.Server, query, last, text string) (data []string, id 
 }
 
 func TestEventsResume(t *testing.T) {
+	slow.Long(t)
 	hub := events.NewHub(1)
 	f := apitest.StartWith(t, gateway.Config{Events: hub})
 	tell := func(n int) { hub.Tell(events.Skipped{Count: uint64(n)}) }
@@ -86,6 +88,7 @@ func TestEventsResume(t *testing.T) {
 // Of nodes that tell nothing the one that is asked says why: they are dead, frozen, or of an older
 // version.
 func TestEventsOfAbsentNodes(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.StartWith(t, gateway.Config{Events: events.NewHub(1)})
 	f.API.Config().Others = httpclient.Direct.Transport
 	frozen, err := net.Listen("tcp", "127.0.0.1:0") // the system takes connections for it

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // names are any UTF-8: each of these is a stack of its own.
@@ -24,6 +25,7 @@ var names = []string{
 }
 
 func TestNames(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	for i, name := range names {
 		path := "/v1/stacks/" + everyByte(name)

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // samples are requests that each operation takes, as method, path and body; full is a stack with
@@ -250,6 +251,7 @@ func sendSample(f *apitest.Server, sample string, d day) {
 
 // The document has the routes that the server has, and no others.
 func TestEveryRouteIsDocumented(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	routes := f.API.Routes()
 	var documented []string
@@ -303,6 +305,7 @@ func TestEveryParameterIsDocumented(t *testing.T) {
 // Every code of the table is documented under each of its statuses, every response and schema of
 // the components is used, and everything is described.
 func TestDocumentIsWhole(t *testing.T) {
+	slow.Waits(t)
 	d := apitest.StoreDocument()
 	text := string(apitest.StoreAPI.OpenAPI())
 	for _, kind := range []string{"parameters", "headers", "requestBodies", "responses", "schemas"} {

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // promisedRoles repeats the table in docs/operate/tokens.md for the routes that the store does not
@@ -104,6 +105,7 @@ func wantAccess(f *apitest.Server, name, sample string, want int) {
 // TestPermissionMatrix calls every route with every role and prefix. TestEveryRouteIsDocumented
 // guarantees that the document has all routes of the router.
 func TestPermissionMatrix(t *testing.T) {
+	slow.Waits(t)
 	cells := 0
 	for _, o := range apitest.StoreDocument().Operations {
 		needs, sample := promisedRole(t, o), strings.ReplaceAll(samples[o.ID][0], "LEASE", "1")

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var update = flag.Bool("update", false, "write golden files and docs/reference/errors.md anew")
@@ -29,6 +30,7 @@ func writeFile(t *testing.T, name string, data []byte) {
 
 // docs/reference/errors.md is the table, and the node serves its sections.
 func TestErrorsPage(t *testing.T) {
+	slow.Long(t)
 	const file = "../../../docs/reference/errors.md"
 	if *update {
 		writeFile(t, file, []byte(web.ErrorsPage(apitest.Application)))

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // scene is what a user meets on a bad day: each request of it and each reply to it are in a golden
@@ -27,6 +28,7 @@ var scenes = slices.Concat(refusals, memberScenes, clusterScenes, sessionScenes,
 
 // Every scene reads as its golden file has it.
 func TestScenes(t *testing.T) {
+	slow.Waits(t)
 	names := map[string]bool{}
 	for _, s := range scenes {
 		if names[s.name] {

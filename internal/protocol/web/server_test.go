@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A panic of a handler ends its request and nothing else; what it says depends on how far the
@@ -145,6 +146,7 @@ func TestDrainWithBodiesUnderWay(t *testing.T) {
 // Whoever sends a body that nobody asked for is answered all the same, whether the rest of it
 // comes or not.
 func TestUnreadBody(t *testing.T) {
+	slow.Waits(t)
 	f := apitest.Start(t)
 	const slow = "Host: localhost\r\nDrystone-Timeout: 50ms\r\nContent-Length: 10\r\n"
 	for request, status := range map[string]int{
@@ -243,6 +245,7 @@ func TestDeadlineReachesTheService(t *testing.T) {
 // Who asks for a large reply and does not take it is let go: all of it is held until then. One that
 // is taken is whole, and its connection serves the next.
 func TestReplyThatNobodyReads(t *testing.T) {
+	slow.Long(t)
 	reply := make([]byte, 16<<20)
 	sent := make(chan struct{}, 2)
 	large := func(x *web.Exchange) {

@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // take is an operation of an application: it pops, and waits until there is something.
@@ -124,6 +125,7 @@ func TestCallLeft(t *testing.T) {
 
 // The input of a read by GET is after the ?: fields by their names, and anything else as value.
 func TestInputInParameters(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	echo := func(name, input string) operation.Description {
 		var sent string

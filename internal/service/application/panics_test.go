@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // history is one log and the nodes that apply it, each at its own pace.
@@ -95,6 +96,7 @@ func (h *history) finish() {
 // Operations, timers and upgrades panic, while nodes restart, take snapshots and get a release that
 // fixes the panics. All nodes end with the same state.
 func TestPanicsInRandomHistories(t *testing.T) {
+	slow.Long(t)
 	newRelease := func(fixed bool) *App {
 		app := New[table]("table")
 		half := func(t *table, ctx Context, fails bool) {

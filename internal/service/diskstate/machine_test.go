@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/service/application"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var errCrash = errors.New("the power is cut")
@@ -86,6 +87,7 @@ func content(t *testing.T, w io.WriterTo) []byte {
 // The power is cut at any write of the journal, and before any commit. Each command takes effect
 // once, and has the same reply whenever the node applies it.
 func TestPowerCuts(t *testing.T) {
+	slow.Long(t)
 	const commands = 200
 	log := make([]byte, commands)
 	for i := range log {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/service/exact"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var seeds = flag.Uint64("seeds", 200, "how many types and values TestGenerated tries")
@@ -287,6 +288,7 @@ func TestCyclesThatCannotBeSaved(t *testing.T) {
 }
 
 func TestRestoredBehavesAlike(t *testing.T) {
+	slow.Long(t)
 	defer debug.SetMaxStack(debug.SetMaxStack(32 << 20))
 	var s struct {
 		List  *link

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -163,6 +164,7 @@ func (w *world) survive() error {
 }
 
 func TestCrashAtEveryOperation(t *testing.T) {
+	slow.Long(t)
 	const steps = 40
 	seeds := uint64(5)
 	if testing.Short() {
@@ -193,6 +195,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 // TestCrashInAStart: a process ends, by itself or because a sync failed. Then the power fails in
 // any operation of the next start. Everything acknowledged is there, and the log works.
 func TestCrashInAStart(t *testing.T) {
+	slow.Long(t)
 	for failing := 0; ; failing++ { // 0: none fails
 		w := newWorld(1)
 		w.mem.SetGarble(100)
@@ -245,6 +248,7 @@ func (w *world) crashEachStart(luck uint64) (n int, err error) {
 }
 
 func TestCrashLoop(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(60) {
 		w := newWorld(1000 + seed)
 		for range 25 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -108,13 +109,15 @@ func (h history) check(mem *disk.Mem, missing int, usable bool) error {
 func telling(off int64) bool { return off%sectorBytes < 600 || off%97 == 0 }
 
 func TestEveryFlippedByte(t *testing.T) {
+	slow.Long(t)
 	h := makeHistory(t, 3, 30, tiny(1))
 	name, size, beforeLast, _ := newest(t, h.mem)
 	names, err := h.mem.Dir().List()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range names[max(0, len(names)-3):] {
+	files := slow.Rounds(1, 3)
+	for _, file := range names[max(0, len(names)-files):] {
 		for off := range int64(4 * sectorBytes) {
 			if !telling(off) {
 				continue

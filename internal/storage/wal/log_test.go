@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -190,6 +191,7 @@ func TestBigEntry(t *testing.T) {
 // TestFullDisk: appends fail while the disk is full. No data is lost, and they work again when
 // there is space.
 func TestFullDisk(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(350) {
 		w := newWorld(seed)
 		l, err := w.boot()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -60,6 +61,7 @@ func newLogWithNextSpare(t *testing.T, seed uint64) *loadedLog {
 // Few segments are filled with zeros, which would double the bytes written, and no roll finds the
 // spare missing.
 func TestRecycleBytesWritten(t *testing.T) {
+	slow.Long(t)
 	const entryBytes, perSegment = 128<<10 - 512, 16
 	for _, perSnapshot := range []int{perSegment / 3, perSegment - 1, perSegment, perSegment + 1} {
 		l := newLoadedLog(t, 1, Options{Node: 1, SegmentBytes: perSegment << 17}, entryBytes)
@@ -91,6 +93,7 @@ func TestRecycleBytesWritten(t *testing.T) {
 // TestRecycleCrash: the power fails in each operation while files that are full of old groups
 // become segments again. The log has what was acknowledged, and at most the interrupted entry.
 func TestRecycleCrash(t *testing.T) {
+	slow.Long(t)
 	for n, crashed := 1, true; crashed; n++ {
 		for luck := range uint64(8) {
 			l := newLogWithNextSpare(t, luck<<32+uint64(n))

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/rules"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 type testStore struct{ keyspace.Editor }
@@ -76,6 +77,7 @@ func TestTimeLeft(t *testing.T) {
 
 // The reference is the store itself: it ends the leases, and then gives out every item.
 func TestReservedItemsAreWhereTheyWouldReturn(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(500) {
 		s, r := newStore(), rand.New(rand.NewPCG(seed, 0))
 		l := s.CreateStack("s")

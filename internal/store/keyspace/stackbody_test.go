@@ -9,11 +9,13 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/rules"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestListBodyIsInvisible changes two equal stacks at random. One has a body after each step, and
 // the other only if it must.
 func TestListBodyIsInvisible(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(200) {
 		var editors [2]Editor
 		for i := range editors {

@@ -4,9 +4,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestUndoLogIsBounded(t *testing.T) {
+	slow.Long(t)
 	for _, nested := range []bool{false, true} {
 		e := newTestEditor()
 		largeSet(e, 1000)
@@ -59,6 +62,7 @@ func TestNameFilterDropsOnlyDeletedNames(t *testing.T) {
 }
 
 func TestUndoOfManyRows(t *testing.T) {
+	slow.Long(t)
 	e := newTestEditor()
 	put := func(from, to int, value string) {
 		for i := from; i < to; i++ {

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const longString = "local s = '1' for i = 1, 16 do s = s .. s end "
@@ -77,6 +79,7 @@ func exhaust(t testing.TB, p *Program, limits Cost) (Cost, int64) {
 // The bound includes garbage, of which a step may leave a few bytes without counting them. The test
 // is not parallel, because it reads the allocations of the whole process.
 func TestHostileMemory(t *testing.T) {
+	slow.Long(t)
 	for _, h := range hostile {
 		used, allocated := exhaust(t, mustCompile(t, endless(h.setup, h.body)), Cost{6e5, ample.Bytes})
 		if allocated > 4*used.Bytes+8*used.Steps {

@@ -13,9 +13,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestRefusalNamesTheSettingThatLiftsIt(t *testing.T) {
+	slow.Long(t)
 	s := redistest.NewStore(t)
 	s.FillSet("set", 0, 2000)
 	s.MustDo(redistest.ScriptOf(`local wide = {} for i = 1, 5000 do wide[i] = '' end
@@ -85,6 +87,7 @@ func TestSampleFromAViewFollowsTheSteps(t *testing.T) {
 }
 
 func TestManySetsCombineInLinearSteps(t *testing.T) {
+	slow.Long(t)
 	s, names := redistest.NewStore(t), [][]byte{[]byte("first")}
 	s.FillSet("first", -500, 500)
 	for i := range 2200 { // packed sets and trees in turn

@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // Member is the configuration that the cluster assigns to a node. It stays valid over restarts.
@@ -53,6 +54,7 @@ type Cluster[N any] struct {
 // New returns a cluster in which no node runs yet. Running nodes are stopped when the test ends.
 func New[N any](t testing.TB, size int, driver Driver[N]) *Cluster[N] {
 	t.Helper()
+	slow.Long(t)
 	free, err := ports.Free(size)
 	if err != nil {
 		t.Fatal(err)

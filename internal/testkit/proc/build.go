@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var build struct {
@@ -59,6 +61,7 @@ func noteSources() error {
 // Main removes its directory. `make test-slow` builds one for all packages, and sets TEST_BINARY to it.
 func Binary(tb testing.TB) string {
 	tb.Helper()
+	slow.Long(tb)
 	if binary := os.Getenv("TEST_BINARY"); binary != "" {
 		return binary
 	}

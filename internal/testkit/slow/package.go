@@ -12,6 +12,9 @@ import (
 // sampleName is the only test that runs in a slow package that is not asked for.
 const sampleName = "TestSample"
 
+// isSampling is true if [Sample] has set the flag -short, and the user has not.
+var isSampling bool
+
 // Runner runs the tests of a package, as testing.M does.
 type Runner interface{ Run() (exitStatus int) }
 
@@ -42,6 +45,7 @@ func Sample(t *testing.T, tests ...func(*testing.T)) {
 	if testing.Short() {
 		return
 	}
+	isSampling = true
 	setFlag("test.short", "true")
 	for _, test := range tests {
 		t.Run(nameOf(test), test)

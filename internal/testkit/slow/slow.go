@@ -6,6 +6,8 @@
 //	TEST_SLOW=1 go test ./test/e2e/faults
 //	go test ./test/e2e/faults -run TestChaos
 //
+// The flag -short also leaves out the tests that call [Long].
+//
 // The tests that call [Nightly] also need TEST_NIGHTLY=1, which `make nightly` sets.
 //
 // No test is skipped in any other way, so the Makefile can report all that a run left out.
@@ -29,7 +31,8 @@ const (
 	hostsVariable = "TEST_HOSTS"
 	// nightlyVariable, if not empty, turns on the tests that only a release needs.
 	nightlyVariable = "TEST_NIGHTLY"
-	// completeVariable, if not empty, fails a test that lacks something. CI sets it.
+	// completeVariable, if not empty, fails a test that lacks something, and runs long tests and all
+	// rounds. CI sets it.
 	completeVariable = "TEST_COMPLETE"
 	// optionalVariable lists, with commas, what may be missing even then.
 	optionalVariable = "TEST_OPTIONAL"
@@ -85,7 +88,7 @@ func Needs(tb testing.TB, programs ...string) {
 func Lacks(tb testing.TB, what string) {
 	tb.Helper()
 	optional := strings.Split(os.Getenv(optionalVariable), ",")
-	if os.Getenv(completeVariable) != "" && !slices.Contains(optional, what) {
+	if isComplete() && !slices.Contains(optional, what) {
 		tb.Fatalf("this test needs %s, and %s forbids leaving it out", what, completeVariable)
 	}
 	skip(tb, "missing "+what)

@@ -8,12 +8,24 @@ import (
 	"testing"
 )
 
+// callVariable tells a child process of a test what to call.
+const callVariable = "SLOW_TEST_CALL"
+
 // TestOutcomes runs itself in a child process, which calls the function that is under test.
 func TestOutcomes(t *testing.T) {
-	const callVariable = "SLOW_TEST_CALL"
 	switch os.Getenv(callVariable) {
+	case "package":
+		return
 	case "only":
 		Only(t)
+		return
+	case "long":
+		Long(t)
+		return
+	case "rounds":
+		if Rounds(1, 2) == 1 {
+			t.SkipNow()
+		}
 		return
 	case "nightly":
 		Nightly(t)
@@ -34,6 +46,11 @@ func TestOutcomes(t *testing.T) {
 		{"only", completeVariable, "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
 		{"only", slowVariable, "PASS", ""},
 		{"only", "-test.run=Outcomes", "PASS", ""},
+		{"long", "", "PASS", ""},
+		{"long", "-test.short", "SKIP", longReason + "\tTestOutcomes\n"},
+		{"rounds", "", "SKIP", ""},
+		{"rounds", completeVariable, "PASS", ""},
+		{"rounds", slowVariable, "PASS", ""},
 		{"nightly", slowVariable, "SKIP", "for a release (make nightly runs them)\tTestOutcomes\n"},
 		{"nightly", nightlyVariable, "PASS", ""},
 		{"present", completeVariable, "PASS", ""},
@@ -51,7 +68,7 @@ func TestOutcomes(t *testing.T) {
 		}
 		out, _ := child.CombinedOutput()
 		notes, _ := os.ReadFile(path)
-		if !strings.Contains(string(out), "--- "+c.outcome) || string(notes) != c.notes {
+		if !strings.Contains(string(out), "--- "+c.outcome+": TestOutcomes") || string(notes) != c.notes {
 			t.Errorf("%+v: the notes are %q after\n%s", c, notes, out)
 		}
 	}

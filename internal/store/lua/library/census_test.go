@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/store/lua"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const censusLimit = 1 << 20
@@ -36,6 +37,7 @@ func runCollecting(t *testing.T, source string) (grown int64, err error) {
 
 // The test is not parallel, because it reads the heap of the whole process.
 func TestCensusFreesGarbage(t *testing.T) {
+	slow.Long(t)
 	for _, body := range []string{
 		"t.s = (t.s or '') .. ('y'):rep(500)",
 		"t[i] = big():sub(1, 2)",

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/store/lua"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // hostile has the calls that do the most work for their counts. x is prepared once.
@@ -81,6 +82,7 @@ func exhaust(tb testing.TB, x, call string) lua.Cost {
 }
 
 func TestHostileCallsReachALimit(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	for _, h := range hostile {
 		exhaust(t, h.x, h.call)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/store/lua"
 	"github.com/drystone-store/drystone/internal/testkit/luagen"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the results in testdata")
@@ -81,6 +82,7 @@ func TestOwnBehaviour(t *testing.T) {
 }
 
 func TestNoStateSurvivesARun(t *testing.T) {
+	slow.Long(t)
 	reused := lua.NewState(globals)
 	for seed := range uint64(50) {
 		source, fresh := luagen.Unrestricted(seed), lua.NewState(globals)

@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // oversized is more than the default limit on a reply.
@@ -44,6 +45,7 @@ func tryAndUndo(s *redistest.Store, request any) (execution.Code, int) {
 }
 
 func TestDeliveryOfAnOversizedElement(t *testing.T) {
+	slow.Long(t)
 	s, large := redistest.NewStore(t), make([]byte, oversized)
 	pending := groupWords("xclaim s g a 0 0-1 force justid")
 	storeThenLower(s, entryOf(nil, large), groupWords("xgroup|create s g 0"), pending,

@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestDraftIsCopiedOnceForEachRequest(t *testing.T) {
@@ -82,6 +83,7 @@ func randomEdit(random *rand.Rand) string {
 
 // The previous cluster version copies a string for each change, so it is the reference.
 func TestDraftHasTheEffectOfCopies(t *testing.T) {
+	slow.Long(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	copies, drafts, watched := redistest.NewStore(t), redistest.NewStore(t), lastValues{}
 	copies.Ctx.Version = api.DraftsSince - 1

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // describeGroup returns the lag and the count of read entries that XINFO GROUPS reports.
@@ -45,6 +46,7 @@ func TestGroupLagFollowsCountersThatWereSet(t *testing.T) {
 }
 
 func TestGroupLagIsExactOrUnknown(t *testing.T) {
+	slow.Long(t)
 	const check = `local g = call('xinfo', 'groups', 's')[1]
 local left = #call('xrange', 's', '(' .. g[8], '+')
 local full = call('xinfo', 'stream', 's', 'full')[18][1]

@@ -9,12 +9,14 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A script that runs out of memory within a reply has used the steps that were charged until then.
 // So this test ends each command at every point of its reply, and compares a checksum of all
 // results and step counts with the checksum of the released cluster version.
 func TestScriptReplyKeepsTheOrderOfItsCharges(t *testing.T) {
+	slow.Long(t)
 	s := redistest.NewStore(t)
 	s.Ctx.Version = api.RefusalsSince
 	const setUp = `call('flushall') call('set', 'k', 'value') call('rpush', 'l', 'a', 'b', 'a')

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const (
@@ -27,6 +29,7 @@ var housekeeping = []struct {
 }
 
 func TestHousekeepingSteps(t *testing.T) {
+	slow.Long(t)
 	for _, c := range housekeeping {
 		x, run := scriptRunner()
 		run(c.fill)
@@ -55,6 +58,7 @@ func BenchmarkHousekeeping(b *testing.B) {
 
 // The test is not parallel, because it reads the heap of the whole process.
 func TestShrunkObjectsFreeTheirMemory(t *testing.T) {
+	slow.Long(t)
 	const objects, members = 64, 130
 	for _, c := range []struct{ add, remove string }{
 		{"'zadd', k, i, i", "'zpopmin', k"},

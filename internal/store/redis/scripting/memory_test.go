@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // These tests are not parallel, because some read the allocations of the whole process.
@@ -53,6 +54,7 @@ func TestScriptRowsAreBoundedAndKeepNoArguments(t *testing.T) {
 // Each write is followed by reads that fill a chunk of strings. If the data kept a part of that
 // chunk, it would take 1 KiB more than without the reads.
 func TestStoredDataPinsNoChunk(t *testing.T) {
+	slow.Long(t)
 	const writes = 500
 	heap := func() int {
 		var m runtime.MemStats

@@ -22,6 +22,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var (
@@ -149,6 +150,7 @@ func try(s *redistest.Store, name fmt.Stringer, request any, done func()) {
 }
 
 func TestWorstInputsCoverEveryCommand(t *testing.T) {
+	slow.Long(t)
 	covered := map[string]bool{}
 	eachWorstRow(t, 200, func(s *redistest.Store, row worstRow) {
 		try(s, row, row.request(200, 2), func() { covered[row.command] = true })

@@ -1,0 +1,12 @@
+package web_test
+
+import (
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+func TestMain(m *testing.M) {
+	slow.Overlap()
+	m.Run()
+}

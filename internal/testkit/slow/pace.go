@@ -1,0 +1,49 @@
+package slow
+
+import (
+	"flag"
+	"os"
+	"runtime"
+	"strconv"
+	"testing"
+)
+
+const longReason = "long (they run without -short)"
+
+// Long skips the test under the flag -short. It is for a test that takes more than about 0.3 s.
+func Long(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() && !isSampling && !isComplete() {
+		skip(tb, longReason)
+	}
+}
+
+// Waits marks a long test that mostly waits, and runs it beside the others. The TestMain of its
+// package calls [Overlap].
+func Waits(t *testing.T) {
+	t.Helper()
+	Long(t)
+	t.Parallel()
+}
+
+// Overlap lets three parallel tests run for each core, unless the flag -parallel is given. Call it
+// in TestMain.
+func Overlap() {
+	flag.Parse()
+	isGiven := false
+	flag.Visit(func(f *flag.Flag) { isGiven = isGiven || f.Name == "test.parallel" })
+	if !isGiven {
+		setFlag("test.parallel", strconv.Itoa(3*runtime.GOMAXPROCS(0)))
+	}
+}
+
+// Rounds returns how many seeds or inputs a test tries: all in CI and when slow tests are asked
+// for, and otherwise a few.
+func Rounds[N int | int64 | uint64](few, all N) N {
+	if isComplete() || isAsked() {
+		return all
+	}
+	return few
+}
+
+func isComplete() bool { return os.Getenv(completeVariable) != "" }
