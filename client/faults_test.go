@@ -77,6 +77,7 @@ func resets(c *net.TCPConn) {
 // Network errors of a write without a key are reported correctly: "not applied" only if that is
 // certain. Each error says in words what happened and what to do.
 func TestFaults(t *testing.T) {
+	slow.Long(t)
 	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
 	secure.Config.ErrorLog = quiet
 	secure.StartTLS()

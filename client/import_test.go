@@ -265,6 +265,7 @@ func TestImportResumesAfterEachBatch(t *testing.T) {
 }
 
 func TestImportOvertakenByAnotherRun(t *testing.T) {
+	slow.Long(t)
 	n := newImportNode(t)
 	for _, at := range []string{"reading", "checking", "importing"} {
 		e, o := longStack(at), client.ImportOptions{Mode: client.ImportMerge}
@@ -316,6 +317,7 @@ func TestImportBesideOtherWriters(t *testing.T) {
 }
 
 func TestImportStartsOver(t *testing.T) {
+	slow.Long(t)
 	n, e := newImportNode(t), longStack("jobs")
 	n.interrupt(e.line(), client.ImportOptions{}, 2)
 	n.mustImport(e.line(), client.ImportOptions{Mode: client.ImportMerge, Restart: true})

@@ -68,6 +68,7 @@ func TestImportBelowAGroupBecomesPending(t *testing.T) {
 }
 
 func TestImportBelowAGroupThatIsCreatedMeanwhile(t *testing.T) {
+	slow.Long(t)
 	for _, mode := range importModes {
 		t.Run(string(mode), func(t *testing.T) {
 			n, o := newImportNode(t), client.ImportOptions{Mode: mode}
@@ -83,6 +84,7 @@ func TestImportBelowAGroupThatIsCreatedMeanwhile(t *testing.T) {
 }
 
 func TestImportBelowManyGroups(t *testing.T) {
+	slow.Long(t)
 	n, o := newImportNode(t), client.ImportOptions{Mode: client.ImportMerge}
 	n.mustImport(repeatNumbered(257, groupLine("g%d", "2-0", "")), o)
 	r := n.mustImport(streamLine(260)+repeatNumbered(257, groupLine("g%d", "0-0", "")), o)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // repeatNumbered repeats a format with the numbers below count.
@@ -21,6 +22,7 @@ func repeatNumbered(count int, format string) string {
 }
 
 func TestImportWritesJobsBeforeTheirIDs(t *testing.T) {
+	slow.Long(t)
 	n, batches := newImportNode(t), 0
 	n.after = func(*http.Request) error {
 		if batches++; len(n.content("ids")) > 0 && len(n.content("job")) < 4200 {
@@ -47,6 +49,7 @@ func expiring(e exported, in time.Duration) string {
 }
 
 func TestImportSkipsExpiredObjects(t *testing.T) {
+	slow.Long(t)
 	n := newImportNode(t)
 	n.mustImport(`{"type":"key","name":"a","value":"new"}`, client.ImportOptions{})
 	text := expiring(exported{Type: "key", Name: "a", Value: "old"}, -time.Hour) +
@@ -82,6 +85,7 @@ func TestImportResumesAfterObjectsExpire(t *testing.T) {
 }
 
 func TestImportKeepsTheTimeAndOrderOfDelayedItems(t *testing.T) {
+	slow.Long(t)
 	const count = 4200
 	n, out := newImportNode(t), &strings.Builder{}
 	at := time.Now().Add(time.Hour).UTC().Format(`"at":"2006-01-02T15:04:05.000Z"`)

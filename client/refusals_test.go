@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // Refused writes use no places in a session's window: it still works after more of them than it has
 // places.
 func TestRefusalsUseUpNoRoom(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	address, stop := oneNode()
 	defer stop()

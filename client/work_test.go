@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestJobs runs each case on a stack or key with its own name, at one real node.
 func TestJobs(t *testing.T) {
+	slow.Long(t)
 	address, stop := oneNode()
 	t.Cleanup(stop)
 	for name, test := range map[string]func(jobCase){

@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // echo returns an operation whose result is its input. Each call pushes to a stack of the store.
@@ -71,6 +72,7 @@ var counter = &cli.App{Name: "counter", API: service(func(add func(operation.Des
 // TestOperation checks that arguments and flags reach the operation as JSON, and that the command
 // prints the result.
 func TestOperation(t *testing.T) {
+	slow.Long(t)
 	node := httptest.NewServer(webtest.NewAPI(webtest.New(), counter.API.Operations...))
 	defer node.Close()
 	t.Setenv("COUNTER_ENDPOINTS", node.URL)

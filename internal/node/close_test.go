@@ -131,6 +131,7 @@ func TestCloseWithRequestsInTheLog(t *testing.T) {
 
 // A close without hurry lets everything under way be applied.
 func TestCloseWaits(t *testing.T) {
+	slow.Long(t)
 	n := alone(t, disk.NewMem(1))
 	leads(t, n)
 	const callers = 50

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // hoarder writes each command twice to a file on the disk of the log.
@@ -30,6 +31,7 @@ func (m *hoarder) Apply(_ *statemachine.Context, command []byte) statemachine.Ou
 }
 
 func TestDatabaseGetsNoSpaceBeforeItFails(t *testing.T) {
+	slow.Long(t)
 	mem := disk.NewMem(1)
 	file, err := mem.Dir().Create("database")
 	if err != nil {

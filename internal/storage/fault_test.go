@@ -190,6 +190,7 @@ func somewhere(l *ledger) (disk.Place, error) {
 // TestUnreadable: data that can't be read is not taken for torn, and not skipped. If the read error
 // happens only once, the next start finds everything.
 func TestUnreadable(t *testing.T) {
+	slow.Long(t)
 	var o outcomes
 	forSeeds(t, 300, func(l *ledger) error {
 		l.mem.Crash()
@@ -219,6 +220,7 @@ func TestUnreadable(t *testing.T) {
 // TestFailedSync: after a sync has failed nothing is acknowledged, even if the next sync reports
 // success. What the next start finds is durable.
 func TestFailedSync(t *testing.T) {
+	slow.Long(t)
 	failed := 0
 	forSeeds(t, 300, func(l *ledger) error {
 		l.mem.Arm(disk.SyncFails, "")
@@ -256,6 +258,7 @@ func TestFailedSync(t *testing.T) {
 
 // TestShortWrite: an incomplete write never counts as done.
 func TestShortWrite(t *testing.T) {
+	slow.Long(t)
 	forSeeds(t, 300, func(l *ledger) error {
 		l.mem.Arm(disk.WriteShort, "")
 		if err := l.run(20); !errors.Is(err, syscall.EIO) {

@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // batchOf is what an entry of a busy cluster holds.
@@ -121,6 +122,7 @@ func BenchmarkApply(b *testing.B) {
 }
 
 func TestApplyAllocations(t *testing.T) {
+	slow.Long(t)
 	for _, w := range workloads {
 		if w.before > 1000 {
 			continue

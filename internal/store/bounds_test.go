@@ -60,6 +60,7 @@ func (r *replica) count() string {
 }
 
 func TestBoundsOfResultsAndValues(t *testing.T) {
+	slow.Long(t)
 	r := newReplica(t, 4)
 	got := decoded(t, r.do("", reads(127))[0].Reply)
 	if got.Code != execution.ResultsTooLarge || got.Txn.Failed != 17 || r.count() != "" {

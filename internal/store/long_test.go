@@ -122,6 +122,7 @@ func TestLongValueSurvivesARollback(t *testing.T) {
 }
 
 func TestCostIsIndependentOfWhatACommandDoesNotTouch(t *testing.T) {
+	slow.Long(t)
 	hour := redis.Expiry{Mode: redis.After, Ms: 3_600_000}
 	for _, argument := range []any{
 		redis.Append{Key: "k", Value: []byte("line")}, redis.Expire{Name: "k", Expiry: hour},

@@ -210,6 +210,7 @@ func TestQuotaBoundsEveryLoop(t *testing.T) {
 
 // Release 0.3 has computed these values.
 func TestVersion4IsFixed(t *testing.T) {
+	slow.Long(t)
 	s, sum := newStoreOfVersion(t, 4), uint64(0)
 	for _, command := range mixedCommands(1, 4000) {
 		s.ctx.Op++

@@ -85,6 +85,7 @@ func TestSmallReserveAdmitsByKind(t *testing.T) {
 }
 
 func TestSmallReserveLeavesTheReserveForDraining(t *testing.T) {
+	slow.Long(t)
 	s := newFullStore(t, api.SmallReserveSince)
 	for _, fill := range []string{"set %d v ex 9999", "set %d v ex 9"} {
 		if bytes := s.addUntilRefused(fill); bytes < 32<<10-100 || bytes > 32<<10+100 {

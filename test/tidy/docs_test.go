@@ -42,6 +42,7 @@ var namedInComment = regexp.MustCompile(`([\w/]+\.go)\b(?::\s(\w+)[,)])?`)
 // TestPackageDocsNameWhatExists checks the paths in package comments, and the functions that they
 // name as (file.go: function). A path begins in the package's directory, or else in the root.
 func TestPackageDocsNameWhatExists(t *testing.T) {
+	slow.Long(t)
 	functions := declarations(t)
 	checked := 0
 	for _, s := range sources(t) {

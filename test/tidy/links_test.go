@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var (
@@ -25,6 +27,7 @@ var (
 
 // TestDocsLinks checks that every relative link leads to a file, and its anchor to a heading.
 func TestDocsLinks(t *testing.T) {
+	slow.Long(t)
 	checked := 0
 	for _, doc := range documents(t) {
 		for i, line := range proseLines(t, doc) {

@@ -21,6 +21,7 @@ var hours = [Count]string{"dawn", "noon", "midnight"}
 // Whoever is captured, and whatever is lost: all who have an hour have the same, and it is one that
 // somebody proposed. Two of three can decide, and one alone never does.
 func TestOneHour(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name     string

@@ -89,6 +89,7 @@ func TestEnding(t *testing.T) {
 
 // Ctrl-C ends the story with a sentence, whenever it comes.
 func TestInterrupted(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	for _, at := range []string{"A general attacks", "is captured", "proposes", "still waits for a " +
 		"proposed"} {

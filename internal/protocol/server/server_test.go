@@ -191,6 +191,7 @@ func TestBusyPort(t *testing.T) {
 
 // A server whose data is damaged ends by itself, and says why.
 func TestDamagedData(t *testing.T) {
+	slow.Long(t)
 	defer http.DefaultClient.CloseIdleConnections()
 	c := alone(t)
 	c.HTTP = "127.0.0.1:0"

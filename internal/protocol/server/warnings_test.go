@@ -74,6 +74,7 @@ func wantText(t *testing.T, message, part string) {
 }
 
 func TestWarningsOfTheQuota(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	c := alone(t)
 	c.Node.Settings = api.DefaultSettings()
@@ -89,6 +90,7 @@ func TestWarningsOfTheQuota(t *testing.T) {
 }
 
 func TestWarningOfRequestLimits(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	c := alone(t)
 	c.Node.Settings = api.DefaultSettings()
@@ -101,6 +103,7 @@ func TestWarningOfRequestLimits(t *testing.T) {
 }
 
 func TestWarningsOfTheDeduplicationTable(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	c := alone(t)
 	c.Node.Settings, c.Node.UnsafeNoFsync = api.DefaultSettings(), true

@@ -167,6 +167,7 @@ func TestBadInput(t *testing.T) {
 // A value over the limit is refused before the log, however its size becomes known; the limit
 // follows the setting; and where the front is behind, the machine decides.
 func TestValueTooLarge(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	settings := api.DefaultSettings()
 	settings.MaxValueBytes = 100

@@ -59,6 +59,7 @@ func TestMethods(t *testing.T) {
 
 // After an early refusal a client that goes on to send must still get its answer.
 func TestRefusalWhileTheBodyIsSent(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	body := make([]byte, 2<<20)
 	for range 5 {

@@ -157,6 +157,7 @@ func TestTooManyValues(t *testing.T) {
 
 // A value is rendered in steps, which may end anywhere within a character or a group of base64.
 func TestLargeValuesInPieces(t *testing.T) {
+	slow.Long(t)
 	f := apitest.Start(t)
 	for offset := range 4 {
 		for _, unit := range []string{"\x01", "é", "€", "😀", "\xff\"a"} {

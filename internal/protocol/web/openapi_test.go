@@ -155,6 +155,7 @@ var days = func() (all []day) {
 // Each operation is met on every day there is: it answers as documented (the harness sees to
 // that), and everything that is documented comes to pass.
 func TestEveryOperation(t *testing.T) {
+	slow.Long(t)
 	for _, o := range apitest.StoreDocument().Operations {
 		t.Run(o.ID, func(t *testing.T) {
 			t.Parallel()

@@ -265,6 +265,7 @@ func TestCrashLoop(t *testing.T) {
 
 // TestModel uses a log for so long that segments are recycled many times.
 func TestModel(t *testing.T) {
+	slow.Long(t)
 	for seed := range uint64(10) {
 		w := newWorld(2000 + seed)
 		for range 5 {

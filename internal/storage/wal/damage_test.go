@@ -163,6 +163,7 @@ func TestEveryTruncation(t *testing.T) {
 // TestShortSegment: if the newest segment has lost its end, the log is damaged, wherever it was
 // cut. The rest does not say whether there were more groups, but no crash makes a file shorter.
 func TestShortSegment(t *testing.T) {
+	slow.Long(t)
 	mem := disk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), tiny(1))
 	mustAppend(t, l, entries(1, 1, 1, "a"))

@@ -110,6 +110,7 @@ func TestReservedItemsAreWhereTheyWouldReturn(t *testing.T) {
 }
 
 func TestLinesAreBounded(t *testing.T) {
+	slow.Long(t)
 	s := newStore()
 	l, large := s.CreateStack("s"), []byte(strings.Repeat("x", 30<<10))
 	s.Push(l, keyspace.Bottom, slices.Repeat([][]byte{nil}, 2000))

@@ -103,11 +103,13 @@ func pointerEscape(s string) string {
 	return strings.NewReplacer("~", "~0", "/", "~1").Replace(s)
 }
 
+var pointerUnescaper = strings.NewReplacer("~1", "/", "~0", "~")
+
 // Resolve returns the value at a JSON pointer, or nil, and the pointer after following $ref.
 func (d *Document) Resolve(at string) (any, string) {
 	var value any = d.root
 	for step := range strings.SplitSeq(at[1:], "/") {
-		key := strings.NewReplacer("~1", "/", "~0", "~").Replace(step)
+		key := pointerUnescaper.Replace(step)
 		switch v := value.(type) {
 		case map[string]any:
 			value = v[key]

@@ -102,6 +102,7 @@ func TestDeliveryOfAnOversizedElement(t *testing.T) {
 }
 
 func TestDeliveryOfAnEntryWithManyFields(t *testing.T) {
+	slow.Long(t)
 	s := redistest.NewStore(t)
 	storeThenLower(s, entryOf(make([][]byte, 600_000)...))
 	s.Ctx.Version = api.DeliverySince
@@ -113,6 +114,7 @@ func TestDeliveryOfAnEntryWithManyFields(t *testing.T) {
 }
 
 func TestDeliveryWithCountTakesFewer(t *testing.T) {
+	slow.Long(t)
 	const entries, size = 20, 1 << 20
 	s := newGroupStore(t, entries, size)
 	s.MustDo(groupWords("xgroup|create s claimed 0"))
@@ -142,6 +144,7 @@ func TestDeliveryWithCountTakesFewer(t *testing.T) {
 }
 
 func TestDeliveryBesideManyDeletedEntries(t *testing.T) {
+	slow.Long(t)
 	const deleted = 30_000
 	s := newGroupStore(t, deleted, 1)
 	storeThenLower(s, redis.AddEntry{

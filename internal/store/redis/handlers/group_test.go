@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 	"github.com/drystone-store/drystone/internal/store/redis/redistest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func groupWords(command string) handlers.Words {
@@ -69,6 +70,7 @@ func TestGroupPollRefreshesCoarsely(t *testing.T) {
 }
 
 func TestGroupsCountTowardsTheQuota(t *testing.T) {
+	slow.Long(t)
 	s := newGroupStore(t, 200, 1)
 	before := s.X.Bytes()
 	s.MustDo(groupWords("xreadgroup group g a count 50 streams s >"))
