@@ -79,14 +79,21 @@ test-slow: ## the slow tests, the race detector and the browser; PARTS='e2e race
 	@$(SUITE) $(or $(PARTS),simulator e2e framework commands clients race browser)
 
 nightly: ## all that a release must pass, with SEEDS=1000 and the mutants
-	TEST_NIGHTLY=1 $(MAKE) -k check test test-slow test-hosts sim mutants
+	TEST_NIGHTLY=1 $(MAKE) -k check test test-slow test-hosts test-kubernetes sim mutants
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS) --engine etcd
 
 # It needs root, debootstrap, systemd-container, podman and crun.
 test-hosts: ## the package under systemd, and the image in podman; ONLY=Systemd
 	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./test/hosts
 
-.PHONY: test-hosts
+# test/kubernetes/cluster.sh says what it needs.
+test-kubernetes: ## the manual's procedures on a real Kubernetes; ONLY=Upgrade
+	bash test/kubernetes/cluster.sh --check
+	$(MAKE) image ENGINE=
+	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -parallel 3 -v -run '$(ONLY)' \
+	  -exec 'bash cluster.sh' ./test/kubernetes
+
+.PHONY: test-hosts test-kubernetes
 
 race: ## all packages with goroutines, with the race detector
 	@$(SUITE) raceall

@@ -1,5 +1,4 @@
-# Workers for the cluster of kubernetes.yaml, in its namespace. They need an image with drystone and
-# your command, and the Secret drystone-worker with the keys ca.pem and token (of the role write).
+# Workers for the cluster drystone, in its namespace. docs/operate/deploy.md has the steps.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

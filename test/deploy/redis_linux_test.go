@@ -12,9 +12,9 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
-// withRedis enables the lines for the Redis port in haproxy.cfg or kubernetes.yaml.
+// withRedis enables the lines for the Redis port in haproxy.cfg.
 func withRedis(file string) string {
-	return regexp.MustCompile(`(?m)^( *)#(- |listen redis|    )`).ReplaceAllString(file, "$1$2")
+	return regexp.MustCompile(`(?m)^( *)#(listen redis|    )`).ReplaceAllString(file, "$1$2")
 }
 
 // awaitRedis sends a command to the Redis port of a host, with TLS and a token, until it gets a

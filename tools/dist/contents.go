@@ -48,6 +48,7 @@ func (r *release) collectContents(dir string, archs []string) (*contents, error)
 		return nil, err
 	}
 	c.sources, err = r.readSources("LICENSE", "README.md", "CHANGELOG.md", "deploy/*.*",
+		"deploy/chart/*.*", "deploy/chart/templates/*",
 		"docs/*.md", "docs/*/*.md", "tools/dist/debian/*")
 	return c, err
 }
@@ -102,7 +103,8 @@ func (r *release) readSources(patterns ...string) (map[string][]byte, error) {
 			return nil, fmt.Errorf("%s has no file %s", r.root, pattern)
 		}
 		for _, path := range paths {
-			if !shipped.MatchString(path) { // such as a test, or an editor's backup
+			// Leave out tests, and an editor's backups.
+			if !shipped.MatchString(path) || strings.Contains(path, "_test.") {
 				continue
 			}
 			var err error
@@ -115,7 +117,8 @@ func (r *release) readSources(patterns ...string) (map[string][]byte, error) {
 }
 
 var (
-	shipped     = regexp.MustCompile(`(^|/)[A-Za-z0-9-]+(\.(md|service|toml|ya?ml|json|cfg|conf))?$`)
+	shipped = regexp.MustCompile(
+		`(^|/)[\w-]+(\.(md|service|toml|ya?ml|(schema\.)?json|cfg|conf|sh|tpl|txt))?$`)
 	licenceFile = regexp.MustCompile(`(?i)^(LICEN[CS]E|COPYING|NOTICE|PATENTS)(\.(md|txt))?$`)
 )
 

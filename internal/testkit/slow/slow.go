@@ -65,11 +65,11 @@ func Nightly(tb testing.TB) {
 	}
 }
 
-// OnHosts skips the test unless `make test-hosts` runs it, also in CI.
+// OnHosts skips the test unless `make test-hosts` or `make test-kubernetes` runs it, also in CI.
 func OnHosts(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv(hostsVariable) == "" {
-		skip(tb, "on real hosts (make test-hosts runs them)")
+		skip(tb, "on real hosts (make test-hosts and test-kubernetes run them)")
 	}
 }
 

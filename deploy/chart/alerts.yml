@@ -1,0 +1,193 @@
+# Generated from deploy/alerts.yml, like deploy/kubernetes.yaml.
+# Prometheus alert rules for drystone, and for services on its framework.
+#
+# Each runbook_url is relative to drystone's documentation; prefix it with where you keep that.
+# DrystoneNodeDown assumes that the name of the scrape job contains "drystone".
+groups:
+  - name: drystone
+    rules:
+      - alert: DrystoneNodeDown
+        expr: up{job=~".*drystone.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes"
+          runbook_url: docs/operate/monitoring.md#drystonenodedown
+
+      - alert: DrystoneNoLeader
+        expr: drystone_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no leader, and rejects writes"
+          runbook_url: docs/operate/monitoring.md#drystonenoleader
+
+      - alert: DrystoneVoterUnreachable
+        expr: drystone_voters_reachable < drystone_voters and drystone_is_leader == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader {{ $labels.instance }} reaches only {{ $value }} voters"
+          runbook_url: docs/operate/monitoring.md#drystonevoterunreachable
+
+      - alert: DrystoneFrequentElections
+        expr: increase(drystone_leader_changes_total[15m]) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has seen more than 5 elections in 15 minutes"
+          runbook_url: docs/operate/monitoring.md#drystonefrequentelections
+
+      - alert: DrystoneFollowerLagging
+        expr: min_over_time(drystone_peer_lag_entries[5m]) > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.peer }} stays more than 1000 log entries behind"
+          runbook_url: docs/operate/monitoring.md#drystonefollowerlagging
+
+      - alert: DrystoneUnknownOutcomes
+        expr: >-
+          sum without (operation, outcome, code) (rate(drystone_requests_total{outcome="unknown"}[5m]))
+          > 0.01 * sum without (operation, outcome, code) (rate(drystone_requests_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the requests to {{ $labels.instance }} end with an unknown outcome"
+          runbook_url: docs/operate/monitoring.md#drystoneunknownoutcomes
+
+      - alert: DrystoneQuarantined
+        expr: drystone_health{state="quarantined"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is excluded from its cluster"
+          runbook_url: docs/operate/monitoring.md#drystonequarantined
+
+      - alert: DrystoneRepaired
+        expr: >-
+          increase(drystone_repairs_total[6h]) > 0
+          or drystone_repairs_total > 0 and time() - process_start_time_seconds < 6 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired a damaged data directory"
+          runbook_url: docs/operate/monitoring.md#drystonerepaired
+
+      - alert: DrystoneDataNearQuota
+        expr: drystone_data_bytes / (drystone_max_data_bytes > 0) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data on {{ $labels.instance }} takes more than 80% of max_data_bytes"
+          runbook_url: docs/operate/monitoring.md#drystonedatanearquota
+
+      - alert: DrystoneMemoryFull
+        expr: drystone_health{state="memory_full"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes that add data"
+          runbook_url: docs/operate/monitoring.md#drystonememoryfull
+
+      - alert: DrystoneDeduplicationTableFilling
+        expr: drystone_requests_bytes / drystone_max_requests_bytes > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The deduplication table on {{ $labels.instance }} is more than 80% full"
+          runbook_url: docs/operate/monitoring.md#drystonededuplicationtablefilling
+
+      - alert: DrystoneDiskLow
+        expr: drystone_disk_free_bytes < 2 * drystone_data_bytes + 512 * 1024 * 1024
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has little free disk space for its next snapshots"
+          runbook_url: docs/operate/monitoring.md#drystonedisklow
+
+      - alert: DrystoneDiskFull
+        expr: drystone_health{state="disk_full"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          runbook_url: docs/operate/monitoring.md#drystonediskfull
+
+      - alert: DrystoneDiskSlow
+        expr: >-
+          histogram_quantile(0.99, rate(drystone_wal_fsync_duration_seconds_bucket[5m])) > 0.25
+          or ignoring (state) drystone_health{state="disk_stalled"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Log writes on {{ $labels.instance }} are slow or stalled"
+          runbook_url: docs/operate/monitoring.md#drystonediskslow
+
+      - alert: DrystoneBackupStale
+        expr: time() - drystone_backup_last_success_timestamp_seconds > 600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup folder of {{ $labels.instance }} is more than 10 minutes behind"
+          runbook_url: docs/operate/monitoring.md#drystonebackupstale
+
+      - alert: DrystoneCertificateExpiring
+        expr: >-
+          drystone_certificate_expiry_timestamp_seconds{use!="ca"} - time() < 7 * 86400
+          or drystone_certificate_expiry_timestamp_seconds{use="ca"} - time() < 90 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires soon"
+          runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
+
+      - alert: DrystonePlainRequests
+        expr: rate(drystone_plain_requests_total[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} still serves requests without TLS or a token"
+          runbook_url: docs/operate/monitoring.md#drystoneplainrequests
+
+      - alert: DrystoneLimitRefusals
+        expr: increase(drystone_limit_refusals_total[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing Redis commands at the limit {{ $labels.limit }}"
+          runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
+
+      # Needs serve --queue-metrics. A node without a leader may have outdated queues.
+      - alert: DrystoneQueueOld
+        expr: >-
+          max by (job, db, queue, group)
+          (drystone_queue_oldest_seconds unless on (job, instance) drystone_has_leader == 0) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "An item of {{ $labels.queue }} in database {{ $labels.db }} has waited for over 10 minutes"
+          runbook_url: docs/operate/monitoring.md#drystonequeueold
+
+      # Names the queue if --queue-metrics covers it, and otherwise goes by the cluster's total.
+      # A new queue may have dead letters in its first sample.
+      - alert: DrystoneDeadLettersRising
+        expr: >-
+          max by (job, queue) (drystone_queue_items{state="dead"})
+          > min_over_time(max by (job, queue) (drystone_queue_items{state="dead"})[15m:1m])
+          or max by (job, queue) (drystone_queue_items{state="dead"}) > 0
+          unless on (job, queue) drystone_queue_items offset 10m
+          or on (job)
+          max by (job) (drystone_items_dead) > min_over_time(max by (job) (drystone_items_dead)[15m:1m])
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ or $labels.queue "A queue" }} has new dead letters'
+          runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+
+      - alert: DrystoneWarning
+        expr: drystone_warning > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has the warning {{ $labels.kind }}"
+          runbook_url: docs/operate/monitoring.md#drystonewarning

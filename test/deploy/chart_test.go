@@ -1,0 +1,133 @@
+package deploy
+
+import (
+	"flag"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+var update = flag.Bool("update", false, "generate deploy/kubernetes.yaml and the chart's alerts")
+
+const chart = root + "/deploy/chart"
+
+const manifestHeader = `# A cluster of three nodes, in any namespace. docs/operate/deploy.md has the steps.
+# It needs the Secret drystone-certs with the files from "drystone cert init", and your image.
+# For the Redis port, enable the four list items that begin with "#-". For a continuous backup,
+# enable the lines that begin with "#backup".
+#
+# Generated from deploy/chart by: go test ./test/deploy -run Generated -update
+
+`
+
+// render returns the documents of a release, without the lines that Helm adds.
+func render(t *testing.T, release string, flags ...string) string {
+	t.Helper()
+	slow.Needs(t, "helm")
+	out := run(t, ".", append([]string{"helm", "template", release, chart}, flags...)...)
+	out = regexp.MustCompile(`(?m)^(# Source: .*)?\n`).ReplaceAllString(out+"\n", "")
+	return strings.TrimPrefix(out, "---\n")
+}
+
+// withOptions returns the lines of a manifest with those that options add, commented out. Each
+// variant is the manifest with one option, by the marker of its comments.
+func withOptions(manifest string, variants map[string]string) string {
+	lines := slices.Collect(strings.Lines(manifest))
+	added := make([]string, len(lines)+1) // before each line
+	for marker, variant := range variants {
+		next, indent := 0, 0
+		for line := range strings.Lines(variant) {
+			if next < len(lines) && line == lines[next] {
+				next++
+				continue
+			}
+			if added[next] == "" {
+				indent = len(line) - len(strings.TrimLeft(line, " "))
+			}
+			added[next] += line[:indent] + marker + line[indent:]
+		}
+	}
+	var merged strings.Builder
+	for i, line := range append(lines, "") {
+		merged.WriteString(added[i] + line)
+	}
+	return merged.String()
+}
+
+func TestGeneratedFiles(t *testing.T) {
+	const values = "--set=image=localhost/drystone:VERSION,imagePullPolicy=,separateMachines=true"
+	manifest := withOptions(render(t, "drystone", values), map[string]string{
+		"#":        render(t, "drystone", values, "--set=redis.enabled=true"),
+		"#backup ": render(t, "drystone", values, "--set=backup.enabled=true"),
+	})
+	enabled := strings.NewReplacer("#- ", "- ", "#backup ", "").Replace(manifest)
+	expect(t, "the manifest with both options", enabled,
+		render(t, "drystone", values, "--set=redis.enabled=true,backup.enabled=true"))
+
+	// Helm reads no file outside the chart.
+	const alertsHeader = "# Generated from deploy/alerts.yml, like deploy/kubernetes.yaml.\n"
+	for name, want := range map[string]string{
+		"deploy/kubernetes.yaml":  manifestHeader + manifest,
+		"deploy/chart/alerts.yml": alertsHeader + readFile(t, root, "deploy/alerts.yml"),
+	} {
+		if *update {
+			writeFile(t, filepath.Join(root, name), want, 0o644)
+		}
+		if readFile(t, root, name) != want {
+			t.Errorf("%s is out of date: go test ./test/deploy -run Generated -update", name)
+		}
+	}
+}
+
+func TestChartLint(t *testing.T) {
+	slow.Needs(t, "helm")
+	run(t, ".", "helm", "lint", "--strict", chart)
+	run(t, ".", "helm", "lint", "--strict", chart, "--values", "testdata/all-values.yaml")
+}
+
+// Without a cluster, Helm cannot see whether a CA exists.
+func TestChartRendersNoSecret(t *testing.T) {
+	if out := render(t, "drystone"); strings.Contains(out, "kind: Secret") {
+		t.Errorf("it renders a Secret:\n%s", out)
+	}
+}
+
+func TestChartMonitoring(t *testing.T) {
+	out := render(t, "jobs", "--set=serviceMonitor.enabled=true")
+	alerts := regexp.MustCompile(`- alert: \w+`).FindAllString(readFile(t, root, "deploy/alerts.yml"), -1)
+	for _, want := range append(alerts, "kind: ServiceMonitor", "kind: PrometheusRule",
+		"{name: jobs-drystone-tokens, key: metrics}", "{name: jobs-drystone-certs, key: ca.pem}") {
+		if !strings.Contains(out, want) {
+			t.Errorf("it lacks %q", want)
+		}
+	}
+}
+
+func TestChartRefusesValues(t *testing.T) {
+	slow.Needs(t, "helm")
+	for values, cause := range map[string]string{
+		"replicas=2":         "replicas",
+		"replica=5":          "replica",
+		"image=":             "image",
+		"storage.size=10":    "size",
+		"redis.enable=true":  "enable",
+		"founders={0,0,1}":   "founders",
+		"founders={0,1,3}":   "drystone-3",
+		"stopWaitMinutes=2m": "stopWaitMinutes",
+		"serviceMonitor.enabled=true,existingSecret=mine": "tokenSecret",
+	} {
+		_, err := output(exec.Command("helm", "template", "drystone", chart, "--set", values))
+		if err == nil {
+			t.Errorf("%s is accepted", values)
+			continue
+		}
+		if _, message, _ := strings.Cut(err.Error(), "\n"); !strings.Contains(message, cause) {
+			t.Errorf("%s: the error does not name %s: %s", values, cause, message)
+		}
+	}
+}

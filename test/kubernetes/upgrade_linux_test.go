@@ -1,0 +1,91 @@
+package kubernetes
+
+import (
+	"testing"
+	"time"
+)
+
+func (o *operator) expectImage(image string) {
+	o.t.Helper()
+	o.awaitVoters(3)
+	got := o.run(`kubectl get pods -o jsonpath='{range .items[*]}{.spec.containers[0].image}{"\n"}{end}' |
+		sort -u`)
+	if got != image {
+		o.t.Fatalf("the pods run %s, want %s", got, image)
+	}
+}
+
+func TestUpgrade(t *testing.T) {
+	o := newOperator(t)
+	o.set("IMAGE", releasedImage)
+	o.set("NEW_IMAGE", currentImage)
+	o.install("")
+	o.awaitVoters(3)
+	o.awaitClusterVersion(7)
+	steps := o.manual("Upgrade")
+	upgrade, rollback, finish := steps[0], steps[1], steps[2]
+
+	for _, step := range []struct {
+		name, script, image string
+		version             int
+	}{
+		{"upgrade from 0.6", upgrade, currentImage, 7},
+		{"rollback", rollback, releasedImage, 7},
+		{"upgrade and finish", upgrade + finish, currentImage, 8},
+	} {
+		l := o.startLoad()
+		o.run(step.script)
+		o.expectImage(step.image)
+		o.awaitClusterVersion(step.version)
+		l.expectNoOutage(step.name)
+	}
+}
+
+// TestRestart restarts the pods while drystone-0 is down. Kubernetes then deletes drystone-2 too.
+func TestRestart(t *testing.T) {
+	o := newOperator(t)
+	o.install("")
+	o.awaitClusterVersion(8)
+	l := o.startLoad()
+
+	// The pod cannot start while the folder of its volume is missing.
+	o.run(`volume=$(kubectl get pvc data-drystone-0 -o jsonpath='{.spec.volumeName}')
+		kubectl get pv $volume -o jsonpath='{.spec.local.path}' > volume
+		mv $(cat volume) $(cat volume).away
+		kubectl delete pod drystone-0
+		kubectl rollout restart statefulset/drystone`)
+	o.await(`kubectl logs drystone-2 > log; grep waiting_to_stop log`)
+	time.Sleep(time.Minute)
+	o.run(`kubectl get pod drystone-0 -o jsonpath='{.status.phase}' | grep -x Pending
+		mv $(cat volume).away $(cat volume)
+		kubectl delete pod drystone-0`) // which skips the kubelet's backoff
+	o.awaitVoters(3)
+	l.expectNoOutage("restart with a pod down for a minute")
+}
+
+// TestManifest upgrades a cluster from the manifest of release 0.6, and then moves it to Helm.
+func TestManifest(t *testing.T) {
+	o := newOperator(t)
+	o.run(`rm deploy; mkdir deploy
+		fit() { sed 's/#- /- /; s/#backup //; s/cpu: 500m/cpu: 10m/; s/memory: 2Gi/memory: 500Mi/
+			/^      affinity:/,/^      securityContext:/{/^      securityContext:/!d}' $1; }
+		fit $REPOSITORY/test/kubernetes/testdata/kubernetes-0.6.yaml > deploy/kubernetes.yaml
+		fit $REPOSITORY/deploy/kubernetes.yaml > new.yaml`)
+	o.set("IMAGE", releasedImage)
+	o.run(o.manual("Without Helm")[0])
+	o.connect()
+	o.await(`drystone status --check`)
+
+	l := o.startLoad()
+	o.run(`sed 's|localhost/drystone:VERSION|` + currentImage + `\n          imagePullPolicy: Never|' new.yaml |
+		kubectl apply -f -`)
+	o.expectImage(currentImage)
+	o.awaitClusterVersion(8)
+	l.expectNoOutage("upgrade of the manifest of 0.6")
+
+	l = o.startLoad()
+	o.run(`helm install drystone $REPOSITORY/deploy/chart --take-ownership --force-conflicts --wait` +
+		` --set existingSecret=drystone-certs,redis.enabled=true,backup.enabled=true` + smallPods)
+	o.awaitVoters(3)
+	l.expectNoOutage("move to Helm")
+}
