@@ -49,7 +49,7 @@ func (p *importPart) hasEntries() bool {
 	return p.of == typeStream && p.mark != markGroup && p.count > 0
 }
 
-// append appends the part as a batch has it (docs/internals/formats.md).
+// append appends the part as a batch has it (internal/store/importer/doc.go).
 func (p *importPart) append(dst []byte) []byte {
 	return p.appendContent(appendBool(appendBytes(append(dst, p.database), p.name), p.continues))
 }

@@ -9,6 +9,32 @@ import (
 // From, To and Term, and then the fields of its body. Numbers are little-endian, and have 8 bytes.
 // Lengths and counts have 4. A later version may add fields, each as a tag byte, a length and its
 // bytes, in ascending order of their tags; a decoder skips them.
+//
+// The version is 1. The type `bytes` is a u32 length followed by that many bytes, and flags are one
+// byte. These are the kinds, with the fields of their bodies:
+//
+//   - 1 RequestVote: u64 LastLogIndex, u64 LastLogTerm, flags: 1 PreVote, 2 Transfer.
+//   - 2 VoteReply: flags: 1 PreVote, 2 Granted.
+//   - 3 AppendEntries: u64 PrevLogIndex, u64 PrevLogTerm, u64 LeaderCommit, u32 count, then each
+//     entry: u64 Term, u8 Kind, bytes Data.
+//   - 4 AppendReply: flags: 1 Success; u64 MatchIndex, u64 PrevLogIndex, u64 HintIndex, u64
+//     HintTerm.
+//   - 5 Heartbeat: u64 Commit, u64 Read, u64 term of the entry at Commit, 0 if it is not known.
+//   - 6 HeartbeatReply: u64 Read.
+//   - 7 InstallSnapshot: u64 LastIncludedIndex, u64 LastIncludedTerm, bytes Members.
+//   - 8 SnapshotReply: u64 MatchIndex.
+//   - 9 TimeoutNow: no fields.
+//
+// AppendEntries does not carry the indexes of its entries, which count up from PrevLogIndex + 1.
+//
+// A configuration lists the cluster's members. It has the same encoding in a log entry and in a
+// message's field Members:
+//
+//  1. the version (u8);
+//  2. the voters, as a u32 count followed by their u64 IDs in ascending order;
+//  3. the next voters, who take over after a membership change, in the same form;
+//  4. the learners, who do not vote, in the same form;
+//  5. in version 2, the directory, which must not be empty.
 
 const messageVersion = 1
 

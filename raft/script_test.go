@@ -11,8 +11,8 @@ import (
 )
 
 // The golden scripts. Each tests one claim of the paper with real cores. The expected output is the
-// trace of the cores, so each script is also a commented example run. docs/internals/raft.md has
-// the grammar.
+// trace of the cores, so each script is also a commented example run. testdata/README.md has the
+// grammar.
 
 // TestScripts runs every script and compares the output. With -rewrite it writes the output to the
 // script instead.

@@ -1,5 +1,3 @@
-// Package storage is a node's data directory: its identity, its log and its snapshots. It keeps
-// them consistent with each other. It starts no goroutine, and the simulator runs the same code.
 package storage
 
 import (
@@ -19,6 +17,29 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 )
+
+// The file identity is replaced atomically. It has two lines: a JSON object, and the CRC-32C of
+// that line with its newline, in hexadecimal. The object has the version of the format, and these
+// fields:
+//
+//   - node: the node ID; 0 until a cluster has assigned one to a named node.
+//   - incarnation: 32 hexadecimal digits, chosen at random when the directory is created. Until it
+//     has a cluster, each start derives its own from them, with the same first 16 digits.
+//   - engine: the Raft implementation that wrote the directory, normally native. A node with
+//     another engine refuses the directory.
+//   - cluster: 32 hexadecimal digits; empty until the node has bootstrapped. The first 16 bytes of
+//     SHA-256 over the peers in ascending order of node: node (8, big-endian), length of the
+//     incarnation (8, big-endian), incarnation.
+//   - boot: the number of starts, including this one.
+//   - peers: the first members, each with node, incarnation and peer, the address that each had
+//     when the cluster formed. Without a cluster: the node itself, once it has met another founder
+//     and so keeps its incarnation. After Node.Bootstrap that is the whole list, with each peer,
+//     and with no incarnation but the node's own.
+//   - admitted: for a node that joined later: the index of the configuration that admitted it.
+//   - removed: for a removed node: the reason for its removal.
+//   - origin: in a restored cluster: cluster, index and term of the last restored entry. The
+//     cluster ID then also covers these three, as text with spaces between them.
+//   - unfinished: restore or recover, while that command writes the directory.
 
 const (
 	identityName = "identity"

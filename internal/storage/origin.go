@@ -10,6 +10,10 @@ import (
 // Origin names the data that a restored cluster begins with: the log of another cluster, up to an
 // entry. Equal origins are equal data, by the Log Matching property (§5.3), whether they were read
 // from a backup or from a node's directory. The zero Origin belongs to a cluster that began empty.
+//
+// A restore with `--before INDEX.N` keeps only the first writes of that entry, so two restores
+// could end at the same entry with different data. To give them different origins, the restore adds
+// the number of dropped writes to the entry's term.
 type Origin struct {
 	Cluster string     `json:"cluster"`
 	Index   raft.Index `json:"index"`

@@ -29,6 +29,8 @@ type Finding struct {
 
 // Precheck reads a member's directory as OpenIdentity and Open do, but changes no file. It returns
 // an error for anything that a repair does not cure; see Diagnose.
+//
+// With --self-repair, a starting node therefore reads its log and snapshot one more time.
 func Precheck(dir disk.Dir) (f Finding, err error) {
 	id, err := examine(dir)
 	if err == nil {

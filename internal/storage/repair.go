@@ -21,6 +21,10 @@ const (
 // being rebuilt. It is durable before the first file moves, and stays until the node votes again.
 // After a crash it prevents two mistakes: opening what is left of the old files, and forming a new
 // cluster with the emptied directory.
+//
+// Like the identity, its file has a line of JSON and a line with its checksum.
+//
+// Each repair adds about 60 bytes to the roster, which raft.MaxDirectoryBytes limits.
 type Repair struct {
 	Cluster   string   `json:"cluster"`
 	Origin    Origin   `json:"origin,omitzero"` // of that cluster

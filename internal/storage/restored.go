@@ -21,6 +21,12 @@ import (
 // A restored directory has an identity with an Origin and without a cluster, and a Source in two
 // files of the snapshot format. Once its node has formed a cluster, it replays them, begins its log
 // with the result (Store.Replay), and removes them.
+//
+// The descriptions of both files are identical:
+//
+//   - restored-state: the replicated state. If the description has index 0, there is none, and its
+//     voters are the old cluster's first.
+//   - restored-log: the entries after it, each: kind (1), term (8), length (4), data.
 const (
 	restoredState = "restored-state" // Source.Snapshot and Source.Content
 	restoredLog   = "restored-log"   // Source.Entries

@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// streamPart is a part of an imported stream. docs/internals/formats.md has its encoding.
+// streamPart is a part of an imported stream. Package importer has its encoding.
 type streamPart struct {
 	Stream   string
 	Entries  []uint64        // the first halves of their IDs, ascending; at most eight

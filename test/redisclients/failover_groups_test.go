@@ -20,6 +20,9 @@ const (
 
 // groupLibraries use the group "workers" of the stream "jobs". A job takes 5 ms. Each start of a
 // worker is a new consumer, so only a claim recovers the jobs of a killed one.
+//
+// `make failover ONLY=groups` takes them through the events, on drystone alone. The test fails
+// unless every acknowledged job runs, and none stays pending.
 var groupLibraries = []jobLibrary{{
 	name: "Messenger", start: jobProgram{"php", "failover_messenger.php", 4}.start,
 	concurrency: 8, hasLeases: true, hasGroup: true, database: 1,

@@ -21,6 +21,10 @@ const handoverClients = 8 // of each kind
 // TestPlannedHandover moves the leadership of a healthy cluster, by transfers and by stops of the
 // leader, while go-redis works behind Sentinel with its defaults. `make failover` runs the full
 // form.
+//
+// `make failover ONLY=resp-wait` has 30 transfers and 15 stops, with and without --resp-wait. The
+// test fails if a job is lost or doubled, or if a client gets an error. It can fail on an
+// overloaded machine, because a node waits only a second for the rest of a pipeline.
 func TestPlannedHandover(t *testing.T) {
 	transfers, stops, waits := 3, 1, []string{"0"}
 	if *fullFailover {

@@ -1,6 +1,17 @@
 // Package codec has the few ways in which records are written down: for the log, for disks and for
 // other nodes. A record is its fields, one after the other. Every reader refuses what no writer
 // writes, and takes no more memory than a small multiple of what it was given.
+//
+// # Notation
+//
+// The comments that describe a stored format use these types. A number in parentheses after a field
+// is its size in bytes. Unless noted otherwise, integers are little-endian and of fixed width (u8,
+// u32, u64), and checksums are CRC-32C.
+//
+//	v      an unsigned varint in its shortest form
+//	bytes  a v length, and that many bytes
+//	bool   one byte, 0 or 1
+//	list   a v count, and the items
 package codec
 
 import (

@@ -3,6 +3,9 @@
 //
 // Shares are upper bounds and not reservations, so they add up to more than the whole. If too many
 // fill at once, the live heap reaches StoreHeap or ServiceHeap, and the node refuses writes.
+//
+// The shares of the log count its entries. On disk, every append takes at least 4 KiB, so if writes
+// are small, the entries that --trailing-bytes keeps can take 40 times their own size there.
 package shares
 
 // Share is a fraction.

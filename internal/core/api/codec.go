@@ -9,6 +9,61 @@ import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
+// Each node collects its clients' requests in batches. The leader sets each batch's admission time,
+// and copies the batches into a log entry. These are the encodings, in the notation of package
+// codec:
+//
+//   - entry: u8 version, u64 log time; from version 2 on the cluster version from this entry on, 0
+//     if it is unchanged (v); with version 3 the wall-clock time at which log time was 0, in ms
+//     since 1970 (v); with version 4 that too, then the lineage (u64) and the least op (v); a list
+//     of batches (bytes).
+//   - batch: u8 version, u64 node, boot, number and admission time; v acknowledged batch; from
+//     version 2 on a list of serials to keep, ascending; a list of requests, 65,536 at most.
+//   - request: u8 kind, u8 fields, v serial; with field 1 scope and key (bytes), 2 session, number,
+//     acknowledgement (v), 4 time to the deadline in ms (v), 8 a try, 16 the longest reply allowed
+//     (v); command (bytes).
+//
+// An entry without batches is a clock entry, which lets log time advance while no client writes.
+//
+// An entry of version 3 sets the cluster's wall clock. The leader writes such a correction when the
+// wall clock in the log is behind, or is more than a second ahead. Version 4 is used only for the
+// first entry of a restored cluster.
+//
+// A request has one of these kinds, some of which need a later version of the batch format:
+//
+//	kind  request                          lowest batch version
+//	0     a command for the state machine  1
+//	1     change the settings              1
+//	2     open a session                   2
+//	3     keep a session alive             2
+//	4     close a session                  2
+//	5     fence a request                  2
+//	6     free a stored reply              2
+//	7     a list of commands for a Log     5
+//
+// Two optional fields of a request also raise the version of its batch. Marking the request as one
+// try of a blocking request needs version 3. Limiting the length of the reply needs version 4.
+//
+// A request of kind 7 holds one or more commands, each encoded as `bytes`, with no count in front.
+// Each command gets its own op. The request's reply lists the commands' replies in the same
+// encoding, or is empty if that list would exceed 32 MiB.
+//
+// Requests of the kinds 1 to 6 have these commands and replies:
+//
+//   - settings, and their reply: u8 version; bool: apply them only if none are set yet; from
+//     version 2 on a bit for each of the five settings that is unchanged (v); the five settings (v
+//     each); with version 3 max_data_bytes (v), which earlier versions leave unchanged; with
+//     version 4 also whether a quota of 0 is meant (bool), max_script_steps and max_script_bytes (v
+//     each, 0 if unchanged).
+//   - keepalive and close: v session.
+//   - reply to open and keepalive: v session, v time to live in ms.
+//   - request identity: the command of fence and free, and the status query: u8 1, scope, key
+//     (bytes); or 2, scope (bytes), session, number (v); or 3, node, boot, serial (v); or, from
+//     cluster version 4 on, 4, scope (bytes), node, boot, serial (v).
+//   - request status: the reply to those three: u8 1 absent, 2 pending, 3 applied, 4 refused, 5
+//     fenced, 6 forgotten, 7 of another scope; with 3 and 4 code (bytes), index, op (v), reply
+//     (bytes), which is empty except in the reply to the query.
+
 // Versions of the encodings. What a version may hold never changes: anything new, a request kind
 // too, takes a new version. A batch has the lowest version that can hold it: nodes that know no
 // later one take part for as long as nobody uses what is new.

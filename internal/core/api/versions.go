@@ -6,10 +6,16 @@ package api
 // entry on, the new rules hold on every replica, and older releases can no longer take part.
 //
 // This file lists what each version added. A released version never changes: a new rule gets a
-// constant under the version of the next release, and a row in docs/internals/formats.md.
+// constant under the version of the next release, and a line under "Cluster version" in the release
+// notes. Each list of encodings below has those that no encoder describes, in the notation of
+// package codec. To catch accidental changes, test/goldenlog replays a recorded log of each
+// released version from 5 on.
 const ClusterVersion = 8
 
 // With --hold-upgrades, a cluster keeps the version that it has, with two exceptions.
+//
+// A member that has formed a new cluster, without restored data, allows PreviousVersion until it
+// restarts. A leader never lowers the version.
 const (
 	MinHeldVersion  = 4                  // an older cluster rises to this version
 	PreviousVersion = ClusterVersion - 1 // a new cluster begins with this version
@@ -28,6 +34,10 @@ const (
 )
 
 // Version 3, of release 0.2.
+//
+// It changes these encodings and effects:
+//
+//   - the condition of a put or delete (v): 0 none, 1 missing, 2 exists, 3 + r has the revision r.
 const (
 	ExpirySince          = 3 // entries carry the wall clock, and expire what is due
 	KeysSince            = 3 // keys, watches, decisions, transactions and reserved items
@@ -35,6 +45,14 @@ const (
 )
 
 // Version 4, of release 0.3.
+//
+// It changes these encodings and effects:
+//
+//   - a list of revisions as that condition: 2⁶⁴ − 1, and an ascending list of `v`s.
+//   - Redis commands: the first byte is the kind plus 128; replies may have an object.
+//   - requeue, leases, listDecisions, browse: new kinds; replies may have a count of moved items,
+//     or rows.
+//   - Call: op hash with min_index, answered with hash; a forwarded read has max_reply and op.
 const (
 	BoundedSince    = 4 // bounded results, pushes and expiry; slots of returned items; ops of changes
 	CompareSince    = 4 // members answer hash checks, and compare their states
@@ -51,6 +69,23 @@ const (
 )
 
 // Version 5, of release 0.4.
+//
+// It changes these encodings and effects:
+//
+//   - reserveMany (40), cancel (41), delayed: replies may have a count of delayed items and their
+//     first ID. Each delayed value and each lease of a batch takes an op as its ID.
+//   - push, nack, reserve, a lease's row, a page of browse: a tail of `v`s, left out if all are 0:
+//     delay and time; twice the delay, plus 1 if uncounted; backoff and its cap, for both; each
+//     row's delayed items.
+//   - Redis kinds: 42 to 56 hashes, sets and bit fields; 70 to 76 sorted sets; 80 to 83 streams;
+//     106 flushAll; 107 to 109 objects; 110 PUBLISH.
+//   - scripts: kinds 115 to 119, with the caller's role and prefix, and replies in RESP3. A request
+//     that limits its reply is a trial, and may be refused with long_script.
+//   - a database other than 0: the bytes 233 and 1 to 15 before the kind. exec has a tail with the
+//     database of each watched name. Equal deadlines expire in the order of their databases.
+//   - fingerprints: leave out watched names and the text of a script.
+//   - costs: are lower for APPEND, EXPIRE, RENAME, LSET and DBSIZE. The quota is checked after the
+//     space for the reply.
 const (
 	BackupRoleSince  = 5 // every member can load a tokens file with the role backup
 	DatabasesSince   = 5 // databases other than 0
@@ -68,6 +103,19 @@ const (
 )
 
 // Version 6, of release 0.5.
+//
+// It changes these encodings and effects:
+//
+//   - kinds: 60 and 61 pauses; 84 to 86 consumer groups; 123 the return of undelivered items.
+//   - a Redis command with a handler: kind 121, or 122 as a read: the token's prefix, the name in
+//     lower case, and the arguments. Each value of its reply is a type byte of RESP and the
+//     content. ZMPOP and BZMPOP use kind 71, and wait for the version only in scripts.
+//   - reply codes: 19 a refusal that undoes the request; 20 an acknowledged lease.
+//   - costs: new prices, and the census of package lua; steps for plain commands, with lower limits
+//     in a trial and in a full entry.
+//   - results: large unions and differences have another order, and each random draw a seed.
+//     Scripts know SLOWLOG, and check the arity of forbidden commands first.
+//   - the wall clock: the entry that raises the version drops a floor that is over 3 s ahead.
 const (
 	ImportDiffsSince = 6 // a merge reports the differing values that it keeps
 	ImportTimesSince = 6 // an imported item can be due by the wall clock
@@ -86,6 +134,39 @@ const (
 )
 
 // Version 7, of release 0.6.
+//
+// It changes these encodings and effects:
+//
+//   - members: version 2 of the roster; name and non_voter in Call, and in the members of
+//     CallReply.
+//   - a service's comparisons and panic reports: the majority is of the voters, old and new in a
+//     joint configuration, and no longer of all members.
+//   - waiting nodes, assigned IDs: waiting in Call, whose node may be 0 in a join with a name, and
+//     in an add with a peer; node and invited_names in CallReply; node in a Grant.
+//   - replies: the limit stretches to the largest element plus 1 MiB, and a script's memory to
+//     three times that element; neither in a pipeline, nor in a script's trial. A read of streams
+//     with COUNT leaves 1 MiB free. XAUTOCLAIM reports at most 10,000 deleted entries.
+//   - requests: kind 7, a list of commands, in a batch of version 5. Only a Log executes it.
+//   - dead letters: the reply to a requeue that reached its limit has the number that remain (bit
+//     16); that to a nack has bit 17 if the item returned because NAME.dead cannot be a stack.
+//   - ages: queues, also as a step, has the earliest time of all waiting items, not of the two
+//     ends. An undelivered item with deliveries returns with details, even without a job.
+//   - scripts: each operation of a command after the first 256 (MGET and EXISTS have one for each
+//     key) counts 192 bytes as allocated.
+//   - consumer groups: if a group is before all entries, or has reached the last ID, a known lag is
+//     the number of entries ahead. A read of new entries sets a known count of read entries to the
+//     added entries minus those ahead.
+//   - hashes: a value may exceed max_value_bytes by a sixteenth, also in an import.
+//   - CallReply: the answer to a forwarded read has the leader's log_time and calendar.
+//   - undelivered items: outside MULTI and scripts, the reply to a Redis pop may end with the key's
+//     deadline, whether the key has ended, and a list of jobs: index, deliveries, ID, error, time
+//     of failure, attempts. Kind 123 may end with a zero byte and the same for each pop, and has
+//     its full limits in a trial.
+//   - strings of over 1 KiB: the first change within one costs a copy, and the request's later
+//     changes only their bytes. From that change on, the request has one event for the key, until
+//     it replaces, renames or deletes it.
+//   - settings: the entry that raises the version sets the store's max_script_steps to 200 million
+//     if it is unset, or if it is 20 million and the cluster had version 5 or 6.
 const (
 	DeliverySince      = 7 // a reply holds one entry of any size; a read with COUNT may take fewer
 	DraftsSince        = 7 // a request copies a long string once, however often it changes it
@@ -110,6 +191,21 @@ const (
 )
 
 // Version 8, of the next release.
+//
+// It changes these encodings and effects:
+//
+//   - members: version 3 of the roster, which marks the non-voters that have taken part.
+//   - CallReply: the answer to a forwarded read of a key with a TTL has its type, its deadline and
+//     the log time. The reply to a transaction does not.
+//   - Call: {"op":"handover","term":N}: before a planned transfer, the leader of that term asks
+//     each member with a Redis port to hold its writes. It repeats the call until the reply is
+//     {"ready":true}.
+//   - Call: {"op":"stop"}: a voter that was asked to stop repeats this to the leader, until the
+//     reply has may_stop in place of awaited. From then on its calls have decided, and get no
+//     reply. The members in an api.AdminReply have availability.
+//   - reads with COUNT: a request first runs with whole pages. If it reaches a limit, and version 7
+//     would have cut a page, it is undone and runs again as at version 7. The steps of both
+//     attempts count for the entry.
 const (
 	ConfirmationsSince = 8 // the roster records that a non-voter has taken part
 	FoundingSince      = 8 // waiting nodes agree on a list of founders

@@ -1,14 +1,3 @@
-// Package etcdraft wraps go.etcd.io/raft so that it can replace package raft: it has the same log,
-// messages and Ready. docs/adr/0012-etcd-engine.md has the decisions.
-//
-// etcd's RawNode decides about elections, replication and commitment. This package adds what the
-// RawNode leaves to its caller, or does differently from package raft: when to stand for election
-// (timer.go), what must be durable before a message is sent (durability.go), which configuration is
-// in force (members.go), how snapshots are sent (snapshot.go) and when reads may begin (read.go).
-//
-// After every input, settle takes everything that the RawNode wants to have done. The package has
-// no goroutine, no clock, and no randomness except Config.Seed. etcd also draws election timeouts
-// from the system's randomness, but they are not used.
 package etcdraft
 
 import (

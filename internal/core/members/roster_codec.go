@@ -11,6 +11,32 @@ import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
+// The field Directory of a configuration holds the roster. It is encoded as a u8 version (1 to 3),
+// a u32 count, and the entries, sorted by node ID and then by generation. Integers are
+// little-endian.
+//
+//	bytes       field
+//	8           node ID
+//	4           generation   counts the incarnations of that node ID, from 0, at most 4095
+//	1 or 17     incarnation  1 and its 16 bytes; 0 while the ID is vacant
+//	2 + length  peer         length and the last known address, UTF-8, at most 300 bytes
+//	1           role         from version 2 on: 1 for a non-voter, 2 for a former non-voter that
+//	                         was promoted, otherwise 0. Version 3: 5 for a non-voter that has
+//	                         taken part
+//	1 + length  name         from version 2 on: length and the member's name, UTF-8; empty if it
+//	                         has none
+//
+// A node writes the lowest version that holds the entries. Version 2 requires cluster version 7,
+// and version 3 cluster version 8. When a member is replaced, the replacement inherits the old
+// member's role and name.
+//
+// A node ID has several entries if its node has been replaced, and belongs to the newest
+// incarnation among them. That incarnation is a current member if the configuration lists the ID as
+// a voter or learner. Otherwise it was removed.
+//
+// A new cluster's first roster has no addresses, so that all nodes compute an identical first
+// configuration.
+
 // The formats of a roster. An encoded roster begins with its format.
 const (
 	plainFormat     = 1
@@ -62,9 +88,9 @@ func (e Entry) flags() (flags byte) {
 	return flags
 }
 
-// Encode appends a roster, as docs/internals/formats.md describes under "Directory". It panics on
-// an incarnation that is not 32 hexadecimal digits, and on an address or name that is too long:
-// these are checked where they enter.
+// Encode appends a roster, in the layout above. It panics on an incarnation that is not 32
+// hexadecimal digits, and on an address or name that is too long: these are checked where they
+// enter.
 func (r Roster) Encode(dst []byte) []byte {
 	format := r.format()
 	dst = append(dst, format)

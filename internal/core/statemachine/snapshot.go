@@ -10,14 +10,46 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// A snapshot stream is: the magic, whose last byte is the version; the header; the stored replies
-// in the order of storing; the node sessions; from version 2 on the kept results, the fences of
-// nodes' requests and the client sessions; from version 3 on the cluster version, from version 4 on
-// the calendar, from version 5 on the quota, from version 7 on the lineage, and the slots; and the
-// machine's own stream, in frames. The hash in the header covers all of it. A state is written in
-// the lowest version that can hold it. Version 6 adds scopes to the node sessions, the kept results
-// and the fences. Version 8 adds fingerprints to the node sessions and the kept results, and the
-// eviction marks after the slots. Version 9 adds the clock's floor and the limits of scripts.
+// A state is written in the lowest version that can hold it, and the hash in the header covers all
+// of it. A snapshot stream has the following parts, in the notation of package codec.
+//
+//   - magic: `drystone state ` and the version, 1 to 9; plus 128 for a reference (external.go).
+//   - header: index, term, op and log time of the last entry (v each), whether settings are set
+//     (bool), the five settings (v each), configuration (bytes), the machine's hash, the state's
+//     hash (u64 each).
+//   - idempotency keys: a list, in insertion order: scope, key (bytes), fingerprint (16), stored
+//     at, index, op (v), the `reply`; from version 2 on, whether it is a fence (bool).
+//   - node sessions: a list, ascending by node and boot: node, boot, last batch, acknowledged batch
+//     (v), retired (bool), at (v), then the results of each batch between the two, a list: outcome
+//     (1), code (bytes), the `reply`, index, op (v), replayed (bool), serial (v); from version 8
+//     on, each such list is followed by whether it has fingerprints (bool), and then one for each
+//     result (u64, 0 for none); from version 6 on a list of the changes of scope among its
+//     requests, ascending: serial, batch (v), scope (bytes).
+//   - kept results: version 2, a list, in insertion order: node, boot, serial (v), from version 6
+//     on scope (bytes), 3 applied, 4 refused or 5 fenced (1), code (bytes), stored at, index, op
+//     (v), the `reply`, from version 8 on the fingerprint (u64).
+//   - fences: version 2, a list, ascending: node, boot, serial (v), from version 6 on scope
+//     (bytes), stored at (v).
+//   - client sessions: version 2, a list, ascending by id: id (v), scope (bytes), used at,
+//     acknowledged number (v), and a list of replies, ascending: number (v), fingerprint (16),
+//     fenced (bool), index, op (v), the `reply`.
+//   - cluster version: from version 3 on: v.
+//   - wall clock: from version 4 on: the wall-clock time at which log time was 0, in ms since 1970
+//     (v).
+//   - quota: from version 5 on: the setting max_data_bytes (v).
+//   - lineage: from version 7 on: the first 8 bytes of the ID of the restored cluster whose first
+//     entry was applied last, or 0 (u64).
+//   - slots: from version 3 on, a list, in insertion order: scope, name (bytes), number (v),
+//     whether that was freed (bool), fingerprint (16), stored at, index, op (v), the `reply`.
+//   - eviction marks: version 8, a list, ascending: node, boot, the highest serial of a kept result
+//     that was evicted early, and when the newest of those was stored (v each).
+//   - scripts: version 9: the clock's floor, which with half the log time is the least TIME of a
+//     script; max_script_steps and max_script_bytes, or 0 for the default (v each).
+//   - machine: the state machine's own content, in frames of `bytes` up to 64 KiB, an empty one,
+//     and a hash of the content (u64).
+//
+// A `reply` is a `v` 0 and bytes; or, because duplicates share a reply, the number (v) of an
+// earlier reply in the stream, counted from 1 among those over 1,024 bytes.
 const (
 	snapshotMagic   = "drystone state "
 	snapshotVersion = 9

@@ -1,13 +1,3 @@
-// Package wire encodes what nodes say to each other: raft's messages, requests on their way to
-// the leader, and the handshake. It knows bytes only; package transport knows connections.
-//
-// Everything is little endian. A body is a version byte, a kind byte, the kind's fixed fields, and
-// then any number of tagged fields (tag, length, bytes; tags ascend). A tag that this version does
-// not know is skipped: that is how a later version adds a field without a new kind. A body travels
-// in a frame: its length, its CRC32C, the body. docs/internals/formats.md has the tables.
-//
-// Decoders take bytes from anybody. They never panic, allocate no more than a small multiple of
-// what they were given, and refuse what is cut short or has something behind its end.
 package wire
 
 import (

@@ -2,7 +2,7 @@
 // log entries after it, both as bytes. So any drystone binary can check and restore the backups of
 // any service, without that service's state machine.
 //
-// There are two kinds of files, with one format (format.go, and docs/internals/formats.md):
+// There are two kinds of files, with one format (format.go):
 //
 //   - A full backup holds the state at one log index. The applier freezes its state, as it does for
 //     a snapshot, and Full writes the frozen copy while the applier continues.

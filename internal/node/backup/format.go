@@ -19,6 +19,38 @@ import (
 // A file is the magic and a sequence of records. A record has a prefix of 16 bytes: its kind, the
 // length and checksum of its payload, and a checksum of those three. The last checksum is seeded
 // with that of the preceding record, so a record that is missing or out of place is detected.
+//
+// The magic is the text `drystone backup` and a newline. Every later release must be able to
+// restore the samples in test/e2e/operations/testdata/backup-1. The notation is that of package
+// codec.
+//
+//	offset  bytes   field of a record
+//	0       4       kind
+//	4       4       length of the payload
+//	8       4       checksum of the payload
+//	12      4       checksum of bytes 0 to 11, seeded with this field of the preceding record,
+//	                or with 0
+//	16      length  payload
+//
+// The kinds have these payloads:
+//
+//   - 1 header: JSON: version (1), kind (full or log), cluster_id, node_id, service, index, term,
+//     time, created; at index 0 also first_members.
+//   - 2 state: the next bytes of the replicated state (package statemachine), 64 KiB at most. An
+//     empty one keeps a download alive.
+//   - 3 end: empty.
+//   - 4 entry: index, term (v), time in µs since 1970 (u64), entry kind (1), a list of the requests
+//     that were not executed (v, counted from 0 through all batches), and the entry's content
+//     (package api).
+//   - 5 failure: the error of a node that could not write the rest of its state; it ends a
+//     download, which is then not a backup.
+//
+// A full backup consists of a header record, state records, and a final end record. The header
+// names the last log entry that the state includes. A backup at index 0 has no state records, and
+// stands for the application's initial state.
+//
+// A log file consists of a header record and the records of consecutive entries. The header names
+// the first of these entries.
 const (
 	magic         = "drystone backup\n"
 	formatVersion = 1

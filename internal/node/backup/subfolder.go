@@ -19,6 +19,18 @@ import (
 //     when the full backup and the log files that lead up to it are there.
 //   - Only the newest log file grows. The others do not change.
 //   - A new log file begins after each full backup, so retention deletes whole files.
+//
+// Full backups are named full-INDEX-CREATED.backup, and log files log-INDEX.backup. INDEX has 20
+// decimal digits. A reader of the subfolder ignores files with other names, such as *.damaged. It
+// detects damage by these rules:
+//
+//   - A file is damaged if it has a wrong checksum, or if it is a full backup without an end
+//     record.
+//   - The newest log file may end in the middle of a record, or with zeros, and the reader then
+//     uses the file's complete records. An older log file that ends in this way is damaged.
+//   - If entries are missing between the newest full backup and a later log file, the continuous
+//     backup is damaged. Entries that are missing before the newest full backup are only a gap in
+//     the history.
 
 const (
 	createdFormat = "20060102T150405.000Z"

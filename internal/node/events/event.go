@@ -1,9 +1,3 @@
-// Package events tells what the nodes of a cluster do, in a form that people and programs can
-// watch: a live cluster, a recording and a run of the simulator give the same events.
-// docs/internals/formats.md has all kinds and their fields.
-//
-// A Watcher makes events of what the consensus of a node does. A Hub keeps those of the last
-// minutes, and gives them to whoever listens.
 package events
 
 import (

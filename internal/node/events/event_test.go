@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Every event is a JSON object with the fields that docs/internals/formats.md lists.
+// Every event is a JSON object with the fields that doc.go lists.
 func TestEventsAsJSON(t *testing.T) {
 	m := messageOf(&raft.Message{From: 1, To: 2, Term: 3, Body: raft.AppendEntries{
 		PrevLogIndex: 4, PrevLogTerm: 2, Entries: []raft.Entry{{Index: 5, Term: 3}}, LeaderCommit: 4,

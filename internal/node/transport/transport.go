@@ -23,6 +23,10 @@
 //
 // [Start], [Transport.SetPeers] and [Transport.Reclaim] start the acceptor, and the dialers,
 // readers and senders, which each work on one connection. [Transport.Close] stops them all.
+//
+// The three frames of the handshake must arrive within 5 s. The acceptor also closes the connection
+// if a Raft message is wrongly addressed: the field From must name the dialer, and the field To
+// must name the acceptor.
 package transport
 
 import (

@@ -1,17 +1,3 @@
-// Package sim runs whole replicas, the code that production runs, against a network, disks and
-// clocks that fail in every way they know, in one thread and in virtual time.
-//
-// A seed draws everything: the size of the cluster, which classes of faults it suffers and how
-// often, how tiny its limits are, what its clients do. After a safety phase full of faults comes
-// a liveness phase without any, in which the cluster must recover within a bound. All the while
-// a checker compares what the nodes do with Figure 3's five properties and with what their disks
-// hold, and an oracle compares every answer and every read with what the log says happened.
-//
-// The reading order is plan and focus (what a seed draws), world (time and events), host,
-// membership, open, contacts, joining and administer (a node among others), loop, writer and
-// applier (a node without goroutines), clock and flags, network, faults, diskfaults, rot, repair,
-// disks, operators, clients, sessions, keys, waiting, blocking, settle and oracle, truth and what
-// is settled in it, check and configurations, live, trials, slowapply and slowlink.
 package sim
 
 import (

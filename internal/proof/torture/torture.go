@@ -1,7 +1,3 @@
-// Package torture runs a cluster of real processes on this machine and causes faults: it kills,
-// pauses and stops nodes, fills disks, and lets links lose, repeat, delay, block and break
-// messages. Meanwhile clients use the cluster. All their requests and answers go to a history
-// (torture/history), which torture/check checks.
 package torture
 
 import (

@@ -24,6 +24,23 @@ import (
 	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
+// The reply to a batch has, as position, how many parts of the input the cluster has applied. If an
+// import of the same input has finished after the reply that `since` names, nothing is applied, and
+// the reply has "finished":true.
+//
+// A reply refers to parts by their number in the batch, starting at 1:
+//
+//   - conflict: the first part that conflicts with an existing name, or 0.
+//   - changed: after a check: the first 10 parts that would replace an object or merge into one.
+//   - differing: after a check: all parts for which a merge would keep a different existing value.
+//   - added_bytes, freed_bytes: after a check with action=finish: the estimated change in size.
+//   - now_ms: the node's wall clock.
+//
+// The field report lists the consumer groups that have already read past some of the imported
+// entries, and the stacks that the import leaves unpaused. Their names are in base64. The report of
+// /v1/import/check covers only the batch that was checked. The report of /v1/import covers all
+// batches so far.
+
 // The names of importer's modes, actions and outcomes.
 var (
 	importModes    = []string{"refuse", "replace", "skip-existing", "merge"}
@@ -174,7 +191,7 @@ func describeImport(d *openapi.Document) {
 		item, _ := d.Paths.Get(path)
 		item.Post.Tags = []string{"stacks", "keys"}
 		item.Post.RequestBody = &openapi.RequestBody{
-			Description: "The parts, as described in docs/internals/formats.md.",
+			Description: "The parts, as described in internal/store/importer/doc.go.",
 			Content:     openapi.Content{openapi.OctetStream: {Schema: openapi.Schema{}}},
 		}
 	}

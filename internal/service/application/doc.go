@@ -53,4 +53,27 @@
 //     control command at a time (background.go: Run). They stop with the service's workers.
 //   - A goroutine hashes a frozen copy of the state, and then ends
 //     (comparison.go: comparisonStatus).
+//
+// # Formats
+//
+// Every later release must be able to read testdata/service-1.json. A value is a Go value as
+// package exact encodes it, and the other types are those of package codec. A command is one of
+// these:
+//
+//   - 1, the name of an operation (bytes), its input as a value.
+//   - 2, what a node's release of the service supports, as a value.
+//   - 4, the text "it has panicked", and which write did so on which node, as a value.
+//   - 5, a node's hash of the state, as a value. From cluster version 4 on, node and op 0 with hash
+//     1 start a comparison of the results alone.
+//   - 8 alone: a new cluster starts without waiting for the members that have not announced their
+//     releases.
+//   - 9, whether upgrades are held (bool).
+//
+// A reply is 0 and the result, or 1 and the error, in JSON. The content of a snapshot begins with a
+// `bytes` that holds a value: the counters, the members' releases, panics and pending timers. The
+// state follows, as a value or as App.Snapshot writes it.
+//
+// A program that calls OpenLog does not use these encodings. Its commands are just the bytes that
+// it proposed. Its snapshot content is a hash of all results (u64), followed by the snapshot that
+// the program itself wrote.
 package application

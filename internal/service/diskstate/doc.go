@@ -22,5 +22,18 @@
 // there is no snapshot. With only a reference, the node has lost its data, and needs a repair.
 // Package host forms no new cluster with such a position, because the state may be the only copy.
 //
-// docs/internals/formats.md has the formats.
+// # Formats
+//
+// A snapshot with the whole state has the format that OpenLog uses (package application). The
+// others are, in the notation of package codec:
+//
+//   - owner: bytes: the cluster ID, `/`, and the incarnation.
+//   - record: the op of a command, its distance from the op of the position before it (v), the
+//     reply (bytes).
+//   - position: u8 1, owner, the op of the last command or of the restored snapshot (v), the
+//     records that are not in the journal, checksum of all that (u32).
+//   - reference: the hash of all results (u64), the owner of the position, and the op that it has
+//     at least (v).
+//   - journal segment: frames of length (u32), checksum (u32) and records, each padded with zeros
+//     to a multiple of 4096 bytes. It is removed once the two newest snapshots include it.
 package diskstate

@@ -5,6 +5,17 @@
 // A value names its fields, so it outlives changes of its type. A field that is new is zero in old
 // data. Data with a field that the type does not have, or has as another kind, is refused. It is
 // never read without that field: the next writer would drop it for good.
+//
+// # Format
+//
+// In the notation of package codec, a value has its kind (bytes), a list with the name and kind of
+// each field in it (bytes), the data. A struct has the number (v) and the data of each field that
+// is not zero, and then 0. The state has no list: it names each field at its first occurrence.
+//
+// The state of a service has an extended encoding from cluster version 4 on: `+` precedes its kind.
+// A Go map is written like a pointer (v: 0 for nil, 1 and the content, or the number of an earlier
+// one), and number 2 is the state itself. A struct that only embeds a time is written as a time.
+// `=` precedes the name of a fixed zone.
 package exact
 
 import (

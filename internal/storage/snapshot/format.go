@@ -12,6 +12,19 @@ import (
 // A file has a head, chunks and a foot. Integers are little-endian. The checksum of a chunk
 // includes its number, so that two chunks cannot change places. It also begins with the checksum of
 // the head, so that a chunk of another snapshot is noticed; so does that of the foot.
+//
+// Nothing follows the foot. A number in parentheses after a field is its size in bytes, checksums
+// are CRC-32C, and package members has the encoding of the directory.
+//
+//   - head (16 bytes): DSS1, version (4) = 1, length of the description (4), checksum of these 12
+//     bytes and the description (4).
+//   - description (32 + 8n + directory bytes): last included index and term (8 + 8), number of
+//     voters, next voters and learners (4 + 4 + 4), length of the directory (4), their ids (8
+//     each), the directory.
+//   - chunk, any number (8 + length bytes): length (4, 1 to 2^20), checksum of the chunk's number
+//     (8 bytes, from 0) and its content (4), content.
+//   - foot (32 bytes): zero (4), DSSF, length of all content (8), number of chunks (8), zero (4),
+//     checksum (4) of the 28 bytes before.
 const (
 	formatVersion = 1
 	headBytes     = 16 // magic, version, length of meta, checksum of these and meta; then meta

@@ -10,6 +10,22 @@ import (
 // disk that loses power may leave noise in the whole sector that it was writing, so no two groups
 // share one. In a file that was used before, the writer adds zeros as long as a header, so that
 // readers find the end.
+//
+//	offset  bytes   field
+//	0       4       magic             DSG1
+//	4       4       header checksum   of bytes 8 to 47, seeded with the XOR of the two halves of
+//	                                  the segment's salt
+//	8       8       generation        as in the segment's name
+//	16      8       number            of the group, counted through the whole log from 1
+//	24      8       durable           the last group that was durable when this one was written
+//	32      8       length            of the records, a multiple of 8
+//	40      4       records checksum
+//	44      4       previous          header checksum of the preceding group, in any segment; 0
+//	                                  for group 1
+//	48      length  records
+//
+// A sector has 4096 bytes, and a group is padded with zeros to the end of its last sector.
+// Checksums are CRC-32C.
 const (
 	headerBytes = 48
 	alignBytes  = 8

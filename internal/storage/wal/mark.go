@@ -16,6 +16,18 @@ import (
 // begins, before anything in that is acknowledged. Other writes do not need it.
 //
 // It has two halves of one sector each, which are written in turn: a crash can destroy only one.
+//
+// The half with the higher sequence number is current. A half begins with these fields:
+//
+//	offset  bytes  field
+//	0       4      magic     DSM1
+//	4       4      checksum  of bytes 8 to 63
+//	8       8      begun     1: there is a log; 0: not yet
+//	16      8      sequence  of the marks, from 1
+//	24      8      boot      of the identity, when this was written
+//	32      8      group     the last one known to be durable; 0: none
+//	40      8 + 8  segment   generation and salt of the segment that holds that group
+//	56      8      zero
 const (
 	MarkName  = "mark" // of the file
 	markTemp  = "mark.tmp"

@@ -14,6 +14,34 @@ import (
 
 // Records fill a group. Each is a multiple of 8 bytes; integers are little-endian and of fixed
 // width; bytes without a meaning are zero, and checked to be: one value has one encoding.
+//
+// These are the kinds. A number in parentheses after a field is its size in bytes, and package
+// members has the encoding of the directory.
+//
+//   - 1 start (64 bytes): kind (1), format version (1) = 2, zero (6), cluster (16; zero: not known
+//     yet), node (8), generation of the segment that this one continues (8; 0: none), length of the
+//     file when it was created (8; 0: unknown, because the disk was full), index and term of the
+//     last entry before (8 + 8).
+//   - 2 hard (24 bytes): kind (1), zero (7), currentTerm (8), votedFor (8).
+//   - 3 snapshot (40 + 8n + directory bytes): kind (1), 1 if the log after it is kept (1), zero
+//     (6), last included index and term (8 + 8), number of voters, next voters and learners (4 +
+//     4 + 4), length of the directory (4), their ids (8 each), the directory, zeros up to a
+//     multiple of 8.
+//   - 4 entry (24 + data bytes): kind (1), entry kind (1), zero (2), data length (4, at most 2^30),
+//     index (8), term (8), data, zeros up to a multiple of 8.
+//   - 5 commit (16 bytes): kind (1), zero (7), index up to which the log was known to be committed
+//     when the group was written (8).
+//
+// Every segment begins with its only start record. Next come the current hard and commit records,
+// and the last snapshot record if there was one. They are repeated in the segment's first group so
+// that a reader need not search older segments for them.
+//
+// A reader rebuilds the log by applying the records in order:
+//
+//   - A hard record replaces the node's term and vote.
+//   - A snapshot record discards all entries, unless it has the flag that keeps the log. An emptied
+//     log continues after the snapshot's index.
+//   - An entry record appends an entry, after deleting any entries with the same or a higher index.
 const (
 	recordStart    = 1 // the first record of a segment
 	recordHard     = 2 // term and vote

@@ -18,6 +18,9 @@ import (
 // Only the newest segments can have such a group, back to one with a valid first group, because a
 // segment begins when all groups before it are durable. The same is done for the mark. If its newer
 // half were only in the cache, the next mark would overwrite the only half on the disk.
+//
+// Dropping a file from the page cache works only on Linux, so on other systems a node may still
+// read a group whose sync has failed.
 func Settle(dir disk.Dir) error {
 	names, err := dir.List()
 	if err != nil {

@@ -1,7 +1,3 @@
-// Package importer has the store's operations for imports. A client sorts its input, cuts
-// it into numbered parts, checks them all, and then writes them in batches. The store records how
-// many parts of each input it has applied, and applies only the next ones. So a batch may be
-// retried, arrive late, or come from a second run, and needs no idempotency key.
 package importer
 
 import (

@@ -24,8 +24,8 @@ const (
 	failureFollows                       = 0x80 // in the byte of an item's end
 )
 
-// part is an object, or some of its elements. Package client has the encoder, and
-// docs/internals/formats.md the format.
+// part is an object, or some of its elements. Package client has the encoder, and doc.go the
+// format.
 type part struct {
 	database  byte
 	name      []byte

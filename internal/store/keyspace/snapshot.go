@@ -11,8 +11,8 @@ import (
 )
 
 // A snapshot is the magic, the format, a head, the records of each section in the order of their
-// names, the tag 0, and the hash of the whole (docs/internals/formats.md). A keyspace is written in
-// the lowest format that can hold it, so that older releases can read it for as long as possible.
+// names, the tag 0, and the hash of the whole. doc.go has the layout. A keyspace is written in the
+// lowest format that can hold it, so that older releases can read it for as long as possible.
 const snapshotMagic = "drystone store "
 
 // The formats, by what each has added.

@@ -7,10 +7,29 @@ import (
 
 // Go's collector frees a run's garbage, but at times that differ between nodes. So when a run
 // reaches its limit on bytes, a census counts the values that it can still reach, and the run goes
-// on from that count. The result decides what an entry does: see docs/internals/lua.md.
+// on from that count. The result decides what an entry does, so it is a format.
 //
 // A census cannot see the variables of a Go function. So all bytes count as held that were
 // allocated since the outermost Go function in progress began, unless that is transparent.
+//
+// There is no census before cluster version 6, nor in a trial, because a trial that runs out of
+// memory is retried. A census copies each string that it sees for the first time, at one step for
+// each 16 bytes. Without the copy, a short substring could keep the whole original string in
+// memory. It counts these bytes:
+//
+//   - all that the stacks, KEYS and ARGV lead to, and each value that tostring has numbered: as in
+//     meter.go; a part of a string with its length, a captured variable once for each closure,
+//     constants not at all.
+//   - a table: every slot and entry, also an emptied one; at least half of its capacity.
+//   - loadstring, `load` and cjson.new: as in meter.go until the run ends, and the chunk's name
+//     too.
+//
+// A census discards the compiled forms of string patterns. The script pays to compile each one
+// again at its next use.
+//
+// A census also counts temporary values in the interpreter's registers, where a value stays until
+// it is overwritten or its call ends. A change to how the compiler assigns registers could
+// therefore change the count, and is a change of the format.
 
 const (
 	censusSteps = 100

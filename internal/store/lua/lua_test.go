@@ -94,7 +94,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// The expected costs are worked out by hand from docs/internals/lua.md.
+// The expected costs are worked out by hand from the list in meter.go.
 func TestCostsFollowTheDefinition(t *testing.T) {
 	t.Parallel()
 	for source, c := range map[string]struct{ width, steps, bytes int64 }{

@@ -13,4 +13,24 @@
 //   - handlers has the newer commands, each of which is a table row and a function.
 //   - scripting runs Lua scripts, which call the commands of planned and handlers.
 //   - dispatch joins all their tables, and executes transactions and pipelines.
+//
+// # Costs
+//
+// In general, a Redis command takes time in proportion to the data that it touches:
+//
+//   - LINSERT, LREM and LPOS walk the list up to their item, as in Redis.
+//   - KEYS walks all keys that begin with the literal prefix of its pattern. If your token has a
+//     prefix, DBSIZE walks all keys with that prefix.
+//   - A write into the middle of a string copies the whole string. This is the only case in which
+//     the cost grows with the object's size here but not in Redis.
+//   - A blocking pop in a pipeline is several times slower, because it needs a request of its own.
+//   - The time to remove a range grows with the number of members removed or the number that
+//     remain, whichever is smaller.
+//   - Unions, intersections and differences take O(n log n) for n members in all sources. Above
+//     262,144 members, SUNION and SDIFF walk all sets side by side, so their memory stops growing.
+//
+// prices.go has the steps and bytes that a command is charged. `go test -C test/redisclients -run
+// '^$' -bench Costs -benchtime 1x` times every command against redis-server. `make housekeeping`
+// times the bulk operations of BullMQ, asynq, RQ and Sidekiq on up to 100,000 jobs. In those
+// operations, three nodes on 2 cores (AMD EPYC) take 0.8 to 2.9 times as long as one redis-server.
 package redis

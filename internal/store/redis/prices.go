@@ -18,10 +18,12 @@ const (
 	CostPerStep  = execution.CostPerStep
 )
 
-// These prices apply under Rules.StepPrices, to work and memory that Editor.Cost does not cover.
-// BenchmarkWorstInputs checks them, and docs/internals/lua.md lists them. Each charge function
-// below, except ChargeParsing, reports whether the command may go on. A
-// returned item is an item that was delivered, and has come back to its list.
+// These prices apply under Rules.StepPrices, to work and memory that Editor.Cost does not cover. A
+// limit on steps bounds the running time only if all steps take a similar time, so `make prices`
+// (BenchmarkWorstInputs) fails if a command's time per step is over ten times that of an empty Lua
+// loop. A command pays before it does the work. Each charge function below, except ChargeParsing,
+// reports whether the command may go on. A returned item is an item that was delivered, and has
+// come back to its list.
 const (
 	NameSteps     = 120  // for each name that a command sets, deletes or gives a deadline
 	LookUpSteps   = 20   // for each name that DEL does not find, and each digest of SCRIPT EXISTS

@@ -43,6 +43,8 @@ const eightFields = "HSET NAME a VALUE b VALUE c VALUE d VALUE e VALUE f VALUE g
 // TestCapacity fills a cluster to its quota under a hard memory limit. Then it rewrites all data
 // beside a slow backup, adds a member while the writes go on, and restarts all nodes. No node ends,
 // and no write is refused. Without -capacity.mib, it lowers the quota first.
+//
+//	TEST_NIGHTLY=1 go test ./test/e2e/limits -run TestCapacity -v -timeout 0 -capacity.mib 512
 func TestCapacity(t *testing.T) {
 	slow.Nightly(t)
 	mib := *capacityMiB

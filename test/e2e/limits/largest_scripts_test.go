@@ -142,6 +142,9 @@ func repeatOverRESP(ctx context.Context, n *proc.Node, send func(*respclient.Con
 // TestLargestScripts is TestLargestOverRESP for scripts that never end or grow without bounds, and
 // for floods of large texts. No such script changes any data. The full form is
 // -largest.clients 200 -largest.for 10s.
+//
+// With 200 clients and three nodes of 512 MiB on two shared cores, a node's memory peaks at 262
+// MiB, and an ordinary request takes up to 2.8 s.
 func TestLargestScripts(t *testing.T) {
 	slow.Nightly(t)
 	o := e2e.StableLeader()

@@ -1,6 +1,25 @@
 // Package check decides whether a history is correct: there must be an order of all operations that
 // fits their times, and in which a store of one process would have given the same answers
 // (linearizability). Things that no transaction connects are checked each by itself.
+//
+// It merges all requests that share an idempotency key into one operation, which lasts from the
+// first call to the first response. Then it checks:
+//
+//   - exactly once: Each acknowledged value is in its stack at the end, or was taken exactly once.
+//     A rejected value never appears, and one with an unknown outcome at most once. A pop with an
+//     unknown outcome excuses as many missing values as it requested. A counter is the sum of its
+//     increments, and a decision has one proposed value.
+//   - repeats: All requests with one idempotency key have the same command and get the same
+//     response. A request without a key is never answered as a duplicate.
+//   - monotone: Every HTTP response has a log index, and an operation that begins after another has
+//     returned reflects no lower index. A revision of a key has one value. The lease IDs of a stack
+//     rise.
+//   - watched: The watcher receives each change once and in order, and no change that no client
+//     made.
+//   - returned: An item popped by a client that disconnects is never both delivered and stored, nor
+//     stored twice, and it keeps its score. It may be missing only if the pop got no reply, and
+//     either the client did not read to the end, or its node was killed or took the full 4 s to
+//     stop.
 package check
 
 import (

@@ -41,7 +41,7 @@ func newScriptRunner(trial bool) (*Execution, func(text string, args ...[]byte) 
 
 const anyCommand = "return redis.pcall(unpack(ARGV))"
 
-// The steps are a format: see docs/internals/lua.md.
+// The steps are a format: see limits.go.
 func TestScriptCommands(t *testing.T) {
 	x, run := scriptRunner()
 	run(anyCommand)

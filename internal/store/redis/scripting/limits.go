@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// These limits and counts decide what an entry does: changing one needs a cluster version. They
-// are listed in docs/internals/lua.md.
+// These limits and counts decide what an entry does: changing one needs a cluster version.
+// internal/store/redis/prices.go has the prices of the commands.
 const (
 	// In a trial, a script may take trialSteps, and no further script starts once the request has
 	// used trialRequestSteps.

@@ -1,4 +1,4 @@
-// What nodes tell, as docs/internals/formats.md has it: one JSON object a line. A live cluster, a recording
+// What nodes tell, as internal/node/events/doc.go has it: one JSON object a line. A live cluster, a recording
 // and the model give the same events, so that everything behind this file is the same for all.
 
 /**
