@@ -58,6 +58,9 @@ const FeatureShip = 1 << 0
 
 // FeatureJoin, in a dialer's Hello, asks to be let into the acceptor's cluster. To is then 0. The
 // conversation ends with the acceptor's answer, which has a Grant if it is let in.
+//
+// If such a Hello has neither a node ID nor a name, the dialer only asks which node listens at this
+// address.
 const FeatureJoin = 1 << 1
 
 // FeatureRepair marks the Hello of a quarantined node. With FeatureJoin, it asks the cluster to
