@@ -128,15 +128,37 @@ func (e *ImportError) Error() string {
 // Unwrap returns Err.
 func (e *ImportError) Unwrap() error { return e.Err }
 
-// Import writes the JSON lines of an export into the cluster; see docs/reference/import.md. It
+// Import writes the JSON lines of an export into the cluster; see docs/reference/export.md. It
 // needs the role write and cluster version 5. Options.Timeout limits each batch, not the whole.
 //
 // It reads and checks all of the input before the first write. An input above 4 MiB takes about its
 // own size in os.TempDir, and more memory only for its consumer groups and the IDs of their
 // pending entries. A line may have 40 MiB.
 //
+// The input may be several complete exports in a row, or lines without a header and a trailer.
+// Import accepts these variations of the format:
+//
+//   - UTF-8 or UTF-16, with or without a byte-order mark;
+//   - LF, CRLF or CR line ends, empty lines and extra spaces;
+//   - field names and keywords in any letter case, and null for an absent field;
+//   - scores as numbers, pairs as an object such as "fields":{"city":"Oslo"}, and a stream without
+//     last_id;
+//   - several lines for one collection, even far apart, where later stack items go below earlier
+//     ones;
+//   - a member that is given twice with the same value.
+//
+// It refuses an empty or truncated input, unknown or repeated fields, a hash or set without
+// members, and lines that contradict each other. Among the latter are a key or decision that is
+// given twice, and a name that has two types or two TTLs, or appears in two exports. Two values of
+// one member are detected only among the first 65,536 members of an object; the first value counts.
+//
 // The error is an *ImportError or an *Error. After either, or after a crash, another Import of the
-// same data resumes where this one stopped, and writes nothing twice.
+// same data resumes where this one stopped, and writes nothing twice. The data counts as the
+// same if only its encoding, JSON formatting or absolute times differ.
+//
+// Release 0.4 cannot import consumer groups or absolute times, and cannot resume an import that a
+// later release began. Stop the workers before you resume an import that release 0.4 began: it
+// continues in order of name, so a job's ID may reach its queue before the job's data exists.
 func (c *Client) Import(ctx context.Context, r io.Reader, o ImportOptions) (ImportResult, error) {
 	if o.Progress == nil {
 		o.Progress = func(string, uint64, uint64) {}

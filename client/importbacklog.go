@@ -6,6 +6,12 @@ import "bytes"
 // and the input's group of that name had not finished it. An export has the groups after the
 // entries, so this file collects the groups, and adds their backlogs to each part with entries.
 // Backlogs change neither the input's ID nor the numbers of its parts.
+//
+// Only the first 256 groups of a stream have backlogs. For any other group, the import restores
+// only the entries that were pending in the input, and reports every entry at or below the group's
+// position as hidden. An entry that is pending in the input becomes pending when the import reaches
+// the group's line, even if a worker has acknowledged it meanwhile. A group that a worker creates
+// at $ during the import skips the entries that were imported before.
 
 const (
 	// importUndoSince is the cluster version that accepts backlogs, and stores an import's report.

@@ -29,7 +29,7 @@ const root = "../.."
 func TestPages(t *testing.T) {
 	followPages(t, "README.md", "docs/reference/http.md", "docs/guides/faults.md",
 		"docs/operate/lost-nodes.md", "docs/guides/once.md", "docs/operate/backup.md",
-		"docs/guides/queue.md", "docs/operate/tokens.md")
+		"docs/guides/queue.md", "docs/operate/tokens.md", "docs/reference/export.md")
 }
 
 func TestTutorial(t *testing.T) {

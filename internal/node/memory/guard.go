@@ -9,6 +9,16 @@ import (
 	"time"
 )
 
+// If there is enough memory, the heap grows to twice the live data before garbage is collected. A
+// node's peak memory is therefore at most:
+//
+//   - 2 × (state + 1.1 × log) + 96 MB for a leader, even while it sends a snapshot. The log can be
+//     as large as the snapshot.
+//   - 2 × (old state + new state + 1.1 × log) + 96 MB for a follower that restores a snapshot. Here
+//     the log is the part after that snapshot.
+//
+// TestSnapshotUnderLoad in test/e2e/limits checks these bounds.
+
 // Guard follows the memory limit of the process, and reports how much of it the heap takes.
 type Guard struct {
 	limit   atomic.Int64 // limits.usable

@@ -11,7 +11,8 @@ import (
 
 // A plain item does not store when it began to wait. Its list has runs of positions whose items
 // arrived at about the same time, and merges them as they grow old. A list that gets items all the
-// time has under 200 runs after a day, and under 350 for each end after ten years.
+// time has under 200 runs after a day, and under 350 for each end after ten years. Ages belong to
+// positions, so an item that LSET or LINSERT puts into a list inherits the age of its position.
 
 const (
 	minAgeStepMs = 256

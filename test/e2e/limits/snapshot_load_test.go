@@ -28,8 +28,8 @@ const snapshotEntries = 50
 
 // TestSnapshotUnderLoad: a follower was away while the others took ten snapshots. It gets a
 // snapshot while writes go on. There is no election, the nodes use no more memory than
-// docs/reference/limits.md allows, and in the end all are equal. Then the same, with the sender
-// killed at random moments.
+// internal/node/memory/guard.go states, and in the end all are equal. Then the same, with the
+// sender killed at random moments.
 func TestSnapshotUnderLoad(t *testing.T) {
 	state := *snapshotMB << 20
 	f := &far{t: t, state: state, each: max(state/5000, 1<<10), c: proc.Start(t, proc.Options{
@@ -170,14 +170,14 @@ func (f *far) shipUnderLoad(left api.Status) {
 	e2e.WaitEqual(t, f.c.URLs())
 }
 
-// within checks that a node uses no more memory than docs/reference/limits.md allows: for the
-// state, and for a log that may be as large before the next snapshot.
+// within checks that a node uses no more memory than internal/node/memory/guard.go states: for
+// the state, and for a log that may be as large before the next snapshot.
 func (f *far) within(n *proc.Node, what string, state int) {
 	f.t.Helper()
 	peak, bound := peakRSS(n), 2*11*2*(state>>20)/10+96
 	f.t.Logf("node %d: peak RSS %s %d MB, bound %d MB", n.ID, what, peak, bound)
 	if peak > bound {
-		f.t.Errorf("node %d holds %d MB, more than docs/reference/limits.md says: %d MB",
+		f.t.Errorf("node %d holds %d MB, more than its bound of %d MB",
 			n.ID, peak, bound)
 	}
 }

@@ -73,7 +73,9 @@ func formatPopped(f *redis.Formatter) {
 	}
 }
 
-// planBlockingPop plans BLPOP and BRPOP.
+// planBlockingPop plans BLPOP and BRPOP. Each attempt examines all keys in order. So unlike in
+// Redis, a waiting pop gets WRONGTYPE if an earlier key changes its type before a later key gets an
+// item.
 func planBlockingPop(end keyspace.End) redis.PlanFunc {
 	return func(p *redis.Plan, a [][]byte) {
 		names := a[1 : len(a)-1]
