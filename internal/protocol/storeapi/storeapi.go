@@ -21,7 +21,7 @@ var Application = gateway.Application{
 	CountsMemory: true,
 
 	Errors:        errorTable,
-	ErrorsNote:    "The six legacy routes return the same errors as one line of text: `code: detail`.\n",
+	ErrorsNote:    "The plain-text routes return the same errors as one line of text: `code: detail`.\n",
 	FormatCommand: store.Words,
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // The six legacy routes are POST requests with one line of text in each direction. They work on the
-// same stacks as the /v1 routes, and their responses link to those.
+// same stacks as the /v1 routes, and their responses link to those. They are supported for good.
 
 // legacyRoute is a plain-text route such as /sPop. Its body is STACK, or STACK,VALUE for a push.
 type legacyRoute struct {
@@ -96,7 +96,8 @@ func (l legacyRoute) readLine(x *web.Exchange) (stack string, value []byte, ok b
 // deprecatedSince is the value of the Deprecation header (RFC 9745): 2026-11-01.
 var deprecatedSince = []string{"@1793491200"}
 
-// setDeprecation sets the Deprecation header, and a Link to the route that replaces this one.
+// setDeprecation sets the Deprecation header, and a Link to the equivalent /v1 route. The headers
+// announce no removal. Released versions send them, so they are part of the response.
 func setDeprecation(x *web.Exchange, stack string) {
 	link := "/v1/stacks"
 	if stack != "" {

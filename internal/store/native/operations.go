@@ -135,7 +135,7 @@ var Operations = operation.NewSet(
 			Name: "reserve", Route: "POST /v1/stacks/{name}/reserve", Type: "stack",
 			ReturnsValues: true, Probe: probeStack, Pausable: true,
 
-			Summary: "Lease a value; it returns to the stack unless it is acknowledged in time",
+			Summary: "Lease an item, by default the top (newest) one; it returns unless acknowledged",
 			Doc200: "The value and its lease ID, or null for both if the stack is empty. Later leases " +
 				"have higher IDs.",
 			Reply:      []string{"lease", "value", "deliveries", "empty", "job"},
