@@ -1,5 +1,5 @@
 // Package shares is the table of how a node divides its memory. docs/reference/limits.md has the
-// same table for operators.
+// shares that operators can set.
 //
 // Shares are upper bounds and not reservations, so they add up to more than the whole. If too many
 // fill at once, the live heap reaches StoreHeap or ServiceHeap, and the node refuses writes.

@@ -42,7 +42,7 @@
 //  5. Only in cluster version 4: has the data reached its quota, and may the request add to it?
 //  6. Is the deduplication table too full for its reply?
 //
-// Clients rely on that order (docs/reference/requests.md). If all answers are no, executeCommand
+// Clients rely on that order when they retry a request. If all answers are no, executeCommand
 // passes the command to the machine as the next op:
 //
 //	State ── Context: op, clocks, settings, limits ──► Machine.Apply
@@ -72,7 +72,7 @@
 // Every node applies every entry, and applies it again after a restart. An entry that takes too
 // much memory or time therefore takes it from the whole cluster, so its cost is bounded here. The
 // bounds decide what an entry does. They apply from cluster version 4 on (Rules.Metering), and
-// changing one needs another version. docs/reference/limits.md has the numbers.
+// changing one needs another version. The sizes of the budgets are in meter.go.
 //
 //   - A command is bounded by its machine. A metered machine reports the bytes that each command
 //     read, changed or returned, and changes nothing if they exceed Context.Allowance.
