@@ -44,6 +44,31 @@
 // [Connections] limits the number of client connections, so that the node does not run out of file
 // descriptors. Every protocol accepts its connections through it.
 //
+// # Threats and defences
+//
+// SECURITY.md says who is trusted with what. These defences enforce it, here and in the protocols:
+//
+//   - Forged peers. The peer port requires mutual TLS 1.3 before it reads any message, and then
+//     checks the peer's cluster ID.
+//   - Bypassed permissions. All requests pass through one permission check, including the Redis
+//     commands in transactions and scripts. TestPermissionMatrix tests it on every HTTP route.
+//   - Control of the node through commands. Scripts cannot do I/O, there are no Redis modules, and
+//     CONFIG SET changes nothing. Fault injection needs --enable-faults and the role admin.
+//   - A faked failover. The Sentinel commands need no token, but no client may publish on the
+//     channels that redirect other clients to a new leader.
+//   - Spying on other callers. A 401 or 403 response does not reveal whether a key, stack or route
+//     exists, and a caller cannot read or fence the requests of another token's name.
+//   - Leaked tokens. A node stores only their hashes. Tokens never appear in logs, status reports,
+//     events, metrics, errors or suggested commands.
+//   - Exhaustion without a token. A node sends 401 before it reads a request's body. A client has
+//     5 seconds for its TLS handshake, its HTTP headers or its AUTH. Unauthenticated connections
+//     get a small share of the memory, and are closed first at the connection limit.
+//   - Malicious websites. A node checks the Host header, refuses cross-origin writes, and uses no
+//     cookies (internal/protocol/web/origin.go: checkOrigin). The Redis port closes a connection
+//     that sends a line beginning with POST or Host:, so an HTTP request cannot carry commands.
+//   - Scripts in stored data. The dashboard renders data as text, and its Content-Security-Policy
+//     allows only its own files.
+//
 // # Where to look
 //
 //   - Accepting and revoking tokens (tokens.go: SetTokens).

@@ -3,13 +3,13 @@ package warning
 // Capacity.
 var (
 	DataNearQuota = declare("data_near_quota", advisory,
-		"The data takes 80 % of `max_data_bytes` or more. Remove data, or raise the "+
+		"The data takes 80 % of `max-data-bytes` or more. Remove data, or raise the "+
 			"[quota](sizing.md)")
 	QuotaAboveMemory = declare("quota_above_memory", advisory,
-		"`max_data_bytes` is more than a quarter of the node's memory (an eighth for a service), "+
+		"`max-data-bytes` is more than a quarter of the node's memory (an eighth for a service), "+
 			"which may be full first")
 	RequestAboveMemory = declare("request_above_memory", advisory,
-		"`max_script_bytes` or `max_value_bytes` is more than a sixteenth of the node's memory, "+
+		"`max-script-bytes` or `max-value-bytes` is more than a sixteenth of the node's memory, "+
 			"which one large request may exhaust. Lower the setting, or add memory")
 	MemoryLow = declare("memory_low", advisory,
 		"The live heap takes two thirds of the node's memory (half for a service). "+
@@ -41,7 +41,7 @@ var (
 var (
 	DirectoryDamaged = declare("directory_damaged", urgent,
 		"The daily check found a file damaged or unreadable, and could not "+
-			"[rewrite](../reference/recovery.md#the-daily-check) it")
+			"[rewrite](lost-nodes.md#a-damaged-data-directory) it")
 )
 
 // Members.
@@ -84,10 +84,11 @@ var (
 	BackupBehind = declare("backup_behind", advisory,
 		"For 10 s the node has reached no leader or has lagged, so its backup may lack writes")
 	BackupDamaged = declare("backup_damaged", advisory,
-		"A file of the continuous backup is [damaged or unreadable](../reference/recovery.md#checks)")
+		"A file of the continuous backup is damaged or unreadable. Check the disk, and move the "+
+			"`.damaged` files out of the subfolder")
 	BackupNotMounted = declare("backup_not_mounted", advisory,
-		"The backup folder's [disk is not mounted](../reference/recovery.md#checks), "+
-			"or its path did not exist")
+		"The backup folder's disk is not mounted, or its path did not exist. Mount the disk, or "+
+			"correct `--backup-to`")
 )
 
 // Tokens and certificates.

@@ -69,6 +69,9 @@ func (r *restoration) selectBefore(source *backup.Source, at cutoff) (*backup.Se
 
 // extend adds to a selection the part of the next entry that precedes one of its writes. The later
 // requests are removed with their identities, so a restored cluster executes their retries.
+//
+// A cutoff within a Redis pipeline keeps the pipeline's earlier commands. But if the data was at
+// the quota, and those commands together add data, they are left out too.
 func (r *restoration) extend(selection *backup.Selection, e *backup.Entry, number int) error {
 	writes := writesOf(r.App, selection.Service, e)
 	if number >= len(writes) {

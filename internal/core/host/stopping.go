@@ -17,7 +17,8 @@ import (
 // committed when the wait began: after a burst, a slow one may need much longer than a few seconds.
 //
 // Before cluster version 8 there is no such call. A voter then decides by itself, from the leader's
-// list of members, and does not learn who else is waiting or stopping.
+// list of members, and does not learn who else is waiting or stopping. A follower then also misses
+// a voter with a full disk, or one that the leader cannot reach while nothing is written.
 
 const (
 	opStop = "stop"

@@ -63,6 +63,11 @@ func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Ref
 
 // predecessor returns the member whose admission a joiner may take over. That is an earlier start
 // of the joiner's directory, or of a copy, which has the joiner's ID or name and is not confirmed.
+//
+// The leader may lack the confirmation of a member that has been down since the leader's process
+// started. A copy can then take the place of a founder, if it was made after that founder had met
+// another, and before cluster version 8 also of a non-voter. A leader of release 0.6 dismisses no
+// predecessor, so a node that has crashed during its join then needs `member replace`.
 func predecessor(q api.AdminRequest, c *Configuration, f *Facts) (held Entry, found bool) {
 	held, _ = c.Roster.Holder(q.Node)
 	if q.Node == 0 {

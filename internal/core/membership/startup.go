@@ -16,6 +16,13 @@ import (
 //	      │                                                 └► yes ──► quarantine (repair.go)
 //	      └► damage ────► is it the only member? ───────────► no ────►
 //	                                                        └► yes ──► stop
+//
+// Damage to the log's last write looks like a write that a crash has interrupted, so only the
+// leader can tell them apart. If the leader has changed meanwhile, the node truncates the tail.
+//
+// A node also stops, without a repair, if its identity file is damaged, missing or an older copy,
+// if the record of a repair is damaged, if the disk returns an I/O error or a file cannot be
+// opened, or if a file has a valid checksum but an unknown format.
 
 // Step is the next thing to do for a start or a repair. Exactly one field is set.
 type Step struct {

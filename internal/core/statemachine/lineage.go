@@ -10,7 +10,10 @@ import (
 // Its first entry (api.Entry.Lineage) makes sure that nothing that the old cluster gave out, an op,
 // a session or a request ID, means anything in the new one.
 
-// MinOpJump is the least by which the first entry of a restored cluster raises the op.
+// MinOpJump is the least by which the first entry of a restored cluster raises the op. It
+// raises the op to at least the leader's time in microseconds since 1970 (api.Entry.MinOp). If the
+// old cluster was itself restored in the last 72 minutes (2^32 µs), only this minimum applies, so
+// two clusters that are restored from the same data can issue the same revisions and IDs.
 const MinOpJump = 1 << 32
 
 // succeed applies the first entry of a restored cluster. Replies under idempotency keys and in

@@ -3,6 +3,7 @@ package metrics
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,6 +17,8 @@ import (
 
 // These tests keep the alert rules, the dashboard and the docs in step with the metrics.
 
+var update = flag.Bool("update", false, "rewrite the table of metrics in the manual")
+
 func readFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../../" + path)
@@ -26,7 +29,11 @@ func readFile(t *testing.T, path string) string {
 }
 
 func allMetrics() []byte {
-	m := New(leaderSample)
+	m := New(func() Sample {
+		s := leaderSample()
+		s.Undelivered = map[string]uint64{"returned": 1}
+		return s
+	})
 	m.DeclareRequest("push", "applied")
 	return m.Text(Queue{Name: "a\"\\\n", HasAge: true}, Queue{Name: "\xff\x00"})
 }
@@ -75,13 +82,40 @@ func TestUsedMetricsExist(t *testing.T) {
 	}
 }
 
-func TestMetricsAreDocumented(t *testing.T) {
-	page := readFile(t, "docs/operate/monitoring.md")
-	names := regexp.MustCompile(`# TYPE ` + prefix + `(\w+)`)
-	for _, match := range names.FindAllSubmatch(allMetrics(), -1) {
-		if !regexp.MustCompile("`" + string(match[1]) + "[`{]").MatchString(page) {
-			t.Errorf("docs/operate/monitoring.md lacks %s", match[1])
+// formatMetricsTable returns the manual's table, with a row for each metric of a scrape.
+func formatMetricsTable() string {
+	// family matches a metric's name, help text and type, and its first sample.
+	family := regexp.MustCompile(`# HELP ` + prefix + `(\w+) (.*)\n# TYPE \w+ (\w+)\n(.*)`)
+	label := regexp.MustCompile(`[{,](\w+)="`)
+	table := "| metric | type | meaning |\n|---|---|---|\n"
+	for _, match := range family.FindAllStringSubmatch(string(allMetrics()), -1) {
+		name, help, kind, sample := match[1], match[2], match[3], match[4]
+		var labels []string
+		for _, l := range label.FindAllStringSubmatch(sample, -1) {
+			if l[1] != "le" { // the bound of a histogram's bucket
+				labels = append(labels, l[1])
+			}
 		}
+		if len(labels) > 0 {
+			name += "{" + strings.Join(labels, ",") + "}"
+		}
+		table += fmt.Sprintf("| `%s` | %s | %s |\n", name, kind, help)
+	}
+	return table
+}
+
+func TestMetricsAreDocumented(t *testing.T) {
+	const path = "docs/operate/monitoring.md"
+	page, want := readFile(t, path), formatMetricsTable()
+	table := regexp.MustCompile(`\| metric \| type .*\n(\|.*\n)*`)
+	if *update {
+		page = table.ReplaceAllLiteralString(page, want)
+		if err := os.WriteFile("../../../"+path, []byte(page), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if table.FindString(page) != want {
+		t.Errorf("the table in %s is outdated: run `go test ./internal/gateway/metrics -update`", path)
 	}
 }
 

@@ -30,9 +30,10 @@ var stackDescs, groupDescs = newQueueDescs("queue", "db"), newQueueDescs("queue"
 func newQueueDescs(labels ...string) queueDescs {
 	return queueDescs{
 		prometheus.NewDesc(prefix+"queue_items",
-			"Items of a queue that --queue-metrics selects.", append(labels, "state"), nil),
+			"The waiting, reserved, delayed or dead items of a queue that --queue-metrics selects.",
+			append(labels, "state"), nil),
 		prometheus.NewDesc(prefix+"queue_oldest_seconds",
-			"The wait of the oldest waiting item of a queue; 0 if none waits.", labels, nil),
+			"How long the oldest waiting item of a queue has waited; 0 if none waits.", labels, nil),
 	}
 }
 

@@ -46,18 +46,20 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 		out.queues(&s.Status.Queues)
 	}
 	out.warnings(s.Status.Warnings)
-	out.counter("leader_changes_total", "Newly elected leaders that this node has seen.",
-		s.LeaderChanges)
+	out.counter("leader_changes_total",
+		"Newly elected leaders that this node has seen, including the first.", s.LeaderChanges)
 	out.counter("repairs_total", "Self-repairs of this node's data directory.", s.Repairs)
 	out.counter("plain_requests_total", "Requests that only --allow-plain let in.", s.PlainRequests)
 	for protocol, byReason := range s.AuthFailures {
 		for reason, count := range byReason {
-			out.counter("auth_failures_total", "Requests and connections refused for their token or TLS.",
+			out.counter("auth_failures_total",
+				"Callers rejected for their token or TLS at the http, redis or peer port.",
 				count, "protocol", protocol, "reason", reason)
 		}
 	}
 	for outcome, count := range s.Undelivered {
-		out.counter("undelivered_items_total", "Items that a Redis pop took, and no client received.",
+		out.counter("undelivered_items_total",
+			"Popped items that reached no Redis client: returned, or dropped if their key was gone.",
 			count, "outcome", outcome)
 	}
 	if s.Undelivered != nil {
@@ -74,7 +76,8 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 			unixSeconds(s.LastBackup))
 	}
 	for use, expiry := range s.CertificateExpiry {
-		out.gauge("certificate_expiry_timestamp_seconds", "When a certificate in use expires.",
+		out.gauge("certificate_expiry_timestamp_seconds",
+			"The earliest expiry in the http or peer certificate chain, or the expiry of the peer ca.",
 			unixSeconds(expiry), "use", use)
 	}
 }
@@ -106,7 +109,9 @@ func (out output) consensus(s *api.Status) {
 		}
 	}
 	out.gauge("voters", "Voting members of the cluster.", voters)
-	out.gauge("voters_reachable", "Voters that respond to this node, including itself.", reachable)
+	out.gauge("voters_reachable",
+		"Voters that respond to this node, including itself; only the leader notices a hung follower.",
+		reachable)
 	out.gauge("non_voters", "Members that are read replicas.", nonVoters)
 	out.gauge("non_voters_reachable", "Non-voters that respond to this node, including itself.",
 		nonVotersReachable)
@@ -114,16 +119,17 @@ func (out output) consensus(s *api.Status) {
 
 func (out output) capacity(s *Sample) {
 	status := &s.Status
-	out.gauge("data_bytes", "Size of the data, as counted against max_data_bytes.",
+	out.gauge("data_bytes", "Size of the data, as counted against the quota.",
 		float64(status.DataBytes))
 	out.gauge("max_data_bytes", "The quota for the data; 0 if there is none.",
 		float64(status.Settings.MaxDataBytes))
 	out.gauge("requests_bytes", "Size of the deduplication table.", float64(status.RequestsBytes))
 	out.gauge("max_requests_bytes", "The limit of the deduplication table.",
 		float64(status.Settings.MaxRequestsBytes))
-	out.gauge("connections", "Open client connections.", float64(s.Connections))
+	out.gauge("connections", "Open client connections on the HTTP and Redis ports.",
+		float64(s.Connections))
 	if s.DiskFreeBytes >= 0 {
-		out.gauge("disk_free_bytes", "Free space on the disk of the data directory.",
+		out.gauge("disk_free_bytes", "Free space on the disk of the data directory; only on Linux.",
 			float64(s.DiskFreeBytes))
 	}
 }
@@ -141,7 +147,7 @@ func (out output) queues(q *api.QueueStats) {
 		}
 	}
 	desc := prometheus.NewDesc(prefix+"delayed_lateness_seconds",
-		"How long after their time delayed items entered their stacks.", nil, nil)
+		"How late delayed items entered their stacks, including items replayed at startup.", nil, nil)
 	out <- prometheus.MustNewConstHistogram(desc, count, float64(q.Lateness.SumMs)/1000, buckets)
 }
 

@@ -1,6 +1,21 @@
 // Package recovery turns a backup, or what a surviving node has, into a restored directory: a data
 // directory that belongs to no cluster yet, and with which a new cluster begins. Package storage
 // has the formats and the order of the writes. This package adds paths, locks and subdirectories.
+//
+// A recovery keeps every readable log entry, committed or not. From a damaged directory it keeps
+// the newest valid snapshot and the entries after it, up to the first damage.
+//
+// The new cluster can have any node IDs, either Raft engine, and any number of nodes. What becomes
+// of each of its other founders depends on its directory (internal/core/members/origin.go:
+// CheckOrigin):
+//
+//   - An empty node copies the data. Until it has the data, it does not campaign, answer reads or
+//     count towards a write's majority, and it votes only for a node that has the data.
+//   - A node with the same restored data, which is the same cluster's log up to the same entry,
+//     replays its own copy.
+//   - A node with other restored data, or of another service, keeps the cluster from forming.
+//   - A member of the old cluster is refused, and the old cluster is not disturbed. So is a node of
+//     release 0.2 or older, which cannot start on a restored directory either.
 package recovery
 
 import (
