@@ -14,8 +14,12 @@ import (
 // a copy of the state and executes the same writes in the same order, so all copies are equal.
 //
 // Declare everything before calling [App.Main] or [App.Start]. An invalid declaration is a
-// programming error, and panics at once. An operation whose name collides with a built-in command
-// or route, such as "status", panics in Main or Start.
+// programming error, and panics at once.
+//
+// Main and Start panic if an operation has the name of a command or route that every service has:
+// completion, dev, events, explain, faults, help, inspect, leader, member, members, request, serve,
+// sessions, settings, status or version. If an operation takes the name of another built-in
+// command, such as restore, that command becomes drystone.restore.
 type App[S any] struct {
 	handle
 	workers []func(context.Context, *Node) error
@@ -35,6 +39,11 @@ type handle = application.Handle
 // saved, such as a function or a channel, Main and Start panic and name the field, unless
 // [App.Snapshot] was called. Keep large collections in a [Map]: a snapshot copies all other parts
 // of the state, and writes wait meanwhile.
+//
+// The state and the inputs are encoded field by field. For more speed, give a type the methods
+// AppendBinary and UnmarshalBinary. The log and the snapshots then use them, so UnmarshalBinary
+// must read what earlier releases wrote. Such values must be immutable: replace them instead of
+// modifying them.
 func New[S any](name string) *App[S] {
 	mustBeValidName("application", name)
 	a := &App[S]{}
@@ -55,6 +64,13 @@ func (a *App[S]) Help(text string) *App[S] {
 // restart. do runs after each write, and when the returned time has passed, before any later write.
 // Like a write, it must be deterministic. If it panics, its changes are rolled back, and it runs
 // again after the next write or a minute.
+//
+// do must be fast, so keep the deadlines in a [Map] that is sorted by time. A loop over a Map does
+// not see keys that are added meanwhile; after adding deadlines, look up the earliest one again.
+//
+// For something that must happen on a date, keep the date in the state, and compare it with
+// [Context.Now]. If the date passes during an outage, do runs as soon as the cluster is back,
+// before any write.
 //
 // If a release adds the application's first timer, the timer starts once all members run that
 // release. Every later release must keep a timer.
@@ -105,7 +121,9 @@ func (a *App[S]) Since(version int) {
 // reads the written data, to its end, into a new zero state.
 //
 // If freeze panics, or the view's WriteTo fails by itself, the node keeps its log, warns, and tries
-// again later.
+// again after a second, or after ten times as long as the failed attempt took. An error of the
+// node's own io.Writer counts as a disk failure, whatever WriteTo returns. The node also needs
+// these functions to roll back a write that panics, and stops if they fail then.
 func (a *App[S]) Snapshot(freeze func(*S) io.WriterTo, restore func(*S, io.Reader) error) {
 	app := application.Of(a)
 	app.Freeze, app.Restore = nil, nil

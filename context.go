@@ -18,7 +18,8 @@ type Context struct {
 	// use it for leases and timers. It does not advance while all nodes are down: after such an
 	// outage it continues from the last log entry.
 	//
-	// A read sees LogTime and Now as of the last write or the last run of the timer.
+	// A read sees LogTime and Now as of the last write or the last run of the timer, which may be
+	// long ago. So let it return the time at which something expires, not the time that is left.
 	LogTime time.Duration
 
 	// Now is the wall-clock time that a majority of the nodes has reached, in UTC, to a second. It

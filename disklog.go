@@ -23,6 +23,33 @@ import (
 //
 // The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
 // OpenDiskLog also returns an error if position did not come from Entry.Position.
+//
+// # Backups and repair
+//
+// The node's snapshots hold the position in place of the state. So the command restore cannot
+// rebuild an earlier state from the data directory once the node has taken a snapshot. During
+// [Node.Backup], the function passed to Freeze may produce no output for up to an hour. If it
+// fails, the warning "snapshot_failing" ends after a minute without another attempt. After
+// [Restore], the old databases may stay in place: their positions belong to another cluster, so the
+// nodes replace their content.
+//
+// A node whose database is lost or outdated copies the state from the leader, which first writes it
+// to a temporary file. A cluster of one node must be restored from a backup instead.
+//
+// [Recover] cannot check the database; only a running node can. If the survivor's database is in
+// doubt, first start that node once by itself. If it finds the database unusable, Recover refuses.
+//
+// # Disk and memory
+//
+// The node keeps free space for the database on the disk of Options.Dir: 1/32 of the disk, at least
+// 32 MiB and at most 1 GiB, plus twice the size of the commands that are not applied yet. With less
+// free space it refuses writes with the code "no_space", except those that [Log.Frees] accepts. The
+// heap that the database uses counts towards the node's memory.
+//
+// # Moving from OpenLog
+//
+// Let Freeze write the same format as Save did, and pass a nil position at the first start. Take a
+// backup beforehand, because there is no other way to roll back.
 func OpenDiskLog(o Options, position []byte) (*Log, error) {
 	l := &Log{loop: newLoop()}
 	machine, err := diskstate.New(l.loop, l.isFreeing, position)

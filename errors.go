@@ -21,7 +21,12 @@ import (
 // codes, but an application's error never matches one of drystone's own that has the same code.
 //
 // Status is an HTTP status from 400 to 599; any other value becomes 409. An error of another type
-// reaches the caller with status 409 and the code "refused".
+// reaches the caller with status 409 and the code "refused". Use status 404 when something does
+// not exist: the command line then exits with 4 instead of 1.
+//
+// Put advice for the caller in Next. To add a detail, wrap the error:
+// fmt.Errorf("%w: %s", ErrNoKey, name). Prefer your own codes to the built-in ones that the command
+// explain lists, such as "no_such_job" to "not_found".
 type Error = client.Error
 
 // Errors that any call can return, in addition to the application's own. Test for them with
@@ -54,7 +59,9 @@ var (
 	// of its input. Nothing was changed.
 	ErrNeedsUpgrade = client.ErrNeedsUpgrade
 
-	// ErrPanicked means that the operation panicked. Nothing was changed.
+	// ErrPanicked means that the operation panicked. Nothing was changed. The rollback copies the
+	// state, so it takes longer for a large state. It copies a [Map] only if its values and the rest
+	// of the state contain the same type of pointer or Go map, and so could share data.
 	ErrPanicked = client.ErrPanicked
 
 	// ErrClosed means that the node was closed, or has stopped by itself; [Node.Wait] returns the

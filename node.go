@@ -27,6 +27,9 @@ import (
 // A call waits until the deadline of its context, however distant, or for 10 seconds if the context
 // has none. Meanwhile it is retried after errors that may pass, such as a missing leader or a full
 // quota. The retries never apply a write twice.
+//
+// An operation, or the loop of a [Log], may call Status. A call that waits for the node would
+// deadlock there, so it fails at once with the code "reentrant_call".
 type Node struct {
 	server  *server.Server
 	calls   *client.Client
@@ -94,7 +97,7 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Wait blocks until the node has stopped. It returns nil after [Node.Close], and otherwise the
 // error that stopped the node, such as a disk failure, a worker's error, the error of [Entry.Fail],
 // or its removal from the cluster ([ErrRemoved]). A removed node stops again at once after each
-// start.
+// start. Under the serve command it cancels its workers too, but keeps running as "quarantined".
 func (n *Node) Wait() error {
 	<-n.server.Done()
 	if n.loop != nil && n.loop.failure.Load() != nil {

@@ -19,6 +19,25 @@ import (
 // Inputs and results travel as JSON, so their strings must be valid UTF-8. Declaring an operation
 // panics if In or Out has no JSON encoding, if In cannot be saved in the log, if its function is
 // nil, or if its name is already taken or breaks the naming rules described at [New].
+//
+// # Inputs and results
+//
+// A caller passes the fields of a struct as a JSON object, as flags on the command line, or, for a
+// read, as URL parameters. A read whose input is not a struct takes the URL parameter "value". The
+// argument - makes the command line read the whole input from standard input. If a field has the
+// name of a global flag, such as key or timeout, put the global flag before the command's name.
+//
+//   - A field that the caller omits is zero, or nil if it is a pointer.
+//   - A slice is comma-separated in a flag or URL parameter. In a result, a nil slice is [].
+//   - A time.Duration is a string such as "1h30m" or "2d", and never a JSON number. In a flag, a
+//     bare number means seconds.
+//   - A time.Time is a string such as "2030-12-31T19:30+01:00", in UTC if it has no zone.
+//   - A json.RawMessage is any JSON. In a flag or URL parameter, a word that is not valid JSON
+//     becomes a string.
+//
+// The JSON of an input may have 6 times the setting max-value-bytes plus 64 KiB, about 6 MiB by
+// default. Single fields have no limit of their own. If a result is not valid UTF-8 or has no JSON
+// encoding, like NaN, a read fails, and a write is rolled back as if it had panicked.
 type Operation[In, Out any] struct {
 	declared *application.Operation
 }
@@ -29,6 +48,11 @@ type None *struct{}
 // Caller sends calls of operations to a cluster. It is implemented by [*Node] for a node in this
 // process, and by [*client.Client] and [*client.Session] for remote nodes. Both methods send in as
 // JSON, and decode the result into out unless out is nil.
+//
+// [Operation.Call] is type-checked, and omits nil fields. A program that does not import the
+// operations calls the client's Write and Read, which use encoding/json. It needs a
+// [client.Duration] where the service has a time.Duration, and the tag omitzero on a
+// json.RawMessage that should not be sent as null.
 type Caller interface {
 	Write(ctx context.Context, operation string, in, out any) error
 	Read(ctx context.Context, operation string, in, out any) error
@@ -60,7 +84,15 @@ func Read[S, In, Out any](
 // A call waits until its context's deadline, or for the caller's timeout (10 seconds by default) if
 // the context has none. It then fails with [ErrNotReady]. Each node serves its waiting calls in the
 // order of their arrival. Every node calls ready again when it executes the operation, so ready
-// must be deterministic, too.
+// must be deterministic, too. Over HTTP, the timeout is at most a minute.
+//
+// ready may run after each write, for each waiting call, so it must be fast. It sees no clock: keep
+// items that are not due yet in a separate field, and let [App.Timer] move them. Return true for an
+// invalid input, so that do refuses it at once.
+//
+// A call fails with [ErrUnknown] if it is canceled, if its node dies, or if the cluster is slow at
+// the deadline. It may then have been applied, and may for example have taken a job. Timeouts of
+// seconds, not milliseconds, make that rare.
 func WriteWhen[S, In, Out any](
 	a *App[S], name string, ready func(*S, In) bool, do func(*S, *Context, In) (Out, error),
 ) *Operation[In, Out] {

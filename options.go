@@ -13,6 +13,11 @@ import (
 
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster
 // that does not listen for HTTP.
+//
+// The options are validated like the flags of the serve command, and an error names the invalid
+// field. Options that release 0.5 accepted still start a node, with a warning if serve would refuse
+// them. So Dir may have the program's own files, but a new node refuses it if it also has the
+// remains of a node, or a node's data in a subdirectory.
 type Options struct {
 	// ID identifies the node, and starts at 1. 0 means 1, unless both Join and Name are set: the
 	// cluster then assigns an unused ID, which the data directory keeps.
@@ -36,7 +41,9 @@ type Options struct {
 	//
 	// Such a node never forms a cluster by itself. If Cluster is empty, a member resumes, a restored
 	// directory is refused, and any other node waits with the health "bootstrapping", until
-	// [Node.AddMember] is called at a member, or [Node.Bootstrap] at this node.
+	// [Node.AddMember] is called at a member, or [Node.Bootstrap] at this node. With peer TLS, a
+	// waiting node checks the certificate of the member that adds it. Without, any cluster that
+	// reaches the node can add it.
 	Join bool
 	// NonVoter makes a node that joins a read replica: it gets all the data, serves reads and
 	// forwards writes, but never votes or leads until [Node.PromoteMember]. It requires Join, and
@@ -60,10 +67,16 @@ type Options struct {
 	//
 	// The node advertises Advertise, or else its entry in Cluster, or else Listener.Addr. Any client
 	// that reaches Listener can join the cluster, so a TCP address other than loopback requires the
-	// flags for peer TLS, or "--insecure-bind".
+	// flags for peer TLS, or "--insecure-bind". For other kinds of listener, the node makes no check.
+	//
+	// A connection need not have a buffer or support deadlines. Any other than a *net.TCPConn costs
+	// one extra copy of the data in memory.
 	Listener net.Listener
 	// Dial, if not nil, opens every connection to a peer. A peer address is then any string of 1 to
-	// 300 bytes of UTF-8 that Dial understands. The flags for peer TLS apply on top.
+	// 300 bytes of UTF-8 that Dial understands. Give every node a Dial that understands all
+	// addresses: a node with Dial does not look for a peer at the host from which that peer has
+	// called. The flags for peer TLS apply on top, but a certificate's host names need not match the
+	// peer's address.
 	//
 	// Dial is called from several goroutines, and should return when ctx ends, after 5 seconds at
 	// most. The node does not wait longer, and closes a connection that comes too late. The connection

@@ -24,6 +24,13 @@ func TestLargeState(t *testing.T) {
 }
 
 // go test -run '^$' -bench . -benchtime 1x -timeout 0 needs 14 GB of disk, and some minutes.
+//
+// With 2 GB of data, and three nodes of 512 MiB each (ulimit -d) that shared two cores and one disk
+// with their clients, it measured:
+//
+//   - 0.94 s from the start of a killed node to its first linearizable read (0.43 s with 200 MB);
+//   - 440 writes/s from four clients, the slowest in 45 ms, or in 77 ms during a backup;
+//   - 115 s until a new member votes, at 310 writes/s, the slowest in 141 ms.
 func BenchmarkLargeState(b *testing.B) {
 	c := large{nodes: startAll(newCluster(b))}
 	c.fill(200e6)
