@@ -1,11 +1,12 @@
 // Package docs does what README.md and the guides under docs/ tell their readers to do, and
 // compares what comes of it with what they show.
 //
-// Each page is followed in a shell and a directory of its own. Lines that begin with "$ " are
-// typed. The lines below a command are what it prints, with … for what differs from run to run; if
-// there are none, the command has to succeed. Clusters, and commands that end with &, run until the
-// page ends. Code in Go is saved in the file that the text names last; if that is a path, the code
-// is quoted from this file of the repository.
+// Pages that a reader follows in sequence share a shell, a directory and a cluster. Lines that
+// begin with "$ " are typed. The lines below a command are what it prints, with … for what differs
+// from run to run; if there are none, the command has to succeed. Clusters, and commands that end
+// with &, run until the last page ends, and a cluster that still runs is not started again. Code in
+// Go is saved in the file that the text names last; if that is a path, the code is quoted from this
+// file of the repository.
 package docs
 
 import (
@@ -26,51 +27,49 @@ func TestMain(m *testing.M) { os.Exit(proc.Main(slow.Package(m))) }
 
 const root = "../.."
 
+// TestPages follows each of these pages on a new cluster.
 func TestPages(t *testing.T) {
-	followPages(t, "README.md", "docs/reference/http.md", "docs/guides/faults.md",
-		"docs/operate/lost-nodes.md", "docs/guides/once.md", "docs/operate/backup.md",
-		"docs/guides/queue.md", "docs/operate/tokens.md", "docs/reference/export.md")
-}
-
-func TestTutorial(t *testing.T) {
-	slow.Needs(t, "redis-cli")
-	followPages(t, "docs/start/tutorial.md")
-}
-
-// TestPagesThatCompile follows the pages whose readers build programs.
-func TestPagesThatCompile(t *testing.T) {
-	followPages(t, "docs/guides/service.md", "docs/guides/lock.md")
-}
-
-func TestRedisPage(t *testing.T) {
-	slow.Needs(t, "redis-cli")
-	followPages(t, "docs/guides/redis.md")
-}
-
-// sequels lists the pages that continue another page, in its shell and its directory.
-var sequels = map[string][]string{
-	"docs/guides/service.md": {"docs/guides/service-upgrades.md",
-		"docs/reference/service-reference.md"},
-}
-
-func followPages(t *testing.T, pages ...string) {
-	slow.Needs(t, "curl")
-	for _, page := range pages {
+	t.Parallel()
+	for _, page := range []string{"docs/reference/http.md", "docs/operate/lost-nodes.md",
+		"docs/operate/backup.md", "docs/operate/tokens.md", "docs/reference/export.md"} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			home, base := t.TempDir(), proc.FreeBase(t, 5)
-			m := openTerminal(t, home, furnish(t, home, base))
-			for _, page := range append([]string{page}, sequels[page]...) {
-				t.Log(page) // failures name only the line
-				text, err := os.ReadFile(filepath.Join(root, page))
-				must(t, err)
-				text = offsite.ReplaceAll(text, nil)
-				for _, s := range readSteps(t, withPorts(t, base, string(text))) {
-					s.typed = spared(s.typed, base)
-					m.follow(s)
-				}
-			}
+			followPages(t, page)
 		})
+	}
+}
+
+// TestPagesOnOneCluster follows the pages of a new user, who keeps the cluster of the README. A
+// page fails if it uses a stack or an idempotency key that an earlier page has left behind.
+func TestPagesOnOneCluster(t *testing.T) {
+	slow.Needs(t, "redis-cli")
+	t.Parallel()
+	followPages(t, "README.md", "docs/start/tutorial.md", "docs/guides/once.md",
+		"docs/guides/queue.md", "docs/start/client.md", "docs/guides/redis.md",
+		"docs/guides/faults.md", "docs/guides/lock.md")
+}
+
+// TestPagesOfAService follows the pages that build one service, step by step.
+func TestPagesOfAService(t *testing.T) {
+	t.Parallel()
+	followPages(t, "docs/guides/service.md", "docs/guides/service-upgrades.md",
+		"docs/reference/service-reference.md")
+}
+
+// followPages follows the pages in order, in one shell and one directory.
+func followPages(t *testing.T, pages ...string) {
+	slow.Needs(t, "curl")
+	home, base := t.TempDir(), proc.FreeBase(t, 5)
+	m := openTerminal(t, home, furnish(t, home, base))
+	for _, page := range pages {
+		t.Log(page) // failures name only the line
+		text, err := os.ReadFile(filepath.Join(root, page))
+		must(t, err)
+		text = offsite.ReplaceAll(text, nil)
+		for _, s := range readSteps(t, withPorts(t, base, string(text))) {
+			s.typed = spared(s.typed, base)
+			m.follow(s)
+		}
 	}
 }
 

@@ -27,6 +27,8 @@ type terminal struct {
 	in     io.Writer
 	out    *bufio.Reader
 	beside int // commands that were started to run beside the others
+	// clusterLogs has the output file of each running cluster, by the command that started it.
+	clusterLogs map[string]string
 }
 
 var starter = process.NewStarter()
@@ -50,7 +52,8 @@ func openTerminal(t *testing.T, dir string, env []string) *terminal {
 		out.Close()
 	})
 	must(t, out.SetReadDeadline(time.Now().Add(10*waitTimeout)))
-	return &terminal{t: t, dir: dir, in: in, out: bufio.NewReader(out)}
+	return &terminal{t: t, dir: dir, in: in, out: bufio.NewReader(out),
+		clusterLogs: map[string]string{}}
 }
 
 const prompt = "\x04"
@@ -74,8 +77,6 @@ func (m *terminal) do(typed string) (printed string, status int) {
 var (
 	// clusters matches the commands that run a cluster until somebody ends it.
 	clusters = regexp.MustCompile(`^\S+ dev( -.*)?\n$`)
-	// runsOn matches those that the shell starts in the background.
-	runsOn = regexp.MustCompile(` &( done)?\n$`)
 	// looks matches those that look at a cluster. It may take a moment to be as the page shows it.
 	looks = regexp.MustCompile(`^\S+ (status|member list|\S+/readyz)\b`)
 	// warnings matches what a page need not show: somebody may still call whoever had the port before.
@@ -100,9 +101,12 @@ func (m *terminal) follow(s step) {
 		save(m.t, filepath.Join(strings.TrimSpace(here), s.file), s.code)
 		return
 	}
-	if clusters.MatchString(s.typed) || runsOn.MatchString(s.typed) {
+	if clusters.MatchString(s.typed) || strings.HasSuffix(s.typed, " &\n") {
 		m.runBeside(s)
 		return
+	}
+	if strings.HasSuffix(s.typed, " dev down\n") {
+		clear(m.clusterLogs)
 	}
 	for until := time.Now().Add(waitTimeout); ; {
 		printed, status := m.do(s.typed)
@@ -123,10 +127,13 @@ func (m *terminal) follow(s step) {
 // the page shows, and a cluster until it is up.
 func (m *terminal) runBeside(s step) {
 	m.t.Helper()
-	m.beside++
-	log := filepath.Join(m.dir, fmt.Sprintf("beside-%d.log", m.beside))
-	typed := strings.TrimSuffix(strings.TrimSuffix(s.typed, "\n"), " &")
-	m.do(fmt.Sprintf("{ %s & } >%s 2>&1", typed, log))
+	log, isRunning := m.clusterLogs[s.typed]
+	if !isRunning {
+		log = m.start(s.typed)
+	}
+	if clusters.MatchString(s.typed) {
+		m.clusterLogs[s.typed] = log
+	}
 	if s.shows == "" && strings.Contains(s.typed, " dev ") {
 		s.shows = "…\nstop Ctrl-C…\n…"
 	}
@@ -141,4 +148,14 @@ func (m *terminal) runBeside(s step) {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+}
+
+// start runs a command in the background, and returns the file that receives its output.
+func (m *terminal) start(typed string) (log string) {
+	m.t.Helper()
+	m.beside++
+	log = filepath.Join(m.dir, fmt.Sprintf("beside-%d.log", m.beside))
+	typed = strings.TrimSuffix(strings.TrimSuffix(typed, "\n"), " &")
+	m.do(fmt.Sprintf("{ %s & } >%s 2>&1", typed, log))
+	return log
 }

@@ -14,6 +14,17 @@ var atQuota = flag.Bool("quota.libraries", false, "run all libraries at the quot
 
 // TestWorkersStartAtTheQuota lets each library's producer fill the quota, and only then starts its
 // workers. The producer keeps trying until the workers have run that backlog.
+//
+// The jobs are small, and the libraries keep no finished jobs. Otherwise a full cluster can stop
+// the workers or lose jobs:
+//
+//   - RQ keeps finished jobs for 500 seconds unless result_ttl is 0, and its worker exits once the
+//     reserve is used up.
+//   - Celery pops a message, and records it as unacknowledged in a second request. If a producer
+//     takes the freed space in between, the worker stops with OOM, and the task is lost. That needs
+//     a message of more than 4 KiB, or prefetched messages of more than half the small reserve.
+//   - Sidekiq removes a due job from its schedule, and pushes it in a second request, which can get
+//     OOM.
 func TestWorkersStartAtTheQuota(t *testing.T) {
 	scripts := filepath.Join(installScripts(t), "libraries")
 	for _, library := range jobLibraries {

@@ -29,6 +29,9 @@ import (
 // nodes for a stored reply, and afterwards copies its reply to all nodes that responded. So a retry
 // gets the first reply from any node, even from one that has restarted, and a key that is reused
 // for a different fault is detected.
+//
+// A reply is kept for ten minutes after its request has succeeded, so that a retry does not kill a
+// node twice, or bring back a fault that was healed. The key of a failed request can be reused.
 
 // All tables are indexed by the caller's scope and the key; see faultRequest.scopedKey.
 

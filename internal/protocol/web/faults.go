@@ -19,6 +19,10 @@ import (
 )
 
 // FaultInjector is a node that can inject faults into its own messages, disk and timers.
+//
+// A fault ends when the node that injects it exits, so a link fault ends when its sender restarts.
+// A partition survives the restart of a partitioned node, because the other side enforces it too.
+// A paused node cannot add or heal faults, and delays a request to /v1/faults by up to 2 seconds.
 type FaultInjector interface {
 	// MakesFaults reports whether the node was started with fault injection enabled.
 	MakesFaults() bool

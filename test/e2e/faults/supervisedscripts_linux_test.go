@@ -47,7 +47,7 @@ var scriptEndings = []scriptEnding{
 }
 
 // Scripts have the same output and status under flock(1), lock and work, except as
-// docs/guides/lock.md lists. The small form ends each script in one way.
+// `lock --help` describes. The small form ends each script in one way.
 func TestSupervisedScripts(t *testing.T) {
 	slow.Needs(t, "flock", "bash", "make", "timeout", "xargs", "gzip")
 	t.Parallel()

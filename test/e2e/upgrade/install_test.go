@@ -46,21 +46,20 @@ func TestInstall(t *testing.T) {
 	runShell(t, home, env, install)
 	proc.StartDev(t, filepath.Join(home, "go/bin/drystone"), home, "--base-port", strconv.Itoa(base))
 
-	program := filepath.Join(home, "jobs")
 	source := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindStringSubmatch(text)
 	if source == nil {
 		t.Fatal("docs/start/client.md has no program")
 	}
-	if err := os.Mkdir(program, 0o700); err != nil {
+	if err := os.WriteFile(filepath.Join(home, "main.go"), []byte(source[1]), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(program, "main.go"), []byte(source[1]), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	// The reader saves the program in the directory that the page's commands create.
+	script := strings.Replace(commands(t, text, "## A first program"), "go run .",
+		"mv ../main.go .\ngo run .", 1)
 	// The program needs the exported variables, too.
 	exports := regexp.MustCompile(`(?m)^export .*\n`).FindString(install)
-	out := runShell(t, program, env, exports+commands(t, text, "## A first program"))
-	if !strings.HasSuffix(out, "\n[one]\n") {
+	out := runShell(t, home, env, exports+script)
+	if !strings.HasSuffix(out, "\nresizing anna.jpg\nresizing ben.jpg\n") {
 		t.Errorf("the program of docs/start/client.md printed %s", out)
 	}
 }

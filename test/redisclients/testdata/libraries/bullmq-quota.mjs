@@ -1,4 +1,7 @@
 // Fills the quota with jobs of the given size, and only then starts workers, which must run them all.
+//
+// A queue keeps its last 10,000 events even when it has no jobs. They take about 1.3 MB of the
+// quota, which trimEvents frees.
 import assert from "node:assert/strict";
 import { Queue, Worker } from "bullmq";
 

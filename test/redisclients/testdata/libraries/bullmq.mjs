@@ -1,4 +1,10 @@
 // Runs a plain job, a delayed one that fails once, and a flow.
+//
+// getWorkers may not list all workers, because it relies on CLIENT LIST. That shows only the
+// caller's node and, without an admin token, only the clients that share the caller's token.
+//
+// Workers do not always get jobs in the order in which they began to wait. Waking a blocked worker
+// takes one round of replication, in which a worker that has just started may take the job.
 import assert from "node:assert/strict";
 import { FlowProducer, Queue, QueueEvents, Worker } from "bullmq";
 import { connection } from "./connection.mjs";

@@ -1,4 +1,10 @@
 # Starts Celery's worker on this module, and runs a task, a delayed one and a chord.
+#
+# A worker that reconnects pauses for several seconds, and puts its unfinished tasks back into the
+# queue. So a task can run twice if the worker's node restarts while the task is running.
+#
+# `drystone queues` has a row for each priority, with a name such as celery\x06\x163. It omits
+# running tasks and those with a countdown, which workers have taken; HLEN unacked counts them.
 import os
 import subprocess
 import sys
