@@ -21,10 +21,13 @@ import (
 
 func main() { library.Run(os.Args[1:], open) }
 
-const shard = 1
+const (
+	shard   = 1
+	timeout = 10 * time.Second // of a request
+)
 
-// node uses the library's fastest form: the log store tan, a session that does not deduplicate,
-// and asynchronous proposals, which need no context for each call.
+// node uses the library's fastest form: the log store tan, and asynchronous proposals, which need
+// no context for each call. Its session does not deduplicate, except in KeyedCaller.
 type node struct {
 	host    *dragonboat.NodeHost
 	session *client.Session
@@ -65,12 +68,30 @@ func (n node) Propose(_ context.Context, command []byte) error {
 	return awaitApplied(request)
 }
 
+// KeyedCaller registers a session, by which dragonboat deduplicates the commands of one caller.
+func (n node) KeyedCaller(ctx context.Context) (library.Propose, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	session, err := n.host.SyncGetSession(ctx, shard)
+	if err != nil {
+		return nil, err
+	}
+	caller := node{n.host, session, n.id}
+	return func(ctx context.Context, command []byte) error {
+		if err := caller.Propose(ctx, command); err != nil {
+			return err
+		}
+		session.ProposalCompleted()
+		return nil
+	}, nil
+}
+
 func (n node) Producer(size int) load.Call {
 	return library.SlidingWindow(size, n.submit, awaitApplied)
 }
 
 func (n node) submit(command []byte) (*dragonboat.RequestState, error) {
-	const timeout, backoff = 10 * time.Second, time.Millisecond
+	const backoff = time.Millisecond
 	for {
 		request, err := n.host.Propose(n.session, command, timeout)
 		if !errors.Is(err, dragonboat.ErrSystemBusy) {

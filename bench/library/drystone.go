@@ -55,6 +55,9 @@ func (l *drystoneLog) Propose(ctx context.Context, command []byte) error {
 	return err
 }
 
+// KeyedCaller gives each command an idempotency key of its own.
+func (l *drystoneLog) KeyedCaller(context.Context) (Propose, error) { return l.proposeOnce, nil }
+
 func (l *drystoneLog) proposeOnce(ctx context.Context, command []byte) error {
 	// The multiplication scatters the keys, as those of real callers are, and keeps them distinct.
 	const odd = 0x9e3779b97f4a7c15

@@ -14,7 +14,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/pprof"
-	"slices"
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
@@ -41,6 +40,16 @@ type OrderedLog interface {
 	// Producer returns a call that proposes size commands, which are applied in order.
 	Producer(size int) load.Call
 }
+
+// KeyedLog is a Log that can deduplicate commands, so that a retry is applied only once.
+type KeyedLog interface {
+	Log
+	// KeyedCaller returns a Propose that deduplicates, for use by a single goroutine.
+	KeyedCaller(ctx context.Context) (Propose, error)
+}
+
+// Propose is a function with the contract of [Log.Propose].
+type Propose func(ctx context.Context, command []byte) error
 
 // Open starts a node of one of the libraries in this package.
 func Open(c Config) (Log, error) {
@@ -109,7 +118,7 @@ func (n *Node) Leads(_ struct{}, leads *bool) error {
 
 // Workload is a load in the node's process.
 type Workload struct {
-	Operation string // "write", "ordered" for an OrderedLog, or "keyed" for drystone
+	Operation string // "write", "ordered" for an OrderedLog, or "keyed" for a KeyedLog
 	InFlight  int    // the number of commands
 }
 
@@ -118,20 +127,33 @@ func (n *Node) Prepare(w Workload, _ *struct{}) error {
 	n.stopCallers()
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopCallers = stop
-	propose := n.log.Propose
-	if w.Operation == "keyed" {
-		propose = n.log.(*drystoneLog).proposeOnce
-	}
-	// The callers do not pass ctx on, since they would all contend for its channel.
-	calls := slices.Repeat([]load.Call{func(_ context.Context, key int) error {
-		return propose(context.Background(), newCommand(key))
-	}}, w.InFlight)
-	if w.Operation == "ordered" {
-		calls = []load.Call{n.log.(OrderedLog).Producer(w.InFlight)}
+	calls, err := n.newCalls(ctx, w)
+	if err != nil {
+		return err
 	}
 	n.commandsPerCall = w.InFlight / len(calls)
 	n.turn = load.InTurns(ctx, calls)
 	return nil
+}
+
+// newCalls returns a call for each caller of a workload.
+func (n *Node) newCalls(ctx context.Context, w Workload) (calls []load.Call, err error) {
+	if w.Operation == "ordered" {
+		return []load.Call{n.log.(OrderedLog).Producer(w.InFlight)}, nil
+	}
+	for range w.InFlight {
+		propose := n.log.Propose
+		if w.Operation == "keyed" {
+			if propose, err = n.log.(KeyedLog).KeyedCaller(ctx); err != nil {
+				return nil, err
+			}
+		}
+		// The callers do not pass ctx on, since they would all contend for its channel.
+		calls = append(calls, func(_ context.Context, key int) error {
+			return propose(context.Background(), newCommand(key))
+		})
+	}
+	return calls, nil
 }
 
 // Turn is the [load.Turn] of the prepared callers.

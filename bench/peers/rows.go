@@ -123,7 +123,8 @@ var libraryRows = slices.Concat(
 	}, {
 		name: "keyed/1024", title: "in process with keys, 1024 callers", metric: throughput,
 		ours: "drystone-log-keyed keyed/1024", target: 1.25, long: true,
-		baselines: libraryPeers("write/1024"),
+		// hashicorp/raft does not deduplicate, so it is no baseline here.
+		baselines: []series{"dragonboat keyed/1024"},
 	}, {
 		name: "log/10000", title: "in process, 10000 callers", metric: throughput, target: 0.8,
 		ours: "drystone-log-many write/10000", baselines: []series{"drystone-log write/1024"},
