@@ -37,7 +37,7 @@ func (p plan) against(binaries []string) (plan, error) {
 			continue
 		}
 		for _, suffix := range suffixes {
-			other := newRow(r.name+suffix, r.title, r.metric, noTarget,
+			other := newRow(r.name+suffix, r.title, r.metric,
 				string(r.ours), r.ours.system()+suffix+" "+r.ours.workload())
 			other.ofBuilds = true
 			extended = append(extended, other)

@@ -16,7 +16,7 @@ func TestAgainstRunsEachBinary(t *testing.T) {
 	}
 	var p plan
 	for _, name := range []string{"drystone", "etcd"} {
-		p.rows = append(p.rows, newRow(name, name, throughput, noTarget, name+" load", ""))
+		p.rows = append(p.rows, newRow(name, name, throughput, name+" load", ""))
 		p.experiments = append(p.experiments, experiment{name, 1, measure, []string{"load"}})
 	}
 	o := &options{

@@ -54,7 +54,7 @@ func (c *comparer) plan() (p plan) {
 		workload := fmt.Sprint("push/", n)
 		workloads = append(workloads, workload)
 		for _, r := range []row{{title: "requests", metric: throughput}, {title: "CPU", metric: cpu}} {
-			r = newRow(workload, r.title+", B/A", r.metric, noTarget, "B "+workload, "A "+workload)
+			r = newRow(workload, r.title+", B/A", r.metric, "B "+workload, "A "+workload)
 			r.ofBuilds = true
 			p.rows = append(p.rows, r)
 		}
@@ -129,12 +129,12 @@ func (c *comparer) measure(ctx context.Context, t *trial, s *drystoneServer, nam
 // backupPlan compares writes with and without backups, which go to the disk that the nodes use.
 func (c *comparer) backupPlan() plan {
 	const limit = 2
-	p, e := plan{strict: true}, experiment{name: "B", nodes: 3, run: c.measureBackups}
+	p, e := plan{}, experiment{name: "B", nodes: 3, run: c.measureBackups}
 	for _, n := range c.connections {
 		calm, during := fmt.Sprint("calm/", n), fmt.Sprint("backup/", n)
 		e.workloads = append(e.workloads, calm, during)
-		p.rows = append(p.rows, newRow(during, fmt.Sprintf("p99 during backups, %d connections", n),
-			p99, limit, "B "+during, "B "+calm))
+		p.addLimited(newRow(during, fmt.Sprintf("p99 during backups, %d connections", n),
+			p99, "B "+during, "B "+calm), limit)
 	}
 	p.experiments = []experiment{e}
 	return p

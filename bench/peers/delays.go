@@ -76,8 +76,8 @@ func probeLeases(ctx context.Context, n *node, first time.Time) (lateMs float64,
 func addLateness(p *plan) {
 	p.experiments = append(p.experiments,
 		experiment{"drystone-calm", 3, measureLateness, []string{"lateness"}})
-	p.rows = append(p.rows, newRow(delaysTogether.name, "p99 lateness of delayed items, calm", p99,
-		maxLateMs, "drystone-calm lateness", ""))
+	p.addLimited(newRow(delaysTogether.name, "p99 lateness of delayed items, calm", p99,
+		"drystone-calm lateness", ""), maxLateMs)
 }
 
 // measureLateness has callers at all nodes push a delayed item to a stack of their own, and wait

@@ -59,7 +59,8 @@ func (e *expiry) addTo(p *plan, usual int) {
 	}}
 	slowest := metric{" ms", true, func(s load.Sample) float64 { return s.Max }}
 	latest := metric{" ms", true, func(s load.Sample) float64 { return s.Late }}
-	baseline, limit, writeLimit := "", float64(noTarget), float64(noTarget)
+	var baseline string
+	var limit, writeLimit float64
 	if e.delayed {
 		writeLimit = maxLateMs
 	}
@@ -71,10 +72,10 @@ func (e *expiry) addTo(p *plan, usual int) {
 			}, []string{"expiry"},
 		})
 		ours, title := name+" expiry", fmt.Sprintf("%d %s expire: ", count, e.name)
-		p.rows = append(p.rows, newRow(e.name, title+"CPU", allCPU, limit, ours, baseline),
-			newRow(e.name, title+"slowest write", slowest, writeLimit, ours, ""))
+		p.addLimited(newRow(e.name, title+"CPU", allCPU, ours, baseline), limit)
+		p.addLimited(newRow(e.name, title+"slowest write", slowest, ours, ""), writeLimit)
 		if e.delayed {
-			p.rows = append(p.rows, newRow(e.name, title+"lateness of a lease", latest, maxLateMs, ours, ""))
+			p.addLimited(newRow(e.name, title+"lateness of a lease", latest, ours, ""), maxLateMs)
 		}
 		baseline, limit = ours, e.limit
 	}

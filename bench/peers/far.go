@@ -20,11 +20,11 @@ var roundTrips = metric{" round trips", true, func(s load.Sample) float64 {
 }}
 
 var farRows = []row{
-	newRow("far/write", "nodes 100 ms apart, p50 of a write under load", roundTrips, 1.25,
+	newRow("far/write", "nodes 100 ms apart, p50 of a write under load", roundTrips,
 		"drystone-far put/64", ""),
-	newRow("far/follower", "nodes 100 ms apart, the same at a follower", roundTrips, noTarget,
+	newRow("far/follower", "nodes 100 ms apart, the same at a follower", roundTrips,
 		"drystone-far follower-put/64", ""),
-	newRow("far/read", "nodes 100 ms apart, p50 of a linearizable get", roundTrips, noTarget,
+	newRow("far/read", "nodes 100 ms apart, p50 of a linearizable get", roundTrips,
 		"drystone-far get/64", ""),
 }
 

@@ -36,7 +36,7 @@ func instructionsMode(o *options) func(context.Context) error {
 		}
 		count, workloads := countInstructions(*jobs, *packet, *keep), []string{"bullmq"}
 		return run(ctx, o, plan{
-			rows: []row{newRow("instructions", "instructions for a job of BullMQ", instructions, 0.7,
+			rows: []row{newRow("instructions", "instructions for a job of BullMQ", instructions,
 				"drystone bullmq", "redis bullmq")},
 			experiments: []experiment{
 				{"drystone", 1, underCallgrind(count.onEmptyDrystone), workloads},

@@ -38,7 +38,7 @@ func interferenceMode(o *options) func(context.Context) error {
 }
 
 func interferencePlan(keys, leases, delays, watchers int) plan {
-	p := plan{strict: true, delays: delays}
+	p := plan{delays: delays}
 	if keys > 0 {
 		keysTogether.addTo(&p, keys)
 	}
@@ -56,8 +56,8 @@ func interferencePlan(keys, leases, delays, watchers int) plan {
 				workload := fmt.Sprint(write, "/", count)
 				if e.workloads = append(e.workloads, workload); count > 0 {
 					title := fmt.Sprintf("CPU per %s, %d watchers", write, count)
-					p.rows = append(p.rows, newRow("watchers", title, cpu, maxWatcherRatio,
-						e.name+" "+workload, e.name+" "+write+"/0"))
+					p.addLimited(newRow("watchers", title, cpu, e.name+" "+workload, e.name+" "+write+"/0"),
+						maxWatcherRatio)
 				}
 			}
 		}

@@ -20,7 +20,7 @@ func jobRows() (all []row) {
 		all = append(all, perCallers(row{
 			name: "jobs/" + peer + "/#", title: "whole jobs, # producers and workers", metric: throughput,
 			ours: "drystone-work jobs/#", baselines: []series{series(peer + " jobs/#")},
-		}, targets{64: 1, 256: 1})...)
+		}, 64, 256)...)
 	}
 	return all
 }

@@ -72,7 +72,9 @@ func TestOtherPlans(t *testing.T) {
 			rounds: 1, duration: 50 * time.Millisecond, shortestTurn: time.Second, progress: t.Output(),
 			dataDir: dir, profileDir: dir,
 		}
-		p.strict = false // the ratios of such short runs are random
+		for i := range p.rows {
+			p.rows[i].limit = 0 // the ratios of such short runs are random
+		}
 		var printed strings.Builder
 		if err := run(t.Context(), o, p, &printed); err != nil {
 			t.Fatalf("%s: %v", name, err)
@@ -112,10 +114,29 @@ func TestRatioPairsRoundsWithTheBestBaseline(t *testing.T) {
 	}}
 	want := []string{
 		"in process, 64 callers", "6,000/s", "3,000/s", "dragonboat write/64", "2.00 ± 0.83",
-		"≥ 3, missed",
 	}
-	c := r.comparisons()[0]
-	if got := append(c.cells(), c.verdict()); !slices.Equal(got, want) {
+	if got := r.comparisons()[0].cells(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	r := &results{plan: interferencePlan(0, 0, 10, 0), Rows: []string{"delays"},
+		Samples: map[series][]load.Sample{
+			"drystone-10-delays expiry":  {{CPU: 1000, PerSecond: 100, Seconds: 1, Max: 50}},
+			"drystone-100-delays expiry": {{CPU: 1000, PerSecond: 100, Seconds: 16, Late: 51}},
+		}}
+	var got []string
+	for _, c := range r.comparisons() {
+		if err := c.checkLimit(); err != nil {
+			got = append(got, err.Error())
+		}
+	}
+	want := []string{
+		"100 delays expire: CPU: 16 exceeds the limit of 15",
+		"100 delays expire: lateness of a lease: 51 exceeds the limit of 50",
+	}
+	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -193,9 +214,6 @@ func TestDocs(t *testing.T) {
 			!strings.Contains(page, "\n|  |  | "+cells) {
 			t.Errorf("the page lacks the row %s", c.name)
 		}
-	}
-	if strings.Contains(page, "missed") {
-		t.Errorf("the page has targets:\n%s", page)
 	}
 	if !strings.Contains(read(modelPage), "(10 + 1 × followers) µs") ||
 		!strings.Contains(read(readme), " dragonboat.<!-- /headline") {

@@ -26,11 +26,6 @@ var redisWorkloads = []string{
 // redisMixed is nine GETs to a SET. redis-benchmark cannot mix commands, so its callers are ours.
 const redisMixed = "mixed/256"
 
-var redisTargets = map[string]float64{
-	"set/50": 0.5, "set/256": 0.5, "pset/50": 0.5, "get/256": 0.8, redisMixed: noTarget,
-	"lpush/50": 0.5, "lpush/256": 0.55, "plpush/50": 0.6,
-}
-
 // redisLoad measures a trial's workloads. leader returns the address to use for the next one.
 type redisLoad func(ctx context.Context, t *trial, leader func() (string, error)) error
 
@@ -210,7 +205,7 @@ func redisRows() (all []row) {
 			command = "nine GETs to a SET"
 		}
 		r := row{
-			name: "redis/" + workload, metric: throughput, target: redisTargets[workload],
+			name: "redis/" + workload, metric: throughput,
 			title: fmt.Sprintf("Redis protocol, %s, %d connections", command, connections),
 			ours:  series("drystone-resp " + workload), baselines: []series{series("redis " + workload)},
 		}

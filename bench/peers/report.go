@@ -28,10 +28,14 @@ func (r *results) print(w io.Writer) {
 	fmt.Fprintf(w, "\n%s; a durable write takes %s ms\n\n", r.Machine.Description,
 		formatNumber(r.Machine.SyncMs))
 	r.seriesTable().print(w)
-	t := table{{"row", "", "drystone", "baseline", "", "ratio (95 %)", "target"}}
+	t := table{{"row", "", "drystone", "baseline", "", "ratio (95 %)"}}
 	noisy := false
 	for _, c := range r.comparisons() {
-		t = append(t, slices.Concat([]string{c.name}, c.cells(), []string{c.verdict()}))
+		cells := append([]string{c.name}, c.cells()...)
+		if c.regressed() {
+			cells[len(cells)-1] += "  WORSE than the other build"
+		}
+		t = append(t, cells)
 		noisy = noisy || r.plan.maxMargin > 0 && c.ratio.margin > r.plan.maxMargin*c.ratio.value
 	}
 	t.print(w)
@@ -82,24 +86,6 @@ func (c comparison) cells() []string {
 	}
 	ours := formatNumber(c.value) + c.metric.unit
 	return []string{c.title, ours, theirs, string(c.baseline), ratio}
-}
-
-// verdict returns the target and whether it is missed, or the mark of a regression.
-func (c comparison) verdict() string {
-	if c.regressed() {
-		return "WORSE than the other build"
-	}
-	if c.target == noTarget {
-		return ""
-	}
-	text := fmt.Sprint("≥ ", c.target)
-	if c.metric.lowerIsBetter {
-		text = fmt.Sprint("≤ ", c.target)
-	}
-	if c.missed() {
-		text += ", missed"
-	}
-	return text
 }
 
 func formatSample(s load.Sample) string {

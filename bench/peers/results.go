@@ -84,7 +84,7 @@ func (r *results) compare(row row) (c comparison, ok bool) {
 		return c, false
 	}
 	c = comparison{row: row, run: r, value: median(values)}
-	if row.target == 0 { // it counts events that no round may have
+	if row.ofWorstRound {
 		c.value = slices.Max(values)
 	}
 	for _, s := range row.baselines {
@@ -137,15 +137,16 @@ func (r *results) comparisons() (all []comparison) {
 // isComplete reports whether the row has a baseline's figure, or needs none.
 func (c comparison) isComplete() bool { return c.baseline != "" || len(c.baselines) == 0 }
 
-// missed reports whether the ratio, or else the figure itself, is on the wrong side of the target.
-func (c comparison) missed() bool {
-	if c.target == noTarget || !c.isComplete() {
-		return false
+// checkLimit returns an error if the ratio, or else the figure itself, exceeds the row's limit.
+func (c comparison) checkLimit() error {
+	figure := c.value
+	if c.baseline != "" {
+		figure = c.ratio.value
 	}
-	if c.baseline == "" {
-		return c.metric.isWorse(c.value, c.target)
+	if c.limit == 0 || !c.isComplete() || figure <= c.limit {
+		return nil
 	}
-	return c.metric.isWorse(c.ratio.value, c.target)
+	return fmt.Errorf("%s: %s exceeds the limit of %v", c.title, formatNumber(figure), c.limit)
 }
 
 // regressed reports whether drystone is worse than another build by more than the uncertainty.

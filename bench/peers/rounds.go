@@ -19,8 +19,13 @@ type plan struct {
 	experiments []experiment // each runs alone, and measures its workloads itself
 	contenders  []experiment // each only starts its cluster and sets trial.open, to take turns
 	maxMargin   float64      // if not 0, a larger uncertainty of a ratio is reported as noise
-	strict      bool         // the run fails if a row misses its target
 	delays      int          // the flag -delays of `make interference`, from which its rows follow
+}
+
+// addLimited adds a row with a limit, for the modes that check drystone against itself.
+func (p *plan) addLimited(r row, limit float64) {
+	r.limit = limit
+	p.rows = append(p.rows, r)
 }
 
 // standard has the rows that `make bench-peers` chooses from.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -15,17 +14,16 @@ type row struct {
 	metric             metric
 	ours               series
 	baselines          []series // the best one counts; with none, the row reports the metric itself
-	target             float64  // a bound on the ratio; noTarget for none
 	long               bool     // it runs for longer, to span snapshots or to narrow its interval
 	ofBuilds           bool     // the baseline is another build of drystone
+	ofWorstRound       bool     // it reports the highest figure of its rounds, not the median
+	limit              float64  // see checkLimit; 0 for none
 }
 
 // hasSameFigure reports whether two rows differ only in their baselines.
 func (r row) hasSameFigure(other row) bool {
 	return r.ours == other.ours && r.metric.unit == other.metric.unit
 }
-
-const noTarget = -1
 
 // metric is one figure of a sample.
 type metric struct {
@@ -52,29 +50,29 @@ var rows = slices.Concat(
 		perCallers(row{
 			name: "push/#", title: "HTTP push, # connections", metric: throughput,
 			ours: "drystone push/#", baselines: []series{"etcd put/#"},
-		}, targets{1: 2.5, 64: 4, 256: 4}),
+		}, 1, 64, 256),
 		perCallers(row{
 			name: "client/#", title: "push with the Go client, # callers", metric: throughput,
 			ours: "drystone client/#", baselines: []series{"etcd put/#"},
-		}, targets{64: 2.5}),
+		}, 64),
 		perCallers(row{
 			name: "get/#", title: "linearizable get, # connections", metric: throughput,
 			ours: "drystone get/#", baselines: []series{"etcd get/#"},
-		}, targets{64: 3, 256: 3}),
+		}, 64, 256),
 		perCallers(row{
 			name: "mixed/#", title: "nine gets to a put, # connections", metric: throughput,
 			ours: "drystone mixed/#", baselines: []series{"etcd mixed/#"},
-		}, targets{256: noTarget}),
+		}, 256),
 		perCallers(row{
 			name: "cpu/#", title: "CPU of all nodes per push, # connections", metric: cpu,
 			ours: "drystone push/#", baselines: []series{"etcd put/#"},
-		}, targets{256: 0.2}),
+		}, 256),
 		perCallers(row{
 			name: "tls/#", title: "push with TLS and a token, # connections", metric: throughput,
 			ours: "drystone-tls push/#", baselines: []series{"drystone push/#"},
-		}, targets{64: noTarget, 256: noTarget}),
+		}, 64, 256),
 		[]row{{
-			name: failover, title: "writes stopped by a killed leader", metric: duration, target: 0.05,
+			name: failover, title: "writes stopped by a killed leader", metric: duration,
 			ours: "drystone failover", baselines: []series{"etcd failover"},
 		}},
 		libraryRows,
@@ -84,65 +82,65 @@ var rows = slices.Concat(
 	inGroup(jobsGroup, jobRows()),
 	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
 	inGroup("large", []row{{
-		name: "items", title: "pushes and pops on 10 million items", metric: throughput, target: 0.8,
+		name: "items", title: "pushes and pops on 10 million items", metric: throughput,
 		ours: "drystone-items many", baselines: []series{"drystone-items few"},
 	}, {
-		name: "stacks", title: "pushes to a million stacks", metric: throughput, target: 0.8,
+		name: "stacks", title: "pushes to a million stacks", metric: throughput,
 		ours: "drystone-stacks many", baselines: []series{"drystone-stacks few"},
 	}, {
-		name: "snapshot", title: "p99 of puts during a snapshot", metric: p99, target: 2,
+		name: "snapshot", title: "p99 of puts during a snapshot", metric: p99,
 		ours: "drystone-snapshot saving", baselines: []series{"drystone-snapshot calm"},
 	}, {
 		name: "catch-up/three", title: "while a follower catches up on 2 GB", metric: throughput,
-		ours: "drystone-catch-up during", baselines: []series{"drystone-catch-up after"}, target: 0.7,
+		ours: "drystone-catch-up during", baselines: []series{"drystone-catch-up after"},
 	}, {
 		name: "catch-up/two", title: "the same, against two nodes", metric: throughput,
 		ours:      "drystone-catch-up during",
-		baselines: []series{"drystone-catch-up down"}, target: noTarget,
+		baselines: []series{"drystone-catch-up down"},
 	}}),
 	inGroup("elections", []row{{
 		name: "elections", title: "elections in ten minutes of full load", metric: elections,
-		ours: "drystone-elections load", target: 0,
+		ours: "drystone-elections load", ofWorstRound: true,
 	}}),
 	inGroup("nodes", sizeRows()),
 )
 
 var libraryRows = slices.Concat(
 	[]row{{
-		name: "log/64", title: "in process, 64 callers", metric: throughput, target: 3,
+		name: "log/64", title: "in process, 64 callers", metric: throughput,
 		ours: "drystone-log write/64", baselines: libraryPeers("write/64"),
 	}, {
-		name: "log/256", title: "in process, 256 callers", metric: throughput, target: 2.3,
+		name: "log/256", title: "in process, 256 callers", metric: throughput,
 		ours: "drystone-log write/256", baselines: libraryPeers("write/256"),
 	}, {
-		name: "log/1024", title: "in process, 1024 callers", metric: throughput, target: 1.7,
+		name: "log/1024", title: "in process, 1024 callers", metric: throughput,
 		ours: "drystone-log write/1024", baselines: libraryPeers("write/1024"), long: true,
 	}, {
-		name: "p99/1024", title: "in process, p99 of 1024 callers", metric: p99, target: 1,
+		name: "p99/1024", title: "in process, p99 of 1024 callers", metric: p99,
 		ours: "drystone-log write/1024", baselines: libraryPeers("write/1024"), long: true,
 	}, {
 		name: "keyed/1024", title: "in process with keys, 1024 callers", metric: throughput,
-		ours: "drystone-log-keyed keyed/1024", target: 1.25, long: true,
+		ours: "drystone-log-keyed keyed/1024", long: true,
 		// hashicorp/raft does not deduplicate, so it is no baseline here.
 		baselines: []series{"dragonboat keyed/1024"},
 	}, {
-		name: "log/10000", title: "in process, 10000 callers", metric: throughput, target: 0.8,
+		name: "log/10000", title: "in process, 10000 callers", metric: throughput,
 		ours: "drystone-log-many write/10000", baselines: []series{"drystone-log write/1024"},
 	}, {
-		name: "ordered", title: "in process, one ordered producer", metric: throughput, target: 1.7,
+		name: "ordered", title: "in process, one ordered producer", metric: throughput,
 		ours: "drystone-log ordered/512", baselines: libraryPeers("ordered/512"),
 	}, {
-		name: "lone", title: "in process, p50 of a lone caller", metric: p50, target: 0.7,
+		name: "lone", title: "in process, p50 of a lone caller", metric: p50,
 		ours: "drystone-log write/1", baselines: libraryPeers("write/1"),
 	}},
 	perCallers(row{
 		name: "floor/#", title: "share of the floor, # callers", metric: throughput,
 		ours: "drystone-log write/#", baselines: []series{"floor write/#"},
-	}, targets{64: 0.85, 256: 0.55, 1024: 0.5}),
+	}, 64, 256, 1024),
 	[]row{
-		newRow("idle/log", "CPU of three idle nodes, in process", coreShare, 1.2,
+		newRow("idle/log", "CPU of three idle nodes, in process", coreShare,
 			"drystone-log-new idle", "hashicorp idle"),
-		newRow("idle/serve", "CPU of three idle nodes with a Redis port", coreShare, 1.2,
+		newRow("idle/serve", "CPU of three idle nodes with a Redis port", coreShare,
 			"drystone-new idle", "hashicorp idle"),
 	},
 )
@@ -166,16 +164,13 @@ func inGroup(group string, lists ...[]row) []row {
 	return all
 }
 
-// targets are by the number of callers.
-type targets map[int]float64
-
 // perCallers returns a row for each number of callers, which replaces # in the pattern.
-func perCallers(pattern row, by targets) (all []row) {
-	for _, callers := range slices.Sorted(maps.Keys(by)) {
+func perCallers(pattern row, counts ...int) (all []row) {
+	for _, callers := range counts {
 		fill := strings.NewReplacer("#", fmt.Sprint(callers)).Replace
 		r := row{
 			name: fill(pattern.name), title: fill(pattern.title), metric: pattern.metric,
-			ours: series(fill(string(pattern.ours))), target: by[callers],
+			ours: series(fill(string(pattern.ours))),
 		}
 		if callers == 1 {
 			r.title = strings.TrimSuffix(r.title, "s")
@@ -194,10 +189,10 @@ func sizeRows() (all []row) {
 		name, title := fmt.Sprint("nodes/", nodes), fmt.Sprint("a cluster of ", nodes)
 		all = append(all, row{
 			name: name + "/1", title: title + ", p50 of a lone push", metric: p50,
-			ours: sizeSeries(nodes, 1), target: noTarget,
+			ours: sizeSeries(nodes, 1),
 		}, row{
 			name: name + "/256", title: title + ", 256 connections", metric: throughput,
-			ours: sizeSeries(nodes, 256), target: noTarget,
+			ours: sizeSeries(nodes, 256),
 		})
 	}
 	return all
@@ -250,8 +245,8 @@ func selectSeries(rows []row, systems string) (wanted []series, _ error) {
 }
 
 // newRow returns a row with at most one baseline; "" is none.
-func newRow(name, title string, m metric, target float64, ours, baseline string) row {
-	r := row{name: name, title: title, metric: m, target: target, ours: series(ours)}
+func newRow(name, title string, m metric, ours, baseline string) row {
+	r := row{name: name, title: title, metric: m, ours: series(ours)}
 	if baseline != "" {
 		r.baselines = []series{series(baseline)}
 	}

@@ -37,7 +37,7 @@ func scalePlan(values []int, size int) (p plan) {
 		for _, kind := range []string{"keys", "items"} {
 			name := fmt.Sprint(count, "-", kind)
 			add := func(title string, m metric, workload string) {
-				p.rows = append(p.rows, newRow(name, title, m, noTarget, name+" "+workload, ""))
+				p.rows = append(p.rows, newRow(name, title, m, name+" "+workload, ""))
 			}
 			add("memory, each", memory, "restart")
 			add("snapshot, each", disk, "restart")

@@ -37,7 +37,7 @@ func scriptRows() (all []row) {
 	} {
 		name := scriptWorkloads[i]
 		all = append(all,
-			newRow(name, title, throughput, noTarget, "drystone-lua "+name, "redis-lua "+name))
+			newRow(name, title, throughput, "drystone-lua "+name, "redis-lua "+name))
 	}
 	return all
 }

@@ -24,17 +24,11 @@ const setWorkload = "set/50"
 func valkeyRows() (all []row) {
 	for _, r := range scriptRows() {
 		r.baselines = []series{series("valkey-lua " + r.name)}
-		switch r.name {
-		case "bullmq/1":
-			r.target = 1
-			r.long = true
-		case "asynq/8":
-			r.target = 1.1
-		}
+		r.long = r.name == "bullmq/1"
 		r.name = "valkey/" + r.name
 		all = append(all, r)
 	}
-	return append(all, newRow("valkey/"+setWorkload, "SET, 50 connections", throughput, noTarget,
+	return append(all, newRow("valkey/"+setWorkload, "SET, 50 connections", throughput,
 		"drystone-set "+setWorkload, "valkey-set "+setWorkload))
 }
 
