@@ -13,17 +13,22 @@ import (
 // The pages have blocks from <!-- NAME --> to <!-- /NAME -->, whose text is generated.
 const (
 	performancePage = "docs/reference/performance.md"
-	modelPage       = "docs/internals/throughput-model.md"
-	chartPath       = "docs/pictures/performance.svg"
+	benchPage       = "bench/README.md"
 	readme          = "README.md"
+	picturesDir     = "docs/pictures"
 )
+
+// charts has the file in picturesDir for each group that has a chart.
+var charts = map[string]string{
+	peersGroup: "performance.svg", librariesGroup: "performance-libraries.svg",
+}
 
 // writeDocs puts the figures from files of results into the pages below root. Of several results
 // for a row, the last counts. A block for which the files have no results stays as it is.
 func writeDocs(root string, paths []string) error {
 	byName := map[string]comparison{}
 	blocks := map[string]string{}
-	modelBlocks := map[string]string{}
+	benchBlocks := map[string]string{}
 	for _, path := range paths {
 		r, err := readResults(path)
 		if err != nil {
@@ -38,10 +43,10 @@ func writeDocs(root string, paths []string) error {
 			}
 		}
 		if r.Delays > 0 {
-			blocks["delays"] = formatDelays(*r)
+			benchBlocks["delays"] = formatDelays(*r)
 		}
 		if m, ok := r.fitModel(); ok {
-			modelBlocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
+			benchBlocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
 				m.parameterTable().markdown(), m.predictionTable().markdown())
 		}
 	}
@@ -51,17 +56,21 @@ func writeDocs(root string, paths []string) error {
 			groups[row.group] = append(groups[row.group], c)
 		}
 	}
-	if all := groups[defaultGroup]; all != nil {
-		if err := os.WriteFile(filepath.Join(root, chartPath), drawChart(all), 0o666); err != nil {
-			return err
-		}
-		blocks["peers"] = formatBlock("![Throughput of drystone, as a multiple of each peer's]"+
-			"(../pictures/performance.svg)", formatRatios(all), formatCaptions(all))
-	}
-	for _, group := range []string{jobsGroup, scriptsGroup} {
+	for _, group := range defaultGroups {
 		if all := groups[group]; all != nil {
 			blocks[group] = formatBlock(formatRatios(all), formatCaptions(all))
 		}
+	}
+	for group, file := range charts {
+		if groups[group] == nil {
+			continue
+		}
+		chart := drawChart(groups[group])
+		if err := os.WriteFile(filepath.Join(root, picturesDir, file), chart, 0o666); err != nil {
+			return err
+		}
+		image := "![Throughput of drystone, as a multiple of each peer's](../pictures/" + file + ")"
+		blocks[group] = "\n\n" + image + blocks[group]
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
 		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
@@ -69,13 +78,10 @@ func writeDocs(root string, paths []string) error {
 	if err := replaceBlocks(filepath.Join(root, performancePage), blocks); err != nil {
 		return err
 	}
-	if err := replaceBlocks(filepath.Join(root, modelPage), modelBlocks); err != nil {
+	if err := replaceBlocks(filepath.Join(root, benchPage), benchBlocks); err != nil {
 		return err
 	}
-	if headline, ok := formatHeadline(byName); ok {
-		return replaceBlocks(filepath.Join(root, readme), map[string]string{"headline": headline})
-	}
-	return nil
+	return replaceBlocks(filepath.Join(root, readme), formatHeadlines(byName))
 }
 
 // formatDelays returns the rows about delayed items from a run of `make interference`.
@@ -179,16 +185,23 @@ func wrap(text, indent string) string {
 	return strings.Join(lines, "\n")
 }
 
-func formatHeadline(byName map[string]comparison) (_ string, ok bool) {
-	push, get, log := byName["push/256"], byName["get/256"], byName["log/256"]
-	if push.run == nil || get.run == nil || log.run == nil {
-		return "", false
+// formatHeadlines returns the README's blocks for which there are results.
+func formatHeadlines(byName map[string]comparison) map[string]string {
+	blocks := map[string]string{}
+	add := func(name, format string, figures ...any) {
+		end := "<!--_/" + name + "_-->" // takes the place of the block's end on the last line
+		blocks[name] = "\n" + strings.TrimSuffix(wrap(fmt.Sprintf(format, figures...)+end, "  "), end)
 	}
-	text := fmt.Sprintf("With 256 clients and three durable nodes sharing %d cores, it serves %s "+
-		"pushes a second, %.1f times etcd's puts, and %s linearizable gets, %.1f times etcd's. "+
-		"In process it commits %s writes a second, %.1f times as many as the fastest peer, %s.",
-		push.run.Machine.Cores, roughly(push.value), push.ratio.value, roughly(get.value),
-		get.ratio.value, roughly(log.value), log.ratio.value, log.peer())
-	const end = "<!--_/headline_-->" // takes the place of the block's end on the last line
-	return "\n" + strings.TrimSuffix(wrap(text+end, "  "), end), true
+	if push, get := byName["push/256"], byName["get/256"]; push.run != nil && get.run != nil {
+		add("headline", "With 256 clients and three durable nodes sharing %d cores, it serves %s "+
+			"pushes a second, %.1f times etcd's puts, and %s linearizable gets, %.1f times etcd's.",
+			push.run.Machine.Cores, roughly(push.value), push.ratio.value, roughly(get.value),
+			get.ratio.value)
+	}
+	if log := byName["log/256"]; log.run != nil {
+		add(librariesGroup,
+			"In process it commits %s writes a second, %.1f times as many as the fastest peer, %s.",
+			roughly(log.value), log.ratio.value, log.peer())
+	}
+	return blocks
 }

@@ -13,7 +13,7 @@ func sizeSeries(nodes, connections int) series {
 	return series(fmt.Sprintf("drystone-%d-nodes push/%d", nodes, connections))
 }
 
-// model predicts a cluster whose nodes have machines of their own. The page modelPage explains it.
+// model predicts a cluster whose nodes have machines of their own. benchPage explains it.
 type model struct {
 	leaderCPU   line    // µs for each write under load, by the number of followers
 	software    line    // ms of a lone write that are not its durable write, by the same

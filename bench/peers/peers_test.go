@@ -197,8 +197,8 @@ func TestDocs(t *testing.T) {
 		must(err)
 		return string(text)
 	}
-	must(os.MkdirAll(filepath.Join(root, filepath.Dir(chartPath)), 0o777))
-	for _, name := range []string{performancePage, modelPage, readme} {
+	must(os.MkdirAll(filepath.Join(root, picturesDir), 0o777))
+	for _, name := range []string{performancePage, benchPage, readme} {
 		must(os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o777))
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		must(err)
@@ -215,28 +215,40 @@ func TestDocs(t *testing.T) {
 			t.Errorf("the page lacks the row %s", c.name)
 		}
 	}
-	if !strings.Contains(read(modelPage), "(10 + 1 × followers) µs") ||
-		!strings.Contains(read(readme), " dragonboat.<!-- /headline") {
+	if !strings.Contains(read(benchPage), "(10 + 1 × followers) µs") ||
+		!strings.Contains(read(readme), " dragonboat.<!-- /libraries") {
 		t.Errorf("the model or the headline is missing:\n%s", page)
 	}
-	must(xml.Unmarshal([]byte(read(chartPath)), new(struct{})))
+	for _, file := range charts {
+		must(xml.Unmarshal([]byte(read(filepath.Join(picturesDir, file))), new(struct{})))
+	}
 
 	must(writeDocs(root, []string{saved}))
 	if read(performancePage) != page {
 		t.Error("generating the page again changes it")
 	}
 
-	separate := &results{Scale: 1, Delays: 10, Rows: []string{"delays", "jobs/nats/64"},
+	separate := &results{Scale: 1, Delays: 10, Rows: []string{"delays", "jobs/nats/64", "log/256"},
 		Samples: map[series][]load.Sample{
-			"drystone-work jobs/64":                     withRates(7000),
-			"nats jobs/64 beside drystone-work jobs/64": withRates(1000),
-			"drystone-100-delays expiry":                {{Late: 51}},
+			"drystone-log write/256":                             withRates(9000),
+			"dragonboat write/256 beside drystone-log write/256": withRates(1000),
+			"drystone-work jobs/64":                              withRates(7000),
+			"nats jobs/64 beside drystone-work jobs/64":          withRates(1000),
+			"drystone-100-delays expiry":                         {{Late: 51}},
 		}}
 	must(separate.save(saved))
 	must(writeDocs(root, []string{saved}))
-	for _, want := range []string{"| etcd put/64 |", "| 7.00 |", "| 51 ms |  |"} {
-		if !strings.Contains(read(performancePage), want) {
-			t.Errorf("after a separate run, %s lacks %q", performancePage, want)
+	for name, wanted := range map[string][]string{
+		performancePage: {"| etcd put/64 |", "| 7.00 |", "| 9.00 |"},
+		benchPage:       {"| 51 ms |  |"},
+		readme:          {"2.0 times etcd's", "9.0 times as many"},
+		filepath.Join(picturesDir, charts[peersGroup]):     {"2.0 × etcd"},
+		filepath.Join(picturesDir, charts[librariesGroup]): {"9.0 × dragonboat"},
+	} {
+		for _, want := range wanted {
+			if !strings.Contains(read(name), want) {
+				t.Errorf("after a separate run, %s lacks %q", name, want)
+			}
 		}
 	}
 	r.Scale = 0.1

@@ -42,11 +42,13 @@ var (
 	elections  = metric{"", true, func(s load.Sample) float64 { return float64(s.Elections) }}
 )
 
-// defaultGroup, jobsGroup and scriptsGroup have the rows that run unless -rows names others.
-const defaultGroup = "peers"
+const peersGroup, librariesGroup = "peers", "libraries"
+
+// defaultGroups have the rows that run unless -rows names others.
+var defaultGroups = []string{peersGroup, librariesGroup, jobsGroup, scriptsGroup}
 
 var rows = slices.Concat(
-	inGroup(defaultGroup,
+	inGroup(peersGroup,
 		perCallers(row{
 			name: "push/#", title: "HTTP push, # connections", metric: throughput,
 			ours: "drystone push/#", baselines: []series{"etcd put/#"},
@@ -75,10 +77,10 @@ var rows = slices.Concat(
 			name: failover, title: "writes stopped by a killed leader", metric: duration,
 			ours: "drystone failover", baselines: []series{"etcd failover"},
 		}},
-		libraryRows,
 		redisRows(),
 		farRows,
 	),
+	inGroup(librariesGroup, libraryRows),
 	inGroup(jobsGroup, jobRows()),
 	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
 	inGroup("large", []row{{
