@@ -42,8 +42,8 @@ requests then start on a schedule, and their latency counts from the scheduled s
 includes the wait for a free connection.
 
 If bench runs on the same machine as the nodes, it competes with them for CPU.`,
-		Example: `  drystone bench                                    64 connections for 10 seconds
-  drystone bench --connections 256 --keyed --pops   with idempotency keys, and a pop for each push
+		Example: `  drystone bench                # 64 connections for 10 seconds
+  drystone bench --connections 256 --keyed --pops
   drystone bench --mix put=1,get=9 --rate 5000 --percentiles 50,99,99.9
   drystone --json bench --for 1m --size 1024`,
 		Args: cli.NoArgs,

@@ -40,7 +40,8 @@ no delayed items, so if there are any, it needs --delayed now or --delayed skip.
 
 The exit status is 0 only if the export is complete.`,
 		Example: `  drystone export --prefix shop/ > shop.jsonl
-  drystone export backups/CLUSTERID-1 --before 8812 --name jobs --details | drystone import --merge
+  drystone export backups/CLUSTERID-1 --before 8812 --name jobs --details |
+    drystone import --merge
   drystone export --format resp | redis-cli --pipe`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {

@@ -2,9 +2,9 @@
 // node (serve), a local cluster (dev), the client commands (push, pop, …) and the test tools.
 //
 // Raw values are printed to standard output, one per line. All other messages go to standard error.
-// The exit status is 0 for success, 1 if the request was not applied and is safe to retry, 2 for a
-// usage error, 3 for an unknown outcome, and 4 for not found or empty. The commands inspect and
-// check have their own exit statuses; see their help.
+// The exit status is 0 for success, 1 if the request was rejected or failed, 2 for a usage error, 3
+// for an unknown outcome, and 4 for not found or empty. The commands inspect and check have their
+// own exit statuses; see their help.
 package main
 
 import (
@@ -50,7 +50,7 @@ these commands, from Go, or with any Redis client.`,
 	Example: `  drystone push mails anna       # add a job to a queue
   drystone work mails -- cat     # run a command for each job
   drystone lock nightly -- date  # run a command while holding a lock`,
-	Everyday: []string{"kv", "lock", "pop", "push", "queues", "status", "work"},
+	Everyday: []string{"kv", "lock", "pop", "push", "status"},
 	Machine:  func(*slog.Logger) statemachine.Machine { return store.New() },
 	API:      storeapi.Application,
 	Routes:   storehttp.Routes,
@@ -77,12 +77,12 @@ func commands(g *cli.Globals) (all []*cobra.Command) {
 		}
 	}
 	group("use", newPushCommand(g), newPopCommand(g), newTopCommand(g), newStackCommand(g),
-		newKVCommand(g), newDecideCommand(g), newDecisionsCommand(g), newTxnCommand(g))
-	group("use", newReserveCommand(g))
-	group("use", newLeaseCommands(g)...)
-	group("use", newQueuesCommand(g), newLeasesCommand(g), newDeadCommand(g), newRequeueCommand(g))
-	group("use", newPauseCommands(g)...)
-	group("use", newDelayedCommand(g), newCancelCommand(g), newWorkCommand(g), newLockCommand(g))
+		newKVCommand(g), newDecideCommand(g), newDecisionsCommand(g), newTxnCommand(g), newLockCommand(g))
+	group("queue", newReserveCommand(g))
+	group("queue", newLeaseCommands(g)...)
+	group("queue", newQueuesCommand(g), newLeasesCommand(g), newDeadCommand(g), newRequeueCommand(g))
+	group("queue", newPauseCommands(g)...)
+	group("queue", newDelayedCommand(g), newCancelCommand(g), newWorkCommand(g))
 	for _, o := range native.Operations.All {
 		if o.Command.Use != "" {
 			all = append(all, command.NewOperationCommand(g, o.Description))
@@ -93,7 +93,7 @@ func commands(g *cli.Globals) (all []*cobra.Command) {
 		newTortureCommand(), newCheckCommand(), newBenchCommand(g))
 	for _, c := range all {
 		completeNames(g, c)
-		if c.GroupID == "use" {
+		if c.GroupID == "use" || c.GroupID == "queue" {
 			addQuotedFlag(c)
 		}
 	}

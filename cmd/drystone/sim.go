@@ -24,10 +24,11 @@ If a run violates a property, sim prints the command that replays it, and then s
 removes faults and clients as long as the same property is violated. The exit status is then 1.
 
 With --scenario, sim also describes what happened, step by step, on standard error.`,
-		Example: `  drystone sim --seeds 1000          run seeds 1 to 1000
-  drystone sim --seed 7 --trace      run one seed, and print every event
-  drystone sim --story 7             summarize its elections, crashes and partitions
-  drystone sim --scenario figure8    run a scripted scenario; --scenario list names them all`,
+		Example: `  drystone sim --seeds 1000        # run seeds 1 to 1000
+  drystone sim --seed 7 --trace    # run one seed, and print every event
+  drystone sim --story 7           # summarize its elections and faults
+  drystone sim --scenario figure8  # run a scripted scenario
+  drystone sim --scenario list     # name all scenarios`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("seeds") && run.Runs < 1 {

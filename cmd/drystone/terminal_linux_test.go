@@ -58,6 +58,16 @@ func onTerminal(t *testing.T, args ...string) string {
 	return strings.ReplaceAll(string(shown), "\r\n", "\n")
 }
 
+func TestTerminalSetsWidthOfHelp(t *testing.T) {
+	widest := 0
+	for line := range strings.SplitSeq(onTerminal(t, "serve", "--help"), "\n") {
+		widest = max(widest, len(line))
+	}
+	if widest < 180 || widest > 200 {
+		t.Errorf("on a terminal of 200 columns, the widest line has %d", widest)
+	}
+}
+
 // No command sends control characters of a name or value to a terminal. A pipe gets them raw.
 func TestTerminalGetsNoControls(t *testing.T) {
 	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))

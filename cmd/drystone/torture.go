@@ -40,7 +40,7 @@ Fault classes: ` +
 			strings.Join(torture.FaultNames(), ",") + `.
 
 The exit status is 1 if a check fails. The nodes' directories and logs are then kept.`,
-		Example: `  drystone torture                                   one minute, five nodes, all faults
+		Example: `  drystone torture              # one minute, five nodes, all faults
   drystone torture --for 10m --faults kill,partition
   drystone torture --seed 7 --out seven.jsonl && drystone check seven.jsonl`,
 		Args: cli.NoArgs,

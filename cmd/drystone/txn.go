@@ -31,7 +31,8 @@ For bytes that are not UTF-8, write a step's values in base64 with
 "encoding":"base64", and its names with "name_encoding":"base64".`,
 		Example: `  drystone txn '{
     "if":   [{"key":"lock","exists":false}],
-    "then": [{"do":"put","key":"lock","value":"me"}, {"do":"pop","stack":"jobs"}]
+    "then": [{"do":"put","key":"lock","value":"me"},
+             {"do":"pop","stack":"jobs"}]
   }'`,
 		Args: cli.ExactArgs("TRANSACTION"),
 		RunE: func(c *cobra.Command, args []string) error {

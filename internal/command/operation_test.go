@@ -214,6 +214,18 @@ func TestOperationHelp(t *testing.T) {
 	}
 }
 
+// A service lacks some flags of serve, and has no commands for queues.
+func TestServiceHelpHasGroups(t *testing.T) {
+	var out strings.Builder
+	Run(counter, []string{"--help"}, nil, &out, &out)
+	Run(counter, []string{"serve", "--help"}, nil, &out, &out)
+	help := out.String()
+	if !strings.HasSuffix(help, "\nOther flags:\n  -h, --help  help for serve\n") ||
+		strings.Contains(help, "--resp") || strings.Contains(help, "queues:") {
+		t.Errorf("the help is\n%s", help)
+	}
+}
+
 // TestOperationUnknownOutcome checks that the suggested retry puts the idempotency key before the
 // command, where a field named key cannot shadow it.
 func TestOperationUnknownOutcome(t *testing.T) {

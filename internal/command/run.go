@@ -27,6 +27,7 @@ func Run(a *cli.App, args []string, stdin io.Reader, stdout, stderr io.Writer) i
 	root := newRoot(g)
 	flush := g.SetStreams(root, stdin, stdout, stderr)
 	defer flush()
+	cli.AddHelp(root)
 	cli.AddCompletion(root)
 	addOperations(g, root)
 	if len(args) > 0 && args[0] == cli.CandidatesCommand {
@@ -42,6 +43,7 @@ func newRoot(g *cli.Globals) *cobra.Command {
 	root := cli.NewRoot(g)
 	root.AddGroup(
 		&cobra.Group{ID: "run", Title: "Everyday commands:"},
+		&cobra.Group{ID: "queue", Title: "Work with queues:"},
 		&cobra.Group{ID: "use", Title: "Read and write data:"},
 		&cobra.Group{ID: "change", Title: "Manage the cluster:"},
 		&cobra.Group{ID: "look", Title: "Diagnose and test:"},

@@ -429,7 +429,7 @@ func TestCallWithLargestInput(t *testing.T) {
 	}
 	help, err := exec.Command("jobs", "serve", "--help").CombinedOutput()
 	const want = "limits an operation's input to 6 times this size plus 64 KiB"
-	if err != nil || !strings.Contains(string(help), want) {
+	if err != nil || !strings.Contains(strings.Join(strings.Fields(string(help)), " "), want) {
 		t.Errorf("the help does not say %q: %v\n%s", want, err, help)
 	}
 }

@@ -30,7 +30,7 @@ func NewCert(g *cli.Globals) *cobra.Command {
 DIR must be new or empty. It gets three files:
 
   ca.pem   the CA's certificate; clients need it for --ca
-  ca.key   the CA's key, with which each node signs its own certificate; keep it secret
+  ca.key   the CA's secret key, with which each node signs its own certificate
   tokens   the hashes of the tokens
 
 The token is printed to standard output, and is stored nowhere. Copy DIR to each

@@ -39,7 +39,8 @@ type App struct {
 	// is cancelled. If it returns an error, the node exits.
 	Work func(context.Context, *server.Server) error
 
-	// Commands returns the application's own commands. Each GroupID is run, use, change or look.
+	// Commands returns the application's own commands. Each GroupID is run, queue, use, change or
+	// look.
 	Commands func(*Globals) []*cobra.Command
 	// Everyday names the commands that the help lists first, beside dev and serve.
 	Everyday []string

@@ -6,31 +6,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// UnknownCommand returns the usage error for a subcommand that c lacks, with similar names.
-func UnknownCommand(c *cobra.Command, name string) error {
-	f := Usagef("unknown command %q", name)
-	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
-	var near []string
-	for _, parent := range c.Commands() { // "get" is more likely "kv get" than a typo
-		if sub, _, _ := parent.Find([]string{name}); sub != nil && sub != parent {
-			near = append(near, parent.Name()+" "+sub.Name())
-		}
-	}
-	if near == nil {
-		near = c.SuggestionsFor(name)
-	}
-	if len(near) > 0 {
-		f.Text += "; did you mean " + strings.Join(near, " or ") + "?"
-	}
-	return f
-}
-
 // NoArgs rejects all positional arguments.
 func NoArgs(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
 	f := Usagef("unexpected argument %q: this command takes no arguments", args[0])
+	f.Text += didYouMean(suggestTopLevel(c, args[0])) // as in `queues work`
 	if c.Flags().Lookup("prefix") != nil {
 		f.Next = "To select names by prefix, use --prefix."
 	}
@@ -56,7 +38,7 @@ func ExactArgs(names ...string) cobra.PositionalArgs {
 func Parent(c *cobra.Command) *cobra.Command {
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 {
-			return UnknownCommand(c, args[0])
+			return UnknownCommand(c, args)
 		}
 		return nil
 	}

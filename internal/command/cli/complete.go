@@ -38,9 +38,8 @@ type completion struct {
 	names       []string // kept apart from cobra's output, which trims spaces
 }
 
-// AddCompletion adds the help and completion commands. Set the root command's output first.
+// AddCompletion adds the completion command. Set the root command's output first.
 func AddCompletion(root *cobra.Command) {
-	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	family, _, _ := root.Find([]string{"completion"})
 	name := root.Name()

@@ -17,7 +17,7 @@ import (
 // Exit statuses of all commands.
 const (
 	ExitOK      = 0
-	ExitFailed  = 1 // rejected or failed: not applied, safe to retry
+	ExitFailed  = 1 // rejected or failed; a retry may fail in the same way
 	ExitUsage   = 2
 	ExitUnknown = 3 // the outcome is unknown
 	ExitNothing = 4 // empty stack, missing name

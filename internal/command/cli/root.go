@@ -26,7 +26,7 @@ standard error.
 
 Exit status:
   0  success
-  1  rejected or failed; the request was not applied and is safe to retry
+  1  rejected or failed; read the message, because a retry may fail again
   2  usage error
   3  unknown outcome; the write may have been applied, or may be applied later
   4  not found, or empty`),
@@ -36,7 +36,7 @@ Exit status:
 		SilenceUsage:  true,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return UnknownCommand(c, args[0])
+				return UnknownCommand(c, args)
 			}
 			return nil
 		},
@@ -67,6 +67,12 @@ Exit status:
 
 // flagError converts an error of the flag parser to a usage error.
 func flagError(c *cobra.Command, err error) error {
+	// In `stack pop jobs --count 2`, the mistake is the command, and not its flag.
+	if args := c.Flags().Args(); len(args) > 0 && !takesArguments(c) {
+		if err := c.ValidateArgs(args); err != nil {
+			return err
+		}
+	}
 	var value *pflag.InvalidValueError
 	if errors.As(err, &value) {
 		return Usagef("invalid --%s %s: %s", value.GetFlag().Name, words.Shell(value.GetValue()),

@@ -58,8 +58,8 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
   drystone dev -- --log-level debug`,
 		Args: func(c *cobra.Command, args []string) error {
 			if c.ArgsLenAtDash() != 0 && len(args) > 0 {
-				return cli.Usagef("unknown command %q; the commands of drystone dev are kill, stop, start, "+
-					"restart, pause, resume, fault, status and down", args[0])
+				return cli.UnknownCommand(c, args).WithNext("The commands of dev are kill, stop, start, " +
+					"restart, pause, resume, fault, status and down.")
 			}
 			return nil
 		},

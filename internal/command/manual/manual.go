@@ -1,5 +1,5 @@
-// Package manual renders a tree of commands as man pages and as a reference in Markdown, from the
-// same text as their help.
+// Package manual renders a tree of commands as the text of --help, as man pages and as a reference
+// in Markdown. All three come from the same descriptions, and list the flags in the same groups.
 package manual
 
 import (
@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 )
 
 // Pages returns a page of section 1 for root and for each visible command below it. The keys are
@@ -59,8 +58,10 @@ func render(c *cobra.Command, version string) string {
 			fmt.Fprintf(p, ".TP\n.BR %s (1)\n%s\n", escape(pageName(sub)), escape(sub.Short))
 		}
 	}
-	p.writeFlags("OPTIONS", c.LocalFlags())
-	p.writeFlags("GLOBAL OPTIONS", c.InheritedFlags())
+	p.writeOptions("OPTIONS", localOptions(c))
+	if global := globalOptions(c); len(global) > 0 {
+		p.writeOptions("GLOBAL OPTIONS", []optionGroup{{options: global}})
+	}
 	if c.Example != "" {
 		fmt.Fprintf(p, ".SH EXAMPLES\n.EX\n%s\n.EE\n", escape(strings.TrimRight(c.Example, "\n")))
 	}
@@ -86,14 +87,19 @@ func (p *page) writeProse(text string) {
 	}
 }
 
-// writeFlags writes a section with the visible flags, if there are any.
-func (p *page) writeFlags(title string, flags *pflag.FlagSet) {
-	if !flags.HasAvailableFlags() {
+// writeOptions writes a section with a subsection for each group, if there are any.
+func (p *page) writeOptions(title string, groups []optionGroup) {
+	if len(groups) == 0 {
 		return
 	}
 	fmt.Fprintf(p, ".SH %s\n", title)
-	for _, o := range options(flags) {
-		fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", escape(o.synopsis), escape(o.description))
+	for _, group := range groups {
+		if group.title != "" {
+			fmt.Fprintf(p, ".SS %s\n", escape(group.title))
+		}
+		for _, o := range group.options {
+			fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", escape(o.synopsis), escape(o.description))
+		}
 	}
 }
 

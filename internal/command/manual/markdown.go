@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/words"
 )
@@ -33,20 +32,30 @@ func Markdown(root *cobra.Command) string {
 		}
 		usage := strings.TrimSuffix(c.UseLine(), " [flags]")
 		b.WriteString("\n" + words.WrapMarkdown("`"+usage+"`: "+escapeMarkdown(c.Short)+"."))
-		var own, names []string
-		for _, o := range options(c.LocalFlags()) {
-			if uses[o] < minShared {
-				own = append(own, o.item())
-			} else {
-				names, shared[o.item()] = append(names, "`--"+o.name+"`"), true
+		var own strings.Builder
+		var names []string
+		for _, group := range localOptions(c) {
+			var items []string
+			for _, o := range group.options {
+				if uses[o] < minShared {
+					items = append(items, o.item())
+				} else {
+					names = append(names, "`--"+o.name+"`")
+					shared[o.item()] = true
+				}
 			}
+			if len(items) == 0 {
+				continue
+			}
+			if group.title != "" {
+				fmt.Fprintf(&own, "\n#### %s\n", group.title)
+			}
+			own.WriteString("\n" + strings.Join(items, ""))
 		}
 		if len(names) > 0 {
 			b.WriteString(words.WrapMarkdown("Takes " + strings.Join(names, ", ") + "."))
 		}
-		if len(own) > 0 {
-			b.WriteString("\n" + strings.Join(own, ""))
-		}
+		b.WriteString(own.String())
 	}
 	var global strings.Builder
 	for _, o := range options(root.PersistentFlags()) {
@@ -61,24 +70,6 @@ func descendants(c *cobra.Command) (all []*cobra.Command) {
 	for _, sub := range subcommands(c) {
 		all = append(append(all, sub), descendants(sub)...)
 	}
-	return all
-}
-
-// option is a visible flag as the help shows it.
-type option struct{ name, synopsis, description string }
-
-func options(flags *pflag.FlagSet) (all []option) {
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden {
-			return
-		}
-		// Only pflag's own formatting decides whether a default is shown. Its line for a flag has two
-		// columns: the names with the type of the value, and the description.
-		one := pflag.NewFlagSet("", pflag.ContinueOnError)
-		one.AddFlag(f)
-		synopsis, description, _ := strings.Cut(strings.TrimSpace(one.FlagUsages()), "  ")
-		all = append(all, option{f.Name, synopsis, strings.Join(strings.Fields(description), " ")})
-	})
 	return all
 }
 

@@ -34,7 +34,8 @@ Nothing is written if DIR holds data, if SOURCE is damaged or cut short, if it d
 back to --before, or if that time is in the future.`,
 		Example: strings.ReplaceAll(`  NAME restore today.backup --dir NAME-1
   NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 4711.2
-  NAME restore backups/CLUSTERID-1 --dir NAME-1 --before 2026-05-04T09:30:00Z`, "NAME", g.App.Name),
+  NAME restore backups/CLUSTERID-1 --dir NAME-1 \
+    --before 2026-05-04T09:30:00Z`, "NAME", g.App.Name),
 		Args: cli.ExactArgs("SOURCE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.source = args[0]

@@ -82,6 +82,7 @@ overrides the file. If any of these flags is given, the word serve may be omitte
 	}
 	in = g.App.NodeFlags(c.Flags())
 	g.App.DescribeSettings(c.Flags())
+	groupFlags(c)
 	return c
 }
 

@@ -31,7 +31,7 @@ effect, and only "drystone settings set" changes a setting.`,
   drystone settings set max-value-bytes 4MiB`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return cli.UnknownCommand(c, args[0])
+				return cli.UnknownCommand(c, args)
 			}
 			return nil
 		},

@@ -146,7 +146,7 @@ func fields(l *ast.FieldList) []*ast.Field {
 // TestReleasedCommands compares the commands and their flags.
 func TestReleasedCommands(t *testing.T) {
 	old := proc.Released(t)
-	flag := regexp.MustCompile(`(?m)^ +(?:-\w, |    )--([a-z-]+)`)
+	flag := regexp.MustCompile(`(?m)^  (?:-\w, |    )--([a-z-]+)`)
 	command := regexp.MustCompile(`(?m)^  ([a-z]+)  +\S`)
 	help := func(binary string, words []string) (flags, commands []string) {
 		out, err := exec.Command(binary, append(words, "--help")...).Output()

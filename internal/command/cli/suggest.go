@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// UnknownCommand returns the usage error for arguments whose first is not a subcommand of c. The
+// error suggests the commands that the user may have meant.
+func UnknownCommand(c *cobra.Command, args []string) *Failure {
+	if c.HasParent() {
+		return Usagef("unknown command %q%s", args[0], didYouMean(suggestInGroup(c, args[0])))
+	}
+	return Usagef("unknown command %q%s", args[0], didYouMean(suggestAtTop(c, args)))
+}
+
+func didYouMean(commands []string) string {
+	if len(commands) == 0 {
+		return ""
+	}
+	return "; did you mean " + strings.Join(commands, " or ") + "?"
+}
+
+// suggestInGroup returns suggestions for a name after a group such as stack. It never suggests a
+// command of another group: `stack remove` does not mean `member remove`.
+func suggestInGroup(group *cobra.Command, name string) []string {
+	if top := suggestTopLevel(group, name); top != nil {
+		return top
+	}
+	return similarNames(group, name)
+}
+
+// suggestTopLevel returns the top-level command with a name, unless that is c itself.
+func suggestTopLevel(c *cobra.Command, name string) []string {
+	if top := subcommand(c.Root(), name); top != nil && top != c {
+		return []string{top.CommandPath()}
+	}
+	return nil
+}
+
+// suggestAtTop returns suggestions for arguments that do not begin with a command.
+func suggestAtTop(root *cobra.Command, args []string) []string {
+	if nested := nestedCommands(root.Commands(), args[0]); nested != nil {
+		return nested // "get" is more likely "kv get" than a typo
+	}
+	similar := similarNames(root, args[0])
+	var candidates []*cobra.Command
+	for _, name := range similar {
+		candidates = append(candidates, subcommand(root, name))
+	}
+	// In `psuh work 1`, the second word is an argument of the mistyped command.
+	isMistyped := slices.ContainsFunc(candidates, func(c *cobra.Command) bool {
+		return takesArguments(c) && strings.HasPrefix(args[0], c.Name()[:1])
+	})
+	if len(args) == 1 || isMistyped {
+		return similar
+	}
+	// The first word may be meant as a group, as in `stacks list`, `queue work` and `key put`.
+	if nested := nestedCommands(candidates, args[1]); nested != nil {
+		return nested
+	}
+	if top := suggestTopLevel(root, args[1]); top != nil {
+		return top
+	}
+	if nested := nestedCommands(root.Commands(), args[1]); len(nested) == 1 && len(similar) == 0 {
+		return nested
+	}
+	return similar
+}
+
+// nestedCommands returns "GROUP NAME" for each of the groups that has a subcommand with that name.
+func nestedCommands(groups []*cobra.Command, name string) (paths []string) {
+	for _, group := range groups {
+		if subcommand(group, name) != nil {
+			paths = append(paths, group.Name()+" "+name)
+		}
+	}
+	return paths
+}
+
+// similarNames returns the subcommands of c of which name may be a typo or a prefix.
+func similarNames(c *cobra.Command, name string) []string {
+	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
+	return c.SuggestionsFor(name)
+}
+
+// subcommand returns the visible subcommand of c with a name, or nil.
+func subcommand(c *cobra.Command, name string) *cobra.Command {
+	for _, sub := range c.Commands() {
+		if sub.Name() == name && sub.IsAvailableCommand() {
+			return sub
+		}
+	}
+	return nil
+}
+
+// takesArguments reports whether c has positional arguments, rather than subcommands or nothing.
+func takesArguments(c *cobra.Command) bool {
+	return !c.HasSubCommands() && strings.Contains(c.Use, " ")
+}

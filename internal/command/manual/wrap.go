@@ -1,0 +1,104 @@
+package manual
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	// minTextWidth is the width of the narrowest second column of a table. With less space, each
+	// text goes below its term, indented by stackedIndent.
+	minTextWidth  = 36
+	stackedIndent = 10
+)
+
+var (
+	// tableRow matches an indented line with two columns, and captures the start of the line up to
+	// the second column, and that column.
+	tableRow = regexp.MustCompile(`^( +\S+  +)(\S.*)$`)
+	// listMarker matches the start of an item of a list.
+	listMarker = regexp.MustCompile(`^([-*]|\d+\.) `)
+)
+
+// row is a line of a table: an indented term, such as a flag, and the text that explains it.
+type row struct{ term, text string }
+
+// formatTable aligns the texts of the rows, and wraps them to width.
+func formatTable(rows []row, width int) string {
+	column := 0
+	for _, r := range rows {
+		column = max(column, columns(r.term)+2)
+	}
+	var b strings.Builder
+	for _, r := range rows {
+		if width-column >= minTextWidth {
+			b.WriteString(fill(r.term+spaces(column-columns(r.term)), r.text, width))
+		} else {
+			b.WriteString(strings.TrimRight(r.term, " ") + "\n")
+			b.WriteString(fill(spaces(stackedIndent), r.text, width))
+		}
+	}
+	return b.String()
+}
+
+// wrapProse wraps a description to width. A paragraph that fits keeps its line breaks. An indented
+// line is a row of a table, which wraps within its second column, or else a command, which stays.
+func wrapProse(text string, width int) string {
+	var b strings.Builder
+	isTooWide := func(line string) bool { return columns(line) > width }
+	for lines := strings.Split(strings.TrimRight(text, " \n"), "\n"); len(lines) > 0; {
+		block := lines[:blockLength(lines)]
+		lines = lines[len(block):]
+		joined := strings.Join(block, "\n")
+		cells := tableRow.FindStringSubmatch(joined)
+		switch {
+		case !slices.ContainsFunc(block, isTooWide):
+			b.WriteString(joined + "\n")
+		case cells != nil:
+			b.WriteString(fill(cells[1], cells[2], width))
+		case isProse(joined):
+			marker := listMarker.FindString(joined)
+			b.WriteString(fill(marker, joined[len(marker):], width))
+		default:
+			b.WriteString(joined + "\n")
+		}
+	}
+	return b.String()
+}
+
+// blockLength returns how many of the first lines wrap as one: a paragraph, an item of a list, or a
+// single line that is empty or indented.
+func blockLength(lines []string) int {
+	n := 1
+	for isProse(lines[0]) && n < len(lines) && isProse(lines[n]) && !listMarker.MatchString(lines[n]) {
+		n++
+	}
+	return n
+}
+
+func isProse(line string) bool { return line != "" && line[0] != ' ' && line[0] != '\t' }
+
+// fill returns prefix and the words of text, in lines of at most width columns. Further lines are
+// indented as far as the prefix reaches. A word that is too long gets a line of its own.
+func fill(prefix, text string, width int) string {
+	var b strings.Builder
+	line := prefix
+	for i, word := range strings.Fields(text) {
+		switch {
+		case i == 0:
+			line += word
+		case columns(line)+1+columns(word) <= width:
+			line += " " + word
+		default:
+			b.WriteString(line + "\n")
+			line = spaces(columns(prefix)) + word
+		}
+	}
+	return b.String() + strings.TrimRight(line, " ") + "\n"
+}
+
+func columns(text string) int { return utf8.RuneCountInString(text) }
+
+func spaces(n int) string { return strings.Repeat(" ", n) }
