@@ -24,7 +24,7 @@ func newDeadCommand(g *cli.Globals) *cobra.Command {
 the job ID, the number of deliveries, the time of the last failure, its error,
 and the value, separated by tabs. An error with control characters is quoted.
 
-A value that was pushed there, or failed before cluster version 6, has the ID 0.`,
+An item that was pushed there, or failed before cluster version 6, has the ID 0.`,
 		Example: `  drystone dead jobs
   drystone requeue jobs --job 12`,
 		Args: cli.ExactArgs("STACK"),
@@ -91,8 +91,8 @@ func newRequeueCommand(g *cli.Globals) *cobra.Command {
 		Long: `Move the oldest values of the dead-letter stack STACK.dead to the top of STACK,
 and print how many were moved. Their deliveries count from 0 again.
 
-Without --count, it moves all values that were dead when it began. It sends one
-atomic request for each 10,000 values or 16 MiB.
+Without --count, it moves all jobs that were dead when it began. It sends one
+atomic request for each 10,000 jobs or 16 MiB.
 
 With --job, make one dead or delayed job wait now. The exit status is 4 if there
 is no such job.`,
@@ -145,7 +145,7 @@ is no such job.`,
 			})
 		},
 	}
-	c.Flags().Uint64Var(&o.Count, "count", 0, "move at most `N` values (default all)")
+	c.Flags().Uint64Var(&o.Count, "count", 0, "move at most `N` jobs (default all)")
 	c.Flags().Uint64Var(&job, "job", 0, "move only the dead or delayed job with this `ID`")
 	c.MarkFlagsMutuallyExclusive("count", "job")
 	return c

@@ -27,7 +27,7 @@ func checkNotNegative(c *cobra.Command, flags ...string) error {
 func newDelayedCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delayed STACK",
-		Short: "List the delayed values of a stack",
+		Short: "List the delayed jobs of a stack",
 		Long: `List the values of a stack that are not due yet, the earliest first. These come
 from push --delay or --at, and from retries with backoff. Each line has the ID,
 the number of deliveries, the time until it is due, and the value, separated by
@@ -84,10 +84,10 @@ func newCancelCommand(g *cli.Globals) *cobra.Command {
 	var job uint64
 	c := &cobra.Command{
 		Use:   "cancel STACK [ID]",
-		Short: "Delete a delayed value or a dead letter",
+		Short: "Delete a delayed job or a dead letter",
 		Long: `Delete a delayed value, by the ID that push or delayed printed. With --job in
 place of that ID, delete a dead or delayed job. The exit status is 4 if there is
-no such value.`,
+no such job.`,
 		Example: `  drystone cancel jobs 12
   drystone cancel jobs --job 7`,
 		Args: func(c *cobra.Command, args []string) error {

@@ -33,16 +33,33 @@ func newGeneralsCommand() *cobra.Command {
 	var g generalsFlags
 	c := &cobra.Command{
 		Use:   "generals",
-		Short: "Demonstrate consensus: three generals agree on an hour despite lost messages",
-		Long: `Three generals surround a city. They can take it if at least two attack at the same hour. Each
-general proposes an hour, but they can only send messengers, and some messengers are caught.
+		Short: "Watch three generals reach consensus despite lost messages",
+		Long: `Three generals surround a city. They can take it if at least two attack at the
+same hour. Each general proposes an hour, but they can only send messengers, and
+some messengers are caught.
 
-Each general is a node of a real Raft cluster in this process, and each messenger is a message
-between nodes. The output tells their story; --trace shows it in Raft's terms.
-docs/start/generals.md explains more.`,
+Each general is a node of a real Raft cluster in this process, and each
+messenger is a message between nodes. The output tells their story; --trace
+shows it in Raft's terms. docs/start/page.md explains more.
+
+With --serve, you make the proposals. Each general answers HTTP requests on a
+port of its own, and --loss and --delay still apply between the generals:
+  /attack     proposes the hour in the body, and returns the decided hour
+  /commit     returns the decided hour
+  /heartbeat  names the leader
+  /vote       returns "no" if this general is the leader, otherwise "yes"
+
+With --json, each line is an object with seconds, event and text, and with
+general and hour where they apply. The trace lines are always included. The
+event is begin, log (a decision of Raft), caught (a lost message), waits,
+captured, proposes, learns, learns_nothing or end. The last line has attackers
+and outcome, which is attack, no_attack or interrupted. With --serve, the event
+ready means that the generals accept proposals, and the outcome is stopped.`,
 		Example: `  drystone generals
   drystone generals --loss 0.5 --capture 2
-  drystone generals --serve               then: curl -X POST localhost:10000/attack -d midnight`,
+  drystone generals --serve    # and then, in another terminal:
+  curl -X POST localhost:10000/attack -d midnight
+  curl localhost:10002/commit`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			o, err := g.options(c.Flags().Changed)

@@ -16,11 +16,11 @@ func newStackItems(g *cli.Globals) *cobra.Command {
 	var end delimiter
 	c := &cobra.Command{
 		Use:   "items STACK",
-		Short: "Print a stack's values without removing them",
+		Short: "Print the values of a stack's items without removing them",
 		Long: `Print a stack's values from top to bottom without removing them.
 
 A long stack is read in pages. If it changes between pages, a note on standard
-error warns that values may be missing or duplicated.`,
+error warns that items may be missing or duplicated.`,
 		Example: `  drystone stack items jobs --limit 10
   drystone stack items jobs -0 | drystone push copy -0 --bottom`,
 		Args: cli.ExactArgs("STACK"),
@@ -38,8 +38,8 @@ error warns that values may be missing or duplicated.`,
 		},
 	}
 	end.add(c, "end each value with NUL instead of a newline, for push -0 or xargs -0")
-	c.Flags().Uint64Var(&r.offset, "offset", 0, "skip the top `N` values")
-	c.Flags().Uint64Var(&r.limit, "limit", 0, "print at most `N` values (default all)")
+	c.Flags().Uint64Var(&r.offset, "offset", 0, "skip the top `N` items")
+	c.Flags().Uint64Var(&r.limit, "limit", 0, "print at most `N` items (default all)")
 	cli.ZeroMeansDefault(c.Flags(), "limit")
 	return c
 }

@@ -14,8 +14,8 @@ import (
 func newLeasesCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "leases STACK",
-		Short: "List the reserved values of a stack",
-		Long: `List the reserved values of a stack, oldest first. Each line has the lease ID,
+		Short: "List the reserved jobs of a stack",
+		Long: `List the reserved jobs of a stack, oldest first. Each line has the lease ID,
 the number of deliveries, the time until the lease expires, and the value,
 separated by tabs.`,
 		Example: "  drystone leases jobs",

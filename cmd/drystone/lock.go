@@ -30,21 +30,24 @@ func newLockCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "lock NAME -- COMMAND...",
 		Short: "Run a command while holding a lock",
-		Long: `Wait for the lock, run COMMAND without a shell, and release the lock. The lock is
-the key NAME, with a TTL that is renewed while the command runs.
+		Long: `Wait for the lock, run COMMAND without a shell, and release the lock. The lock
+is the key NAME, with a TTL that is renewed while the command runs.
 
 The command's environment has DRYSTONE_FENCING_TOKEN, a number that rises from
 holder to holder, and DRYSTONE_LOCK_VALUE, the key's value, for the condition of
-a transaction. Signals are forwarded to its process group. If it dies of Ctrl-C,
-so does this process.
-
-A drystone in the command reaches the same cluster, unless DRYSTONE_ENDPOINTS
-names only nodes of another cluster: then it inherits that variable, and those of
-the token and TLS, unchanged.
+a transaction.
 
 If the lock cannot be renewed, the command's processes get SIGTERM and then
-SIGKILL before the lock can expire. A pause of this process or its machine defeats
-that, and so does a daemon: let the protected resource check the token.
+SIGKILL before the lock can expire. A pause of this process or its machine
+defeats that, and so does a daemon: let the protected resource check the token.
+
+SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are forwarded to the
+command's process group, and the lock is held until the command ends. If the
+command dies of Ctrl-C, so does this process. Ctrl-Z has no effect.
+
+` + childProcessesHelp + `
+
+` + childClusterHelp + `
 
 The exit status is the command's, or 128 plus the signal that killed it, or:
   1    the lock was not acquired, and the command did not run

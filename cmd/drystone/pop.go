@@ -31,11 +31,11 @@ func newPopCommand(g *cli.Globals) *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "pop STACK",
-		Short: "Remove and print values from a stack",
+		Short: "Remove items from a stack, and print their values",
 		Long: `Remove values from the top of a stack, and print them one per line in the order
 removed. The exit status is 4 if the stack is empty or does not exist.
 
-With --wait, block until a value is available, even if the stack does not exist
+With --wait, block until an item is available, even if the stack does not exist
 yet. The wait does not count towards --timeout. If you also use --key, keep the
 wait well below the time for which the cluster keeps idempotency keys (the
 setting request-retention, 10 minutes by default).`,
@@ -73,9 +73,9 @@ setting request-retention, 10 minutes by default).`,
 		},
 	}
 	end.add(c, "end each value with NUL instead of a newline, for xargs -0")
-	c.Flags().Uint64Var(&count, "count", 1, "pop up to `N` values, at most 10000")
+	c.Flags().Uint64Var(&count, "count", 1, "pop up to `N` items, at most 10000")
 	c.Flags().BoolVar(&bottom, "bottom", false, "pop from the bottom instead of the top")
-	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for a value")
+	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for an item")
 	return c
 }
 

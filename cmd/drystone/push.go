@@ -17,17 +17,17 @@ func newPushCommand(g *cli.Globals) *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use:   "push STACK VALUE...",
-		Short: "Push values onto a stack",
-		Long: `Push values onto a stack in order, so that the last one ends up on top, and print
-the stack's new size. The push is atomic. The stack is created if it does not
-exist.
+		Short: "Push items onto a stack",
+		Long: `Push an item for each VALUE, in order, so that the last one ends up on top, and
+print the stack's new size. The push is atomic. The stack is created if it does
+not exist.
 
 If VALUE is "-", the value is all of standard input, byte for byte (echo adds a
 newline, printf does not). With --lines, each non-empty line of standard input
 is a value, without its CR or LF. With -0, values on standard input are
 separated by NUL bytes and are pushed unchanged.
 
-With --delay or --at, the values are invisible until they are due, and their IDs
+With --delay or --at, the items are invisible until they are due, and their IDs
 for "drystone cancel" are printed instead of the size. With a delay of 0, or a
 time that has passed, they are pushed at once, and 0 is printed, which is no ID.`,
 		Example: `  drystone push jobs one two
@@ -102,11 +102,11 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 	}
 	c.Flags().BoolVar(&lines, "lines", false, "push each line of standard input as a value")
 	end.add(c, "read NUL-separated values from standard input, as from find -print0")
-	c.Flags().BoolVar(&bottom, "bottom", false, "push onto the bottom; the last value ends up lowest")
+	c.Flags().BoolVar(&bottom, "bottom", false, "push onto the bottom; the last item ends up lowest")
 	c.Flags().BoolVar(&mustExist, "must-exist", false, "fail if the stack does not exist")
 	c.Flags().DurationVar(&o.Delay, "delay", 0,
-		"deliver the values after this time, such as 10m or 2d")
-	c.Flags().StringVar(&at, "at", "", "deliver the values at `TIME`, such as 2030-01-31T09:00Z; it needs a zone")
+		"deliver the items after this time, such as 10m or 2d")
+	c.Flags().StringVar(&at, "at", "", "deliver the items at `TIME`, such as 2030-01-31T09:00Z; it needs a zone")
 	c.MarkFlagsMutuallyExclusive("delay", "at")
 	return c
 }

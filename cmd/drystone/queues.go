@@ -20,7 +20,7 @@ func newQueuesCommand(g *cli.Globals) *cobra.Command {
 		Use:   "queues",
 		Short: "List stacks and consumer groups with their counts and ages",
 		Long: `List the stacks of all databases. DEAD is the size of NAME.dead. OLDEST is the
-wait of the oldest waiting value. The line of a paused stack ends with "paused".
+wait of the oldest waiting job. The line of a paused stack ends with "paused".
 
 A list that only Redis commands have used has "-" for RESERVED, DELAYED and
 DEAD: its job library stores those jobs elsewhere.

@@ -20,19 +20,25 @@ func newReserveCommand(g *cli.Globals) *cobra.Command {
 	var count uint64
 	c := &cobra.Command{
 		Use:   "reserve STACK...",
-		Short: "Take a value under a lease; it returns to the stack unless acknowledged",
-		Long: `Take the top value of a stack under a lease, and print it. The lease ID is
+		Short: "Take a job under a lease; it returns unless acknowledged",
+		Long: `Take a job from a stack under a lease, and print its value. The lease ID is
 printed to standard error, or with --json next to the value.
 
-Run "drystone ack" once the value has been processed. If the lease expires first,
-the value returns to the stack, so it is not lost when a worker crashes.
+Which job is taken depends on the form of the command:
+  reserve jobs            the newest, from the top of the stack
+  reserve jobs --bottom   the oldest; use this form for a queue
+  reserve jobs --count N  the N oldest, even if N is 1
+  reserve urgent bulk     the oldest of the first stack that has a job
 
-With --count or several stacks, take the oldest values, from the bottom, each
-under a lease of its own. A later stack is used only when the earlier ones are
-empty. "drystone work" does all of this for you.
+With --top, the last two forms take the newest instead. Each job gets a lease of
+its own.
+
+Run "drystone ack" once the job is done. If the lease expires first, the job
+returns to the stack, so it is not lost when a worker crashes. "drystone work"
+does all of this for you, oldest job first.
 
 The exit status is 4 if the stack is empty or does not exist.`,
-		Example: `  drystone reserve jobs --wait 1m
+		Example: `  drystone reserve jobs --bottom --wait 1m
   drystone reserve jobs --bottom --lease 5m --max-deliveries 3
   drystone reserve urgent bulk --count 10 --backoff 1s --json
   drystone ack jobs 12`,
@@ -80,15 +86,15 @@ The exit status is 4 if the stack is empty or does not exist.`,
 	c.Flags().DurationVar(&o.Lease, "lease", o.Lease, "time until the lease expires, unless it is "+
 		"extended")
 	c.Flags().Uint64Var(&o.MaxDeliveries, "max-deliveries", 0,
-		"move a value to the dead-letter stack STACK.dead after `N` unacknowledged reservations "+
+		"move a job to the dead-letter stack STACK.dead after `N` unacknowledged reservations "+
 			"(default no limit)")
-	c.Flags().BoolVar(&bottom, "bottom", false, "reserve from the bottom instead of the top")
-	c.Flags().DurationVar(&o.Wait, "wait", 0, "wait up to this long for a value")
-	c.Flags().BoolVar(&top, "top", false, "reserve from the top even with --count or several stacks")
+	c.Flags().BoolVar(&bottom, "bottom", false, "take the oldest job instead of the newest")
+	c.Flags().DurationVar(&o.Wait, "wait", 0, "wait up to this long for a job")
+	c.Flags().BoolVar(&top, "top", false, "take the newest, even with --count or several stacks")
 	c.MarkFlagsMutuallyExclusive("bottom", "top")
-	c.Flags().Uint64Var(&count, "count", 1, "reserve up to `N` values, at most 1000, oldest first")
+	c.Flags().Uint64Var(&count, "count", 1, "reserve up to `N` jobs, at most 1000, oldest first")
 	c.Flags().DurationVar(&o.Backoff, "backoff", 0,
-		"delay a value by up to this time after its first nack or expired lease; the time "+
+		"delay a job by up to this time after its first nack or expired lease; the time "+
 			"doubles with each further failure")
 	c.Flags().DurationVar(&o.MaxBackoff, "max-backoff", 0, "upper limit of the backoff (default 1h)")
 	cli.ZeroMeansDefault(c.Flags(), "max-backoff")
@@ -130,14 +136,14 @@ func printLease(c *cobra.Command, stack string, lease, deliveries, job uint64) {
 // newLeaseCommands returns the commands ack, nack and extend.
 func newLeaseCommands(g *cli.Globals) []*cobra.Command {
 	later := 30 * time.Second
-	extend := leaseCommand(g, "extend", "Extend the lease on a reserved value", "was extended",
+	extend := leaseCommand(g, "extend", "Extend the lease on a reserved job", "was extended",
 		func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 			return c.Extend(ctx, stack, lease, later, g.Write())
 		})
 	extend.Flags().DurationVar(&later, "lease", later, "time from now until the lease expires")
 	cli.ZeroMeansDefault(extend.Flags(), "lease")
 	return []*cobra.Command{
-		leaseCommand(g, "ack", "Acknowledge a reserved value, which deletes it", "was acknowledged",
+		leaseCommand(g, "ack", "Acknowledge a reserved job, which deletes it", "was acknowledged",
 			func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 				return c.Ack(ctx, stack, lease, g.Write())
 			}),
@@ -149,7 +155,7 @@ func newLeaseCommands(g *cli.Globals) []*cobra.Command {
 func newNackCommand(g *cli.Globals) *cobra.Command {
 	var o client.NackOptions
 	var deadErr error
-	c := leaseCommand(g, "nack", "Return a reserved value to its stack", "was released",
+	c := leaseCommand(g, "nack", "Return a reserved job to its stack", "was released",
 		func(ctx context.Context, c *client.Client, stack string, lease uint64) (client.Meta, error) {
 			o.WriteOptions = g.Write()
 			meta, err := c.NackWith(ctx, stack, lease, o)
@@ -165,12 +171,12 @@ func newNackCommand(g *cli.Globals) *cobra.Command {
 	}
 	c.PreRunE = func(c *cobra.Command, _ []string) error { return checkNotNegative(c, "delay") }
 	c.Flags().DurationVar(&o.Delay, "delay", 0,
-		"return the value after this time (default the --backoff of reserve, or at once)")
+		"return the job after this time (default the --backoff of reserve, or at once)")
 	cli.ZeroMeansDefault(c.Flags(), "delay")
 	c.Flags().BoolVar(&o.Uncounted, "uncounted", false,
-		"return the value at once, and do not count this delivery")
+		"return the job at once, and do not count this delivery")
 	c.Flags().StringVar(&o.Error, "error", "", "record this `TEXT` as the cause, cut to 1 KiB")
-	c.Flags().BoolVar(&o.Dead, "dead", false, "move the value to the dead letters at once")
+	c.Flags().BoolVar(&o.Dead, "dead", false, "move the job to the dead letters at once")
 	c.MarkFlagsMutuallyExclusive("delay", "uncounted", "dead")
 	return c
 }

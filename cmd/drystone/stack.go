@@ -56,7 +56,7 @@ func newStackCreate(g *cli.Globals) *cobra.Command {
 func newStackDelete(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete STACK",
-		Short: "Delete a stack and all its values",
+		Short: "Delete a stack and all its items",
 		Args:  cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {

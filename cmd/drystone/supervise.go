@@ -17,6 +17,19 @@ import (
 	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
+// These paragraphs are in the help of both lock and work.
+const (
+	childProcessesHelp = `Processes that the command leaves behind are stopped after --grace. End a script
+with "wait" if they must finish, and start a daemon with setsid. If this process
+is killed on Linux, the command's process group dies with it, but other groups
+survive: in a script, use "timeout --foreground" instead of "timeout".`
+
+	childClusterHelp = `If the command calls drystone, it reaches the same cluster, with the same token
+and TLS files. To direct those calls to a second cluster, give the first in
+--endpoints and the second in DRYSTONE_ENDPOINTS. The command then inherits that
+variable, DRYSTONE_TOKEN, DRYSTONE_CA and DRYSTONE_CLIENT_CERT unchanged.`
+)
+
 // This file has what work and lock share. Package child supervises their commands.
 
 // namesAndCommand validates arguments of the form NAME... -- COMMAND...

@@ -13,8 +13,8 @@ import (
 func newTopCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "top STACK",
-		Short: "Print the top value of a stack without removing it",
-		Long: `Print the top value of a stack without removing it. The exit status is 4 if the
+		Short: "Print the value of a stack's top item without removing it",
+		Long: `Print the value of a stack's top item without removing it. The exit status is 4 if the
 stack is empty or does not exist.`,
 		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {

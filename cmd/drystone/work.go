@@ -33,9 +33,7 @@ is served only when the earlier ones are empty.
 The job's value is on the command's standard input. Its environment has
 DRYSTONE_JOB_ID, DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and
 DRYSTONE_JOB_DELIVERIES. Exit status 0 acknowledges the job; any other returns it
-with backoff, and is recorded as its error. A drystone in the command reaches the
-same cluster, unless DRYSTONE_ENDPOINTS names only nodes of another cluster: then
-it inherits that variable, and those of the token and TLS, unchanged.
+with backoff, and is recorded as its error.
 
 If the command cannot be started, or the reader of the output is gone, the worker
 exits with status 1, and the delivery is not counted. It retries after a
@@ -47,7 +45,15 @@ itself outlives failovers and outages.
 
 After the first SIGTERM or Ctrl-C, the worker takes no more jobs and lets the
 running ones finish. The second, or the end of --drain-timeout, stops them and
-returns their jobs uncounted.`,
+returns their jobs uncounted.
+
+` + childProcessesHelp + `
+
+A job can write to /dev/tty, but it fails if it reads from the terminal. So does
+a dash script with "set -m", if the worker runs in a terminal.
+
+` + childClusterHelp + ` A script that acknowledges its own job must
+then pass --endpoints to "drystone ack".`,
 		Example: `  drystone work urgent mails --concurrency 4 -- ./send.sh
   drystone work files --until-empty -- sh -c 'gzip -- "$(cat)"'`,
 		Args: namesAndCommand(client.MaxReserveStacks),
