@@ -108,12 +108,12 @@ func serve(t *testing.T) [Count]string {
 	return o.HTTP
 }
 
-// The curl lines of docs/start/generals.md are typed as they stand there, but for the ports, and
+// The curl lines of docs/start/page.md are typed as they stand there, but for the ports, and
 // print what stands below them.
 func TestCurlLines(t *testing.T) {
 	slow.Long(t)
 	slow.Needs(t, "curl")
-	page, err := os.ReadFile("../../../docs/start/generals.md")
+	page, err := os.ReadFile("../../../docs/start/page.md")
 	if err != nil {
 		t.Fatal(err)
 	}

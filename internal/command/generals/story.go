@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// event is a line of the story. docs/start/generals.md lists the kinds and outcomes.
+// event is a line of the story. The help of `drystone generals` lists the kinds and outcomes.
 type event struct {
 	Seconds   float64 `json:"seconds"`
 	Kind      string  `json:"event"`
