@@ -19,7 +19,7 @@ func TestAccess(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 3)+"#model3", 1280, 800)
 	p.wait("leader of three", "drystone.scene.leader && drystone.scene.voters.length === 3")
-	for _, tab := range []string{"Try it", "Data", "Faults", "Numbers", "Rules", "Lessons"} {
+	for _, tab := range []string{"Try it", "State", "Faults", "Numbers", "Rules", "Lessons"} {
 		p.press(".tabs", tab)
 		p.accessible(tab)
 	}

@@ -174,7 +174,7 @@ func TestHostileNames(t *testing.T) {
 	}
 	p := open(t, url, 1440, 800)
 	p.says("All 3 nodes respond")
-	p.press(".tabs", "Data")
+	p.press(".tabs", "State")
 	p.says("<b>bold</b>")
 	p.everyLook("names beside the ring")
 	for _, view := range []string{"data", "queues"} {

@@ -122,7 +122,8 @@ func TestDeadLetters(t *testing.T) {
 	p.queues(bull, celery, "mail 0 1,496 1 0 3")
 	p.says("peak 1,496")
 	p.wait("rising line", `document.querySelector(".curve path + path").getBBox().height > 20`)
-	p.says("from the top")
+	p.wait("the oldest waiting job first", `/^1\s.*invoice/s.test(
+		document.querySelector(".detail tbody tr")?.innerText)`)
 	p.uncut("waiting")
 	p.press(".detail", "Reserved 1")
 	p.says("invoice-2039")

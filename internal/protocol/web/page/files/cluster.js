@@ -51,10 +51,13 @@ export function Cluster({ app }) {
   });
 }
 
-/** A figure against its limit; 0 is none. @type {(label:string, used:number, limit:number, format:(n:number)=>string)=>any} */
-function usage(label, used, limit, format) {
+/**
+ * A figure against its limit; 0 is none.
+ * @type {(label:string, used:number, limit:number, format:(n:number)=>string, joint?:string)=>any}
+ */
+function usage(label, used, limit, format, joint = " of") {
   if (!limit) return `${format(used)}, no limit`;
-  return html`${format(used)} of ${format(limit)}<meter aria-label=${label} max=${limit} low=${0.8 * limit} high=${0.95 * limit} optimum="0" value=${used}></meter>`;
+  return html`${format(used)}${joint} ${format(limit)}<meter aria-label=${label} max=${limit} low=${0.8 * limit} high=${0.95 * limit} optimum="0" value=${used}></meter>`;
 }
 
 /** @param {{app:App, report:Report, health:string, cluster:any}} p */
@@ -74,7 +77,7 @@ function Member({ app, report: { id, status: s }, health, cluster }) {
     ...(s ? [
       ["release", `${s.version}, engine ${s.engine}`], ["up for", timeSpan(s.uptime_ms)],
       ["commit index", number(s.commit)], ["applied index", number(s.applied)],
-      s.heap_bytes && ["memory", usage(`memory of ${name(id)}`, s.heap_bytes, s.max_heap_bytes || (s.memory_bytes || 0) / 2, size)],
+      s.heap_bytes && ["heap", usage(`heap of ${name(id)}`, s.heap_bytes, s.max_heap_bytes || (s.memory_bytes || 0) / 2, size, ", limit")],
       ["disk", `log ${size(s.wal_bytes)}${s.disk_free_bytes === undefined ? "" : `, ${size(s.disk_free_bytes)} free`}`],
     ] : []),
   ].filter(Boolean);

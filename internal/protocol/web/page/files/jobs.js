@@ -16,15 +16,27 @@ import { decoded, expandable, localTime, number, shown, timeSpan } from "./text.
 
 const itemsShown = 20; // at a time; each may have a megabyte
 
-/** @param {{app:App, name:string, position:{offset:number}, count:number}} p */
+/**
+ * Lists a stack from the bottom, which is the order in which workers take its jobs. The route
+ * counts from the top, so its path changes with the size, and the last reply is shown meanwhile.
+ * @param {{app:App, name:string, position:{offset:number, last?:{reply:any, above:number}}, count:number}} p
+ */
 export function Items({ app, name, position, count }) {
-  const offset = Math.min(position.offset, count - 1);
+  const offset = Math.max(0, Math.min(position.offset, count - 1));
+  const limit = Math.min(itemsShown, count - offset);
+  const above = count - offset - limit;
+  const path = pathOf("stacks", name, `/items?limit=${limit}&offset=${above}`);
+  const reply = load(app, "items", path, 2 * refreshMs);
+  if (reply) position.last = { reply, above };
   const turn = (/** @type {number} */ by) => () => { position.offset = Math.max(0, offset + by); app.draw(); };
-  return loaded(load(app, "items", pathOf("stacks", name, `/items?limit=${itemsShown}&offset=${offset}`), 2 * refreshMs), ({ values, encoding, size }) => html`
-    <table class="list"><thead><tr><th class="figure position">from the top</th><th>value</th></tr></thead>
-      <tbody>${values.map((/** @type {string} */ v, /** @type {number} */ i) => html`<tr><td class="figure">${number(offset + i + 1)}</td><td>${expandable(v, encoding)}</td></tr>`)}</tbody></table>
-    ${size > values.length && html`<div class="buttons pager"><button type="button" disabled=${offset === 0} onClick=${turn(-itemsShown)}>Previous</button>
-      <button type="button" disabled=${offset + values.length >= size} onClick=${turn(values.length)}>Next</button></div>`}`);
+  return loaded(position.last?.reply || null, ({ values, encoding, size }) => {
+    const first = size - (position.last?.above || 0) - values.length + 1;
+    return html`
+    <table class="list"><thead><tr><th class="figure position" title="From the bottom of the stack: drystone work takes job 1 next">in line</th><th>value</th></tr></thead>
+      <tbody>${values.toReversed().map((/** @type {string} */ v, /** @type {number} */ i) => html`<tr><td class="figure">${number(first + i)}</td><td>${expandable(v, encoding)}</td></tr>`)}</tbody></table>
+    ${count > limit && html`<div class="buttons pager"><button type="button" disabled=${offset === 0} onClick=${turn(-itemsShown)}>Previous</button>
+      <button type="button" disabled=${above === 0} onClick=${turn(limit)}>Next</button></div>`}`;
+  });
 }
 
 /** @param {Listing} p */

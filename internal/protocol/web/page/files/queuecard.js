@@ -45,7 +45,7 @@ function Parts({ app, row, close }) {
   if (app.memory.stack?.name !== name) app.memory.stack = { name, part: first, offset: 0, pages: new Pages() };
   /** @type {{part:Part, offset:number, pages:Pages}} */
   const m = app.memory.stack;
-  const choose = (/** @type {Part} */ part) => () => { Object.assign(m, { part, offset: 0, pages: new Pages() }); app.draw(); };
+  const choose = (/** @type {Part} */ part) => () => { Object.assign(m, { part, offset: 0, last: undefined, pages: new Pages() }); app.draw(); };
   const Jobs = { waiting: null, reserved: Leases, delayed: Delayed, dead: hasQueueDetails(app) ? Dead : null }[m.part];
   return html`<div class="choice">${parts.map(([part, title]) => html`<button type="button" key=${part}
       aria-pressed=${part === m.part} onClick=${choose(part)}>${title} <small>${row[part] === undefined ? "–" : number(row[part] || 0)}</small></button>`)}</div>

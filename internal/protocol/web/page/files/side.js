@@ -13,7 +13,7 @@ import { RuleList, RulePanel, RuleRecording } from "./rules.js";
 
 /** @type {[string, string, any][]} */
 export const tabs = [
-  ["try", "Try it", Corner], ["data", "Data", Data], ["lessons", "Lessons", Lessons],
+  ["try", "Try it", Corner], ["data", "State", Data], ["lessons", "Lessons", Lessons],
   ["rules", "Rules", RuleList], ["faults", "Faults", Disturb], ["numbers", "Numbers", Numbers],
 ];
 
