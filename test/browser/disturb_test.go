@@ -62,6 +62,10 @@ func TestPartition(t *testing.T) {
 		}
 	}
 	p.run("clearInterval(pushes)")
+	const unknown = `drystone.recording.writes.filter((e) => e.outcome === "unknown")`
+	if value[bool](p, unknown+".some((e) => e.index)") {
+		t.Error("the event of a write with an unknown outcome has a log index")
+	}
 	p.run(`drystone.seek(drystone.recording.leaders.at(-1).at + 60)
 		drystone.speed(1 / 10), drystone.player.paused = true`)
 	p.picture("partition.webp", "")

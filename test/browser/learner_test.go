@@ -3,6 +3,7 @@ package browser
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,32 +25,28 @@ func TestLessonsOnClusterInUse(t *testing.T) {
 		client.WorkOptions{OnError: func(error) {}})
 	p := open(t, url, 1366, 768)
 	p.says("the leader records its clock")
+	p.wait("a run of time entries in one cell", `[...document.querySelectorAll(".grid .key")].some(
+		(e) => /time ×\d+/.test(e.textContent))`)
 	members := p.status(url).Members
 	p.takeLessons(t, "used", members)
 
 	// While the user reads, the lesson's entry leaves the part of the log that the nodes report.
 	p.run(`location.hash = "#lesson=partition"`)
-	p.takeStep("the partition", "Partition the network")
+	for _, button := range []string{"Push “apple”", "Split the network", "Hold an election",
+		"Push “plum”"} {
+		p.takeStep(button, button)
+	}
 	p.paused("the partition").checkClaims()
-	asks := value[string](p, `document.querySelector(".asks")?.textContent || ""`)
-	if strings.Contains(asks, `"`) { // its event has no value
-		t.Errorf("the push that timed out is labelled %q", asks)
-	}
-	if value[bool](p, `drystone.recording.writes.some((e) => e.outcome === "unknown" && e.index)`) {
-		t.Error("the event of a write with an unknown outcome has a log index")
-	}
 	majority := connect(t, members[value[int](p, "drystone.scene.leader.id")-1].HTTP)
 	for range 30 {
 		must(majority.Push(t.Context(), "other", job, client.PushOptions{}))(t)
 	}
-	p.press(".lesson", "Next")
 	p.takeStep("the late healing", "Heal the network")
 	p.paused("the late healing").checkClaims()
 	p.picture("used-late.png", "")
-	p.run("healed = drystone.scene.at")
+	p.takeStep("the late retry", "Follow the first client")
+	p.paused("the late retry").checkClaims()
 	p.press(".lesson", "Done")
-	p.show("drystone.seek(healed), drystone.player.paused = true")
-	p.says("a push that came after its timeout")
 
 	p.run(`location.hash = "#lesson=replication"`)
 	go func() {
@@ -71,8 +68,8 @@ func TestLessonByKeyboard(t *testing.T) {
 		}
 		p.do(chromedp.KeyEvent(kb.Tab))
 	}
-	p.key(kb.Enter, "focus on the main button", `document.activeElement.matches(".lesson .strong")`)
-	p.run(`button = document.activeElement, region = document.querySelector(".lesson [aria-live]"), 0`)
+	const onMainButton = `document.activeElement.matches(".lesson .strong")`
+	p.key(kb.Enter, "focus on the main button", onMainButton)
 	reach := func(key string, step int) {
 		p.key(key, fmt.Sprint("result of step ", step+1), fmt.Sprintf(`((run) => (run.skipping = true) &&
 			run.step === %d && region.innerText.includes(run.pauses[run.step]?.claims.text))(
@@ -81,17 +78,30 @@ func TestLessonByKeyboard(t *testing.T) {
 			t.Fatalf("step %d has moved the focus, or replaced the live region", step+1)
 		}
 	}
-	steps := value[int](p, "drystone.memory.lesson.lesson.steps.length")
-	for step := range steps {
-		if step == 5 { // as after Stop: the lesson must set itself up again from one node
-			p.run("drystone.memory.lesson.broken = true")
+	for i, l := range p.lessons() {
+		if i > 0 && l.ID != "partition" && !*thorough {
+			continue
 		}
-		reach([]string{kb.Enter, kb.ArrowRight}[step%2], step)
+		if i > 0 {
+			p.run(fmt.Sprintf(`document.querySelectorAll(".tour button")[%d].focus()`, i))
+			p.key(kb.Enter, "focus on the main button", onMainButton)
+		}
+		p.run(`button = document.activeElement;
+			region = document.querySelector(".lesson [aria-live]"), 0`)
+		steps := len(l.Steps)
+		for step := range steps {
+			if step == 5 { // as after Stop: the lesson must set itself up again
+				p.run("drystone.memory.lesson.broken = true")
+			}
+			reach([]string{kb.Enter, kb.ArrowRight}[step%2], step)
+		}
+		reach(kb.ArrowLeft, steps-2)
+		reach(kb.ArrowRight, steps-1)
+		if i == 0 || *thorough {
+			p.accessible("the lesson " + l.ID)
+		}
+		p.key(kb.Enter, "focus in the list of lessons", `document.activeElement.matches(".tour button")`)
 	}
-	reach(kb.ArrowLeft, steps-2)
-	reach(kb.ArrowRight, steps-1)
-	p.accessible("the first lesson")
-	p.key(kb.Enter, "focus in the list of lessons", `document.activeElement.matches(".tour button")`)
 }
 
 func TestLessonsOnPhone(t *testing.T) {
@@ -118,6 +128,24 @@ func (p *tab) inView(selector string) {
 		}).join())(document.querySelector(%q))`, selector))
 	if hidden != "" {
 		p.Errorf("%s is not in view at the height %s", selector, hidden)
+	}
+}
+
+// A run of entries that carry only the time takes one column, so a push stays in view after the
+// nodes have stopped reporting it.
+func TestTimeEntriesFold(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1), 1366, 768)
+	p.says("n1 leads")
+	p.show(`entries = Array.from({ length: 100 }, (_, i) => (
+		{ index: i + 1, term: 1, kind: "command", text: i === 39 ? 'push mails "anna"' : "time" }));`)
+	p.run(`drystone.open(new Blob(entries.map(({ index }) => JSON.stringify({
+		at: index, node: 1, kind: "node", role: "leader", term: 1, last: index, commit: index,
+		log: entries.slice(Math.max(0, index - 24), index) }) + "\n")))`)
+	p.show("drystone.seek(100)")
+	got := value[[]string](p, `[...document.querySelectorAll(".grid bdi")].map((e) => e.textContent)`)
+	if want := []string{"time ×39", `push "anna"`, "time ×60"}; !slices.Equal(got, want) {
+		t.Errorf("the log shows %q, want %q", got, want)
 	}
 }
 

@@ -3,6 +3,7 @@ package browser
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,7 +23,7 @@ func TestLiveLessons(t *testing.T) {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			url := cluster(t, nodes)
 			p := open(t, url+"#lesson=split-vote", 1366, 768)
-			p.says("Kill the leader, and split the vote")
+			p.says("Break some links")
 			p.says(fmt.Sprintf("All %d nodes respond", nodes))
 			p.takeLessons(t, fmt.Sprint("live", nodes), p.status(url).Members)
 		})
@@ -57,19 +58,39 @@ func TestStaleListOfFaults(t *testing.T) {
 	}
 }
 
+// manualPictures are the pauses that the manual shows.
+var manualPictures = map[string]string{
+	"model-first-6": "first.webp", "model-partition-4": "lesson.webp",
+}
+
 const clickForward = `document.querySelector(".lesson.happened .strong").click();`
 
 type lesson struct {
-	ID, Title    string
-	Nodes        int
-	Model, Basic bool
-	Steps        []struct{ Button string }
+	ID, Title string
+	Nodes     int
+	Model     bool
+	Uses      []string
+	Steps     []struct {
+		Button     string
+		Introduces []string
+	}
 }
 
 func (p *tab) lessons() (all []lesson) {
 	p.decode(`import(new URL("page/lessonlist.js", document.baseURI)).then((m) => m.lessons)`, &all)
 	if len(all) == 0 {
 		p.Fatal("the page has no lessons")
+	}
+	var introduced []string
+	for _, l := range all {
+		for _, part := range l.Uses {
+			if !slices.Contains(introduced, part) {
+				p.Errorf("the lesson %s shows %q, which no earlier lesson introduces", l.ID, part)
+			}
+		}
+		for _, step := range l.Steps {
+			introduced = append(introduced, step.Introduces...)
+		}
 	}
 	return all
 }
@@ -89,13 +110,14 @@ func (p *tab) takeLessons(t *testing.T, prefix string, members []api.MemberStatu
 
 func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 	p.run(fmt.Sprintf(`location.hash = "#lesson=%s"`, l.ID))
-	p.wait(l.Title, fmt.Sprintf(`document.querySelector(".lesson h2")?.textContent === %q`, l.Title))
+	p.wait(l.Title, fmt.Sprintf(`document.querySelector(".lesson") && [...document.querySelectorAll(
+		"h1, h2")].some((e) => e.textContent === %q)`, l.Title))
 	p.picture(prefix+"-"+l.ID+"-0.png", "")
 	var seen []drawing
 	for i, step := range l.Steps {
 		name := fmt.Sprintf("%s-%s-%d", prefix, l.ID, i+1)
 		if l.ID == "election" && i == 1 {
-			p.breakOff()
+			p.breakOff(i)
 			step.Button = "Try again"
 		}
 		p.inView(".lesson .strong")
@@ -106,8 +128,8 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 		}
 		at.checkClaims()
 		p.picture(name+".png", "")
-		if name == "model-first-6" {
-			p.picture("first.webp", "")
+		if file, ok := manualPictures[name]; ok {
+			p.picture(file, "")
 		}
 		seen = append(seen, at.drawing)
 		if i > 0 {
@@ -117,12 +139,10 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 				back.equal("the picture", back.drawing, seen[i-1])
 			}
 			p.show(clickForward)
-			at.equal("the picture after Back and Next", p.paused(name).drawing, seen[i])
-		}
-		if !l.Basic || i == len(l.Steps)-1 { // or else the next step's button is already there
-			p.show(clickForward)
+			at.equal("the picture after going back and on", p.paused(name).drawing, seen[i])
 		}
 	}
+	p.show(clickForward)
 	p.wait("end of the lesson", `!drystone.memory.lesson && !location.hash.includes("lesson")`)
 }
 
@@ -150,14 +170,15 @@ func (p *tab) takeStep(name, button string) (repeated bool) {
 }
 
 // breakOff stops a step as soon as it has begun, and kills a node.
-func (p *tab) breakOff() {
+func (p *tab) breakOff(step int) {
 	p.Helper()
-	p.run(`(async (run) => {
+	p.run(fmt.Sprintf(`(async (run) => {
+		run.turnTo(%d);
 		const running = run.go();
 		run.stopped = true;
 		await running;
 		const node = run.order.find((id) => id !== run.self);
 		await drystone.source.call("POST", "v1/faults", { node, do: "kill" });
-	})(drystone.memory.lesson)`)
+	})(drystone.memory.lesson)`, step))
 	p.says("The step was stopped.")
 }

@@ -20,16 +20,15 @@ func TestLiveCluster(t *testing.T) {
 	p.run(`(b => [1, 2].forEach(detail => b.dispatchEvent(new MouseEvent("click",
 		{ detail, bubbles: true }))))(document.querySelector("#panel .strong"))`) // a double click
 	p.says("Duplicate, with the stored reply: stack size 1")
-	p.press(".tabs", "Data")
+	p.press(".tabs", "State")
 	p.wait("value on the stack", `/^hello\s+jobs\s+1/.test(document.querySelector(".stacks")?.innerText)`)
 
 	p.press(".tabs", "Lessons")
 	p.press(".tour", "Leader election\nThe leader crashes, and the followers elect a new one.")
-	p.press(".lesson", "I see the heartbeats")
-	p.press(".lesson", "Next")
-	p.press(".lesson", "Kill the leader")
-	p.says("The cluster recovered without an operator")
-	p.picture("lesson.webp", "")
+	for _, button := range []string{"Find the leader", "Kill the leader", "Show the logs"} {
+		p.press(".lesson", button)
+	}
+	p.says("so the cluster works again")
 
 	events := value[int](p, `(async () => {
 		const { save } = await import(new URL("page/events.js", document.baseURI));

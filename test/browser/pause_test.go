@@ -33,6 +33,13 @@ type drawing struct {
 	Green       bool
 	Waiting     bool   // the client
 	Text, Proof string // the lesson's paragraphs, and the last of them
+	Legend      string
+	Clients     map[uint64]drawnClient // those that stand beside a node
+}
+
+type drawnClient struct {
+	Progress string
+	Shaded   bool // it is on the smaller side of a partition
 }
 
 type drawnNode struct {
@@ -53,6 +60,7 @@ type claims struct {
 	Leader                    uint64
 	Replied                   *bool
 	Down, Paused, Cut, Voters []uint64
+	Waiting                   []uint64
 	Nodes                     []nodeClaims
 }
 
@@ -66,6 +74,13 @@ type nodeClaims struct {
 		Term      *uint64
 		Committed *bool
 	}
+}
+
+// namesLeaderOf reports whether the claims say which leader a node follows.
+func (c claims) namesLeaderOf(id uint64) bool {
+	return slices.ContainsFunc(c.Nodes, func(n nodeClaims) bool {
+		return n.Follows != nil && slices.Contains(n.IDs, id)
+	})
 }
 
 // pause is a lesson that has paused.
@@ -124,7 +139,7 @@ func link(from, to uint64) string { return fmt.Sprintf("%d>%d", from, to) }
 func (p *pause) checkClaims() {
 	var c claims
 	p.decode("drystone.memory.lesson.shown.claims", &c)
-	p.equal("the result", p.Proof, "✓ "+c.Text)
+	p.equal("the result", p.Proof, c.Text)
 	for id, n := range p.Nodes {
 		life := "up"
 		if slices.Contains(c.Down, id) {
@@ -134,7 +149,7 @@ func (p *pause) checkClaims() {
 		}
 		p.equal(fmt.Sprintf("the life of n%d", id), n.Life, life)
 		p.equal(fmt.Sprintf("a star at n%d", id), strings.Contains(n.Words, "★"), id == c.Leader)
-		if life == "up" && slices.Contains(c.Down, p.follows(id)) {
+		if life == "up" && slices.Contains(c.Down, p.follows(id)) && !c.namesLeaderOf(id) {
 			p.Errorf("%s: n%d follows a node that is down", p.step, id)
 		}
 		for to := range p.Nodes {
@@ -143,17 +158,17 @@ func (p *pause) checkClaims() {
 		}
 	}
 	for _, mark := range p.Links {
-		p.equal("an explanation of "+mark, strings.Contains(p.Text, mark), true)
+		p.equal("an explanation of "+mark, strings.Contains(p.Legend, mark), true)
 	}
 	for _, name := range regexp.MustCompile(`\bn(\d+)\b`).FindAllStringSubmatch(p.Proof, -1) {
 		_, drawn := p.Nodes[must(strconv.ParseUint(name[1], 10, 64))(p)]
 		p.equal("the node "+name[0], drawn || c.Voters != nil, true) // or it has been removed
 	}
 	equalIfClaimed(p, "the client's reply", !p.Waiting, c.Replied)
-	if value[bool](p.tab, "!!drystone.memory.lesson.lesson.basic") {
-		p.checkIntroduced()
-	} else {
-		p.checkHeader(c)
+	p.checkClients(c)
+	p.checkIntroduced()
+	if value[bool](p.tab, `drystone.memory.lesson.lesson.uses.includes("term")`) {
+		p.checkHeader(c) // the earlier lessons have their title there
 	}
 	for _, of := range c.Nodes {
 		for _, id := range of.IDs {
@@ -162,14 +177,35 @@ func (p *pause) checkClaims() {
 	}
 }
 
-// checkIntroduced checks that a step of the first lesson has two sentences, and that the page shows
-// no word of Raft before a step has used it.
+// checkClients checks that each client stands on the side of its node, and waits or has succeeded
+// as claimed.
+func (p *pause) checkClients(c claims) {
+	for _, id := range c.Waiting {
+		p.equal("the client that waits", p.Clients[id].Progress, fmt.Sprint("waits for n", id))
+	}
+	for id, client := range p.Clients {
+		of := fmt.Sprint(" of the client of n", id)
+		p.equal("the side"+of, client.Shaded, slices.Contains(c.Cut, id))
+		if c.Waiting != nil && !slices.Contains(c.Waiting, id) {
+			p.equal("the success"+of, strings.HasPrefix(client.Progress, "✓"), true)
+		}
+	}
+}
+
+// checkIntroduced checks that a step has two sentences, and that the page shows no word of Raft
+// before a step has used it. It allows the lesson's title, the button of the next step, and the
+// parts that the lesson takes from earlier ones.
 func (p *pause) checkIntroduced() {
 	p.equal("the number of sentences", strings.Count(p.Text, "."), 2)
-	read := value[string](p.tab, `((run) => run.pauses.slice(0, run.step + 1).map(
-		(pause) => pause.texts + pause.claims.text).join())(drystone.memory.lesson)`)
-	visible := strings.ToLower(value[string](p.tab, "document.body.innerText"))
-	const words = "lead follow vote log entry majority commit term index no-op"
+	read := strings.ToLower(value[string](p.tab, `((run) => [
+		run.lesson.uses, run.lesson.id === "first" ? "" : "follow vote entry majority commit",
+		run.pauses.slice(0, run.step + 1).map((pause) => pause.say + pause.claims.text),
+	].join())(drystone.memory.lesson)`))
+	visible := strings.ToLower(value[string](p.tab, `document.body.innerText
+		.replace(drystone.memory.lesson.lesson.title, "")
+		.replace(document.querySelector(".lesson .strong").innerText, "")`))
+	const words = "lead follow vote log entry majority commit term index no-op heartbeat timer " +
+		"candidate pre-vote matchindex nextindex partition learner joint"
 	for word := range strings.FieldsSeq(words) {
 		if strings.Contains(visible, word) && !strings.Contains(read, word) {
 			p.Errorf("%s: the page shows %q before the lesson has introduced it", p.step, word)
@@ -181,6 +217,10 @@ func (p *pause) checkHeader(c claims) {
 	voters := c.Voters
 	if voters == nil {
 		voters = p.ids()
+	}
+	if slices.Contains(c.Cut, c.Leader) {
+		p.equal("the header", p.Head, "No writes: the leader has no majority")
+		return
 	}
 	absent := slices.DeleteFunc(slices.Concat(c.Down, c.Paused, c.Cut),
 		func(id uint64) bool { return !slices.Contains(voters, id) })

@@ -158,7 +158,7 @@ func TestRingLabelsDiffer(t *testing.T) {
 func TestRingOfModelLesson(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 1)+"#lesson=election", 1366, 768)
-	p.says("I see the heartbeats")
+	p.says("Find the leader")
 	arcs := value[int](p, `import(new URL("page/flights.js", document.baseURI)).then(({ draw }) => {
 		const canvas = document.createElement("canvas"), { scene } = drystone.memory.lesson;
 		let full = 0;

@@ -84,13 +84,13 @@ func (p *tab) showsKind(kind string) {
 func TestSiteLessons(t *testing.T) {
 	t.Parallel()
 	p, _, _ := openSite(t)
-	p.load(p.links("lesson", 8)[0])
+	p.load(p.links("lesson", 9)[0])
 	p.showsKind("Model")
 	p.takeLessons(t, "model", nil)
 	p.says("Learn Raft")
 	p.do(chromedp.Click(chromedp.CSS(`a[href="#model5"]`)))
 	p.showsKind("Model")
-	for _, tab := range []string{"Try it", "Data", "Lessons", "Rules", "Faults", "Numbers"} {
+	for _, tab := range []string{"Try it", "State", "Lessons", "Rules", "Faults", "Numbers"} {
 		p.press(".tabs", tab)
 		p.show("")
 	}

@@ -21,7 +21,11 @@
   const side = document.querySelector("#ring .partition .side");
   const shaded = all("#ring .node").map((g) => side?.isPointInFill(new DOMPoint().matrixTransform(g.transform.baseVal[0].matrix)));
   const separated = nodes.flatMap(([a], i) => nodes.filter((_, j) => shaded[i] !== shaded[j]).map(([b]) => [`${a}>${b}`, "red line"]));
+  const isShaded = (e) => !!side?.isPointInFill(new DOMPoint(e.x.baseVal[0].value, e.y.baseVal[0].value));
+  const clients = all("#ring .client[data-home]").map((g) =>
+    [g.dataset.home, { progress: text(".progress", g), shaded: isShaded(g.querySelector(".who")) }]);
   return {
+    clients: Object.fromEntries(clients), legend: text(".lesson .legend"),
     nodes: Object.fromEntries(nodes), columns,
     links: Object.fromEntries([...separated, ...marks]),
     waiting: all("#ring .client line:not(.done)").length > 0,

@@ -63,6 +63,44 @@ func TestThePageIsSmall(t *testing.T) {
 	t.Logf("%d bytes in %d files", total, len(Files()))
 }
 
+// Each step of a lesson has one sentence for its action, and one for its result. The browser tests
+// count them again as they are shown.
+func TestLessonStepsHaveTwoSentences(t *testing.T) {
+	const maxWords = 24
+	var (
+		placeholder = regexp.MustCompile(`\$\{[^{}]*\}`)
+		literal     = regexp.MustCompile("\"[^\"\n]*\"|'[^'\n]*'|`[^`]*`")
+		sentenceEnd = regexp.MustCompile(`[.!?](\s|\\n|.$)`)
+		comment     = regexp.MustCompile(`(?s)/\*.*?\*/|//[^\n]*`)
+		other       = regexp.MustCompile(`(?m)(about|button): "[^"]*"`)
+	)
+	total := 0
+	for name, f := range Files() {
+		script := string(f.plain)
+		steps := strings.Count(script, `button: "`)
+		if !strings.HasPrefix(name, "page/lesson") || steps == 0 {
+			continue
+		}
+		total += steps
+		script = other.ReplaceAllString(comment.ReplaceAllString(script, ""), "")
+		texts := 0
+		for _, text := range literal.FindAllString(placeholder.ReplaceAllString(script, "x"), -1) {
+			sentences := len(sentenceEnd.FindAllString(text, -1))
+			texts += min(sentences, 1)
+			if words := len(strings.Fields(text)); sentences > 1 || words > maxWords {
+				t.Errorf("%s: %d sentences of %d words: %s", name, sentences, words, text)
+			}
+		}
+		// A step that differs on real nodes has a text for each case.
+		if want := 2*steps + strings.Count(script, "say: ({ real })"); texts != want {
+			t.Errorf("%s has %d texts for %d steps, want %d", name, texts, steps, want)
+		}
+	}
+	if total < 50 {
+		t.Errorf("found only %d steps", total)
+	}
+}
+
 // Scripts are held to the length of Go files, and whatever they import is served. No file names
 // another host, but for the names of XML.
 func TestFilesAreWhole(t *testing.T) {

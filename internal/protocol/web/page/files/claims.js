@@ -14,6 +14,7 @@ import { name, verdict } from "./verdict.js";
  * @property {number[]} [paused]
  * @property {number[]} [cut] the nodes that are partitioned from the rest
  * @property {boolean} [replied] the client has the replies to all its requests
+ * @property {number[]} [waiting] the nodes whose clients wait; all other clients have succeeded
  * @property {number[]} [voters]
  * @property {NodeClaims[]} [nodes]
  */
@@ -40,7 +41,11 @@ import { name, verdict } from "./verdict.js";
 export function falseClaim(claims, scene, faults) {
   const { leader, down = [], paused = [], cut = [] } = claims;
   const living = (/** @type {string} */ life) => scene.nodes.filter((n) => n.life === life).map((n) => n.id);
-  const absent = [...down, ...paused, ...cut].filter((id) => scene.voters.includes(id));
+  const unreachable = cut.includes(leader) ? scene.voters.filter((id) => !cut.includes(id)) : cut;
+  const waiting = scene.exchanges.filter((x) => x.phase === "waiting");
+  const unsuccessful = scene.exchanges
+    .filter((x) => x.phase !== "done" || x.event.outcome !== "applied");
+  const absent = [...down, ...paused, ...unreachable].filter((id) => scene.voters.includes(id));
   const responding = `${absent.length ? `${scene.voters.length - absent.length} of` : "All"} ${scene.voters.length} nodes respond`;
   /** What is compared, its claimed value, and its value in the scene. @type {[string, any, any][]} */
   const facts = [
@@ -48,6 +53,8 @@ export function falseClaim(claims, scene, faults) {
     ["the nodes that are down", down, living("down")], ["the paused nodes", paused, living("paused")], ["the nodes without news", [], living("silent")],
     ["the faults", faults, scene.faults.map((e) => e.id)], ["the partition", cut, scene.faults.flatMap((e) => e.fault?.cut || [])],
     ["the client", claims.replied, scene.exchanges.every((x) => x.phase === "done")],
+    ["the clients that wait", claims.waiting, waiting.map((x) => x.home)],
+    ["the clients without success", claims.waiting, unsuccessful.map((x) => x.home)],
     ["the nodes that respond", true, !leader || scene.voters.length === 1 || verdict(scene, true).rest.includes(responding)],
   ];
   for (const c of claims.nodes || []) {

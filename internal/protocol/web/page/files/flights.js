@@ -77,7 +77,7 @@ export function draw(canvas, scene, size, picked, speed) {
       c.lineTo(x - s, y);
       c.closePath();
     } else c.arc(x, y, s, 0, 2 * Math.PI);
-    c.fillStyle = colors[flight.plain ? 0 : (flight.event.term || 0) % 6];
+    c.fillStyle = colors[flight.termless ? 0 : (flight.event.term || 0) % 6];
     c.strokeStyle = colors[flight.number === picked ? 7 : 6];
     c.lineWidth = flight.number === picked ? 5 : 1.2;
     c.fill();
@@ -116,12 +116,16 @@ function pulses(c, scene, size, speed) {
   c.lineWidth = 2;
   for (const [id, sent] of scene.beats) {
     const place = at.get(id);
-    const way = (period > 50 ? scene.at % period : scene.at - sent) / period;
-    if (!place || way > 1 || scene.nodes.find((n) => n.id === id)?.life !== "up") continue;
-    c.globalAlpha = 0.4 * (1 - way);
-    c.beginPath();
-    c.arc(place.x, place.y, radius + rimAt + 4 + 22 * way, 0, 2 * Math.PI);
-    c.stroke();
+    if (!place || scene.nodes.find((n) => n.id === id)?.life !== "up") continue;
+    // Of two waves, one is clearly visible wherever the player pauses.
+    const ages = period > 50
+      ? [scene.at % period, (scene.at + period / 2) % period] : [scene.at - sent];
+    for (const way of ages.map((age) => age / period).filter((part) => part <= 1)) {
+      c.globalAlpha = 0.4 * (1 - way);
+      c.beginPath();
+      c.arc(place.x, place.y, radius + rimAt + 4 + 22 * way, 0, 2 * Math.PI);
+      c.stroke();
+    }
   }
   c.globalAlpha = 1;
 }

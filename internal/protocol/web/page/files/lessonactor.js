@@ -1,5 +1,4 @@
 // The actions of lessons on a cluster, real or modelled. They make the calls that any client could.
-import { curl } from "./act.js";
 import { endpoints, failure, newKey } from "./api.js";
 import { entryAt } from "./cut.js";
 import { resumeAll } from "./disturb.js";
@@ -68,24 +67,26 @@ export class Actor {
     return n && entryAt(n.state, index);
   }
 
-  /** Makes a call that belongs to the step, so that its curl line is shown. @type {import("./live.js").Source["call"]} */
+  /**
+   * Makes a call that belongs to the step, unless the step was stopped.
+   * @type {import("./live.js").Source["call"]}
+   */
   call(method, path, body, headers) {
     this.checkStopped();
-    this.app.line = curl({ method, path, body, headers });
     return this.source.call(method, path, body, headers);
   }
 
   /**
-   * Makes one log entry: a push, if the cluster has stacks.
+   * Pushes a value onto the lessons' stack.
    * @param {string} value
    * @param {string} [timeout]
    * @param {number} [node] takes the request, if the page can call it
+   * @param {string} [key] the idempotency key
    */
-  push(value, timeout = "10s", node = 0) {
-    const headers = { "Drystone-Timeout": timeout };
-    if (!this.source.data) return this.call("POST", "v1/sessions", undefined, headers);
+  push(value, timeout = "10s", node = 0, key = newKey()) {
+    const headers = { "Drystone-Timeout": timeout, "Idempotency-Key": key };
     const base = (this.real && endpoints.members.get(node)) || "";
-    return this.call("POST", `${base}v1/stacks/lesson/push`, value, { ...headers, "Idempotency-Key": newKey() });
+    return this.call("POST", `${base}v1/stacks/lesson/push`, value, headers);
   }
 
   /** Waits for a write, and returns the index of its entry. @param {Promise<import("./api.js").Reply>} write */
@@ -123,7 +124,7 @@ export class Actor {
   /** Waits until some nodes have the push whose entry contains a text, and stores that and its index. @param {number[]} ids @param {string} text */
   async appended(ids, text) {
     const m = this.memory;
-    m.text = this.source.data ? text : "open session";
+    m.text = text;
     m.index = await this.findEntry(m.text, m.index, appendMs);
     await this.until(() => ids.every((id) => this.entry(id, m.index)));
   }

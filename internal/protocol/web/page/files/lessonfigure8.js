@@ -1,7 +1,5 @@
 // The lesson on Figure 8 of the paper (§5.4.2). `leader` is its S1, `second` its S2, and `rival` its S5.
-import { endpoints } from "./api.js";
 import { links, lose } from "./lessonactor.js";
-import { labelPush } from "./lessonreplication.js";
 import { name, names } from "./verdict.js";
 
 /** @typedef {import("./lessonrun.js").Run} Run */
@@ -20,18 +18,40 @@ async function replaceLeader(l, from, to) {
 /** Whether a node has followed a leader long enough to reply to it. @type {(s:import("./events.js").Event|undefined, leader:number)=>boolean} */
 const hasReplied = (s, leader) => s?.leader === leader && s.at - (s.since || 0) > 150;
 
-/** A page that cannot call the leader pushes through its own node, which survives and retries. @param {Run} l */
-const retries = (l) => (l.real && !endpoints.members.has(l.memory.leader)
-  ? ` “Its retry” is a new entry: ${name(l.self)} took the request, and sends it to each new leader.` : "");
+/**
+ * Names the push and its copies. A page that cannot call the leader pushes through its own node,
+ * which survives and retries.
+ * @type {NonNullable<import("./lessonrun.js").Lesson["label"]>}
+ */
+function labelPush({ index, term, text }, e) {
+  if (!text || !e.text?.includes(text) || e.index < index) return "";
+  return e.index === index && e.term === term ? "the push" : "its retry";
+}
+
+/**
+ * Claims that all nodes but the rival have the push.
+ * @type {(l:Run, text:string)=>import("./claims.js").Claims}
+ */
+const onMajority = ({ memory: { leader, second, rival, rest, index, term } }, text) => ({
+  text, leader, down: [rival],
+  nodes: [
+    { ids: [leader, second, ...rest], follows: leader, entry: { index, term, committed: false } },
+    { ids: rest, last: index, match: index },
+  ],
+});
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const figure8 = {
   id: "figure8", title: "The trap of Figure 8", nodes: 5, data: true, label: labelPush,
   about: "An entry is stored on a majority, and can still be overwritten.",
+  uses: [
+    "leader", "log", "majority", "term", "pre-vote", "no-op", "index", "matchIndex", "fault",
+    "loss",
+  ],
   steps: [
     {
-      say: "This is Raft's subtlest rule, from Figure 8 of the paper. The leader gets a push, and replicates its entry to only one follower. Its AppendEntries to the other nodes are lost (~).",
-      watch: "Two logs have one more entry than the others: “the push”.", button: "Push a value",
+      button: "Push a value",
+      say: "The leader gets a push, and faulty links (~) let its entry reach only one follower.",
       run: async (l) => {
         const { leader, followers: [second, rival, ...rest] } = await l.begin();
         Object.assign(l.memory, { second, rival, rest: rest.sort() });
@@ -42,13 +62,14 @@ export const figure8 = {
         l.watch(began);
       },
       claims: ({ memory: { leader, second, rival, rest, index, term } }) => ({
-        text: `Only ${names([leader, second])} have the push: entry ${index}, from term ${term}. It is not committed.`, leader,
+        text: `Only ${names([leader, second])} have entry ${index}, so it is not committed.`,
+        leader,
         nodes: [{ ids: [leader, second], last: index, entry: { index, term, committed: false } }, { ids: [second], match: index }, { ids: [rival, ...rest], last: index - 1 }],
       }),
     },
     {
-      say: ({ memory: { leader, rival, rest } }) => `${name(leader)} crashes. ${name(rival)} is elected with the votes of ${names(rest)}, which lack the push too. It appends an entry of its own term at the same index, but its AppendEntries are lost (~).`,
-      watch: (l) => `The lesson chooses the winner of each election: it drops the other nodes' requests for votes.${retries(l)}`, button: "Kill the leader",
+      button: "Kill the leader",
+      say: "The leader crashes, and the three nodes that lack the push elect one of themselves.",
       run: async (l) => {
         const { leader, rival, followers } = l.memory;
         await l.fault(...lose("AppendEntries", [rival], followers));
@@ -57,7 +78,8 @@ export const figure8 = {
         l.memory.rivalTerm = l.entry(rival, l.memory.index)?.term;
       },
       claims: ({ memory: { leader, second, rival, rest, index, term, rivalTerm } }) => rivalTerm > term && {
-        text: `${name(rival)} alone has a different entry ${index}, from term ${rivalTerm}.`, leader: rival, down: [leader],
+        text: `${name(rival)} appends its no-op as entry ${index}, but that reaches no other node.`,
+        leader: rival, down: [leader],
         nodes: [
           { ids: [rival], entry: { index, term: rivalTerm, committed: false } },
           { ids: [second], follows: rival, entry: { index, term, committed: false } }, { ids: rest, follows: rival, last: index - 1 },
@@ -65,9 +87,8 @@ export const figure8 = {
       },
     },
     {
-      say: ({ memory: { leader, rival } }) => `${name(rival)} crashes. ${name(leader)} restarts, is elected again, and resumes replicating the push. Now a majority stores it, as matchIndex (●) shows. But ${name(leader)} does not commit it, because it is from an earlier term.`,
-      watch: (l) => `The push is still an outline. Committing the next entry, from the current term, would commit both. But that entry is lost (~) on its way to ${names(l.memory.rest)}.${retries(l)}`,
       button: "Bring back the first leader",
+      say: "The second leader crashes too, and the first is elected again and copies the push.",
       run: async (l) => {
         const { leader, rival, rest, index, term } = l.memory;
         // The links must break between the push and the next entry, however slow the page is. So real followers
@@ -80,19 +101,40 @@ export const figure8 = {
         await l.fault(...lose("AppendEntries", [leader], rest));
         await l.heal((f) => f.type !== "AppendEntries");
       },
-      claims: ({ memory: { leader, second, rival, rest, index, term } }) => ({
-        text: `All nodes but ${name(rival)} have entry ${index} from term ${term}, yet it is not committed.`, leader, down: [rival],
-        nodes: [{ ids: [leader, second, ...rest], follows: leader, entry: { index, term, committed: false } }, { ids: rest, last: index, match: index }],
+      claims: (l) => onMajority(l,
+        `Now a majority stores entry ${l.memory.index}, and the leader knows that (●).`),
+    },
+    {
+      button: "Is it committed?",
+      say: "A leader commits an entry by counting its copies only if the entry is from its own term.",
+      claims: (l) => onMajority(l,
+        `The push is from the earlier term ${l.memory.term}, so it stays uncommitted.`),
+    },
+    {
+      button: "See why",
+      say: "After another crash, the second leader wins again, because its no-op has a later term than the push.",
+      run: async (l) => {
+        await replaceLeader(l, l.memory.leader, l.memory.rival);
+        await l.heal();
+      },
+      claims: ({ memory: { leader, followers, rival, index, rivalTerm } }) => ({
+        text: `It has overwritten entry ${index}, so committing the push would have lost a write.`,
+        leader: rival, down: [leader],
+        nodes: [{ ids: followers, follows: rival, entry: { index, term: rivalTerm, committed: true } }],
       }),
     },
     {
-      say: ({ memory: { leader, rival, rest } }) => `${name(leader)} crashes again, and ${name(rival)} restarts. Its last entry has a later term than the push, so ${names(rest)} vote for it. As leader, it overwrites the push. Had ${name(leader)} acknowledged the push, an acknowledged write would now be lost.`,
-      watch: (l) => `That is why a leader commits by counting replicas only for entries of its own term (§5.4.2). Once a majority has such an entry, no node without it can be elected, so all earlier entries are safe too.${retries(l)}`,
-      button: "Bring back the second leader", run: (l) => replaceLeader(l, l.memory.leader, l.memory.rival).then(() => l.heal()),
-      claims: ({ memory: { leader, followers, rival, index, term, rivalTerm } }) => ({
-        text: `Entry ${index} from term ${term} was on a majority, and is now gone from every running node.`, leader: rival, down: [leader],
-        nodes: [{ ids: followers, follows: rival, entry: { index, term: rivalTerm, committed: true } }],
-      }),
+      button: "When is an entry safe?",
+      say: "Once a majority has an entry of the current term, no node without it can be elected.",
+      claims: ({ memory: { leader, followers, rival, index } }, scene) => {
+        const { log, term } = scene.leader?.state || {};
+        const noop = log?.find((e) => e.index > index && e.term === term);
+        return noop && {
+          text: `So the new no-op, entry ${noop.index}, is committed, and with it all earlier entries.`,
+          leader: rival, down: [leader],
+          nodes: [{ ids: followers, entry: { index: noop.index, term, committed: true } }],
+        };
+      },
     },
   ],
 };

@@ -1,5 +1,4 @@
 // The lesson for a reader who has never heard of Raft. It builds up from one node, so it always runs on the model.
-// A step has one sentence for its action and one for its result, and the picture shows only what they have introduced.
 import { name } from "./verdict.js";
 
 /** @typedef {import("./lessonrun.js").Run} Run */
@@ -7,7 +6,7 @@ import { name } from "./verdict.js";
 const trio = [1, 2, 3];
 
 /** @param {Run} l */
-const modelOf = (l) => /** @type {import("./modelcalls.js").Modelled} */ (l.source);
+export const modelOf = (l) => /** @type {import("./modelcalls.js").Modelled} */ (l.source);
 
 /** Pushes a value, and stores its index. @type {(l:Run, value:string)=>Promise<void>} */
 async function push(l, value) {
@@ -16,7 +15,7 @@ async function push(l, value) {
 }
 
 /** Shows the unchanged picture for a moment, so that the reader sees the change that follows. @param {Run} l */
-function leadIn(l) {
+export function leadIn(l) {
   l.watch();
   l.source.edge(60);
 }
@@ -31,12 +30,12 @@ function killLeader(l) {
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const first = {
-  id: "first", title: "What Raft is for", nodes: 1, model: true, basic: true,
+  id: "first", title: "What Raft is for", nodes: 1, model: true, uses: [],
   about: "Start here: several computers keep the same data, although one of them fails.",
   label: (_, e) => (e.text || "").replace(" lesson", ""),
   steps: [
     {
-      button: "Push “apple”", client: true,
+      button: "Push “apple”", introduces: ["stack"], client: true,
       say: "This circle is a computer, called a node, and beside it is its data: a stack of values.",
       run: (l) => {
         l.memory.start ??= l.now;
@@ -62,7 +61,8 @@ export const first = {
       }),
     },
     {
-      button: "Hold an election", introduces: "leader", say: "One node must choose that order, so n1 asks the others for their votes.",
+      button: "Hold an election", introduces: ["leader"],
+      say: "One node must choose that order, so n1 asks the others for their votes.",
       run: (l) => {
         leadIn(l);
         return l.elect(1);
@@ -73,7 +73,7 @@ export const first = {
       },
     },
     {
-      button: "Push “pear”", introduces: "log", client: true,
+      button: "Push “pear”", introduces: ["log"], client: true,
       say: "Each node keeps a log, a list of changes in order, and the leader writes a new change there first.",
       run: (l) => push(l, "pear"),
       claims: ({ memory: { index } }) => ({
@@ -82,7 +82,7 @@ export const first = {
       }),
     },
     {
-      button: "Copy the entry", introduces: "majority", client: true,
+      button: "Copy the entry", introduces: ["majority"], client: true,
       say: "The leader sends the entry to its followers, and waits until a majority has it: two of the three nodes.",
       claims: ({ memory: { index } }) => ({
         text: "Now the entry is committed (blue), which means final, and the leader puts “pear” on its stack.", leader: 1, replied: true,

@@ -1,8 +1,9 @@
 // A lesson's picture leaves out what the lesson is not about: the traffic of other clients on a real cluster,
-// and in the first lesson whatever it has not yet introduced.
+// and whatever no step has introduced yet.
 import { entryAt } from "./cut.js";
-import { exchangesAt } from "./requests.js";
+import { exchangeAt, exchangesAt, hopMs } from "./requests.js";
 
+/** @typedef {import("./events.js").Event} Event */
 /** @typedef {import("./lessonrun.js").Run} Run */
 /** @typedef {import("./scene.js").Scene} Scene */
 
@@ -10,7 +11,24 @@ import { exchangesAt } from "./requests.js";
 const isOwnRequest = (e) => /^(lesson$|attack-)/.test(e.name || "");
 
 /** @param {import("./events.js").Entry} e */
-const isOwnEntry = (e) => /push lesson |decide attack-|KiB|open session/.test(e.text || "");
+const isOwnEntry = (e) => /push lesson |decide attack-|KiB/.test(e.text || "");
+
+/**
+ * Returns the exchanges of the clients that a lesson has placed beside nodes. A real node reports a
+ * request only when it replies, but the lesson knows when it sent one.
+ * @type {(run:Run, at:number)=>Scene["exchanges"]}
+ */
+function placedExchanges({ memory, source, real }, at) {
+  const isFinal = (/** @type {Event} */ e) => !real || e.outcome === "applied";
+  return Object.entries(memory.clients).flatMap(([home, { node, value, sent }]) => {
+    if (at < sent) return [];
+    const reply = source.recording.writes
+      .find((e) => e.at > sent && e.node === node && isOwnRequest(e) && isFinal(e));
+    const event = reply
+      ? { ...reply, ms: reply.at - sent - hopMs } : { kind: "asked", at: sent, node };
+    return { ...exchangeAt(event, at), text: `push "${value}"`, home: Number(home) };
+  });
+}
 
 /**
  * Returns a real cluster's scene without other clients. Nodes report only the ends of their logs, which move on
@@ -18,29 +36,55 @@ const isOwnEntry = (e) => /push lesson |decide attack-|KiB|open session/.test(e.
  * @type {(run:Run, scene:Scene, previous:Scene|undefined)=>Scene}
  */
 export function focusScene(run, scene, previous) {
+  if (run.memory.clients) scene = { ...scene, exchanges: placedExchanges(run, scene.at) };
   if (!run.real) return scene;
   const { log = [], commit = 0 } = previous?.leader?.state || {};
   for (const n of scene.nodes) {
     const earlier = log.filter((e) => e.index <= Math.min(commit, n.state.commit || 0));
     n.state = { ...n.state, earlier, stack: n.state.stack?.name === "lesson" ? n.state.stack : undefined };
   }
-  if (run.source.data) scene.exchanges = exchangesAt(run.source.recording, scene.at, 0, isOwnRequest);
+  if (run.memory.clients) return scene;
+  scene.exchanges = exchangesAt(run.source.recording, scene.at, 0, isOwnRequest);
   return scene;
 }
 
-/** Returns a scene as the first lesson draws it. style.css hides the words that it has not introduced. @type {(run:Run, scene:Scene)=>Scene} */
+/**
+ * Reports whether a lesson has introduced a message.
+ * @type {(run:Run, f:import("./recording.js").Flight)=>boolean}
+ */
+function showsMessage(run, { lost, event: { type = "", refused } }) {
+  if (type === "HeartbeatReply") return false;
+  if ((lost && !run.shows("loss")) || (refused && !run.shows("refusal"))) return false;
+  return run.shows(/Vote/.test(type) ? "leader" : "majority");
+}
+
+/**
+ * Returns a node's stack as a lesson draws it. A real node reports only the stack that was used
+ * last.
+ * @type {(run:Run, s:Event)=>typeof s.stack}
+ */
+function stackOf(run, { stack }) {
+  if (!run.shows("stack") || (run.real && !stack)) return undefined;
+  return { index: 0, size: 0, top: [], ...stack, name: "stack" };
+}
+
+/**
+ * Returns a scene as a lesson draws it. style.css hides the words that it has not introduced.
+ * @type {(run:Run, scene:Scene)=>Scene}
+ */
 export function simplifyScene(run, scene) {
-  const isIntroduced = (type = "") => type !== "HeartbeatReply" && run.hasIntroduced(/Vote/.test(type) ? "leader" : "majority");
   const nodes = scene.nodes.map((n) => {
-    const stack = { index: 0, size: 0, top: [], ...n.state.stack, name: "stack" };
-    return { ...n, state: { ...n.state, timer: undefined, stack } };
+    const timer = run.shows("timer") ? n.state.timer : undefined;
+    return { ...n, state: { ...n.state, timer, stack: stackOf(run, n.state) } };
   });
-  const flights = run.shown ? [] : scene.flights.filter(({ flight }) => !flight.lost && isIntroduced(flight.event.type));
+  const flights = run.shown ? [] : scene.flights.filter(({ flight }) => showsMessage(run, flight));
   const exchanges = run.lesson.steps[run.step].client ? scene.exchanges : [];
+  const termless = !run.shows("term");
   return {
-    ...scene, nodes, beats: new Map(), unheard: 0,
-    flights: flights.map(({ flight, way }) => ({ way, flight: { ...flight, plain: true } })),
-    exchanges: exchanges.map((x) => ({ ...x, text: x.text.replace(" lesson", "") })),
+    ...scene, nodes, unheard: run.real ? scene.unheard : 0,
+    beats: run.shows("heartbeat") ? scene.beats : new Map(),
+    flights: flights.map((f) => ({ ...f, flight: { ...f.flight, plain: true, termless } })),
+    exchanges: exchanges.map((x) => ({ ...x, text: x.text.replace(/ (lesson|attack-\w+)/, "") })),
   };
 }
 
@@ -51,10 +95,10 @@ export function chooseIndexes(run, scene, count) {
   const ends = states.map((s) => s.last || 0).sort((a, b) => b - a);
   const unused = Array.from({ length: count }, (_, i) => (ends[0] || 0) + 1 + i);
   const choose = (/** @type {number[]} */ wanted) => [...new Set(wanted)].filter(Boolean).slice(0, count).sort((a, b) => a - b);
-  if (run.lesson.basic) return choose([...entries.filter(isOwnEntry).map((e) => e.index), ...unused]);
+  if (!run.shows("no-op")) return choose([...entries.filter(isOwnEntry).map((e) => e.index), ...unused]);
   const claimed = (run.shown?.claims.nodes || []).flatMap((c) => [c.entry?.index || 0, c.last || 0, c.match || 0]);
   const followed = [(run.shown || run).memory.index].filter((index) => states.some((s) => entryAt(s, index)));
-  const showsAll = !run.real || ends[0] < count;
-  const relevant = entries.filter((e) => showsAll || e.kind === "noop" || e.kind === "config" || isOwnEntry(e));
+  const relevant = entries.filter((e) => isOwnEntry(e) || e.kind === "noop" ||
+    (e.kind === "config" && run.shows("configuration")));
   return choose([...claimed, ...followed, unused[0], ...ends, ...relevant.map((e) => e.index), ...unused]);
 }

@@ -13,6 +13,7 @@ import { links } from "./lessonactor.js";
 async function propose(l, hours) {
   const m = l.memory;
   const replies = [];
+  l.watch();
   for (const hour of hours) {
     const from = (l.node(m.leader)?.state.last || 0) + 1;
     replies.push(l.call("POST", `v1/decide/${m.name}`, hour, { "Idempotency-Key": newKey() }));
@@ -33,24 +34,34 @@ export const generals = {
   id: "generals", title: "The generals", nodes: 3, data: true,
   about: "Messages are lost, but all nodes agree on one hour.",
   label: ({ proposals, term }, e) => (e.term === term && proposals?.find((/** @type {any} */ p) => p.index === e.index)?.hour) || "",
+  uses: ["leader", "log", "majority", "term", "pre-vote", "no-op", "index", "fault", "loss"],
   steps: [
     {
-      say: "Generals surround a city, one at each node. They win only if a majority attacks at the same hour, and 30 % of the leader's orders and of their acknowledgements are lost (~).\nTwo generals could never be sure: the sender of the last message cannot know whether it arrived. With three or more, a majority does not need every general.\nDawn, noon and night are proposed, and each becomes a log entry. The first in the log decides. The leader retries lost messages, and no general attacks before learning the decision.",
-      watch: "✕ marks a lost message.", button: "Propose three hours",
+      button: "Surround the city",
+      say: "Generals, one at each node, take a city only if a majority attacks at the same hour.",
       run: async (l) => {
         // Lost heartbeats would add the entries of elections, and a lost request to the leader those of its retries.
         const { leader, followers } = await l.begin(true);
+        l.watch();
         await l.fault(...links([leader], followers, { type: "AppendEntries", loss: 0.3 }), ...links(followers, [leader], { type: "AppendReply", loss: 0.3 }));
         Object.assign(l.memory, { name: `attack-${Date.now().toString(36)}`, proposals: [] });
-        l.watch();
-        await propose(l, ["dawn", "noon", "night"]);
       },
-      claims: (l) => decided(l, `Dawn came first, as entry ${l.memory.proposals[0].index}. So all three proposals got the same response: dawn.`),
+      claims: ({ memory: { leader, followers } }) => ({
+        text: "But their links (~) lose 30 % of the leader's orders and of the replies.",
+        leader, nodes: [{ ids: followers, follows: leader }],
+      }),
     },
     {
-      say: "Midnight is proposed too late, over the same lossy links (~). It becomes a log entry too, but only the first proposal counts: a decision never changes.",
-      button: "Propose midnight", run: (l) => (l.watch(), propose(l, ["midnight"])),
-      claims: (l) => decided(l, `Midnight is entry ${l.memory.proposals.at(-1).index}, and its response is still dawn.`),
+      button: "Propose dawn", client: true, run: (l) => propose(l, ["dawn"]),
+      say: "A proposal becomes a log entry, which the leader sends again whenever it is lost (✕).",
+      claims: (l) => decided(l,
+        `Dawn is committed as entry ${l.memory.proposals[0].index}, and every general has learned it.`),
+    },
+    {
+      button: "Propose noon and night", client: true, run: (l) => propose(l, ["noon", "night"]),
+      say: "Other hours are proposed too, but only the first proposal in the log counts.",
+      claims: (l) => decided(l,
+        "Both proposals got the response “dawn”: a decision never changes."),
     },
   ],
 };

@@ -4,6 +4,10 @@ import { figure8 } from "./lessonfigure8.js";
 import { first } from "./lessonfirst.js";
 import { generals } from "./lessongenerals.js";
 import { membership } from "./lessonmembership.js";
-import { partition, replication } from "./lessonreplication.js";
+import { partition } from "./lessonpartition.js";
+import { replication } from "./lessonreplication.js";
+import { terms } from "./lessonterms.js";
 
-export const lessons = [first, election, replication, splitVote, partition, figure8, membership, generals];
+export const lessons = [
+  first, terms, election, replication, splitVote, partition, figure8, membership, generals,
+];

@@ -9,28 +9,37 @@ import { advance, sceneAt } from "./scene.js";
 
 /** @typedef {import("./claims.js").Claims} Claims */
 /** @typedef {import("./events.js").Entry} Entry */
+/** @typedef {import("./legend.js").Part} Part */
 /** @typedef {import("./recording.js").Recording} Recording */
 /** @typedef {import("./scene.js").Scene} Scene */
 
 /**
+ * A step has one idea in two sentences: `say` for its action, and its claims' text for the result.
  * @typedef {Object} Step
- * @property {string|((l:Run)=>string)} say what happens, for a reader who does not know the paper; a paragraph a line
- * @property {string|((l:Run)=>string)} [watch] where to look
+ * @property {string|((l:Run)=>string)} say
  * @property {string} button
- * @property {"leader"|"log"|"majority"} [introduces] in a basic lesson, the part of the picture that appears with this step
- * @property {boolean} [client] in a basic lesson, whether the client is drawn
+ * @property {Part[]} [introduces] the parts of the picture that appear with this step
+ * @property {boolean} [client] whether clients are drawn
  * @property {(l:Run)=>Promise<any>} [run] without it, the step plays on from where the previous one has paused
  * @property {(l:Run, s:Scene)=>Claims|null|undefined|false} claims is called after `run`, for each scene since `l.watch()`.
  *   It must read `s` and `l.memory`, and not the cluster's present state.
  */
 /**
- * @typedef {{id:string, title:string, about:string, nodes:number, data?:boolean, model?:boolean, basic?:boolean, steps:Step[],
- *   label?:(memory:any, e:Entry)=>string}} Lesson model: it never uses a real cluster. label: its name for an entry; "": as usual.
- *   basic: the page shows only what the steps have introduced, and one click leads from a pause to the next
+ * @typedef {Object} Lesson
+ * @property {string} id
+ * @property {string} title
+ * @property {string} about
+ * @property {number} nodes how many it needs
+ * @property {boolean} [data] it needs stacks or decisions
+ * @property {boolean} [direct] it needs to call each node directly
+ * @property {boolean} [model] it never uses a real cluster
+ * @property {Part[]} uses the parts of the picture that it takes from earlier lessons
+ * @property {Step[]} steps
+ * @property {(memory:any, e:Entry)=>string} [label] its name for an entry; "": as usual
  */
 /**
  * A finished step. It keeps its scene, because the recording forgets.
- * @typedef {{began:number, scene:Scene, claims:Claims, texts:string[], memory:any, line:string}} Pause
+ * @typedef {{began:number, scene:Scene, claims:Claims, say:string, memory:any}} Pause
  */
 
 const lessonSpeed = 1 / 5;
@@ -49,12 +58,13 @@ export class Run extends Actor {
     this.pauses = [];
     this.running = false;
     this.began = 0; // the moment at which the running step's action began
+    this.pausedAt = 0; // the moment at which the step before the running one has paused
     this.broken = false; // the cluster may not be as the earlier steps left it
     this.preparing = false; // the earlier steps are being repeated
     this.skipping = false;
     this.borrowed = false; // the model has replaced the cluster only for this lesson
     this.displaced = false; // because the cluster is too busy
-    this.texts = this.textsOf(0); // of the first step that is not finished
+    this.say = this.sayOf(0); // of the first step that is not finished
     /** Why attempts at the latest step have failed. @type {string[]} */
     this.failures = [];
     this.trouble = "";
@@ -74,15 +84,20 @@ export class Run extends Actor {
     return this.running ? this.skipping : this.app.player.paused && !!this.shown;
   }
 
-  /** Reports whether the steps up to the one that is shown have introduced a part of the picture. @param {string} part */
-  hasIntroduced(part) {
-    return this.lesson.steps.slice(0, this.step + 1).some((s) => s.introduces === part);
+  /**
+   * Reports whether a part of the picture has been introduced by the step that is shown.
+   * @param {Part} part
+   */
+  shows(part) {
+    const { uses, steps } = this.lesson;
+    const introduced = steps.slice(0, this.step + 1).flatMap((s) => s.introduces || []);
+    return uses.includes(part) || introduced.includes(part);
   }
 
   /** Returns what the lesson draws in place of the player's scene. @param {Scene} played */
   picture(played) {
     const scene = this.shown?.scene || focusScene(this, played, this.pauses[this.step - 1]?.scene);
-    return this.lesson.basic ? simplifyScene(this, scene) : scene;
+    return simplifyScene(this, scene);
   }
 
   /** @param {Entry} e */
@@ -91,9 +106,9 @@ export class Run extends Actor {
   }
 
   /** @param {number} step */
-  textsOf(step) {
-    const { say, watch = "" } = this.lesson.steps[step];
-    return [say, watch].map((text) => (typeof text === "string" ? text : text(this)));
+  sayOf(step) {
+    const { say } = this.lesson.steps[step];
+    return typeof say === "string" ? say : say(this);
   }
 
   /** Begins the part of a step that is worth watching. */
@@ -101,6 +116,11 @@ export class Run extends Actor {
     this.checkStopped();
     this.began = from;
     if (!this.preparing) this.play(from, Infinity);
+  }
+
+  /** Lets a step go on from where the previous one has paused. */
+  playOn() {
+    this.watch(this.pausedAt);
   }
 
   /** @param {number} from @param {number} to */
@@ -130,9 +150,7 @@ export class Run extends Actor {
       return searched > limit;
     });
     if (!found.length) throw new Error(`The cluster did not do what this step is about${wrong && `: see ${wrong}`}.`);
-    const [{ scene, claims }] = found;
-    scene.flights = scene.flights.filter(({ flight: f }) => !f.lost && f.event.type !== "PreVoteReply"); // frozen, they would seem to arrive, or to be votes
-    return { scene, claims };
+    return found[0];
   }
 
   /** Runs a step. The model's time passes in small steps meanwhile, whatever the frame rate. @param {number} i @returns {Promise<Pause>} */
@@ -142,9 +160,11 @@ export class Run extends Actor {
     try {
       if (this.preparing && i === 0) await this.calm();
       this.began = this.now;
+      this.pausedAt = this.pauses[i - 1]?.scene.at;
       if (step.run) await step.run(this);
-      else this.watch(this.pauses[i - 1]?.scene.at);
-      return { ...await this.find(step, this.pauses[i - 1]?.scene), began: this.began, texts: this.textsOf(i), memory: { ...this.memory }, line: this.app.line };
+      else this.playOn();
+      const found = await this.find(step, this.pauses[i - 1]?.scene);
+      return { ...found, began: this.began, say: this.sayOf(i), memory: { ...this.memory } };
     } finally {
       clearInterval(clock);
     }
@@ -158,7 +178,7 @@ export class Run extends Actor {
     this.broken = true;
     for (let i = 0; this.preparing && i < this.step; i++) this.pauses[i] = await this.perform(i);
     this.preparing = false;
-    this.texts = this.textsOf(this.step);
+    this.say = this.sayOf(this.step);
     const pause = await this.perform(this.step);
     this.broken = false;
     return pause;
@@ -184,7 +204,6 @@ export class Run extends Actor {
   async go() {
     if (this.phase !== "ready") return; // a double click
     Object.assign(this, { running: true, trouble: "", failures: [], stopped: false, skipping: false });
-    this.app.line = "";
     this.app.draw();
     const due = performance.now() + stepMs;
     while (!this.pauses[this.step] && !this.trouble) {
@@ -204,13 +223,13 @@ export class Run extends Actor {
     else this.turnTo(this.step);
   }
 
-  /** Does what the main button offers: it starts the step, skips to its end, or turns to the next one. */
+  /** Does what the main button offers: it starts the step, skips to its end, or goes on. */
   forward() {
     if (this.running) this.skipping = true;
     else if (this.phase === "ready") this.go();
     else {
       this.turnTo(this.step + 1);
-      if (this.lesson.basic) this.go();
+      this.go();
     }
   }
 
@@ -218,9 +237,8 @@ export class Run extends Actor {
   turnTo(step) {
     if (this.running || step < 0 || step > this.pauses.length) return;
     if (step === this.lesson.steps.length) return this.leave();
-    if (step === this.pauses.length) this.texts = this.textsOf(step);
+    if (step === this.pauses.length) this.say = this.sayOf(step);
     this.step = step;
-    this.app.line = this.pauses[step]?.line || "";
     this.app.seek((this.pauses[step] || this.pauses[step - 1]).scene.at);
     Object.assign(this.app.player, { paused: true, stopAt: Infinity });
   }
@@ -235,7 +253,6 @@ export class Run extends Actor {
     this.close();
     app.memory.lesson = null;
     app.memory.lastLesson = this.lesson; // its place in the list gets the focus
-    app.line = "";
     if (this.borrowed) return app.live();
     this.showPresent();
   }

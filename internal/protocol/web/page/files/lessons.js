@@ -1,7 +1,7 @@
 // The panel of lessons: their list, their links, and the text and buttons of a step.
-import { Line } from "./act.js";
+import { endpoints } from "./api.js";
 import { html } from "./html.js";
-import { BasicLegend, Legend } from "./legend.js";
+import { LessonLegend } from "./legend.js";
 import { lessons } from "./lessonlist.js";
 import { Run } from "./lessonrun.js";
 import { Live } from "./live.js";
@@ -30,9 +30,11 @@ function begin(app, lesson, displaced = false) {
   const { source } = app;
   const live = source instanceof Live;
   const voters = live ? source.status?.members.filter((/** @type {any} */ m) => m.voter).length : 0;
-  const real = live && !displaced && source.faults && voters >= lesson.nodes && !lesson.model && (source.data || !lesson.data);
+  const suits = voters >= lesson.nodes && (source.data || !lesson.data) &&
+    (endpoints.members.size > 0 || !lesson.direct);
+  const real = live && !displaced && source.faults && suits && !lesson.model;
   if (!real) {
-    app.model(lesson.model ? lesson.nodes : 5);
+    app.model(lesson.nodes);
     app.source.edge(1500); // it elects its first leader
   }
   const run = new Run(app, lesson);
@@ -103,7 +105,7 @@ function forwardLabel({ lesson, phase, step, trouble, preparing }) {
   if (phase === "runs") return preparing && step > 0 ? "Setting up again…" : "Skip ahead";
   if (phase === "ready") return trouble ? "Try again" : lesson.steps[step].button;
   if (step === lesson.steps.length - 1) return "Done";
-  return lesson.basic ? lesson.steps[step + 1].button : "Next";
+  return lesson.steps[step + 1].button;
 }
 
 /** The buttons are never removed or disabled, because they would lose the focus. @param {{app:App, run:Run}} p */
@@ -121,26 +123,25 @@ function Buttons({ app, run }) {
     <button type="button" class="strong" ref=${focus} aria-describedby="lesson-text" aria-keyshortcuts="ArrowRight" onClick=${forward}>${forwardLabel(run)}</button>
     <button type="button" aria-disabled=${run.running || run.step === 0} aria-keyshortcuts="ArrowLeft" onClick=${() => run.turnTo(run.step - 1)}>Back</button>
     <button type="button" aria-disabled=${!run.running && !replayable} onClick=${stopOrReplay}>${run.running ? "Stop" : "Replay"}</button>
-    ${run.lesson.basic && html`<small>or use <kbd>←</kbd><kbd>→</kbd></small>`}</div>`;
+    <small>or use <kbd>←</kbd><kbd>→</kbd></small></div>`;
 }
 
 /** @param {{app:App, run:Run}} p */
 function Walk({ app, run }) {
   const { lesson, phase, step } = run;
   const pause = run.pauses[step];
-  const [say, watch] = (pause || run).texts;
+  const { say } = pause || run;
   return html`<article class=${`lesson ${phase}`}>
     <header><button type="button" class="plain" onClick=${() => run.leave()}>← All lessons</button>
+      ${lesson.uses.includes("term") && html`<h2>${lesson.title}</h2>`}
       <small><a href=${linkOf(lesson)} title="The link to this lesson">Link</a> · step ${step + 1} of ${lesson.steps.length}</small></header>
-    <h2>${lesson.title}</h2>
     <div id="lesson-text" aria-live="polite">
       ${run.displaced && html`<small>Your cluster is too busy to follow single entries, so this lesson runs on a model.</small>`}
-      ${say.split("\n").map((text, i) => html`<p key=${text} ref=${i === 0 ? reveal : null}>${text}</p>`)}
-      ${watch && html`<p key=${watch} class="watch">${watch}</p>`}
+      <p key=${say} ref=${reveal}>${say}</p>
       ${!pause && run.trouble && html`<p key="trouble" class="why" ref=${reveal}>${run.trouble}</p>`}
-      ${pause && html`<p key=${step} class="proof" ref=${reveal}><b aria-hidden="true">✓ </b>${pause.claims.text}</p>`}
+      ${pause && html`<p key=${step} class="proof" ref=${reveal}>${pause.claims.text}</p>`}
     </div>
     <${Buttons} app=${app} run=${run} />
-    ${lesson.basic ? html`<${BasicLegend} run=${run} />` : html`<${Line} app=${app} /><${Legend} />`}
+    <${LessonLegend} run=${run} />
   </article>`;
 }

@@ -8,6 +8,7 @@ import { draw, repaint, spots } from "./flights.js";
 import { Help } from "./help.js";
 import { html } from "./html.js";
 import { onKey } from "./keys.js";
+import { partNames } from "./legend.js";
 import { chooseIndexes } from "./lessonfocus.js";
 import { avoidBusyCluster, followLessonLink } from "./lessons.js";
 import { followLink } from "./links.js";
@@ -61,8 +62,6 @@ export class App {
     this.memory = {}; // of panels
     /** @type {import("./ring.js").Place[]|null} */
     this.knife = null; // a line that is dragged across the ring
-    /** The texts of the pushes that a lesson has let time out. Their retries stay in the logs. @type {string[]} */
-    this.expiredPushes = [];
     this.size = { width: 0, height: 0 };
     this.drawn = 0;
     this.frame = 0;
@@ -253,7 +252,7 @@ export class App {
     if (width > 0) {
       const scene = fade(this.scene);
       render(html`<${Ring} scene=${scene} size=${this.size} picked=${this.picked.node}
-        pick=${(/** @type {number} */ id) => this.pick(id)} rate=${this.rate} line=${this.knife} />`, element("ring"));
+        pick=${(/** @type {number} */ id) => this.pick(id)} rate=${this.memory.lesson ? [] : this.rate} line=${this.knife} />`, element("ring"));
       draw(/** @type {HTMLCanvasElement} */ (element("flights")), scene, { width, height }, this.picked.message?.number || 0, player.speed);
     }
     if (now - this.drawn < (this.hurried ? 4 * panelMs : panelMs)) return;
@@ -267,14 +266,13 @@ export class App {
     render(html`<${Help} app=${this} /><${Login} app=${this} /><${Question} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
   }
 
-  /** Sets the classes by which style.css lays out a lesson, and hides what the first lesson has not introduced. */
+  /** Sets the classes by which style.css lays out a lesson, and hides what it has not introduced. */
   setLayout() {
     const run = this.view === "raft" && this.tab === "lessons" && this.memory.lesson;
-    const basic = !!run?.lesson?.basic;
     const { classList } = document.body;
     classList.toggle("learning", !!run || this.source instanceof RuleRecording);
-    classList.toggle("basic", basic);
-    for (const part of ["leader", "log"]) classList.toggle(`before-${part}`, basic && !run.hasIntroduced(part));
+    classList.toggle("in-lesson", !!run);
+    for (const part of partNames) classList.toggle(`before-${part}`, !!run && !run.shows(part));
   }
 
   /** @param {string} view */
@@ -294,13 +292,12 @@ export class App {
     this.rate.push(...(scene.sampled ? ["messages are sampled"] : []), ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
     const width = element("logs").clientWidth;
     const run = this.memory.lesson;
-    const expired = source instanceof Live ? this.expiredPushes : [];
-    const label = (/** @type {any} */ e) => run?.label(e) || (expired.some((text) => e.text?.includes(text)) ? "expired" : "");
-    const columns = run?.lesson.basic ? 3 : width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
+    const label = (/** @type {any} */ e) => run?.label(e);
+    const columns = run && !run.shows("term") ? 3 : width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
     element("raft").classList.toggle("crowded", scene.nodes.length > 6);
     if (source instanceof Live && source.polling) render(html`<${Members} status=${source.status} />`, element("logs"));
     else {
-      render(html`<${Logs} scene=${fade(scene)} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
+      render(html`<${Logs} scene=${fade(scene)} committed=${this.recording.committed} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
         say=${(/** @type {string} */ text) => this.say(text)} label=${label} chosen=${run && chooseIndexes(run, scene, columns)} />`, element("logs"));
     }
     render(html`<${Details} app=${this} /><${Side} app=${this} />`, element("side"));

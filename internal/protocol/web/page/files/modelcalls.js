@@ -95,6 +95,17 @@ export class Modelled {
     this.saved.push(m.save());
   }
 
+  /**
+   * Replaces the random timeout of a server's running election timer.
+   * @type {(id:number, ms:number)=>void}
+   */
+  setElectionTimeout(id, ms) {
+    const s = this.model.server(id);
+    s.timeout = ms;
+    this.model.show(s);
+    this.saved.push(this.model.save());
+  }
+
   /** Passes an event on, and completes the call that it answers. @param {import("./events.js").Event} e */
   record(e) {
     this.recording.add(e);

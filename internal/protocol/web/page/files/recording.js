@@ -14,12 +14,14 @@
  * @property {number} usual how long it may be expected to take, while its end is not known
  * @property {boolean} beat it has no news: a plain heartbeat, its reply, or a copy of a message that was still on its way
  * @property {boolean} repeat it equals the previous message of its type on its link, which did not arrive
- * @property {boolean} [plain] it is drawn without its term and its number of entries
+ * @property {boolean} [plain] it is drawn without its number of entries
+ * @property {boolean} [termless] it is drawn without the colour of its term
  * @property {Event} event
  */
 
 const keepMs = 10 * 60 * 1000; // what can be rewound
 const mostEvents = 250_000; // some 150 MB
+const maxCommitted = 5000; // entries that are remembered: about an hour of time entries
 const forgetMs = 10_000; // a message that nobody mentioned for so long was lost
 export const slowMs = 1000; // few messages take longer
 const earlyMs = 50; // how much sooner an arrival may be told than the departure
@@ -104,6 +106,11 @@ export class Recording {
     this.previous = new Map();
     /** The last term and commit index that a leader has sent, by link. @type {Map<string, string>} */
     this.announced = new Map();
+    /**
+     * Committed entries by index, which nodes report only while they are recent.
+     * @type {Map<number, import("./events.js").Entry>}
+     */
+    this.committed = new Map();
     this.number = 0;
     this.skipped = 0;
     /** When nodes reported that they had left out events. @type {number[]} */
@@ -165,6 +172,9 @@ export class Recording {
     let list = this.states.get(e.node);
     if (!list) this.states.set(e.node, (list = []));
     this.#share(e, list[list.length - 1]);
+    for (const entry of e.log || []) {
+      if (entry.index <= (e.commit || 0)) this.committed.set(entry.index, entry);
+    }
     const before = list[after(list, e.at, timeOf) - 1];
     if (e.role === undefined) e = { ...before, votes: {}, stack: e.paused ? before?.stack : undefined, ...e }; // another node reports that it is silent
     const same = before && before.role === e.role && before.term === e.term && before.vote === e.vote && before.leader === e.leader;
@@ -285,6 +295,8 @@ export class Recording {
 
   /** Forgets what is too old. Call it every few seconds. */
   trim() {
+    const oldest = [...this.committed.keys()].slice(0, -maxCommitted);
+    for (const index of oldest) this.committed.delete(index);
     const many = this.events.length > mostEvents ? this.events[this.events.length - mostEvents].at : 0;
     const from = Math.max(this.last - keepMs, many);
     if (this.first >= from) return;

@@ -11,6 +11,7 @@ import { after, timeOf } from "./recording.js";
  * @property {string} text what it asks for
  * @property {"request"|"waiting"|"reply"|"done"} phase
  * @property {number} way how far the request or the reply has travelled, 0 to 1
+ * @property {number} [home] in a lesson with several clients, the node beside which this one stands
  */
 
 /** How long the way between a client and its node is drawn to take. No node can measure it. */
@@ -24,6 +25,8 @@ const maxShown = 4;
 const sentAt = (e) => (e.kind === "asked" ? e.at : e.at - (e.ms || 0) - hopMs);
 /** @param {Event} e */
 const repliedAt = (e) => (e.kind === "asked" ? Infinity : e.at);
+/** @type {(e:Event, hop:number)=>number} */
+const replyLeft = (e, hop) => Math.max(repliedAt(e), sentAt(e) + hop);
 
 /** The writes that were sent by a moment and are still of interest, oldest first. @type {(r:Recording, at:number)=>Event[]} */
 function writesAt(r, at) {
@@ -45,14 +48,20 @@ export const departures = (r, at) => writesAt(r, at).flatMap((e) => [sentAt(e), 
  */
 export function exchangesAt(r, at, least, include = () => true) {
   const hop = Math.max(hopMs, least);
-  const replyLeft = (/** @type {Event} */ e) => Math.max(repliedAt(e), sentAt(e) + hop);
   const all = writesAt(r, at).filter(include);
-  const open = all.filter((e) => at < replyLeft(e) + hop).slice(-maxShown);
-  return (open.length ? open : all.sort((a, b) => a.at - b.at).slice(-1)).map((event) => {
-    const [there, back] = [(at - sentAt(event)) / hop, (at - replyLeft(event)) / hop];
-    const phase = there < 1 ? "request" : back < 0 ? "waiting" : back < 1 ? "reply" : "done";
-    return { event, phase, way: there < 1 ? there : back, text: event.text || describe(r, event) };
-  });
+  const open = all.filter((e) => at < replyLeft(e, hop) + hop).slice(-maxShown);
+  return (open.length ? open : all.sort((a, b) => a.at - b.at).slice(-1))
+    .map((event) => ({ ...exchangeAt(event, at, hop), text: event.text || describe(r, event) }));
+}
+
+/**
+ * Returns how far a request has got at a moment.
+ * @type {(event:Event, at:number, hop?:number)=>Omit<Exchange, "text">}
+ */
+export function exchangeAt(event, at, hop = hopMs) {
+  const [there, back] = [(at - sentAt(event)) / hop, (at - replyLeft(event, hop)) / hop];
+  const phase = there < 1 ? "request" : back < 0 ? "waiting" : back < 1 ? "reply" : "done";
+  return { event, phase, way: there < 1 ? there : back };
 }
 
 /** Returns a request's operation and name, and its value if its log entry has no other request. @type {(r:Recording, e:Event)=>string} */

@@ -20,6 +20,9 @@ export const hue = (term) => `t${(term || 0) % 6}`;
 /** How far the rim of a node is from its circle. What moves on it is drawn with the messages. */
 export const rimAt = 7;
 
+const clientWidth = 72; // with its words
+const minAcross = 220; // half the width of a low ring, where the stage allows it
+
 /** The width of the stack beside each node; 0: there is no space for one. @type {(scene:Scene, size:Size)=>number} */
 const stackWidth = ({ nodes }, { width }) => (width > 700 ? 72 : nodes.length > 6 ? 0 : 44);
 
@@ -34,6 +37,7 @@ export function layout(scene, size) {
   const angles = scene.nodes.map((_, i) => (i / count) * 2 * Math.PI - Math.PI / 2);
   const lowest = Math.max(...angles.map(Math.sin)); // a triangle ends above the foot of its circle
   let radius = Math.round(Math.max(25, Math.min(44, Math.min(size.width, size.height) * 0.095))) + 1;
+  const margin = scene.exchanges.some((x) => x.home) ? clientWidth : stackWidth(scene, size);
   let [half, down, across] = [0, 0, 0];
   const apart = (/** @type {number} */ a, /** @type {number} */ b) => // two neighbours, with room for a label between them
     Math.hypot(across * (Math.cos(a) - Math.cos(b)), down * (Math.sin(a) - Math.sin(b))) > 2 * (radius + rimAt) + 24;
@@ -41,7 +45,8 @@ export function layout(scene, size) {
     radius--;
     half = size.height / 2 - radius - rimAt - 30;
     down = (2 * half) / (1 + Math.max(lowest, 0));
-    across = Math.min(size.width / 2 - Math.max(radius + rimAt + 8 + stackWidth(scene, size), 46), down * (count > 5 ? 2.2 : 1.7));
+    const widest = size.width / 2 - Math.max(radius + rimAt + 8 + margin, 46);
+    across = Math.min(widest, Math.max(minAcross, down * (count > 5 ? 2.2 : 1.7)));
   } while (radius > 16 && count > 1 && !angles.every((a, i) => apart(a, angles[(i + 1) % count])));
   const center = { x: size.width / 2, y: size.height / 2 - half + down };
   const around = (/** @type {number} */ position, /** @type {number} */ scale) => {
@@ -65,6 +70,15 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
     return { x: x < center.x - 1 ? x - rim - 8 - width : x + rim + 8, y: y + width / 3 + shift };
   };
   const client = at.size > 2 ? center : { x: Math.max(40, center.x - 200), y: size.height / 2 };
+  const exchanges = scene.exchanges.filter((x) => at.has(x.event.node));
+  // A client outside the ring stays on its node's side of a partition.
+  const outside = (/** @type {Place} */ { x, y }) => {
+    const distance = rim + (size.width > 480 ? 80 : 46);
+    const wanted = x < center.x - 1 ? x - distance : x + distance;
+    const lift = Math.abs(x - center.x) < 1 ? 32 : 14; // at the top, above the next node's words
+    const edge = clientWidth / 2;
+    return { x: Math.max(edge, Math.min(size.width - edge, wanted)), y: y - lift };
+  };
   return html`<svg width=${size.width} height=${size.height} role="group" aria-label="Nodes">
     <${Partition} scene=${scene} around=${around} />
     ${links(scene, at)}
@@ -72,10 +86,13 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
       <text class="large" y="30">${leader ? `term ${leader.state.term}` : ""}</text>
       ${[...majorities(scene), ...rate].map((text, i) => html`<text y=${49 + 16 * i}>${text}</text>`)}
     </g>`}
+    ${exchanges.map((x) => x.home && html`<${Client} scene=${scene} exchanges=${[x]} at=${at}
+      place=${outside(at.get(x.home) || center)} rim=${rim} />`)}
     ${scene.nodes.map((n) => html`<${Circle} key=${n.id} n=${n} scene=${scene} r=${radius}
       place=${at.get(n.id)} above=${(at.get(n.id)?.y || 0) < center.y - 1} picked=${picked === n.id} pick=${pick} />`)}
     ${width > 0 && scene.nodes.map((n) => html`<${Stack} key=${n.id} n=${n} scene=${scene} place=${beside(at.get(n.id) || center)} width=${width} />`)}
-    <${Client} scene=${scene} at=${at} place=${client} rim=${rim} narrow=${size.width <= 480} />
+    <${Client} scene=${scene} exchanges=${exchanges.filter((x) => !x.home)} at=${at}
+      place=${client} rim=${rim} narrow=${size.width <= 480} />
     ${line && html`<line class="knife" x1=${line[0].x} y1=${line[0].y} x2=${line[1].x} y2=${line[1].y} />`}
   </svg>`;
 }

@@ -24,9 +24,8 @@ function progress({ event: e, phase }, scene) {
   return index && (phase === "reply" || scene.nodes.some((n) => (n.state.commit || 0) >= index)) ? `entry ${index} committed` : `waits for ${name(e.node)}`;
 }
 
-/** @param {{scene:Scene, at:Map<number, Place>, place:Place, rim:number, narrow:boolean}} p */
-export function Client({ scene, at, place, rim, narrow }) {
-  const exchanges = scene.exchanges.filter((x) => at.has(x.event.node));
+/** @param {{scene:Scene, exchanges:Exchange[], at:Map<number, Place>, place:Place, rim:number, narrow:boolean}} p */
+export function Client({ scene, exchanges, at, place, rim, narrow }) {
   const newest = exchanges.at(-1);
   if (!newest) return null;
   const busy = scene.sampled && exchanges.length > 2; // single requests would only flicker
@@ -43,7 +42,7 @@ export function Client({ scene, at, place, rim, narrow }) {
       <rect x="-12" y="-9" width="24" height="18" rx="4" />${sign ? html`<text y="5">${sign}</text>` : html`<path d="M-8 -4 0 2 8 -4" />`}</g>`;
   };
   const words = narrow ? { x: 0, y: 12 } : { x: place.x, y: place.y + 28 };
-  return html`<g class=${`client ${narrow ? "narrow" : ""}`}>
+  return html`<g class=${`client ${narrow ? "narrow" : ""}`} data-home=${newest.home}>
     ${exchanges.map((x) => html`<line class=${x.phase} x1=${place.x} y1=${place.y} x2=${toward(x, 1).x} y2=${toward(x, 1).y} />`)}
     ${!busy && html`<text class="asks" x=${words.x} y=${words.y}>${requestLabel(printable(newest.text), narrow ? 21 : 28)}</text>
       <text class=${`progress ${newest.phase === "done" ? replyOf(newest.event)[1] : ""}`} x=${words.x} y=${words.y + 15}>${progress(newest, scene)}</text>

@@ -27,7 +27,8 @@ export function Top({ app }) {
   if (app.view === "welcome") return html`${brand}<div class="source">${dark}</div>`;
   const kind = html`<span class=${`kind ${source.kind}`} title=${kinds[source.kind][1]}>${kinds[source.kind][0]}</span>`;
   const lesson = app.memory.lesson?.lesson;
-  if (lesson?.basic) return html`${brand}<div class="verdict"><h1>${lesson.title}</h1></div><div class="source">${kind}${dark}</div>`;
+  // The verdict names terms, so the lessons that come before those have their title here.
+  if (lesson && !lesson.uses.includes("term")) return html`${brand}<div class="verdict"><h1>${lesson.title}</h1></div><div class="source">${kind}${dark}</div>`;
   const blind = { tone: /** @type {const} */ ("bad"), head: "Disconnected from the cluster", rest: source.trouble };
   const check = source instanceof Live ? source.check : null;
   const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
