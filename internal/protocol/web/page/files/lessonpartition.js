@@ -119,7 +119,8 @@ export const partition = {
         l.watch();
         return l.heal();
       },
-      claims: (l, { leader, voters }) => {
+      claims: (l, { leader, voters, exchanges }) => {
+        if (exchanges.some((x) => x.phase === "reply")) return false; // it would hang in the air
         const { minority, index, term } = l.memory;
         const later = (leader && entryAt(leader.state, index)?.term) || 0;
         return leader && later > term && {
