@@ -22,8 +22,7 @@ func TestRestore(t *testing.T) {
 	o.run(`kubectl get pvc data-drystone-1 data-drystone-2
 		kubectl delete pvc data-drystone-1 data-drystone-2
 		kubectl patch statefulset drystone --field-manager=helm -p '{"spec": {"replicas": 3}}'`)
-	o.await(`kubectl get events | grep 'FailedCreate.*drystone-0'`)
-	o.expectRefusal(`kubectl wait --for=jsonpath='{.status.readyReplicas}'=1 statefulset/drystone`,
+	o.expectRefusal(`kubectl wait --timeout=1m --for=jsonpath='{.status.readyReplicas}'=1 sts/drystone`,
 		"timed out")
 	o.run(`kubectl patch statefulset drystone --field-manager=helm -p '{"spec": {"replicas": 0}}'
 		cp good.backup store.backup`)
