@@ -64,7 +64,7 @@ race() {
 	fi
 	# A program would wait a second before it ends, and the tests start hundreds.
 	export GORACE=atexit_sleep_ms=10
-	TEST_SLOW=1 gotest -race -p 3 "$@" || result=1
+	TEST_SLOW=1 gotest -race -p 3 -parallel 2 "$@" || result=1
 	gotest -race -run 'TestSizes|TestPrepareBesideAppend' ./internal/proof/sim ./internal/storage/wal ||
 		result=1
 }
