@@ -49,7 +49,7 @@ func TestInstall(t *testing.T) {
 
 	o.await(`drystone stack items jobs | grep hello`)
 	o.run(o.manual("Run workers")[0])
-	o.await(`drystone stack size jobs | grep -x 0`)
+	o.await(`drystone size jobs | grep -x 0`)
 }
 
 func TestRotation(t *testing.T) {
