@@ -72,7 +72,7 @@ race() {
 # suite_race covers the packages whose goroutines serve a request. The released service that it
 # skips is a program of its own, built without the detector.
 suite_race() {
-	race -skip TestReleasedService ./client ./test/framework $(printf './internal/%s ' node node/transport \
+	race -skip TestReleasedService . ./client ./test/framework $(printf './internal/%s ' node node/transport \
 		service/application gateway gateway/budget command/logqueue protocol/server protocol/storeresp \
 		protocol/pubsub protocol/watch protocol/storehttp protocol/web protocol/web/http1)
 }
