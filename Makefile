@@ -90,7 +90,7 @@ test-hosts: ## the package under systemd, and the image in podman; ONLY=Systemd
 test-kubernetes: ## the manual's procedures on a real Kubernetes; ONLY=Upgrade
 	bash test/kubernetes/cluster.sh --check
 	$(MAKE) image ENGINE=
-	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -parallel 3 -v -run '$(ONLY)' \
+	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -parallel 5 -v -run '$(ONLY)' \
 	  -exec 'bash cluster.sh' ./test/kubernetes
 
 .PHONY: test-hosts test-kubernetes

@@ -44,8 +44,6 @@ func unpackImage(t *testing.T) *image {
 	return im
 }
 
-func (im *image) binary() string { return filepath.Join(im.root, im.Config.Entrypoint[0]) }
-
 // command returns the command of a container with a read-only root.
 func (im *image) command(m *machine, uid, gid uint32, volumes, args []string) *exec.Cmd {
 	c := m.confine(im.root, uid, gid, volumes, slices.Concat(im.Config.Entrypoint, args))

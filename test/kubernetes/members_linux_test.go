@@ -27,7 +27,7 @@ func TestResize(t *testing.T) {
 	// Only a pod that is not a founder survives.
 	l = o.startLoad()
 	l.stop()
-	o.await(`drystone member list | awk '/drystone-4/ && $NF == 0' | grep .`)
+	o.awaitUpToDate("drystone-4")
 	recovery := o.manual("Recover from a lost majority")
 	o.recoverFrom(recovery, "drystone-4", `data-drystone-{0,1,2,3}`, `'replicas=5,founders={0,1,4}'`)
 	o.awaitVoters(5)

@@ -26,7 +26,7 @@ func TestRestore(t *testing.T) {
 		"timed out")
 	o.run(`kubectl patch statefulset drystone --field-manager=helm -p '{"spec": {"replicas": 0}}'
 		cp good.backup store.backup`)
-	o.run(restore[strings.Index(restore, "sh deploy/"):])
+	o.run(restore[strings.Index(restore, "sh deploy/"):] + " --force-conflicts") // with the patches
 	o.awaitVoters(3)
 	l.expectNoLoss("restore")
 
@@ -61,13 +61,20 @@ func TestRecovery(t *testing.T) {
 
 	l = o.startLoad()
 	l.stop()
-	o.await(`drystone member list | awk '/drystone-1/ && $NF == 0' | grep .`)
+	o.awaitUpToDate("drystone-1")
 	o.run(`kubectl delete pvc data-drystone-0 data-drystone-2 --wait=false
 		kubectl delete pod drystone-0 drystone-2 --grace-period=1`)
 	o.recoverFrom(o.manual("Recover from a lost majority"), "drystone-1",
 		"data-drystone-0 data-drystone-2", "replicas=3")
 	o.awaitVoters(3)
 	l.expectNoLoss("recovery")
+}
+
+// awaitUpToDate makes a linearizable read at a pod, which then has all acknowledged writes.
+func (o *operator) awaitUpToDate(pod string) {
+	o.t.Helper()
+	o.await(`curl -sSf --cacert ca.pem -H "Authorization: Bearer $DRYSTONE_TOKEN" \
+		https://` + pod + `.drystone-peers.$NAMESPACE.svc:12380/v1/kv`)
 }
 
 // recoverFrom takes the manual's steps with a survivor, the other pods' claims, and the values that

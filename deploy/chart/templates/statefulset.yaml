@@ -21,7 +21,9 @@ spec:
   # DRYSTONE_STOP_WAIT keeps the majority then.
   updateStrategy:
     type: RollingUpdate
-  minReadySeconds: 5
+  # The DNS may give a restarted pod's old address for 30 s. Two pods that restart within that time
+  # cannot find each other.
+  minReadySeconds: 30
   selector:
     matchLabels:
       {{ $label }}
