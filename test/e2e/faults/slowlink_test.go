@@ -18,7 +18,7 @@ var slowLinkKB = flag.Int("slowlink.kb", 1500, "state that TestSlowLink transfer
 func TestSlowLink(t *testing.T) {
 	t.Parallel()
 	const rate = 64 << 10
-	c := startLined(t, proc.Options{Flags: append([]string{"--election", "3s"}, e2e.ShortLogFlags...)})
+	c := proc.Start(t, proc.Options{Flags: append([]string{"--election", "3s"}, e2e.ShortLogFlags...)})
 	leader, away := c.WaitLeader(), c.Followers()[0]
 	left := e2e.NodeStatus(t, away)
 	away.Kill()
@@ -27,12 +27,18 @@ func TestSlowLink(t *testing.T) {
 	for e2e.SnapshotBytes(leader) < state {
 		churn(t, leader, left.LastIndex, 2)
 	}
-	link := c.lines[[2]uint64{leader.ID, away.ID}]
+	// The node moves to a new port. At its old one, the leader could find it without the slow link.
+	peer := proc.Loopback(proc.FreePorts(t, 1)[0])
+	link, err := proxy.Listen(peer, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(link.Close)
 	link.Impose(proxy.Faults{Rate: rate})
 	w := e2e.StartWriters("light", 25*time.Millisecond, leader.URL())
 	defer w.End()
 	before, began := e2e.NodeStatus(t, leader), time.Now()
-	away.Start("--advertise-peer", link.Address())
+	away.Start("--peer", peer, "--advertise-peer", link.Address())
 	pace := time.NewTicker(100 * time.Millisecond)
 	defer pace.Stop()
 	await := func(what string, done func() bool) {
