@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -69,7 +70,14 @@ func TestLessonByKeyboard(t *testing.T) {
 		p.do(chromedp.KeyEvent(kb.Tab))
 	}
 	const onMainButton = `document.activeElement.matches(".lesson .strong")`
-	p.key(kb.Enter, "focus on the main button", onMainButton)
+	// A link opens when the key goes down. On a busy machine, the key's separate character event
+	// would arrive after the focus has moved, and press the main button.
+	p.do(chromedp.KeyEvent(kb.Enter, func(e *input.DispatchKeyEventParams) {
+		if e.Type == kb.KeyChar {
+			e.Type = kb.KeyUp
+		}
+	}))
+	p.wait("focus on the main button", onMainButton)
 	reach := func(key string, step int) {
 		p.key(key, fmt.Sprint("result of step ", step+1), fmt.Sprintf(`((run) => (run.skipping = true) &&
 			run.step === %d && region.innerText.includes(run.pauses[run.step]?.claims.text))(

@@ -59,7 +59,7 @@ func TestToken(t *testing.T) {
 	p.press(".source", "Forget token")
 
 	login("shop")
-	shows("Try it,Data,Lessons,Rules")
+	shows("Try it,State,Lessons,Rules")
 	p.press("#panel", "Push")
 	p.says("stack size 1")
 	p.says("Bearer $DRYSTONE_TOKEN")
@@ -75,13 +75,13 @@ func TestToken(t *testing.T) {
 	p.press(".source", "Forget token")
 
 	login("look")
-	shows("Data,Lessons,Rules")
+	shows("State,Lessons,Rules")
 	p.says("shop/jobs")
 	p.changesNothing()
 	p.press(".source", "Forget token")
 
 	login("root")
-	shows("Try it,Data,Lessons,Rules,Faults,Numbers")
+	shows("Try it,State,Lessons,Rules,Faults,Numbers")
 	p.do(chromedp.Reload())
 	p.wait("messages", "window.drystone?.recording.flights.length > 0")
 	if value[bool](p, `/secret-/.test([document.body.innerHTML, location, document.cookie,
