@@ -2,7 +2,7 @@
 // watch: a live cluster, a recording and a run of the simulator give the same events.
 //
 // A Watcher makes events of what the consensus of a node does. A Hub keeps those of the last
-// minutes, and gives them to whoever listens.
+// minutes, and sends them to its subscribers.
 //
 // # Events
 //
