@@ -49,11 +49,13 @@ func (p *releasedProgram) run(name string, args ...string) {
 	}
 }
 
-// build builds the program with this tree in place of its release.
+// build builds the program with this tree in place of its release. It requires the same version
+// as the examples, because Go would compile the tree again for each version.
 func (p *releasedProgram) build() {
 	tree, err := filepath.Abs("../..")
 	p.must(err)
-	p.run("go", "mod", "edit", "-replace", "github.com/drystone-store/drystone="+tree)
+	const module = "github.com/drystone-store/drystone"
+	p.run("go", "mod", "edit", "-require", module+"@v0.0.0", "-replace", module+"="+tree)
 	p.run("go", "build", "-mod=mod", "-buildvcs=false", "-o", p.binary, ".")
 }
 
