@@ -14,10 +14,10 @@ VALUES ?= 100000,1000000
 FAILOVER_TESTS = $(if $(filter resp-wait%,$(ONLY)),PlannedHandover,Failover|PlannedHandover)
 
 failover: ## the jobs and workers that restarts, stalls and failovers cost seven libraries, here and on Redis (Linux), 30 minutes; ONLY=drystone/1
-	cd test/redisclients && TEST_COMPLETE=1 $(GO) test -timeout 0 -v -run '^Test($(FAILOVER_TESTS))$$/$(ONLY)' -failover.full
+	cd test/redisclients && TEST_COMPLETE=1 TEST_NIGHTLY=1 $(GO) test -timeout 0 -v -run '^Test($(FAILOVER_TESTS))$$/$(ONLY)' -failover.full
 
 housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
-	cd test/redisclients && TEST_COMPLETE=1 TEST_SLOW=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
+	cd test/redisclients && TEST_COMPLETE=1 TEST_NIGHTLY=1 $(GO) test -timeout 0 -v -run '^TestHousekeeping$$/$(ONLY)' -housekeeping.jobs $(or $(JOBS),100000) -housekeeping.nodes $(or $(NODES),3)
 
 quota: ## the workers of five libraries start at the quota and drain their queues, 2 minutes; ONLY=RQ
 	cd test/redisclients && TEST_COMPLETE=1 $(GO) test -v -run '^TestWorkersStartAtTheQuota$$/$(ONLY)' -quota.libraries

@@ -13,10 +13,12 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A delayed job makes the leader append clock entries, and a worker adds requests of its own.
 func TestLessonsOnClusterInUse(t *testing.T) {
+	slow.Nightly(t)
 	t.Parallel()
 	url := cluster(t, 5)
 	c, job := connect(t, url), [][]byte{[]byte("anna")}

@@ -12,6 +12,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // openSite serves the folder of `make site` below a path, and opens it. The test fails on any
@@ -100,6 +102,7 @@ func TestSiteLessons(t *testing.T) {
 }
 
 func TestSiteRules(t *testing.T) {
+	slow.Nightly(t)
 	t.Parallel()
 	p, url, dir := openSite(t)
 	p.everyLook("the welcome")

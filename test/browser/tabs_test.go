@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A browser opens six connections to a host. More tabs than that show the cluster and take calls,
 // also when the one that was first is closed.
 func TestManyTabs(t *testing.T) {
+	slow.Nightly(t)
 	t.Parallel()
 	url := cluster(t, 3)
 	window := open(t, url+"#model3", 1280, 800)

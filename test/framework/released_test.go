@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A service written against a release builds with this tree, and opens the data that it wrote then.
@@ -85,6 +86,7 @@ func opensReleasedService(t *testing.T, release string) {
 
 // The released service's own tests, which use drystonetest, pass with this tree.
 func TestReleasedServiceTests03(t *testing.T) {
+	slow.Nightly(t)
 	t.Parallel()
 	p := copyReleasedProgram(t, proc.Release03, "service")
 	p.build()

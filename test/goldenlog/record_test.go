@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestMain(m *testing.M) {
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 	if flag.Parse(); *recording {
 		record(api.ClusterVersion)
 	}
+	slow.CollectLess()
 	m.Run()
 }
 

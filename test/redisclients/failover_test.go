@@ -22,6 +22,7 @@ var fullFailover = flag.Bool("failover.full", false,
 // TestFailover keeps real job libraries busy while servers restart, stall and fail. It counts lost
 // jobs and exits of workers. `make failover` runs its full form: see docs/internals/failover.md.
 func TestFailover(t *testing.T) {
+	slow.Nightly(t)
 	needFailoverPrograms(t)
 	scripts := filepath.Join(installScripts(t), "libraries")
 	t.Parallel()

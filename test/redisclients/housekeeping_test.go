@@ -55,7 +55,7 @@ var housekeeping = []struct {
 // TestHousekeeping prints the times of the libraries' largest operations here and on redis-server.
 // It fails if one fails, causes an election or disturbs a Celery worker, but not if it is slow.
 func TestHousekeeping(t *testing.T) {
-	slow.Only(t)
+	slow.Nightly(t)
 	needFailoverPrograms(t)
 	c := proc.Start(t, proc.Options{Nodes: *housekeepingNodes, RESP: true,
 		Flags: append(strings.Fields(*housekeepingFlags), "--resp-wait", "20s")})

@@ -6,6 +6,9 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { slow.Package(m).Run() }
+func TestMain(m *testing.M) {
+	slow.CollectLess()
+	slow.Package(m).Run()
+}
 
 func TestSample(t *testing.T) { slow.Sample(t, TestSeeds, TestScripts) }

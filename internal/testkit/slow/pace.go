@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"testing"
 )
@@ -36,6 +37,10 @@ func Overlap() {
 		setFlag("test.parallel", strconv.Itoa(3*runtime.GOMAXPROCS(0)))
 	}
 }
+
+// CollectLess trades memory for time in a package whose tests compute much on a small heap. Call it
+// in TestMain.
+func CollectLess() { debug.SetGCPercent(800) }
 
 // Rounds returns how many seeds or inputs a test tries: all in CI and when slow tests are asked
 // for, and otherwise a few.

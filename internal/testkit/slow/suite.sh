@@ -72,9 +72,14 @@ race() {
 # suite_race covers the packages whose goroutines serve a request. The released service that it
 # skips is a program of its own, built without the detector.
 suite_race() {
-	race -skip TestReleasedService . ./client ./test/framework $(printf './internal/%s ' node node/transport \
-		service/application gateway gateway/budget command/logqueue protocol/server protocol/storeresp \
-		protocol/pubsub protocol/watch protocol/storehttp protocol/web protocol/web/http1)
+	longest='./test/framework ./internal/protocol/web'
+	if [ -z "${TEST_NIGHTLY:-}" ]; then
+		note "for a release (make nightly runs them)" "the race detector in $longest"
+		longest=
+	fi
+	race -skip TestReleasedService . ./client $longest $(printf './internal/%s ' node node/transport \
+		protocol/storeresp service/application gateway gateway/budget command/logqueue protocol/server \
+		protocol/pubsub protocol/watch protocol/storehttp protocol/web/http1)
 }
 
 # suite_raceall leaves out only what has no goroutines that share memory, or runs other programs.

@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -41,6 +42,7 @@ func numberedLines(tb testing.TB, count int, format string) (path string) {
 // TestImportKilled kills an import at random points, and restarts the cluster. The last run loses
 // its leader. In the end the stack has each item once, in order.
 func TestImportKilled(t *testing.T) {
+	slow.Nightly(t)
 	t.Parallel()
 	const count = 120_000
 	c, temporary, kills := proc.Start(t, e2e.StableLeader()), t.TempDir(), 0

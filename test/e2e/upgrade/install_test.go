@@ -140,6 +140,7 @@ func runShell(t *testing.T, dir string, env []string, script string) (out string
 // TestModulePath: `make module` gives the whole tree another path. Every import still leads to a
 // package, and no file keeps the old path.
 func TestModulePath(t *testing.T) {
+	slow.Nightly(t)
 	slow.Needs(t, "git", "make")
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "drystone")
