@@ -48,10 +48,6 @@ type Entry struct {
 	Restore io.Reader // a snapshot, as written to Save, that replaces the state
 	Save    io.Writer // receives a snapshot of the state
 
-	// Flush follows each run of commands. The loop must commit them together with [Entry.Position],
-	// durably, unless it has done so for each command. Their callers get their replies afterwards.
-	Flush bool
-
 	// Freeze asks for the whole state. The loop takes a view of the state as it is now, such as a copy
 	// or a read transaction, and calls Freeze with a function that writes that view and releases it.
 	// The node calls the function exactly once, on another goroutine, while the loop goes on; those of
@@ -69,10 +65,15 @@ type Entry struct {
 	// state, and must have no position while the state is incomplete.
 	Freeze func(write func(io.Writer) error)
 
-	loop       *loop // nil if the program has made the entry itself
+	// Flush follows each run of commands. The loop must commit them together with [Entry.Position],
+	// durably, unless it has done so for each command. Their callers get their replies afterwards.
+	Flush bool
+
+	positioned bool   // Position was called
+	work       uint32 // loop.worksDone when the body got the entry
+	loop       *loop  // nil if the program has made the entry itself
 	reply      []byte
 	position   func(reply []byte) []byte
-	positioned bool // Position was called
 }
 
 // Reply sets the result that [Log.Propose] returns for the entry's command. The last call counts,

@@ -39,17 +39,19 @@ type loop struct {
 	failing chan struct{}         // closed when failure is set
 
 	log       *slog.Logger
-	current   atomic.Pointer[Entry] // that the body has; nil between entries
-	lateReply sync.Once             // logs that mistake
-	idleReply sync.Once             // logs a reply to Flush
+	worksDone atomic.Uint32 // see checkReply
+	lateReply sync.Once     // logs that mistake
+	idleReply sync.Once     // logs a reply to Flush
 
 	// Used only on the loop's goroutine.
 	body    func(*Entry) bool
+	current *Entry  // that the body has; nil between entries
 	failed  error   // see Fail
 	entries []Entry // not delivered yet; each is delivered once, so the user may keep it
 }
 
 // entriesPerAllocation is small, because an Entry that the user keeps holds its neighbours too.
+// That many entries just fit into an allocation of 1 KiB.
 const entriesPerAllocation = 8
 
 func newLoop() *loop {
@@ -106,8 +108,11 @@ func (l *loop) opaqueFailure() error {
 }
 
 // checkReply reports whether a reply to an entry is in time. It logs each kind of mistake once.
+//
+// A late reply may come from any goroutine, so the count of works is compared first. An atomic
+// l.current would cost two locked instructions for each command.
 func (l *loop) checkReply(e *Entry) bool {
-	if l.current.Load() != e {
+	if e.work != l.worksDone.Load() || e != l.current {
 		l.lateReply.Do(func() {
 			l.log.Warn("the program called Entry.Reply after the loop's body had ended, or on a copy of " +
 				"the entry, so the caller got an empty result")
@@ -138,12 +143,16 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	e.Freeze = task.Freeze
 	e.position = task.Position
 	e.loop = l
-	l.current.Store(e)
+	e.work = l.worksDone.Load()
+	l.current = e
 	more := l.body(e)
-	l.current.Store(nil)
+	l.current = nil
 	e.position = nil
-	if err := cmp.Or(l.failed, l.opaqueFailure()); err != nil {
-		panic(err)
+	if l.failed != nil {
+		panic(l.failed)
+	}
+	if l.failure.Load() != nil {
+		panic(l.opaqueFailure())
 	}
 	select {
 	case <-l.ended:
@@ -170,6 +179,7 @@ func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
 		case work := <-l.work:
 			l.body = body
 			err := l.do(work)
+			l.worksDone.Add(1)
 			if err != nil {
 				l.cause.Store(&err)
 			}
@@ -187,7 +197,7 @@ func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
 // do calls work, and returns its panic as an error. A panic of the loop's body is left to the user.
 func (l *loop) do(work func()) (err error) {
 	defer func() {
-		if l.current.Load() != nil {
+		if l.current != nil {
 			return
 		}
 		if p := recover(); p != nil {
