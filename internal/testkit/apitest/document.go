@@ -78,7 +78,7 @@ func readDocument(text []byte) (*Document, error) {
 			}
 			node := item[method].(map[string]any)
 			o.ID = node["operationId"].(string)
-			o.Legacy = node["tags"].([]any)[0] == "plain text"
+			o.Legacy = node["tags"].([]any)[0] == "calls of old"
 			o.Parameters = append(slices.Clone(shared), d.list(o.Pointer+"/parameters")...)
 			for _, status := range sortedKeys(node["responses"].(map[string]any)) {
 				_, o.Responses[status] = d.Resolve(o.Pointer + "/responses/" + status)

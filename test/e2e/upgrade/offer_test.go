@@ -191,16 +191,21 @@ func TestReleasedCommands(t *testing.T) {
 	}
 }
 
-// corrected are results of the first release that were bugs: it treated an empty value like a
-// missing one.
+// corrected are results of the first release that were bugs.
 var corrected = []string{
+	// An empty value was treated like a missing one.
 	`/components/schemas/End/enum/""`,
 	// Health checks accept any Host header, so they never get this error.
 	"/paths//livez/get/responses/403", "/paths//readyz/get/responses/403",
+	// The plain-text routes are supported for good.
+	"/paths//sCreate/post/deprecated", "/paths//sPush/post/deprecated",
+	"/paths//sPop/post/deprecated", "/paths//sTop/post/deprecated",
+	"/paths//sSize/post/deprecated", "/paths//sId/post/deprecated",
 }
 
 // TestReleasedRoutes compares the first release's openapi.json with the one that a node serves:
-// routes, parameters, fields, statuses and codes.
+// routes, parameters, fields, statuses and codes. Tags count too, because generated clients name
+// their classes after them.
 func TestReleasedRoutes(t *testing.T) {
 	then, err := os.ReadFile(filepath.Join(proc.Released(t).Source, "httpapi/openapi.json"))
 	if err != nil {
