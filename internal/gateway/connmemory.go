@@ -39,6 +39,7 @@ const (
 	// stalledTimeout is how long a client may keep a charged connection waiting if memory is short.
 	stalledTimeout = time.Second
 	// anonymousTimeout is how long a connection that has shown no token may go without a request.
+	// It begins again after a pause of the process.
 	anonymousTimeout = 7 * time.Second
 	// shedEvery is the minimum time between two searches for connections to close at once.
 	shedEvery = 50 * time.Millisecond
@@ -217,7 +218,7 @@ func (b *Connections) closeStalled() {
 	}
 	before := b.now() - int64(anonymousTimeout)
 	for c := range b.open {
-		if c.source != nil && c.activeAt.Load() < before {
+		if c.source != nil && max(c.activeAt.Load(), b.resumedAt) < before {
 			b.evict(c)
 		}
 	}

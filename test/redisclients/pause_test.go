@@ -11,8 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
-// TestPauseDuringLogin pauses a node for longer than a handshake or a login may take, with a
-// connection at each step of them.
+// TestPauseDuringLogin pauses a node for longer than a handshake or a login may take, and than a
+// connection without a token may be silent. It has a connection at each step of the login.
 func TestPauseDuringLogin(t *testing.T) {
 	t.Parallel()
 	certs := proc.NewCerts(t)
@@ -28,7 +28,7 @@ func TestPauseDuringLogin(t *testing.T) {
 	must(0, after.Handshake())
 	during := dial(func(tls.ConnectionState) error {
 		n.Pause()
-		time.Sleep(5500 * time.Millisecond)
+		time.Sleep(8 * time.Second)
 		n.Resume()
 		n.WaitServing()
 		return nil
