@@ -167,6 +167,7 @@ func TestFiredElection(t *testing.T) {
 	fire := func(id uint64) { // a node that has just won refuses
 		b.try(others[0], "POST", "", fmt.Sprintf(`{"clock":%d,"fire":"election"}`, id))
 	}
+	retries, retryAt := 0, time.Now().Add(2*time.Second)
 	b.Await(others[0], "another leads", func(first api.Status) bool {
 		second, _ := b.Node(others[1]).Node().Status(t.Context(), 0)
 		for _, s := range []api.Status{first, second} {
@@ -174,9 +175,12 @@ func TestFiredElection(t *testing.T) {
 				fire(s.NodeID)
 			}
 		}
-		// Firing a candidate's timer cancels its election, so only a split vote calls for it.
-		if first.Role == "candidate" && second.Role == "candidate" && first.Term == second.Term {
-			fire(first.NodeID)
+		// An election fails if the vote is split, or the candidate has the shorter log. The nodes then
+		// stand in turn, with time to finish: firing a candidate's timer cancels its election.
+		if first.LeaderID == 0 && time.Now().After(retryAt) {
+			fire(others[retries%2])
+			retries++
+			retryAt = time.Now().Add(2 * time.Second)
 		}
 		return first.LeaderID > 0 && first.LeaderID != old
 	})
