@@ -29,10 +29,11 @@ const bootstrapTimeout = 10 * time.Second
 // founder has a different list, or if a listed node belongs to a cluster already. The error says
 // what to do, and a retry is always safe.
 //
-// The node stores the list once another founder has the same one, and none differs. From then on
-// the node takes no other list and no [Node.AddMember], and it goes on to form that cluster even
-// after the call has failed, or after a restart. So two lists that share a node form at most one
-// cluster.
+// Until all listed nodes have the same list, a later call may bring another one. Without such a
+// call, a list that another founder shares stays on offer while the node runs. Once all have the
+// list, the node stores it. From then on the node takes no other list and no [Node.AddMember], and
+// it goes on to form that cluster even after the call has failed, or after a restart. So two lists
+// that share a node form at most one cluster.
 func (n *Node) Bootstrap(ctx context.Context, peers []string) error {
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc

@@ -33,7 +33,7 @@ func (n *Node) Bootstrap(ctx context.Context, addresses []string) (err error) {
 	if err != nil {
 		return err
 	}
-	defer n.withMembership((*membership.Membership).Withdraw)
+	defer n.withMembership((*membership.Membership).EndCall)
 	return n.awaitFounding(ctx)
 }
 

@@ -135,7 +135,7 @@ func TestOtherNode(t *testing.T) {
 	do(t, c.Nodes[c.Leader()], "a")
 }
 
-// ghost is a peer that shakes hands, and that is all.
+// ghost is a peer that shakes hands and confirms any lineup, and that is all.
 type ghost struct {
 	tr *transport.Transport
 
@@ -155,6 +155,7 @@ func (g *ghost) Met(h wire.Hello) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.met = append(g.met, h)
+	g.hello.Lineup = h.Lineup
 }
 
 func (g *ghost) Receive(wire.Hello, []wire.Message)   {}
@@ -200,7 +201,7 @@ func (c *cluster) startGhosts(formed map[uint64]string) map[uint64]*ghost {
 			continue
 		}
 		g := &ghost{hello: wire.Hello{Node: id, Boot: 1, Incarnation: incarnation(id),
-			Cluster: formed[id]}}
+			Cluster: formed[id], Features: wire.FeatureLineups | wire.FeatureConfirmed}}
 		tr, err := transport.Start(transport.Config{
 			Listener: config.PeerListener,
 			Hello: func() wire.Hello {

@@ -34,7 +34,8 @@ import (
 //   - peers: the first members, each with node, incarnation and peer, the address that each had
 //     when the cluster formed. Without a cluster: the node itself, once it has met another founder
 //     and so keeps its incarnation. After Node.Bootstrap that is the whole list, with each peer,
-//     and with no incarnation but the node's own.
+//     and with no incarnation but the node's own. Once the node has confirmed its lineup, all
+//     founders are listed with their incarnations.
 //   - admitted: for a node that joined later: the index of the configuration that admitted it.
 //   - removed: for a removed node: the reason for its removal.
 //   - origin: in a restored cluster: cluster, index and term of the last restored entry. The
@@ -85,6 +86,13 @@ func (id Identity) Founders() (addresses []string) {
 		}
 	}
 	return addresses
+}
+
+// HasLineup reports whether a directory without a cluster has stored the incarnations of all
+// founders, and so can form only their cluster.
+func (id Identity) HasLineup() bool {
+	isUnknown := func(p PeerIdentity) bool { return p.Incarnation == "" }
+	return id.Cluster == "" && len(id.Peers) > 1 && !slices.ContainsFunc(id.Peers, isUnknown)
 }
 
 // PeerIdentity is one incarnation of a node.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +25,9 @@ type discoverers struct {
 	add     *drystone.Operation[int, int]
 	dirs    map[string]string // by name
 	nodes   map[string]*drystone.Node
+
+	isCut    atomic.Bool  // all dials fail,
+	dialsOfC atomic.Int64 // but so many of the node at "c"
 }
 
 // discover runs a test with waiting nodes at some addresses.
@@ -59,7 +64,12 @@ func (d *discoverers) start(address string, o drystone.Options) *drystone.Node {
 	}
 	o.Dir = d.dirs[o.Name]
 	o.Listener = d.network.Listen(address)
-	o.Dial = d.network.Dial
+	o.Dial = func(ctx context.Context, to string) (net.Conn, error) {
+		if d.isCut.Load() && (address != "c" || d.dialsOfC.Add(-1) < 0) {
+			return nil, errors.New("no route")
+		}
+		return d.network.Dial(ctx, to)
+	}
 	n, err := d.app.Start(o)
 	if err != nil {
 		d.t.Fatal(err)
@@ -138,14 +148,55 @@ func TestBootstrapFindsMovedMembers(t *testing.T) {
 	})
 }
 
-func TestBootstrapGoesOnAfterARestart(t *testing.T) {
+func TestBootstrapGoesOnAfterTheCall(t *testing.T) {
 	discover(t, "a b c", func(t *testing.T, d *discoverers) {
 		const late = ` ! the node at "c" is not calling Bootstrap`
 		d.bootstrap("a: a b c"+late, "b: a b c"+late)
-		d.restart("b") // without a further call
 		d.bootstrap("c: a b c")
 		d.expectCluster("b", 1, "1=A 2=B 3=C")
 	})
+}
+
+func TestBootstrapGoesOnAfterARestart(t *testing.T) {
+	discover(t, "a b c", func(t *testing.T, d *discoverers) {
+		d.confirmAtC()
+		d.restart("c") // without a further call
+		d.bootstrap("a: a b c", "b: a b c")
+		d.expectCluster("c", 1, "1=A 2=B 3=C")
+	})
+}
+
+// confirmAtC lets only c store the list "a b c". It asks the other two for their lists, and then no
+// dial succeeds until those have restarted.
+func (d *discoverers) confirmAtC() {
+	d.t.Helper()
+	const late = " ! deadline exceeded"
+	d.bootstrap("a: a b c"+late, "b: a b c"+late)
+	d.dialsOfC.Store(2)
+	d.isCut.Store(true)
+	synctest.Wait() // for the inquiries that are under way
+	d.bootstrap("c: a b c" + late)
+	d.restart("a")
+	d.restart("b")
+	d.isCut.Store(false)
+}
+
+func TestBootstrapTakesALaterList(t *testing.T) {
+	for name, later := range map[string]string{"a fourth node": "a b c d", "a move": "a b d"} {
+		t.Run(name, func(t *testing.T) {
+			discover(t, "a b c d", func(t *testing.T, d *discoverers) {
+				d.bootstrap("a: a b c ! deadline exceeded", "b: a b c ! deadline exceeded")
+				d.bootstrap("d: " + later + ` ! the node at "a" is not calling Bootstrap`)
+				var calls, voters []string
+				for i, address := range strings.Fields(later) {
+					calls = append(calls, address+": "+later)
+					voters = append(voters, fmt.Sprintf("%d=%s", i+1, strings.ToUpper(address)))
+				}
+				d.bootstrap(calls...)
+				d.expectCluster("d", 1, strings.Join(voters, " "))
+			})
+		})
+	}
 }
 
 func TestBootstrapWithDifferentLists(t *testing.T) {
@@ -163,9 +214,10 @@ func TestBootstrapKeepsAConfirmedList(t *testing.T) {
 	discover(t, "a b c d e other", func(t *testing.T, d *discoverers) {
 		d.bootstrap("other: other")
 		d.expectCluster("other", 1, "1=OTHER")
-		d.bootstrap("a: a b c ! deadline exceeded", "c: a b c ! deadline exceeded")
+		d.confirmAtC()
 
 		d.restart("c")
+		d.bootstrap(`a: a b c d ! Call Bootstrap at "a", "b" and "c" with exactly these addresses`)
 		const differs = ` ! "c" has confirmed another list of founders, which lacks "d" and "e", and`
 		d.bootstrap("c: c d e ! has confirmed another list", "d: c d e"+differs, "e: c d e"+differs)
 		for _, id := range []uint64{0, 3} {
@@ -176,7 +228,7 @@ func TestBootstrapKeepsAConfirmedList(t *testing.T) {
 			}
 		}
 
-		d.bootstrap("b: a b c")
+		d.bootstrap("a: a b c", "b: a b c")
 		d.expectCluster("c", 1, "1=A 2=B 3=C")
 		if s := d.nodes["d"].Status(); s.ClusterID != "" {
 			t.Errorf("the other list has formed the cluster %s", s.ClusterID)

@@ -202,6 +202,7 @@ func (m *Membership) inquire(address string) {
 func (m *Membership) Inquired(address string, answer wire.Hello) {
 	m.inquiries[address] = false
 	m.onProposalAnswered(address, answer)
+	m.onFounderAnswered(answer)
 	changed := false
 	for _, c := range m.contacts {
 		if c.awaits == address {

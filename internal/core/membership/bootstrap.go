@@ -12,8 +12,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage"
 )
 
-// The nodes of --cluster are the founders. Each meets all the others, computes the cluster ID from
-// their incarnations, and stores it before it votes (docs/adr/0007-first-start.md).
+// The nodes of --cluster are the founders. Each meets all the others, agrees with them on their
+// incarnations (lineup.go), and stores the cluster ID that follows from these before it votes
+// (docs/adr/0007-first-start.md).
 
 // ErrWouldErase ends the nodes of a new cluster, because its empty state would replace a database.
 var ErrWouldErase = errors.New("the nodes have empty data directories, and would form a new " +
@@ -39,18 +40,23 @@ func (m *Membership) checkFounder(h wire.Hello) wire.HelloReply {
 	case h.Cluster == "" && !m.hasPledged():
 		m.pledge()
 		return refuse(wire.HelloNotNow, "node %d is saving its identity", m.identity.Node)
+	case h.Cluster == "":
+		return m.checkDouble(h)
 	}
 	return wire.HelloReply{}
 }
 
 func (m *Membership) meetFounder(h wire.Hello) {
 	founder := storage.PeerIdentity{Node: h.Node, Incarnation: h.Incarnation, Peer: h.Peer}
-	_, _ = m.bootstrap.Meet(founder) // Check has refused any peer for which this would fail
+	isNew, _ := m.bootstrap.Meet(founder) // Check has refused any peer for which this would fail
+	if isNew && m.Hello().Lineup != "" {
+		m.hangUpAll() // the next handshakes show the lineup
+	}
 	m.formCluster()
 }
 
-// formCluster stores the new cluster, once this node has met all founders. It does not if one of
-// them has formed another cluster, with an earlier incarnation of some founder.
+// formCluster goes on towards the new cluster, once this node has met all founders. It does not if
+// one of them has formed another cluster, with an earlier incarnation of some founder.
 func (m *Membership) formCluster() {
 	if m.bootstrap == nil || m.saving != nil || !m.begun || !m.bootstrap.Complete() {
 		return
@@ -64,7 +70,7 @@ func (m *Membership) formCluster() {
 		m.effects.Step = &Step{Stop: err}
 		return
 	}
-	m.save(id)
+	m.agreeOnLineup(id)
 }
 
 // onFormed follows once the new cluster is durable.
@@ -131,7 +137,7 @@ func (m *Membership) bootstrapObstacle() string {
 	}
 	peer := m.peerOutside(id.Cluster)
 	if peer == nil {
-		return "all nodes are connected, and the cluster is forming"
+		return m.lineupObstacle(id)
 	}
 	return fmt.Sprintf("node %d formed cluster %s, but this node computes a different cluster ID, "+
 		"because some node's data directory was emptied during bootstrap. If node %[1]d has no data "+

@@ -149,11 +149,15 @@ func (m *Membership) recordRefusal(c *contact, r wire.HelloReply) {
 // hangUpAll closes all connections, so that each peer needs a new handshake.
 func (m *Membership) hangUpAll() {
 	for _, c := range m.contacts {
-		c.connected = false
-		c.trusted = false
-		m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))
+		m.hangUp(c)
 	}
 	m.updateDials()
+}
+
+func (m *Membership) hangUp(c *contact) {
+	c.connected = false
+	c.trusted = false
+	m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))
 }
 
 // announcement returns what a peer has announced in its last handshake, or what this node does.

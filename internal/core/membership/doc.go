@@ -37,6 +37,7 @@
 //   - Where a member can be reached (addresses.go: locate), and the search for one that has moved
 //     (addresses.go: Missed).
 //   - Founders that discover each other, and agree on their list (founding.go: Propose).
+//   - Why two nodes with one ID form no second cluster (lineup.go: agreeOnLineup).
 //   - Keeping copies of a directory apart (incarnation.go).
 //   - A join, at the joiner (join.go: beginJoin) and at the member that it asks
 //     (admission.go: JoinRequest).

@@ -16,12 +16,13 @@ import (
 // A program that discovers its peers has no --cluster at its start. Its node waits, and later gets
 // the list of founders from Node.Bootstrap:
 //
-//	waiting ─► Propose ─► a listed node shows the same list ─► store it ─► bootstrap.go
+//	waiting ─► Propose ─► all listed nodes show the same list ─► store it ─► bootstrap.go
 //	   ▲          │
-//	   └─ Withdraw┘
+//	   └─ EndCall ┘
 //
 // A proposal is only in memory, and in the node's hello. The node is still a waiting node, and asks
-// the listed addresses for their hellos. Once it has stored the list, it is a founder for good, and
+// the listed addresses for their hellos. A later call may replace the proposal, because discovery
+// may have found more nodes since. Once the node has stored the list, it is a founder for good, and
 // accepts only founders with the same list. A cluster needs a handshake with every founder, so two
 // lists that share a node cannot both form one.
 
@@ -34,6 +35,8 @@ type founding struct {
 	encoded   string   // for wire.Hello.Founders
 	isStored  bool
 	findings  map[string]Finding // by address; none before the first answer or timeout
+
+	hasCallEnded bool // see EndCall
 }
 
 // Finding describes what a listed address has answered.
@@ -62,7 +65,7 @@ func newFounding(sorted []string) *founding {
 }
 
 // Propose offers to found a cluster of the nodes at these addresses. The caller waits until this
-// node has a cluster, or FoundingObstacle makes it give up, and then calls Withdraw. A member
+// node has a cluster, or FoundingObstacle makes it give up, and then calls EndCall. A member
 // takes the addresses as hints instead, in case all members have moved.
 func (m *Membership) Propose(addresses []string) error {
 	f := newFounding(slices.Sorted(slices.Values(addresses)))
@@ -73,9 +76,7 @@ func (m *Membership) Propose(addresses []string) error {
 	case m.founding == nil && m.bootstrap != nil && m.bootstrap.Complete():
 		return nil
 	case m.founding != nil && m.founding.isStored && f.encoded != m.founding.encoded:
-		return fmt.Errorf("this node has confirmed another list of founders, which %s. Call Bootstrap "+
-			"with that list, or start this node with an empty data directory",
-			formatDifference(m.founding.addresses, f.addresses))
+		return fmt.Errorf("this node %s", formatConfirmedList(m.founding.addresses, f.addresses))
 	case m.founding != nil && m.founding.isStored:
 		clear(m.founding.findings)
 		return nil
@@ -117,11 +118,26 @@ func (m *Membership) checkProposal(f *founding) error {
 	return nil
 }
 
-// Withdraw ends a proposal. It has no effect on a list that is stored.
-func (m *Membership) Withdraw() {
-	if m.isProposing() {
+// EndCall withdraws a proposal, unless another node shares it and none contradicts it. Such a list
+// still forms the cluster when its last founder starts, without a further call here.
+func (m *Membership) EndCall() {
+	if !m.isProposing() {
+		return
+	}
+	m.founding.hasCallEnded = true
+	if m.founding.countAgreeing() == 0 || m.FoundingObstacle().Kind > Pending {
 		m.founding = nil
 	}
+}
+
+// countAgreeing returns how many of the other listed nodes show this list.
+func (f *founding) countAgreeing() (count int) {
+	for _, address := range f.addresses {
+		if finding, isKnown := f.findings[address]; isKnown && finding.Kind == Agrees {
+			count++
+		}
+	}
+	return count
 }
 
 func (m *Membership) isProposing() bool { return m.founding != nil && !m.founding.isStored }
@@ -131,7 +147,8 @@ func (m *Membership) hasStoredList() bool { return m.founding != nil && m.foundi
 
 // onProposalAnswered takes the hello at an address, or zero if no node has answered there.
 func (m *Membership) onProposalAnswered(address string, answer wire.Hello) {
-	if !m.isProposing() || !slices.Contains(m.founding.addresses, address) {
+	isOwn := address == m.config.Hello.Peer
+	if !m.isProposing() || isOwn || !slices.Contains(m.founding.addresses, address) {
 		return
 	}
 	m.recordFinding(address, answer, answer.Cluster != "")
@@ -141,18 +158,12 @@ func (m *Membership) onProposalAnswered(address string, answer wire.Hello) {
 	}
 }
 
-// storeIfAgreed stores the proposed list once another node has shown the same one. It first waits
-// for a finding at every address, because a conflict is cheaper to fix while no list is stored.
+// storeIfAgreed stores the proposed list once all other listed nodes show it. If fewer were enough,
+// these would be bound to a list that the rest may never have.
 func (m *Membership) storeIfAgreed() {
 	f := m.founding
-	isAgreed := len(f.addresses) == 1
-	for _, address := range f.addresses {
-		finding, isKnown := f.findings[address]
-		isAgreed = isAgreed || isKnown && finding.Kind == Agrees
-	}
 	isJoining := m.saving != nil || m.joining.inFlight
-	if !isAgreed || len(f.findings) < len(f.addresses)-1 || m.FoundingObstacle().Kind > Pending ||
-		isJoining {
+	if f.countAgreeing() < len(f.addresses)-1 || isJoining {
 		return
 	}
 	f.isStored = true
@@ -237,9 +248,9 @@ func (m *Membership) classify(address string, h wire.Hello, isOtherCluster bool)
 	case json.Unmarshal([]byte(h.Founders), &theirs) != nil:
 		return found(Pending, "is not calling Bootstrap")
 	case h.Founders != m.founding.encoded && h.Features&wire.FeatureFounder != 0:
-		return found(Conflicts, "has confirmed another list of founders, which %s. Use that list, or "+
-			"start the nodes that have confirmed it with empty data directories",
-			formatDifference(theirs, m.founding.addresses))
+		return found(Conflicts, "%s", formatConfirmedList(theirs, m.founding.addresses))
+	case h.Founders != m.founding.encoded && h.Features&wire.FeatureCallEnded != 0:
+		return found(Pending, "is not calling Bootstrap")
 	case h.Founders != m.founding.encoded:
 		return found(Conflicts, "has another list of founders, which %s: give all founders the same "+
 			"addresses", formatDifference(theirs, m.founding.addresses))
@@ -294,6 +305,15 @@ func (m *Membership) FoundingObstacle() (worst Finding) {
 	}
 	worst.Detail = strings.Join(details, "; ")
 	return worst
+}
+
+// formatConfirmedList describes a node that has stored another list than the wanted one, and gives
+// the two ways out.
+func formatConfirmedList(list, wanted []string) string {
+	return fmt.Sprintf("has confirmed another list of founders, which %s. Call Bootstrap at %s with "+
+		"exactly these addresses, and add other nodes with AddMember. Or stop the nodes that have "+
+		"confirmed that list, and start them with empty data directories",
+		formatDifference(list, wanted), quoteMissing(list, nil))
 }
 
 // formatDifference says how a list differs from the wanted one, as in `lacks "a:1"`.

@@ -19,6 +19,9 @@ func (m *Membership) Check(now uint64, h wire.Hello) wire.HelloReply {
 		return verdict
 	}
 	m.onDialed(h)
+	if h.Features&wire.FeatureFounder != 0 { // it has just stored the list; do not wait for an inquiry
+		m.onProposalAnswered(h.Peer, h)
+	}
 	if verdict := m.checkIDs(h); verdict.Code != wire.HelloOK {
 		return verdict
 	}

@@ -180,6 +180,10 @@ func (m *Membership) Hello() wire.Hello {
 	if m.founding != nil {
 		h.Founders = m.founding.encoded
 	}
+	if m.isProposing() && m.founding.hasCallEnded {
+		h.Features |= wire.FeatureCallEnded
+	}
+	m.addLineup(&h)
 	if id.Founders() != nil {
 		h.Features |= wire.FeatureFounder
 	}
@@ -213,6 +217,9 @@ func (m *Membership) Saved() {
 	m.stored = m.saving.Incarnation
 	m.saving = nil
 	switch id := &m.identity; {
+	case id.HasLineup():
+		m.hangUpAll() // the next handshakes show the confirmation
+		m.formCluster()
 	case id.Founders() != nil:
 		m.beginFounding()
 		m.updateDials()

@@ -62,9 +62,12 @@ func (m *Membership) viewOf(now, node uint64) health.Contact {
 
 // Obstacle returns why this node does not take part in a cluster, or "" if nothing keeps it out.
 func (m *Membership) Obstacle() string {
-	switch founding := m.FoundingObstacle(); {
+	founding, conflict := m.FoundingObstacle(), m.lineupConflict()
+	switch {
 	case m.Quarantined():
 		return m.startup.quarantine.reason()
+	case conflict != "":
+		return conflict
 	case founding.Detail != "":
 		return "the founders have not formed their cluster yet: " + founding.Detail
 	case m.joining != nil:

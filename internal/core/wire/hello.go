@@ -50,6 +50,9 @@ type Hello struct {
 	// Founders is the list that a node without a cluster has from Node.Bootstrap: the sorted peer
 	// addresses, as a JSON array. It is "" for any other node.
 	Founders string
+	// Lineup is a hash of the incarnations of all founders, 32 hex digits. Only a founder that has met
+	// them all, and has no cluster yet, sets it.
+	Lineup string
 }
 
 // FeatureShip, in a dialer's Hello, says that the connection is to carry one snapshot instead of
@@ -83,6 +86,17 @@ const FeatureWaiting = 1 << 5
 // FeatureFounder marks the Hello of a node that has stored its list of Founders, and has no cluster
 // yet. No operator can add it to another cluster.
 const FeatureFounder = 1 << 6
+
+// FeatureLineups marks the Hello of a release after 0.7. Its founders form a cluster only after all
+// of them have confirmed the same Lineup.
+const FeatureLineups = 1 << 7
+
+// FeatureConfirmed marks the Hello of a founder that has stored its Lineup, and takes no other.
+const FeatureConfirmed = 1 << 8
+
+// FeatureCallEnded marks the Hello of a node whose list of Founders is left from a call that has
+// failed. Its next call may bring another list.
+const FeatureCallEnded = 1 << 9
 
 // Supports returns the highest cluster version at which the node can take part. A hold that comes
 // after the version was raised must not cost the cluster a member.
@@ -143,6 +157,7 @@ const (
 	tagName        = 16
 	tagNonVoter    = 17
 	tagFounders    = 18
+	tagLineup      = 19
 )
 
 // The tagged fields of a HelloReply.
@@ -181,7 +196,8 @@ func EncodeHello(dst []byte, h Hello) []byte {
 	if h.NonVoter {
 		dst = appendBytes(append(dst, tagNonVoter), []byte(h.Incarnation))
 	}
-	return appendTagged(dst, tagFounders, h.Founders)
+	dst = appendTagged(dst, tagFounders, h.Founders)
+	return appendTagged(dst, tagLineup, h.Lineup)
 }
 
 // appendTaggedNumber appends a tagged u64, unless it is 0.
@@ -248,6 +264,8 @@ func DecodeHello(b []byte) (Hello, error) {
 			h.Incarnation = c.text(value)
 		case tagFounders:
 			h.Founders = c.text(value)
+		case tagLineup:
+			h.Lineup = c.text(value)
 		}
 	}
 	if err := c.err("hello"); err != nil {

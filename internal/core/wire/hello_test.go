@@ -20,6 +20,7 @@ func hellos() []Hello {
 			Peer: "127.0.0.1:12379", HTTP: "127.0.0.1:12380", RESP: "[::1]:12381",
 			Sentinel: "[::1]:26379", StartedMs: 1 << 41,
 		},
+		{Protocol: 1, Node: 1, Founders: `["a","b"]`, Lineup: strings.Repeat("l", 32)},
 	}
 }
 

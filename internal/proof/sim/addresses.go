@@ -36,6 +36,7 @@ type moving struct {
 // mayMove reports whether machines move now.
 func (w *world) mayMove() bool {
 	needsListed := w.plan.founding && !w.founded() // a stored list has the present addresses
+	needsListed = needsListed || w.careless.doubles != nil
 	return w.story == nil && !w.healing && !w.hasStaleDNS() && !needsListed
 }
 
@@ -120,7 +121,7 @@ func (h *server) addList(c *membership.Config, isMember bool) {
 	w, r := h.world, &h.world.moving.random
 	c.Cluster = make(map[uint64]string)
 	for _, id := range h.listed {
-		c.Cluster[id] = w.hosts[id-1].address
+		c.Cluster[id] = h.listedMachine(id).address
 	}
 	if !isMember || w.story != nil {
 		return

@@ -83,6 +83,18 @@ func (h *server) upgrade() {
 	}
 }
 
+// comparesLineups reports whether a start runs a release after 0.7. That release has the newest
+// cluster version too, so a third of the seeds draw it apart, for a machine's first start.
+func (h *server) comparesLineups() bool {
+	w := h.world
+	chance := random{w.Options.Seed<<39 + uint64(h.index)}
+	runs07 := w.story == nil && w.Options.Seed%3 == 2 && h.boot == 1 && chance.below(2) == 0
+	w.reachIf(runs07 && h.listed != nil, markFounderOf07)
+	return h.knows == api.ClusterVersion && !runs07
+}
+
+var markFounderOf07 = newMark("founder of 0.7")
+
 // outdated is told why this node is not taken. Somebody upgrades it.
 func (h *server) outdated(code wire.HelloCode) {
 	if code == wire.HelloVersion && h.knows < api.ClusterVersion {

@@ -6,12 +6,18 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
 )
 
 // In some runs the first nodes have no --cluster. They wait, and their programs call
 // Node.Bootstrap, each with the list in an order of its own, and at first perhaps with a wrong one.
-// Two rivals may call it with a list that overlaps theirs. Once the shared node has connected to a
-// founder, it may restart with the rivals' list. The property Identity finds a second cluster.
+// Several founders may share an early list, which lacks the last founder or has a former address.
+// One of the nodes on it has the final list from the start. The property Liveness finds founders
+// that have bound themselves to the early one.
+//
+// Two rivals may have a list that overlaps theirs, which release 0.7 has stored. Once the shared
+// node has connected to a founder, it may restart with the rivals' list. The property Identity
+// finds a second cluster.
 
 // oneList: two nodes without a cluster connect only if their programs have the same list, and a
 // node that has confirmed a list enters no other cluster.
@@ -21,12 +27,14 @@ var (
 	markListStored    = newMark("list stored")    // by a waiting node
 	markListsDiffer   = newMark("lists differ")   // a node has found that out
 	markListWithdrawn = newMark("list withdrawn") // the call has timed out, and the node still waits
+	markEarlyList     = newMark("early list")     // a founder has proposed it
 	markRivalRefused  = newMark("rival refused")  // by the shared node, after a restart
 )
 
 // founding is the state of the calls of Node.Bootstrap.
 type founding struct {
 	random    random   // its own, so that the other draws of a seed stay as they are
+	early     []string // the list of the first calls; nil: there is none
 	rivals    []string // their list; nil: there are none
 	shared    *server  // the founder that is on that list
 	confirmed bool     // it has connected to another founder
@@ -50,6 +58,7 @@ func (w *world) drawFounding() {
 			h.naming.name = fmt.Sprintf("m%d", h.index+1)
 		}
 	}
+	w.drawEarlyList(list)
 	if len(list) < 3 || x.random.below(4) == 0 {
 		return
 	}
@@ -60,6 +69,38 @@ func (w *world) drawFounding() {
 		h.founders = x.rivals
 		h.naming = naming{waits: true}
 	}
+}
+
+// drawEarlyList may draw a list that the founders replace by the final one within a few seconds.
+func (w *world) drawEarlyList(final []string) {
+	x := &w.founding
+	if len(final) < 3 || x.random.below(3) == 0 {
+		return
+	}
+	last := len(final) - 1
+	x.early = slices.Clone(final[:last])
+	knowing := w.hosts[last-1]
+	if len(final) == 3 || x.random.below(2) == 0 { // the last founder has moved
+		x.early = append(x.early, final[last]+"-before")
+		knowing = nil
+	}
+	for _, h := range w.hosts[:last] {
+		if h != knowing {
+			h.earlyUntil = x.random.between(500*ms, 5*second)
+		}
+	}
+}
+
+// inheritList gives a rival, at its first start, the list that release 0.7 has stored. For that
+// release it was enough that the two rivals agreed.
+func (h *server) inheritList(id *storage.Identity) {
+	if !h.isRival() || !h.callsBootstrap() || id.Peers != nil {
+		return
+	}
+	for i, address := range h.founders {
+		id.Peers = append(id.Peers, storage.PeerIdentity{Node: uint64(i + 1), Peer: address})
+	}
+	id.Peers[h.id-1].Incarnation = id.Incarnation
 }
 
 func addressesOf(machines []*server) (addresses []string) {
@@ -105,7 +146,7 @@ func (h *server) callBootstrap() {
 	w.after(r.between(300*ms, 2*second), h, func() {
 		w.reachIf(h.membership.FoundingObstacle().Kind == membership.Conflicts, markListsDiffer)
 		w.reachIf(err == nil && h.identity.Peers == nil, markListWithdrawn)
-		h.withMembership((*membership.Membership).Withdraw)
+		h.withMembership((*membership.Membership).EndCall)
 		h.planBootstrap()
 	})
 }
@@ -118,6 +159,9 @@ func (h *server) drawList() (list []string, isRival bool) {
 	case w.healing:
 	case h == x.shared && x.confirmed:
 		return x.rivals, true
+	case w.now < h.earlyUntil:
+		w.reach(markEarlyList)
+		list = slices.Clone(x.early)
 	case x.random.below(6) == 0: // no other node has this list
 		list = append(list, "typo-of-"+h.address)
 	}

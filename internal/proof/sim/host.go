@@ -34,16 +34,17 @@ type server struct {
 	ill    bool  // it stays as it is until all is well
 	gone   bool  // the machine will not come back
 
-	knows    uint64 // the highest cluster version that its program does
-	upgraded bool   // it began with an older program
-	address  string // where it is reached
-	hasMoved bool
-	listed   []uint64  // its --cluster; none: it was started with --join
-	seeds    []*server // the machines of its --join
-	replaces mark      // what it means that it is let in
-	naming   naming
-	founders []string // its list for Node.Bootstrap; nil: it makes no such call
-	echo     echo     // of this boot and of the one before
+	knows      uint64 // the highest cluster version that its program does
+	upgraded   bool   // it began with an older program
+	address    string // where it is reached
+	hasMoved   bool
+	listed     []uint64  // its --cluster; none: it was started with --join
+	seeds      []*server // the machines of its --join
+	replaces   mark      // what it means that it is let in
+	naming     naming
+	founders   []string // its list for Node.Bootstrap; nil: it makes no such call
+	earlyUntil int64    // before that time, it calls with the early list instead
+	echo       echo     // of this boot and of the one before
 
 	process
 }
@@ -130,6 +131,7 @@ func (h *server) start() {
 	if h.failed("open the identity", err) {
 		return
 	}
+	h.inheritList(&opened.Identity)
 	id := opened.Identity
 	h.adopt(opened)
 	if id.Removed != "" {

@@ -25,6 +25,9 @@ func (h *server) newMembership(opened storage.Startup) *membership.Membership {
 		Random:     uint32(mix(w.Options.Seed, h.life())),
 		ElectionMs: h.memberClock().Election,
 	}
+	if h.comparesLineups() {
+		c.Hello.Features = wire.FeatureLineups
+	}
 	h.addList(&c, opened.Identity.Cluster != "")
 	c.Hello.NonVoter = h.drawNonVoter(opened)
 	for _, m := range h.seeds {

@@ -40,7 +40,8 @@ func (h *server) drawNonVoter(opened storage.Startup) bool {
 		chance = random{chance.next() + uint64(h.boot)}
 		return chance.below(2) == 0
 	}
-	h.record.nonVoter = h.index >= w.plan.nodes && h.founders == nil && chance.below(2) == 0
+	isJoiner := h.index >= w.plan.nodes && h.founders == nil && !slices.Contains(w.careless.doubles, h)
+	h.record.nonVoter = isJoiner && chance.below(2) == 0
 	return h.record.nonVoter
 }
 

@@ -50,8 +50,8 @@ func (w *world) onChurn() {
 // founded says whether the first start is over everywhere: a founding node that has not met all the
 // others yet never can once one of them is gone.
 func (w *world) founded() bool {
-	return every(w.hosts[:w.plan.nodes], func(h *server) bool {
-		return h.record.cluster != "" || h.disks.shelf != nil
+	return w.careless.doubles == nil && every(w.hosts[:w.plan.nodes], func(h *server) bool {
+		return h.record.cluster != "" || h.disks.shelf != nil || slices.Contains(w.careless.surplus, h)
 	})
 }
 

@@ -23,6 +23,7 @@ type world struct {
 	images     images
 	moving     moving
 	founding   founding
+	careless   careless
 	net        network
 	clients    clients
 	truth      truth
@@ -100,6 +101,7 @@ func newPlannedWorld(o Options, p plan, chance random) *world {
 
 // run goes on until the world is done.
 func (w *world) run() {
+	w.planCarelessStart()
 	for _, h := range w.hosts {
 		w.after(w.random.between(0, 300*ms), h, h.restart)
 	}

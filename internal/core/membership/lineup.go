@@ -1,0 +1,191 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/storage"
+)
+
+// A lineup is the set of incarnations that a founder has met, one for each ID. If two machines were
+// started with one ID, the founders may have different lineups, and each lineup would be a cluster.
+// So they agree on one, in three steps (docs/adr/0007-first-start.md):
+//
+//	show      once it has met all founders, a node has a hash of its lineup in its hello
+//	confirm   once all show the same lineup, the node stores it, and accepts no other from then on
+//	form      once all have confirmed it, the node stores the cluster
+//
+// A cluster needs the confirmation of each founder, and a founder gives only one. So two clusters
+// never share a founder. The first step only keeps a node from confirming a lineup with a directory
+// that is gone already.
+//
+// A founder of release 0.7 or older forms its cluster as soon as it has met all founders. That
+// counts as its confirmation.
+
+// agreement is how far a founder has come with this node's lineup.
+type agreement uint8
+
+const (
+	notShown agreement = iota
+	shown
+	confirmed
+	formedByAll // it has formed the cluster, and so has seen the confirmations of all founders
+)
+
+func hashLineup(founders []storage.PeerIdentity) string {
+	return storage.Identity{}.Form(founders).Cluster
+}
+
+// addLineup adds this node's lineup to its hello.
+func (m *Membership) addLineup(h *wire.Hello) {
+	switch {
+	case m.bootstrap == nil || h.Features&wire.FeatureLineups == 0:
+	case m.identity.HasLineup():
+		h.Lineup = hashLineup(m.identity.Peers)
+		h.Features |= wire.FeatureConfirmed
+	case m.bootstrap.Complete():
+		h.Lineup = m.bootstrap.Form(storage.Identity{Node: h.Node}).Cluster
+	}
+}
+
+// agreeOnLineup takes the next step towards the cluster of this identity, if the other founders
+// have come far enough.
+func (m *Membership) agreeOnLineup(formed storage.Identity) {
+	if m.identity.HasLineup() && hashLineup(m.identity.Peers) != hashLineup(formed.Peers) {
+		return
+	}
+	unconfirmed := m.foundersBelow(confirmed, formed)
+	isFormed := len(m.foundersBelow(formedByAll, formed)) < len(formed.Peers)-1
+	switch {
+	case len(unconfirmed) == 0 || isFormed || m.config.Hello.Features&wire.FeatureLineups == 0:
+		m.save(formed)
+	case !m.identity.HasLineup() && len(m.foundersBelow(shown, formed)) == 0:
+		m.confirmLineup(formed.Peers)
+	default:
+		// Each step is announced by a new handshake. An earlier handshake may overtake it.
+		for _, node := range unconfirmed {
+			m.inquire(m.config.Cluster[node])
+		}
+	}
+}
+
+// foundersBelow returns the other founders of a new cluster that have not come that far.
+func (m *Membership) foundersBelow(wanted agreement, formed storage.Identity) (nodes []uint64) {
+	for _, founder := range formed.Peers {
+		if founder.Node != formed.Node && m.agreementOf(founder, formed) < wanted {
+			nodes = append(nodes, founder.Node)
+		}
+	}
+	return nodes
+}
+
+func (m *Membership) agreementOf(founder storage.PeerIdentity, formed storage.Identity) agreement {
+	h := &m.contact(founder.Node).hello
+	switch {
+	case h.Incarnation != founder.Incarnation:
+		return notShown
+	case h.Cluster == formed.Cluster && h.Features&wire.FeatureLineups != 0:
+		return formedByAll
+	case h.Cluster == formed.Cluster:
+		return confirmed
+	case h.Lineup != hashLineup(formed.Peers):
+		return notShown
+	case h.Features&wire.FeatureConfirmed != 0:
+		return confirmed
+	}
+	return shown
+}
+
+// confirmLineup begins to store a lineup. An address in the identity is one of Node.Bootstrap, so
+// the advertised addresses are left out.
+func (m *Membership) confirmLineup(founders []storage.PeerIdentity) {
+	id := m.identity
+	id.Peers = slices.Clone(founders)
+	for i := range id.Peers {
+		id.Peers[i].Peer = ""
+		if m.hasStoredList() {
+			id.Peers[i].Peer = m.founding.addresses[i]
+		}
+	}
+	m.save(id)
+}
+
+// onFounderAnswered takes the hello that an inquiry has found, if this node has met its sender.
+func (m *Membership) onFounderAnswered(answer wire.Hello) {
+	if m.bootstrap == nil {
+		return
+	}
+	for _, c := range m.contacts {
+		if answer.Incarnation != "" && answer.Incarnation == c.hello.Incarnation {
+			c.hello = answer
+		}
+	}
+	m.formCluster()
+}
+
+// checkDouble decides about a founder whose ID this node may know with another incarnation.
+func (m *Membership) checkDouble(h wire.Hello) wire.HelloReply {
+	c := m.contact(h.Node)
+	isConfirmed := func(p storage.PeerIdentity) bool {
+		return p.Node == h.Node && p.Incarnation == h.Incarnation
+	}
+	switch {
+	case slices.ContainsFunc(m.identity.Peers, isConfirmed):
+	case m.identity.HasLineup():
+		c.wiped = true
+		return refuse(wire.HelloNotMember, "%s", m.formatOtherDirectory(h.Node))
+	case c.connected && c.hello.Incarnation != h.Incarnation:
+		// Founders that kept changing between the two might confirm different lineups. The connection
+		// may be that of a machine that is gone, so it must be made again.
+		m.hangUp(c)
+		return refuse(wire.HelloNotNow, "node %d is connected to another node with the ID %d. If two "+
+			"nodes were started with the same --id, stop one of them", m.identity.Node, h.Node)
+	}
+	return wire.HelloReply{}
+}
+
+func (m *Membership) formatOtherDirectory(node uint64) string {
+	return fmt.Sprintf("node %d has confirmed a new cluster with another data directory for node %d. "+
+		"If two nodes were started with the same --id, stop the one that is rejected. If the other "+
+		"directory is gone, stop node %[1]d, move its data directory away, and start it again",
+		m.identity.Node, node)
+}
+
+// lineupConflict returns why the founders cannot agree on a lineup without a person, or "".
+func (m *Membership) lineupConflict() string {
+	if m.bootstrap == nil {
+		return ""
+	}
+	id, own := &m.identity, m.Hello().Lineup
+	isListed := func(p storage.PeerIdentity, node uint64) bool { return p.Node == node }
+	if id.HasLineup() && !slices.EqualFunc(id.Peers, m.listed(), isListed) {
+		return "this node has confirmed a new cluster of other nodes than those in --cluster: start " +
+			"it with the former list, or move its data directory away first"
+	}
+	for _, c := range m.contacts {
+		if c.wiped {
+			return m.formatOtherDirectory(c.node)
+		}
+	}
+	for _, c := range m.contacts {
+		if own != "" && c.hello.Lineup != "" && c.hello.Lineup != own {
+			return fmt.Sprintf("nodes %d and %d have met different founders, so no cluster forms. Check "+
+				"that no two nodes have the same --id, and that all have the same --cluster", id.Node, c.node)
+		}
+	}
+	return ""
+}
+
+// lineupObstacle returns for which founders a node waits after it has met them all.
+func (m *Membership) lineupObstacle(formed storage.Identity) string {
+	if nodes := m.foundersBelow(shown, formed); len(nodes) > 0 {
+		return "bootstrap is waiting for " + words.Nodes(nodes) + " to meet the other founders: a new " +
+			"cluster forms once all nodes in --cluster have connected to each other"
+	}
+	if nodes := m.foundersBelow(confirmed, formed); len(nodes) > 0 {
+		return "bootstrap is waiting for " + words.Nodes(nodes) + " to confirm the new cluster"
+	}
+	return "all nodes are connected, and the cluster is forming"
+}
