@@ -92,12 +92,9 @@ func (m *Membership) onFormed() {
 
 // peerOutside returns a peer that belongs to another cluster than the given one, or nil.
 func (m *Membership) peerOutside(cluster string) *contact {
-	for _, c := range m.contacts {
-		if c.hello.Cluster != "" && c.hello.Cluster != cluster {
-			return c
-		}
-	}
-	return nil
+	return m.findContact(func(c *contact) bool {
+		return c.hello.Cluster != "" && c.hello.Cluster != cluster
+	})
 }
 
 // protectDatabases returns ErrWouldErase if a founder has a database with a position. Its data

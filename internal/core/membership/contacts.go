@@ -38,6 +38,14 @@ func (m *Membership) contact(node uint64) *contact {
 	return m.contacts[at]
 }
 
+// findContact returns the first contact that matches, or nil.
+func (m *Membership) findContact(matches func(*contact) bool) *contact {
+	if at := slices.IndexFunc(m.contacts, matches); at >= 0 {
+		return m.contacts[at]
+	}
+	return nil
+}
+
 // Met takes a handshake that both sides have accepted, whichever side dialed.
 func (m *Membership) Met(now uint64, h wire.Hello) {
 	// This node's identity may have changed since it accepted the handshake.

@@ -164,16 +164,23 @@ func (m *Membership) lineupConflict() string {
 		return "this node has confirmed a new cluster of other nodes than those in --cluster: start " +
 			"it with the former list, or move its data directory away first"
 	}
-	for _, c := range m.contacts {
-		if c.wiped {
-			return m.formatOtherDirectory(c.node)
-		}
+	differs := func(c *contact) bool {
+		return own != "" && c.hello.Lineup != "" && c.hello.Lineup != own
 	}
-	for _, c := range m.contacts {
-		if own != "" && c.hello.Lineup != "" && c.hello.Lineup != own {
-			return fmt.Sprintf("nodes %d and %d have met different founders, so no cluster forms. Check "+
-				"that no two nodes have the same --id, and that all have the same --cluster", id.Node, c.node)
-		}
+	isBound := func(c *contact) bool {
+		return differs(c) && c.hello.Features&wire.FeatureConfirmed != 0
+	}
+	if c := m.findContact(isBound); c != nil && id.HasLineup() {
+		return fmt.Sprintf("nodes %d and %d have confirmed different founders, so no cluster can form. "+
+			"Check that no two nodes have the same --id. Then stop all nodes, move their data directories "+
+			"away, and start them again", id.Node, c.node)
+	}
+	if c := m.findContact(func(c *contact) bool { return c.wiped }); c != nil {
+		return m.formatOtherDirectory(c.node)
+	}
+	if c := m.findContact(differs); c != nil {
+		return fmt.Sprintf("nodes %d and %d have met different founders, so no cluster forms. Check "+
+			"that no two nodes have the same --id, and that all have the same --cluster", id.Node, c.node)
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -130,6 +131,17 @@ func TestLineupIsConfirmedOnce(t *testing.T) {
 	expectObstacle(t, two, "node 2 has confirmed a new cluster with another data directory for node 3")
 	expectObstacle(t, double, "waiting for node 2")
 	expectOneCluster(t, one, two, three)
+}
+
+func TestLineupsThatAreConfirmedNeedANewStart(t *testing.T) {
+	_, two, _ := confirmedFounders(t)
+	other := two.Identity()
+	other.Node = 1
+	other.Incarnation = who("a")
+	other.Peers = slices.Clone(other.Peers)
+	other.Peers[2].Incarnation = who("d")
+	shakeHands(restartFounder(other, 3), two)
+	expectObstacle(t, two, "stop all nodes, move their data directories away")
 }
 
 func TestLineupOutlastsAShorterList(t *testing.T) {
