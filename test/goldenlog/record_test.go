@@ -102,6 +102,8 @@ func (r *recorder) addLine(line string) {
 		r.add(e, "script with little memory", evalOf(rest, admin, nil))
 	case first == "http":
 		r.addWrite(e, "http", stepOf(rest).Encoded)
+	case first == "read":
+		r.add(entry{Command: line, Read: true}, "http", stepOf(rest).Encoded)
 	case first == "txn":
 		var txn native.Txn
 		for step := range strings.SplitSeq(rest, "; ") {
