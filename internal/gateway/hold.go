@@ -21,9 +21,14 @@ func (g *Gateway) warnOfHold(s *api.Status) {
 	switch {
 	case !slices.Contains(s.HeldBy, s.NodeID):
 	case s.ClusterVersion > api.PreviousVersion:
-		s.Warn(warning.HoldTooLate, fmt.Sprintf("it is too late for --hold-upgrades: the cluster "+
-			"already has version %d, which the previous release cannot read. Remove the flag. To roll "+
-			"back, restore a backup from before the upgrade", s.ClusterVersion))
+		message := fmt.Sprintf("it is too late for --hold-upgrades: the cluster already has version "+
+			"%d, which release %s cannot read. Remove the flag. To return to that release, restore a "+
+			"backup from before the upgrade", s.ClusterVersion, api.ReleaseOf(api.PreviousVersion))
+		if s.ClusterVersion <= api.ReleasedVersion {
+			message += fmt.Sprintf(". You can still roll back to release %s, which needs no hold",
+				api.ReleaseOf(s.ClusterVersion))
+		}
+		s.Warn(warning.HoldTooLate, message)
 	case s.StaleMs != api.NeverHeardMs: // until it has caught up, it may still find a higher version
 		condition := ""
 		for _, c := range g.tokens.Load().known {

@@ -7,7 +7,8 @@
 // constants and error texts, which also pins the limits and errors that no small log reaches.
 //
 // A recording never changes. If a test fails, put the change behind the next cluster version. To
-// record a version at its release, add its commands to testdata/commands.txt and run
+// record a version at its release, add its commands to testdata/commands.txt, raise
+// api.ReleasedVersion, and run
 //
 //	go test ./test/goldenlog -record
 package goldenlog

@@ -103,12 +103,10 @@ func pathOf(version uint64, extension string) string {
 	return fmt.Sprintf("testdata/version%d.%s", version, extension)
 }
 
-// released returns the versions that must have a recording, and the newest one if it has one.
+// released returns the versions that must have a recording.
 func released() (versions []uint64) {
-	for v := uint64(api.ScriptsSince); v <= api.ClusterVersion; v++ {
-		if _, err := os.Stat(pathOf(v, "jsonl.gz")); err == nil || v < api.ClusterVersion {
-			versions = append(versions, v)
-		}
+	for v := uint64(api.ScriptsSince); v <= api.ReleasedVersion; v++ {
+		versions = append(versions, v)
 	}
 	return versions
 }

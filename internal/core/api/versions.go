@@ -12,6 +12,11 @@ package api
 // released version from 5 on.
 const ClusterVersion = 8
 
+// ReleasedVersion is the highest cluster version that a release has. It and all lower versions are
+// frozen. While it equals ClusterVersion, a cluster can return to the latest release at any time,
+// so only the first change that needs the next version raises ClusterVersion.
+const ReleasedVersion = 8
+
 // With --hold-upgrades, a cluster keeps the version that it has, with two exceptions.
 //
 // A member that has formed a new cluster, without restored data, allows PreviousVersion until it
@@ -21,10 +26,10 @@ const (
 	PreviousVersion = ClusterVersion - 1 // a new cluster begins with this version
 )
 
-// ReleaseOf returns the release that introduced a cluster version up to PreviousVersion.
+// ReleaseOf returns the release that introduced a cluster version up to ReleasedVersion.
 func ReleaseOf(version uint64) string {
-	return [ClusterVersion]string{
-		1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5", 7: "0.6",
+	return [ReleasedVersion + 1]string{
+		1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5", 7: "0.6", 8: "0.7",
 	}[version]
 }
 
@@ -190,7 +195,7 @@ const (
 	ListsSince = 7 // CommandList, the request of Log.ProposeBatch
 )
 
-// Version 8, of the next release.
+// Version 8, of release 0.7.
 //
 // It changes these encodings and effects:
 //
