@@ -17,8 +17,12 @@ import (
 )
 
 // A service written against a release builds with this tree, and opens the data that it wrote then.
-func TestReleasedService02(t *testing.T) { opensReleasedService(t, proc.Release02) }
 func TestReleasedService03(t *testing.T) { opensReleasedService(t, proc.Release03) }
+
+func TestReleasedService02(t *testing.T) {
+	slow.Nightly(t) // release 0.3 has a later version of the same service
+	opensReleasedService(t, proc.Release02)
+}
 
 // releasedProgram is a copy of a module in testdata, with its data unpacked.
 type releasedProgram struct {
@@ -100,6 +104,16 @@ func TestReleasedServiceBatches06(t *testing.T) {
 	p := copyReleasedProgram(t, proc.Release06, "batches")
 	p.build()
 	p.run(p.binary, "check", p.data)
+}
+
+// A program of release 0.7 on Node.Bootstrap builds with this tree. It checks its three clusters
+// itself: one has formed, and two continue their founding. Its loop still passes CheckLoop.
+func TestReleasedServiceFounders07(t *testing.T) {
+	t.Parallel()
+	p := copyReleasedProgram(t, proc.Release07, "founders")
+	p.build()
+	p.run(p.binary, "check", p.data)
+	p.run("go", "test", "-mod=mod", "-vet=off", ".")
 }
 
 // A program on OpenDiskLog of release 0.3 builds with this tree, and continues with its databases,

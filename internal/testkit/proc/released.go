@@ -36,8 +36,9 @@ const (
 	Release04 = "48d795b1"
 	Release05 = "335ec2f4"
 	Release06 = "5adddb9b"
+	Release07 = "1678551c"
 
-	latestRelease = Release06
+	latestRelease = Release07
 )
 
 var building sync.Mutex
@@ -70,7 +71,7 @@ func buildReleased(commit string) (r Release, err error) {
 		return r, err
 	}
 	flags := "-gcflags=./...=-dwarf=false"
-	if commit == Release04 || commit == Release05 || commit == Release06 {
+	if commit != Release01 && commit != Release02 && commit != Release03 {
 		flags += " -N -l" // optimizing its generic code takes minutes
 	}
 	build := exec.Command("go", "build", "-buildvcs=false", flags, "-o", "drystone", "./cmd/drystone")

@@ -75,6 +75,9 @@ type expected struct {
 
 	// From release 0.6 on.
 	V7 *expectedV7
+
+	// From release 0.7 on.
+	V8 *expectedV8
 }
 
 // recordedTxn is a transaction under an idempotency key, and its reply.
@@ -146,6 +149,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 		want.V7.check(t, last, want.restored)
 		want.V7.resumeImports(t, last, want.dir)
 	}
+	if want.V8 != nil {
+		want.V8.check(t, last)
+	}
 	e2e.WaitEqual(t, c.URLs())
 }
 
@@ -195,7 +201,7 @@ func (want *expected) checkReplay(t *testing.T, release, archive, node string) {
 }
 
 // laterName matches the names that the fields for Redis and for later cluster versions describe.
-var laterName = regexp.MustCompile(`/redis/|/v[567]/`)
+var laterName = regexp.MustCompile(`/redis/|/v[5-8]/`)
 
 // httpNames returns the sorted names of the stacks or keys that were written over HTTP, without the
 // keys that expire soon.

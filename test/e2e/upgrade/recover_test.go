@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -16,8 +17,12 @@ func TestRecoverReleased(t *testing.T) {
 		proc.Release01: {"native", "etcd"}, proc.Release02: {"etcd", "native"},
 		proc.Release03: {"native", "etcd"}, proc.Release04: {"etcd", "native"},
 		proc.Release05: {"native", "etcd"}, proc.Release06: {"etcd", "native"},
+		proc.Release07: {"native", "etcd"},
 	} {
 		t.Run(release, func(t *testing.T) {
+			if release == proc.Release05 {
+				slow.Nightly(t) // release 0.7 has the same engine and formats, and the same kinds of data
+			}
 			t.Parallel()
 			dir := t.TempDir()
 			proc.ReleasedData(t, release, engines[0], dir)

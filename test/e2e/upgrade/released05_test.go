@@ -22,7 +22,10 @@ import (
 )
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
-func TestReleasedExports05(t *testing.T) { exportsReleased(t, proc.Release05) }
+func TestReleasedExports05(t *testing.T) {
+	slow.Nightly(t) // the backups of release 0.7 have the same formats, and the same kinds of data
+	exportsReleased(t, proc.Release05)
+}
 
 func exportsReleased(t *testing.T, release string) {
 	t.Parallel()
@@ -36,7 +39,7 @@ func exportsReleased(t *testing.T, release string) {
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.6 have the same format, and the same kinds of data
+	slow.Nightly(t) // the exports of release 0.7 have the same format, and the same kinds of data
 	importsReleased(t, proc.Release05)
 }
 
@@ -63,6 +66,9 @@ func importsReleased(t *testing.T, release string) {
 			want.V7.Streams.check(t, n)
 			want.V7.checkDeadLetters(t, n, "job", "error", "failed_at", "deliveries")
 		}
+		if want.V8 != nil {
+			want.V8.checkReads(t, n)
+		}
 	})
 	t.Run("details", func(t *testing.T) {
 		n := importAll(t, "details.jsonl")
@@ -75,6 +81,9 @@ func importsReleased(t *testing.T, release string) {
 			want.V7.Objects.check(t, n, "/v7/", anyTTL)
 			want.V7.Streams.check(t, n)
 			want.V7.checkDeadLetters(t, n, "job")
+		}
+		if want.V8 != nil {
+			want.V8.checkReads(t, n, anyTTL)
 		}
 	})
 }

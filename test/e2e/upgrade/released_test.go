@@ -63,9 +63,17 @@ func TestReleasedData05(t *testing.T) { opensReleased(t, proc.Release05) }
 // of undelivered items.
 func TestReleasedData06(t *testing.T) { opensReleased(t, proc.Release06) }
 
+// TestReleasedData07 is the same for release 0.7, which adds whole pages of streams, and the expiry
+// in the read of a key.
+func TestReleasedData07(t *testing.T) { opensReleased(t, proc.Release07) }
+
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
+			if release == proc.Release05 && engine == "etcd" ||
+				release == proc.Release06 && engine == "native" {
+				slow.Nightly(t) // release 0.7 has the same formats, and the same kinds of data
+			}
 			dir := t.TempDir()
 			proc.ReleasedData(t, release, engine, dir)
 			want := readExpected(t, dir)
@@ -81,11 +89,16 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.6 have the same formats, and the same kinds of data
+	slow.Nightly(t) // the backups of release 0.7 have the same formats, and the same kinds of data
 	restoresReleased(t, proc.Release05)
 }
 
-func TestReleasedBackups06(t *testing.T) { restoresReleased(t, proc.Release06) }
+func TestReleasedBackups06(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release06)
+}
+
+func TestReleasedBackups07(t *testing.T) { restoresReleased(t, proc.Release07) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
@@ -64,12 +65,35 @@ func addNamed(c *proc.Cluster, name string) *proc.Node {
 	return n
 }
 
-// TestReleasedMembers06 starts the nodes of a cluster of release 0.6 at new addresses. No node has
-// --non-voter, and no member has --name, so roles and names come from the directories.
-func TestReleasedMembers06(t *testing.T) {
+// wantCopyRefused starts the voters, and a copy of the non-voter's directory from before its join.
+// The non-voter is down, so only the roster shows that it has taken part.
+func wantCopyRefused(c *proc.Cluster, members []recordedMember) {
+	isNonVoter := func(m recordedMember) bool { return m.role == "non-voter" }
+	voters := slices.DeleteFunc(slices.Clone(members), isNonVoter)
+	for _, m := range voters {
+		c.Node(m.id).Start()
+	}
+	for _, m := range voters {
+		c.Node(m.id).WaitReady()
+	}
+	copied := addNamed(c, "replica")
+	copied.Start("--non-voter", "--cluster", c.Node(1).Peer)
+	copied.WaitStatus("the refusal of the copy", func(s api.Status) bool {
+		return strings.Contains(s.Reason, "member replace")
+	})
+	copied.Kill()
+}
+
+func TestReleasedMembers06(t *testing.T) { opensReleasedMembers(t, proc.Release06) }
+
+func TestReleasedMembers07(t *testing.T) { opensReleasedMembers(t, proc.Release07) }
+
+// opensReleasedMembers starts the nodes of a released cluster at new addresses. No member has
+// --non-voter or --name, so roles and names come from the directories.
+func opensReleasedMembers(t *testing.T, release string) {
 	t.Parallel()
 	dir := t.TempDir()
-	proc.ReleasedData(t, proc.Release06, "members", dir)
+	proc.ReleasedData(t, release, "members", dir)
 	var want expectedRoster
 	text, err := os.ReadFile(filepath.Join(dir, "expected.json"))
 	if err == nil {
@@ -83,8 +107,13 @@ func TestReleasedMembers06(t *testing.T) {
 	repairing, waiting := addNamed(c, "repairing"), addNamed(c, "waiting")
 	founder := c.Node(1)
 	members := want.Roster.Members
+	if release != proc.Release06 {
+		wantCopyRefused(c, members)
+	}
 	for _, m := range members {
-		c.Node(m.id).Start()
+		if n := c.Node(m.id); !n.Running() {
+			n.Start()
+		}
 	}
 	waiting.Start()
 	for _, m := range members {
@@ -102,8 +131,13 @@ func TestReleasedMembers06(t *testing.T) {
 	}
 	waiting.WaitServing()
 	s := e2e.NodeStatus(t, waiting)
-	if now := [3]any{s.ClusterID, float64(s.NodeID), s.Incarnation}; now != want.Nodes["waiting"] {
-		t.Errorf("before it is added, the waiting node is %v, and was %v", now, want.Nodes["waiting"])
+	now, then := [3]any{s.ClusterID, float64(s.NodeID), s.Incarnation}, want.Nodes["waiting"]
+	if release != proc.Release06 { // until it has a cluster, each start derives the other digits
+		now[2] = fmt.Sprintf("%.16s", now[2])
+		then[2] = fmt.Sprintf("%.16s", then[2])
+	}
+	if now != then {
+		t.Errorf("before it is added, the waiting node is %v, and was %v", now, then)
 	}
 
 	// The replacement and the repaired node inherit their IDs and roles. The removed node stays out.

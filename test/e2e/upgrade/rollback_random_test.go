@@ -110,6 +110,11 @@ func TestRollbackRandom06(t *testing.T) {
 	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release06).Binary, 7)
 }
 
+func TestRollbackRandom07(t *testing.T) {
+	old := proc.ReleasedAt(t, proc.Release07).Binary
+	swapReleases(t, old, old, 8)
+}
+
 // swapReleases sends random requests to a held node of a cluster that the binary founder began. The
 // other node runs the binary old, and their states must stay equal. They swap binaries, so each
 // reads the other's files.

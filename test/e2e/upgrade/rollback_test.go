@@ -45,6 +45,10 @@ func TestRollback06(t *testing.T) {
 	rollBack(t, proc.Release06, 7)
 }
 
+func TestRollback07(t *testing.T) {
+	rollBack(t, proc.Release07, 8)
+}
+
 // rollBack runs a cluster of an older release with this release and the hold on all nodes, takes
 // it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
 // If the release has non-voters, the cluster has one, which must keep its name and its role.
@@ -135,6 +139,9 @@ func rollBack(t *testing.T, release string, version uint64) {
 
 	restartAll(proc.Binary(t))
 	checkMembers(api.ClusterVersion)
+	if version == api.ClusterVersion { // no version has risen, so a rollback needs no hold
+		e2e.RestartAs(c.Node(1), old)
+	}
 	checkData(c.Node(1))
 	t.Logf("%d rounds over HTTP, %d of Redis commands", load.rounds.Load(), redis.rounds)
 }
@@ -192,7 +199,11 @@ func TestHoldUpgrades(t *testing.T) {
 	e2e.RestartAs(held, proc.Binary(t))
 	awaitClusterVersion(c, api.ClusterVersion)
 	e2e.RestartAs(held, proc.Binary(t), holdFlag)
-	warningtest.Expect(t, warning.HoldTooLate, watched)
+	message = warningtest.Expect(t, warning.HoldTooLate, watched)
+	if !strings.Contains(message, "release 0.6 cannot read") ||
+		!strings.Contains(message, "still roll back to release 0.7") {
+		t.Errorf("the warning does not name the releases to which a rollback is possible: %s", message)
+	}
 	warningtest.ExpectGone(t, warning.UpgradesHeld, watched)
 	joiner := c.Add("--join", "--cluster", free.Peer)
 	joiner.Start(holdFlag)
@@ -214,7 +225,7 @@ func wantMovesAtQuota(t *testing.T, n *proc.Node) {
 	e2e.MustCall(t, "PUT", n.URL()+"/v1/settings", "raise", `{"max_data_bytes":0}`)
 }
 
-// A new cluster is held at the version of the previous release.
+// A new cluster is held at the previous cluster version.
 func TestHoldUpgradesInOptions(t *testing.T) {
 	t.Parallel()
 	ports := proc.FreePorts(t, 2)
