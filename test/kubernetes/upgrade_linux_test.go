@@ -21,7 +21,7 @@ func TestUpgrade(t *testing.T) {
 	o.set("NEW_IMAGE", currentImage)
 	o.install("")
 	o.awaitVoters(3)
-	o.awaitClusterVersion(7)
+	o.awaitClusterVersion(8)
 	steps := o.manual("Upgrade")
 	upgrade, rollback, finish := steps[0], steps[1], steps[2]
 
@@ -29,8 +29,8 @@ func TestUpgrade(t *testing.T) {
 		name, script, image string
 		version             int
 	}{
-		{"upgrade from 0.6", upgrade, currentImage, 7},
-		{"rollback", rollback, releasedImage, 7},
+		{"upgrade from 0.7", upgrade, currentImage, 8},
+		{"rollback", rollback, releasedImage, 8},
 		{"upgrade and finish", upgrade + finish, currentImage, 8},
 	} {
 		l := o.startLoad()
@@ -71,7 +71,7 @@ func TestManifest(t *testing.T) {
 			/^      affinity:/,/^      securityContext:/{/^      securityContext:/!d}' $1; }
 		fit $REPOSITORY/test/kubernetes/testdata/kubernetes-0.6.yaml > deploy/kubernetes.yaml
 		fit $REPOSITORY/deploy/kubernetes.yaml > new.yaml`)
-	o.set("IMAGE", releasedImage)
+	o.set("IMAGE", image06)
 	o.run(o.manual("Without Helm")[0])
 	o.connect()
 	o.await(`drystone status --check`)
