@@ -65,6 +65,7 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 	case p.cluster == "":
 		p.cluster = s.ClusterID
 	case p.cluster != s.ClusterID:
+		e.isForeign = true
 		return &Error{
 			Code: CodeOtherCluster, Title: "The node belongs to another cluster", Endpoint: e.url,
 			Detail: fmt.Sprintf("%s belongs to cluster %s, but this client uses cluster %s.", e.url,
@@ -76,6 +77,10 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 	}
 	e.node, e.member = s.NodeID, time.Now()
 	e.advertised = s.advertised()
+	e.isForeign = false
+	if !e.given || strings.HasSuffix(e.url, "://"+e.advertised) {
+		p.sharesNetwork = true
+	}
 	p.retention = s.retention()
 	if e.given && s.isCurrent() {
 		p.givenFails = false
@@ -129,7 +134,7 @@ func (c *Client) Retention() time.Duration {
 
 // Advertised returns the URLs that the members advertise, including non-voters, as of the client's
 // latest information. It sends no request. It returns nil until a node has responded, and with
-// Options.Fixed.
+// Options.Fixed. The URLs may belong to another network, as when the client uses a tunnel.
 func (c *Client) Advertised() []string {
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()
@@ -139,11 +144,18 @@ func (c *Client) Advertised() []string {
 // Fallbacks returns the URLs of the discovered endpoints if one of Options.Endpoints has failed,
 // and none has been in service since. Otherwise it returns nil. Another process that was given the
 // same endpoints may need the fallbacks to reach the cluster.
+//
+// That process cannot tell this cluster from another one, and behind a tunnel the members'
+// addresses may lead to another. So there are no fallbacks until a member has answered at an
+// advertised address, and an address at which another cluster has answered is left out.
 func (c *Client) Fallbacks() (urls []string) {
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()
+	if !c.pool.givenFails || !c.pool.sharesNetwork {
+		return nil
+	}
 	for _, e := range c.pool.all {
-		if c.pool.givenFails && !e.given {
+		if !e.given && !e.isForeign {
 			urls = append(urls, e.url)
 		}
 	}

@@ -21,6 +21,7 @@ type endpoint struct {
 	node         uint64    // the node that answered there; 0: not known
 	advertised   string    // the address that this node advertised then; "": not known
 	wasNode      bool      // a node has answered at url
+	isForeign    bool      // the last node that answered there belongs to another cluster
 	resolved     time.Time // when name was last looked up
 	rediscovered time.Time // see mayRediscover
 
@@ -53,6 +54,9 @@ type pool struct {
 
 	advertised []string // see Client.Advertised
 	givenFails bool     // a given endpoint has failed, and none has been in service since
+
+	// A member has answered at an advertised address, so those addresses belong to this network.
+	sharesNetwork bool
 
 	retention time.Duration // of the answers to keys; 0: not told yet
 }

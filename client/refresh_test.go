@@ -243,6 +243,30 @@ func TestFallbacksLastWhileGivenEndpointFails(t *testing.T) {
 	})
 }
 
+// The client reaches its cluster through a tunnel. Here, the advertised address b:1 belongs to
+// another cluster, and c:1 becomes reachable only later.
+func TestFallbacksOmitAnotherNetwork(t *testing.T) {
+	m := newMovingCluster("a:1", "b:1", "c:1")
+	m.ids["tunnel:1"] = 1
+	m.setState("c:1", "silent")
+	h := hosts{"tunnel:1": m.serve, "c:1": m.serve, "b:1": func(*http.Request) *http.Response {
+		return told(200, `{"cluster_id":"other","node_id":2,"health":"ok"}`)
+	}}
+	inVirtualTime(t, h, Options{Endpoints: []string{"tunnel:1"}}, func(t *testing.T, c *Client) {
+		wantPushAt(t, c, "tunnel:1")
+		m.setState("tunnel:1", "silent")
+		time.Sleep(time.Hour)
+		if got := c.Fallbacks(); got != nil {
+			t.Errorf("no member has answered at its address, and the fallbacks are %q", got)
+		}
+		m.setState("c:1", "")
+		time.Sleep(time.Hour)
+		if got, want := c.Fallbacks(), []string{"http://c:1"}; !slices.Equal(got, want) {
+			t.Errorf("the fallbacks are %q, want %q", got, want)
+		}
+	})
+}
+
 func TestAdvertisedHasNonVoters(t *testing.T) {
 	c := newClient(t, soon, "alias:1")
 	c.pool.follow("http", []Member{

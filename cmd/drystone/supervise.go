@@ -27,7 +27,9 @@ survive: in a script, use "timeout --foreground" instead of "timeout".`
 	childClusterHelp = `If the command calls drystone, it reaches the same cluster, with the same token
 and TLS files. To direct those calls to a second cluster, give the first in
 --endpoints and the second in DRYSTONE_ENDPOINTS. The command then inherits that
-variable, DRYSTONE_TOKEN, DRYSTONE_CA and DRYSTONE_CLIENT_CERT unchanged.`
+variable, DRYSTONE_TOKEN, DRYSTONE_CA and DRYSTONE_CLIENT_CERT unchanged. The two
+count as one cluster if they share an address, or if the cluster of --endpoints
+advertises an address of each.`
 )
 
 // This file has what work and lock share. Package child supervises their commands.

@@ -68,7 +68,13 @@ func (e *Environment) namesOtherNodes() bool {
 	if len(inherited) == 0 || e.isShared.Load() {
 		return false
 	}
-	if !sharesNode(inherited, slices.Concat(e.servers, e.client.Advertised())) {
+	// Advertised addresses may belong to another network, as when the client uses a tunnel. Here
+	// they may then lead to another cluster. They count only if the client was given one of them.
+	known := e.servers
+	if advertised := e.client.Advertised(); sharesNode(e.servers, advertised) {
+		known = slices.Concat(known, advertised)
+	}
+	if !sharesNode(inherited, known) {
 		return true
 	}
 	e.isShared.Store(true)
