@@ -1,0 +1,27 @@
+package upgrade
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+)
+
+// A founder of 0.7 confirms no lineup: it forms the cluster as soon as it has met all founders.
+func TestFoundingBeside07(t *testing.T) {
+	for olds := 1; olds <= 2; olds++ {
+		t.Run(fmt.Sprint(olds, " of 3"), func(t *testing.T) {
+			c := proc.New(t, proc.Options{})
+			for _, n := range c.Nodes[:olds] {
+				n.Upgrade(proc.ReleasedAt(t, proc.Release07).Binary)
+			}
+			for _, n := range c.Nodes {
+				n.Start()
+			}
+			c.WaitReady()
+			for _, n := range c.Nodes {
+				awaitMembers(t, n, []recordedMember{{1, "", "voter"}, {2, "", "voter"}, {3, "", "voter"}})
+			}
+		})
+	}
+}
