@@ -61,8 +61,8 @@ type Entry struct {
 	// missing [Log.UseFreeze]. The loop may answer either.
 	//
 	// After [OpenDiskLog], the state is needed only for a backup or another node. Restore gets it as a
-	// stream, or no bytes for the empty state. The loop must store [Entry.Position] with the new
-	// state, and must have no position while the state is incomplete.
+	// *bufio.Reader, which has no bytes for the empty state. The loop must store [Entry.Position] with
+	// the new state, and must have no position while the state is incomplete.
 	Freeze func(write func(io.Writer) error)
 
 	// Flush follows each run of commands. The loop must commit them together with [Entry.Position],

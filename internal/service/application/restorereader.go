@@ -16,20 +16,31 @@ const maxTrailerBytes = 32
 
 var errLateRead = errors.New("Entry.Restore cannot be read after the loop's body has ended")
 
-// RestoreReader is the reader in Entry.Restore. It finds out whether the loop has taken the state.
+// RestoreReader is the reader in Entry.Restore, or behind it. It finds out whether the loop has
+// taken the state.
 type RestoreReader struct {
 	mu       sync.Mutex
 	from     *bufio.Reader
 	snapshot digest // of the bytes that from has read
-	read     int64  // by the loop
+	read     int64  // by the loop, or by buffered
 	revoked  bool
+
+	buffered *bufio.Reader // see Buffered; may be nil
 }
 
 // NewRestoreReader returns a reader of the program's part of a snapshot.
 func NewRestoreReader(from io.Reader) *RestoreReader {
 	r := &RestoreReader{}
-	r.from = bufio.NewReader(io.TeeReader(from, &r.snapshot))
+	// Released programs may rely on a Read that is short only at the end of a chunk.
+	r.from = bufio.NewReaderSize(io.TeeReader(from, &r.snapshot), chunkBytes)
 	return r
+}
+
+// Buffered returns a reader that the loop can get in place of r. The bytes that are left in its
+// buffer count as unread.
+func (r *RestoreReader) Buffered() *bufio.Reader {
+	r.buffered = bufio.NewReader(r)
+	return r.buffered
 }
 
 func (r *RestoreReader) Read(b []byte) (int, error) {
@@ -57,6 +68,11 @@ func (r *RestoreReader) ReadByte() (byte, error) {
 	return b, err
 }
 
+// WriteTo exists because released programs may assert that Entry.Restore is an io.WriterTo.
+func (r *RestoreReader) WriteTo(to io.Writer) (int64, error) {
+	return io.Copy(to, struct{ io.Reader }{r})
+}
+
 // Verify must be called after the loop's body has ended. It returns an error that wraps
 // statemachine.ErrNotRestored if the loop lacks the state, or the error of reading the snapshot.
 //
@@ -68,19 +84,24 @@ func (r *RestoreReader) Verify(save func(io.Writer) error) error {
 	r.mu.Lock()
 	r.revoked = true
 	r.mu.Unlock()
-	unread, err := io.Copy(io.Discard, r.from)
-	if err != nil || unread == 0 || r.read > 0 && unread <= maxTrailerBytes {
+	_, err := io.Copy(io.Discard, r.from)
+	read := r.read
+	if r.buffered != nil {
+		read -= int64(r.buffered.Buffered())
+	}
+	unread := r.snapshot.size - read
+	if err != nil || unread == 0 || read > 0 && unread <= maxTrailerBytes {
 		return err
 	}
 	var state digest
 	err = save(&state)
 	isEqual := err == nil && state == r.snapshot
 	hasShrunk := err == nil && state.size <= r.snapshot.size-unread/2
-	if isEqual || r.read > 0 && !hasShrunk {
+	if isEqual || read > 0 && !hasShrunk {
 		return nil
 	}
 	return fmt.Errorf("%w: it read %d of the %d bytes of Entry.Restore, and must read all of them "+
-		"before its body ends", statemachine.ErrNotRestored, r.read, r.snapshot.size)
+		"before its body ends", statemachine.ErrNotRestored, read, r.snapshot.size)
 }
 
 // digest is the size and the checksum of the bytes that are written to it.

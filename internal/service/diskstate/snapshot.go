@@ -134,7 +134,7 @@ func (m *Machine) replace(op uint64, state io.Reader) error {
 	}
 	m.at, m.given, m.replayed = position{owner: m.owner, op: op}, false, nil
 	reader := application.NewRestoreReader(state)
-	m.store(application.LogTask{Restore: reader})
+	m.store(application.LogTask{Restore: reader.Buffered()})
 	return reader.Verify(func(to io.Writer) error {
 		_, err := m.views.Freeze(m.loop, nil, &m.mistake).WriteTo(to)
 		return err
