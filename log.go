@@ -38,6 +38,10 @@ type Log struct {
 // keeps its log, and saves no further snapshot. The node of [OpenDiskLog] stops after an unread
 // Restore.
 //
+// Write at least one byte to Save, even for an empty state. The node cannot tell no bytes from a
+// mistake, so it warns, and postpones its snapshot for as long as it has space for the log. After
+// that, and for a backup, the state counts as empty.
+//
 // Unless the setting max_data_bytes is 0, the node of [OpenLog] also uses Save or Freeze to measure
 // the state. Those entries then come more often than snapshots: after writes, and at most once a
 // second unless the limit is near. The node pauses between them for 5 to 20 times as long as the
@@ -80,17 +84,17 @@ type Entry struct {
 // and without a call the result is empty. Reply panics after [Entry.Position], which includes the
 // result. After the loop's body has ended, it has no effect but a line in the node's log.
 //
-// Only a command has a result. An entry with Save that gets a Reply and no bytes is a failed
-// snapshot, because the loop has probably taken it for a command.
+// Only a command has a result. An entry with Save that gets a result that is not empty, and no
+// bytes, is a failed snapshot, because the loop has probably taken it for a command.
+//
+// The nodes compare their results, so the result of a command must not change between releases of
+// the program. Reply with a code, and let the proposer turn it into a message.
 func (e *Entry) Reply(result []byte) {
 	if e.positioned {
 		panic("drystone: Entry.Reply must be called before Entry.Position")
 	}
 	if e.loop != nil && !e.loop.checkReply(e) {
 		return
-	}
-	if result == nil && e.Save != nil {
-		result = []byte{} // see application.LogLoop.Deliver
 	}
 	e.reply = result
 }
@@ -100,9 +104,15 @@ func (e *Entry) Reply(result []byte) {
 // returned, and the entry counts as not applied: the loop gets it again after a restart, unless it
 // has stored the entry's [Entry.Position]. Callers that wait for the entry get [ErrUnknown].
 //
-// Fail may be called from any goroutine, also after the body has ended. Only the first error
-// counts. To refuse a bad command, use [Entry.Reply] instead: every node would fail at that
-// command.
+// Within the body of an entry with Save, or with the Freeze of [OpenLog], Fail only fails that
+// snapshot or measurement. The node then warns, keeps its log, and tries again later.
+//
+// Fail may be called from any goroutine. After the body has ended, it always stops the node. Only
+// the first error counts.
+//
+// Call Fail for a well-formed command of a later format version, which only a newer release of the
+// program can apply. Refuse any other bad command with [Entry.Reply], because every node would fail
+// at that command.
 func (e *Entry) Fail(err error) {
 	if e.loop == nil {
 		return
@@ -110,7 +120,10 @@ func (e *Entry) Fail(err error) {
 	if err == nil {
 		err = errors.New("Entry.Fail was called without an error")
 	}
-	e.loop.stop(fmt.Errorf("the loop over Log.Committed has failed: %w", err))
+	err = fmt.Errorf("the loop over Log.Committed has failed: %w", err)
+	if !e.loop.saving.fail(e, err) {
+		e.loop.stop(err)
+	}
 }
 
 // OpenLog starts a node whose state the caller manages. The caller must then run a loop over

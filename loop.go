@@ -37,6 +37,7 @@ type loop struct {
 
 	failure atomic.Pointer[error] // see stop
 	failing chan struct{}         // closed when failure is set
+	saving  savingBody
 
 	log       *slog.Logger
 	worksDone atomic.Uint32 // see checkReply
@@ -145,9 +146,15 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	e.loop = l
 	e.work = l.worksDone.Load()
 	l.current = e
+	if task.Fail != nil {
+		l.saving.begin(e)
+	}
 	more := l.body(e)
 	l.current = nil
 	e.position = nil
+	if task.Fail != nil {
+		l.endSaving(task, more)
+	}
 	if l.failed != nil {
 		panic(l.failed)
 	}
@@ -162,6 +169,53 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 		}
 	}
 	panic(errLoopEnded)
+}
+
+// endSaving passes on the error of Entry.Fail, after the body of a task that has Fail. If the
+// program has left its loop, the node stops in any case, and that error is the cause.
+func (l *loop) endSaving(task application.LogTask, more bool) {
+	switch err := l.saving.end(); {
+	case err != nil && more:
+		task.Fail(err)
+	case err != nil:
+		l.stop(err)
+	}
+}
+
+// savingBody is the run of the loop's body in which Entry.Fail fails only a snapshot. It is safe
+// for concurrent use.
+type savingBody struct {
+	mu      sync.Mutex
+	running bool
+	work    uint32 // of the entry; a work has at most one entry with Save or Freeze
+	err     error
+}
+
+func (s *savingBody) begin(e *Entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running = true
+	s.work = e.work
+	s.err = nil
+}
+
+// fail reports whether the body is running for an entry, and if so records its first error.
+func (s *savingBody) fail(e *Entry, err error) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.running || e.work != s.work || e.Save == nil && e.Freeze == nil {
+		return false
+	}
+	s.err = cmp.Or(s.err, err)
+	return true
+}
+
+// end returns the error that fail has recorded, or nil.
+func (s *savingBody) end() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running = false
+	return s.err
 }
 
 // Fail makes the current Deliver panic with an error, once the body has returned.

@@ -20,7 +20,8 @@ type applier struct {
 	remeasure *time.Timer         // wakes the applier when a measurement is due
 
 	encoder       encoderHealth
-	snapshotRetry *time.Timer // wakes the applier when a failed snapshot is due again
+	snapshotRetry *time.Timer   // wakes the applier when a failed snapshot is due again
+	emptyIndex    atomic.Uint64 // of the last snapshot that got no bytes, saved or not; 0: none
 
 	stopMeasuring func()         // cancels the last measurement; may be nil
 	measuring     sync.WaitGroup // done when that measurement has freed its copy of the state

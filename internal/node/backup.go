@@ -36,6 +36,9 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 		Applied: func() uint64 { return n.point.Load().Point.Index },
 	})
 	frozen := a.State.SnapshotOnce()
+	if a.savedNothing() {
+		a.logEmpty("backup", at.Index)
+	}
 	if a.traits.Builtin {
 		frozen = n.Spool(frozen)
 	}

@@ -2,6 +2,7 @@ package framework
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"strings"
 	"sync"
@@ -48,13 +49,36 @@ type loopMistake struct {
 var loopMistakes = map[string]loopMistake{
 	"Save gets a reply": {false, func(_ *text, e *drystone.Entry) bool {
 		if e.Save != nil {
-			e.Reply(nil)
+			e.Reply([]byte("unknown command"))
 		}
 		return e.Save != nil
 	}, "took an entry with Save for a command"},
+	"Save is skipped": {false, func(_ *text, e *drystone.Entry) bool {
+		return e.Save != nil
+	}, "at least one byte"},
+	"Save gets an empty write and an empty reply": {false, func(_ *text, e *drystone.Entry) bool {
+		if e.Save != nil {
+			e.Save.Write(nil)
+			e.Reply([]byte{})
+		}
+		return e.Save != nil
+	}, "at least one byte"},
+	"Save fails halfway": {false, func(x *text, e *drystone.Entry) bool {
+		if e.Save != nil {
+			e.Save.Write(x.state[:1])
+			e.Fail(errors.New("cannot encode it"))
+		}
+		return e.Save != nil
+	}, "cannot encode it"},
+	"Freeze fails": {true, func(_ *text, e *drystone.Entry) bool {
+		if e.Freeze != nil {
+			e.Fail(errors.New("cannot copy it"))
+		}
+		return e.Freeze != nil
+	}, "cannot copy it"},
 	"UseFreeze is missing": {false, func(_ *text, e *drystone.Entry) bool {
 		return e.Save != nil && e.Freeze == nil
-	}, "Log.UseFreeze"},
+	}, "must call Log.UseFreeze"},
 	"Save is written late": {false, func(x *text, e *drystone.Entry) bool {
 		if e.Save != nil {
 			time.AfterFunc(time.Millisecond, func() { e.Save.Write([]byte("late")) })
@@ -148,12 +172,6 @@ func TestLoopMistakeIsAWarningWithoutSnapshot(t *testing.T) {
 func TestCorrectLoopsAreNoMistake(t *testing.T) {
 	padding := make([]byte, 1000)
 	for name, body := range map[string]func(*drystone.Entry){
-		"an empty state": ignoreEntry,
-		"an empty state that it can also freeze": func(e *drystone.Entry) {
-			if e.Freeze != nil {
-				e.Freeze(func(io.Writer) error { return nil })
-			}
-		},
 		"a constant state, and a reply to every entry": func(e *drystone.Entry) {
 			e.Reply(nil)
 			if e.Save != nil {

@@ -40,6 +40,7 @@ var (
 	LogSinceSnapshot  = Share{1, 16} // makes the next snapshot due
 	LogDuringSnapshot = Share{1, 32} // by which a follower's log may outrun its snapshot
 	WriteReserve      = Share{1, 32} // for small writes while a service cannot save its state
+	PostponedLog      = Share{1, 3}  // ends the postponement of a snapshot that got no bytes
 	RetainedLog       = Share{1, 6}  // for followers that catch up
 
 	// Clients.

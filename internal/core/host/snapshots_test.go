@@ -200,3 +200,53 @@ func TestSnapshotDelaysWrites(t *testing.T) {
 		expect("at the end", false)
 	}
 }
+
+func TestPostponedSnapshotWaitsForAnEntryAndABackoff(t *testing.T) {
+	s := Snapshots{Due: LogSize{Entries: 10, Bytes: 1000}}
+	first, later := LogSize{Entries: 10, Bytes: 10}, LogSize{Entries: 11, Bytes: 11}
+	if !s.Begin(0, first, DiskSpace{}) {
+		t.Fatal("no snapshot is due")
+	}
+	end := s.Postpone(0)
+	if s.Begin(end, first, DiskSpace{}) || s.Begin(end-1, later, DiskSpace{}) {
+		t.Error("a snapshot begins without a new entry, or during the backoff")
+	}
+	if !s.Begin(end, later, DiskSpace{}) {
+		t.Error("no snapshot begins after both")
+	}
+}
+
+func TestPostponedSnapshotBeginsBeforeWritesAreRefused(t *testing.T) {
+	const memory, segment = 960 << 20, 64 << 20
+	for name, c := range map[string]struct {
+		log, live, free int64
+		full            Use
+		awaited, begins bool
+	}{
+		"enough space":                      {log: memory / 4, live: memory / 3, free: 1 << 30},
+		"the free space is not known":       {log: memory / 4},
+		"the log takes a third of the heap": {log: memory / 3, begins: true},
+		"the heap is low":                   {log: memory / 16, live: memory / 2, begins: true},
+		"the program has filled the heap":   {log: memory / 17, live: memory / 2},
+		"the disk is nearly full":           {log: segment, free: 3 * segment, begins: true},
+		"no segment can be freed":           {log: segment - 1, free: 3 * segment},
+		"the disk is full":                  {log: 1, full: ForSpare, begins: true},
+		"a follower needs a snapshot":       {log: 1, awaited: true, begins: true},
+	} {
+		s := Snapshots{Due: LogSize{Entries: 1}, Heap: health.Heap{Live: c.live, Limit: memory}}
+		applied := LogSize{Entries: 1, Bytes: c.log, HeapBytes: c.log}
+		disk := DiskSpace{Segment: segment, free: c.free, full: c.full}
+		s.Begin(0, applied, disk)
+		s.Postpone(0)
+		if c.awaited {
+			s.DamagedForFollower()
+		}
+		if s.MustCompact(disk) != c.begins || s.Begin(1, applied, disk) != c.begins {
+			t.Errorf("%s: want %t", name, c.begins)
+		}
+		s.End(1, 100, false, DiskSpace{})
+		if s.MustCompact(disk) {
+			t.Errorf("%s: the log must be compacted again after a snapshot", name)
+		}
+	}
+}

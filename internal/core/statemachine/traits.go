@@ -70,6 +70,10 @@ type Traits struct {
 	// SnapshotOnce is like Machine.Snapshot, but its result is written at most once, and so can free
 	// its memory as it goes.
 	SnapshotOnce func() io.WriterTo
+	// SavedNothing reports whether the last Snapshot or Quota.Measure got no bytes from a program that
+	// has applied commands. Its state may be empty, or the program has failed to write it, so the node
+	// postpones that snapshot. Any goroutine may call SavedNothing.
+	SavedNothing func() bool
 	// Discard drops the data. Restore is called next.
 	Discard func()
 	// Prefetch loads the data for the next requests of a batch into the CPU's cache. It returns how

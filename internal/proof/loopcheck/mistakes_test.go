@@ -22,7 +22,7 @@ func TestMistakesOfLoops(t *testing.T) {
 	unread := inMemory{silent: true, restore: func(*state, io.Reader) error { return nil }}
 	expectFaults(t, map[string]fault{
 		"Save taken for a command": {
-			looping(func(e *drystone.Entry) { e.Reply(nil) }), []string{"Save for a command"},
+			looping(func(e *drystone.Entry) { e.Reply([]byte("ok")) }), []string{"Save for a command"},
 		},
 		"unread Restore": {unread.run, []string{"at the Restore", "it read 0 of"}},
 		"Fail": {

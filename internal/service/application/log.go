@@ -31,8 +31,9 @@ type LogMachine struct {
 	results    uint64        // running hash of all commands and their results
 	savedBytes atomic.Uint64 // see statemachine.Quota.SavedBytes
 
-	mistake       Mistake
-	ignoresFreeze bool // see checkEmptyState
+	mistake      Mistake
+	hasCommands  bool        // the state includes a command
+	savedNothing atomic.Bool // see statemachine.Traits.SavedNothing
 }
 
 // LogLoop is the user's loop over Log.Committed.
@@ -41,7 +42,7 @@ type LogLoop interface {
 	// work panics with an error.
 	Run(work func()) error
 	// Deliver runs the loop's body for a task. It must be called within Run. It panics with an error
-	// if the loop ends. The reply to Save is nil only if the loop has not called Entry.Reply.
+	// if the loop ends.
 	Deliver(LogTask) (reply []byte)
 	// Fail makes the current Deliver panic with an error, once the loop's body has returned.
 	Fail(error)
@@ -57,6 +58,10 @@ type LogTask struct {
 	Flush    bool
 	Freeze   func(write func(io.Writer) error)
 	Position func(reply []byte) []byte
+
+	// Fail, unless nil, receives the error of an Entry.Fail within the loop's body, which then does
+	// not stop the node. Deliver calls it before it returns.
+	Fail func(error)
 }
 
 var (
@@ -115,6 +120,7 @@ var Sync = operation.Description{
 func (m *LogMachine) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	reply := m.Loop.Deliver(LogTask{Index: ctx.Index, Command: bytes.Clone(command)})
 	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
+	m.hasCommands = true
 	return statemachine.Outcome{Reply: reply}
 }
 
@@ -133,6 +139,7 @@ func (m *LogMachine) Traits() statemachine.Traits {
 		Hashing: statemachine.Hashing{Hash: m.Hash, Compared: true},
 		Quota:   statemachine.Quota{Measure: m.Measure, SavedBytes: m.savedBytes.Load},
 		Frees:   m.Frees, Run: m.Run, Lists: true, Warnings: m.mistake.Warnings,
+		SavedNothing: m.savedNothing.Load,
 	}
 }
 
@@ -146,13 +153,12 @@ func (m *LogMachine) Snapshot() io.WriterTo {
 	saved := &chunkBuffer{}
 	_, _ = saved.Write(head) // cannot fail
 	var frozen io.WriterTo
-	var isSilent bool
-	m.Run(func() { frozen, isSilent = m.freezeOrSave(head, saved) })
-	if isSilent {
-		if err := m.checkEmptyState(); err != nil {
-			return failedView{err}
-		}
+	var isEmpty bool
+	m.Run(func() { frozen, isEmpty = m.freezeOrSave(head, saved) })
+	if isEmpty {
+		frozen, isEmpty = m.probe(saved)
 	}
+	m.savedNothing.Store(isEmpty && m.hasCommands)
 	if frozen != nil {
 		return logSnapshot{frozen, m}
 	}
@@ -160,20 +166,26 @@ func (m *LogMachine) Snapshot() io.WriterTo {
 }
 
 // freezeOrSave returns a snapshot of head and a view of the loop's state. If the loop does not use
-// Entry.Freeze, it has the loop write its state to a writer, and returns nil, or after a mistake a
-// snapshot that fails. isSilent is that of save. It must be called within Run.
-func (m *LogMachine) freezeOrSave(head []byte, to io.Writer) (frozen io.WriterTo, isSilent bool) {
+// Entry.Freeze, it has the loop write its state to a writer, and returns nil. After a mistake or
+// Entry.Fail it returns a snapshot that fails. isEmpty is true if Save got no bytes, and did not
+// fail. freezeOrSave must be called within Run.
+func (m *LogMachine) freezeOrSave(head []byte, to io.Writer) (frozen io.WriterTo, isEmpty bool) {
 	if err := m.mistake.snapshotError(); err != nil {
 		return failedView{err}, false
 	}
+	loop := &snapshotLoop{LogLoop: m.Loop}
 	if views := m.Views(); views != nil {
-		return views.Freeze(m.Loop, head, &m.mistake), false
+		view := views.freeze(loop, head, &m.mistake)
+		if loop.err != nil {
+			view.discard()
+			return failedView{loop.err}, false
+		}
+		return view, false
 	}
-	isSilent, err := m.save(to)
-	if err != nil {
-		return failedView{err}, false
-	}
-	return nil, isSilent
+	lent := &lentWriter{to: to}
+	loop.Deliver(LogTask{Save: lent})
+	lent.revoke(&m.mistake)
+	return loop.judgeSave(lent.written)
 }
 
 // logSnapshot is the snapshot of a LogMachine. It records the size of the program's state.
@@ -197,7 +209,9 @@ func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
 func (m *LogMachine) Measure() func(canceled func() error) (uint64, error) {
 	var counter byteCounter
 	var frozen io.WriterTo
-	m.Run(func() { frozen, _ = m.freezeOrSave(nil, &counter) })
+	var isEmpty bool
+	m.Run(func() { frozen, isEmpty = m.freezeOrSave(nil, &counter) })
+	m.savedNothing.Store(isEmpty && m.hasCommands)
 	return func(canceled func() error) (size uint64, err error) {
 		if frozen != nil {
 			counter.canceled = canceled
@@ -235,7 +249,9 @@ func (m *LogMachine) Restore(from io.Reader) error {
 		return err
 	}
 	m.results = binary.LittleEndian.Uint64(results[:])
+	m.hasCommands = m.results != 0
 	m.savedBytes.Store(uint64(size))
+	m.savedNothing.Store(false)
 	return nil
 }
 

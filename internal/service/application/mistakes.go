@@ -13,6 +13,9 @@ import (
 // A snapshot lets the node drop its log, so one that lacks a part of the state loses that part for
 // good. If a loop over Log.Committed seems to give such a snapshot, the snapshot fails. The node
 // then keeps its earlier snapshots and its log, from which a fixed program gets the whole state.
+//
+// A Save that gets no bytes may be a mistake or an empty state. The machine reports it by
+// statemachine.Traits.SavedNothing, and the node keeps its log for as long as it can.
 
 var (
 	errSaveTakenForCommand = &statemachine.EncoderError{Cause: "the loop over Log.Committed took an " +
@@ -52,7 +55,6 @@ type lentWriter struct {
 	mu      sync.Mutex
 	to      io.Writer // nil after revoke
 	mistake *Mistake  // records a write after revoke; may be nil
-	used    bool      // Write was called
 	written int64
 }
 
@@ -66,7 +68,6 @@ func (w *lentWriter) Write(b []byte) (int, error) {
 		return 0, errLateWrite
 	}
 	n, err := w.to.Write(b)
-	w.used = true
 	w.written += int64(n)
 	return n, err
 }
@@ -82,33 +83,46 @@ func (w *lentWriter) revoke(mistake *Mistake) {
 	}
 }
 
-// save has the loop write its state. It must be called within LogLoop.Run. isSilent is true if the
-// loop has neither written nor replied.
-func (m *LogMachine) save(to io.Writer) (isSilent bool, err error) {
-	lent := &lentWriter{to: to}
-	reply := m.Loop.Deliver(LogTask{Save: lent})
-	lent.revoke(&m.mistake)
-	if reply != nil && lent.written == 0 {
-		return false, errSaveTakenForCommand
-	}
-	return !lent.used, nil
+// snapshotLoop delivers one entry with Save or Freeze to the loop of a LogMachine, and records the
+// loop's response.
+type snapshotLoop struct {
+	LogLoop
+	hasReply bool
+	err      error // of Entry.Fail
 }
 
-// checkEmptyState returns an error if a loop that was silent about Save has a state all the same,
-// because it expects Freeze. To find out, it offers the loop both, until the loop has ignored
-// Freeze.
-func (m *LogMachine) checkEmptyState() error {
-	if m.ignoresFreeze {
-		return nil
+func (l *snapshotLoop) Deliver(task LogTask) []byte {
+	task.Fail = func(err error) { l.err = &statemachine.EncoderError{Cause: err.Error()} }
+	reply := l.LogLoop.Deliver(task)
+	l.hasReply = len(reply) > 0
+	return reply
+}
+
+// judgeSave returns the results of freezeOrSave for a Save that got so many bytes.
+func (l *snapshotLoop) judgeSave(written int64) (failed io.WriterTo, isEmpty bool) {
+	switch {
+	case l.err != nil:
+		return failedView{l.err}, false
+	case l.hasReply && written == 0:
+		return failedView{errSaveTakenForCommand}, false
 	}
+	return nil, written == 0
+}
+
+// probe offers both Save and Freeze to a loop that has written nothing to Save. The snapshot fails
+// if the loop has a state all the same, because it expects Freeze. The results are those of
+// freezeOrSave.
+func (m *LogMachine) probe(to io.Writer) (failed io.WriterTo, isEmpty bool) {
+	loop, lent := &snapshotLoop{LogLoop: m.Loop}, &lentWriter{to: to}
 	var write func(io.Writer) error
-	m.Run(func() { write = requestView(m.Loop, LogTask{Save: io.Discard}) })
-	if write == nil {
-		m.ignoresFreeze = true
-		return nil
+	m.Run(func() {
+		write = requestView(loop, LogTask{Save: lent})
+		lent.revoke(&m.mistake)
+	})
+	if write != nil {
+		if written, err := statemachine.Encode(io.Discard, write); written > 0 || err != nil {
+			return failedView{errSaveTakenForCommand}, false
+		}
 	}
-	if written, err := statemachine.Encode(io.Discard, write); written > 0 || err != nil {
-		return errSaveTakenForCommand
-	}
-	return nil
+	return loop.judgeSave(lent.written)
 }

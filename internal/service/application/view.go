@@ -100,6 +100,10 @@ type Views struct {
 // state. The snapshot can be written once, and fails after a mistake of the loop. Freeze must be
 // called within LogLoop.Run.
 func (all *Views) Freeze(loop LogLoop, head []byte, mistake *Mistake) io.WriterTo {
+	return all.freeze(loop, head, mistake)
+}
+
+func (all *Views) freeze(loop LogLoop, head []byte, mistake *Mistake) *viewSnapshot {
 	v := &view{write: requestView(loop, LogTask{}), head: head, mistake: mistake, relay: newRelay()}
 	if v.write == nil {
 		v.write = func(io.Writer) error { return errNoFreeze }
@@ -147,6 +151,9 @@ type viewSnapshot struct {
 	view  *view
 	views *Views
 }
+
+// discard releases a snapshot that will not be written. It does not wait for the view's function.
+func (s *viewSnapshot) discard() { go s.views.release(s.view) }
 
 func (s *viewSnapshot) WriteTo(to io.Writer) (int64, error) {
 	defer runtime.KeepAlive(s)
