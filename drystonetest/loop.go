@@ -1,6 +1,8 @@
 package drystonetest
 
 import (
+	"fmt"
+	"os"
 	"testing"
 
 	"github.com/drystone-store/drystone"
@@ -9,8 +11,9 @@ import (
 
 // CheckLoop tests a program's own loop over [drystone.Log.Committed]. It applies the commands, in
 // order and then all once more, to about a hundred copies of the state, one copy after another. The
-// copies differ in their clocks and time zones, and in when they are saved, restored, restarted and
-// killed. CheckLoop starts no node, and takes about a second.
+// copies differ in their clocks and time zones, in which commands share an Entry.Index, and in when
+// they are saved, restored, restarted and killed. CheckLoop starts no node, and takes about a
+// second.
 //
 // It calls run at each start of a copy. run must create a new state, get the log from the [Copy],
 // and run the loop until that ends:
@@ -29,9 +32,13 @@ import (
 //
 // The test fails at the first reply that differs between two copies, with the command, both replies
 // and the likely cause: the clock, the order of a map, random numbers, a snapshot that lacks a part
-// of the state, a Restore that keeps old data, a function of Freeze that reads the live state, or a
-// position that is not stored with its changes. It also fails if the loop panics, ends early, or
-// takes more than 10 seconds for an entry.
+// of the state, a Restore that keeps old data, a function of Freeze that reads the live state, an
+// index that is taken for the ID of a command, or a position that is not stored with its changes.
+// It also fails if the loop panics, ends early, or takes more than 10 seconds for an entry.
+//
+// A test that passes prints a warning to standard error if the loop writes nothing to Save, or if
+// all replies are equal and the states are not compared. Run go test without a list of packages, or
+// with -v: otherwise it hides all output of a package that passes.
 //
 // CheckLoop finds only what the commands bring out. Give it each kind of command, with several keys
 // and with deletions. If the replies do not show the whole state, call [Copy.CompareState]. All
@@ -48,7 +55,10 @@ func CheckLoop[C ~string | ~[]byte](t *testing.T, run func(*Copy), commands ...C
 	}
 	notes, err := loopcheck.Check(t, func(p *loopcheck.Process) { run(&Copy{p.Dir, p}) }, log)
 	for _, note := range notes {
-		t.Log(note)
+		t.Log(note.Text)
+		if note.IsWarning && err == nil && !testing.Verbose() { // the log of the test stays hidden
+			fmt.Fprintf(os.Stderr, "%s: warning: %s\n", t.Name(), note.Text)
+		}
 	}
 	if err != nil {
 		t.Fatal(err)

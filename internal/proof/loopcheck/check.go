@@ -33,12 +33,18 @@ type checker struct {
 	snapshots map[int]snapshot // by the number of commands that they include
 	opaque    bool             // equal states have had snapshots with different bytes
 	replicas  int              // started so far
-	notes     []string
+	notes     []Note
+}
+
+// Note is a limit of a check, or a finding that is no fault.
+type Note struct {
+	Text      string
+	IsWarning bool // the user should change the program or its test
 }
 
 // Check runs a program on many replicas, and returns the first fault that it finds. The notes say
 // what it could not check.
-func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []string, err error) {
+func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []Note, err error) {
 	if len(commands) == 0 {
 		return nil, errors.New("CheckLoop has no commands to apply: pass some of each kind that " +
 			"the program proposes")
@@ -49,7 +55,7 @@ func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []str
 	}
 	for _, check := range []func() error{
 		c.recordReference, c.checkClocks, c.checkSnapshots, c.checkLateViews, c.checkOldData,
-		c.checkRestarts, c.checkRepeats, c.checkPauses,
+		c.checkRestarts, c.checkRepeats, c.checkSharedIndexes, c.checkPauses,
 	} {
 		if err := check(); err != nil {
 			return c.notes, err
@@ -86,7 +92,7 @@ func (c *checker) recordReference() error {
 	c.freezes = c.onDisk || r.process.log.Machine.Views() != nil
 	c.formatsState = r.process.format != nil
 	if !c.formatsState && c.reference.allEqual() {
-		c.note("all commands have the same reply, so CheckLoop sees little of the state: call " +
+		c.warn("all commands have the same reply, so CheckLoop sees little of the state: call " +
 			"Copy.CompareState")
 	}
 	return nil
@@ -130,9 +136,12 @@ func (c *checker) cuts() (cuts []int) {
 	return cuts
 }
 
-func (c *checker) note(text string) {
-	if !slices.Contains(c.notes, text) {
-		c.notes = append(c.notes, text)
+func (c *checker) note(text string) { c.addNote(Note{Text: text}) }
+func (c *checker) warn(text string) { c.addNote(Note{Text: text, IsWarning: true}) }
+
+func (c *checker) addNote(n Note) {
+	if !slices.Contains(c.notes, n) {
+		c.notes = append(c.notes, n)
 	}
 }
 

@@ -14,6 +14,8 @@ type point int
 func stateAfter(count int) point { return point(2 * count) }
 func replyTo(index int) point    { return point(2*index + 1) }
 
+func (p point) isReply() bool { return p%2 == 1 }
+
 // observations are the replies and the formatted states of one replica.
 type observations map[point]string
 
@@ -98,7 +100,7 @@ func tally(all []observations, at point, value string) (n int) {
 
 func (c *checker) reportAt(d difference, s scenario) error {
 	subject := "the state " + c.after(int(d.at/2))
-	if d.at%2 == 1 {
+	if d.at.isReply() {
 		subject = "the reply to " + c.command(int(d.at/2))
 	}
 	return report(subject, d.want, d.got, s)

@@ -386,7 +386,7 @@ func expectNote(t *testing.T, program func(*Process), want string) {
 	t.Helper()
 	notes, err := Check(t, program, commands)
 	if err != nil || !strings.Contains(fmt.Sprint(notes), want) {
-		t.Errorf("got the notes %q and the error %v, want a note with %q", notes, err, want)
+		t.Errorf("got the notes %v and the error %v, want a note with %q", notes, err, want)
 	}
 }
 

@@ -127,7 +127,8 @@ func (r *replica) stop() {
 func (r *replica) applyTo(count int) {
 	for r.err == nil && r.applied < count {
 		r.applyNext()
-		if r.disk == nil || r.scenario.stepwise || r.applied == count {
+		endsEntry := r.scenario.logIndex(r.applied) != r.scenario.logIndex(r.applied-1)
+		if r.disk == nil || r.scenario.stepwise && endsEntry || r.applied == count {
 			r.flush()
 		}
 	}
@@ -135,7 +136,7 @@ func (r *replica) applyTo(count int) {
 
 func (r *replica) applyNext() {
 	index, m, loop := r.applied, r.machine, r.process.log.Loop
-	ctx := &statemachine.Context{Index: uint64(index + 1), Op: uint64(index + 1)}
+	ctx := &statemachine.Context{Index: r.scenario.logIndex(index), Op: uint64(index + 1)}
 	var reply string
 	done := r.step("at "+r.checker.command(index), func() error {
 		return loop.Run(func() { reply = string(m.Apply(ctx, r.checker.log[index]).Reply) })
@@ -196,6 +197,9 @@ func (r *replica) freeze() *view {
 	})
 	if !done {
 		return &view{}
+	}
+	if savedNothing := m.Traits().SavedNothing; savedNothing != nil && savedNothing() {
+		r.checker.warn(warningEmptySave)
 	}
 	r.views = append(r.views, v)
 	return v

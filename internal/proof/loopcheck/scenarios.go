@@ -12,9 +12,22 @@ type scenario struct {
 
 	clock    time.Time      // at its start, in a bubble; zero for the real clock
 	zone     *time.Location // its time.Local, unless nil
-	stepwise bool           // a state on disk gets Flush after each command
+	stepwise bool           // a state on disk gets Flush after each log entry
+	pairing  *pairing       // gives the commands their Entry.Index, unless nil
 	play     func(*replica) // may be nil
 }
+
+// logIndex returns the Entry.Index of the command that follows a number of commands.
+func (s scenario) logIndex(count int) uint64 {
+	if s.pairing != nil {
+		return s.pairing.logIndex(count)
+	}
+	return uint64(count + 1)
+}
+
+const warningEmptySave = "the loop wrote nothing to Entry.Save after a command. A node cannot " +
+	"tell that from a mistake, so it warns and postpones its snapshots: save at least one byte, " +
+	"even for an empty state"
 
 var plain = scenario{story: "has only applied the commands", stepwise: true}
 
