@@ -18,8 +18,8 @@ func (n *Node) Members(ctx context.Context) (client.Members, error) {
 // AddMember adds the node that waits at the address peer: one that was started with [Options.Join]
 // and an empty Cluster. It is a learner when the call returns, and votes once it has caught up. If
 // id is 0, the node keeps its own ID, or gets one if it has only a name; the result's Added has the
-// ID. A call for a node that is a member changes nothing. The code is "member_exists" if another
-// data directory has the ID or the name.
+// ID. A call for a node that is a member changes nothing. The code is "member_exists"
+// ([client.CodeMemberExists]) if another data directory has the ID or the name.
 //
 // For any other node, AddMember only reserves the ID. Such a node also joins without this call, and
 // the code is then "member_exists". peer must be reachable, or "" if the node does not run yet.

@@ -68,6 +68,10 @@ const (
 	OutcomeUnknown    = "unknown"
 )
 
+// CodeMemberExists is the Error.Code of a change of members that a node refuses because a member
+// has the ID or the name, for example with another data directory.
+const CodeMemberExists = "member_exists"
+
 // Error codes that the client produces. All other codes come from the nodes.
 // docs/reference/errors.md describes them.
 const (

@@ -58,6 +58,7 @@ func TestConstantsOfClientMatchTheNode(t *testing.T) {
 		client.RoleFollower:        raft.Follower.String(),
 		client.RolePreCandidate:    raft.PreCandidate.String(),
 		client.RoleCandidate:       raft.Candidate.String(),
+		client.CodeMemberExists:    string(api.CodeMemberExists),
 		client.HealthOK:            string(api.HealthOK),
 		client.HealthBootstrapping: string(api.HealthBootstrapping),
 		client.HealthNoLeader:      string(api.HealthNoLeader),
