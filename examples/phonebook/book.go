@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"maps"
 	"sync"
@@ -41,11 +42,22 @@ func (b *book) follow(commands *drystone.Log) {
 	}
 }
 
-// apply replies with the previous number.
+// format is the latest version of commands that this release applies. A command without one has 0.
+const format = 0
+
+// apply replies with the previous number. It returns an error for a command of a later release.
 func (b *book) apply(e *drystone.Entry) error {
-	var c change
-	if err := json.Unmarshal(e.Command, &c); err != nil {
-		return err
+	var c struct {
+		Format int
+		change
+	}
+	err := json.Unmarshal(e.Command, &c)
+	if c.Format > format {
+		return fmt.Errorf("a command has format %d: start a newer release", c.Format)
+	}
+	if err != nil {
+		e.Reply([]byte("bad_command")) // the same in every release
+		return nil
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

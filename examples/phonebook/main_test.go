@@ -35,7 +35,8 @@ func TestLoop(t *testing.T) {
 		commands := c.OpenLog()
 		commands.UseFreeze()
 		b.follow(commands)
-	}, change{"anna", "1"}.encode(), change{"ben", "2"}.encode(), change{"anna", ""}.encode())
+	}, change{"anna", "1"}.encode(), change{"ben", "2"}.encode(), change{"anna", ""}.encode(),
+		[]byte("nonsense"))
 }
 
 // newCerts writes what a node needs of `drystone cert init`: a CA, and a tokens file.

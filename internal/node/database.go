@@ -49,10 +49,14 @@ func (n *member) recordDiverged(err error) error {
 	return n.adviseDiverged(err)
 }
 
+// changedReply is the first cause to rule out if a node with a loop has diverged.
+const changedReply = "A release of the program may have changed a reply, even only its wording " +
+	"(docs/guides/service-upgrades.md#a-program-with-a-log)"
+
 func (n *member) adviseDiverged(err error) error {
-	return fmt.Errorf("%w. The database was changed outside the loop, or a command is not "+
+	return fmt.Errorf("%w. %s. Or the database was changed outside the loop, or a command is not "+
 		"deterministic. Move the database away, and start the node without a position: it then gets "+
-		"the state anew. To start with this database all the same, delete %s", err,
+		"the state anew. To start with this database all the same, delete %s", err, changedReply,
 		filepath.Join(n.config.Dir, storage.DatabaseFaultName))
 }
 

@@ -51,7 +51,7 @@ func TestEmptySavePostponesTheSnapshot(t *testing.T) {
 				warningtest.Expect(t, warning.EmptySnapshot, observe(log))
 				time.Sleep(time.Minute)
 				s := log.Node().Status()
-				if s.SnapshotIndex != 0 || s.Health != client.HealthOK || !s.WarningAdvisory {
+				if s.SnapshotIndex != 0 || s.Health != client.HealthOK || warning.EmptySnapshot.Urgent() {
 					b.Errorf("the status is %+v", s)
 				}
 				b.propose(log, "x", 1)

@@ -56,7 +56,9 @@ func (o *ClusterView) advise(command string, dev bool) string {
 				"Restart the diverged nodes with a release that behaves as before. If a node still " +
 				"differs, let it rejoin with an empty data directory (`" + command + " member replace`)."
 		}
-		return "This is a bug in drystone. Keep all data directories, and report it."
+		return "In a program with a log, a release may have changed a reply: see " +
+			"docs/guides/service-upgrades.md#a-program-with-a-log. In the store, this is a bug in " +
+			"drystone. Keep all data directories, and report it."
 	case o.oldClusterWarning() != "":
 		return "" // the warning has the steps
 	case lost:

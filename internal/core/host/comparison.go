@@ -161,7 +161,8 @@ func (h *Host) judgeHashes() {
 	switch {
 	case !agreed && !c.split:
 		h.config.Membership.Log(health.Error, "the nodes have different states, and no majority agrees: "+
-			"this is a bug. Keep all data directories, and report it", "index", c.index)
+			"a release of a program with a log has changed a reply, or this is a bug. Keep all data "+
+			"directories, and report a bug", "index", c.index)
 	case agreed && c.split && common == own:
 		h.config.Membership.Log(health.Info, "state hashes match again on a majority of the nodes")
 	}
