@@ -42,7 +42,7 @@ func (w *world) planCarelessStart() {
 	*r = random{seed << 37}
 	first := r.below(w.plan.nodes)
 	one, another := w.hosts[first], w.hosts[(first+1)%w.plan.nodes]
-	if w.plan.nodes >= 3 && r.below(4) == 0 {
+	if w.plan.nodes >= 3 && r.below(3) == 0 {
 		w.planEarlyWipe(one, another)
 		return
 	}
@@ -62,8 +62,16 @@ func (w *world) planEarlyWipe(wiped, late *server) {
 	w.disturb(w.careless.random.between(500*ms, 2*second), func() {
 		w.reach(markFounderWiped)
 		w.wipeFounder(wiped)
-		late.gone = false
-		w.after(w.careless.random.spread(w.plan.serverMean), late, late.restart)
+		wiped.gone = true
+		w.startLater(late, w.careless.random.spread(200*ms))
+		w.startLater(wiped, w.careless.random.between(0, 3*second))
+	})
+}
+
+func (w *world) startLater(h *server, delay int64) {
+	w.disturb(delay, func() {
+		h.gone = false
+		h.restart()
 	})
 }
 
