@@ -36,7 +36,7 @@ func Read(dir disk.Dir, o Options, visit func(Record)) (*Log, Recovered, error) 
 	if err != nil {
 		return nil, Recovered{}, err
 	}
-	l := &Log{dir: dir, options: o, nextGen: s.mark.gen + 1, mark: s.mark}
+	l := &Log{dir: dir, options: o, mu: newMutex(), nextGen: s.mark.gen + 1, mark: s.mark}
 	l.terms.reset(0, 0)
 	r := replay{l: l, visit: visit}
 	if l.found, err = s.walk(r.onGroup); err != nil {

@@ -3,7 +3,6 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -76,7 +75,7 @@ type Log struct {
 	dir     disk.Dir
 	options Options
 
-	mu       sync.Mutex
+	mu       mutex
 	err      error // sticky: after a failed sync nobody knows what the disk holds
 	file     disk.File
 	segments []segment // oldest first; the last is the newest written to
