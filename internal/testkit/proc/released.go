@@ -3,7 +3,6 @@ package proc
 import (
 	"archive/tar"
 	"compress/gzip"
-	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -12,14 +11,34 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-//go:embed testdata/released/*/*.tar.gz
-var released embed.FS
+// releasedDir returns the directory with the archives of the releases. It is a module of its own,
+// which keeps it out of the download of this one.
+var releasedDir = sync.OnceValues(func() (string, error) {
+	const self = "github.com/drystone-store/drystone/internal/testkit/proc"
+	out, err := exec.Command("go", "list", "-find", "-f", "{{.Dir}}", self).Output()
+	return filepath.Join(strings.TrimSpace(string(out)), "testdata", "released"), err
+})
+
+// releasedArchives returns the archives of the releases. It skips the test in the module cache,
+// which does not have them.
+func releasedArchives(tb testing.TB) fs.FS {
+	tb.Helper()
+	dir, err := releasedDir()
+	if err != nil {
+		tb.Fatalf("find the data of the releases: %v", err)
+	}
+	if _, err := os.Stat(dir); err != nil {
+		slow.Lacks(tb, "the data of the releases, which only a clone has")
+	}
+	return os.DirFS(dir)
+}
 
 // Release is a released version.
 type Release struct {
@@ -45,7 +64,7 @@ var building sync.Mutex
 
 // buildReleased builds a release and keeps the result in the user's cache directory, since
 // compiling takes a while and the result never changes.
-func buildReleased(commit string) (r Release, err error) {
+func buildReleased(archives fs.FS, commit string) (r Release, err error) {
 	building.Lock()
 	defer building.Unlock()
 	cache, err := os.UserCacheDir()
@@ -67,7 +86,7 @@ func buildReleased(commit string) (r Release, err error) {
 		return r, err
 	}
 	defer os.RemoveAll(temp)
-	if err := unpack(commit+"/source.tar.gz", temp); err != nil {
+	if err := Unpack(archives, commit+"/source.tar.gz", temp); err != nil {
 		return r, err
 	}
 	flags := "-gcflags=./...=-dwarf=false"
@@ -98,7 +117,7 @@ func ReleasedAt(tb testing.TB, commit string) Release {
 	if commit != latestRelease {
 		slow.Nightly(tb)
 	}
-	r, err := buildReleased(commit)
+	r, err := buildReleased(releasedArchives(tb), commit)
 	if err != nil {
 		tb.Fatalf("build %s: %v", commit, err)
 	}
@@ -109,7 +128,7 @@ func ReleasedAt(tb testing.TB, commit string) Release {
 // their data directories, laid out as a Cluster has them, and expected.json.
 func ReleasedData(tb testing.TB, commit, engine, dir string) {
 	tb.Helper()
-	if err := unpack(commit+"/"+engine+".tar.gz", dir); err != nil {
+	if err := Unpack(releasedArchives(tb), commit+"/"+engine+".tar.gz", dir); err != nil {
 		tb.Fatal(err)
 	}
 }
@@ -119,10 +138,6 @@ func ReleasedData(tb testing.TB, commit, engine, dir string) {
 func ReleasedBackups(tb testing.TB, commit, dir string) {
 	tb.Helper()
 	ReleasedData(tb, commit, "backups", dir)
-}
-
-func unpack(archive, dir string) error {
-	return Unpack(released, "testdata/released/"+archive, dir)
 }
 
 // Unpack extracts a .tar.gz archive into dir.
