@@ -69,7 +69,7 @@ golden: ## rewrite the golden scripts; commit only what you can explain
 	@git --no-pager diff --stat -- raft/testdata
 
 # Without tables for debuggers the tests, and the programs that they build, are linked in half the time.
-test test-slow race browser pictures: export GOFLAGS += -ldflags=-w
+test test-slow stress race browser pictures: export GOFLAGS += -ldflags=-w
 SUITE = GO='$(GO)' sh internal/testkit/slow/suite.sh
 
 test: ## go test ./..., with the slowest tests and those that were left out
@@ -78,19 +78,27 @@ test: ## go test ./..., with the slowest tests and those that were left out
 test-slow: ## the slow tests, the race detector and the browser; PARTS='e2e race'
 	@$(SUITE) $(or $(PARTS),simulator e2e framework commands clients race browser)
 
+# Without a BASE, the changes are those that the upstream branch lacks, or else the uncommitted ones.
+BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD)
+TIMES ?= 20
+
+stress: ## new and changed tests, TIMES=20 on busy cores; BASE=HEAD~3, or ALL=1 for all clusters
+	@BASE='$(BASE)' TIMES=$(TIMES) $(SUITE) $(if $(ALL),stressall,stress)
+
 nightly: ## all that a release must pass, with SEEDS=1000 and the mutants
 	TEST_NIGHTLY=1 $(MAKE) -k check test test-slow test-hosts test-kubernetes sim mutants
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS) --engine etcd
+	$(MAKE) stress ALL=1 TIMES=3
 
 # It needs root, debootstrap, systemd-container, podman and crun.
 test-hosts: ## the package under systemd, and the image in podman; ONLY=Systemd
-	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./test/hosts
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./test/hosts
 
 # test/kubernetes/cluster.sh says what it needs.
 test-kubernetes: ## the manual's procedures on a real Kubernetes; ONLY=Upgrade
 	bash test/kubernetes/cluster.sh --check
 	$(MAKE) image ENGINE=
-	TEST_HOSTS=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -parallel 5 -v -run '$(ONLY)' \
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -parallel 5 -v -run '$(ONLY)' \
 	  -exec 'bash cluster.sh' ./test/kubernetes
 
 .PHONY: test-hosts test-kubernetes
@@ -147,5 +155,5 @@ module: ## give the module a path of your own; MODULE=example.com/me/drystone
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible help build quick check fix golden test test-slow nightly race browser pictures recordings types workflows sim reach explore mutants fuzz module help-bench
+.PHONY: dist site reproducible help build quick check fix golden test test-slow stress nightly race browser pictures recordings types workflows sim reach explore mutants fuzz module help-bench
 .DEFAULT_GOAL := help

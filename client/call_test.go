@@ -274,7 +274,8 @@ func testDeadlines(t *testing.T) {
 
 // If something other than drystone answers, the error says so. It never counts as a success.
 func TestStrangers(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	for name, s := range map[string]step{
 		"a page": page(200, "<html>hello</html>"), "its 404": page(404, "not found"),
 		"its problem": page(400, "{}", "Content-Type", "application/problem+json"),

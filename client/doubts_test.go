@@ -11,7 +11,8 @@ import (
 
 // A node asks for a pause that is nearly as long as the time of the next call.
 func TestNoAttemptInTime(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	n := newNode(t, says(429, `{"code":"overload","outcome":"not_applied"}`,
 		"Content-Type", "application/problem+json", "Retry-After", "1"))
 	c := newClient(t, time.Second, n.URL)

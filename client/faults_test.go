@@ -218,7 +218,8 @@ func TestNoKey(t *testing.T) {
 // If a node asks for a pause, the client asks other nodes meanwhile. No pause lasts longer than the
 // call.
 func TestRetryAfter(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	busy := says(429, `{"code":"overload","title":"T","detail":"D.","outcome":"not_applied",`+
 		`"next":"N."}`, "Content-Type", "application/problem+json", "Retry-After", "1")
 	began := time.Now()

@@ -24,7 +24,8 @@ func clientAt(t *testing.T, address string, keepReplies bool) *client.Client {
 // A large reply is freed by Close, and a huge one before its call returns. A late copy of the pop
 // takes nothing then.
 func TestFreeReplies(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	address, stop := oneNode()
 	t.Cleanup(stop)
 	observer := clientAt(t, address, false)

@@ -133,7 +133,8 @@ func TestKeys(t *testing.T) {
 
 // Who watches hears each change once, also when he leaves and comes back.
 func TestWatch(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	address, stop := oneNode()
 	defer stop()
 	c, err := client.New(client.Options{

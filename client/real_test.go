@@ -42,7 +42,8 @@ func lossyLine(t *testing.T, address string) string {
 // With a real node whose answers get lost: goroutines push with keys and in a shared session. Each
 // value is there once, and the outcome of each push can be asked for.
 func TestRealNode(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	address, stop := oneNode()
 	defer stop()
 	c, err := client.New(client.Options{

@@ -23,7 +23,8 @@ func TestMain(m *testing.M) {
 // Answers are lost after the server has executed the request, and some callers give up and repeat
 // their call with the same key. Still everything is done once.
 func TestNothingTwice(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	server := newCluster()
 	lossy := func(n int, _ *http.Request) loss {
 		return [...]loss{answer, nothing, halfAnswer, request, nothing}[n%5]

@@ -43,7 +43,8 @@ func numbered(n int) (out []string) {
 // Each write of a session takes effect once and in order, whatever the network loses. Each request
 // says which replies have arrived.
 func TestSessionKeepsOrder(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	server := newCluster()
 	var mu sync.Mutex
 	var acks []uint64

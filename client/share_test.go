@@ -15,7 +15,8 @@ import (
 // However little time a call has, a node that hangs uses at most half of it: neither by not
 // answering the call, nor by not telling its identity.
 func TestShortCallOutlivesHangingNodes(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	good := newNode(t, pushed)
 	deaf := newNode(t, hangs)
 	ended := make(chan bool)

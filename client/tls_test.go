@@ -37,7 +37,8 @@ func TestTLSEndpoints(t *testing.T) {
 
 // A node advertises a plain member and redirects to it. The token must not get there.
 func TestTLSKeepsTheToken(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	plain := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		t.Error("a request arrived without TLS")
 	}))

@@ -29,7 +29,9 @@ const (
 	smallPods = " --set resources.requests.cpu=10m,resources.requests.memory=100Mi"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(proc.Main(slow.Package(m))) }
+
+func TestSample(t *testing.T) { slow.Sample(t) }
 
 // operator is a person with a namespace, a working directory and a shell.
 type operator struct {
@@ -42,7 +44,7 @@ type operator struct {
 var importImages sync.Once
 
 func newOperator(t *testing.T) *operator {
-	slow.OnHosts(t)
+	slow.Nightly(t)
 	t.Parallel()
 	repository, err := filepath.Abs(root)
 	must(t, err)

@@ -53,7 +53,7 @@ func TestShell(t *testing.T) {
 }
 
 func TestShellsReadWordsBack(t *testing.T) {
-	slow.Only(t)
+	slow.Long(t)
 	for _, shell := range []string{"sh", "bash", "zsh", "fish"} {
 		t.Run(shell, func(t *testing.T) {
 			slow.Needs(t, shell)

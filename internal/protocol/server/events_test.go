@@ -79,7 +79,8 @@ func hear(t *testing.T, s *Server, query string, wishes map[string]func(happenin
 
 // Any node tells what all of them do: an election, what becomes of a write, and who is down.
 func TestEventsOfACluster(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()
 	servers := newCluster(t).StartAll()
 	slowly := time.NewTicker(100 * time.Millisecond) // a busy node does not tell of each request
@@ -122,7 +123,8 @@ func TestEventsOfACluster(t *testing.T) {
 
 // A recording goes on when the node that tells it dies. It has each event once, in its order.
 func TestRecord(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()
 	servers := newCluster(t).StartAll()
 	post(t, "http://"+servers[0].Address()+"/v1/stacks/s/push", "x")

@@ -16,7 +16,8 @@ import (
 )
 
 func TestQueueMetricsAreBoundedAndNarrowed(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c, log := alone(t), &warningtest.Log{}
 	c.HTTP, c.Node.Logger, c.QueueMetrics = "127.0.0.1:0", log.Logger(), []string{"b", "a1", "a", "a"}
 	c.Queues = &QueueListing{storeapi.QueuesQuery, storeapi.DecodeQueues}

@@ -140,7 +140,8 @@ func TestWarningOfAFailingBackup(t *testing.T) {
 }
 
 func TestWarningsOfTheTokensFile(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := alone(t)
 	c.Tokens, c.AllowPlain = writeFile(t, filepath.Join(t.TempDir(), "tokens"), ""), true
 	n := startWatched(t, c).Node
@@ -164,7 +165,8 @@ func peerFiles(t *testing.T, root *certstest.Cert, chain ...*certstest.Cert) cer
 }
 
 func TestWarningsOfCertificates(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c, root := alone(t), certstest.Root("root")
 	c.TLS = peerFiles(t, root, root.Node(certstest.Days(-9, -1)))
 	c.TLS.HTTP, c.TLS.ClientCA = c.TLS.Peer, c.TLS.PeerCA
@@ -186,7 +188,8 @@ func TestWarningsOfCertificates(t *testing.T) {
 
 // The files of one node agree with each other, but not with those of its peer.
 func TestWarningOfANodeWithAnotherCA(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	old, next := certstest.Root("old"), certstest.Root("next")
 	first, second := alone(t), alone(t)
 	second.Node.ID, first.Node.Cluster[2] = 2, second.Node.Cluster[1]
@@ -206,7 +209,8 @@ func TestWarningOfANodeWithAnotherCA(t *testing.T) {
 }
 
 func TestWarningOfAWrongClock(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	first, second := alone(t), alone(t)
 	second.Node.ID, first.Node.Cluster[2] = 2, second.Node.Cluster[1]
 	second.Node.Cluster, second.Node.WallClockError = first.Node.Cluster, 24*time.Hour

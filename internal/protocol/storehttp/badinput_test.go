@@ -12,7 +12,8 @@ import (
 
 // Every route, every kind of bad input: the right code, nothing done, nothing left out.
 func TestBadInput(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	f.Curl("/v1/stacks/a/push", "1")
 	before := f.Service.Ops()

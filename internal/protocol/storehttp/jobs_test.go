@@ -11,7 +11,8 @@ import (
 )
 
 func TestJobsNeedClusterVersion5(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	f.Service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.JobsSince - 1 })
 	refused := func(method, path, body string) {

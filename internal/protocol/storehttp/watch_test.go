@@ -118,7 +118,8 @@ func (w *watcher) passes(id string) {
 // Changes of other keys push the last event of a watcher out of what nodes keep. So a node tells
 // him how far it is, soon and when it stops. He goes on from there, and has missed nothing.
 func TestWatchOfQuietKeys(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	w := startWatch(f, "?prefix=quiet", "")
 	f.Call("PUT", "/v1/kv/other", []byte("x"))
@@ -170,7 +171,8 @@ func TestWatchFromTheFuture(t *testing.T) {
 }
 
 func TestWatchQueue(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	wantTurn := func(w *watcher) {
 		t.Helper()

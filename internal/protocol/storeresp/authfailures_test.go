@@ -117,7 +117,8 @@ func inline(commands string) string {
 }
 
 func TestEveryFailedLoginIsCountedOnce(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	n := startSecureNode(t)
 	ports := map[string]string{"http": n.nodes[0].Address(), "redis": n.resp[0], "peer": n.peer}
 	want := n.authFailures()

@@ -21,7 +21,8 @@ func (c *cluster) block(node int, commands ...string) (blocked []client) {
 }
 
 func TestBlockingKindsShareAName(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	r := c.connect(0)
 	b := c.block(1, "BLPOP k 0", "XREAD BLOCK 0 STREAMS k 5", "BZPOPMAX k 0", "BZPOPMIN other k 0",
@@ -40,7 +41,8 @@ func TestBlockingKindsShareAName(t *testing.T) {
 }
 
 func TestBlockingReadOfStreams(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	r := c.connect(0)
 	r.run("XADD s 1 f old; XREAD BLOCK 1 STREAMS s $; BZPOPMIN z 0.001", `"1-0"; *nil; *nil`,

@@ -39,7 +39,8 @@ func TestLongPipeline(t *testing.T) {
 }
 
 func TestTokens(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	path, lines := filepath.Join(t.TempDir(), "tokens"), ""
 	for _, token := range []string{"root admin ", "reader read ", "shop write shop."} {
 		name, _, _ := strings.Cut(token, " ")
@@ -69,7 +70,8 @@ func TestTokens(t *testing.T) {
 
 // Without a majority, a retryable prefix must mean that nothing was applied.
 func TestOutcomesWithoutAMajority(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	leader := -1
 	poll.Eventually(t, "a leader", func() bool {
@@ -96,7 +98,8 @@ func TestOutcomesWithoutAMajority(t *testing.T) {
 }
 
 func TestStoppingNodeClosesBlockedClients(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	blocked := c.connect(0)
 	blocked.send("BLPOP q 0; INCR n")

@@ -10,7 +10,8 @@ import (
 )
 
 func TestDeliveryOfAnEntryAboveTheReplyLimit(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	r, add := startCluster(t, 1, withoutTimeouts).connect(0), []string{"XADD", "s", "1"}
 	for range 17 {
 		add = append(add, "page", strings.Repeat("x", 1<<20))

@@ -15,7 +15,8 @@ import (
 
 // On a busy machine any command may be slow, so this test only looks for entries.
 func TestSlowlogNamesScriptKeyAndClient(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 2, withoutTimeouts)
 	r := c.connect(0)
 	sha := r.do("SCRIPT", "LOAD", "for i = 1, 1.8e7 do end").Text

@@ -43,7 +43,8 @@ func TestFailedWatchGuardsOnlyItsPipeline(t *testing.T) {
 }
 
 func TestWatchedOnceCanBeRetried(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	for node := range 3 {
 		c.connect(node).run("WATCH q; MULTI; LPUSH q a; ONCE k EXEC", "+OK; +OK; +QUEUED; [:1]")
@@ -54,7 +55,8 @@ func TestWatchedOnceCanBeRetried(t *testing.T) {
 }
 
 func TestOnceWithRequestID(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	c.connect(0).run("SET warm 1", "+OK")
 	poll.Eventually(t, "the cluster version", func() bool {
@@ -109,7 +111,8 @@ func TestExecChecksPermissionsAgain(t *testing.T) {
 }
 
 func TestConnectionsEndAtANodeWithoutAMajority(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	worker, shared, pooled := c.connect(0), c.connect(0), c.connect(0)
 	worker.send("BRPOP jobs 0; INCR n")
@@ -145,7 +148,8 @@ func TestConnectionsEndAtANodeWithoutAMajority(t *testing.T) {
 }
 
 func TestConnectionWithoutATokenGetsLittle(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	c.setRole(operation.Writer, "")
 	silent, long, r := c.connect(0), c.connect(0), c.connect(0)

@@ -13,7 +13,8 @@ func awaitEntry(group, consumer string) string {
 }
 
 func TestGroupsWakeOneConsumerEach(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, withoutTimeouts)
 	r := c.connect(0)
 	r.run("XGROUP CREATE s g 0 MKSTREAM; XGROUP CREATE s h 0", "+OK; +OK")

@@ -95,7 +95,8 @@ func TestHandoverLetsAPipelineFinish(t *testing.T) {
 
 // A client that half-closes gets a reply to each command that has run, and an error for the rest.
 func TestHalfClosedLoadAtAChangeOfTheMaster(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	const pushes = 1000 // they arrive in several reads
 	c := startCluster(t, 2, func(c *server.Config) { advertiseNames(c); c.RESPWait = timeout })
 	c.elect(0, 0, 0, 1)

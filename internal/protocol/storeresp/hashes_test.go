@@ -39,7 +39,8 @@ func TestHashesAndSets(t *testing.T) {
 }
 
 func TestMembersLimitOnlyWrites(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	r, add := startCluster(t, 1, withoutTimeouts).connect(0), []string{"SADD", "s"}
 	for i := range redis.MaxMembers + 1 {
 		add = append(add, strconv.Itoa(i))

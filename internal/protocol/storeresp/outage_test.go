@@ -161,7 +161,8 @@ func TestWaitClosesInPlaceOfAnError(t *testing.T) {
 }
 
 func TestWaitOutlastsAnOutage(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, func(c *server.Config) { c.RESPWait, c.Node.Faults = 2*timeout, true })
 	worker, subscriber, r, left := c.connect(0), c.connect(0), c.connect(0), c.connect(0)
 	subscriber.run("SUBSCRIBE news", "…")
@@ -185,7 +186,8 @@ func TestWaitOutlastsAnOutage(t *testing.T) {
 
 // A pipeline may arrive in pieces, and redis-rb does not resend one that has a part of its replies.
 func TestStopDoesNotTakeASlowCommitForSilence(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	for range 10 { // a busy machine can use up the second for which the node waits
 		s := &stallingStore{Store: store.New()}
 		c := startCluster(t, 1, func(c *server.Config) {
@@ -209,7 +211,8 @@ func TestStopDoesNotTakeASlowCommitForSilence(t *testing.T) {
 }
 
 func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	var status api.Status
 	poll.Eventually(t, "a leader", func() bool {
@@ -244,7 +247,8 @@ func TestStopGivesNoErrorAndLosesNoItem(t *testing.T) {
 
 // A pop may take more items than a push over HTTP may add.
 func TestLargePopIsReturned(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	const count = 30_000
 	c := startCluster(t, 1, withoutTimeouts)
 	r, slow := c.connect(0), c.connect(0)

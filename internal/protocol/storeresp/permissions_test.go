@@ -120,7 +120,8 @@ func (n secureNode) logInTo(token string, database int) client {
 // TestPrefixMatrix sends every command of the table with the token of the prefix shop/, in every
 // database: with names inside the prefix, and with each name in turn outside it.
 func TestPrefixMatrix(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	n, cells := startSecureNode(t), 0
 	root, listener := n.logInTo("root", 0), n.logInTo("root", 0)
 	listener.run("CLIENT SETNAME secret; SUBSCRIBE secret; PSUBSCRIBE secret?", "+OK; …; …")

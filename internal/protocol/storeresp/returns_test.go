@@ -54,7 +54,8 @@ func (c client) awaitRefilled(name string, items int) {
 }
 
 func TestReturnOfAPopAboveTheRequestLimit(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 1, withoutTimeouts)
 	c.http(`PUT /v1/settings {"max_script_bytes":268435456}`, "", "200 …")
 	r := c.connect(0)
@@ -77,7 +78,8 @@ func (s *refusingStore) Apply(ctx *statemachine.Context, command []byte) statema
 }
 
 func TestReturnThatIsRefusedBlocksNoOther(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	var log warningtest.Log
 	s := &refusingStore{Store: store.New()}
 	c := startCluster(t, 1, func(c *server.Config) {

@@ -15,7 +15,8 @@ import (
 // redis-server.
 
 func TestOneKeyspace(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	r := c.connect(1)
 	r.run("LPUSH q a b c d", ":4")
@@ -53,7 +54,8 @@ func TestDecisions(t *testing.T) {
 }
 
 func TestTimeGoesOnInAnIdleCluster(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	r := c.connect(2)
 	r.run("LPUSH q a; PEXPIRE q 50; SET k v EX 1000", ":1; :1; +OK")
@@ -90,7 +92,8 @@ func TestLargeRepliesAreWhole(t *testing.T) {
 }
 
 func TestWatchSeesEveryChange(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	r, other := c.connect(0), c.connect(1)
 	for _, x := range [][4]string{ // before, between WATCH and EXEC, the replies to that, and to EXEC
@@ -108,7 +111,8 @@ func TestWatchSeesEveryChange(t *testing.T) {
 }
 
 func TestBlocking(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	r, left, first, second := c.connect(0), c.connect(0), c.connect(0), c.connect(0)
 	for i, blocked := range []client{left, first, second} {
@@ -127,7 +131,8 @@ func TestBlocking(t *testing.T) {
 
 // A scan goes on at any node, and misses no name while the caller deletes what it finds.
 func TestScanAcrossNodes(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	clients := []client{c.connect(0), c.connect(1), c.connect(2)}
 	for i := range 50 {

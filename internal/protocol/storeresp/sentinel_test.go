@@ -60,7 +60,8 @@ func (c client) expectSwitch(head string, from, to any) {
 }
 
 func TestSentinelReplies(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c, _ := startWithTokens(t, 3)
 	c.elect(1, 1, 0, 1, 2)
 	root, subscriber := c.connect(0), c.connect(0)
@@ -92,7 +93,8 @@ func TestSentinelReplies(t *testing.T) {
 }
 
 func TestSentinelAnnouncements(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c, _ := startWithTokens(t, 3)
 	c.elect(0, 0, 0, 1, 2)
 	channel, pattern, asked, other := c.connect(1), c.connect(2), c.connect(0), c.connect(0)
@@ -121,7 +123,8 @@ func TestSentinelAnnouncements(t *testing.T) {
 }
 
 func TestSentinelLeaderWithoutPort(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, func(c *server.Config) {
 		if advertiseNames(c); c.Node.ID == 1 {
 			c.RESP.Close()
@@ -138,7 +141,8 @@ func TestSentinelLeaderWithoutPort(t *testing.T) {
 }
 
 func TestSentinelKeepsMasterWhileWaiting(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 2, func(c *server.Config) { advertiseNames(c); c.RESPWait = timeout })
 	c.elect(0, 0, 0, 1)
 	c.nodes[1].Close(context.Background())
@@ -159,7 +163,8 @@ func startWithSentinelPorts(t *testing.T) (c *cluster, ports []string) {
 }
 
 func TestSentinelPort(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c, ports := startWithSentinelPorts(t)
 	c.connect(0).run("INFO server", "…redis_mode:standalone…")
 	c.resp = ports
@@ -181,7 +186,8 @@ func TestSentinelPort(t *testing.T) {
 // TestSentinelClientsOfJavaAndDotNet sends what Jedis 7.5, Redisson 3.52 and StackExchange.Redis
 // 3.1 were recorded to send, and checks the parts of the replies that they depend on.
 func TestSentinelClientsOfJavaAndDotNet(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	const ask, first = "SENTINEL GET-MASTER-ADDR-BY-NAME drystone", `["node1.invalid" "6379"]`
 	c, ports := startWithSentinelPorts(t)
 	c.resp = append(c.resp, ports[1])

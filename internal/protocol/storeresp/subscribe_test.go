@@ -15,7 +15,8 @@ import (
 )
 
 func TestPubSubHasOneOrder(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	const each = 300
 	c := startCluster(t, 3, nil)
 	var subscribers []client
@@ -61,7 +62,8 @@ func TestPubSubDeliversOnce(t *testing.T) {
 }
 
 func TestPubSubWhileBlockedOrSending(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	r, s := c.connect(0), c.connect(0)
 	s.run("HELLO 3; PSUBSCRIBE c*; BLPOP q 0", `%…; >["psubscribe" "c*" :1]`)
@@ -98,7 +100,8 @@ func startWithTokens(t *testing.T, size int) (_ *cluster, file string) {
 }
 
 func TestPubSubWithTokens(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	c, file := startWithTokens(t, 1)
 	root, reader, shop := c.connect(0), c.connect(0), c.connect(0)
 	reader.run("SUBSCRIBE +sdown c; PUBSUB NUMPAT", "-NOAUTH …; -NOAUTH …",

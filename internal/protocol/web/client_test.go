@@ -18,7 +18,8 @@ import (
 
 // The Go client and the front understand each other: any name, any bytes.
 func TestClient(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	c, err := client.New(client.Options{Endpoints: []string{f.Address}})
 	if err != nil {
@@ -95,7 +96,8 @@ func TestClientCodes(t *testing.T) {
 
 // The answer is lost again and again, and yet each push takes effect once.
 func TestClientOnBadDays(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	c, _ := client.New(client.Options{
 		Endpoints: []string{f.Address}, HTTP: &http.Client{Transport: &badDays{service: f.Service}},

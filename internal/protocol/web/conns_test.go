@@ -140,7 +140,8 @@ func TestWaitersLeaveRoom(t *testing.T) {
 
 // TestStalledBodiesMakeRoom: who sends half a body, and then nothing, holds up nobody else.
 func TestStalledBodiesMakeRoom(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	allowDescriptors(f, descriptors32)
 	for range 12 {

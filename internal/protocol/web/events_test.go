@@ -88,7 +88,8 @@ func TestEventsResume(t *testing.T) {
 // Of nodes that tell nothing the one that is asked says why: they are dead, frozen, or of an older
 // version.
 func TestEventsOfAbsentNodes(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.StartWith(t, gateway.Config{Events: events.NewHub(1)})
 	f.API.Config().Others = httpclient.Direct.Transport
 	frozen, err := net.Listen("tcp", "127.0.0.1:0") // the system takes connections for it

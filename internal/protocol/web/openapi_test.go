@@ -252,7 +252,8 @@ func sendSample(f *apitest.Server, sample string, d day) {
 
 // The document has the routes that the server has, and no others.
 func TestEveryRouteIsDocumented(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	routes := f.API.Routes()
 	var documented []string
@@ -306,7 +307,8 @@ func TestEveryParameterIsDocumented(t *testing.T) {
 // Every code of the table is documented under each of its statuses, every response and schema of
 // the components is used, and everything is described.
 func TestDocumentIsWhole(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	d := apitest.StoreDocument()
 	text := string(apitest.StoreAPI.OpenAPI())
 	for _, kind := range []string{"parameters", "headers", "requestBodies", "responses", "schemas"} {

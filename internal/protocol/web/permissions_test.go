@@ -105,7 +105,8 @@ func wantAccess(f *apitest.Server, name, sample string, want int) {
 // TestPermissionMatrix calls every route with every role and prefix. TestEveryRouteIsDocumented
 // guarantees that the document has all routes of the router.
 func TestPermissionMatrix(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	cells := 0
 	for _, o := range apitest.StoreDocument().Operations {
 		needs, sample := promisedRole(t, o), strings.ReplaceAll(samples[o.ID][0], "LEASE", "1")

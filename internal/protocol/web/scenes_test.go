@@ -28,7 +28,8 @@ var scenes = slices.Concat(refusals, memberScenes, clusterScenes, sessionScenes,
 
 // Every scene reads as its golden file has it.
 func TestScenes(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	names := map[string]bool{}
 	for _, s := range scenes {
 		if names[s.name] {

@@ -146,7 +146,8 @@ func TestDrainWithBodiesUnderWay(t *testing.T) {
 // Whoever sends a body that nobody asked for is answered all the same, whether the rest of it
 // comes or not.
 func TestUnreadBody(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	f := apitest.Start(t)
 	const slow = "Host: localhost\r\nDrystone-Timeout: 50ms\r\nContent-Length: 10\r\n"
 	for request, status := range map[string]int{

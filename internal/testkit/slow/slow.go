@@ -1,21 +1,19 @@
-// Package slow has the rule for slow tests, and records each test that a run leaves out.
+// Package slow has the rule for slow tests. CONTRIBUTING.md has it as a table.
 //
-// `go test ./...` passes with Go alone, in a few minutes. A slow test calls [Only], and a slow
-// package calls [Package]. They run only if they are asked for, by TEST_SLOW or by the flag -run:
+// `go test ./...` passes with Go alone, in a few minutes. The tests of a slow package, which calls
+// [Package], run only if they are asked for, by TEST_SLOW or by the flag -run:
 //
 //	TEST_SLOW=1 go test ./test/e2e/faults
 //	go test ./test/e2e/faults -run TestChaos
 //
-// The flag -short also leaves out the tests that call [Long].
-//
-// The tests that call [Nightly] also need TEST_NIGHTLY=1, which `make nightly` sets.
+// The flag -short also leaves out the tests that call [Long]. The tests that call [Nightly] also
+// need TEST_NIGHTLY=1, which `make nightly` sets.
 //
 // No test is skipped in any other way, so the Makefile can report all that a run left out.
 package slow
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -27,8 +25,6 @@ import (
 const (
 	// slowVariable, if not empty, turns the slow suite on.
 	slowVariable = "TEST_SLOW"
-	// hostsVariable, if not empty, turns on the tests under a real systemd and container runtime.
-	hostsVariable = "TEST_HOSTS"
 	// nightlyVariable, if not empty, turns on the tests that only a release needs.
 	nightlyVariable = "TEST_NIGHTLY"
 	// completeVariable, if not empty, fails a test that lacks something, and runs long tests and all
@@ -36,19 +32,9 @@ const (
 	completeVariable = "TEST_COMPLETE"
 	// optionalVariable lists, with commas, what may be missing even then.
 	optionalVariable = "TEST_OPTIONAL"
-	// notesVariable names a file that gets a line for each skipped test: the reason, a tab, the test.
-	notesVariable = "TEST_NOTES"
 )
 
 const slowReason = "slow (make test-slow runs them)"
-
-// Only skips the test unless slow tests are asked for.
-func Only(tb testing.TB) {
-	tb.Helper()
-	if !isAsked() {
-		skip(tb, slowReason)
-	}
-}
 
 // isAsked reports whether the slow tests run.
 func isAsked() bool {
@@ -62,14 +48,6 @@ func Nightly(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv(nightlyVariable) == "" {
 		skip(tb, "for a release (make nightly runs them)")
-	}
-}
-
-// OnHosts skips the test unless `make test-hosts` or `make test-kubernetes` runs it, also in CI.
-func OnHosts(tb testing.TB) {
-	tb.Helper()
-	if os.Getenv(hostsVariable) == "" {
-		skip(tb, "on real hosts (make test-hosts and test-kubernetes run them)")
 	}
 }
 
@@ -94,25 +72,10 @@ func Lacks(tb testing.TB, what string) {
 	skip(tb, "missing "+what)
 }
 
+// SkipPrefix precedes the reason in the output of a test that is left out.
+const SkipPrefix = "left out: "
+
 func skip(tb testing.TB, reason string) {
 	tb.Helper()
-	if path := os.Getenv(notesVariable); path != "" {
-		if err := appendLine(path, reason+"\t"+tb.Name()); err != nil {
-			tb.Fatalf("record that the test is left out: %v", err)
-		}
-	}
-	tb.Skipf("left out: %s", reason)
-}
-
-// appendLine uses a single write, because the tests of many packages append at the same time.
-func appendLine(path, line string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err := fmt.Fprintln(f, line); err != nil {
-		f.Close()
-		return err
-	}
-	return f.Close()
+	tb.Skip(SkipPrefix + reason)
 }

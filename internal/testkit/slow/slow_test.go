@@ -3,7 +3,6 @@ package slow
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -15,9 +14,6 @@ const callVariable = "SLOW_TEST_CALL"
 func TestOutcomes(t *testing.T) {
 	switch os.Getenv(callVariable) {
 	case "package":
-		return
-	case "only":
-		Only(t)
 		return
 	case "long":
 		Long(t)
@@ -41,35 +37,32 @@ func TestOutcomes(t *testing.T) {
 		Needs(t, "no-such-program")
 		return
 	}
-	for _, c := range []struct{ call, variable, outcome, notes string }{
-		{"only", "", "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
-		{"only", completeVariable, "SKIP", "slow (make test-slow runs them)\tTestOutcomes\n"},
-		{"only", slowVariable, "PASS", ""},
-		{"only", "-test.run=Outcomes", "PASS", ""},
+	for _, c := range []struct{ call, variable, outcome, reason string }{
 		{"long", "", "PASS", ""},
-		{"long", "-test.short", "SKIP", longReason + "\tTestOutcomes\n"},
+		{"long", "-test.short", "SKIP", longReason},
 		{"rounds", "", "SKIP", ""},
 		{"rounds", completeVariable, "PASS", ""},
 		{"rounds", slowVariable, "PASS", ""},
-		{"nightly", slowVariable, "SKIP", "for a release (make nightly runs them)\tTestOutcomes\n"},
+		{"rounds", "-test.run=Outcomes", "PASS", ""},
+		{"nightly", slowVariable, "SKIP", "for a release (make nightly runs them)"},
 		{"nightly", nightlyVariable, "PASS", ""},
 		{"present", completeVariable, "PASS", ""},
-		{"missing", "", "SKIP", "missing no-such-program\tTestOutcomes\n"},
+		{"missing", "", "SKIP", "missing no-such-program"},
 		{"missing", completeVariable, "FAIL", ""},
-		{"optional", completeVariable, "SKIP", "missing no-such-program\tTestOutcomes\n"},
+		{"optional", completeVariable, "SKIP", "missing no-such-program"},
 	} {
-		path := filepath.Join(t.TempDir(), "notes")
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v")
-		child.Env = []string{callVariable + "=" + c.call, notesVariable + "=" + path}
+		child.Env = []string{callVariable + "=" + c.call}
 		if strings.HasPrefix(c.variable, "-") {
 			child.Args = append(child.Args, c.variable)
 		} else if c.variable != "" {
 			child.Env = append(child.Env, c.variable+"=1")
 		}
 		out, _ := child.CombinedOutput()
-		notes, _ := os.ReadFile(path)
-		if !strings.Contains(string(out), "--- "+c.outcome+": TestOutcomes") || string(notes) != c.notes {
-			t.Errorf("%+v: the notes are %q after\n%s", c, notes, out)
+		_, reason, _ := strings.Cut(string(out), SkipPrefix)
+		reason, _, _ = strings.Cut(reason, "\n")
+		if !strings.Contains(string(out), "--- "+c.outcome+": TestOutcomes") || reason != c.reason {
+			t.Errorf("%+v: the reason is %q after\n%s", c, reason, out)
 		}
 	}
 }

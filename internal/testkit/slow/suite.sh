@@ -1,28 +1,30 @@
 #!/bin/sh
-# Runs the parts of the test suite that its arguments name, one after another. It then prints the ten
+# Runs the parts of the test suite that its arguments name, one after another. Each package gets a
+# line with its time, and with the CPU time of its tests and their processes. It then prints the ten
 # slowest tests, and what was left out and why. The Makefile calls it from the root of the repository.
 # It installs nothing.
 #
-# Package slow, in this directory, explains the variables TEST_*.
+# CONTRIBUTING.md explains the variables TEST_*.
 set -u
 GO=${GO:-go}
 temp=$(mktemp -d) || exit 1
-export TEST_NOTES="$temp/notes" TEST_BINARY="$temp/drystone"
-: >"$TEST_NOTES"
+export TEST_BINARY="$temp/drystone"
+: >"$temp/notes"
 : >"$temp/durations"
-trap 'rm -rf "$temp"' EXIT
+busy=
+trap '[ -z "$busy" ] || kill $busy; rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 
-# gotest never takes results from the cache: a cached test would not record that it is left out.
-# `make check` runs vet. More packages than cores run at a time, since tests of clusters mostly wait.
-# GOGC speeds up the compiler and the linker, and does not reach the tests.
+# gotest never takes results from the cache, since it measures. `make check` runs vet. More packages
+# than cores run at a time, since tests of clusters mostly wait. GOGC speeds up the compiler and the
+# linker.
 gotest() {
-	GOGC=400 "$temp/report" "$temp/durations" \
-		$GO test -json -exec 'env -u GOGC' -count=1 -vet=off -p 4 -timeout 60m "$@"
+	GOGC=400 "$temp/report" "$temp" \
+		$GO test -json -exec "$temp/report -exec" -count=1 -vet=off -p 4 -timeout 60m "$@"
 }
 
 # note records a reason, and what is left out for it.
-note() { printf '%s\t%s\n' "$1" "$2" >>"$TEST_NOTES"; }
+note() { printf '%s\t%s\n' "$1" "$2" >>"$temp/notes"; }
 
 # lacks is slow.Lacks for a whole suite.
 lacks() {
@@ -37,7 +39,7 @@ suite_simulator() {
 		./internal/core/etcdraft || result=1
 }
 
-suite_e2e() { TEST_SLOW=1 gotest -p 3 ./test/e2e/... || result=1; }
+suite_e2e() { TEST_SLOW=1 gotest -p 2 ./test/e2e/... || result=1; }
 
 suite_framework() {
 	TEST_SLOW=1 gotest ./drystonetest ./test/framework || result=1
@@ -48,11 +50,11 @@ suite_framework() {
 
 suite_commands() {
 	TEST_SLOW=1 gotest -p 2 ./cmd/drystone ./test/docs ./test/deploy ./internal/proof/torture \
-		./test/crossarch ./test/hosts ./internal/base/words || result=1
+		./test/crossarch || result=1
 }
 
 suite_clients() {
-	(cd test/redisclients && TEST_SLOW=1 gotest .) || result=1
+	(cd test/redisclients && TEST_SLOW=1 gotest -parallel 4 .) || result=1
 	(cd bench && gotest ./...) || result=1
 }
 
@@ -100,6 +102,36 @@ suite_browser() {
 	lacks chromium "the browser tests" || result=1
 }
 
+# keep_busy starts processes that compute until the suite ends: BUSY of them, or one for each core.
+keep_busy() {
+	for _ in $(seq "${BUSY:-$(getconf _NPROCESSORS_ONLN)}"); do
+		while :; do :; done &
+		busy="$busy $!"
+	done
+}
+
+# suite_stress repeats the tests that are new or changed since the commit BASE, on busy cores.
+suite_stress() {
+	$GO run ./internal/testkit/slow/changed "$BASE" >"$temp/changed" || result=1
+	[ -s "$temp/changed" ] || echo "No test is new or changed since $BASE."
+	keep_busy
+	while read -r dir tests; do
+		(cd "$dir" && TEST_SLOW=1 gotest -count="$TIMES" -timeout 0 -run "$tests" . </dev/null) || result=1
+	done <"$temp/changed"
+}
+
+# suite_stressall repeats all packages whose tests start a node, on busy cores. The two that need a
+# sandbox are left to their own targets.
+suite_stressall() {
+	keep_busy
+	for module in . test/redisclients test/browser; do
+		packages=$($GO list -C $module -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
+			grep -E ' .*(testkit/(localcluster|pipenet|proc)|protocol/server|drystone/drystonetest)\b' |
+			cut -d ' ' -f 1 | grep -vE '/test/(hosts|kubernetes)$')
+		(cd $module && TEST_SLOW=1 gotest -p 3 -count="$TIMES" -timeout 0 $packages) || result=1
+	done
+}
+
 echo "Building drystone and the tests. With an empty build cache, this takes a few minutes."
 GOGC=400 $GO build -o "$temp/" ./cmd/drystone ./internal/testkit/slow/report || exit 1
 
@@ -110,8 +142,8 @@ for suite in "$@"; do
 	[ $result = 0 ] || failed="$failed $suite"
 done
 
-slow=$(grep -c '^slow ' "$TEST_NOTES")
-lacking=$(sort -u "$TEST_NOTES" | grep -v '^slow ')
+slow=$(grep -c '^slow ' "$temp/notes")
+lacking=$(sort -u "$temp/notes" | grep -v '^slow ')
 
 echo
 echo "The slowest tests:"

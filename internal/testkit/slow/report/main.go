@@ -1,40 +1,74 @@
 // Command report runs `go test -json`, and prints about what `go test` prints without -v: a line
 // for each package, and the output of the tests that did not pass. It appends the duration of each
-// test to a file, from which suite.sh lists the slowest.
+// test to DIR/durations, and each test that was left out to DIR/notes. suite.sh lists both.
 //
-//	report DURATIONS-FILE go test -json ./...
+//	report DIR go test -json -exec 'report -exec' ./...
+//
+// With -exec it runs a test binary, so that the line of its package has the CPU time too.
 package main
 
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func main() {
 	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: report DURATIONS-FILE go test -json PACKAGES")
+		fmt.Fprintln(os.Stderr, "usage: report DIR go test -json PACKAGES")
 		os.Exit(2)
 	}
-	if err := run(os.Args[1], os.Args[2:]); err != nil {
+	var err error
+	if os.Args[1] == "-exec" {
+		err = measure(os.Args[2:], os.Stdout)
+	} else {
+		err = run(os.Args[1], os.Args[2:])
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "go test:", err)
 		os.Exit(1)
 	}
 }
 
+// cpuPrefix begins the line that measure adds to the output of a package.
+const cpuPrefix = "CPU "
+
+// measure runs a test binary, and prints the CPU time of it and of the processes that it has waited
+// for. GOGC is meant for the compiler, and does not reach the tests.
+func measure(command []string, out io.Writer) error {
+	test := exec.Command(command[0], command[1:]...)
+	test.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "GOGC=")
+	})
+	test.Stdout = out
+	test.Stderr = os.Stderr
+	err := test.Run()
+	if state := test.ProcessState; state != nil {
+		fmt.Fprintf(out, "%s%.1fs\n", cpuPrefix, (state.UserTime() + state.SystemTime()).Seconds())
+	}
+	return err
+}
+
 // run returns an error if the command fails, whatever it has printed.
-func run(durationsPath string, command []string) error {
-	durations, err := os.OpenFile(durationsPath, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
+func run(dir string, command []string) error {
+	const appending = os.O_WRONLY | os.O_APPEND | os.O_CREATE
+	durations, durationsErr := os.OpenFile(filepath.Join(dir, "durations"), appending, 0o600)
+	defer durations.Close()
+	notes, notesErr := os.OpenFile(filepath.Join(dir, "notes"), appending, 0o600)
+	defer notes.Close()
+	if err := errors.Join(durationsErr, notesErr); err != nil {
 		return err
 	}
-	defer durations.Close()
 	test := exec.Command(command[0], command[1:]...)
 	test.Stderr = os.Stderr
 	events, err := test.StdoutPipe()
@@ -44,7 +78,7 @@ func run(durationsPath string, command []string) error {
 	if err := test.Start(); err != nil {
 		return err
 	}
-	summarize(events, os.Stdout, durations)
+	summarize(events, os.Stdout, durations, notes)
 	return test.Wait()
 }
 
@@ -55,8 +89,9 @@ type event struct {
 	Elapsed float64 // seconds, without parallel subtests and without the wait for a turn
 }
 
-// summarize reads events to their end, and writes a line to durations for each test and subtest.
-func summarize(events io.Reader, out, durations io.Writer) {
+// summarize reads events to their end. It writes a line to durations for each test and subtest, and
+// to notes for each that was left out: the reason, a tab, and the name.
+func summarize(events io.Reader, out, durations, notes io.Writer) {
 	pending := map[string][]event{} // by package: the output of the tests that have not passed
 	lines := bufio.NewReader(events)
 	for {
@@ -80,25 +115,44 @@ func summarize(events io.Reader, out, durations io.Writer) {
 				printPackage(out, e.Action, pending[e.Package])
 				continue
 			}
+			if e.Action == "skip" {
+				writeNote(notes, e.Test, pending[e.Package])
+			} else {
+				fmt.Fprintf(durations, "%7.1f s  %s %s\n", e.Elapsed, path.Base(e.Package), e.Test)
+			}
 			if e.Action != "fail" {
 				isOwn := func(o event) bool { return o.Test == e.Test }
 				pending[e.Package] = slices.DeleteFunc(pending[e.Package], isOwn)
-			}
-			if e.Action != "skip" {
-				fmt.Fprintf(durations, "%7.1f s  %s %s\n", e.Elapsed, path.Base(e.Package), e.Test)
 			}
 		}
 	}
 }
 
-// printPackage prints the last line of a package that has passed, and all remaining output of a
-// package that has failed. That includes the tests that a panic or a timeout has cut off.
+// writeNote writes why a test was left out.
+func writeNote(notes io.Writer, test string, output []event) {
+	for _, e := range output {
+		if _, reason, found := strings.Cut(e.Output, slow.SkipPrefix); found && e.Test == test {
+			fmt.Fprintf(notes, "%s\t%s\n", strings.TrimSpace(reason), test)
+		}
+	}
+}
+
+// printPackage prints the last line of a package that has passed, with its CPU time, and all
+// remaining output of a package that has failed. That includes the tests that a panic or a timeout
+// has cut off.
 func printPackage(out io.Writer, action string, output []event) {
 	if action == "skip" || len(output) == 0 {
 		return
 	}
 	if action == "pass" {
-		output = output[len(output)-1:]
+		line := strings.TrimSpace(output[len(output)-1].Output)
+		for _, e := range output {
+			if strings.HasPrefix(e.Output, cpuPrefix) {
+				line += "\t" + strings.TrimSpace(e.Output)
+			}
+		}
+		fmt.Fprintln(out, line)
+		return
 	}
 	// Keep the lines of each parallel test together, and the package's own lines last.
 	slices.SortStableFunc(output, func(a, b event) int { return strings.Compare(b.Test, a.Test) })

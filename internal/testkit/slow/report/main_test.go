@@ -1,7 +1,6 @@
 package main
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -17,12 +16,19 @@ func TestSummaryKeepsFailures(t *testing.T) {
 {"Action":"output","Package":"m/p","Output":"FAIL m/p\n"}
 {"Action":"fail","Package":"m/p"}
 {"Action":"output","Package":"m/q","Output":"noise\n"}
+{"Action":"output","Package":"m/q","Test":"TestRare","Output":"  q_test.go:7: left out: no root\n"}
+{"Action":"skip","Package":"m/q","Test":"TestRare"}
+{"Action":"output","Package":"m/q","Output":"CPU 1.5s\n"}
 {"Action":"output","Package":"m/q","Output":"ok m/q\n"}
 {"Action":"pass","Package":"m/q"}
 `
-	var out, durations strings.Builder
-	summarize(strings.NewReader(events), &out, &durations)
-	if want := "not JSON\nsyntax error\ntimed out\nwrong\nFAIL m/p\nok m/q\n"; out.String() != want {
+	var out, durations, notes strings.Builder
+	summarize(strings.NewReader(events), &out, &durations, &notes)
+	if want := "no root\tTestRare\n"; notes.String() != want {
+		t.Errorf("the notes are %q, want %q", &notes, want)
+	}
+	const want = "not JSON\nsyntax error\ntimed out\nwrong\nFAIL m/p\nok m/q\tCPU 1.5s\n"
+	if out.String() != want {
 		t.Errorf("the summary is %q, want %q", &out, want)
 	}
 	if want := "    2.0 s  p TestGood\n    0.0 s  p TestBad/case\n"; durations.String() != want {
@@ -31,11 +37,20 @@ func TestSummaryKeepsFailures(t *testing.T) {
 }
 
 func TestRunFailsWithItsCommand(t *testing.T) {
-	durations := filepath.Join(t.TempDir(), "durations")
-	if err := run(durations, []string{"true"}); err != nil {
+	dir := t.TempDir()
+	if err := run(dir, []string{"true"}); err != nil {
 		t.Error(err)
 	}
-	if run(durations, []string{"false"}) == nil {
+	if run(dir, []string{"false"}) == nil {
 		t.Error("a command that fails without output has passed")
+	}
+}
+
+func TestMeasureKeepsTheResult(t *testing.T) {
+	t.Setenv("GOGC", "400")
+	var out strings.Builder
+	err := measure([]string{"sh", "-c", "echo GOGC=$GOGC; exit 1"}, &out)
+	if err == nil || !strings.HasPrefix(out.String(), "GOGC=\n"+cpuPrefix) {
+		t.Errorf("a test that fails prints %q, and ends with %v", &out, err)
 	}
 }
