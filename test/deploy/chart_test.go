@@ -85,6 +85,7 @@ func TestGeneratedFiles(t *testing.T) {
 }
 
 func TestChartLint(t *testing.T) {
+	t.Parallel()
 	slow.Needs(t, "helm")
 	run(t, ".", "helm", "lint", "--strict", chart)
 	run(t, ".", "helm", "lint", "--strict", chart, "--values", "testdata/all-values.yaml")
@@ -92,12 +93,14 @@ func TestChartLint(t *testing.T) {
 
 // Without a cluster, Helm cannot see whether a CA exists.
 func TestChartRendersNoSecret(t *testing.T) {
+	t.Parallel()
 	if out := render(t, "drystone"); strings.Contains(out, "kind: Secret") {
 		t.Errorf("it renders a Secret:\n%s", out)
 	}
 }
 
 func TestChartMonitoring(t *testing.T) {
+	t.Parallel()
 	out := render(t, "jobs", "--set=serviceMonitor.enabled=true")
 	alerts := regexp.MustCompile(`- alert: \w+`).FindAllString(readFile(t, root, "deploy/alerts.yml"), -1)
 	for _, want := range append(alerts, "kind: ServiceMonitor", "kind: PrometheusRule",
@@ -109,6 +112,7 @@ func TestChartMonitoring(t *testing.T) {
 }
 
 func TestChartRefusesValues(t *testing.T) {
+	t.Parallel()
 	slow.Needs(t, "helm")
 	for values, cause := range map[string]string{
 		"replicas=2":         "replicas",

@@ -16,6 +16,7 @@ import (
 
 // TestUnitIsValid reads the output of systemd-analyze, which exits with 0 after an unknown key.
 func TestUnitIsValid(t *testing.T) {
+	t.Parallel()
 	slow.Needs(t, "systemd-analyze")
 	verify := func(name, unit string) string {
 		path := filepath.Join(t.TempDir(), name+".service")

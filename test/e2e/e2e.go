@@ -31,21 +31,11 @@ func Main(m *testing.M) {
 		// The nodes read this flag from the environment, which they inherit.
 		os.Setenv("DRYSTONE_ENGINE", *engine)
 	}
-	os.Exit(proc.Main(slow.Package(m)))
-}
-
-// ElectionTimeout returns the value of --election for tests that fail if there is an election. It
-// is so long that a busy machine does not cause one.
-func ElectionTimeout() string {
 	if *Quiet {
-		return "300ms"
+		os.Setenv(proc.ElectionVariable, proc.DefaultElection)
 	}
-	return "1500ms"
-}
-
-// StableLeader returns the options of a cluster whose leader stays, unless the test ends it.
-func StableLeader() proc.Options {
-	return proc.Options{Flags: []string{"--election", ElectionTimeout()}}
+	slow.Overlap()
+	os.Exit(proc.Main(slow.Package(m)))
 }
 
 // ShortLogFlags make a node take snapshots and compact its log early.

@@ -95,6 +95,7 @@ func enqueueTasks(connection asynq.RedisClientOpt, task *asynq.Task, limit int) 
 // TestFullQueueDrains fills the quota with jobs, and only then starts the workers, whose scripts
 // the cluster has never seen.
 func TestFullQueueDrains(t *testing.T) {
+	t.Parallel()
 	follower := func(t *testing.T) string {
 		c, _ := startCluster(t, false, append(stableLeader, "--max-data-bytes", *queueQuota)...)
 		return c.Followers()[0].RESP

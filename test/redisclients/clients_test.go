@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 
 // TestClients lets each client do its ordinary job at each node.
 func TestClients(t *testing.T) {
+	t.Parallel()
 	clients := map[string]func(*testing.T, target){
 		"redis-cli": useCLI, "redis-benchmark": useBenchmark, "go-redis": useGoRedis,
 		"rueidis": useRueidis, "redis-py": usePython,
@@ -45,12 +47,17 @@ func TestClients(t *testing.T) {
 }
 
 // installed is the result of installScripts, or "" before its first call.
-var installed string
+var (
+	installed  string
+	installing sync.Mutex
+)
 
-// installScripts returns a copy of testdata with the packages that its scripts need. Tests that
-// call it must not run in parallel.
+// installScripts returns a copy of testdata with the packages that its scripts need.
 func installScripts(t *testing.T) string {
-	if slow.Needs(t, "npm", "node"); installed == "" {
+	slow.Needs(t, "npm", "node")
+	installing.Lock()
+	defer installing.Unlock()
+	if installed == "" {
 		installed = must(os.MkdirTemp("", "redisclients"))
 		must(0, os.CopyFS(installed, os.DirFS("testdata")))
 		run(t, nil, "npm", "install", "--prefix", installed, "--ignore-scripts", "--no-audit",

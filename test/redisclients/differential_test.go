@@ -142,6 +142,7 @@ func sameReply(command []string, a, b respclient.Reply) bool {
 
 // TestDifferential sends random commands to a redis-server, and to each node in turn.
 func TestDifferential(t *testing.T) {
+	t.Parallel()
 	addresses := []string{startRedis(t)}
 	for _, n := range startNodes(t, false) {
 		addresses = append(addresses, n.address)

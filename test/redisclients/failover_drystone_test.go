@@ -18,7 +18,8 @@ type drystoneBroker struct {
 }
 
 func startDrystoneBroker(t *testing.T, flags ...string) broker {
-	c, servers := startCluster(t, true, append(flags, "--enable-faults")...)
+	defaults := []string{"--enable-faults", "--election", proc.DefaultElection}
+	c, servers := startCluster(t, true, append(defaults, flags...)...)
 	t.Cleanup(func() {
 		for _, n := range c.Nodes {
 			path := filepath.Join(t.ArtifactDir(), fmt.Sprintf("node%d.log", n.ID))

@@ -64,8 +64,10 @@ type twins struct {
 // TestFailures fails each command in each way, inside and outside MULTI and WATCH, and then
 // compares the state of its connection with that of a connection to redis-server. -seed chooses the
 // arguments, and which transactions are ended during the failure.
+//
+// It runs alone, because its connections fill the machine.
 func TestFailures(t *testing.T) {
-	slow.Only(t)
+	slow.Long(t)
 	f := startFailing(t)
 	g := generator{Rand: rand.New(rand.NewPCG(uint64(*firstSeed), 1))}
 	g.deadlines = g.Perm(2000)

@@ -93,6 +93,7 @@ func maskGroupCounts(r *respclient.Reply) {
 
 // TestDifferentialOfGroups is like TestDifferential, with few other commands, so that groups last.
 func TestDifferentialOfGroups(t *testing.T) {
+	t.Parallel()
 	t.Run("current", func(t *testing.T) {
 		compareGroups(t, startNodes(t, false)[0].address, maskGroupCounts)
 	})

@@ -26,6 +26,7 @@ const handoverClients = 8 // of each kind
 // test fails if a job is lost or doubled, or if a client gets an error. It can fail on an
 // overloaded machine, because a node waits only a second for the rest of a pipeline.
 func TestPlannedHandover(t *testing.T) {
+	t.Parallel()
 	transfers, stops, waits := 3, 1, []string{"0"}
 	if *fullFailover {
 		transfers, stops, waits = 30, 15, []string{"0", "20s"}

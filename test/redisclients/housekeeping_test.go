@@ -58,6 +58,7 @@ func TestHousekeeping(t *testing.T) {
 	slow.Nightly(t)
 	needFailoverPrograms(t)
 	c := proc.Start(t, proc.Options{Nodes: *housekeepingNodes, RESP: true,
+		Env:   []string{proc.ElectionVariable + "=" + proc.DefaultElection},
 		Flags: append(strings.Fields(*housekeepingFlags), "--resp-wait", "20s")})
 	leader := c.WaitLeader()
 	ready := func(s api.Status) bool { return s.ClusterVersion == api.ClusterVersion }

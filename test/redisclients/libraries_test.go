@@ -21,6 +21,7 @@ const libraryTimeout = 3 * time.Minute
 // TestLibraries lets each library do its ordinary job with the settings of its guide: Sentinel,
 // TLS and a token of the role write.
 func TestLibraries(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(installScripts(t), "libraries")
 	certs := proc.NewCerts(t)
 	must(0, os.WriteFile(filepath.Join(dir, "ca.pem"),

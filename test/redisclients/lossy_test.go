@@ -51,6 +51,7 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 // go-redis resends a command whose reply is lost. That doubles a plain write, and never a ONCE.
 func TestLostReplies(t *testing.T) {
+	t.Parallel()
 	const pushes = 30
 	push := func(server, list string, once bool) int64 {
 		c := redis.NewClient(&redis.Options{Addr: startLossyProxy(t, server)})

@@ -14,6 +14,7 @@ var requests = flag.String("requests", "200",
 
 // TestPrograms runs programs that were written for Redis, unchanged, against the two followers.
 func TestPrograms(t *testing.T) {
+	t.Parallel()
 	c, nodes := startCluster(t, false)
 	followers := c.Followers()
 	one, other := nodes[followers[0].ID-1], nodes[followers[1].ID-1]

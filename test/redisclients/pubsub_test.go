@@ -24,6 +24,7 @@ var (
 // TestDifferentialPubSub compares all that a publisher and two subscribers receive with what they
 // would from redis-server. Each seed uses the next node.
 func TestDifferentialPubSub(t *testing.T) {
+	t.Parallel()
 	reference, nodes := startRedis(t), startNodes(t, false)
 	for seed := *firstSeed; seed < *firstSeed+*seeds && !t.Failed(); seed++ {
 		want, got := transcript(seed, reference), transcript(seed, nodes[seed%3].address)

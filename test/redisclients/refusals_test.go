@@ -86,6 +86,7 @@ func compareData(t *testing.T, seed int, redis, node *respclient.Conn) {
 
 // TestLimitsAreAllOrNothing sends redis-server only the requests that drystone has not refused.
 func TestLimitsAreAllOrNothing(t *testing.T) {
+	t.Parallel()
 	_, nodes := startCluster(t, false, "--max-script-steps", "8000", "--max-script-bytes", "65536",
 		"--max-value-bytes", "3000", "--resp-wait", "1m")
 	dial := func(address string) *respclient.Conn {

@@ -25,6 +25,7 @@ var jedis = flag.String("jedis", "", "the class path of Jedis, which TestSentine
 
 // TestSentinel gives clients all nodes as sentinels, and takes away the node that each one uses.
 func TestSentinel(t *testing.T) {
+	t.Parallel()
 	slow.Needs(t, debianPython)
 	scripts := installScripts(t)
 	var all sync.WaitGroup // they mostly wait, so they run at once on any number of cores

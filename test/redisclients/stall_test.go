@@ -16,7 +16,7 @@ import (
 
 // TestStallWithDefaults stalls the majority for longer than go-redis waits before it resends.
 func TestStallWithDefaults(t *testing.T) {
-	slow.Only(t)
+	slow.Long(t)
 	t.Parallel()
 	c, ctx := proc.Start(t, proc.Options{Nodes: 3, RESP: true}), context.Background()
 	leader, followers := c.WaitLeader(), c.Followers()

@@ -55,6 +55,7 @@ func splitPatterns(lines ...string) []string {
 
 // TestDifferentialTypes is like TestDifferential with fewer commands, which also run in scripts.
 func TestDifferentialTypes(t *testing.T) {
+	t.Parallel()
 	redis := must(respclient.Dial(startRedis(t), 5*time.Minute))
 	node := must(respclient.Dial(startNodes(t, false)[1].address, 5*time.Minute))
 	defer redis.Close()

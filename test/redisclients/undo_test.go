@@ -13,6 +13,7 @@ import (
 
 // TestUndoFlushUnderBullMQ runs the commands of the manual.
 func TestUndoFlushUnderBullMQ(t *testing.T) {
+	t.Parallel()
 	slow.Needs(t, "redis-cli")
 	dir, backups := filepath.Join(installScripts(t), "libraries"), t.TempDir()
 	undo := regexp.MustCompile(`(?m)^    index=.*flush.*\n.*drystone import$`).

@@ -93,7 +93,8 @@ func newCluster(t *testing.T, changes ...func(*node.Config)) *localcluster.Clust
 				HTTP: "127.0.0.1:0", Application: storeapi.Application, Routes: storehttp.Routes,
 				Node: node.Config{
 					ID: m.ID, Cluster: m.Peers, PeerListen: m.Peer, Dir: m.Dir,
-					Machine: func() statemachine.Machine { return store.New() },
+					Election: localcluster.StableElection,
+					Machine:  func() statemachine.Machine { return store.New() },
 				},
 			}
 			for _, change := range changes {
@@ -237,7 +238,8 @@ func TestDamagedData(t *testing.T) {
 // TestHangUp: the node ends while it writes an answer. The client still gets the whole answer. A
 // request without an answer does not delay the end.
 func TestHangUp(t *testing.T) {
-	slow.Waits(t)
+	slow.Long(t)
+	t.Parallel()
 	began, write, never := make(chan struct{}, 2), make(chan struct{}), make(chan struct{})
 	front := web.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began <- struct{}{}

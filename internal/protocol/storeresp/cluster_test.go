@@ -47,8 +47,9 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 			RESP: l, NewRESP: storeresp.New,
 			Node: node.Config{
 				ID: m.ID, Dir: m.Dir, Cluster: m.Peers, PeerListen: m.Peer,
-				Logger:  slog.New(slog.DiscardHandler),
-				Machine: func() statemachine.Machine { return store.New() },
+				Election: localcluster.StableElection,
+				Logger:   slog.New(slog.DiscardHandler),
+				Machine:  func() statemachine.Machine { return store.New() },
 			},
 		}
 		if change != nil {

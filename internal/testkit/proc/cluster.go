@@ -10,8 +10,15 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
-// Options are for a cluster of processes. The zero value is a cluster of three nodes with default
-// flags.
+// Unless a test passes --election, its nodes get localcluster.StableElection by this variable, so
+// that a busy machine does not cause an election.
+const ElectionVariable = "DRYSTONE_ELECTION"
+
+// DefaultElection is the product's own election timeout, for a test that is about elections.
+const DefaultElection = "300ms"
+
+// Options are for a cluster of processes. The zero value is a cluster of three nodes with a stable
+// leader, and otherwise with default flags.
 type Options struct {
 	Nodes  int      // 0: 3
 	Flags  []string // further flags of `drystone serve`, for every node

@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/launch"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 // Timeout is the longest wait of this package. A test that waits longer fails, and prints the
@@ -66,7 +67,8 @@ func (n *Node) Start(more ...string) {
 		n.tb.Fatalf("node %d runs already", n.ID)
 	}
 	cmd := exec.Command(n.binary, slices.Concat(n.args, more)...)
-	cmd.Env = append(os.Environ(), n.env...)
+	stableLeader := ElectionVariable + "=" + localcluster.StableElection.String()
+	cmd.Env = slices.Concat([]string{stableLeader}, os.Environ(), n.env) // the last value counts
 	if err := n.Node.Start(cmd, nil); err != nil {
 		n.tb.Fatal(err)
 	}

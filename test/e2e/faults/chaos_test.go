@@ -21,6 +21,7 @@ var (
 // TestChaosKillLeader: eight clients push keyed values through random nodes while the leader is
 // killed again and again. Every value is there exactly once, and all nodes agree.
 func TestChaosKillLeader(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{5, 3, 1} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			for run := range *chaosRuns {
@@ -110,6 +111,7 @@ func waitAcks(l *e2e.Load, n int64, finished chan struct{}) bool {
 // TestAllKilled: all nodes are killed at the same time under load. Every acknowledged push is there
 // after they have restarted.
 func TestAllKilled(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	l := &e2e.Load{Stack: "cut", URLs: c.URLs(), PushesPerClient: 1 << 30, Clients: 4}
 	l.Start(t)

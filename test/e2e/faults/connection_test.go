@@ -20,7 +20,8 @@ import (
 // node stops and closes the connections. Every push is answered, and only those with status 200 are
 // on the stack.
 func TestDrain(t *testing.T) {
-	c := proc.Start(t, e2e.StableLeader())
+	t.Parallel()
+	c := proc.Start(t, proc.Options{})
 	const clients = 16
 	for round, leads := range []bool{true, false, true} {
 		c.WaitReady()
@@ -99,6 +100,7 @@ func pushUntilSentAway(address, stack string, client int, under chan<- struct{})
 // TestHalfClosed: a client sends all its pushes to a follower, closes its half of the connection,
 // and reads the answers: all of them, in order.
 func TestHalfClosed(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	c.WaitLeader()
 	const pushes = 50

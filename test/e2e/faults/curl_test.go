@@ -25,6 +25,7 @@ var curlKills = flag.Int("curl.kills", 3, "SIGKILLs of the leader that the curl 
 // killed, just before or after the request has arrived, and the answer is lost. In the end one item
 // is on the stack.
 func TestCurl(t *testing.T) {
+	t.Parallel()
 	slow.Needs(t, "curl")
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	urls := c.URLs()

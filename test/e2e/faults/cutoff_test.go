@@ -17,7 +17,7 @@ import (
 // elsewhere.
 func TestWaitMovesOnFromACutOffNode(t *testing.T) {
 	t.Parallel()
-	c := startLined(t, e2e.StableLeader())
+	c := startLined(t, proc.Options{})
 	leader, cut := c.WaitLeader(), c.Followers()[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 2*proc.Timeout)
 	defer cancel()

@@ -11,17 +11,16 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// The long runs, with the unchanged binary, in this directory. They need strace, and
-// TEST_SLOW=1 in the environment:
+// The long runs, in this directory:
 //
-//	go test . -run LeaderDiskHangs -disk.strace -disk.held 60s -v
-//	go test . -run SlowDisks -disk.strace -disk.slow 20s -v
+//	go test . -run LeaderDiskHangs -disk.held 60s -v
+//	go test . -run SlowDisks -disk.slow 20s -v
 var (
-	diskStrace = flag.Bool("disk.strace", false, "disks hang by strace, in the unaltered binary")
-	diskHeld   = flag.Duration("disk.held", 8*time.Second,
+	diskHeld = flag.Duration("disk.held", 8*time.Second,
 		"for how long TestLeaderDiskHangs holds the leader's fdatasync, at least")
 	diskSlow = flag.Duration("disk.slow", 10*time.Second, "for how long TestSlowDisks writes")
 )
@@ -30,9 +29,12 @@ var (
 // other nodes. Another leader serves within three times the disk and election timeouts. The old one
 // reports what is wrong, answers each request by its deadline and claims nothing that it does not
 // know, and becomes a follower when its disk works again.
+//
+// It runs alone, because it bounds a duration.
 func TestLeaderDiskHangs(t *testing.T) {
+	slow.Needs(t, "strace")
 	const diskTimeout, election = 2 * time.Second, 500 * time.Millisecond
-	c := proc.Start(t, proc.Options{Binary: hangable(t), Flags: []string{
+	c := proc.Start(t, proc.Options{Flags: []string{
 		"--disk-timeout", diskTimeout.String(), "--election", election.String(),
 	}})
 	old, others := c.WaitLeader(), c.Followers()
@@ -136,7 +138,9 @@ func checkTruth(t *testing.T, url string, all []asked) {
 // TestSlowDisks: every fdatasync takes an election timeout longer. There is no election, and writes
 // go on.
 func TestSlowDisks(t *testing.T) {
-	binary, election := hangable(t), 800*time.Millisecond
+	t.Parallel()
+	slow.Needs(t, "strace")
+	election := 800 * time.Millisecond
 	if *e2e.Quiet {
 		election = 300 * time.Millisecond // the default
 	}
@@ -147,14 +151,14 @@ func TestSlowDisks(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := proc.Start(t, proc.Options{Binary: binary, Flags: []string{
+			c := proc.Start(t, proc.Options{Flags: []string{
 				"--election", election.String(), "--disk-timeout", (7 * election).String(),
 			}})
 			leader := c.WaitLeader()
 			before := leader.WaitStatus("its term", func(api.Status) bool { return true })
 			for _, n := range c.Nodes {
 				if all || n == leader {
-					slowDown(t, n, election)
+					strace(t, n, election)
 				}
 			}
 			l := &e2e.Load{Stack: "slow", URLs: c.URLs(), PushesPerClient: 1 << 30, Clients: 4}

@@ -18,6 +18,8 @@ var freezes = flag.Int("freezes", 5, "SIGSTOPs of the leader in TestFreeze")
 // TestFreeze: the leader is paused again and again, each time for half an election timeout up to
 // twenty of them. Reads from all nodes are linearizable, and a client that goes from node to node
 // never sees an older state than before.
+//
+// It runs alone, because its election timeout is short.
 func TestFreeze(t *testing.T) {
 	const election = 150 * time.Millisecond
 	c := proc.Start(t, proc.Options{Nodes: 3, Flags: append([]string{

@@ -4,63 +4,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/test/e2e"
 )
-
-// hangable builds a drystone in which one function is replaced (testdata/hanging): its fdatasync
-// can be controlled by hold and slowDown. With -disk.strace it returns the unchanged binary,
-// which strace controls.
-func hangable(t *testing.T) string {
-	t.Helper()
-	if *diskStrace {
-		return proc.Binary(t)
-	}
-	real := "datasync_other.go"
-	if runtime.GOOS == "linux" {
-		real = "datasync_linux.go"
-	}
-	return e2e.BuildWith(t, filepath.Join("../../../internal/storage/disk", real),
-		"testdata/hanging/datasync.go")
-}
 
 // hold makes every fdatasync of a node hang until release is called, or two minutes are over.
 func hold(t *testing.T, n *proc.Node) (release func()) {
 	t.Helper()
-	if *diskStrace {
-		return strace(t, n, 2*time.Minute)
-	}
-	f, err := os.Create(n.Dir + ".disk")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { f.Close() })
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
-	return func() {
-		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_UN); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-// slowDown makes every fdatasync of a node take longer from now on.
-func slowDown(t *testing.T, n *proc.Node, pause time.Duration) {
-	t.Helper()
-	if *diskStrace {
-		t.Cleanup(strace(t, n, pause))
-		return
-	}
-	if err := os.WriteFile(n.Dir+".disk", []byte(pause.String()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	return strace(t, n, 2*time.Minute)
 }
 
 // strace delays the start of each fdatasync of a node, and returns once that is so. end ends the
@@ -77,7 +32,7 @@ func strace(t *testing.T, n *proc.Node, late time.Duration) (end func()) {
 		inject)
 	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
-		t.Fatalf("%v (apt-get install strace)", err)
+		t.Fatal(err)
 	}
 	ended := make(chan struct{})
 	go func() {

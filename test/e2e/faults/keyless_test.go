@@ -55,6 +55,7 @@ type blindClient struct {
 // pushes with an unknown outcome, a question or a fence finds the outcome, which agrees with the
 // stack.
 func TestKeyless(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 5})
 	const clients = 8
 	gate := newGate(*keylessKills, *keylessPushes)

@@ -55,6 +55,7 @@ type onceClient struct {
 // logs are short. Each pushed value is there once, each popped value went to one key, and all
 // answers to the same key are equal, byte for byte.
 func TestOnce(t *testing.T) {
+	t.Parallel()
 	c := startLined(t, proc.Options{Flags: e2e.ShortLogFlags})
 	var urls []string
 	for _, n := range c.Nodes {

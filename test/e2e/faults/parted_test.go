@@ -32,6 +32,7 @@ type probe struct {
 // every linearizable read by its deadline, and never with success. Nothing that they refused is
 // applied later. The other three go on. The history of all clients is correct.
 func TestParted(t *testing.T) {
+	t.Parallel()
 	c := startLined(t, proc.Options{Nodes: 5})
 	b := newBook(t, c.Cluster)
 	const pause = 10 * time.Millisecond

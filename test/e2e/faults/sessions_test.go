@@ -31,6 +31,7 @@ const sessionTTL = time.Second
 // differ. Sessions that are used stay. The others expire on all nodes alike, and execute nothing
 // more. The memory of the nodes does not grow.
 func TestSessions(t *testing.T) {
+	t.Parallel()
 	c := proc.New(t, proc.Options{Flags: append([]string{
 		// Sessions are opened with keys. The replies to these keys should not use the memory.
 		"--session-ttl", sessionTTL.String(), "--request-retention", "5s",

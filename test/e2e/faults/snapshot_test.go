@@ -56,6 +56,7 @@ func churn(t *testing.T, leader *proc.Node, last uint64, snapshots int) {
 // TestSnapshotCatchUp: a follower was away while the others took ten snapshots. It gets the newest
 // one while the others go on.
 func TestSnapshotCatchUp(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Flags: e2e.ShortLogFlags})
 	before := &e2e.Load{Stack: "kept", URLs: c.URLs(), PushesPerClient: 100, Clients: 4}
 	before.Start(t)
@@ -88,6 +89,7 @@ func TestSnapshotCatchUp(t *testing.T) {
 // TestSnapshotLeaderKilled: the leader is killed while it sends a snapshot. The next leader sends
 // the follower what it needs.
 func TestSnapshotLeaderKilled(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Flags: append([]string{"--snapshot-bytes", "1MiB"},
 		e2e.ShortLogFlags...)})
 	leader, away := c.WaitLeader(), c.Followers()[0]

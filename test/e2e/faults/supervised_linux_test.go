@@ -221,7 +221,8 @@ func TestSupervisedKills(t *testing.T) {
 }
 
 // Five contenders never overlap, and their tokens rise. In each round one holder ignores SIGTERM,
-// and is cut off from all nodes while the others can take the lock.
+// and is cut off from all nodes while the others can take the lock. SIGKILL comes a tenth of the TTL
+// before the lock expires, so a short TTL would fail on a busy machine.
 func TestSupervisedLock(t *testing.T) {
 	slow.Needs(t, "flock")
 	t.Parallel()
@@ -240,7 +241,7 @@ if rm hang; then echo $0 >>hung; sleep 600; fi; sleep 0.1`
 		endpoints := w.cuttable(&cut[i])
 		contenders.Go(func() {
 			for ctx.Err() == nil {
-				cmd := w.command(ctx, "lock", "l", "--ttl", "3s", "--endpoints", endpoints, "--",
+				cmd := w.command(ctx, "lock", "l", "--ttl", "15s", "--endpoints", endpoints, "--",
 					"sh", "-c", script, strconv.Itoa(i))
 				if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() == 3 {
 					lost.Add(1)

@@ -55,7 +55,7 @@ func TestCapacity(t *testing.T) {
 	if mib == 0 {
 		mib = 512
 	}
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.Nodes, o.RESP, o.Binary = *capacityNodes, true, withMemory(t, proc.Binary(t), mib)
 	for _, shape := range []dataShape{
 		{"keys", "SET NAME VALUE", "SET NAME VALUE", 16, 1000},
@@ -85,7 +85,8 @@ func TestCapacity(t *testing.T) {
 // TestThreadStacksLeaveRoom checks that thread stacks take little of ulimit -d, also with cgo, and
 // that the node keeps its ulimit -s.
 func TestThreadStacksLeaveRoom(t *testing.T) {
-	o := e2e.StableLeader()
+	t.Parallel()
+	var o proc.Options
 	o.Nodes, o.Binary = 1, withMemory(t, proc.Binary(t), 512)
 	n := proc.Start(t, o).Node(1)
 	n.WaitStatus("the heap's limit", func(s api.Status) bool { return s.MaxHeapBytes > 0 })

@@ -46,6 +46,7 @@ func webLines(t *testing.T, c *proc.Cluster, f httpproxy.Faults) (urls []string)
 // TestClientReplies: the Go client writes while a third of the answers is lost and requests come
 // twice. Each value is popped once.
 func TestClientReplies(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{})
 	lossy := e2e.NewClient(t, 30*time.Second,
 		webLines(t, c, httpproxy.Faults{Lose: 0.1, Repeat: 0.1, LoseReply: 0.2, CutReply: 0.1})...)
@@ -102,6 +103,7 @@ func (d deafToWrites) RoundTrip(r *http.Request) (*http.Response, error) {
 // which another client writes as fast as it can. Then it repeats all its writes. Each was done
 // once.
 func TestClientStall(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{})
 	deaf, err := client.New(client.Options{
 		Endpoints: c.URLs(), Fixed: true, Timeout: 30 * time.Second,

@@ -66,7 +66,7 @@ func TestLargestOnHashes(t *testing.T) {
 }
 
 func survivesLargest(t *testing.T, largest func() (setUp [][]string, requests []respRequest)) {
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	setUp, requests := largest()

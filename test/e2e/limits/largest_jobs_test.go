@@ -115,7 +115,7 @@ type jobNode struct {
 }
 
 func startJobNode(t *testing.T, memoryMiB, maxValueMiB int) *jobNode {
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.Nodes, o.RESP, o.Binary = 1, true, filepath.Join(t.TempDir(), "limited")
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // for a busy machine
 	script := fmt.Sprintf("#!/bin/sh\nGOMEMLIMIT=%dMiB exec '%s' \"$@\"\n", memoryMiB, proc.Binary(t))

@@ -20,7 +20,7 @@ var largestSubscribers = flag.Int("largest.subscribers", 100,
 // TestLargestSubscribers publishes to many subscribers that never read, at a node with 512 MiB,
 // until it has closed them all. A subscriber that reads gets every message, and the node restarts.
 func TestLargestSubscribers(t *testing.T) {
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	connect := func(command ...string) *respclient.Conn {
@@ -64,7 +64,7 @@ func TestLargestSubscribers(t *testing.T) {
 
 // TestLargestOfPubSub is TestLargest for the commands of pub/sub and Sentinel.
 func TestLargestOfPubSub(t *testing.T) {
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	numbered := func(command string, count int, format string) string {

@@ -20,7 +20,7 @@ import (
 // ceiling, workers go on, and the node restarts under the same limit.
 func TestLargestAtTheQuota(t *testing.T) {
 	slow.Nightly(t)
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.Nodes, o.RESP, o.Binary = 1, true, withMemory(t, proc.Binary(t), 512)
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // some of the transactions take seconds
 	c := limited{proc.Start(t, o), t}

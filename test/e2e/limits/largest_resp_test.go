@@ -19,7 +19,7 @@ import (
 // TestLargestOverRESP is TestLargest for the port of the Redis protocol.
 func TestLargestOverRESP(t *testing.T) {
 	slow.Nightly(t)
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	for _, r := range largestOverRESP() {

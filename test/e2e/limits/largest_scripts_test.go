@@ -147,7 +147,7 @@ func repeatOverRESP(ctx context.Context, n *proc.Node, send func(*respclient.Con
 // MiB, and an ordinary request takes up to 2.8 s.
 func TestLargestScripts(t *testing.T) {
 	slow.Nightly(t)
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), 512)
 	if *largestClients < 200 { // the small form takes as much memory, but less time
 		o.Flags = append(o.Flags, "--max-script-steps", "3000000")

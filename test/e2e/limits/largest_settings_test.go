@@ -39,7 +39,7 @@ const (
 // restart. The full form is -largest.clients 200 -largest.for 5s, also with -largest.mib 4096.
 func TestLargestOfTheSettings(t *testing.T) {
 	slow.Nightly(t)
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.RESP, o.Binary = true, withMemory(t, proc.Binary(t), *largestMiB)
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // so that no request gives up early
 	c := limited{proc.Start(t, o), t}

@@ -20,7 +20,6 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
-	"github.com/drystone-store/drystone/test/e2e"
 )
 
 var (
@@ -33,7 +32,7 @@ var (
 // an ordinary client is answered meanwhile, and all nodes restart under the same limit.
 func TestLargest(t *testing.T) {
 	slow.Nightly(t)
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.Binary = withMemory(t, proc.Binary(t), 512)
 	c := limited{proc.Start(t, o), t}
 	for _, operation := range native.Operations.All {

@@ -10,14 +10,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // TestLongRequest runs a script of several seconds. With --resp-wait, the other clients only wait,
 // although they fill the nodes' small pools. The leader stays, and no restart replays the script.
 func TestLongRequest(t *testing.T) {
 	t.Parallel()
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.RESP, o.Flags = true, append(o.Flags, "--resp-wait", "5m", "--max-script-steps", "800000000",
 		"--max-inflight-bytes", "2MiB")
 	c := proc.Start(t, o)

@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -29,6 +30,7 @@ var (
 // data was replaced catches up. By default the quota is small; -memory.full leaves it at its share
 // of the memory, and adds the remaining cases.
 func TestQuota(t *testing.T) {
+	t.Parallel()
 	service := filepath.Join(t.TempDir(), "hoard")
 	if out, err := exec.Command("go", "build", "-o", service, "./testdata/hoard").
 		CombinedOutput(); err != nil {
@@ -50,7 +52,7 @@ func TestQuota(t *testing.T) {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
-			o := e2e.StableLeader()
+			var o proc.Options
 			o.Binary = withMemory(t, c.binary, 400)
 			quota := uint64(100 << 20)
 			if c.binary == service {
@@ -186,6 +188,8 @@ func (p producers) report(when string) {
 
 // TestDivergedStoreNodeEnds restarts one node with a binary that pushes each value twice.
 func TestDivergedStoreNodeEnds(t *testing.T) {
+	slow.Nightly(t) // it compiles half of the tree again
+	t.Parallel()
 	const file = "../../../internal/store/native/push.go"
 	const push = "x.Push(stack, c.End, c.Values)"
 	source, err := os.ReadFile(file)
@@ -198,7 +202,7 @@ func TestDivergedStoreNodeEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	faulty := e2e.BuildWith(t, file, planted)
-	c := limited{proc.Start(t, e2e.StableLeader()), t}
+	c := limited{proc.Start(t, proc.Options{}), t}
 	c.until200(rawRequest{"POST", "/v1/stacks/s/push", `{"values":["a"]}`, ""})
 	n := c.Followers()[0]
 	before := e2e.NodeStatus(t, n).Incarnation

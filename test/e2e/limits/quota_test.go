@@ -23,7 +23,8 @@ func (c limited) expect(n *proc.Node, r rawRequest, status int, part string) {
 // TestAtTheQuota checks which requests go on at the quota, and that concurrent writes overshoot it
 // by one at most.
 func TestAtTheQuota(t *testing.T) {
-	o := e2e.StableLeader()
+	t.Parallel()
+	var o proc.Options
 	o.Flags = append(o.Flags, "--max-data-bytes=100000")
 	c := limited{proc.Start(t, o), t}
 	push := func(bytes int, key string) rawRequest {
@@ -81,7 +82,8 @@ func TestAtTheQuota(t *testing.T) {
 // TestRetryAtTheQuotaWithoutMajority: a node that cannot look up an idempotency key must not refuse
 // its write with no_space, which clients take as final.
 func TestRetryAtTheQuotaWithoutMajority(t *testing.T) {
-	o := e2e.StableLeader()
+	t.Parallel()
+	var o proc.Options
 	o.Flags = append(o.Flags, "--max-data-bytes=100")
 	c := limited{proc.Start(t, o), t}
 	push := rawRequest{"POST", "/v1/stacks/s/push", `{"values":["v"]}`, "order"}
@@ -100,7 +102,8 @@ func TestRetryAtTheQuotaWithoutMajority(t *testing.T) {
 
 // TestQuotaAfterUpgrade: the setting waits for the last node of release 0.2, and then is 0.
 func TestQuotaAfterUpgrade(t *testing.T) {
-	o := e2e.StableLeader()
+	t.Parallel()
+	var o proc.Options
 	o.Binary = proc.ReleasedAt(t, proc.Release02).Binary
 	c := limited{proc.New(t, o), t}
 	for _, n := range c.Nodes {

@@ -35,7 +35,7 @@ func TestSnapshotUnderLoad(t *testing.T) {
 	f := &far{t: t, state: state, each: max(state/5000, 1<<10), c: proc.Start(t, proc.Options{
 		Flags: []string{
 			"--snapshot-entries", fmt.Sprint(snapshotEntries), "--snapshot-bytes", "64KiB",
-			"--trailing-bytes", "64KiB", "--election", e2e.ElectionTimeout(),
+			"--trailing-bytes", "64KiB",
 		},
 	})}
 	f.away = f.c.Followers()[0]

@@ -29,7 +29,7 @@ func TestTLSSilentConnections(t *testing.T) {
 		slow.Lacks(t, "11,000 file descriptors")
 	}
 	certs := proc.NewCerts(t)
-	c := proc.StartSecure(t, e2e.StableLeader(), certs)
+	c := proc.StartSecure(t, proc.Options{}, certs)
 	n, other := c.WaitLeader(), c.Followers()[0]
 	err := unix.Prlimit(n.Pid(), unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 256, Max: 256}, nil)
 	if err != nil {

@@ -42,6 +42,7 @@ func dumpStore(t *testing.T, url string) string {
 }
 
 func TestBackupStore(t *testing.T) {
+	t.Parallel()
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) { backUpStore(t, engine) })
 	}
@@ -100,7 +101,8 @@ func backUpStore(t *testing.T, engine string) {
 // TestBackupUnderLoad takes a backup from a follower while clients write as fast as they can. Each
 // client's restored stack has its first values in order, at least those that were acknowledged.
 func TestBackupUnderLoad(t *testing.T) {
-	c, file := proc.Start(t, e2e.StableLeader()), filepath.Join(t.TempDir(), "file")
+	t.Parallel()
+	c, file := proc.Start(t, proc.Options{}), filepath.Join(t.TempDir(), "file")
 	value := func(client int, i int64) string { return fmt.Sprintf("%d-%0500d", client, i) }
 	var acknowledged [16]atomic.Int64
 	var clients sync.WaitGroup
@@ -146,6 +148,7 @@ func TestBackupUnderLoad(t *testing.T) {
 }
 
 func TestBackupService(t *testing.T) {
+	t.Parallel()
 	home := t.TempDir()
 	binary, folder, file := home+"/ledger", home+"/backups", home+"/file"
 	build := exec.Command("go", "build", "-o", binary, "./testdata/ledger")
@@ -279,6 +282,7 @@ func TestBackupRefusals(t *testing.T) {
 
 // TestBackupSlowClients stalls as many backups as a node allows, and then stops the node.
 func TestBackupSlowClients(t *testing.T) {
+	t.Parallel()
 	n := proc.Start(t, proc.Options{Nodes: 1}).Node(1)
 	e2e.Fill(t, n.URL(), "jobs", 40<<20, 512<<10)
 	file := filepath.Join(t.TempDir(), "file")
@@ -318,6 +322,7 @@ func TestBackupSlowClients(t *testing.T) {
 
 // TestBackupCopies copies a subfolder while its node appends, adds and deletes files.
 func TestBackupCopies(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	n := proc.Start(t, proc.Options{Nodes: 1, Flags: []string{
 		"--backup-to", folder, "--backup-every", "1ms", "--backup-keep", "2s",
@@ -352,6 +357,7 @@ func TestBackupCopies(t *testing.T) {
 
 // TestBackupFolderHangs puts a named pipe in the place of a log file, so that opening it blocks.
 func TestBackupFolderHangs(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	n := proc.Start(t, proc.Options{Nodes: 1, Flags: []string{"--backup-to", folder}}).Node(1)
 	e2e.MustCall(t, "PUT", n.URL()+"/v1/stacks/first", "first", "")

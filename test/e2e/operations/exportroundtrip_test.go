@@ -65,6 +65,7 @@ func TestExportSample(t *testing.T) {
 // into an empty cluster. The reference is a restore of the log up to the export's index, and both
 // clusters are read by ordinary commands.
 func TestExportRoundTrip(t *testing.T) {
+	t.Parallel()
 	for seed := range *exportSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { exportRoundTrip(t, seed) })
 	}
@@ -72,7 +73,7 @@ func TestExportRoundTrip(t *testing.T) {
 
 func exportRoundTrip(t *testing.T, seed uint64) {
 	t.Parallel()
-	source := proc.Start(t, proc.Options{RESP: true, Flags: e2e.StableLeader().Flags})
+	source := proc.Start(t, proc.Options{RESP: true})
 	follower := source.Followers()[0]
 	var writes atomic.Int64
 	stop := repeatConcurrently(t, 6, func(i int) func() {

@@ -45,7 +45,7 @@ func TestImportKilled(t *testing.T) {
 	slow.Nightly(t)
 	t.Parallel()
 	const count = 120_000
-	c, temporary, kills := proc.Start(t, e2e.StableLeader()), t.TempDir(), 0
+	c, temporary, kills := proc.Start(t, proc.Options{}), t.TempDir(), 0
 	environment := append(os.Environ(), "TMPDIR="+temporary, "XDG_CACHE_HOME="+t.TempDir())
 	for seed := range *importSeeds {
 		r, stack, size := rand.New(rand.NewPCG(seed, 0)), fmt.Sprint("jobs", seed), 0

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/test/e2e"
 )
 
 var nodeRow = regexp.MustCompile(`(?m)^\d+  `)
@@ -22,7 +21,7 @@ var nodeRow = regexp.MustCompile(`(?m)^\d+  `)
 // proxy: the nodes advertise HTTP addresses at which nothing listens.
 func TestStatusThroughOneNode(t *testing.T) {
 	t.Parallel()
-	c := proc.New(t, e2e.StableLeader())
+	c := proc.New(t, proc.Options{})
 	for i, port := range proc.FreePorts(t, 3) {
 		c.Nodes[i].Start("--advertise-http", proc.Loopback(port))
 	}

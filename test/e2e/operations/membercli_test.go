@@ -9,7 +9,6 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // commandsAt returns a function that runs a command at some endpoints, and checks its exit status
@@ -36,7 +35,8 @@ func commandsAt(t *testing.T, urls func() []string) func(status int, want string
 
 // TestMemberCommands: the commands for members do the same as the HTTP routes, and print the same.
 func TestMemberCommands(t *testing.T) {
-	c := proc.Start(t, e2e.StableLeader())
+	t.Parallel()
+	c := proc.Start(t, proc.Options{})
 	run := commandsAt(t, func() []string { return c.URLs() })
 	run(0, c.Node(3).Peer, "member", "list")
 	run(0, `"voter":true`, "member", "list", "--json")
@@ -59,14 +59,12 @@ func TestMemberCommands(t *testing.T) {
 }
 
 func TestMemberCommandsTakeNames(t *testing.T) {
-	options := e2e.StableLeader()
-	options.Nodes = 1
-	options.Flags = append(options.Flags, "--name", "paris")
-	c := proc.Start(t, options)
+	t.Parallel()
+	c := proc.Start(t, proc.Options{Nodes: 1, Flags: []string{"--name", "paris"}})
 	run := commandsAt(t, func() []string { return []string{c.Node(1).URL()} })
 	n := c.Add()
 	n.SetArgs("serve", "--join", "--name", "<oslo>", "--http", n.HTTP, "--peer", n.Peer,
-		"--dir", n.Dir, "--election", e2e.ElectionTimeout(), "--engine",
+		"--dir", n.Dir, "--engine",
 		c.Node(1).WaitStatus("it answers",
 			func(api.Status) bool { return true }).Engine)
 	awaitVoter := func() {

@@ -53,6 +53,7 @@ func waitLetIn(t *testing.T, n *proc.Node) {
 // after it has restored it, and while it becomes a voter. Each time the others go on, and the new
 // node continues after its restart.
 func TestJoinerKilled(t *testing.T) {
+	t.Parallel()
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(100)
@@ -83,6 +84,7 @@ func TestJoinerKilled(t *testing.T) {
 // answer says in words what is known. The change is made once or not at all, and can be requested
 // again.
 func TestLeaderKilledInAChange(t *testing.T) {
+	t.Parallel()
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(40)
@@ -159,6 +161,7 @@ func inWords(t *testing.T, method, url string) {
 // TestJoinerPaused: a new node that is paused does not disturb the others. Writes go on. It does
 // not become a voter, not even on request, and can be removed again.
 func TestJoinerPaused(t *testing.T) {
+	t.Parallel()
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(40)

@@ -17,6 +17,7 @@ var rounds = flag.Int("members.rounds", 1, "rounds of TestGrowReplaceShrink")
 // it shrinks to three. The leader is removed as well. Meanwhile clients read and write through all
 // members. Only a member that is being removed may refuse a request.
 func TestGrowReplaceShrink(t *testing.T) {
+	t.Parallel()
 	m := newMoves(t, 1)
 	defer m.x.halt()
 	m.x.goesOn(200)

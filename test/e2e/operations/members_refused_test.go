@@ -19,6 +19,7 @@ import (
 // TestChangesAtOnce: several changes are requested at the same time, each of them several times and
 // through different nodes. They wait for one another, and each is made once.
 func TestChangesAtOnce(t *testing.T) {
+	t.Parallel()
 	m := newMoves(t, 5)
 	defer m.x.halt()
 	m.x.goesOn(20)
@@ -51,6 +52,7 @@ func TestChangesAtOnce(t *testing.T) {
 // TestShrinkThatLosesTheQuorum: a member can't be removed if the others would have no majority, and
 // nothing can be changed without a majority. The members can still be listed.
 func TestShrinkThatLosesTheQuorum(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	leader, others := c.WaitLeader(), c.Followers()
 	url := leader.URL()
@@ -104,7 +106,8 @@ func TestShrinkThatLosesTheQuorum(t *testing.T) {
 // TestAllKilledInAChange: all nodes are killed between the two steps of a change. After the restart
 // the change is complete or lost, the same on all nodes, and can be requested again.
 func TestAllKilledInAChange(t *testing.T) {
-	m := newMoves(t, 4, e2e.StableLeader().Flags...)
+	t.Parallel()
+	m := newMoves(t, 4)
 	defer m.x.halt()
 	m.x.goesOn(20)
 	leader := m.leader()
@@ -143,6 +146,7 @@ func TestAllKilledInAChange(t *testing.T) {
 // TestRemovedNodeRestarts: a removed node says so each time it is started. It accepts no requests,
 // and does not ask for votes.
 func TestRemovedNodeRestarts(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	gone := c.Followers()[0]
 	var ask string

@@ -86,6 +86,7 @@ func eventuallyAdmin(t *testing.T, method, url string) {
 // TestWhoMayNotJoin: nodes that would harm the cluster are refused with an explanation, and the
 // cluster goes on.
 func TestWhoMayNotJoin(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	url := c.URLs()[0]
 	serves := func(when string) {
@@ -141,6 +142,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 // line. It is refused until somebody confirms that the old directory is gone for good. Then it
 // joins by itself.
 func TestReplacedUnderItsOldLine(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	l := &e2e.Load{Stack: "s", URLs: c.URLs()[:1], PushesPerClient: 1 << 30, Clients: 2}
 	l.Start(t)

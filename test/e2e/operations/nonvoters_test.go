@@ -46,7 +46,8 @@ func wantOutput(t *testing.T, n *proc.Node, want string, args ...string) {
 }
 
 func TestNonVotersFrozenAndWithoutMajority(t *testing.T) {
-	c := newRepairCluster(t, e2e.StableLeader())
+	t.Parallel()
+	c := newRepairCluster(t, proc.Options{})
 	leader := c.WaitLeader()
 	followers := c.Followers()
 	replicas := []*proc.Node{joinNonVoter(c.Cluster), joinNonVoter(c.Cluster)}
@@ -111,7 +112,8 @@ func TestNonVotersFrozenAndWithoutMajority(t *testing.T) {
 }
 
 func TestNonVoterKeepsItsRoleUntilPromoted(t *testing.T) {
-	c := newRepairCluster(t, e2e.StableLeader())
+	t.Parallel()
+	c := newRepairCluster(t, proc.Options{})
 	n := joinNonVoter(c.Cluster)
 	url := c.Node(1).URL()
 	refusedWith(t, "not_a_voter", "POST", url+"/v1/leader/transfer", `{"to":4}`)
@@ -154,6 +156,7 @@ func TestNonVoterKeepsItsRoleUntilPromoted(t *testing.T) {
 }
 
 func TestWarningOfNonVoter(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 1})
 	n := joinNonVoter(c)
 	n.Kill()
@@ -165,6 +168,7 @@ func TestWarningOfNonVoter(t *testing.T) {
 }
 
 func TestNonVoterWaitsForVersion7(t *testing.T) {
+	t.Parallel()
 	t.Run("release 0.5", func(t *testing.T) {
 		old := proc.ReleasedAt(t, proc.Release05).Binary
 		joinBeforeVersion7(t, proc.Start(t, proc.Options{Nodes: 1, Binary: old}))
@@ -196,6 +200,7 @@ func joinBeforeVersion7(t *testing.T, c *proc.Cluster) {
 }
 
 func TestNonVoterNeverFoundsACluster(t *testing.T) {
+	t.Parallel()
 	out, status := e2e.RunCommand(t, "serve", "--non-voter", "--dir", t.TempDir())
 	if status != 2 || !strings.Contains(out, "--non-voter requires --join") {
 		t.Errorf("status %d: %s", status, out)
@@ -223,6 +228,7 @@ func TestNonVoterNeverFoundsACluster(t *testing.T) {
 }
 
 func TestNonVoterThatWaitsIsAddedByName(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 1})
 	n := c.Add("--join", "--non-voter", "--name", "replica")
 	n.Start()

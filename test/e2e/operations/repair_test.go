@@ -149,6 +149,7 @@ func bitPlace(t *testing.T, dir, kind string, i int) (file string, offset int64)
 // TestRepairFlippedBits: whichever bit of a stopped node is flipped, the node comes back without an
 // operator, and no value is lost.
 func TestRepairFlippedBits(t *testing.T) {
+	t.Parallel()
 	sizes := []int{3, 5}
 	if *repairPlaces == 0 {
 		sizes = sizes[:1]
@@ -276,6 +277,7 @@ func TestRepairWaitsForMajority(t *testing.T) {
 
 // TestRepairTwoOfFive: both nodes are repaired, each through the three others.
 func TestRepairTwoOfFive(t *testing.T) {
+	t.Parallel()
 	c := newRepairCluster(t, proc.Options{Nodes: 5})
 	damaged := []*proc.Node{c.WaitLeader(), c.Followers()[0]}
 	for _, n := range damaged {
@@ -291,7 +293,8 @@ func TestRepairTwoOfFive(t *testing.T) {
 // TestRepairOfACopy: a damaged copy of a directory replaces neither the running original nor its
 // successor.
 func TestRepairOfACopy(t *testing.T) {
-	c := newRepairCluster(t, e2e.StableLeader())
+	t.Parallel()
+	c := newRepairCluster(t, proc.Options{})
 	n := c.Followers()[0]
 	n.Stop()
 	leader := c.WaitLeader()
@@ -349,6 +352,7 @@ func TestRepairFindsLaterMembers(t *testing.T) {
 // TestRepairDuringUpgrade: a leader of release 0.2 cannot repair a node, which reports that. The
 // repair goes on once the others are upgraded, although the cluster version cannot rise before.
 func TestRepairDuringUpgrade(t *testing.T) {
+	t.Parallel()
 	c := newRepairCluster(t, proc.Options{Binary: proc.ReleasedAt(t, proc.Release02).Binary})
 	n := c.Node(3)
 	n.Kill()
@@ -367,6 +371,7 @@ func TestRepairDuringUpgrade(t *testing.T) {
 // TestRepairWhileRunning: a running node finds damage in any of its files and rewrites them from
 // memory, even as the only member. Compaction and writes raise no false alarm.
 func TestRepairWhileRunning(t *testing.T) {
+	t.Parallel()
 	c := newRepairCluster(t, proc.Options{Nodes: 1, Flags: []string{"--scrub-interval", "5ms"}})
 	n := c.Node(1)
 	if c.push(600); strings.Contains(n.Log(), "damage") {

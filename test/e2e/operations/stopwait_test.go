@@ -23,7 +23,7 @@ func terminate(t *testing.T, n *proc.Node) {
 // startPatient starts three nodes that wait longer than any test, and returns once all are
 // available.
 func startPatient(t *testing.T, flags ...string) *proc.Cluster {
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.Env = []string{"DRYSTONE_STOP_WAIT=1h"}
 	o.Flags = append(o.Flags, flags...)
 	c := proc.Start(t, o)
@@ -35,6 +35,7 @@ func startPatient(t *testing.T, flags ...string) *proc.Cluster {
 }
 
 func TestStopWaitsForAVoterThatIsDown(t *testing.T) {
+	t.Parallel()
 	for name, flags := range map[string][]string{"version 8": nil, "held": {"--hold-upgrades"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -30,8 +30,9 @@ func readCertFile(t *testing.T, certs proc.Certs, name string) []byte {
 // TestTLSRotation: the token, the CA and with it the nodes' certificates are replaced as
 // docs/operate/tls.md describes, while clients open a connection for each request and never retry.
 func TestTLSRotation(t *testing.T) {
+	t.Parallel()
 	old, next := proc.NewCerts(t), proc.NewCerts(t)
-	c := proc.StartSecure(t, e2e.StableLeader(), old)
+	c := proc.StartSecure(t, proc.Options{}, old)
 	replace := func(name string, parts ...[]byte) {
 		err := os.WriteFile(filepath.Join(old.Dir, name), bytes.Join(parts, nil), 0o600)
 		if err != nil {
@@ -103,6 +104,7 @@ func TestTLSRotation(t *testing.T) {
 // TestTLSJoinAndForward: a node joins a secure cluster that asks for client certificates, and gets
 // its snapshot. A request for faults reaches it through another node.
 func TestTLSJoinAndForward(t *testing.T) {
+	t.Parallel()
 	certs, clients := proc.NewCerts(t), proc.NewCerts(t)
 	certs.TLS.GetClientCertificate = e2e.PeerTLSConfig(t, clients.Dir).GetClientCertificate
 	c := proc.StartSecure(t, proc.Options{Nodes: 1, Flags: append([]string{

@@ -17,7 +17,6 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/test/e2e"
 )
 
 // tokenFile is a tokens file that `token add` fills.
@@ -83,6 +82,7 @@ func (f *tokenFile) wantNoToken(where, text string) {
 // TestTokens uses tokens from the command line and the Go client, breaks the tokens file, and
 // revokes tokens that have open streams and a blocked pop.
 func TestTokens(t *testing.T) {
+	t.Parallel()
 	f := newTokenFile(t, "root --role admin", "ops --role admin", "prom --role metrics",
 		"shop --role write --prefix shop/")
 	c := proc.Start(t, proc.Options{Flags: []string{"--tokens", f.path, "--log-level", "debug"}})
@@ -163,8 +163,9 @@ func TestTokens(t *testing.T) {
 // TestTokensBeside02: while a member runs release 0.2, a retry with a token runs once, a request ID
 // reveals nothing to another name, and all states stay equal.
 func TestTokensBeside02(t *testing.T) {
+	t.Parallel()
 	f := newTokenFile(t, "root --role admin", "a --role write", "b --role write")
-	o := e2e.StableLeader()
+	var o proc.Options
 	o.Binary = proc.ReleasedAt(t, proc.Release02).Binary
 	c := proc.Start(t, o)
 	n := c.Followers()[0]

@@ -24,7 +24,7 @@ func TestUndo(t *testing.T) {
 	const stack, writers = "shop/jobs", 3
 	folder := t.TempDir()
 	c := proc.Start(t, proc.Options{RESP: true,
-		Flags: append(e2e.StableLeader().Flags, "--backup-to", folder)})
+		Flags: []string{"--backup-to", folder}})
 	do := func(u *dataUser, command ...string) []string {
 		reply := u.redis(command...)
 		if reply.ErrorCode() != "" {

@@ -24,7 +24,7 @@ func TestUndoAmongProducers(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
 	c := proc.Start(t, proc.Options{RESP: true,
-		Flags: append(e2e.StableLeader().Flags, "--backup-to", folder)})
+		Flags: []string{"--backup-to", folder}})
 	u := newDataUser(t, c.WaitLeader())
 	u.redis("SET", "large", strings.Repeat("v", 64<<10))
 	for seed := range *undoSeeds {

@@ -15,6 +15,7 @@ import (
 func watched(n *proc.Node) warningtest.Node { return warningtest.Node{Get: n.Get, Log: n.Log} }
 
 func TestWarningOfLowMemory(t *testing.T) {
+	t.Parallel()
 	n := proc.Start(t, proc.Options{
 		Nodes: 1, Env: []string{"GOMEMLIMIT=64MiB"},
 		Flags: []string{"--max-data-bytes=0", "--unsafe-no-fsync", "--log-format=json"},
@@ -24,6 +25,7 @@ func TestWarningOfLowMemory(t *testing.T) {
 }
 
 func TestHangUpIsIgnored(t *testing.T) {
+	t.Parallel()
 	n := proc.Start(t, proc.Options{Nodes: 1}).Node(1)
 	if err := syscall.Kill(n.Pid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
@@ -39,6 +41,7 @@ func TestHangUpIsIgnored(t *testing.T) {
 
 // The warning names each flag that a setting overrides, and lasts as long as the difference.
 func TestWarningOfIgnoredFlags(t *testing.T) {
+	t.Parallel()
 	n := proc.Start(t, proc.Options{Nodes: 1}).Node(1)
 	e2e.MustCall(t, "PUT", n.URL()+"/v1/stacks/s", "create", "")
 	n.Stop()

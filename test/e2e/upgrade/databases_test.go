@@ -12,6 +12,7 @@ import (
 // While a member runs release 0.3, there is only database 0, and FLUSHALL works.
 // Afterwards, databases are in the continuous backup.
 func TestDatabasesAfterUpgrade(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	c := proc.Start(t, proc.Options{
 		Binary: proc.ReleasedAt(t, proc.Release03).Binary, RESP: true,

@@ -9,6 +9,7 @@ import (
 
 // A founder of 0.7 confirms no lineup: it forms the cluster as soon as it has met all founders.
 func TestFoundingBeside07(t *testing.T) {
+	t.Parallel()
 	for olds := 1; olds <= 2; olds++ {
 		t.Run(fmt.Sprint(olds, " of 3"), func(t *testing.T) {
 			c := proc.New(t, proc.Options{})

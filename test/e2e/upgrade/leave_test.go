@@ -24,7 +24,8 @@ var failovers = flag.Int("failovers", 3,
 // TestHandOver: the leader is told to stop while a client writes every 5 ms through the other
 // nodes. The leader hands over leadership first, so no write fails.
 func TestHandOver(t *testing.T) {
-	c := proc.Start(t, e2e.StableLeader())
+	t.Parallel()
+	c := proc.Start(t, proc.Options{})
 	leaderless(t, c, "SIGTERM", func(leader *proc.Node) {
 		before, _ := e2e.StatusOf(leader.URL())
 		if status := leader.Stop(); status != 0 {
@@ -40,7 +41,8 @@ func TestHandOver(t *testing.T) {
 // TestFailover: the leader is killed instead. The others notice by their connections, and send the
 // writes that it had not answered to the next leader. So writes are delayed, and none fails.
 func TestFailover(t *testing.T) {
-	c := proc.Start(t, proc.Options{})
+	t.Parallel()
+	c := proc.Start(t, proc.Options{Flags: []string{"--election", proc.DefaultElection}})
 	leaderless(t, c, "SIGKILL", (*proc.Node).Kill)
 }
 

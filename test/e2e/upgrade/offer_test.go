@@ -23,6 +23,7 @@ import (
 
 // TestReleasedPackages compares the exported declarations of packages client and raft.
 func TestReleasedPackages(t *testing.T) {
+	t.Parallel()
 	old := proc.Released(t)
 	for _, name := range []string{"client", "raft"} {
 		now := exported(t, filepath.Join(moduleRoot(t), name))
@@ -41,6 +42,7 @@ func TestReleasedPackages(t *testing.T) {
 // TestFrameworkNames: packages drystone and drystonetest export just what their lists have. A name
 // is added there on purpose, for none may change or go afterwards.
 func TestFrameworkNames(t *testing.T) {
+	t.Parallel()
 	hidden := regexp.MustCompile(`^func \*?[a-z]`) // a method of a type that is not exported
 	for name, dir := range map[string]string{"drystone": ".", "drystonetest": "drystonetest"} {
 		list := filepath.Join("testdata", name+".txt")
@@ -145,6 +147,7 @@ func fields(l *ast.FieldList) []*ast.Field {
 
 // TestReleasedCommands compares the commands and their flags.
 func TestReleasedCommands(t *testing.T) {
+	t.Parallel()
 	old := proc.Released(t)
 	flag := regexp.MustCompile(`(?m)^  (?:-\w, |    )--([a-z-]+)`)
 	command := regexp.MustCompile(`(?m)^  ([a-z]+)  +\S`)
@@ -207,6 +210,7 @@ var corrected = []string{
 // routes, parameters, fields, statuses and codes. Tags count too, because generated clients name
 // their classes after them.
 func TestReleasedRoutes(t *testing.T) {
+	t.Parallel()
 	then, err := os.ReadFile(filepath.Join(proc.Released(t).Source, "httpapi/openapi.json"))
 	if err != nil {
 		t.Fatal(err)

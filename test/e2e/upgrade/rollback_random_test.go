@@ -76,6 +76,7 @@ POST stacks/l/cancel {"job":<lease>}`, -1)
 )
 
 func TestRollbackRandom03(t *testing.T) {
+	t.Parallel()
 	old := proc.ReleasedAt(t, proc.Release03).Binary
 	held, other := swapReleases(t, old, old, 4)
 
@@ -97,20 +98,24 @@ func TestRollbackRandom03(t *testing.T) {
 }
 
 func TestRollbackRandom04(t *testing.T) {
+	t.Parallel()
 	old := proc.ReleasedAt(t, proc.Release04).Binary
 	swapReleases(t, old, old, 5)
 }
 
 func TestRollbackRandom05(t *testing.T) {
+	t.Parallel()
 	old := proc.ReleasedAt(t, proc.Release05).Binary
 	swapReleases(t, old, old, 6)
 }
 
 func TestRollbackRandom06(t *testing.T) {
+	t.Parallel()
 	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release06).Binary, 7)
 }
 
 func TestRollbackRandom07(t *testing.T) {
+	t.Parallel()
 	old := proc.ReleasedAt(t, proc.Release07).Binary
 	swapReleases(t, old, old, 8)
 }

@@ -30,22 +30,27 @@ func awaitClusterVersion(c *proc.Cluster, version uint64) {
 }
 
 func TestRollback03(t *testing.T) {
+	t.Parallel()
 	rollBack(t, proc.Release03, 4)
 }
 
 func TestRollback04(t *testing.T) {
+	t.Parallel()
 	rollBack(t, proc.Release04, 5)
 }
 
 func TestRollback05(t *testing.T) {
+	t.Parallel()
 	rollBack(t, proc.Release05, 6)
 }
 
 func TestRollback06(t *testing.T) {
+	t.Parallel()
 	rollBack(t, proc.Release06, 7)
 }
 
 func TestRollback07(t *testing.T) {
+	t.Parallel()
 	rollBack(t, proc.Release07, 8)
 }
 

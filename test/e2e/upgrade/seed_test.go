@@ -29,6 +29,7 @@ func seedCall(t *testing.T, url, call, body string, wantCode int, want string) h
 
 // TestSeedCalls sends the six original calls to each of five nodes. Each sees what the others did.
 func TestSeedCalls(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 5})
 	urls := c.URLs()
 	at := func(i int) string { return urls[i%len(urls)] }
@@ -97,6 +98,7 @@ func TestManyPushes(t *testing.T) {
 // TestRepeatedRequest tests B1: a request that is repeated with the same key is executed once, and
 // has the same answer, on any node and also after the leader was killed.
 func TestRepeatedRequest(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	url := func(i int) string { return c.URLs()[i%3] + "/v1/stacks/s/push" }
 	code, first, h := e2e.Post(url(0), "k1", "a")
@@ -127,6 +129,7 @@ func TestRepeatedRequest(t *testing.T) {
 // TestNoQuorum tests B3 and B8: a node without a majority acknowledges no write, answers every
 // request and returns no old data. A write that it refused as not applied is never applied.
 func TestNoQuorum(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
 	leader := c.WaitLeader()
 	if code, body, _ := e2e.Post(leader.URL()+"/v1/stacks/s/push", "", "before"); code != 200 {
@@ -188,6 +191,7 @@ func TestNoQuorum(t *testing.T) {
 
 // TestEmpty tests B6: a pop from an empty stack has an answer, and repeating it adds no log entry.
 func TestEmpty(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 1})
 	url := c.URLs()[0]
 	seedCall(t, url, "/sCreate", "e", 200, "e\n")
@@ -211,6 +215,7 @@ func TestEmpty(t *testing.T) {
 // in one working directory. The command lines are the original ones except for the ports, since
 // other tests run at the same time.
 func TestSeedCommandLines(t *testing.T) {
+	t.Parallel()
 	work := t.TempDir()
 	ports := freeSeedPorts(t)
 	line := ports.in(strings.Fields("serve --id 1 --cluster http://127.0.0.1:12379 --port 12380"))

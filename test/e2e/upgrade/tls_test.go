@@ -12,6 +12,7 @@ import (
 // TestTLSMigration: a cluster of release 0.2 is upgraded and moved to TLS and tokens, node by node
 // under load. No request fails, and no write is lost or doubled.
 func TestTLSMigration(t *testing.T) {
+	t.Parallel()
 	t.Run("upgrade first", func(t *testing.T) { migrate(t, true) })
 	t.Run("with 0.2 as plain peers", func(t *testing.T) { migrate(t, false) })
 }

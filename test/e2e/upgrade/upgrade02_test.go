@@ -21,6 +21,7 @@ import (
 // TTLs, leases and transactions. No call fails, a watcher misses no change, old and new nodes have
 // equal states, and the cluster version rises only after the last node.
 func TestUpgrade02(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Binary: proc.ReleasedAt(t, proc.Release02).Binary,
 		Flags: e2e.ShortLogFlags})
 	(&mixedLoad{t: t}).upgrade(c, 3)

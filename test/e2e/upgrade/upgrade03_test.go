@@ -19,6 +19,7 @@ import (
 // rises. Nothing is lost or doubled, neither in the cluster nor in the continuous backup that both
 // releases have written to.
 func TestUpgrade03(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	c := proc.Start(t, proc.Options{
 		Binary: proc.ReleasedAt(t, proc.Release03).Binary, RESP: true,
