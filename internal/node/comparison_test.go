@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
@@ -38,24 +39,28 @@ func startSkewed(t *testing.T, skews ...uint64) *cluster {
 }
 
 func TestComparisonEndsTheMinority(t *testing.T) {
-	c := startSkewed(t, 0, 0, 1)
-	do(t, c.Nodes[1], "a")
-	poll.Eventually(t, "node 3 ends", func() bool {
-		return errors.Is(c.Nodes[3].Err(), host.ErrDiverged)
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := startSkewed(t, 0, 0, 1)
+		do(t, c.Nodes[1], "a")
+		poll.Eventually(t, "node 3 ends", func() bool {
+			return errors.Is(c.Nodes[3].Err(), host.ErrDiverged)
+		})
+		c.Stop(3)
+		do(t, c.Nodes[c.Leader()], "b")
 	})
-	c.Stop(3)
-	do(t, c.Nodes[c.Leader()], "b")
 }
 
 func TestComparisonWithoutMajorityDegrades(t *testing.T) {
-	c := startSkewed(t, 0, 1, 2)
-	op := do(t, c.Nodes[1], "a").Op
-	for id, n := range c.Nodes {
-		poll.Eventually(t, "a node reports the difference", func() bool {
-			return n.joined().seen.Load().diverged && n.status().Health == api.HealthDegraded
-		})
-		if s := n.status(); n.Err() != nil || s.Op != op {
-			t.Errorf("node %d is at op %d, not %d, with the error %v", id, s.Op, op, n.Err())
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := startSkewed(t, 0, 1, 2)
+		op := do(t, c.Nodes[1], "a").Op
+		for id, n := range c.Nodes {
+			poll.Eventually(t, "a node reports the difference", func() bool {
+				return n.joined().seen.Load().diverged && n.status().Health == api.HealthDegraded
+			})
+			if s := n.status(); n.Err() != nil || s.Op != op {
+				t.Errorf("node %d is at op %d, not %d, with the error %v", id, s.Op, op, n.Err())
+			}
 		}
-	}
+	})
 }

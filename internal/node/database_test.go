@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // hoarder writes each command twice to a file on the disk of the log.
@@ -31,33 +31,34 @@ func (m *hoarder) Apply(_ *statemachine.Context, command []byte) statemachine.Ou
 }
 
 func TestDatabaseGetsNoSpaceBeforeItFails(t *testing.T) {
-	slow.Long(t)
-	mem := disk.NewMem(1)
-	file, err := mem.Dir().Create("database")
-	if err != nil {
-		t.Fatal(err)
-	}
-	mem.SetQuota(headroomMin + 16<<20)
-	n := alone(t, mem, func(c *Config) {
-		c.HasDatabase, c.SegmentBytes = true, 8<<20
-		c.Machine = func() statemachine.Machine { return &hoarder{file: file} }
+	localcluster.InBubble(t, func(t *testing.T) {
+		mem := disk.NewMem(1)
+		file, err := mem.Dir().Create("database")
+		if err != nil {
+			t.Fatal(err)
+		}
+		mem.SetQuota(headroomMin + 16<<20)
+		n := alone(t, mem, func(c *Config) {
+			c.HasDatabase, c.SegmentBytes = true, 8<<20
+			c.Machine = func() statemachine.Machine { return &hoarder{file: file} }
+		})
+		leads(t, n)
+		write := func() api.Result {
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			r, _ := n.Do(ctx, api.Request{Command: make([]byte, 512<<10)})
+			return r
+		}
+		applied, r := 0, write()
+		for ; r.Outcome == api.Applied; r = write() {
+			applied++
+		}
+		if applied == 0 || r.Code != api.CodeNoSpace || n.status().Health != api.HealthDiskFull {
+			t.Fatalf("after %d writes: %+v, with the health %s", applied, r, n.status().Health)
+		}
+		mem.SetQuota(0)
+		poll.Eventually(t, "writes resume", func() bool { return write().Outcome == api.Applied })
 	})
-	leads(t, n)
-	write := func() api.Result {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		defer cancel()
-		r, _ := n.Do(ctx, api.Request{Command: make([]byte, 512<<10)})
-		return r
-	}
-	applied, r := 0, write()
-	for ; r.Outcome == api.Applied; r = write() {
-		applied++
-	}
-	if applied == 0 || r.Code != api.CodeNoSpace || n.status().Health != api.HealthDiskFull {
-		t.Fatalf("after %d writes: %+v, with the health %s", applied, r, n.status().Health)
-	}
-	mem.SetQuota(0)
-	poll.Eventually(t, "writes resume", func() bool { return write().Outcome == api.Applied })
 }
 
 // looped stands for the loop over a log, whose queries are barriers for the node's own state.
@@ -75,17 +76,19 @@ func (m *looped) Query(*statemachine.Context, []byte) statemachine.Outcome {
 }
 
 func TestSyncStaysAtNodeWithoutSpace(t *testing.T) {
-	c := newCluster(t, 3)
-	for id := uint64(1); id <= 3; id++ {
-		config := c.configs[id]
-		config.Machine = func() statemachine.Machine { return &looped{id: id} }
-		c.configs[id] = config
-		c.Start(id)
-	}
-	id := c.Follower()
-	n := c.Nodes[id]
-	n.inbox.put(func(p *host.Events) { p.Space = api.SpaceLow })
-	if got := tapeOf(t, n); got != fmt.Sprint(id) {
-		t.Errorf("node %s has answered the query of node %d", got, id)
-	}
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		for id := uint64(1); id <= 3; id++ {
+			config := c.configs[id]
+			config.Machine = func() statemachine.Machine { return &looped{id: id} }
+			c.configs[id] = config
+			c.Start(id)
+		}
+		id := c.Follower()
+		n := c.Nodes[id]
+		n.inbox.put(func(p *host.Events) { p.Space = api.SpaceLow })
+		if got := tapeOf(t, n); got != fmt.Sprint(id) {
+			t.Errorf("node %s has answered the query of node %d", got, id)
+		}
+	})
 }

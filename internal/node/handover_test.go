@@ -7,19 +7,23 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // TestLeaderWaitsForHandover: a request that takes the leadership from a node waits until
 // Config.PrepareTransfer has moved that node's Redis clients away.
 func TestLeaderWaitsForHandover(t *testing.T) {
+	t.Parallel()
 	for name, request := range map[string]func(leader uint64) api.AdminRequest{
 		"transfer": func(uint64) api.AdminRequest { return api.AdminRequest{Op: api.AdminTransfer} },
 		"remove": func(leader uint64) api.AdminRequest {
 			return api.AdminRequest{Op: api.AdminRemove, Node: leader}
 		},
 	} {
-		t.Run(name, func(t *testing.T) { testLeaderWaitsForHandover(t, request) })
+		t.Run(name, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) { testLeaderWaitsForHandover(t, request) })
+		})
 	}
 }
 
@@ -62,6 +66,7 @@ func testLeaderWaitsForHandover(t *testing.T, request func(leader uint64) api.Ad
 // TestFollowersPrepareForHandover: before the leadership moves, by a request or because the leader
 // stops, the followers prepare their Redis clients too. Release 0.6 does not know that call.
 func TestFollowersPrepareForHandover(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		version         uint64
 		stops, prepares bool
@@ -71,35 +76,36 @@ func TestFollowersPrepareForHandover(t *testing.T) {
 		"old version": {version: api.HandoversSince - 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			cluster := newCluster(t, 3)
-			var calls [4]atomic.Int32 // by node ID
-			for id, config := range cluster.configs {
-				config.Election = 5 * time.Second // only the test changes the leader
-				config.MaxClusterVersion = c.version
-				config.AdvertiseRESP = "node.invalid:6379"
-				config.PrepareTransfer = func() bool { return calls[id].Add(1) > 1 }
-				cluster.configs[id] = config
-			}
-			cluster.Start(1, 2, 3)
-			cluster.AwaitVersion(c.version)
-			leader, follower := cluster.Leader(), cluster.Follower()
-			do(t, cluster.Nodes[follower], "x")
-			cluster.Converge()
-
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			request := api.AdminRequest{Op: api.AdminTransfer}
-			if c.stops {
-				if err := cluster.Nodes[leader].Close(ctx); err != nil {
-					t.Fatal(err)
+			localcluster.InBubble(t, func(t *testing.T) {
+				cluster := newCluster(t, 3)
+				var calls [4]atomic.Int32 // by node ID
+				for id, config := range cluster.configs {
+					config.Election = 5 * time.Second // only the test changes the leader
+					config.MaxClusterVersion = c.version
+					config.AdvertiseRESP = "node.invalid:6379"
+					config.PrepareTransfer = func() bool { return calls[id].Add(1) > 1 }
+					cluster.configs[id] = config
 				}
-			} else if r := cluster.Nodes[leader].Administer(ctx, request); r.Code != "" {
-				t.Fatalf("the transfer ends with %+v", r)
-			}
-			if n := calls[follower].Load(); (n > 1) != c.prepares {
-				t.Errorf("the follower was asked %d times, and is ready at the second", n)
-			}
+				cluster.Start(1, 2, 3)
+				cluster.AwaitVersion(c.version)
+				leader, follower := cluster.Leader(), cluster.Follower()
+				do(t, cluster.Nodes[follower], "x")
+				cluster.Converge()
+
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				request := api.AdminRequest{Op: api.AdminTransfer}
+				if c.stops {
+					if err := cluster.Nodes[leader].Close(ctx); err != nil {
+						t.Fatal(err)
+					}
+				} else if r := cluster.Nodes[leader].Administer(ctx, request); r.Code != "" {
+					t.Fatalf("the transfer ends with %+v", r)
+				}
+				if n := calls[follower].Load(); (n > 1) != c.prepares {
+					t.Errorf("the follower was asked %d times, and is ready at the second", n)
+				}
+			})
 		})
 	}
 }

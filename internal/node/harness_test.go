@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
@@ -32,9 +33,13 @@ func TestMain(m *testing.M) {
 // patience is how long a test waits for what must come; it bounds failures only.
 const patience = time.Minute
 
-// election is the election timeout of clusters. It is long enough that a busy machine does not
-// depose a leader. Nodes do not wait for it to replace a leader whose connections have closed.
+// election is the election timeout of clusters in virtual time. Nodes do not wait for it to replace
+// a leader whose connections have closed.
 const election = 600 * time.Millisecond
+
+// StableElection is the election timeout of clusters in real time. It is long enough that a busy
+// machine does not depose a leader.
+const StableElection = 5 * time.Second
 
 // sentInTime returns the answer to a request that was sent to the log before its time was up. On a
 // busy machine that takes more than one try.
@@ -91,31 +96,51 @@ func (m *tape) Restore(r io.Reader) error {
 type cluster struct {
 	*localcluster.Cluster[*Node]
 	t       testing.TB
+	network *pipenet.Network     // nil if the nodes use TCP
 	configs map[uint64]Config    // a test may change a node's configuration before it starts the node
 	mems    map[uint64]*disk.Mem // a node without an entry here uses a real disk
 }
 
-// newCluster returns a cluster in which no node runs yet.
-func newCluster(t testing.TB, size int) *cluster {
-	c := &cluster{t: t, configs: map[uint64]Config{}, mems: map[uint64]*disk.Mem{}}
+// newCluster returns a cluster for localcluster.InBubble, in which no node runs yet.
+func newCluster(t testing.TB, size int) *cluster { return newClusterOn(t, size, pipenet.New()) }
+
+// newTCPCluster is like newCluster, for a test that needs sockets and therefore real time.
+func newTCPCluster(t testing.TB, size int) *cluster { return newClusterOn(t, size, nil) }
+
+func newClusterOn(t testing.TB, size int, network *pipenet.Network) *cluster {
+	c := &cluster{t: t, network: network, configs: map[uint64]Config{}, mems: map[uint64]*disk.Mem{}}
 	c.Cluster = localcluster.New(t, size, localcluster.Driver[*Node]{
-		Start: c.startNode, Stop: Kill, Status: (*Node).status,
+		Start: c.startNode, Stop: Kill, Status: (*Node).status, OnPipes: network != nil,
 	})
 	for _, m := range c.Members {
-		listener, err := net.Listen("tcp", m.Peer)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { listener.Close() })
-		c.configs[m.ID] = Config{
-			ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListener: listener,
-			Heartbeat: 20 * time.Millisecond, Election: election,
+		config := Config{
+			ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListener: c.listen(m.Peer),
+			Heartbeat: 20 * time.Millisecond, Election: StableElection,
 			Machine: func() statemachine.Machine { return &tape{} },
 			Logger:  slog.New(slog.NewTextHandler(testWriter{t}, nil)),
 		}
+		if network != nil {
+			config.Dial = network.Dial
+			config.Election = election
+		}
+		c.configs[m.ID] = config
 	}
 	t.Cleanup(c.StopAll) // before the listeners close
 	return c
+}
+
+// listen returns a listener on the cluster's network.
+func (c *cluster) listen(address string) net.Listener {
+	c.t.Helper()
+	if c.network != nil {
+		return c.network.Listen(address)
+	}
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { listener.Close() })
+	return listener
 }
 
 type testWriter struct{ t testing.TB }
@@ -134,6 +159,8 @@ func (c *cluster) startNode(m localcluster.Member) (*Node, error) {
 		next.PeerListen = config.PeerListener.Addr().String()
 		next.PeerListener = nil
 		c.configs[m.ID] = next
+	} else if c.network != nil {
+		config.PeerListener = c.listen(config.PeerListen)
 	}
 	if mem := c.mems[m.ID]; mem != nil {
 		return startOn(c.t, mem, config), nil
@@ -171,9 +198,11 @@ func request(command string) api.Request {
 	return api.Request{Command: []byte(command)}
 }
 
-// do has a command applied.
+// do has a command applied. It takes at least a millisecond, so that a loop of calls lets virtual
+// time advance even in a cluster of one.
 func do(t testing.TB, n *Node, command string) api.Result {
 	t.Helper()
+	time.Sleep(time.Millisecond)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	r, id := n.Do(ctx, request(command))
@@ -195,13 +224,15 @@ func tapeOf(t testing.TB, n *Node) string {
 	return string(r.Reply)
 }
 
-// alone starts a cluster of one on a disk in memory.
+// alone starts a cluster of one on a disk in memory. It opens no socket.
 func alone(t testing.TB, mem *disk.Mem, change ...func(*Config)) *Node {
 	t.Helper()
+	network := pipenet.New()
 	config := Config{
-		ID: 1, PeerListen: "127.0.0.1:0", Heartbeat: 20 * time.Millisecond,
-		Election: 100 * time.Millisecond, Machine: func() statemachine.Machine { return &tape{} },
-		Logger: slog.New(slog.NewTextHandler(testWriter{t}, nil)),
+		ID: 1, PeerListener: network.Listen("alone"), Dial: network.Dial,
+		Heartbeat: 20 * time.Millisecond, Election: 100 * time.Millisecond,
+		Machine: func() statemachine.Machine { return &tape{} },
+		Logger:  slog.New(slog.NewTextHandler(testWriter{t}, nil)),
 	}
 	for _, f := range change {
 		f(&config)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 func TestTickerSkips(t *testing.T) {
@@ -69,25 +69,26 @@ func TestTickerMovedAfterItFired(t *testing.T) {
 func (t *ticker) skipsTicks() bool { return t.next < t.wakeAt }
 
 func TestIdleClusterSkipsTicks(t *testing.T) {
-	slow.Waits(t)
-	c, _ := hangable(t, 3, time.Minute, time.Second)
-	do(t, c.Nodes[c.Leader()], "a")
-	for _, n := range c.Nodes {
-		poll.Eventually(t, "the node skips ticks", func() bool {
-			m := n.joined()
-			if m == nil {
-				return false
-			}
-			m.loop.mu.Lock()
-			defer m.loop.mu.Unlock()
-			return m.loop.ticker.skipsTicks()
-		})
-	}
+	localcluster.InBubble(t, func(t *testing.T) {
+		c, _ := hangable(t, 3, time.Minute, time.Second)
+		do(t, c.Nodes[c.Leader()], "a")
+		for _, n := range c.Nodes {
+			poll.Eventually(t, "the node skips ticks", func() bool {
+				m := n.joined()
+				if m == nil {
+					return false
+				}
+				m.loop.mu.Lock()
+				defer m.loop.mu.Unlock()
+				return m.loop.ticker.skipsTicks()
+			})
+		}
+	})
 }
 
 // The test makes the node's sleep endless, so that a lost wake-up is more than a short delay.
 func TestIdleNodeResumesTicks(t *testing.T) {
-	slow.Waits(t)
+	t.Parallel()
 	for name, event := range map[string]func(*testing.T, *member){
 		"a write": func(t *testing.T, m *member) { do(t, m.Node, "a") },
 		"a read":  func(t *testing.T, m *member) { tapeOf(t, m.Node) },
@@ -101,25 +102,27 @@ func TestIdleNodeResumesTicks(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := alone(t, disk.NewMem(1))
-			leads(t, n)
-			m := n.joined()
-			clock := &m.loop.ticker
-			poll.Eventually(t, "the node sleeps", func() bool {
-				m.loop.mu.Lock()
-				defer m.loop.mu.Unlock()
-				if !clock.skipsTicks() {
-					return false
-				}
-				clock.wakeAt += time.Hour
-				clock.timer.Stop()
-				return true
-			})
-			event(t, m)
-			poll.Eventually(t, "the timer is set again", func() bool {
-				m.loop.mu.Lock()
-				defer m.loop.mu.Unlock()
-				return clock.wakeAt < time.Hour
+			localcluster.InBubble(t, func(t *testing.T) {
+				n := alone(t, disk.NewMem(1))
+				leads(t, n)
+				m := n.joined()
+				clock := &m.loop.ticker
+				poll.Eventually(t, "the node sleeps", func() bool {
+					m.loop.mu.Lock()
+					defer m.loop.mu.Unlock()
+					if !clock.skipsTicks() {
+						return false
+					}
+					clock.wakeAt += time.Hour
+					clock.timer.Stop()
+					return true
+				})
+				event(t, m)
+				poll.Eventually(t, "the timer is set again", func() bool {
+					m.loop.mu.Lock()
+					defer m.loop.mu.Unlock()
+					return clock.wakeAt < time.Hour
+				})
 			})
 		})
 	}

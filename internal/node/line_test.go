@@ -5,11 +5,14 @@ import (
 	"net"
 	"sync"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 )
 
 // line is the way from one node to another, for all connections that the one dials.
 type line struct {
 	t        *testing.T
+	network  *pipenet.Network
 	listener net.Listener
 	to       string
 
@@ -19,13 +22,9 @@ type line struct {
 	conns map[net.Conn]struct{}
 }
 
-func newLine(t *testing.T, to string) *line {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	x := &line{t: t, listener: l, to: to, limit: -1, conns: map[net.Conn]struct{}{}}
+func newLine(t *testing.T, network *pipenet.Network, to string) *line {
+	l := network.Listen(pipenet.NewAddress())
+	x := &line{t: t, network: network, listener: l, to: to, limit: -1, conns: map[net.Conn]struct{}{}}
 	x.free = sync.NewCond(&x.mu)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -53,7 +52,7 @@ func (l *line) add(c net.Conn) {
 
 func (l *line) carry(in net.Conn) {
 	defer in.Close()
-	out, err := net.Dial("tcp", l.to)
+	out, err := l.network.Dial(l.t.Context(), l.to)
 	if err != nil {
 		return
 	}

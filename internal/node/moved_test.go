@@ -6,19 +6,20 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // move has a node start at another address next time. Nobody's --cluster names that.
 func (c *cluster) move(id uint64) {
 	c.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		c.t.Fatal(err)
+	address := "127.0.0.1:0"
+	if c.network != nil {
+		address = pipenet.NewAddress()
 	}
 	config := c.configs[id]
-	config.PeerListener = l
+	config.PeerListener = c.listen(address)
 	c.configs[id] = config
 }
 
@@ -58,75 +59,81 @@ func (c *cluster) moveFollower() uint64 {
 // TestMovedNodes: nodes that start again at other addresses are found there by everybody, also
 // after all have started again.
 func TestMovedNodes(t *testing.T) {
-	slow.Waits(t)
-	c := newCluster(t, 3)
-	c.Start(1, 2, 3)
-	for range 2 {
-		do(t, c.Nodes[c.moveFollower()], "moved")
-	}
-	for id := uint64(1); id <= 3; id++ {
-		c.shutDown(id)
-	}
-	c.Start(1, 2, 3)
-	c.Leader()
-	c.connected()
-	do(t, c.Nodes[1], "together")
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.Start(1, 2, 3)
+		for range 2 {
+			do(t, c.Nodes[c.moveFollower()], "moved")
+		}
+		for id := uint64(1); id <= 3; id++ {
+			c.shutDown(id)
+		}
+		c.Start(1, 2, 3)
+		c.Leader()
+		c.connected()
+		do(t, c.Nodes[1], "together")
+	})
 }
 
 // TestMovedTogether: all nodes move at a time, and --cluster says where to, while the log still
 // tells where they were.
 func TestMovedTogether(t *testing.T) {
-	slow.Waits(t)
-	c := newCluster(t, 3)
-	c.Start(1, 2, 3)
-	id := c.moveFollower()
-	poll.Eventually(t, "the log tells it", func() bool {
-		s := c.Nodes[id].member.seen.Load().status
-		held, _ := members.RosterOf(s.Members).Holder(id)
-		return held.Peer == c.configs[id].PeerListen && s.MembersIndex <= s.Applied
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.Start(1, 2, 3)
+		id := c.moveFollower()
+		poll.Eventually(t, "the log tells it", func() bool {
+			s := c.Nodes[id].member.seen.Load().status
+			held, _ := members.RosterOf(s.Members).Holder(id)
+			return held.Peer == c.configs[id].PeerListen && s.MembersIndex <= s.Applied
+		})
+		addresses := map[uint64]string{}
+		for id := uint64(1); id <= 3; id++ {
+			c.shutDown(id)
+			c.move(id)
+			addresses[id] = c.configs[id].PeerListener.Addr().String()
+		}
+		for id, config := range c.configs {
+			config.Cluster = addresses
+			c.configs[id] = config
+		}
+		c.Start(1, 2, 3)
+		c.Leader()
+		c.connected()
+		do(t, c.Nodes[1], "together")
 	})
-	addresses := map[uint64]string{}
-	for id := uint64(1); id <= 3; id++ {
-		c.shutDown(id)
-		c.move(id)
-		addresses[id] = c.configs[id].PeerListener.Addr().String()
-	}
-	for id, config := range c.configs {
-		config.Cluster = addresses
-		c.configs[id] = config
-	}
-	c.Start(1, 2, 3)
-	c.Leader()
-	c.connected()
-	do(t, c.Nodes[1], "together")
 }
 
 // All nodes move, and each gets the new addresses only as hints, without IDs.
 func TestMovedTogetherWithHints(t *testing.T) {
-	slow.Waits(t)
-	c := newCluster(t, 3)
-	c.Start(1, 2, 3)
-	do(t, c.Nodes[c.Leader()], "before")
-	var hints []string
-	for id := uint64(1); id <= 3; id++ {
-		c.shutDown(id)
-		c.move(id)
-		hints = append(hints, c.configs[id].PeerListener.Addr().String())
-	}
-	for id, config := range c.configs {
-		config.Cluster = nil
-		config.Hints = hints
-		c.configs[id] = config
-	}
-	c.Start(1, 2, 3)
-	c.connected()
-	do(t, c.Nodes[1], "together")
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.Start(1, 2, 3)
+		do(t, c.Nodes[c.Leader()], "before")
+		var hints []string
+		for id := uint64(1); id <= 3; id++ {
+			c.shutDown(id)
+			c.move(id)
+			hints = append(hints, c.configs[id].PeerListener.Addr().String())
+		}
+		for id, config := range c.configs {
+			config.Cluster = nil
+			config.Hints = hints
+			c.configs[id] = config
+		}
+		c.Start(1, 2, 3)
+		c.connected()
+		do(t, c.Nodes[1], "together")
+	})
 }
 
 // A node advertises a host at which it does not listen, as with a stale DNS entry. Its peers find
 // it at the host from which it calls, and the log keeps the advertised address.
+//
+// The test needs TCP, because only a socket has the address of the calling host.
 func TestMovedBehindAStaleName(t *testing.T) {
-	c := newCluster(t, 3)
+	t.Parallel()
+	c := newTCPCluster(t, 3)
 	c.Start(1, 2, 3)
 	id := c.Follower()
 	c.shutDown(id)

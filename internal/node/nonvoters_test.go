@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"net"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -12,19 +11,17 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // startNonVoter starts a non-voter behind a link that carries 16 KiB a second. That is enough to
 // keep a snapshot transfer from timing out. Calling speedUp removes the limit.
 func (x *trio) startNonVoter(id uint64) (dir string, speedUp func()) {
 	x.t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		x.t.Fatal(err)
-	}
-	link := newLine(x.t, listener.Addr().String())
+	listener := x.network.Listen(pipenet.NewAddress())
+	link := newLine(x.t, x.network, listener.Addr().String())
 	limit := int64(1 << 20)
 	link.hold(limit)
 	fast := make(chan struct{})
@@ -48,7 +45,7 @@ func (x *trio) startNonVoter(id uint64) (dir string, speedUp func()) {
 	dir = filepath.Join(x.t.TempDir(), "data")
 	n, err := node.Start(node.Config{
 		ID: id, Join: []string{x.Members[x.Leader()-1].Peer}, NonVoter: true, Dir: dir,
-		PeerListener: listener, AdvertisePeer: link.listener.Addr().String(),
+		PeerListener: listener, Dial: x.network.Dial, AdvertisePeer: link.listener.Addr().String(),
 		Heartbeat: 20 * time.Millisecond, Election: 300 * time.Millisecond,
 		Machine: func() statemachine.Machine { return store.New() },
 		Logger:  x.log.logger().With("node", id),
@@ -63,35 +60,36 @@ func (x *trio) startNonVoter(id uint64) (dir string, speedUp func()) {
 // TestNonVoterTransferGivesWay: a voter gets its snapshot while two slow non-voters are receiving
 // theirs, and they catch up afterwards.
 func TestNonVoterTransferGivesWay(t *testing.T) {
-	slow.Waits(t)
-	x := newTrioAdvertising(t, "")
-	leader := x.Leader()
-	away, _ := x.others(leader)
-	poll.Eventually(t, "the cluster admits non-voters", func() bool {
-		return x.Status(leader).ClusterVersion >= api.NonVotersSince
-	})
-	x.Converge()
-	last := x.Status(away).Applied
-	x.Stop(away)
-	for range 6 {
-		x.must(leader, push("large", strings.Repeat("v", 1<<20)))
-	}
-	x.churn(leader, x.Status(leader).Applied, 0)
-	dir4, speedUp4 := x.startNonVoter(4)
-	dir5, speedUp5 := x.startNonVoter(5)
-	poll.Eventually(t, "both non-voters have part of a snapshot", func() bool {
-		return hasPart(t, dir4) && hasPart(t, dir5)
-	})
+	localcluster.InBubble(t, func(t *testing.T) {
+		x := newTrioOn(t, pipenet.New(), "")
+		leader := x.Leader()
+		away, _ := x.others(leader)
+		poll.Eventually(t, "the cluster admits non-voters", func() bool {
+			return x.Status(leader).ClusterVersion >= api.NonVotersSince
+		})
+		x.Converge()
+		last := x.Status(away).Applied
+		x.Stop(away)
+		for range 6 {
+			x.must(leader, push("large", strings.Repeat("v", 1<<20)))
+		}
+		x.churn(leader, x.Status(leader).Applied, 0)
+		dir4, speedUp4 := x.startNonVoter(4)
+		dir5, speedUp5 := x.startNonVoter(5)
+		poll.Eventually(t, "both non-voters have part of a snapshot", func() bool {
+			return hasPart(t, dir4) && hasPart(t, dir5)
+		})
 
-	x.Start(away)
-	poll.Eventually(t, "the voter has restored a snapshot", func() bool {
-		return x.Status(away).Applied > last
+		x.Start(away)
+		poll.Eventually(t, "the voter has restored a snapshot", func() bool {
+			return x.Status(away).Applied > last
+		})
+		poll.Eventually(t, "the leader logs the pause", func() bool {
+			return x.log.has("paused a snapshot transfer", leader)
+		})
+		speedUp4()
+		speedUp5()
+		x.restored(4)
+		x.restored(5)
 	})
-	poll.Eventually(t, "the leader logs the pause", func() bool {
-		return x.log.has("paused a snapshot transfer", leader)
-	})
-	speedUp4()
-	speedUp5()
-	x.restored(4)
-	x.restored(5)
 }

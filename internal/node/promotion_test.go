@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
@@ -33,42 +34,44 @@ func TestNoPromotionDuringReplay(t *testing.T)  { testNoEarlyPromotion(t, false)
 // testNoEarlyPromotion checks that a learner with the whole log stays a learner until it has the
 // state too, also if an operator asks. As a voter, its backpressure could stall the majority.
 func testNoEarlyPromotion(t *testing.T, compacted bool) {
-	c := newCluster(t, 2)
-	restoring, release := make(chan struct{}), make(chan struct{})
-	wait := sync.OnceFunc(func() {
-		close(restoring)
-		select {
-		case <-release:
-		case <-t.Context().Done():
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		restoring, release := make(chan struct{}), make(chan struct{})
+		wait := sync.OnceFunc(func() {
+			close(restoring)
+			select {
+			case <-release:
+			case <-t.Context().Done():
+			}
+		})
+		first, second := c.configs[1], c.configs[2]
+		delete(first.Cluster, 2)
+		delete(second.Cluster, 2)
+		if compacted {
+			first.SnapshotCount, first.TrailingBytes = 1, 1
 		}
-	})
-	first, second := c.configs[1], c.configs[2]
-	delete(first.Cluster, 2)
-	delete(second.Cluster, 2)
-	if compacted {
-		first.SnapshotCount, first.TrailingBytes = 1, 1
-	}
-	second.Join = []string{first.Cluster[1]}
-	second.Machine = func() statemachine.Machine { return &slowRestore{wait: wait} }
-	c.configs[1], c.configs[2] = first, second
-	c.Start(1)
-	poll.Eventually(t, "the log is compacted", func() bool {
-		do(t, c.Nodes[1], "x")
-		return !compacted || c.Nodes[1].status().FirstIndex > 3
-	})
-	c.Start(2)
-	<-restoring
-	time.Sleep(3 * election)
-	promote := api.AdminRequest{Op: api.AdminPromote, Node: 2}
-	if r := c.Nodes[1].Administer(t.Context(), promote); r.Code != api.CodeLearnerBehind {
-		t.Errorf("the operator's request ends with %q %s", r.Code, r.Detail)
-	}
-	if role := c.Nodes[2].status().Role; role != "learner" {
-		t.Errorf("the node is a %s although it has applied no command", role)
-	}
-	close(release)
-	poll.Eventually(t, "the learner is promoted", func() bool {
-		role := c.Nodes[2].status().Role
-		return role == "follower" || role == "leader"
+		second.Join = []string{first.Cluster[1]}
+		second.Machine = func() statemachine.Machine { return &slowRestore{wait: wait} }
+		c.configs[1], c.configs[2] = first, second
+		c.Start(1)
+		poll.Eventually(t, "the log is compacted", func() bool {
+			do(t, c.Nodes[1], "x")
+			return !compacted || c.Nodes[1].status().FirstIndex > 3
+		})
+		c.Start(2)
+		<-restoring
+		time.Sleep(3 * election)
+		promote := api.AdminRequest{Op: api.AdminPromote, Node: 2}
+		if r := c.Nodes[1].Administer(t.Context(), promote); r.Code != api.CodeLearnerBehind {
+			t.Errorf("the operator's request ends with %q %s", r.Code, r.Detail)
+		}
+		if role := c.Nodes[2].status().Role; role != "learner" {
+			t.Errorf("the node is a %s although it has applied no command", role)
+		}
+		close(release)
+		poll.Eventually(t, "the learner is promoted", func() bool {
+			role := c.Nodes[2].status().Role
+			return role == "follower" || role == "leader"
+		})
 	})
 }

@@ -4,34 +4,35 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // A connection's goroutine that hangs in a write is replaced, so the follower still responds to the
 // leader's heartbeats, which a linearizable read needs.
 func TestBorrowedWriteHangs(t *testing.T) {
-	slow.Long(t)
-	c, gates := hangable(t, 2, patience, time.Second)
-	leader, follower := c.Nodes[c.Leader()], c.Follower()
-	do(t, leader, "a")
-	m := c.Nodes[follower].joined()
-	poll.Eventually(t, "the writer is idle", func() bool {
-		m.roles.mu.Lock()
-		defer m.roles.mu.Unlock()
-		w := &m.roles.writer
-		w.quick = true // however busy this machine is
-		return !w.running && !w.due
+	localcluster.InBubble(t, func(t *testing.T) {
+		c, gates := hangable(t, 2, patience, time.Second)
+		leader, follower := c.Nodes[c.Leader()], c.Follower()
+		do(t, leader, "a")
+		m := c.Nodes[follower].joined()
+		poll.Eventually(t, "the writer is idle", func() bool {
+			m.roles.mu.Lock()
+			defer m.roles.mu.Unlock()
+			w := &m.roles.writer
+			w.quick = true // however busy this machine is
+			return !w.running && !w.due
+		})
+		gates[follower].hold()
+		go tryDo(leader, "b", patience)
+		poll.Eventually(t, "the write hangs", func() bool { return m.writer.stalledMs() > 0 })
+		if code := tryRead(leader, patience); code != "" {
+			t.Errorf("a read failed with %s", code)
+		}
+		gates[follower].release()
+		do(t, leader, "c")
+		c.same("a", "b", "c")
 	})
-	gates[follower].hold()
-	go tryDo(leader, "b", patience)
-	poll.Eventually(t, "the write hangs", func() bool { return m.writer.stalledMs() > 0 })
-	if code := tryRead(leader, patience); code != "" {
-		t.Errorf("a read failed with %s", code)
-	}
-	gates[follower].release()
-	do(t, leader, "c")
-	c.same("a", "b", "c")
 }
 
 func TestRolesWakeAWorkerOnlyIfNeeded(t *testing.T) {

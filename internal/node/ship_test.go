@@ -19,41 +19,51 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // trio is a cluster of three nodes whose links a test can block.
 type trio struct {
 	*localcluster.Cluster[*node.Node]
-	t     *testing.T
-	lines map[[2]uint64]*line // by sender and receiver
-	log   syncWriter
+	t       *testing.T
+	network *pipenet.Network    // nil if the nodes use TCP
+	lines   map[[2]uint64]*line // by sender and receiver
+	log     syncWriter
 }
 
+// newTrio returns a trio for localcluster.InBubble.
 func newTrio(t *testing.T) *trio {
+	network := pipenet.New()
 	// A node that cannot connect tries the address that its peer advertises. Nothing responds at that
 	// address, so that a node cannot bypass a blocked link.
-	return newTrioAdvertising(t, newLine(t, "").listener.Addr().String())
+	return newTrioOn(t, network, newLine(t, network, "").listener.Addr().String())
 }
 
-// newTrioAdvertising returns a trio whose nodes advertise an address; if that is "", their own.
-func newTrioAdvertising(t *testing.T, address string) *trio {
-	x := &trio{t: t, lines: map[[2]uint64]*line{}}
+// newTrioOn returns a trio whose nodes advertise an address; if that is "", their own. Without a
+// network the nodes use TCP, have no links to block, and keep their first leader.
+func newTrioOn(t *testing.T, network *pipenet.Network, address string) *trio {
+	x := &trio{t: t, network: network, lines: map[[2]uint64]*line{}}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(x.log.String())
 		}
 	})
-	x.Cluster = localcluster.New(t, 3, localcluster.Driver[*node.Node]{
+	driver := localcluster.Driver[*node.Node]{
 		Start: func(m localcluster.Member) (*node.Node, error) {
-			return node.Start(node.Config{
+			config := node.Config{
 				ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListen: m.Peer, AdvertisePeer: address,
-				Heartbeat: 20 * time.Millisecond, Election: 300 * time.Millisecond,
+				Heartbeat: 20 * time.Millisecond, Election: node.StableElection,
 				SegmentBytes: 64 << 10, TrailingBytes: 4 << 10, SnapshotBytes: 64 << 10,
 				SnapshotCount: 100, Machine: func() statemachine.Machine { return store.New() },
 				Logger: x.log.logger().With("node", m.ID),
-			})
+			}
+			if network != nil {
+				config.PeerListener = network.Listen(m.Peer)
+				config.Dial = network.Dial
+				config.Election = 300 * time.Millisecond
+			}
+			return node.Start(config)
 		},
 		Stop: node.Kill,
 		Status: func(n *node.Node) api.Status {
@@ -63,12 +73,16 @@ func newTrioAdvertising(t *testing.T, address string) *trio {
 			}
 			return s
 		},
-		Proxy: func(from, to uint64, target string) string {
-			l := newLine(t, target)
+	}
+	if network != nil {
+		driver.OnPipes = true
+		driver.Proxy = func(from, to uint64, target string) string {
+			l := newLine(t, network, target)
 			x.lines[[2]uint64{from, to}] = l
 			return l.listener.Addr().String()
-		},
-	})
+		}
+	}
+	x.Cluster = localcluster.New(t, 3, driver)
 	x.StartAll()
 	return x
 }
@@ -141,8 +155,12 @@ func (x *trio) churn(leader, last uint64, snapshots int) {
 func (x *trio) others(leader uint64) (a, b uint64) { return leader%3 + 1, (leader+1)%3 + 1 }
 
 // TestCatchUpBySnapshot: who was away for ten snapshots gets one, and keeps it over a restart.
+//
+// The test runs in real time, because pacedSnapshot pauses in proportion to its work, and work
+// takes no virtual time. It also sends a snapshot over TCP.
 func TestCatchUpBySnapshot(t *testing.T) {
-	x := newTrio(t)
+	t.Parallel()
+	x := newTrioOn(t, nil, "")
 	leader := x.Leader()
 	away, _ := x.others(leader)
 	for i := range 20 {
@@ -162,48 +180,50 @@ func TestCatchUpBySnapshot(t *testing.T) {
 
 // TestWaiterAnsweredByASnapshot: the result of a request comes to its node only within a snapshot.
 func TestWaiterAnsweredByASnapshot(t *testing.T) {
-	x := newTrio(t)
-	leader := x.Leader()
-	away, other := x.others(leader)
-	x.must(away, push("before", "1"))
-	x.Converge()
-	// Nothing reaches the node any more; what it says still goes out.
-	into := []*line{x.lines[[2]uint64{leader, away}], x.lines[[2]uint64{other, away}]}
-	for _, l := range into {
-		l.hold(0)
-	}
-	type outcome struct {
-		result api.Result
-		reply  execution.Reply
-	}
-	answered := make(chan outcome, 1)
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 25*time.Second)
-		defer cancel()
-		result, reply := do(ctx, x.Nodes[away], push("asked", "1"))
-		answered <- outcome{result, reply}
-	}()
-	poll.Eventually(t, "the request is applied elsewhere", func() bool {
-		return size(t, x.Nodes[leader], "asked") == 1
+	localcluster.InBubble(t, func(t *testing.T) {
+		x := newTrio(t)
+		leader := x.Leader()
+		away, other := x.others(leader)
+		x.must(away, push("before", "1"))
+		x.Converge()
+		// Nothing reaches the node any more; what it says still goes out.
+		into := []*line{x.lines[[2]uint64{leader, away}], x.lines[[2]uint64{other, away}]}
+		for _, l := range into {
+			l.hold(0)
+		}
+		type outcome struct {
+			result api.Result
+			reply  execution.Reply
+		}
+		answered := make(chan outcome, 1)
+		go func() {
+			ctx, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+			defer cancel()
+			result, reply := do(ctx, x.Nodes[away], push("asked", "1"))
+			answered <- outcome{result, reply}
+		}()
+		poll.Eventually(t, "the request is applied elsewhere", func() bool {
+			return size(t, x.Nodes[leader], "asked") == 1
+		})
+		x.churn(leader, x.Status(away).LastIndex, 3)
+		select {
+		case o := <-answered:
+			t.Fatalf("answered from nowhere: %+v", o)
+		default:
+		}
+		for _, l := range into {
+			l.clear(-1)
+		}
+		o := <-answered
+		if o.result.Outcome != api.Applied || o.reply.Size != 1 {
+			t.Errorf("%+v, %+v", o.result, o.reply)
+		}
+		x.Converge()
+		x.restored(away)
+		if n := size(t, x.Nodes[leader], "asked"); n != 1 {
+			t.Errorf("pushed %d times", n)
+		}
 	})
-	x.churn(leader, x.Status(away).LastIndex, 3)
-	select {
-	case o := <-answered:
-		t.Fatalf("answered from nowhere: %+v", o)
-	default:
-	}
-	for _, l := range into {
-		l.clear(-1)
-	}
-	o := <-answered
-	if o.result.Outcome != api.Applied || o.reply.Size != 1 {
-		t.Errorf("%+v, %+v", o.result, o.reply)
-	}
-	x.Converge()
-	x.restored(away)
-	if n := size(t, x.Nodes[leader], "asked"); n != 1 {
-		t.Errorf("pushed %d times", n)
-	}
 }
 
 func size(t *testing.T, n *node.Node, stack string) uint64 {
@@ -221,94 +241,97 @@ func size(t *testing.T, n *node.Node, stack string) uint64 {
 // TestSlowReceiver: while one peer takes nothing of its snapshot, it keeps its leader, the others
 // go on, and the leader retains the log behind it; when the line is free again it gets there.
 func TestSlowReceiver(t *testing.T) {
-	slow.Waits(t)
-	x := newTrio(t)
-	leader := x.Leader()
-	away, _ := x.others(leader)
-	x.must(leader, push("large", "v")) // behind all that a first leader has to say
-	x.Converge()
-	last := x.Status(away).Applied
-	x.Stop(away)
-	for range 8 {
-		x.must(leader, push("large", strings.Repeat("v", 1<<20)))
-	}
-	x.churn(leader, last, 0)
-	way := x.lines[[2]uint64{leader, away}]
-	way.hold(2 << 20)
-	x.Start(away)
-	poll.Eventually(t, "part of the snapshot", func() bool { return hasPart(t, x.dir(away)) })
-	before, term := x.Status(leader), x.Status(away).Term
-	for x.Status(leader).SnapshotIndex == before.SnapshotIndex {
-		x.must(leader, push("more", strings.Repeat("v", 1<<20)))
-	}
-	if first := x.Status(leader).FirstIndex; first > before.SnapshotIndex+1 {
-		t.Errorf("the log begins at %d, behind the snapshot of %d", first, before.SnapshotIndex)
-	}
-	s := x.Status(away)
-	if s.LeaderID != leader || s.Term != term || s.Applied > last {
-		t.Errorf("behind a slow snapshot: %+v", s)
-	}
-	way.hold(-1)
-	x.Converge()
+	localcluster.InBubble(t, func(t *testing.T) {
+		x := newTrio(t)
+		leader := x.Leader()
+		away, _ := x.others(leader)
+		x.must(leader, push("large", "v")) // behind all that a first leader has to say
+		x.Converge()
+		last := x.Status(away).Applied
+		x.Stop(away)
+		for range 8 {
+			x.must(leader, push("large", strings.Repeat("v", 1<<20)))
+		}
+		x.churn(leader, last, 0)
+		way := x.lines[[2]uint64{leader, away}]
+		way.hold(2 << 20)
+		x.Start(away)
+		poll.Eventually(t, "part of the snapshot", func() bool { return hasPart(t, x.dir(away)) })
+		before, term := x.Status(leader), x.Status(away).Term
+		for x.Status(leader).SnapshotIndex == before.SnapshotIndex {
+			x.must(leader, push("more", strings.Repeat("v", 1<<20)))
+		}
+		if first := x.Status(leader).FirstIndex; first > before.SnapshotIndex+1 {
+			t.Errorf("the log begins at %d, behind the snapshot of %d", first, before.SnapshotIndex)
+		}
+		s := x.Status(away)
+		if s.LeaderID != leader || s.Term != term || s.Applied > last {
+			t.Errorf("behind a slow snapshot: %+v", s)
+		}
+		way.hold(-1)
+		x.Converge()
+	})
 }
 
 // TestSenderEndsHalfWay: the next leader sees to a peer that its leader left with half a snapshot.
 func TestSenderEndsHalfWay(t *testing.T) {
-	slow.Long(t)
-	x := newTrio(t)
-	leader := x.Leader()
-	away, _ := x.others(leader)
-	x.Converge()
-	last := x.Status(away).Applied
-	x.Stop(away)
-	for range 8 {
-		x.must(leader, push("large", strings.Repeat("v", 1<<20)))
-	}
-	x.churn(leader, last, 0)
-	x.lines[[2]uint64{leader, away}].hold(2 << 20)
-	x.Start(away)
-	poll.Eventually(t, "part of the snapshot", func() bool { return hasPart(t, x.dir(away)) })
-	x.Stop(leader)
-	x.Leader()
-	poll.Eventually(t, "the snapshot of the next leader", func() bool {
-		return x.Status(away).Applied > last
+	localcluster.InBubble(t, func(t *testing.T) {
+		x := newTrio(t)
+		leader := x.Leader()
+		away, _ := x.others(leader)
+		x.Converge()
+		last := x.Status(away).Applied
+		x.Stop(away)
+		for range 8 {
+			x.must(leader, push("large", strings.Repeat("v", 1<<20)))
+		}
+		x.churn(leader, last, 0)
+		x.lines[[2]uint64{leader, away}].hold(2 << 20)
+		x.Start(away)
+		poll.Eventually(t, "part of the snapshot", func() bool { return hasPart(t, x.dir(away)) })
+		x.Stop(leader)
+		x.Leader()
+		poll.Eventually(t, "the snapshot of the next leader", func() bool {
+			return x.Status(away).Applied > last
+		})
+		x.Start(leader)
+		x.Converge()
 	})
-	x.Start(leader)
-	x.Converge()
 }
 
 // TestDamagedSnapshotIsReplaced: what a leader's disk lost of its snapshot is found out by who gets
 // it; the leader takes another, of its state, which is whole.
 func TestDamagedSnapshotIsReplaced(t *testing.T) {
-	slow.Long(t)
-	x := newTrio(t)
-	leader := x.Leader()
-	away, _ := x.others(leader)
-	x.Converge()
-	last := x.Status(away).Applied
-	x.Stop(away)
-	for range 4 {
-		x.must(leader, push("large", strings.Repeat("v", 1<<20)))
-	}
-	x.churn(leader, last, 0)
-	var files []string
-	poll.Eventually(t, "whole snapshots alone", func() bool {
-		var err error
-		files, err = filepath.Glob(filepath.Join(x.dir(leader), "snap-*"))
-		if err != nil || len(files) == 0 {
-			t.Fatal(files, err)
+	localcluster.InBubble(t, func(t *testing.T) {
+		x := newTrio(t)
+		leader := x.Leader()
+		away, _ := x.others(leader)
+		x.Converge()
+		last := x.Status(away).Applied
+		x.Stop(away)
+		for range 4 {
+			x.must(leader, push("large", strings.Repeat("v", 1<<20)))
 		}
-		return !slices.ContainsFunc(files, func(f string) bool { return filepath.Ext(f) == ".tmp" })
+		x.churn(leader, last, 0)
+		var files []string
+		poll.Eventually(t, "whole snapshots alone", func() bool {
+			var err error
+			files, err = filepath.Glob(filepath.Join(x.dir(leader), "snap-*"))
+			if err != nil || len(files) == 0 {
+				t.Fatal(files, err)
+			}
+			return !slices.ContainsFunc(files, func(f string) bool { return filepath.Ext(f) == ".tmp" })
+		})
+		for _, name := range files {
+			flip(t, name, 1<<19)
+		}
+		x.Start(away)
+		x.Converge()
+		x.restored(away)
+		if !x.log.has("taking a new one", leader) {
+			t.Error(x.log.String())
+		}
 	})
-	for _, name := range files {
-		flip(t, name, 1<<19)
-	}
-	x.Start(away)
-	x.Converge()
-	x.restored(away)
-	if !x.log.has("taking a new one", leader) {
-		t.Error(x.log.String())
-	}
 }
 
 // restored waits until a node says that it restored a snapshot: its state is there a moment before.

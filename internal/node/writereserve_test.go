@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
@@ -28,37 +29,39 @@ func TestWriteReserveIsBoundedAndFavorsShortCommands(t *testing.T) {
 }
 
 func TestWriteReserveWithFullHeaps(t *testing.T) {
-	c := newCluster(t, 3)
-	for id, config := range c.configs {
-		config.Settings = api.DefaultSettings()
-		config.Settings.MaxDataBytes = 1 << 20
-		c.configs[id] = config
-	}
-	c.Start(1, 2, 3)
-	c.Leader()
-	for _, n := range c.Nodes {
-		do(t, n, "first")
-	}
-	for _, n := range c.Nodes {
-		n.SetHeap(health.Heap{Live: 50 << 20, Limit: 100 << 20})
-	}
-	for _, n := range c.Nodes {
-		poll.Eventually(t, "a full heap stops writes", func() bool { return refuses(n) })
-	}
-	for _, n := range c.Nodes {
-		n.joined().applier.encoder.failure.Store(&encoderFailure{cause: "cannot encode it"})
-	}
-	for _, n := range c.Nodes {
-		poll.Eventually(t, "a small write is applied", func() bool {
-			r, _ := n.Do(t.Context(), request("fix"))
-			return r.Outcome == api.Applied
-		})
-		large, _ := n.Do(t.Context(), request(strings.Repeat("x", 2*maxReserveWrite)))
-		if large.Code != api.CodeNoSpace {
-			t.Errorf("a large write ends with %+v", large)
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		for id, config := range c.configs {
+			config.Settings = api.DefaultSettings()
+			config.Settings.MaxDataBytes = 1 << 20
+			c.configs[id] = config
 		}
-		if s := n.status(); !strings.Contains(s.Warning, "cannot be compacted") {
-			t.Errorf("the warning is %q", s.Warning)
+		c.Start(1, 2, 3)
+		c.Leader()
+		for _, n := range c.Nodes {
+			do(t, n, "first")
 		}
-	}
+		for _, n := range c.Nodes {
+			n.SetHeap(health.Heap{Live: 50 << 20, Limit: 100 << 20})
+		}
+		for _, n := range c.Nodes {
+			poll.Eventually(t, "a full heap stops writes", func() bool { return refuses(n) })
+		}
+		for _, n := range c.Nodes {
+			n.joined().applier.encoder.failure.Store(&encoderFailure{cause: "cannot encode it"})
+		}
+		for _, n := range c.Nodes {
+			poll.Eventually(t, "a small write is applied", func() bool {
+				r, _ := n.Do(t.Context(), request("fix"))
+				return r.Outcome == api.Applied
+			})
+			large, _ := n.Do(t.Context(), request(strings.Repeat("x", 2*maxReserveWrite)))
+			if large.Code != api.CodeNoSpace {
+				t.Errorf("a large write ends with %+v", large)
+			}
+			if s := n.status(); !strings.Contains(s.Warning, "cannot be compacted") {
+				t.Errorf("the warning is %q", s.Warning)
+			}
+		}
+	})
 }

@@ -1,6 +1,6 @@
-// Package localcluster runs a cluster inside a test's process, over loopback. It assigns IDs, ports
-// and directories, starts and stops the nodes, and waits until they agree. Package proc does the
-// same with real processes.
+// Package localcluster runs a cluster inside a test's process, over loopback or over pipes. It
+// assigns IDs, addresses and directories, starts and stops the nodes, and waits until they agree.
+// Package proc does the same with real processes.
 //
 // A test supplies the type of its nodes: a bare node, a gateway, a server or a public Node. This
 // package imports none of those layers, so that their internal tests can use it too.
@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
@@ -31,6 +32,10 @@ type Driver[N any] struct {
 	Start  func(Member) (N, error)
 	Stop   func(N)
 	Status func(N) api.Status
+
+	// OnPipes gives the nodes addresses of package pipenet instead of loopback ports. Start must then
+	// connect each node to a pipenet.Network.
+	OnPipes bool
 
 	// Proxy, if set, starts a proxy for the link from one node to another, whose address is target.
 	// It returns the address of the proxy.
@@ -55,14 +60,10 @@ type Cluster[N any] struct {
 func New[N any](t testing.TB, size int, driver Driver[N]) *Cluster[N] {
 	t.Helper()
 	slow.Long(t)
-	free, err := ports.Free(size)
-	if err != nil {
-		t.Fatal(err)
-	}
 	c := &Cluster[N]{t: t, driver: driver, Nodes: map[uint64]N{}, latest: map[uint64]N{}}
-	for i, port := range free {
+	for i, address := range newAddresses(t, size, driver.OnPipes) {
 		c.Members = append(c.Members, Member{
-			ID: uint64(i + 1), Dir: t.TempDir(), Peer: ports.Loopback(port), Peers: map[uint64]string{},
+			ID: uint64(i + 1), Dir: t.TempDir(), Peer: address, Peers: map[uint64]string{},
 		})
 	}
 	for _, from := range c.Members {
@@ -75,6 +76,24 @@ func New[N any](t testing.TB, size int, driver Driver[N]) *Cluster[N] {
 	}
 	t.Cleanup(c.StopAll)
 	return c
+}
+
+func newAddresses(t testing.TB, count int, onPipes bool) (addresses []string) {
+	t.Helper()
+	if onPipes {
+		for range count {
+			addresses = append(addresses, pipenet.NewAddress())
+		}
+		return addresses
+	}
+	free, err := ports.Free(count)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, port := range free {
+		addresses = append(addresses, ports.Loopback(port))
+	}
+	return addresses
 }
 
 // Start starts or restarts the given nodes, one after another.

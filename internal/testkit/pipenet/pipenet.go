@@ -7,12 +7,27 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // Network connects listeners and dialers. The zero value is ready to use.
 type Network struct {
+	// Latency is how long each write takes. Set it before the first Dial.
+	Latency time.Duration
+
 	listeners sync.Map // address → *Listener
 }
+
+// New returns a network for a bubble of testing/synctest, on which each write takes a millisecond.
+// The clock of a bubble advances only while all goroutines wait, so without a latency a loop of
+// requests would keep every timer from firing.
+func New() *Network { return &Network{Latency: time.Millisecond} }
+
+var lastHost atomic.Int64
+
+// NewAddress returns an address that differs from all that it has returned before.
+func NewAddress() string { return fmt.Sprint("pipe", lastHost.Add(1)) }
 
 // Listen returns a listener at an address, which replaces any earlier one.
 func (n *Network) Listen(address string) *Listener {
@@ -28,10 +43,25 @@ func (n *Network) Dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, fmt.Errorf("nothing listens at %q", address)
 	}
 	near, far := net.Pipe()
+	if n.Latency > 0 {
+		near = slowConn{near, n.Latency}
+		far = slowConn{far, n.Latency}
+	}
 	if err := l.(*Listener).Offer(ctx, far); err != nil {
 		return nil, err
 	}
 	return near, nil
+}
+
+// slowConn delays each write.
+type slowConn struct {
+	net.Conn
+	latency time.Duration
+}
+
+func (c slowConn) Write(b []byte) (int, error) {
+	time.Sleep(c.latency)
+	return c.Conn.Write(b)
 }
 
 // Listener accepts the connections that it is offered.
