@@ -20,6 +20,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/oldcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
@@ -66,42 +67,43 @@ func wantError(t *testing.T, err error, code, outcome, detail string) {
 // Every command raises the version of one row, so consecutive versions show that no command came
 // between those of a batch.
 func TestBatchIsContiguousAndAppliedOnce(t *testing.T) {
-	t.Parallel()
-	c := newTables(t, 3, "--snapshot-entries=20")
-	const producers, rounds, size = 6, 10, 25
-	command, _ := json.Marshal(put{"x", "v", -1})
-	batch := slices.Repeat([][]byte{command}, size)
-	var all sync.WaitGroup
-	for p := range producers {
-		all.Go(func() {
-			for round := range rounds {
-				key := fmt.Sprint("batch-", p, "-", round)
-				results, err := c.at(p%3).log.ProposeBatch(t.Context(), key, batch)
-				again, againErr := c.at((p+1)%3).log.ProposeBatch(t.Context(), key, batch)
-				if err != nil || len(results) != size || !slices.EqualFunc(results, again, bytes.Equal) {
-					t.Errorf("%s has %q, %v; its retry has %q, %v", key, results, err, again, againErr)
-					return
-				}
-				var first, w written
-				_ = json.Unmarshal(results[0], &first)
-				for i, result := range results {
-					if json.Unmarshal(result, &w) != nil || w.Version != first.Version+i {
-						t.Errorf("%s begins at version %d, and command %d has %s", key, first.Version, i, result)
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newTables(t, 3, "--snapshot-entries=20")
+		const producers, rounds, size = 6, 10, 25
+		command, _ := json.Marshal(put{"x", "v", -1})
+		batch := slices.Repeat([][]byte{command}, size)
+		var all sync.WaitGroup
+		for p := range producers {
+			all.Go(func() {
+				for round := range rounds {
+					key := fmt.Sprint("batch-", p, "-", round)
+					results, err := c.at(p%3).log.ProposeBatch(t.Context(), key, batch)
+					again, againErr := c.at((p+1)%3).log.ProposeBatch(t.Context(), key, batch)
+					if err != nil || len(results) != size || !slices.EqualFunc(results, again, bytes.Equal) {
+						t.Errorf("%s has %q, %v; its retry has %q, %v", key, results, err, again, againErr)
+						return
 					}
+					var first, w written
+					_ = json.Unmarshal(results[0], &first)
+					for i, result := range results {
+						if json.Unmarshal(result, &w) != nil || w.Version != first.Version+i {
+							t.Errorf("%s begins at version %d, and command %d has %s", key, first.Version, i, result)
+						}
+					}
+					c.add(p%3, "x")
 				}
-				c.add(p%3, "x")
-			}
-		})
-	}
-	all.Wait()
-	_, err := c.at(0).log.ProposeBatch(t.Context(), "batch-0-0", batch[1:])
-	wantError(t, err, "key_reused", "not_applied", "batch-0-0")
-	c.stop(c.all()...)
-	c.start(c.all()...)
-	if got, want := c.add(0, "x"), producers*rounds*(size+1)+1; got != want {
-		t.Errorf("after a restart the version is %d, want %d", got, want)
-	}
-	c.agree()
+			})
+		}
+		all.Wait()
+		_, err := c.at(0).log.ProposeBatch(t.Context(), "batch-0-0", batch[1:])
+		wantError(t, err, "key_reused", "not_applied", "batch-0-0")
+		c.stop(c.all()...)
+		c.start(c.all()...)
+		if got, want := c.add(0, "x"), producers*rounds*(size+1)+1; got != want {
+			t.Errorf("after a restart the version is %d, want %d", got, want)
+		}
+		c.agree()
+	})
 }
 
 func TestBatchLimits(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 )
 
@@ -32,8 +33,7 @@ type discoverers struct {
 
 // discover runs a test with waiting nodes at some addresses.
 func discover(t *testing.T, addresses string, test func(*testing.T, *discoverers)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
 		d := &discoverers{
 			t: t, app: drystone.New[tally]("tally"), dirs: map[string]string{},
 			nodes: map[string]*drystone.Node{},
@@ -182,6 +182,7 @@ func (d *discoverers) confirmAtC() {
 }
 
 func TestBootstrapTakesALaterList(t *testing.T) {
+	t.Parallel()
 	for name, later := range map[string]string{"a fourth node": "a b c d", "a move": "a b d"} {
 		t.Run(name, func(t *testing.T) {
 			discover(t, "a b c d", func(t *testing.T, d *discoverers) {

@@ -7,10 +7,10 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 )
 
@@ -25,11 +25,7 @@ type bubble struct {
 }
 
 func inBubble(t *testing.T, test func(*bubble)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // closed connections linger
-		test(&bubble{T: t})
-	})
+	localcluster.InBubble(t, func(t *testing.T) { test(&bubble{T: t}) })
 }
 
 // options returns the options of one member of a cluster, with a new directory.

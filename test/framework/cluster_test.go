@@ -14,28 +14,52 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 )
 
-// cluster is a cluster in this process. Its nodes are indexed from 0. Each pair of nodes is
-// connected through a proxy that can inject faults.
+// wiring is how the nodes of a cluster are connected.
+type wiring int
+
+const (
+	// onPipes is for a test in localcluster.InBubble.
+	onPipes wiring = iota
+	// onTCP is for a test that needs real time, and is not about elections. The leader is stable.
+	onTCP
+	// throughProxies connects each pair of nodes through a proxy that can inject faults. A proxy has
+	// sockets, so the test runs in real time.
+	throughProxies
+)
+
+// stableLeader is an election timeout so long that a busy machine does not depose a leader.
+const stableLeader = "--election=5s"
+
+// opener starts the node with the index i.
+type opener func(i int, o drystone.Options) (*drystone.Node, error)
+
+// cluster is a cluster in this process. Its nodes are indexed from 0.
 type cluster struct {
 	*localcluster.Cluster[*drystone.Node]
 	t       *testing.T
-	open    func(i int, o drystone.Options) (*drystone.Node, error)
+	open    opener
 	options []drystone.Options
-	lines   map[[2]int]*proxy.Line // by sender and receiver
+	network *pipenet.Network       // only onPipes
+	lines   map[[2]int]*proxy.Line // by sender and receiver; only throughProxies
 	lifts   []func()
 }
 
-// newCluster starts size nodes. It calls open each time that a node starts.
-func newCluster(
-	t *testing.T, size int, open func(i int, o drystone.Options) (*drystone.Node, error),
-) *cluster {
+// newCluster starts size nodes for a test in localcluster.InBubble. It calls open each time that a
+// node starts.
+func newCluster(t *testing.T, size int, open opener) *cluster {
 	t.Helper()
-	c := &cluster{t: t, open: open, lines: map[[2]int]*proxy.Line{}}
-	c.Cluster = localcluster.New(t, size, localcluster.Driver[*drystone.Node]{
+	return onPipes.newCluster(t, size, open)
+}
+
+func (w wiring) newCluster(t *testing.T, size int, open opener) *cluster {
+	t.Helper()
+	c := &cluster{t: t, open: open}
+	driver := localcluster.Driver[*drystone.Node]{
 		Start: func(m localcluster.Member) (*drystone.Node, error) {
-			return c.open(indexOf(m.ID), c.options[indexOf(m.ID)])
+			return c.open(indexOf(m.ID), connect(c.network, c.options[indexOf(m.ID)]))
 		},
 		Stop: func(n *drystone.Node) {
 			if n != nil { // open may return nil to leave a node down
@@ -43,18 +67,21 @@ func newCluster(
 			}
 		},
 		Status: readStatus[api.Status],
-		Proxy: func(from, to uint64, target string) string {
-			line, err := proxy.Listen(target, true)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(line.Close)
-			c.lines[[2]int{indexOf(from), indexOf(to)}] = line
-			return line.Address()
-		},
-	})
+	}
+	switch w {
+	case onPipes:
+		c.network = pipenet.New()
+		driver.OnPipes = true
+	case throughProxies:
+		c.lines = map[[2]int]*proxy.Line{}
+		driver.Proxy = c.startProxy
+	}
+	c.Cluster = localcluster.New(t, size, driver)
 	for _, m := range c.Members {
 		o := drystone.Options{ID: m.ID, Dir: m.Dir, Peer: m.Peer}
+		if w == onTCP {
+			o.Flags = []string{stableLeader}
+		}
 		for _, other := range c.Members {
 			o.Cluster = append(o.Cluster, m.Peers[other.ID])
 		}
@@ -62,6 +89,27 @@ func newCluster(
 	}
 	c.StartAll()
 	return c
+}
+
+// connect returns the options for one start of a node, in which a new listener on a network
+// replaces Peer. Without a network, the node uses TCP.
+func connect(network *pipenet.Network, o drystone.Options) drystone.Options {
+	if network != nil {
+		o.Listener = network.Listen(o.Peer)
+		o.Dial = network.Dial
+		o.Peer = ""
+	}
+	return o
+}
+
+func (c *cluster) startProxy(from, to uint64, target string) string {
+	line, err := proxy.Listen(target, true)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(line.Close)
+	c.lines[[2]int{indexOf(from), indexOf(to)}] = line
+	return line.Address()
 }
 
 func indexOf(id uint64) int { return int(id) - 1 }
@@ -93,6 +141,9 @@ func (c *cluster) stop(nodes ...int) { c.Stop(idsOf(nodes)...) }
 
 // impose injects faults into the links from some nodes to others.
 func (c *cluster) impose(f proxy.Faults, from, to []int) {
+	if c.lines == nil {
+		c.t.Fatal("only a cluster that is wired throughProxies can have faults")
+	}
 	for _, i := range from {
 		for _, j := range to {
 			if line := c.lines[[2]int{i, j}]; line != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,7 +19,9 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // database stands for a program's own files, and outlives its node. Its state is all commands,
@@ -89,9 +92,14 @@ type databases struct {
 }
 
 func newDatabases(t *testing.T, size int, flags ...string) *databases {
+	t.Helper()
+	return onPipes.newDatabases(t, size, flags...)
+}
+
+func (w wiring) newDatabases(t *testing.T, size int, flags ...string) *databases {
 	c := &databases{}
-	c.cluster = newCluster(t, size, func(i int, o drystone.Options) (*drystone.Node, error) {
-		o.Flags = flags
+	c.cluster = w.newCluster(t, size, func(i int, o drystone.Options) (*drystone.Node, error) {
+		o.Flags = slices.Concat(o.Flags, flags)
 		return c.dbs[i].open(o)
 	})
 	return c
@@ -99,9 +107,11 @@ func newDatabases(t *testing.T, size int, flags ...string) *databases {
 
 func (c *databases) db(i int) *database { return &c.dbs[i] }
 
-// commit has a command applied by the first node.
+// commit has a command applied by the first node. It takes at least a millisecond, so that a loop
+// of calls lets virtual time advance even in a cluster of one.
 func (c *databases) commit(command string) {
 	c.t.Helper()
+	time.Sleep(time.Millisecond)
 	key := fmt.Sprint("key", c.proposed.Add(1))
 	poll.Eventually(c.t, "a command is applied", func() bool {
 		_, err := c.db(0).log.ProposeOnce(c.t.Context(), key, []byte(command))
@@ -150,38 +160,38 @@ func wantCommand(t *testing.T, status int, want string, args ...string) {
 }
 
 func TestNewClusterErasesNoDatabase(t *testing.T) {
-	t.Parallel()
-	for _, test := range []struct {
-		size, holders int
-		names         string
-	}{{1, 1, "node 1"}, {3, 1, "node 1"}, {3, 3, "nodes 1, 2 and 3"}} {
-		c := newDatabases(t, test.size)
-		c.propose("data")
-		c.stop(c.all()...)
-		for i := range c.options {
-			c.options[i].Dir = t.TempDir()
-			db := c.db(i)
-			if db.restores = 0; i >= test.holders {
-				db.position = nil
+	localcluster.InBubble(t, func(t *testing.T) {
+		for _, test := range []struct {
+			size, holders int
+			names         string
+		}{{1, 1, "node 1"}, {3, 1, "node 1"}, {3, 3, "nodes 1, 2 and 3"}} {
+			c := newDatabases(t, test.size)
+			c.propose("data")
+			c.stop(c.all()...)
+			for i := range c.options {
+				c.options[i].Dir = t.TempDir()
+				db := c.db(i)
+				if db.restores = 0; i >= test.holders {
+					db.position = nil
+				}
+			}
+			c.start(c.all()...)
+			for i := range c.options {
+				c.wantStop(i, "the database on "+test.names+" has data of an earlier cluster")
+				if db := c.db(i); db.restores > 0 || db.String() != "data" {
+					t.Errorf("%+v: node %d got %d restores, and has %q", test, i, db.restores, db)
+				}
 			}
 		}
-		c.start(c.all()...)
-		for i := range c.options {
-			c.wantStop(i, "the database on "+test.names+" has data of an earlier cluster")
-			if db := c.db(i); db.restores > 0 || db.String() != "data" {
-				t.Errorf("%+v: node %d got %d restores, and has %q", test, i, db.restores, db)
-			}
-		}
-	}
+	})
 }
 
 // The steps of docs/guides/service-disk.md. The other nodes have databases with positions, and lose
 // them.
+//
+// The backup is made in real time, because the command calls over HTTP.
 func TestDatabaseBecomesTheFirstState(t *testing.T) {
-	t.Parallel()
-	c := newDatabases(t, 3)
-	c.propose("other data")
-	c.stop(c.all()...)
+	slow.Long(t)
 	first := &database{state: []byte("first"), adopt: true}
 	alone, err := first.open(drystone.Options{Dir: t.TempDir()})
 	if err != nil {
@@ -191,17 +201,23 @@ func TestDatabaseBecomesTheFirstState(t *testing.T) {
 	server, file := httptest.NewServer(alone), filepath.Join(t.TempDir(), "backup")
 	defer server.Close()
 	wantCommand(t, 0, "saved", "backup", file, "--endpoints", server.URL, "--timeout", "1m")
-	for i := range c.options {
-		c.options[i].Dir = t.TempDir()
-	}
-	wantCommand(t, 0, "restored", "restore", file, "--dir", c.options[0].Dir)
-	c.start(c.all()...)
-	c.propose("!")
-	for i := range c.options {
-		if got := c.db(i).String(); got != "first!" {
-			t.Errorf("node %d has %q", i, got)
+
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 3)
+		c.propose("other data")
+		c.stop(c.all()...)
+		for i := range c.options {
+			c.options[i].Dir = t.TempDir()
 		}
-	}
+		wantCommand(t, 0, "restored", "restore", file, "--dir", c.options[0].Dir)
+		c.start(c.all()...)
+		c.propose("!")
+		for i := range c.options {
+			if got := c.db(i).String(); got != "first!" {
+				t.Errorf("node %d has %q", i, got)
+			}
+		}
+	})
 }
 
 func TestLeadWaitsForRestore(t *testing.T) {
@@ -222,104 +238,111 @@ func TestLeadWaitsForRestore(t *testing.T) {
 
 // A directory cannot take a write out of the database, neither with --before nor as an older copy.
 func TestRestoreKeepsNoLaterCommand(t *testing.T) {
-	t.Parallel()
-	c := newDatabases(t, 1, "--snapshot-entries=3")
-	c.snapshot(0)
-	c.stop(0)
-	dir, older, restored := c.options[0].Dir, t.TempDir(), t.TempDir()
-	if err := os.CopyFS(older, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
-	c.open = func(_ int, o drystone.Options) (*drystone.Node, error) { return c.db(0).open(o) }
-	c.start(0)
-	c.propose("mistake")
-	index := fmt.Sprint(c.node(0).Status().Applied)
-	c.stop(0)
-	wantCommand(t, 1, "--before cannot remove", "restore", dir, "--dir", restored, "--before", index)
-	wantCommand(t, 0, "in the program's database", "restore", older, "--dir", restored)
-	c.options[0].Dir = restored
-	c.start(0)
-	c.wantStop(0, "database has later commands")
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 1, "--snapshot-entries=3")
+		c.snapshot(0)
+		c.stop(0)
+		dir, older, restored := c.options[0].Dir, t.TempDir(), t.TempDir()
+		if err := os.CopyFS(older, os.DirFS(dir)); err != nil {
+			t.Fatal(err)
+		}
+		c.open = func(_ int, o drystone.Options) (*drystone.Node, error) { return c.db(0).open(o) }
+		c.start(0)
+		c.propose("mistake")
+		index := fmt.Sprint(c.node(0).Status().Applied)
+		c.stop(0)
+		wantCommand(t, 1, "--before cannot remove", "restore", dir, "--dir", restored, "--before", index)
+		wantCommand(t, 0, "in the program's database", "restore", older, "--dir", restored)
+		c.options[0].Dir = restored
+		c.start(0)
+		c.wantStop(0, "database has later commands")
+	})
 }
 
 // After a recovery, the database's later commands may be the only copy of acknowledged writes.
 func TestRecoverKeepsLaterCommands(t *testing.T) {
-	t.Parallel()
-	c := newDatabases(t, 3, "--snapshot-entries=3")
-	c.snapshot(1)
-	c.stop(1)
-	older := t.TempDir()
-	if err := os.CopyFS(older, os.DirFS(c.options[1].Dir)); err != nil {
-		t.Fatal(err)
-	}
-	c.start(1)
-	c.propose("late")
-	c.stop(c.all()...)
-	c.options[0].Dir, c.options[1].Dir, c.options[2].Dir = t.TempDir(), older, t.TempDir()
-	s, _ := recovery.Examine(older)
-	wantCommand(t, 0, "Keep the old directories", "recover", older, "--confirm", s.Origin.Cluster)
-	c.start(c.all()...)
-	c.propose("!")
-	c.Converge()
-	if got := c.db(2).String(); !strings.HasSuffix(got, "late!") {
-		t.Errorf("a new node has %q", got)
-	}
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 3, "--snapshot-entries=3")
+		c.snapshot(1)
+		c.stop(1)
+		older := t.TempDir()
+		if err := os.CopyFS(older, os.DirFS(c.options[1].Dir)); err != nil {
+			t.Fatal(err)
+		}
+		c.start(1)
+		c.propose("late")
+		c.stop(c.all()...)
+		c.options[0].Dir, c.options[1].Dir, c.options[2].Dir = t.TempDir(), older, t.TempDir()
+		s, _ := recovery.Examine(older)
+		wantCommand(t, 0, "Keep the old directories", "recover", older, "--confirm", s.Origin.Cluster)
+		c.start(c.all()...)
+		c.propose("!")
+		c.Converge()
+		if got := c.db(2).String(); !strings.HasSuffix(got, "late!") {
+			t.Errorf("a new node has %q", got)
+		}
+	})
 }
 
 func TestRecoverRefusesOutdatedDatabase(t *testing.T) {
-	t.Parallel()
-	c := newDatabases(t, 3, "--snapshot-entries=3")
-	c.propose("a")
-	db, dir := c.db(1), c.options[1].Dir
-	var outdated []byte
-	db.with(func() { outdated = db.position })
-	c.propose("b")
-	c.snapshot(1)
-	cluster := c.node(1).Status().ClusterID
-	c.stop(c.all()...)
-	wantCommand(t, 0, `"damaged":false,"database":"unchecked"`, "recover", dir, "--json")
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 3, "--snapshot-entries=3")
+		c.propose("a")
+		db, dir := c.db(1), c.options[1].Dir
+		var outdated []byte
+		db.with(func() { outdated = db.position })
+		c.propose("b")
+		c.snapshot(1)
+		cluster := c.node(1).Status().ClusterID
+		c.stop(c.all()...)
+		wantCommand(t, 0, `"damaged":false,"database":"unchecked"`, "recover", dir, "--json")
 
-	current := db.position
-	db.position = outdated
-	c.start(1)
-	poll.Eventually(t, "the node is quarantined", func() bool {
-		return c.node(1).Status().Health == "quarantined"
+		current := db.position
+		db.position = outdated
+		c.start(1)
+		poll.Eventually(t, "the node is quarantined", func() bool {
+			return c.node(1).Status().Health == "quarantined"
+		})
+		c.stop(1)
+		wantCommand(t, 0, "damaged  yes: its database is unusable", "recover", dir)
+		wantCommand(t, 1, "position is older", "recover", dir, "--confirm", cluster)
+
+		db.position = current
+		c.start(1)
+		poll.Eventually(t, "the node has loaded", func() bool { return c.node(1).Status().Applied > 0 })
+		c.stop(1)
+		wantCommand(t, 0, "holds the data", "recover", dir, "--confirm", cluster)
 	})
-	c.stop(1)
-	wantCommand(t, 0, "damaged  yes: its database is unusable", "recover", dir)
-	wantCommand(t, 1, "position is older", "recover", dir, "--confirm", cluster)
-
-	db.position = current
-	c.start(1)
-	poll.Eventually(t, "the node has loaded", func() bool { return c.node(1).Status().Applied > 0 })
-	c.stop(1)
-	wantCommand(t, 0, "holds the data", "recover", dir, "--confirm", cluster)
 }
 
 func TestDivergedDatabaseStops(t *testing.T) {
-	t.Parallel()
-	c := newDatabases(t, 3)
-	c.propose("a")
-	db := c.db(2)
-	db.with(func() { db.state = []byte("edited") })
-	c.commit("b")
-	poll.Eventually(t, "the node replies differently", func() bool { return db.String() == "editedb" })
-	c.stop(2) // a node compares soon after its start, and otherwise every 30 s
-	c.start(2)
-	c.wantStop(2, "has diverged from the majority")
-	c.start(2)
-	c.wantStop(2, "as an earlier run has found")
-	db.position = nil
-	c.start(2)
-	c.propose("c")
-	if c.Converge(); db.String() != "abc" {
-		t.Errorf("the node has %q", db)
-	}
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 3)
+		c.propose("a")
+		db := c.db(2)
+		db.with(func() { db.state = []byte("edited") })
+		c.commit("b")
+		poll.Eventually(t, "the node replies differently", func() bool {
+			return db.String() == "editedb"
+		})
+		c.stop(2) // a node compares soon after its start, and otherwise every 30 s
+		c.start(2)
+		c.wantStop(2, "has diverged from the majority")
+		c.start(2)
+		c.wantStop(2, "as an earlier run has found")
+		db.position = nil
+		c.start(2)
+		c.propose("c")
+		if c.Converge(); db.String() != "abc" {
+			t.Errorf("the node has %q", db)
+		}
+	})
 }
 
+// The test runs in real time, because the backup command calls over HTTP.
 func TestBackupReportsErrorOfFreeze(t *testing.T) {
 	t.Parallel()
-	c := newDatabases(t, 1)
+	c := onTCP.newDatabases(t, 1)
 	c.propose("a")
 	server := httptest.NewServer(c.node(0))
 	defer server.Close()

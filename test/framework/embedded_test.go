@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
@@ -46,38 +47,40 @@ func checkRemoval(t *testing.T, c *cluster, running *atomic.Int32) {
 }
 
 func TestRemovalCancelsWorkers(t *testing.T) {
-	t.Parallel()
-	var running atomic.Int32
-	s := newJobs()
-	s.app.Go(func(ctx context.Context, _ *drystone.Node) error {
-		<-ctx.Done()
-		running.Add(-1)
-		return ctx.Err()
+	localcluster.InBubble(t, func(t *testing.T) {
+		var running atomic.Int32
+		s := newJobs()
+		s.app.Go(func(ctx context.Context, _ *drystone.Node) error {
+			<-ctx.Done()
+			running.Add(-1)
+			return ctx.Err()
+		})
+		c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			running.Add(1)
+			return s.app.Start(o)
+		})
+		checkRemoval(t, c, &running)
 	})
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
-		running.Add(1)
-		return s.app.Start(o)
-	})
-	checkRemoval(t, c, &running)
 }
 
 func TestRemovalEndsTheLoop(t *testing.T) {
-	t.Parallel()
-	var running atomic.Int32
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
-		log, err := drystone.OpenLog(o)
-		if err != nil {
-			return nil, err
-		}
-		running.Add(1)
-		go func() {
-			defer running.Add(-1)
-			for range log.Committed() {
+	localcluster.InBubble(t, func(t *testing.T) {
+		var running atomic.Int32
+		c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			log, err := drystone.OpenLog(o)
+			if err != nil {
+				return nil, err
 			}
-		}()
-		return log.Node(), nil
+			running.Add(1)
+			go func() {
+				defer running.Add(-1)
+				for range log.Committed() {
+				}
+			}()
+			return log.Node(), nil
+		})
+		checkRemoval(t, c, &running)
 	})
-	checkRemoval(t, c, &running)
 }
 
 func TestReentrantCallFromOperation(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
@@ -285,33 +286,34 @@ func checkFailedEncoder(t *testing.T, start starter, failure, flag string) {
 
 // The encoder of OpenDiskLog runs only for a follower that needs the whole state.
 func TestFailedEncoderDelaysAFollower(t *testing.T) {
-	t.Parallel()
-	c := newDatabases(t, 3, "--snapshot-entries=5", "--trailing-bytes=1")
-	c.propose("a")
-	c.stop(2)
-	var fixed atomic.Bool
-	for i := range 2 {
-		c.db(i).with(func() {
-			c.db(i).freeze = func(io.Writer) error {
-				if !fixed.Load() {
-					panic(errors.New("cannot encode it"))
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 3, "--snapshot-entries=5", "--trailing-bytes=1")
+		c.propose("a")
+		c.stop(2)
+		var fixed atomic.Bool
+		for i := range 2 {
+			c.db(i).with(func() {
+				c.db(i).freeze = func(io.Writer) error {
+					if !fixed.Load() {
+						panic(errors.New("cannot encode it"))
+					}
+					return nil
 				}
-				return nil
+			})
+			index := c.node(i).Status().Applied
+			for c.node(i).Status().FirstIndex <= index+1 {
+				c.commit(".")
 			}
-		})
-		index := c.node(i).Status().Applied
-		for c.node(i).Status().FirstIndex <= index+1 {
-			c.commit(".")
 		}
-	}
-	c.start(2)
-	warns := func() bool {
-		return strings.Contains(c.node(c.leader(0, 1)).Status().Warning, "cannot encode it")
-	}
-	poll.Eventually(t, "the leader warns", warns)
-	c.commit("b")
-	fixed.Store(true)
-	poll.Eventually(t, "the follower has caught up", func() bool {
-		return strings.HasSuffix(c.db(2).String(), "b") && !warns()
+		c.start(2)
+		warns := func() bool {
+			return strings.Contains(c.node(c.leader(0, 1)).Status().Warning, "cannot encode it")
+		}
+		poll.Eventually(t, "the leader warns", warns)
+		c.commit("b")
+		fixed.Store(true)
+		poll.Eventually(t, "the follower has caught up", func() bool {
+			return strings.HasSuffix(c.db(2).String(), "b") && !warns()
+		})
 	})
 }

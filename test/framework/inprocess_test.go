@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 // fragile is an input that cannot be decoded without a panic if it is "panic".
@@ -47,20 +48,22 @@ func wantNotApplied(t *testing.T, err error, code string) {
 
 // As over HTTP, a panic in the service's decoding fails the call, and not the caller's process.
 func TestInProcessRecoversFromPanic(t *testing.T) {
-	t.Parallel()
-	n, ctx := startEcho(t), within(t, time.Minute)
-	wantNotApplied(t, n.Write(ctx, "echo", "panic", nil), "internal")
-	wantNotApplied(t, n.Read(ctx, "look", "panic", nil), "internal")
-	if err := n.Write(ctx, "echo", "fine", nil); err != nil {
-		t.Error(err)
-	}
+	localcluster.InBubble(t, func(t *testing.T) {
+		n, ctx := startEcho(t), within(t, time.Minute)
+		wantNotApplied(t, n.Write(ctx, "echo", "panic", nil), "internal")
+		wantNotApplied(t, n.Read(ctx, "look", "panic", nil), "internal")
+		if err := n.Write(ctx, "echo", "fine", nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestInProcessRefusesImpossibleMinIndex(t *testing.T) {
-	t.Parallel()
-	o := client.CallOptions{ReadOptions: client.ReadOptions{MinIndex: math.MaxUint64}}
-	err := startEcho(t).With(o).Read(within(t, 5*time.Second), "look", "a", nil)
-	wantNotApplied(t, err, "bad_parameter")
+	localcluster.InBubble(t, func(t *testing.T) {
+		o := client.CallOptions{ReadOptions: client.ReadOptions{MinIndex: math.MaxUint64}}
+		err := startEcho(t).With(o).Read(within(t, 5*time.Second), "look", "a", nil)
+		wantNotApplied(t, err, "bad_parameter")
+	})
 }
 
 // inPlace is a result whose decoding overwrites its JSON.
@@ -73,17 +76,18 @@ func (*inPlace) UnmarshalJSON(data []byte) error {
 
 // The caller's decoding must not reach the deduplication table, which is replicated state.
 func TestInProcessCopiesStoredReply(t *testing.T) {
-	t.Parallel()
-	n, ctx := startEcho(t), within(t, time.Minute)
-	for _, size := range []int{10, 1000, 100_000} { // the table stores them in different ways
-		once, want, got := n.With(client.Once(strconv.Itoa(size))), strings.Repeat("a", size), ""
-		for _, out := range []any{new(inPlace), new(inPlace), &got} {
-			if err := once.Write(ctx, "echo", want, out); err != nil {
-				t.Fatal(err)
+	localcluster.InBubble(t, func(t *testing.T) {
+		n, ctx := startEcho(t), within(t, time.Minute)
+		for _, size := range []int{10, 1000, 100_000} { // the table stores them in different ways
+			once, want, got := n.With(client.Once(strconv.Itoa(size))), strings.Repeat("a", size), ""
+			for _, out := range []any{new(inPlace), new(inPlace), &got} {
+				if err := once.Write(ctx, "echo", want, out); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if got != want {
+				t.Errorf("the stored reply of %d bytes has become %.10q", size, got)
 			}
 		}
-		if got != want {
-			t.Errorf("the stored reply of %d bytes has become %.10q", size, got)
-		}
-	}
+	})
 }

@@ -27,7 +27,7 @@ func announce[S any](ctx context.Context, a *drystone.App[S], n *drystone.Node, 
 func startUnannounced[S any](t *testing.T, a *drystone.App[S], o drystone.Options) *node.Node {
 	t.Helper()
 	c := node.Config{
-		ID: o.ID, Dir: o.Dir, PeerListen: o.Peer, Cluster: map[uint64]string{},
+		ID: o.ID, Dir: o.Dir, PeerListener: o.Listener, Dial: o.Dial, Cluster: map[uint64]string{},
 		Machine: func() statemachine.Machine { return application.Of(a).NewMachine() },
 	}
 	for i, address := range o.Cluster {

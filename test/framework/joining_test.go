@@ -19,7 +19,9 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/oldcluster"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
@@ -27,14 +29,23 @@ import (
 
 // joiners starts the nodes of a counter one by one.
 type joiners struct {
-	t   *testing.T
-	ctx context.Context
-	app *drystone.App[tally]
-	add *drystone.Operation[int, int]
+	t       *testing.T
+	network *pipenet.Network // nil if the nodes use TCP
+	ctx     context.Context
+	app     *drystone.App[tally]
+	add     *drystone.Operation[int, int]
 }
 
+// newJoiners returns joiners for a test in localcluster.InBubble.
 func newJoiners(t *testing.T) *joiners {
-	t.Parallel()
+	j := newTCPJoiners(t)
+	j.network = pipenet.New()
+	return j
+}
+
+// newTCPJoiners returns joiners for a test in real time. Their leader is not stable, because a
+// join takes several election timeouts.
+func newTCPJoiners(t *testing.T) *joiners {
 	j := &joiners{t: t, ctx: within(t, 3*time.Minute), app: drystone.New[tally]("tally")}
 	j.add = drystone.Write(j.app, "add", func(s *tally, _ *drystone.Context, n int) (int, error) {
 		s.N += n
@@ -48,6 +59,9 @@ func (j *joiners) complete(o *drystone.Options) {
 	if o.Dir == "" {
 		o.Dir = j.t.TempDir()
 	}
+	if o.Peer == "" && j.network != nil {
+		o.Peer = pipenet.NewAddress()
+	}
 	if o.Peer == "" {
 		o.Peer = proc.Loopback(proc.FreePorts(j.t, 1)[0])
 	}
@@ -56,7 +70,7 @@ func (j *joiners) complete(o *drystone.Options) {
 func (j *joiners) start(o *drystone.Options) *drystone.Node {
 	j.t.Helper()
 	j.complete(o)
-	n, err := j.app.Start(*o)
+	n, err := j.app.Start(connect(j.network, *o))
 	if err != nil {
 		j.t.Fatal(err)
 	}
@@ -129,8 +143,10 @@ func (j *joiners) wantRefusal(e *drystone.Error, code, text string) {
 	}
 }
 
+// This test runs in real time, to cover joining over TCP.
 func TestJoinWaitsUntilAdded(t *testing.T) {
-	j := newJoiners(t)
+	t.Parallel()
+	j := newTCPJoiners(t)
 	founder := j.found(&drystone.Options{Name: "one"})
 	second, third := drystone.Options{ID: 5, Join: true}, drystone.Options{Name: "three", Join: true}
 	for range 2 {
@@ -170,104 +186,113 @@ func TestJoinWaitsUntilAdded(t *testing.T) {
 }
 
 func TestJoinByNameAfterReplacementAndRemoval(t *testing.T) {
-	j := newJoiners(t)
-	first := drystone.Options{Name: "one"}
-	founder := j.found(&first)
-	j.awaitVoter(j.start(&drystone.Options{Name: "two", Join: true, Cluster: []string{first.Peer}}),
-		2, "two")
-	o := drystone.Options{Name: "x", Join: true}
-	n := j.start(&o)
-	j.addMember(founder, 7, o.Peer)
-	j.awaitVoter(n, 7, "x")
-	n.Close()
+	localcluster.InBubble(t, func(t *testing.T) {
+		j := newJoiners(t)
+		first := drystone.Options{Name: "one"}
+		founder := j.found(&first)
+		j.awaitVoter(j.start(&drystone.Options{Name: "two", Join: true, Cluster: []string{first.Peer}}),
+			2, "two")
+		o := drystone.Options{Name: "x", Join: true}
+		n := j.start(&o)
+		j.addMember(founder, 7, o.Peer)
+		j.awaitVoter(n, 7, "x")
+		n.Close()
 
-	o.Dir = ""
-	n = j.start(&o)
-	_, refusal := j.addMember(founder, 0, o.Peer)
-	j.wantRefusal(refusal, "member_exists", "member replace 7")
-	j.awaitReason(n, "member remove 7")
-	n.Close()
-	poll.Eventually(t, "the ID is vacant", func() bool {
-		m, err := founder.ReplaceMember(j.ctx, 7)
-		return err == nil && m.InvitedNames["x"] == 7
-	})
-	n = j.start(&o) // nobody adds it
-	j.awaitVoter(n, 7, "x")
-	n.Close()
+		o.Dir = ""
+		n = j.start(&o)
+		_, refusal := j.addMember(founder, 0, o.Peer)
+		j.wantRefusal(refusal, "member_exists", "member replace 7")
+		j.awaitReason(n, "member remove 7")
+		n.Close()
+		poll.Eventually(t, "the ID is vacant", func() bool {
+			m, err := founder.ReplaceMember(j.ctx, 7)
+			return err == nil && m.InvitedNames["x"] == 7
+		})
+		n = j.start(&o) // nobody adds it
+		j.awaitVoter(n, 7, "x")
+		n.Close()
 
-	// The members dial the address of node 7, but that does not admit a node of another name.
-	other := j.start(&drystone.Options{Name: "y", Join: true, Peer: o.Peer})
-	poll.Eventually(t, "the member is removed", func() bool {
-		_, err := founder.RemoveMember(j.ctx, 7)
-		return err == nil
+		// The members dial the address of node 7, but that does not admit a node of another name.
+		other := j.start(&drystone.Options{Name: "y", Join: true, Peer: o.Peer})
+		poll.Eventually(t, "the member is removed", func() bool {
+			_, err := founder.RemoveMember(j.ctx, 7)
+			return err == nil
+		})
+		j.wantWaiting(other)
+		other.Close()
+		o.Dir = ""
+		n = j.start(&o)
+		j.addMember(founder, 0, o.Peer)
+		j.awaitVoter(n, 3, "x")
 	})
-	j.wantWaiting(other)
-	other.Close()
-	o.Dir = ""
-	n = j.start(&o)
-	j.addMember(founder, 0, o.Peer)
-	j.awaitVoter(n, 3, "x")
 }
 
 // The first configuration has no addresses, so the founders find each other by their identities.
 func TestJoinLetsAllFoundersResume(t *testing.T) {
-	j := newJoiners(t)
-	first, second := drystone.Options{ID: 1}, drystone.Options{ID: 2}
-	j.complete(&first)
-	j.complete(&second)
-	first.Cluster = []string{first.Peer, second.Peer}
-	second.Cluster = first.Cluster
-	follower := j.start(&second)
-	j.found(&first).Close()
-	follower.Close()
-	first.Join, first.Cluster = true, nil
-	second.Join, second.Cluster = true, nil
-	j.start(&first)
-	j.awaitVoter(j.start(&second), 2, "")
+	localcluster.InBubble(t, func(t *testing.T) {
+		j := newJoiners(t)
+		first, second := drystone.Options{ID: 1}, drystone.Options{ID: 2}
+		j.complete(&first)
+		j.complete(&second)
+		first.Cluster = []string{first.Peer, second.Peer}
+		second.Cluster = first.Cluster
+		follower := j.start(&second)
+		j.found(&first).Close()
+		follower.Close()
+		first.Join, first.Cluster = true, nil
+		second.Join, second.Cluster = true, nil
+		j.start(&first)
+		j.awaitVoter(j.start(&second), 2, "")
+	})
 }
 
 func TestJoinOfLogsWaits(t *testing.T) {
+	t.Parallel()
 	for kind, open := range map[string]func(drystone.Options) (*drystone.Log, error){
 		"memory": drystone.OpenLog,
 		"disk":   func(o drystone.Options) (*drystone.Log, error) { return drystone.OpenDiskLog(o, nil) },
 	} {
 		t.Run(kind, func(t *testing.T) {
-			j := newJoiners(t)
-			start := func(o *drystone.Options) *drystone.Log {
-				j.complete(o)
-				l, err := open(*o)
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(func() { l.Close() })
-				go func() {
-					for e := range l.Committed() {
-						e.Reply(e.Command)
-						e.Position()
-						if e.Freeze != nil {
-							e.Freeze(func(io.Writer) error { return nil })
-						}
+			localcluster.InBubble(t, func(t *testing.T) {
+				j := newJoiners(t)
+				start := func(o *drystone.Options) *drystone.Log {
+					j.complete(o)
+					l, err := open(connect(j.network, *o))
+					if err != nil {
+						t.Fatal(err)
 					}
-				}()
-				return l
-			}
-			o := drystone.Options{Name: "two", Join: true}
-			founder, joiner := start(&drystone.Options{}), start(&o)
-			j.wantWaiting(joiner.Node())
-			poll.Eventually(t, "the node is added", func() bool {
-				m, err := founder.Node().AddMember(j.ctx, 0, o.Peer)
-				return err == nil && m.Added == 2
-			})
-			poll.Eventually(t, "it accepts a write", func() bool {
-				reply, err := joiner.ProposeOnce(j.ctx, "key", []byte("a"))
-				return err == nil && string(reply) == "a"
+					t.Cleanup(func() { l.Close() })
+					go func() {
+						for e := range l.Committed() {
+							e.Reply(e.Command)
+							e.Position()
+							if e.Freeze != nil {
+								e.Freeze(func(io.Writer) error { return nil })
+							}
+						}
+					}()
+					return l
+				}
+				o := drystone.Options{Name: "two", Join: true}
+				founder, joiner := start(&drystone.Options{}), start(&o)
+				j.wantWaiting(joiner.Node())
+				poll.Eventually(t, "the node is added", func() bool {
+					m, err := founder.Node().AddMember(j.ctx, 0, o.Peer)
+					return err == nil && m.Added == 2
+				})
+				poll.Eventually(t, "it accepts a write", func() bool {
+					reply, err := joiner.ProposeOnce(j.ctx, "key", []byte("a"))
+					return err == nil && string(reply) == "a"
+				})
 			})
 		})
 	}
 }
 
+// This test needs TCP, because only then must a certificate match the peer's address.
 func TestJoinChecksTheCertificateOfTheMember(t *testing.T) {
-	j := newJoiners(t)
+	t.Parallel()
+	j := newTCPJoiners(t)
 	newCA := func() []string {
 		dir := t.TempDir()
 		ca, key, err := certs.NewCA(time.Now())
@@ -298,24 +323,29 @@ func TestJoinChecksTheCertificateOfTheMember(t *testing.T) {
 }
 
 func TestJoinRefusesRestoredData(t *testing.T) {
-	j := newJoiners(t)
-	var o drystone.Options
-	n := j.found(&o)
-	cluster := n.Status().ClusterID
-	n.Close()
-	if _, err := recovery.Recover(o.Dir, cluster); err != nil {
-		t.Fatal(err)
-	}
-	o.Join = true
-	for _, o.Name = range []string{"", "one"} {
-		if _, err := j.app.Start(o); err == nil || !strings.Contains(err.Error(), "cannot join") {
-			t.Errorf("with the name %q: %v", o.Name, err)
+	localcluster.InBubble(t, func(t *testing.T) {
+		j := newJoiners(t)
+		var o drystone.Options
+		n := j.found(&o)
+		cluster := n.Status().ClusterID
+		n.Close()
+		if _, err := recovery.Recover(o.Dir, cluster); err != nil {
+			t.Fatal(err)
 		}
-	}
+		o.Join = true
+		for _, o.Name = range []string{"", "one"} {
+			_, err := j.app.Start(connect(j.network, o))
+			if err == nil || !strings.Contains(err.Error(), "cannot join") {
+				t.Errorf("with the name %q: %v", o.Name, err)
+			}
+		}
+	})
 }
 
+// This test needs TCP, because oldcluster.Found listens on a port.
 func TestNamesWaitForTheirVersion(t *testing.T) {
-	j := newJoiners(t)
+	t.Parallel()
+	j := newTCPJoiners(t)
 	var log warningtest.Log
 	first := drystone.Options{Name: "one", Flags: []string{"--hold-upgrades"}, Log: log.Logger()}
 	j.complete(&first)
@@ -339,15 +369,16 @@ func TestNamesWaitForTheirVersion(t *testing.T) {
 }
 
 func TestNameOfTwoFoundersIsRegisteredOnce(t *testing.T) {
-	t.Parallel()
-	app := drystone.New[tally]("tally")
-	c := newCluster(t, 2, func(_ int, o drystone.Options) (*drystone.Node, error) {
-		o.Name = "twin"
-		return app.Start(o)
-	})
-	poll.Eventually(t, "one founder has the name, and the other warns", func() bool {
-		a, b := c.node(0).Status(), c.node(1).Status()
-		return a.Name+b.Name == "twin" && strings.Contains(a.Warning+b.Warning, "belongs to node")
+	localcluster.InBubble(t, func(t *testing.T) {
+		app := drystone.New[tally]("tally")
+		c := newCluster(t, 2, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			o.Name = "twin"
+			return app.Start(o)
+		})
+		poll.Eventually(t, "one founder has the name, and the other warns", func() bool {
+			a, b := c.node(0).Status(), c.node(1).Status()
+			return a.Name+b.Name == "twin" && strings.Contains(a.Warning+b.Warning, "belongs to node")
+		})
 	})
 }
 
@@ -363,50 +394,54 @@ func TestNameIsCheckedAtTheStart(t *testing.T) {
 
 // A node that was first started alone warns until the other nodes of its list have joined.
 func TestJoinCompletesALoneFounder(t *testing.T) {
-	j := newJoiners(t)
-	options := make([]drystone.Options, 3)
-	j.found(&options[0]).Close()
-	var cluster []string
-	for i := range options {
-		j.complete(&options[i])
-		cluster = append(cluster, options[i].Peer)
-	}
-	for i := range options {
-		options[i].ID = uint64(i + 1)
-		options[i].Cluster = cluster
-		options[i].Join = i > 0
-	}
-	var log warningtest.Log
-	options[0].Log = log.Logger()
-	founder := j.start(&options[0])
-	warningtest.Expect(t, warning.NodeAlone, warningtest.InProcess(founder, "", &log))
+	localcluster.InBubble(t, func(t *testing.T) {
+		j := newJoiners(t)
+		options := make([]drystone.Options, 3)
+		j.found(&options[0]).Close()
+		var cluster []string
+		for i := range options {
+			j.complete(&options[i])
+			cluster = append(cluster, options[i].Peer)
+		}
+		for i := range options {
+			options[i].ID = uint64(i + 1)
+			options[i].Cluster = cluster
+			options[i].Join = i > 0
+		}
+		var log warningtest.Log
+		options[0].Log = log.Logger()
+		founder := j.start(&options[0])
+		warningtest.Expect(t, warning.NodeAlone, warningtest.InProcess(founder, "", &log))
 
-	j.awaitVoter(j.start(&options[1]), 2, "")
-	warningtest.Expect(t, warning.ListedNotMember, warningtest.InProcess(founder, "", &log))
+		j.awaitVoter(j.start(&options[1]), 2, "")
+		warningtest.Expect(t, warning.ListedNotMember, warningtest.InProcess(founder, "", &log))
 
-	j.awaitVoter(j.start(&options[2]), 3, "")
-	poll.Eventually(t, "the warning ends", func() bool {
-		return !strings.Contains(founder.Status().Warning, "--cluster")
+		j.awaitVoter(j.start(&options[2]), 3, "")
+		poll.Eventually(t, "the warning ends", func() bool {
+			return !strings.Contains(founder.Status().Warning, "--cluster")
+		})
 	})
 }
 
 // The first node keeps its options when others join, so without its disk it forms a new cluster.
 func TestFirstNodeWithoutItsDiskWarns(t *testing.T) {
-	j := newJoiners(t)
-	var first drystone.Options
-	founder := j.found(&first)
-	second := drystone.Options{ID: 2, Join: true}
-	j.complete(&second)
-	second.Cluster = []string{first.Peer, second.Peer}
-	j.awaitVoter(j.start(&second), 2, "")
-	founder.Close()
+	localcluster.InBubble(t, func(t *testing.T) {
+		j := newJoiners(t)
+		var first drystone.Options
+		founder := j.found(&first)
+		second := drystone.Options{ID: 2, Join: true}
+		j.complete(&second)
+		second.Cluster = []string{first.Peer, second.Peer}
+		j.awaitVoter(j.start(&second), 2, "")
+		founder.Close()
 
-	var log warningtest.Log
-	first.Dir = t.TempDir()
-	first.Log = log.Logger()
-	alone := warningtest.InProcess(j.start(&first), "", &log)
-	message := warningtest.Expect(t, warning.CalledByOtherCluster, alone)
-	if !strings.Contains(message, "member replace") || !strings.Contains(message, "--join") {
-		t.Errorf("the warning lacks the next steps: %s", message)
-	}
+		var log warningtest.Log
+		first.Dir = t.TempDir()
+		first.Log = log.Logger()
+		alone := warningtest.InProcess(j.start(&first), "", &log)
+		message := warningtest.Expect(t, warning.CalledByOtherCluster, alone)
+		if !strings.Contains(message, "member replace") || !strings.Contains(message, "--join") {
+			t.Errorf("the warning lacks the next steps: %s", message)
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
@@ -44,7 +45,7 @@ func TestLead(t *testing.T) {
 			return ctx.Err()
 		})
 	})
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node,
+	c := throughProxies.newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node,
 		error) {
 		return app.Start(o)
 	})
@@ -99,33 +100,34 @@ func TestLeadEnds(t *testing.T) {
 }
 
 func TestLeadersAndStatus(t *testing.T) {
-	t.Parallel()
-	app := drystone.New[tally]("tally")
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node,
-		error) {
-		return app.Start(o)
-	})
-	old := c.leader(c.all()...)
-	watcher, first := c.node(c.others(old)[0]), uint64(0)
-	for id, term := range watcher.Leaders(within(t, time.Minute)) {
-		switch {
-		case id == 0:
-		case first == 0:
-			first = term
-			c.stop(old)
-		case term <= first:
-			t.Fatalf("after term %d comes node %d in term %d", first, id, term)
-		default:
-			if s := watcher.Status(); s.Term < term || len(s.Members) != 3 || !s.Members[0].Voter {
-				t.Errorf("the status is %+v", s)
+	localcluster.InBubble(t, func(t *testing.T) {
+		app := drystone.New[tally]("tally")
+		c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node,
+			error) {
+			return app.Start(o)
+		})
+		old := c.leader(c.all()...)
+		watcher, first := c.node(c.others(old)[0]), uint64(0)
+		for id, term := range watcher.Leaders(within(t, time.Minute)) {
+			switch {
+			case id == 0:
+			case first == 0:
+				first = term
+				c.stop(old)
+			case term <= first:
+				t.Fatalf("after term %d comes node %d in term %d", first, id, term)
+			default:
+				if s := watcher.Status(); s.Term < term || len(s.Members) != 3 || !s.Members[0].Voter {
+					t.Errorf("the status is %+v", s)
+				}
+				watcher.Close() // ends the loop
+				first = 1<<64 - 1
 			}
-			watcher.Close() // ends the loop
-			first = 1<<64 - 1
 		}
-	}
-	if first != 1<<64-1 {
-		t.Error("no second leader was reported")
-	}
+		if first != 1<<64-1 {
+			t.Error("no second leader was reported")
+		}
+	})
 }
 
 // A node names a large plain map.

@@ -109,9 +109,11 @@ func (h *history) answered() (n int) {
 }
 
 // The history of all calls is linearizable, whichever nodes and links fail.
+//
+// The test is not parallel, because the nodes must elect leaders with a timeout of 100 ms.
 func TestLinearizableUnderFaults(t *testing.T) {
-	c := newTables(t, 5, "--heartbeat=20ms", "--election=100ms", "--snapshot-bytes=16KiB",
-		"--segment-bytes=64KiB", "--trailing-bytes=4KiB")
+	c := throughProxies.newTables(t, 5, "--heartbeat=20ms", "--election=100ms",
+		"--snapshot-bytes=16KiB", "--segment-bytes=64KiB", "--trailing-bytes=4KiB")
 	h := &history{began: time.Now()}
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
@@ -110,9 +111,14 @@ type tables struct {
 
 func newTables(t *testing.T, size int, flags ...string) *tables {
 	t.Helper()
+	return onPipes.newTables(t, size, flags...)
+}
+
+func (w wiring) newTables(t *testing.T, size int, flags ...string) *tables {
+	t.Helper()
 	c := &tables{open: make([]atomic.Pointer[table], size)}
-	c.cluster = newCluster(t, size, func(i int, o drystone.Options) (*drystone.Node, error) {
-		o.Flags = flags
+	c.cluster = w.newCluster(t, size, func(i int, o drystone.Options) (*drystone.Node, error) {
+		o.Flags = slices.Concat(o.Flags, flags)
 		opened, err := openTable(o)
 		if err != nil {
 			return nil, err
@@ -151,56 +157,60 @@ func (c *tables) agree() {
 }
 
 func TestLogConcurrentProposals(t *testing.T) {
-	t.Parallel()
-	for _, size := range []int{1, 3, 5} {
-		c := newTables(t, size)
-		versions := map[int]bool{}
-		var mu sync.Mutex
-		var all sync.WaitGroup
-		for i := range 50 {
-			all.Go(func() {
-				w, err := c.at(i%size).put(t.Context(), put{"x", fmt.Sprint(i), -1})
-				if err != nil {
-					t.Error(err)
-				}
-				mu.Lock()
-				versions[w.Version] = true
-				mu.Unlock()
-			})
+	localcluster.InBubble(t, func(t *testing.T) {
+		for _, size := range []int{1, 3, 5} {
+			c := newTables(t, size)
+			versions := map[int]bool{}
+			var mu sync.Mutex
+			var all sync.WaitGroup
+			for i := range 50 {
+				all.Go(func() {
+					w, err := c.at(i%size).put(t.Context(), put{"x", fmt.Sprint(i), -1})
+					if err != nil {
+						t.Error(err)
+					}
+					mu.Lock()
+					versions[w.Version] = true
+					mu.Unlock()
+				})
+			}
+			all.Wait()
+			if last, err := c.at(size-1).get(t.Context(), "x"); err != nil || last.Version != 50 ||
+				len(versions) != 50 {
+				t.Errorf("%d nodes: 50 commands had %d results, and left %v, %v", size, len(versions), last,
+					err)
+			}
+			c.agree()
 		}
-		all.Wait()
-		if last, err := c.at(size-1).get(t.Context(), "x"); err != nil || last.Version != 50 ||
-			len(versions) != 50 {
-			t.Errorf("%d nodes: 50 commands had %d results, and left %v, %v", size, len(versions), last,
-				err)
-		}
-		c.agree()
-	}
+	})
 }
 
 // Acknowledged commands survive when the leader stops.
 func TestLogLeaderStops(t *testing.T) {
-	t.Parallel()
-	c := newTables(t, 3)
-	for round := range 3 {
-		leader := c.leader()
-		c.add(leader, "x")
-		c.stop(leader)
-		for _, i := range c.others(leader) {
-			c.add(i, "x")
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newTables(t, 3)
+		for round := range 3 {
+			leader := c.leader()
+			c.add(leader, "x")
+			c.stop(leader)
+			for _, i := range c.others(leader) {
+				c.add(i, "x")
+			}
+			c.start(leader)
+			if r, err := c.at(leader).get(t.Context(), "x"); err != nil || r.Version != 3*(round+1) {
+				t.Fatalf("round %d: the node that was away has %v, %v", round, r, err)
+			}
 		}
-		c.start(leader)
-		if r, err := c.at(leader).get(t.Context(), "x"); err != nil || r.Version != 3*(round+1) {
-			t.Fatalf("round %d: the node that was away has %v, %v", round, r, err)
-		}
-	}
-	c.agree()
+		c.agree()
+	})
 }
 
 // A leader without a majority acknowledges nothing. Its callers get an error by their deadline, or
 // a reply soon after the majority is back.
+//
+// The test is not parallel, because it bounds durations in real time.
 func TestLogLeaderPartitioned(t *testing.T) {
-	c := newTables(t, 5)
+	c := throughProxies.newTables(t, 5)
 	c.add(0, "x")
 	leader := c.leader()
 	c.cutOff(leader, c.others(leader)[0])
@@ -259,106 +269,110 @@ func TestLogLeaderPartitioned(t *testing.T) {
 }
 
 func TestLogAllNodesRestart(t *testing.T) {
-	t.Parallel()
-	c := newTables(t, 3)
-	for round := range 2 {
-		for i := range c.Members {
-			if version := c.add(i, "x"); version != 3*round+i+1 {
-				t.Fatalf("round %d: node %d makes version %d", round, i, version)
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newTables(t, 3)
+		for round := range 2 {
+			for i := range c.Members {
+				if version := c.add(i, "x"); version != 3*round+i+1 {
+					t.Fatalf("round %d: node %d makes version %d", round, i, version)
+				}
 			}
+			c.stop(c.all()...)
+			c.start(c.all()...)
 		}
-		c.stop(c.all()...)
-		c.start(c.all()...)
-	}
-	c.agree()
+		c.agree()
+	})
 }
 
 // Propose returns promptly while the node closes, and afterwards.
 func TestLogCloseWhileProposing(t *testing.T) {
-	c := newTables(t, 3)
-	c.add(0, "x")
-	var proposers sync.WaitGroup
-	acknowledged := make(chan int, 1000)
-	for range 20 {
-		proposers.Go(func() {
-			for {
-				w, err := c.at(0).put(t.Context(), put{"x", "", -1})
-				if err != nil {
-					if !errors.Is(err, client.ErrNotApplied) {
-						t.Error(err)
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newTables(t, 3)
+		c.add(0, "x")
+		var proposers sync.WaitGroup
+		acknowledged := make(chan int, 1000)
+		for range 20 {
+			proposers.Go(func() {
+				for {
+					w, err := c.at(0).put(t.Context(), put{"x", "", -1})
+					if err != nil {
+						if !errors.Is(err, client.ErrNotApplied) {
+							t.Error(err)
+						}
+						return
 					}
-					return
+					select {
+					case acknowledged <- w.Version:
+					default:
+					}
 				}
-				select {
-				case acknowledged <- w.Version:
-				default:
-				}
-			}
-		})
-	}
-	for range 100 {
-		<-acknowledged
-	}
-	began := time.Now()
-	c.stop(0)
-	proposers.Wait()
-	if took := time.Since(began); took > withoutTimeout {
-		t.Errorf("the last answer came after %v", took)
-	}
-	if err := c.at(0).log.Sync(t.Context()); err == nil || time.Since(began) > withoutTimeout {
-		t.Errorf("a closed log says %v", err)
-	}
-	c.start(0)
-	c.agree()
+			})
+		}
+		for range 100 {
+			<-acknowledged
+		}
+		began := time.Now()
+		c.stop(0)
+		proposers.Wait()
+		if took := time.Since(began); took > withoutTimeout {
+			t.Errorf("the last answer came after %v", took)
+		}
+		if err := c.at(0).log.Sync(t.Context()); err == nil || time.Since(began) > withoutTimeout {
+			t.Errorf("a closed log says %v", err)
+		}
+		c.start(0)
+		c.agree()
+	})
 }
 
 // A node that was down for long gets a snapshot. Neither the log nor the snapshot grows with the
 // number of commands.
 func TestLogSnapshots(t *testing.T) {
-	t.Parallel()
-	c := newTables(t, 3, "--snapshot-bytes=32KiB", "--segment-bytes=64KiB", "--trailing-bytes=4KiB")
-	c.add(0, "x")
-	away := c.others(c.leader())[0]
-	c.stop(away)
-	rest := c.others(away)
-	for range 3 {
-		var all sync.WaitGroup
-		for i := range 10 {
-			all.Go(func() {
-				for range 100 {
-					c.add(rest[i%2], fmt.Sprint("key ", i))
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newTables(t, 3, "--snapshot-bytes=32KiB", "--segment-bytes=64KiB", "--trailing-bytes=4KiB")
+		c.add(0, "x")
+		away := c.others(c.leader())[0]
+		c.stop(away)
+		rest := c.others(away)
+		for range 3 {
+			var all sync.WaitGroup
+			for i := range 10 {
+				all.Go(func() {
+					for range 100 {
+						c.add(rest[i%2], fmt.Sprint("key ", i))
+					}
+				})
+			}
+			all.Wait()
+			for _, i := range rest {
+				var newest os.FileInfo
+				// The snapshot is written in the background.
+				poll.Eventually(t, "a snapshot has made the log short", func() bool {
+					files, err := filepath.Glob(filepath.Join(c.options[i].Dir, "snap-*"))
+					if err != nil || len(files) == 0 {
+						return false
+					}
+					newest, err = os.Stat(files[len(files)-1])
+					return err == nil && c.status(i).WALBytes <= 600<<10
+				})
+				if newest.Size() > 64<<10 {
+					t.Errorf("node %d has a snapshot of %d bytes", i, newest.Size())
 				}
-			})
-		}
-		all.Wait()
-		for _, i := range rest {
-			var newest os.FileInfo
-			// The snapshot is written in the background.
-			poll.Eventually(t, "a snapshot has made the log short", func() bool {
-				files, err := filepath.Glob(filepath.Join(c.options[i].Dir, "snap-*"))
-				if err != nil || len(files) == 0 {
-					return false
-				}
-				newest, err = os.Stat(files[len(files)-1])
-				return err == nil && c.status(i).WALBytes <= 600<<10
-			})
-			if newest.Size() > 64<<10 {
-				t.Errorf("node %d has a snapshot of %d bytes", i, newest.Size())
 			}
 		}
-	}
-	c.start(away)
-	if r, err := c.at(away).get(t.Context(), "key 9"); err != nil || r.Version != 300 ||
-		c.at(away).restored == 0 {
-		t.Errorf("the node that was away has %v after %d snapshots, %v", r, c.at(away).restored, err)
-	}
-	c.agree()
-	c.stop(c.all()...)
-	c.start(c.all()...)
-	if c.add(away, "x") != 2 {
-		t.Error("all have restarted, and something is gone")
-	}
-	c.agree()
+		c.start(away)
+		if r, err := c.at(away).get(t.Context(), "key 9"); err != nil || r.Version != 300 ||
+			c.at(away).restored == 0 {
+			t.Errorf("the node that was away has %v after %d snapshots, %v", r, c.at(away).restored, err)
+		}
+		c.agree()
+		c.stop(c.all()...)
+		c.start(c.all()...)
+		if c.add(away, "x") != 2 {
+			t.Error("all have restarted, and something is gone")
+		}
+		c.agree()
+	})
 }
 
 // A log can be closed although its loop never started, and it stops by itself when its loop ends.
@@ -415,23 +429,24 @@ func TestLogLoopEnds(t *testing.T) {
 // A command that is retried with its id is applied once: at any node, and after all nodes have
 // restarted.
 func TestLogProposeOnce(t *testing.T) {
-	t.Parallel()
-	c := newTables(t, 3)
-	command, want := `{"Key":"x","Version":-1}`, `{"Value":"","Version":1,"Done":true}`
-	for range 2 {
-		for i := range c.Members {
-			got, err := c.at(i).log.ProposeOnce(t.Context(), "id-1", []byte(command))
-			if err != nil || string(got) != want {
-				t.Errorf("node %d answers %s, %v", i, got, err)
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newTables(t, 3)
+		command, want := `{"Key":"x","Version":-1}`, `{"Value":"","Version":1,"Done":true}`
+		for range 2 {
+			for i := range c.Members {
+				got, err := c.at(i).log.ProposeOnce(t.Context(), "id-1", []byte(command))
+				if err != nil || string(got) != want {
+					t.Errorf("node %d answers %s, %v", i, got, err)
+				}
 			}
+			c.stop(c.all()...)
+			c.start(c.all()...)
 		}
-		c.stop(c.all()...)
-		c.start(c.all()...)
-	}
-	_, err := c.at(0).log.ProposeOnce(t.Context(), "id-1", []byte("{}"))
-	if !errors.Is(err, &drystone.Error{Code: "key_reused"}) {
-		t.Errorf("another command under the id: %v", err)
-	}
+		_, err := c.at(0).log.ProposeOnce(t.Context(), "id-1", []byte("{}"))
+		if !errors.Is(err, &drystone.Error{Code: "key_reused"}) {
+			t.Errorf("another command under the id: %v", err)
+		}
+	})
 }
 
 // The node runs the loop's body within its own work, but a panic of the body is still the loop's.

@@ -116,6 +116,7 @@ var loopMistakes = map[string]loopMistake{
 
 // The program runs correctly, then with the mistake, and then correctly again.
 func TestLoopMistakeWarnsAndLosesNothing(t *testing.T) {
+	t.Parallel()
 	for name, mistake := range loopMistakes {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(b *bubble) { checkLoopMistake(b, mistake) })
@@ -170,6 +171,7 @@ func TestLoopMistakeIsAWarningWithoutSnapshot(t *testing.T) {
 }
 
 func TestCorrectLoopsAreNoMistake(t *testing.T) {
+	t.Parallel()
 	padding := make([]byte, 1000)
 	for name, body := range map[string]func(*drystone.Entry){
 		"a constant state, and a reply to every entry": func(e *drystone.Entry) {

@@ -20,6 +20,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
@@ -32,17 +33,23 @@ type place struct {
 }
 
 func TestNetworkOfPipes(t *testing.T) {
-	for name, flags := range map[string][]string{"plain": nil, "TLS": {"--certs", newCertsDir(t)}} {
+	t.Parallel()
+	for _, name := range []string{"plain", "TLS"} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var network pipenet.Network
-			var places []place
-			for _, address := range []string{"a", "nats://b/ é/", "[c:", " d, =http://"} {
-				places = append(places, place{address, drystone.Options{
-					Listener: network.Listen(address), Dial: network.Dial, Flags: flags,
-				}})
-			}
-			formGrowAndFailOver(t, places)
+			localcluster.InBubble(t, func(t *testing.T) {
+				var flags []string
+				if name == "TLS" {
+					flags = []string{"--certs", newCertsDir(t)} // valid from the bubble's date
+				}
+				network := pipenet.New()
+				var places []place
+				for _, address := range []string{"a", "nats://b/ é/", "[c:", " d, =http://"} {
+					places = append(places, place{address, drystone.Options{
+						Listener: network.Listen(address), Dial: network.Dial, Flags: flags,
+					}})
+				}
+				formGrowAndFailOver(t, places)
+			})
 		})
 	}
 }

@@ -14,18 +14,21 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // Nodes can be mounted in the user's own HTTP servers. Clients and the command line discover all of
 // them from one URL.
+//
+// The test runs in real time, because its HTTP servers have sockets.
 func TestNodeMounted(t *testing.T) {
 	t.Parallel()
 	s := newJobs()
 	urls := make([]string, 3)
-	newCluster(t, len(urls), func(i int, o drystone.Options) (*drystone.Node, error) {
+	onTCP.newCluster(t, len(urls), func(i int, o drystone.Options) (*drystone.Node, error) {
 		mux := http.NewServeMux()
 		server := httptest.NewServer(mux)
 		t.Cleanup(server.Close)
@@ -94,69 +97,67 @@ func TestNodeMountedWithInvalidURL(t *testing.T) {
 // A node that knows the commit index is still not ready while it applies the entries that it
 // missed.
 func TestNodeReadyAfterCatchingUp(t *testing.T) {
-	t.Parallel()
-	slow := make(chan struct{})
-	goOn := sync.OnceFunc(func() { close(slow) })
-	defer goOn()
-	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
-		app := drystone.New[votes]("votes")
-		drystone.Write(app, "work", func(*votes, *drystone.Context, drystone.None) (int, error) {
-			if i == 2 {
-				<-slow
-			}
-			return 0, nil
+	localcluster.InBubble(t, func(t *testing.T) {
+		slow := make(chan struct{})
+		goOn := sync.OnceFunc(func() { close(slow) })
+		defer goOn()
+		c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
+			app := drystone.New[votes]("votes")
+			drystone.Write(app, "work", func(*votes, *drystone.Context, drystone.None) (int, error) {
+				if i == 2 {
+					<-slow
+				}
+				return 0, nil
+			})
+			return app.Start(o)
 		})
-		return app.Start(o)
+		c.Converge()
+		c.stop(2)
+		if err := c.node(0).Write(t.Context(), "work", nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.start(2)
+		ready := func() bool {
+			answer := httptest.NewRecorder()
+			c.node(2).ServeHTTP(answer, httptest.NewRequest("GET", "http://localhost/readyz", nil))
+			return answer.Code == http.StatusOK
+		}
+		poll.Eventually(t, "the node has heard how far the others are", func() bool {
+			s, _ := serverOf(c.node(2)).Node().Status(t.Context(), 0)
+			return s.StaleMs != api.NeverHeardMs
+		})
+		if ready() {
+			t.Error("it is ready before it has executed the log")
+		}
+		goOn()
+		poll.Eventually(t, "it is ready", ready)
 	})
-	c.Converge()
-	c.stop(2)
-	if err := c.node(0).Write(t.Context(), "work", nil, nil); err != nil {
-		t.Fatal(err)
-	}
-	c.start(2)
-	ready := func() bool {
-		answer := httptest.NewRecorder()
-		c.node(2).ServeHTTP(answer, httptest.NewRequest("GET", "http://localhost/readyz", nil))
-		return answer.Code == http.StatusOK
-	}
-	poll.Eventually(t, "the node has heard how far the others are", func() bool {
-		s, _ := serverOf(c.node(2)).Node().Status(t.Context(), 0)
-		return s.StaleMs != api.NeverHeardMs
-	})
-	if ready() {
-		t.Error("it is ready before it has executed the log")
-	}
-	goOn()
-	poll.Eventually(t, "it is ready", ready)
 }
 
 // A node can join a running cluster, and then serves reads and writes.
 func TestNodeJoinsCluster(t *testing.T) {
-	t.Parallel()
-	s := newJobs()
-	c := newCluster(t, 1, s.start)
-	ctx := within(t, time.Minute)
-	if _, err := s.add.Call(ctx, c.node(0), "job"); err != nil {
-		t.Fatal(err)
-	}
-	free, err := ports.Free(2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, port := range free {
-		n, err := s.app.Start(drystone.Options{
-			ID: uint64(i + 2), Dir: t.TempDir(), Join: true, Cluster: []string{c.options[0].Peer},
-			Peer: ports.Loopback(port),
-		})
-		if err != nil {
+	localcluster.InBubble(t, func(t *testing.T) {
+		s := newJobs()
+		c := newCluster(t, 1, s.start)
+		ctx := within(t, time.Minute)
+		if _, err := s.add.Call(ctx, c.node(0), "job"); err != nil {
 			t.Fatal(err)
 		}
-		defer n.Close()
-		if left, err := s.left.Call(ctx, n, nil); err != nil || left != 1 {
-			t.Errorf("the new node %d has %d jobs, %v", i+2, left, err)
+		for i := range 2 {
+			n, err := s.app.Start(connect(c.network, drystone.Options{
+				ID: uint64(i + 2), Dir: t.TempDir(), Join: true, Cluster: []string{c.options[0].Peer},
+				Peer: pipenet.NewAddress(),
+			}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer n.Close()
+			if left, err := s.left.Call(ctx, n, nil); err != nil || left != 1 {
+				t.Errorf("the new node %d has %d jobs, %v", i+2, left, err)
+			}
+			if _, err := s.add.Call(ctx, n, ""); !errors.Is(err, &drystone.Error{Code: "refused"}) {
+				t.Errorf("the new node %d writes: %v", i+2, err)
+			}
 		}
-		if _, err := s.add.Call(ctx, n, ""); !errors.Is(err, &drystone.Error{Code: "refused"}) {
-			t.Errorf("the new node %d writes: %v", i+2, err)
-		}
-	}
+	})
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 type queue struct {
@@ -114,9 +115,11 @@ func newJobs() *jobs {
 
 func (s *jobs) start(_ int, o drystone.Options) (*drystone.Node, error) { return s.app.Start(o) }
 
+// The test runs in real time, because a client calls over HTTP. It is not parallel, because three
+// writes must end within a lease of 100 ms.
 func TestCallJobQueue(t *testing.T) {
 	s := newJobs()
-	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
+	c := onTCP.newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 		o.HTTP = "127.0.0.1:0"
 		return s.app.Start(o)
 	})
@@ -212,18 +215,20 @@ func (c lateDeadline) Deadline() (time.Time, bool) {
 
 // On a busy machine, the caller's context may expire before the node's timer ends the wait.
 func TestCallExpiresBeforeTheNodesTimer(t *testing.T) {
-	s := newJobs()
-	n := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
-		return s.app.Start(o)
-	}).node(0)
-	_, err := s.left.Call(within(t, time.Minute), n, nil)
-	for timeout := 200 * time.Millisecond; err == nil || errors.Is(err, client.ErrUnknown); {
-		_, err = s.take.Call(lateDeadline{within(t, timeout)}, n, time.Minute)
-		timeout *= 2 // the outcome is unknown if the log is slower
-	}
-	if !errors.Is(err, drystone.ErrNotReady) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
+	localcluster.InBubble(t, func(t *testing.T) {
+		s := newJobs()
+		n := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			return s.app.Start(o)
+		}).node(0)
+		_, err := s.left.Call(within(t, time.Minute), n, nil)
+		for timeout := 200 * time.Millisecond; err == nil || errors.Is(err, client.ErrUnknown); {
+			_, err = s.take.Call(lateDeadline{within(t, timeout)}, n, time.Minute)
+			timeout *= 2 // the outcome is unknown if the log is slower
+		}
+		if !errors.Is(err, drystone.ErrNotReady) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+	})
 }
 
 // A program without the application's types calls its operations by name, with its own types.
@@ -271,6 +276,8 @@ func TestCallByName(t *testing.T) {
 }
 
 // A blocking read never sees a state for which it is not ready, however quickly the state changes.
+//
+// The test runs in real time, because in virtual time the writes and reads move in lockstep.
 func TestReadWhenSeesReadyState(t *testing.T) {
 	t.Parallel()
 	type lamp struct{ On bool }
@@ -281,7 +288,7 @@ func TestReadWhenSeesReadyState(t *testing.T) {
 	})
 	lit := drystone.ReadWhen(app, "lit", func(l *lamp, _ int) bool { return l.On },
 		func(l *lamp, _ *drystone.Context, _ int) (bool, error) { return l.On, nil })
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+	c := onTCP.newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
 		return app.Start(o)
 	})
 	var flips sync.WaitGroup
@@ -304,7 +311,7 @@ func TestReadWhenSeesReadyState(t *testing.T) {
 func TestCallRetryIsExecutedOnce(t *testing.T) {
 	t.Parallel()
 	s := newJobs()
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+	c := throughProxies.newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
 		o.Flags = []string{"--snapshot-entries=10", "--trailing-bytes=1"}
 		return s.app.Start(o)
 	})
@@ -341,8 +348,9 @@ func TestCallRetryIsExecutedOnce(t *testing.T) {
 
 // Every blocked caller gets a job across leader changes, and a canceled call takes none.
 func TestWriteWhenSurvivesLeaderChange(t *testing.T) {
+	t.Parallel()
 	s := newJobs()
-	c := newCluster(t, 3, s.start)
+	c := throughProxies.newCluster(t, 3, s.start)
 	ctx := within(t, time.Minute)
 	const callers = 6
 	got, seen := make(chan string, callers), make(chan int, 1)
@@ -436,10 +444,12 @@ func TestCallWithLargestInput(t *testing.T) {
 
 // A blocking write that has timed out is not retried just before its deadline. That attempt would
 // enter the log, and on a busy machine its outcome would be unknown.
+//
+// The test runs in real time, because its HTTP server has a socket.
 func TestWriteWhenIsNotRetriedAtDeadline(t *testing.T) {
 	t.Parallel()
 	s := newJobs()
-	n := newCluster(t, 1, s.start).node(0)
+	n := onTCP.newCluster(t, 1, s.start).node(0)
 	if _, err := s.done.Call(t.Context(), n, 1); !errors.Is(err, drystone.ErrRefused) {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ import (
 
 // TestMain makes this binary the program of an application when it is called by its name.
 func TestMain(m *testing.M) {
-	testscript.Main(slow.Package(m), map[string]func(){
+	testscript.Main(overlapping{slow.Package(m)}, map[string]func(){
 		"jobs":            func() { program().Main() },
 		"killed-in-batch": killInBatch,
 		"fills-heap":      fillHeap,
@@ -34,6 +34,14 @@ func TestMain(m *testing.M) {
 			release(2).Main()
 		},
 	})
+}
+
+// overlapping calls slow.Overlap only if the binary runs tests, because a program has other flags.
+type overlapping struct{ tests slow.Runner }
+
+func (o overlapping) Run() int {
+	slow.Overlap()
+	return o.tests.Run()
 }
 
 // program is the job queue with a worker on each node, which fails at one job.

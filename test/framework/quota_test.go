@@ -9,38 +9,41 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 // TestLogQuota: the saved state of a Log counts against max_data_bytes.
 func TestLogQuota(t *testing.T) {
-	c := newTables(t, 1, "--max-data-bytes=1000")
-	rows, ctx := c.at(0), t.Context()
-	rows.log.Frees(func(command []byte) bool { return bytes.Contains(command, []byte(`"Value":""`)) })
-	large := []byte(`{"Key":"a","Version":-1,"Value":"` + strings.Repeat("x", 1000) + `"}`)
-	first, err := rows.log.ProposeOnce(ctx, "first", large)
-	if err != nil {
-		t.Fatal(err)
-	}
-	awaitCode := func(code string) {
-		t.Helper()
-		for end, again := time.Now().Add(time.Minute), time.Tick(time.Millisecond); ; <-again {
-			attempt, cancel := context.WithTimeout(ctx, 200*time.Millisecond) // a call retries no_space
-			_, err := rows.put(attempt, put{"b", "1", -1})
-			cancel()
-			if e, _ := errors.AsType[*drystone.Error](err); err == nil && code == "" ||
-				e != nil && e.Code == code {
-				return
-			} else if time.Now().After(end) {
-				t.Fatalf("a write gets %v, want the code %q", err, code)
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newTables(t, 1, "--max-data-bytes=1000")
+		rows, ctx := c.at(0), t.Context()
+		rows.log.Frees(func(command []byte) bool { return bytes.Contains(command, []byte(`"Value":""`)) })
+		large := []byte(`{"Key":"a","Version":-1,"Value":"` + strings.Repeat("x", 1000) + `"}`)
+		first, err := rows.log.ProposeOnce(ctx, "first", large)
+		if err != nil {
+			t.Fatal(err)
+		}
+		awaitCode := func(code string) {
+			t.Helper()
+			for end, again := time.Now().Add(time.Minute), time.Tick(time.Millisecond); ; <-again {
+				attempt, cancel := context.WithTimeout(ctx, 200*time.Millisecond) // a call retries no_space
+				_, err := rows.put(attempt, put{"b", "1", -1})
+				cancel()
+				if e, _ := errors.AsType[*drystone.Error](err); err == nil && code == "" ||
+					e != nil && e.Code == code {
+					return
+				} else if time.Now().After(end) {
+					t.Fatalf("a write gets %v, want the code %q", err, code)
+				}
 			}
 		}
-	}
-	awaitCode("no_space")
-	if again, err := rows.log.ProposeOnce(ctx, "first", large); !bytes.Equal(again, first) {
-		t.Errorf("a retry gets %.40s, %v", again, err)
-	}
-	if _, err := rows.put(ctx, put{"a", "", -1}); err != nil {
-		t.Fatalf("a command that frees: %v", err)
-	}
-	awaitCode("")
+		awaitCode("no_space")
+		if again, err := rows.log.ProposeOnce(ctx, "first", large); !bytes.Equal(again, first) {
+			t.Errorf("a retry gets %.40s, %v", again, err)
+		}
+		if _, err := rows.put(ctx, put{"a", "", -1}); err != nil {
+			t.Fatalf("a command that frees: %v", err)
+		}
+		awaitCode("")
+	})
 }

@@ -21,6 +21,7 @@ func (b *bubble) saveText(o drystone.Options, state string) {
 
 // bufio.NewReader returns a *bufio.Reader as it is, so the loop loses no bytes to a second buffer.
 func TestRestoreOfDiskLogIsBuffered(t *testing.T) {
+	t.Parallel()
 	for name, state := range map[string]string{
 		"empty": "",
 		"short": "format 1\nrow\n",

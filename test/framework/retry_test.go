@@ -34,7 +34,7 @@ func proposeOverHTTP(n *drystone.Node, key string, command []byte) *httptest.Res
 func TestLogRetryByRequestID(t *testing.T) {
 	t.Parallel()
 	for _, originalFirst := range []bool{false, true} {
-		c := newTables(t, 3)
+		c := throughProxies.newTables(t, 3)
 		leader := c.leader()
 		for c.node(leader).Status().ClusterVersion < 5 {
 			c.add(leader, "x")

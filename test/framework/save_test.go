@@ -42,6 +42,7 @@ func (b *bubble) observe(flags ...string) (drystone.Options, func(*drystone.Log)
 }
 
 func TestEmptySavePostponesTheSnapshot(t *testing.T) {
+	t.Parallel()
 	for _, quota := range []string{"0", "1MiB"} {
 		t.Run("quota "+quota, func(t *testing.T) {
 			inBubble(t, func(b *bubble) {
@@ -196,6 +197,7 @@ var errEncoder = errors.New("cannot encode it")
 
 // Fail comes from another goroutine and on a copy of the entry, but within the loop's body.
 func TestFailWithinSaveOnlyFailsTheSnapshot(t *testing.T) {
+	t.Parallel()
 	for _, usesFreeze := range []bool{false, true} {
 		t.Run(fmt.Sprint("UseFreeze ", usesFreeze), func(t *testing.T) {
 			inBubble(t, func(b *bubble) {
@@ -240,6 +242,7 @@ func TestFailWithinSaveOnlyFailsTheSnapshot(t *testing.T) {
 }
 
 func TestFailAroundSaveStopsTheNode(t *testing.T) {
+	t.Parallel()
 	for name, loop := range map[string]func(*drystone.Log){
 		"after the body": func(log *drystone.Log) {
 			for e := range log.Committed() {

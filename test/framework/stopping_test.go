@@ -77,6 +77,7 @@ func TestConstantsOfClientMatchTheNode(t *testing.T) {
 
 // The error looks like that of a full disk, which the node would otherwise try again.
 func TestFailStopsTheNode(t *testing.T) {
+	t.Parallel()
 	for name, fails := range map[string]func(*drystone.Entry){
 		"at a command": func(e *drystone.Entry) {
 			if e.Command != nil {
@@ -234,6 +235,7 @@ func TestFailingListenerIsAWarning(t *testing.T) {
 }
 
 func TestStalledBackupDelaysNoRestore(t *testing.T) {
+	t.Parallel()
 	for _, state := range []string{"memory", "disk"} {
 		t.Run(state, func(t *testing.T) {
 			inBubble(t, func(b *bubble) { checkStalledBackup(b, state == "disk") })

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/service/application"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
@@ -80,86 +81,87 @@ func (a *accounts2) upgrade(*drystone.Context) {
 // Nodes get a new release one by one. Its new features are refused until the last node has it, and
 // everything else keeps working.
 func TestUpgradeRolling(t *testing.T) {
-	t.Parallel()
-	before, after := drystone.New[accounts]("accounts"), drystone.New[accounts2]("accounts")
-	book := drystone.Write(before, "book", (*accounts).book)
-	book2 := drystone.Write(after, "book", (*accounts2).book)
-	closing := drystone.Write(after, "close", (*accounts2).closeOne)
-	after.Upgrade(2, (*accounts2).upgrade)
-	upgraded := make([]bool, 3)
-	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
-		o.Flags = []string{"--snapshot-entries=5", "--trailing-bytes=1"}
-		if upgraded[i] {
-			return after.Start(o)
-		}
-		return before.Start(o)
-	})
-	ctx, sum := within(t, time.Minute), 0
-	use := func(nodes ...int) {
-		t.Helper()
-		for range 5 {
-			for _, i := range nodes {
-				sum++
-				if b, err := book.Call(ctx, c.node(i), booking{"a", 1}); err != nil || b.Sum != sum {
-					t.Fatalf("node %d: %v instead of %d, %v", i, b, sum, err)
+	localcluster.InBubble(t, func(t *testing.T) {
+		before, after := drystone.New[accounts]("accounts"), drystone.New[accounts2]("accounts")
+		book := drystone.Write(before, "book", (*accounts).book)
+		book2 := drystone.Write(after, "book", (*accounts2).book)
+		closing := drystone.Write(after, "close", (*accounts2).closeOne)
+		after.Upgrade(2, (*accounts2).upgrade)
+		upgraded := make([]bool, 3)
+		c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
+			o.Flags = []string{"--snapshot-entries=5", "--trailing-bytes=1"}
+			if upgraded[i] {
+				return after.Start(o)
+			}
+			return before.Start(o)
+		})
+		ctx, sum := within(t, time.Minute), 0
+		use := func(nodes ...int) {
+			t.Helper()
+			for range 5 {
+				for _, i := range nodes {
+					sum++
+					if b, err := book.Call(ctx, c.node(i), booking{"a", 1}); err != nil || b.Sum != sum {
+						t.Fatalf("node %d: %v instead of %d, %v", i, b, sum, err)
+					}
 				}
 			}
 		}
-	}
-	use(0, 1, 2)
-	needsUpgrade := &drystone.Error{Code: "needs_upgrade"}
-	for i := range c.Members {
-		c.stop(i)
-		use(c.others(i)...)
-		upgraded[i] = true
-		c.start(i)
 		use(0, 1, 2)
-		if i == 2 {
-			break
-		}
-		var fault error
-		var other sync.WaitGroup // each call waits a while for the upgrade
-		other.Go(func() { _, fault = closing.Call(ctx, c.node(i), "a") })
-		_, err := book2.Call(ctx, c.node(i), booking2{"a", 1, "text"})
-		other.Wait()
-		if !errors.Is(err, needsUpgrade) || !errors.Is(fault, needsUpgrade) {
-			t.Errorf("what an old member lacks is answered with %v and %v", err, fault)
-		}
-		// A caller with the new release can use the common features at any node.
-		for j := range c.Members {
-			sum++
-			if b, err := book2.Call(ctx, c.node(j), booking2{To: "a", By: 1}); err != nil || b.Sum != sum {
-				t.Errorf("a caller of the next release hears of node %d: %v instead of %d, %v", j, b, sum, err)
+		needsUpgrade := &drystone.Error{Code: "needs_upgrade"}
+		for i := range c.Members {
+			c.stop(i)
+			use(c.others(i)...)
+			upgraded[i] = true
+			c.start(i)
+			use(0, 1, 2)
+			if i == 2 {
+				break
 			}
+			var fault error
+			var other sync.WaitGroup // each call waits a while for the upgrade
+			other.Go(func() { _, fault = closing.Call(ctx, c.node(i), "a") })
+			_, err := book2.Call(ctx, c.node(i), booking2{"a", 1, "text"})
+			other.Wait()
+			if !errors.Is(err, needsUpgrade) || !errors.Is(fault, needsUpgrade) {
+				t.Errorf("what an old member lacks is answered with %v and %v", err, fault)
+			}
+			// A caller with the new release can use the common features at any node.
+			for j := range c.Members {
+				sum++
+				if b, err := book2.Call(ctx, c.node(j), booking2{To: "a", By: 1}); err != nil || b.Sum != sum {
+					t.Errorf("a caller of the next release hears of node %d: %v instead of %d, %v", j, b, sum, err)
+				}
+			}
+			// An old node catches up from new ones.
+			c.stop(2)
+			use(0, 1)
+			c.start(2)
+			use(2)
 		}
-		// An old node catches up from new ones.
-		c.stop(2)
-		use(0, 1)
-		c.start(2)
-		use(2)
-	}
-	poll.Eventually(t, "all know the new program", func() bool {
-		_, err := closing.Call(ctx, c.node(0), "nobody")
-		return !errors.Is(err, needsUpgrade)
+		poll.Eventually(t, "all know the new program", func() bool {
+			_, err := closing.Call(ctx, c.node(0), "nobody")
+			return !errors.Is(err, needsUpgrade)
+		})
+		b, err := book2.Call(ctx, c.node(1), booking2{"upgrades", 1, ""})
+		if err != nil || b.Text != "!" {
+			t.Errorf("the upgrade has left %v, %v", b, err)
+		}
+		if s := c.status(1); s.AppVersion != 2 || s.AppProgram != 2 {
+			t.Errorf("status has version %d, and %d of the program", s.AppVersion, s.AppProgram)
+		}
+		if old, err := book.Call(ctx, c.node(1), booking{"upgrades", 1}); err != nil || old.Sum != 2 {
+			t.Errorf("a caller who lacks a field of the result gets %v, %v", old, err)
+		}
+		c.Converge()
+		c.stop(c.all()...)
+		c.start(c.all()...)
+		use(0, 1, 2)
+		if got, err := closing.Call(ctx, c.node(2), "a"); err != nil || got != sum {
+			t.Errorf("closed with %d instead of %d, %v", got, sum, err)
+		}
+		c.Converge()
 	})
-	b, err := book2.Call(ctx, c.node(1), booking2{"upgrades", 1, ""})
-	if err != nil || b.Text != "!" {
-		t.Errorf("the upgrade has left %v, %v", b, err)
-	}
-	if s := c.status(1); s.AppVersion != 2 || s.AppProgram != 2 {
-		t.Errorf("status has version %d, and %d of the program", s.AppVersion, s.AppProgram)
-	}
-	if old, err := book.Call(ctx, c.node(1), booking{"upgrades", 1}); err != nil || old.Sum != 2 {
-		t.Errorf("a caller who lacks a field of the result gets %v, %v", old, err)
-	}
-	c.Converge()
-	c.stop(c.all()...)
-	c.start(c.all()...)
-	use(0, 1, 2)
-	if got, err := closing.Call(ctx, c.node(2), "a"); err != nil || got != sum {
-		t.Errorf("closed with %d instead of %d, %v", got, sum, err)
-	}
-	c.Converge()
 }
 
 type votes struct{ For map[string]int }
@@ -167,115 +169,117 @@ type votes struct{ For map[string]int }
 // The caller of a write that panicked was told that nothing changed. That stays true when a release
 // that fixes the panic replays the log.
 func TestUpgradeFixesPanickedWrite(t *testing.T) {
-	t.Parallel()
-	release := func(vote func(*votes, *drystone.Context, string) (int, error)) *drystone.App[votes] {
-		app := drystone.New[votes]("votes")
-		drystone.Write(app, "vote", vote)
-		return app
-	}
-	before := release(func(v *votes, _ *drystone.Context, name string) (int, error) {
-		v.For[name]++ // the map was never made
-		return v.For[name], nil
-	})
-	after := release(func(v *votes, _ *drystone.Context, name string) (int, error) {
-		if v.For == nil {
-			v.For = map[string]int{}
+	localcluster.InBubble(t, func(t *testing.T) {
+		release := func(vote func(*votes, *drystone.Context, string) (int, error)) *drystone.App[votes] {
+			app := drystone.New[votes]("votes")
+			drystone.Write(app, "vote", vote)
+			return app
 		}
-		v.For[name]++
-		return v.For[name], nil
-	})
-	app := before
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
-		return app.Start(o)
-	})
-	ctx := within(t, time.Minute)
-	vote := func(at int) (n int, err error) {
-		err = c.node(at).Write(ctx, "vote", "anna", &n)
-		return n, err
-	}
-	for i := range c.Members {
-		if _, err := vote(i); !errors.Is(err, &drystone.Error{Code: "panicked"}) {
-			t.Fatalf("a vote that panics answers %v", err)
+		before := release(func(v *votes, _ *drystone.Context, name string) (int, error) {
+			v.For[name]++ // the map was never made
+			return v.For[name], nil
+		})
+		after := release(func(v *votes, _ *drystone.Context, name string) (int, error) {
+			if v.For == nil {
+				v.For = map[string]int{}
+			}
+			v.For[name]++
+			return v.For[name], nil
+		})
+		app := before
+		c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			return app.Start(o)
+		})
+		ctx := within(t, time.Minute)
+		vote := func(at int) (n int, err error) {
+			err = c.node(at).Write(ctx, "vote", "anna", &n)
+			return n, err
 		}
-	}
-	poll.Eventually(t, "all nodes have told the log", func() bool {
-		told := 0
 		for i := range c.Members {
-			s := c.status(i)
-			told += int(s.Op)
+			if _, err := vote(i); !errors.Is(err, &drystone.Error{Code: "panicked"}) {
+				t.Fatalf("a vote that panics answers %v", err)
+			}
 		}
-		return told >= 3*(3+3+9) // announcements, votes, and each node's report of each vote
+		poll.Eventually(t, "all nodes have told the log", func() bool {
+			told := 0
+			for i := range c.Members {
+				s := c.status(i)
+				told += int(s.Op)
+			}
+			return told >= 3*(3+3+9) // announcements, votes, and each node's report of each vote
+		})
+		app = after
+		for i := range c.Members {
+			c.stop(i)
+			c.start(i)
+		}
+		c.Converge()
+		for i := range c.Members {
+			if n, err := vote(i); err != nil || n != i+1 {
+				t.Errorf("vote %d of the fixed release gives %d, %v", i+1, n, err)
+			}
+		}
+		c.Converge()
 	})
-	app = after
-	for i := range c.Members {
-		c.stop(i)
-		c.start(i)
-	}
-	c.Converge()
-	for i := range c.Members {
-		if n, err := vote(i); err != nil || n != i+1 {
-			t.Errorf("vote %d of the fixed release gives %d, %v", i+1, n, err)
-		}
-	}
-	c.Converge()
 }
 
 // An upgrade panicked. Nodes get a release that fixes it one by one, and none of them stops.
 func TestUpgradeFixesPanickedUpgrade(t *testing.T) {
-	t.Parallel()
-	release := func(fixed bool) *drystone.App[votes] {
-		app := drystone.New[votes]("votes")
-		application.Of(app).CompareInterval = 50 * time.Millisecond
-		drystone.Write(app, "vote", func(v *votes, ctx *drystone.Context, name string) (int, error) {
-			return v.For[name] + ctx.Version, nil
-		})
-		app.Upgrade(2, func(v *votes, _ *drystone.Context) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		release := func(fixed bool) *drystone.App[votes] {
+			app := drystone.New[votes]("votes")
+			application.Of(app).CompareInterval = 50 * time.Millisecond
+			drystone.Write(app, "vote", func(v *votes, ctx *drystone.Context, name string) (int, error) {
+				return v.For[name] + ctx.Version, nil
+			})
+			app.Upgrade(2, func(v *votes, _ *drystone.Context) {
+				if fixed {
+					v.For = map[string]int{}
+				}
+				v.For["upgraded"] = 10
+			})
 			if fixed {
-				v.For = map[string]int{}
+				app.Upgrade(3, nil)
 			}
-			v.For["upgraded"] = 10
+			return app
+		}
+		app := release(false)
+		var logs [3]warningtest.Log
+		c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
+			o.Log = logs[i].Logger()
+			return app.Start(o)
 		})
-		if fixed {
-			app.Upgrade(3, nil)
+		votes := func(want int) {
+			t.Helper()
+			poll.Eventually(t, "the state has its version", func() bool {
+				n := 0
+				err := c.node(0).Write(t.Context(), "vote", "upgraded", &n)
+				return err == nil && n == want
+			})
 		}
-		return app
-	}
-	app := release(false)
-	var logs [3]warningtest.Log
-	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
-		o.Log = logs[i].Logger()
-		return app.Start(o)
-	})
-	votes := func(want int) {
-		t.Helper()
-		poll.Eventually(t, "the state has its version", func() bool {
-			n := 0
-			err := c.node(0).Write(t.Context(), "vote", "upgraded", &n)
-			return err == nil && n == want
+		poll.Eventually(t, "the nodes warn, and have told of the panic", func() bool {
+			s := c.status(0)
+			return s.Op >= 3+3 && strings.Contains(s.Warning, "to version 2 panicked")
 		})
-	}
-	poll.Eventually(t, "the nodes warn, and have told of the panic", func() bool {
-		s := c.status(0)
-		return s.Op >= 3+3 && strings.Contains(s.Warning, "to version 2 panicked")
+		warningtest.Expect(t, warning.UpgradePanicked, warningtest.InProcess(c.node(0), "", &logs[0]))
+		votes(1)
+		app = release(true)
+		for i := range c.Members {
+			c.stop(i)
+			c.start(i)
+			if i < 2 {
+				votes(1)
+			}
+		}
+		votes(13)
+		c.Converge()
+		c.stop(c.all()...)
+		for i := range c.Members {
+			if err := c.node(i).Wait(); err != nil {
+				t.Errorf("node %d has ended: %v", i, err)
+			}
+		}
 	})
-	warningtest.Expect(t, warning.UpgradePanicked, warningtest.InProcess(c.node(0), "", &logs[0]))
-	votes(1)
-	app = release(true)
-	for i := range c.Members {
-		c.stop(i)
-		c.start(i)
-		if i < 2 {
-			votes(1)
-		}
-	}
-	votes(13)
-	c.Converge()
-	c.stop(c.all()...)
-	for i := range c.Members {
-		if err := c.node(i).Wait(); err != nil {
-			t.Errorf("node %d has ended: %v", i, err)
-		}
-	}
 }
 
 // A single node has no peers to diverge from, whatever a release changes.
@@ -386,64 +390,67 @@ func releases(t *testing.T, versions []int) *cluster {
 
 // The first calls of a new cluster follow the rules of its release, and not those of an older one.
 func TestUpgradeRunsInNewCluster(t *testing.T) {
-	t.Parallel()
-	for _, versions := range [][]int{{2}, {2}, {2}, {2}, {2, 2, 2}, {2, 2, 2}} {
-		c, ctx := releases(t, versions), within(t, time.Minute)
-		var calls sync.WaitGroup
-		for i := range versions {
-			calls.Go(func() {
-				var saw int
-				if err := c.node(i).Write(ctx, "write", nil, &saw); err != nil || saw != 2 {
-					t.Errorf("the first write sees version %d, %v", saw, err)
-				}
-			})
-			calls.Go(func() {
-				var saw int
-				if err := c.node(i).Read(ctx, "read", nil, &saw); err != nil || saw != 2 {
-					t.Errorf("the first read sees version %d, %v", saw, err)
-				}
-			})
+	localcluster.InBubble(t, func(t *testing.T) {
+		for _, versions := range [][]int{{2}, {2}, {2}, {2}, {2, 2, 2}, {2, 2, 2}} {
+			c, ctx := releases(t, versions), within(t, time.Minute)
+			var calls sync.WaitGroup
+			for i := range versions {
+				calls.Go(func() {
+					var saw int
+					if err := c.node(i).Write(ctx, "write", nil, &saw); err != nil || saw != 2 {
+						t.Errorf("the first write sees version %d, %v", saw, err)
+					}
+				})
+				calls.Go(func() {
+					var saw int
+					if err := c.node(i).Read(ctx, "read", nil, &saw); err != nil || saw != 2 {
+						t.Errorf("the first read sees version %d, %v", saw, err)
+					}
+				})
+			}
+			calls.Wait()
+			c.stop(c.all()...)
 		}
-		calls.Wait()
-		c.stop(c.all()...)
-	}
+	})
 }
 
 // A member that never announces its release does not keep a new cluster from serving.
 func TestUpgradeStartsWithoutAnnouncement(t *testing.T) {
-	t.Parallel()
-	var silent *node.Node
-	c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
-		if i == 2 {
-			silent = startUnannounced(t, release(2), o)
-			return nil, nil
+	localcluster.InBubble(t, func(t *testing.T) {
+		var silent *node.Node
+		c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
+			if i == 2 {
+				silent = startUnannounced(t, release(2), o)
+				return nil, nil
+			}
+			return release(2).Start(o)
+		})
+		var saw int
+		if err := c.node(0).Write(within(t, time.Minute), "write", nil, &saw); err != nil || saw != 2 {
+			t.Errorf("the first write sees version %d, %v", saw, err)
 		}
-		return release(2).Start(o)
-	})
-	var saw int
-	if err := c.node(0).Write(within(t, time.Minute), "write", nil, &saw); err != nil || saw != 2 {
-		t.Errorf("the first write sees version %d, %v", saw, err)
-	}
-	poll.Eventually(t, "that member has the same state", func() bool {
-		want := c.status(0)
-		got, _ := silent.Status(t.Context(), 0)
-		return want.Applied > 0 && got.Applied == want.Applied && got.StateHash == want.StateHash
+		poll.Eventually(t, "that member has the same state", func() bool {
+			want := c.status(0)
+			got, _ := silent.Status(t.Context(), 0)
+			return want.Applied > 0 && got.Applied == want.Applied && got.StateHash == want.StateHash
+		})
 	})
 }
 
 // A new read may rely on the upgrade of its release, as a new write may.
 func TestUpgradePrecedesNewRead(t *testing.T) {
-	t.Parallel()
-	versions := []int{1, 1, 1}
-	c := releases(t, versions)
-	c.restartWith(versions, 2, 0)
-	err := c.node(0).Read(within(t, time.Minute), "new-read", nil, nil)
-	if !errors.Is(err, drystone.ErrNeedsUpgrade) {
-		t.Errorf("before the upgrade: %v", err)
-	}
-	if err := c.node(0).Read(within(t, time.Minute), "read", nil, nil); err != nil {
-		t.Error(err)
-	}
+	localcluster.InBubble(t, func(t *testing.T) {
+		versions := []int{1, 1, 1}
+		c := releases(t, versions)
+		c.restartWith(versions, 2, 0)
+		err := c.node(0).Read(within(t, time.Minute), "new-read", nil, nil)
+		if !errors.Is(err, drystone.ErrNeedsUpgrade) {
+			t.Errorf("before the upgrade: %v", err)
+		}
+		if err := c.node(0).Read(within(t, time.Minute), "read", nil, nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // restartWith restarts nodes with another release, and waits until that is announced.
@@ -465,145 +472,148 @@ func (c *cluster) restartWith(versions []int, version int, nodes ...int) {
 
 // The new release is enabled when the last member with the old one is removed, even without writes.
 func TestUpgradeAfterRemoval(t *testing.T) {
-	t.Parallel()
-	versions := []int{1, 1, 1}
-	c := releases(t, versions)
-	c.restartWith(versions, 2, 0, 1)
-	c.stop(2)
-	poll.Eventually(t, "node 3 is removed", func() bool {
-		c.node(0).ServeHTTP(httptest.NewRecorder(),
-			httptest.NewRequest("DELETE", "http://localhost/v1/members/3", nil))
-		return len(c.status(0).Members) == 2
-	})
-	poll.Eventually(t, "the new write is admitted", func() bool {
-		return c.node(0).Write(t.Context(), "new-write", nil, nil) == nil
+	localcluster.InBubble(t, func(t *testing.T) {
+		versions := []int{1, 1, 1}
+		c := releases(t, versions)
+		c.restartWith(versions, 2, 0, 1)
+		c.stop(2)
+		poll.Eventually(t, "node 3 is removed", func() bool {
+			c.node(0).ServeHTTP(httptest.NewRecorder(),
+				httptest.NewRequest("DELETE", "http://localhost/v1/members/3", nil))
+			return len(c.status(0).Members) == 2
+		})
+		poll.Eventually(t, "the new write is admitted", func() bool {
+			return c.node(0).Write(t.Context(), "new-write", nil, nil) == nil
+		})
 	})
 }
 
 // While upgrades are held, all nodes can run a new release and roll back to the old one.
 func TestUpgradeHoldAllowsRollback(t *testing.T) {
-	t.Parallel()
-	versions := []int{1, 1, 1}
-	c, ctx := releases(t, versions), within(t, 2*time.Minute)
-	hold := func(hold bool) {
-		t.Helper()
-		err := c.node(0).Write(ctx, "settings/hold-upgrades", hold, nil)
-		if err != nil || c.status(0).AppHeld != hold {
-			t.Fatalf("hold-upgrades is not %v: %v", hold, err)
-		}
-	}
-	sees := func(operation string, want int) {
-		t.Helper()
-		for i := range versions {
-			var saw int
-			if err := c.node(i).Write(ctx, operation, nil, &saw); err != nil || saw != want {
-				t.Fatalf("%s at node %d sees version %d and not %d, %v", operation, i, saw, want, err)
+	localcluster.InBubble(t, func(t *testing.T) {
+		versions := []int{1, 1, 1}
+		c, ctx := releases(t, versions), within(t, 2*time.Minute)
+		hold := func(hold bool) {
+			t.Helper()
+			err := c.node(0).Write(ctx, "settings/hold-upgrades", hold, nil)
+			if err != nil || c.status(0).AppHeld != hold {
+				t.Fatalf("hold-upgrades is not %v: %v", hold, err)
 			}
 		}
-	}
-	hold(true)
-	c.restartWith(versions, 2, c.all()...)
-	sees("write", 1)
-	err := c.node(1).Write(ctx, "new-write", nil, nil)
-	if !errors.Is(err, drystone.ErrNeedsUpgrade) || !strings.Contains(err.Error(), "are held") {
-		t.Errorf("a new write: %v", err)
-	}
-	c.restartWith(versions, 1, c.all()...)
-	sees("write", 1)
-	c.restartWith(versions, 2, c.all()...)
-	hold(false)
-	sees("new-write", 2)
-	c.Converge()
+		sees := func(operation string, want int) {
+			t.Helper()
+			for i := range versions {
+				var saw int
+				if err := c.node(i).Write(ctx, operation, nil, &saw); err != nil || saw != want {
+					t.Fatalf("%s at node %d sees version %d and not %d, %v", operation, i, saw, want, err)
+				}
+			}
+		}
+		hold(true)
+		c.restartWith(versions, 2, c.all()...)
+		sees("write", 1)
+		err := c.node(1).Write(ctx, "new-write", nil, nil)
+		if !errors.Is(err, drystone.ErrNeedsUpgrade) || !strings.Contains(err.Error(), "are held") {
+			t.Errorf("a new write: %v", err)
+		}
+		c.restartWith(versions, 1, c.all()...)
+		sees("write", 1)
+		c.restartWith(versions, 2, c.all()...)
+		hold(false)
+		sees("new-write", 2)
+		c.Converge()
+	})
 }
 
 // A node with an old release refuses a feature of the next one with needs_upgrade. A name that no
 // release has is the caller's mistake.
 func TestUpgradeOldNodeRefusesNewCalls(t *testing.T) {
-	t.Parallel()
-	type name struct {
-		Name string `json:"name"`
-	}
-	type person struct {
-		Name string `json:"name"`
-		Home *struct {
-			Town string `json:"town"`
-		} `json:"home"`
-	}
-	before, after := drystone.New[votes]("votes"), drystone.New[votes]("votes")
-	old := func(*votes, *drystone.Context, name) (int, error) { return 1, nil }
-	later := func(*votes, *drystone.Context, person) (int, error) { return 1, nil }
-	drystone.Write(before, "vote", old)
-	drystone.Read(before, "count", old)
-	drystone.Write(after, "vote", later)
-	drystone.Read(after, "count", later)
-	drystone.Write(after, "close", old)
-	drystone.Read(after, "winner", old)
-	upgraded := []bool{false, false}
-	c := newCluster(t, 2, func(i int, o drystone.Options) (*drystone.Node, error) {
-		if upgraded[i] {
-			return after.Start(o)
+	localcluster.InBubble(t, func(t *testing.T) {
+		type name struct {
+			Name string `json:"name"`
 		}
-		return before.Start(o)
+		type person struct {
+			Name string `json:"name"`
+			Home *struct {
+				Town string `json:"town"`
+			} `json:"home"`
+		}
+		before, after := drystone.New[votes]("votes"), drystone.New[votes]("votes")
+		old := func(*votes, *drystone.Context, name) (int, error) { return 1, nil }
+		later := func(*votes, *drystone.Context, person) (int, error) { return 1, nil }
+		drystone.Write(before, "vote", old)
+		drystone.Read(before, "count", old)
+		drystone.Write(after, "vote", later)
+		drystone.Read(after, "count", later)
+		drystone.Write(after, "close", old)
+		drystone.Read(after, "winner", old)
+		upgraded := []bool{false, false}
+		c := newCluster(t, 2, func(i int, o drystone.Options) (*drystone.Node, error) {
+			if upgraded[i] {
+				return after.Start(o)
+			}
+			return before.Start(o)
+		})
+		ask := func(request string) (status int, body string) {
+			line, input, _ := strings.Cut(request, " {")
+			method, path, _ := strings.Cut(line, " ")
+			if input != "" {
+				input = "{" + input
+			}
+			w := httptest.NewRecorder()
+			r := httptest.NewRequest(method, path, strings.NewReader(input))
+			r.Host = "localhost"
+			c.node(0).ServeHTTP(w, r)
+			return w.Code, w.Body.String()
+		}
+		news := []string{
+			`POST /v1/vote {"name":"a","home":{}}`, `POST /v1/vote {"Home":{"town":"x"}}`,
+			`POST /v1/count {"home":{}}`, `GET /v1/count?home={}`, `POST /v1/close {"name":"a"}`,
+			`GET /v1/winner`,
+		}
+		mistakes := map[string]int{
+			`POST /v1/vote {"nam":"a"}`: http.StatusBadRequest, `GET /v1/count?nam=a`: http.StatusBadRequest,
+			`POST /v1/clos {}`: http.StatusNotFound,
+		}
+		for _, request := range news {
+			status, body := ask(request)
+			if status != http.StatusBadRequest && status != http.StatusNotFound {
+				t.Errorf("before there is an upgrade, %s is answered with %d %s", request, status, body)
+			}
+		}
+		c.stop(1)
+		upgraded[1] = true
+		c.start(1)
+		poll.Eventually(t, "the other node has told what it knows", func() bool {
+			status, _ := ask(news[0])
+			return status == http.StatusServiceUnavailable
+		})
+		for _, request := range news {
+			status, body := ask(request)
+			if status != http.StatusServiceUnavailable ||
+				!strings.Contains(body, `"code":"needs_upgrade"`) ||
+				!strings.Contains(body, "A newer release runs on node 2.") {
+				t.Errorf("%s is answered with %d %s", request, status, body)
+			}
+		}
+		for request, want := range mistakes {
+			if status, body := ask(request); status != want {
+				t.Errorf("%s is answered with %d %s", request, status, body)
+			}
+		}
+		c.stop(0)
+		upgraded[0] = true
+		c.start(0)
+		poll.Eventually(t, "all nodes know it", func() bool {
+			status, _ := ask(news[0])
+			return status == http.StatusOK
+		})
+		for _, request := range news {
+			if status, body := ask(request); status != http.StatusOK {
+				t.Errorf("after the upgrade, %s is answered with %d %s", request, status, body)
+			}
+		}
 	})
-	ask := func(request string) (status int, body string) {
-		line, input, _ := strings.Cut(request, " {")
-		method, path, _ := strings.Cut(line, " ")
-		if input != "" {
-			input = "{" + input
-		}
-		w := httptest.NewRecorder()
-		r := httptest.NewRequest(method, path, strings.NewReader(input))
-		r.Host = "localhost"
-		c.node(0).ServeHTTP(w, r)
-		return w.Code, w.Body.String()
-	}
-	news := []string{
-		`POST /v1/vote {"name":"a","home":{}}`, `POST /v1/vote {"Home":{"town":"x"}}`,
-		`POST /v1/count {"home":{}}`, `GET /v1/count?home={}`, `POST /v1/close {"name":"a"}`,
-		`GET /v1/winner`,
-	}
-	mistakes := map[string]int{
-		`POST /v1/vote {"nam":"a"}`: http.StatusBadRequest, `GET /v1/count?nam=a`: http.StatusBadRequest,
-		`POST /v1/clos {}`: http.StatusNotFound,
-	}
-	for _, request := range news {
-		status, body := ask(request)
-		if status != http.StatusBadRequest && status != http.StatusNotFound {
-			t.Errorf("before there is an upgrade, %s is answered with %d %s", request, status, body)
-		}
-	}
-	c.stop(1)
-	upgraded[1] = true
-	c.start(1)
-	poll.Eventually(t, "the other node has told what it knows", func() bool {
-		status, _ := ask(news[0])
-		return status == http.StatusServiceUnavailable
-	})
-	for _, request := range news {
-		status, body := ask(request)
-		if status != http.StatusServiceUnavailable ||
-			!strings.Contains(body, `"code":"needs_upgrade"`) ||
-			!strings.Contains(body, "A newer release runs on node 2.") {
-			t.Errorf("%s is answered with %d %s", request, status, body)
-		}
-	}
-	for request, want := range mistakes {
-		if status, body := ask(request); status != want {
-			t.Errorf("%s is answered with %d %s", request, status, body)
-		}
-	}
-	c.stop(0)
-	upgraded[0] = true
-	c.start(0)
-	poll.Eventually(t, "all nodes know it", func() bool {
-		status, _ := ask(news[0])
-		return status == http.StatusOK
-	})
-	for _, request := range news {
-		if status, body := ask(request); status != http.StatusOK {
-			t.Errorf("after the upgrade, %s is answered with %d %s", request, status, body)
-		}
-	}
 }
 
 // A release that is older than its node's data stops, and says what to do. Otherwise it would
