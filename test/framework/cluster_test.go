@@ -87,8 +87,21 @@ func (w wiring) newCluster(t *testing.T, size int, open opener) *cluster {
 		}
 		c.options = append(c.options, o)
 	}
+	if w == onTCP && size > 1 {
+		t.Cleanup(c.killAll)
+	}
 	c.StartAll()
 	return c
+}
+
+// killAll ends the running nodes without a leadership transfer. A leader that stops together with
+// its followers would otherwise wait two election timeouts for one of them to take over.
+func (c *cluster) killAll() {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	for _, n := range c.Nodes {
+		serverOf(n).Node().Close(ended)
+	}
 }
 
 // connect returns the options for one start of a node, in which a new listener on a network
