@@ -155,27 +155,25 @@ func (x *trio) churn(leader, last uint64, snapshots int) {
 func (x *trio) others(leader uint64) (a, b uint64) { return leader%3 + 1, (leader+1)%3 + 1 }
 
 // TestCatchUpBySnapshot: who was away for ten snapshots gets one, and keeps it over a restart.
-//
-// The test runs in real time, because pacedSnapshot pauses in proportion to its work, and work
-// takes no virtual time. It also sends a snapshot over TCP.
 func TestCatchUpBySnapshot(t *testing.T) {
-	t.Parallel()
-	x := newTrioOn(t, nil, "")
-	leader := x.Leader()
-	away, _ := x.others(leader)
-	for i := range 20 {
-		x.must(leader, push("kept", fmt.Sprint(i)))
-	}
-	x.Converge()
-	last := x.Status(away).LastIndex
-	x.Stop(away)
-	x.churn(leader, last, 10)
-	x.Start(away)
-	x.Converge()
-	x.restored(away)
-	x.Stop(away)
-	x.Start(away)
-	x.Converge()
+	localcluster.InBubble(t, func(t *testing.T) {
+		x := newTrio(t)
+		leader := x.Leader()
+		away, _ := x.others(leader)
+		for i := range 20 {
+			x.must(leader, push("kept", fmt.Sprint(i)))
+		}
+		x.Converge()
+		last := x.Status(away).LastIndex
+		x.Stop(away)
+		x.churn(leader, last, 10)
+		x.Start(away)
+		x.Converge()
+		x.restored(away)
+		x.Stop(away)
+		x.Start(away)
+		x.Converge()
+	})
 }
 
 // TestWaiterAnsweredByASnapshot: the result of a request comes to its node only within a snapshot.
@@ -301,37 +299,39 @@ func TestSenderEndsHalfWay(t *testing.T) {
 
 // TestDamagedSnapshotIsReplaced: what a leader's disk lost of its snapshot is found out by who gets
 // it; the leader takes another, of its state, which is whole.
+//
+// The test runs in real time, because pacedSnapshot pauses in proportion to its work, and work
+// takes no virtual time. It also sends large snapshots over TCP.
 func TestDamagedSnapshotIsReplaced(t *testing.T) {
-	localcluster.InBubble(t, func(t *testing.T) {
-		x := newTrio(t)
-		leader := x.Leader()
-		away, _ := x.others(leader)
-		x.Converge()
-		last := x.Status(away).Applied
-		x.Stop(away)
-		for range 4 {
-			x.must(leader, push("large", strings.Repeat("v", 1<<20)))
+	t.Parallel()
+	x := newTrioOn(t, nil, "")
+	leader := x.Leader()
+	away, _ := x.others(leader)
+	x.Converge()
+	last := x.Status(away).Applied
+	x.Stop(away)
+	for range 4 {
+		x.must(leader, push("large", strings.Repeat("v", 1<<20)))
+	}
+	x.churn(leader, last, 0)
+	var files []string
+	poll.Eventually(t, "whole snapshots alone", func() bool {
+		var err error
+		files, err = filepath.Glob(filepath.Join(x.dir(leader), "snap-*"))
+		if err != nil || len(files) == 0 {
+			t.Fatal(files, err)
 		}
-		x.churn(leader, last, 0)
-		var files []string
-		poll.Eventually(t, "whole snapshots alone", func() bool {
-			var err error
-			files, err = filepath.Glob(filepath.Join(x.dir(leader), "snap-*"))
-			if err != nil || len(files) == 0 {
-				t.Fatal(files, err)
-			}
-			return !slices.ContainsFunc(files, func(f string) bool { return filepath.Ext(f) == ".tmp" })
-		})
-		for _, name := range files {
-			flip(t, name, 1<<19)
-		}
-		x.Start(away)
-		x.Converge()
-		x.restored(away)
-		if !x.log.has("taking a new one", leader) {
-			t.Error(x.log.String())
-		}
+		return !slices.ContainsFunc(files, func(f string) bool { return filepath.Ext(f) == ".tmp" })
 	})
+	for _, name := range files {
+		flip(t, name, 1<<19)
+	}
+	x.Start(away)
+	x.Converge()
+	x.restored(away)
+	if !x.log.has("taking a new one", leader) {
+		t.Error(x.log.String())
+	}
 }
 
 // restored waits until a node says that it restored a snapshot: its state is there a moment before.
