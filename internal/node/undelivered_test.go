@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -107,5 +108,29 @@ func TestAQuestionHasOneDeadline(t *testing.T) {
 		if took := time.Since(began); r.Code != api.CodeNoLeader || took > 2*timeout {
 			t.Errorf("answered %+v after %v", r, took)
 		}
+	})
+}
+
+// Each read that the loop does not get to fails at its own timeout, even if its context has none.
+func TestReadTimeoutWhileTheLoopHangs(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		n := alone(t, disk.NewMem(1))
+		leads(t, n)
+		held, release := n.hold()
+		defer release()
+		<-held
+		var readers sync.WaitGroup
+		for _, timeout := range []time.Duration{time.Second, 2 * time.Second} {
+			readers.Go(func() {
+				a := NewRead(nil, api.ReadOptions{}, ms(timeout))
+				defer a.Release()
+				began := time.Now()
+				n.Submit(context.Background(), a)
+				if r, took := a.Read.Result, time.Since(began); r.Code != api.CodeNoLeader || took != timeout {
+					t.Errorf("a read with a timeout of %v ends after %v with %+v", timeout, took, r)
+				}
+			})
+		}
+		readers.Wait()
 	})
 }
