@@ -19,14 +19,6 @@ func Long(tb testing.TB) {
 	}
 }
 
-// Waits marks a long test that mostly waits, and runs it beside the others. The TestMain of its
-// package calls [Overlap].
-func Waits(t *testing.T) {
-	t.Helper()
-	Long(t)
-	t.Parallel()
-}
-
 // Overlap lets three parallel tests run for each core, unless the flag -parallel is given. Call it
 // in TestMain.
 func Overlap() {

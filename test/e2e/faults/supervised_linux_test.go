@@ -221,8 +221,8 @@ func TestSupervisedKills(t *testing.T) {
 }
 
 // Five contenders never overlap, and their tokens rise. In each round one holder ignores SIGTERM,
-// and is cut off from all nodes while the others can take the lock. SIGKILL comes a tenth of the TTL
-// before the lock expires, so a short TTL would fail on a busy machine.
+// and is cut off from all nodes while the others can take the lock. SIGKILL comes a tenth of the
+// TTL before the lock expires, so a short TTL would fail on a busy machine.
 func TestSupervisedLock(t *testing.T) {
 	slow.Needs(t, "flock")
 	t.Parallel()
