@@ -47,17 +47,19 @@ quick: ## format, vet and the short tests
 	$(GO) test -short ./...
 
 # The compiler and the linters spend less time on garbage collection.
-check dist: export GOGC = 400
+lint dist: export GOGC = 400
+
+check: lint ## gofmt, vet, staticcheck, go mod tidy and the project's rules, without changing files
+	$(GO) test -count=1 ./test/tidy
 
 # dragonboat takes minutes to compile, so its module gets vet and staticcheck only nightly.
-check: ## gofmt, vet, staticcheck and go mod tidy, without changing files
+lint: # check without the project's rules, which make test runs too
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
 	for module in . bench test/browser test/redisclients tools examples/* $(if $(TEST_NIGHTLY),bench/dragonboat); do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
-	$(GO) test -count=1 ./test/tidy
 
 fix: ## format the tree and tidy go.mod
 	gofmt -w .
@@ -155,5 +157,5 @@ module: ## give the module a path of your own; MODULE=example.com/me/drystone
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible help build quick check fix golden test test-slow stress nightly race browser pictures recordings types workflows sim reach explore mutants fuzz module help-bench
+.PHONY: dist site reproducible help build quick check lint fix golden test test-slow stress nightly race browser pictures recordings types workflows sim reach explore mutants fuzz module help-bench
 .DEFAULT_GOAL := help

@@ -85,10 +85,16 @@ func (h *server) upgrade() {
 
 // comparesLineups reports whether a start runs a release after 0.7. That release has the newest
 // cluster version too, so a third of the seeds draw it apart, for a machine's first start.
+//
+// A scenario is about what follows the founding. Its nodes found as in 0.7, because each further
+// handshake would change the runs that the lessons and scripts have recorded.
 func (h *server) comparesLineups() bool {
 	w := h.world
+	if w.Options.Scenario != "" || w.story != nil {
+		return false
+	}
 	chance := random{w.Options.Seed<<39 + uint64(h.index)}
-	runs07 := w.story == nil && w.Options.Seed%3 == 2 && h.boot == 1 && chance.below(2) == 0
+	runs07 := w.Options.Seed%3 == 2 && h.boot == 1 && chance.below(2) == 0
 	w.reachIf(runs07 && h.listed != nil, markFounderOf07)
 	return h.knows == api.ClusterVersion && !runs07
 }

@@ -10,7 +10,6 @@ package main
 import (
 	"bufio"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -62,13 +61,16 @@ func measure(command []string, out io.Writer) error {
 // run returns an error if the command fails, whatever it has printed.
 func run(dir string, command []string) error {
 	const appending = os.O_WRONLY | os.O_APPEND | os.O_CREATE
-	durations, durationsErr := os.OpenFile(filepath.Join(dir, "durations"), appending, 0o600)
-	defer durations.Close()
-	notes, notesErr := os.OpenFile(filepath.Join(dir, "notes"), appending, 0o600)
-	defer notes.Close()
-	if err := errors.Join(durationsErr, notesErr); err != nil {
+	durations, err := os.OpenFile(filepath.Join(dir, "durations"), appending, 0o600)
+	if err != nil {
 		return err
 	}
+	defer durations.Close()
+	notes, err := os.OpenFile(filepath.Join(dir, "notes"), appending, 0o600)
+	if err != nil {
+		return err
+	}
+	defer notes.Close()
 	test := exec.Command(command[0], command[1:]...)
 	test.Stderr = os.Stderr
 	events, err := test.StdoutPipe()
