@@ -142,8 +142,11 @@ func (m *Membership) CalledFrom(id raft.NodeID, address string) {
 // answer is the hello of the node at that address, or zero if none has answered.
 func (m *Membership) Missed(id raft.NodeID, address string, answer wire.Hello) {
 	c := m.contact(uint64(id))
-	if !m.isMember() || answer.Node == c.node && m.belongs(answer) {
-		return // a peer that refuses this node is where it should be
+	// A repaired directory names the cluster too while it asks to join, and another machine may have
+	// taken its ID. So only the holder in the roster is known to be where it should be.
+	held, _ := m.configuration().Roster.Holder(c.node)
+	if !m.isMember() || m.belongs(answer) && answer.Incarnation == held.Incarnation {
+		return
 	}
 	c.missedRoute = address == c.route
 	if c.missedRoute && answer.Incarnation != "" { // a stranger has that address now

@@ -152,3 +152,14 @@ func TestForeignCallsWarnOnlyWhileTheyLast(t *testing.T) {
 		}
 	}
 }
+
+// A repaired directory waits at the member's former address, and another machine has taken its ID.
+func TestSearchLeavesANodeThatIsNotTheHolder(t *testing.T) {
+	m := restarted(Config{})
+	repaired := helloOf(m, 2, "former:2")
+	repaired.Incarnation = who("b")
+	m.Inquired("former:2", repaired)
+	wantAt(t, m, 2, "former:2", "while it may have been admitted")
+	m.Missed(2, "former:2", repaired)
+	wantAt(t, m, 2, "old:2", "after it has refused the connection")
+}
