@@ -333,7 +333,8 @@ func TestDivergedDatabaseStops(t *testing.T) {
 		db.position = nil
 		c.start(2)
 		c.propose("c")
-		if c.Converge(); db.String() != "abc" {
+		c.Converge()
+		if db.String() != "abc" {
 			t.Errorf("the node has %q", db)
 		}
 	})

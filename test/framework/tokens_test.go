@@ -68,7 +68,8 @@ func TestPermissionMatrixOfService(t *testing.T) {
 				case g.Role < role || g.Role == operation.BackupAgent || !strings.HasPrefix(name, g.Prefix):
 					want = 403
 				}
-				if n.ServeHTTP(w, r); w.Code != want {
+				n.ServeHTTP(w, r)
+				if w.Code != want {
 					t.Errorf("%s as %s: got %d, want %d: %s", route, g.Name, w.Code, want, w.Body)
 				}
 			}

@@ -11,8 +11,7 @@ temp=$(mktemp -d) || exit 1
 export TEST_BINARY="$temp/drystone"
 : >"$temp/notes"
 : >"$temp/durations"
-busy=
-trap '[ -z "$busy" ] || kill $busy; rm -rf "$temp"' EXIT
+trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 
 # gotest never takes results from the cache, since it measures. `make check` runs vet. More packages
@@ -105,8 +104,7 @@ suite_browser() {
 # keep_busy starts processes that compute until the suite ends: BUSY of them, or one for each core.
 keep_busy() {
 	for _ in $(seq "${BUSY:-$(getconf _NPROCESSORS_ONLN)}"); do
-		while :; do :; done &
-		busy="$busy $!"
+		while kill -0 $$; do :; done >/dev/null 2>&1 &
 	done
 }
 
