@@ -182,6 +182,9 @@ func fillHeap() {
 			}
 		}
 	}
+	if _, err := log.Propose(context.Background(), []byte("wait for a leader")); err != nil {
+		panic(err)
+	}
 	runtime.GC()
 	await("the node's data and log take only")
 	if _, err := log.Propose(context.Background(), []byte("grow")); err != nil {
