@@ -8,6 +8,7 @@
 import os
 import subprocess
 import sys
+import time
 
 import celery
 
@@ -33,6 +34,10 @@ if __name__ == "__main__":
         assert total.delay([1, 2]).get(timeout=90) == 3
         assert total.apply_async([[3, 4]], countdown=0.1).get(timeout=30) == 7
         assert celery.chord([total.s([1, 2]), total.s([3, 4])])(total.s()).get(timeout=30) == 10
+        # A result comes before its task has ended, and a worker that is stopped in between logs an error.
+        with app.connection_for_write() as broker:
+            while broker.default_channel.client.hlen("unacked"):
+                time.sleep(0.05)
     finally:
         worker.terminate()
     assert worker.wait() == 0
