@@ -95,7 +95,15 @@ func (r *Raft) maySend(p *progress) bool {
 }
 
 // appendBytes is how much the next AppendEntries to a peer may carry.
+//
+// A probe carries no entry above the limit. The peer may refuse the probe, and otherwise may answer
+// a repeated probe first, so the entry would travel twice.
 func (r *Raft) appendBytes(p *progress) int {
+	if p.state == ProgressProbe {
+		if next, ok := r.log.at(p.nextIndex); ok && len(next.Data) > r.config.MaxAppendBytes {
+			return 0
+		}
+	}
 	return min(r.config.MaxAppendBytes, max(1, r.config.InflightBytes-p.inflight.bytes))
 }
 
@@ -284,12 +292,15 @@ func (r *Raft) onHeartbeat(_ *follower, m Message, h Heartbeat) {
 }
 
 // onHeartbeatReply notices lost messages. The peer is alive. If it has acknowledged nothing since
-// its last reply, although entries were sent, they did not arrive.
+// its last reply, although entries were sent, they may be lost.
 func (r *Raft) onHeartbeatReply(l *leader, p *progress, h HeartbeatReply) {
 	r.confirmReads(l, p.id, h.Read)
 	switch p.state {
 	case ProgressProbe:
-		p.asked = false
+		if p.asked {
+			// Repeat the probe without entries, because it may only be slow.
+			r.sendAppend(p, 0)
+		}
 	case ProgressReplicate:
 		if p.matchIndex+1 < p.nextIndex && p.matchIndex == p.matched {
 			// Ask with an empty AppendEntries: the peer refuses it if an entry before it is missing.

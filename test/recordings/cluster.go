@@ -64,7 +64,7 @@ func newCluster(mutated bool) *cluster {
 
 // load discards everything that is not on the node's disk.
 func (n *node) load() {
-	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 1}, n.disk) // one entry in a message
+	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 63}, n.disk) // two entries never fit
 	n.raft.DeferCommit(true)
 	n.stack, n.pushed, n.waiting, n.slowDisk = nil, 0, nil, false
 }

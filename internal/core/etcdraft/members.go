@@ -225,6 +225,8 @@ type peer struct {
 	id    raft.NodeID
 	quiet int // ticks since anything was heard of it
 
+	sentFrom raft.Index // the first index of the last AppendEntries that had entries
+
 	wanted   bool              // it needs a snapshot
 	shipping bool              // the host is at it
 	shipped  raft.SnapshotMeta // stands on its disk; the answer to InstallSnapshot is missing

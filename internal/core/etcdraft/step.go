@@ -215,6 +215,8 @@ func (e *Engine) take(rd etcd.Ready) {
 			if m.GetType() == pb.MsgVote {
 				e.asked = append(e.asked, said)
 			}
+		case pb.MsgApp:
+			e.send(e.trimProbe(fromMessage(m)))
 		case pb.MsgHeartbeat:
 			said := fromMessage(m)
 			said.Body = e.withCommitTerm(said.Body.(raft.Heartbeat))
