@@ -31,7 +31,7 @@ func TestUpgrade(t *testing.T) {
 	}{
 		{"upgrade from 0.7", upgrade, currentImage, 8},
 		{"rollback", rollback, releasedImage, 8},
-		{"upgrade and finish", upgrade + finish, currentImage, 8},
+		{"upgrade and finish", upgrade + finish, currentImage, 9},
 	} {
 		l := o.startLoad()
 		o.run(step.script)
@@ -45,7 +45,7 @@ func TestUpgrade(t *testing.T) {
 func TestRestart(t *testing.T) {
 	o := newOperator(t)
 	o.install("")
-	o.awaitClusterVersion(8)
+	o.awaitClusterVersion(9)
 	l := o.startLoad()
 
 	// The pod cannot start while the folder of its volume is missing.
@@ -80,7 +80,7 @@ func TestManifest(t *testing.T) {
 	o.run(`sed 's|localhost/drystone:VERSION|` + currentImage + `\n          imagePullPolicy: Never|' new.yaml |
 		kubectl apply -f -`)
 	o.expectImage(currentImage)
-	o.awaitClusterVersion(8)
+	o.awaitClusterVersion(9)
 	l.expectNoOutage("upgrade of the manifest of 0.6")
 
 	l = o.startLoad()

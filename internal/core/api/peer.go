@@ -18,6 +18,17 @@ type (
 		Code         Code   // CodeNoLeader, CodeOverload, CodeNoSpace, CodeNeedsUpgrade
 		Leader       uint64 // who leads, as far as the sender knows; 0 unknown
 	}
+	// BatchAsk asks the leader whether it holds a batch that the sender has forwarded. It travels
+	// behind that batch. Only a leader that lacks the batch answers.
+	BatchAsk struct {
+		ID           uint64 // never used twice by one node, over all its boots
+		Boot, Number uint64 // of the batch
+	}
+	// BatchMissing answers a BatchAsk: the batch is lost, unless it is in the log up to Commit.
+	BatchMissing struct {
+		ID     uint64
+		Commit uint64 // the leader's commit index
+	}
 	// ReadAsk asks the leader for an index at which a read is linearizable (thesis §6.4).
 	ReadAsk struct {
 		ID    uint64 // never used twice by one node, over all its boots
@@ -68,11 +79,13 @@ type ClockSkew struct {
 	Ms   int64 // ahead; negative: behind
 }
 
-func (Forward) peerMessage()     {}
-func (Refusal) peerMessage()     {}
-func (ReadAsk) peerMessage()     {}
-func (ReadAnswer) peerMessage()  {}
-func (Call) peerMessage()        {}
-func (CallReply) peerMessage()   {}
-func (ClockAsk) peerMessage()    {}
-func (ClockAnswer) peerMessage() {}
+func (Forward) peerMessage()      {}
+func (Refusal) peerMessage()      {}
+func (BatchAsk) peerMessage()     {}
+func (BatchMissing) peerMessage() {}
+func (ReadAsk) peerMessage()      {}
+func (ReadAnswer) peerMessage()   {}
+func (Call) peerMessage()         {}
+func (CallReply) peerMessage()    {}
+func (ClockAsk) peerMessage()     {}
+func (ClockAnswer) peerMessage()  {}

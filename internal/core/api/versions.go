@@ -10,7 +10,7 @@ package api
 // notes. Each list of encodings below has those that no encoder describes, in the notation of
 // package codec. To catch accidental changes, test/goldenlog replays a recorded log of each
 // released version from 5 on.
-const ClusterVersion = 8
+const ClusterVersion = 9
 
 // ReleasedVersion is the highest cluster version that a release has. It and all lower versions are
 // frozen. While it equals ClusterVersion, a cluster can return to the latest release at any time,
@@ -218,4 +218,17 @@ const (
 	HandoversSince     = 8 // all members hold their Redis writes before a planned transfer
 	WholePagesSince    = 8 // a read with COUNT takes fewer entries only if its request fails otherwise
 	StopCallsSince     = 8 // voters call the leader before they stop; its list shows who is available
+)
+
+// Version 9, of the next release.
+//
+// It changes these encodings:
+//
+//   - BatchAsk and BatchMissing: new peer messages.
+//   - Hello: the fields Pair and Routes. They leave nothing behind, so two nodes use them as soon
+//     as both support this version, also under a hold.
+const (
+	BatchAsksSince       = 9 // a follower resends a batch only if its leader lacks it
+	EntryConnectionSince = 9 // entries and batches have a connection of their own
+	RoutesSince          = 9 // a member tells where it reaches the other members
 )

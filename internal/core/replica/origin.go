@@ -12,9 +12,6 @@ import (
 // batches may follow at intervals (pace.go). New requests wait for the next batch.
 const unpacedBatches = 4
 
-// retryMaxFactor is the longest backoff between copies of a batch, as a multiple of RetryMs.
-const retryMaxFactor = 16
-
 // origin is the stream of the writes that this node has accepted from its clients. The state
 // machine applies its numbered batches in order and once each, so a batch may be sent any number
 // of times, to any leader. The node resends a batch until it has applied that batch itself.
@@ -40,6 +37,8 @@ type origin struct {
 	lastOffset  uint64 // the latest measurement of clockOffset
 	lastSkipped uint64 // the newest batch that was skipped behind a missing batch
 	resentFrom  uint64 // the oldest batch in flight when fillGap last resent the stream
+
+	batchAsks batchAsks // about the oldest batch in flight
 }
 
 // outBatch is a batch that has been sent, and so may be in a leader's log.
@@ -216,8 +215,12 @@ func (r *Replica) sendForwards() {
 }
 
 func (r *Replica) sendForward(to raft.NodeID, b *outBatch) {
-	r.origin.sentAt = r.now
-	r.send(to, api.Forward{Batch: b.encoded, EncodedAt: b.encodedAt + r.origin.clockOffset})
+	o := &r.origin
+	o.sentAt = r.now
+	if b.number == o.inFlight[0].number {
+		o.batchAsks = batchAsks{}
+	}
+	r.send(to, api.Forward{Batch: b.encoded, EncodedAt: b.encodedAt + o.clockOffset})
 }
 
 // recordClockOffset records a measurement of how far the leader's clock is ahead. A measurement is
@@ -236,43 +239,6 @@ func (o *origin) recordClockOffset(ahead uint64) {
 // maxBatchBytes limits a batch to half an entry, so that an entry can hold both the leader's
 // batch and forwarded batches.
 func (r *Replica) maxBatchBytes() int { return r.config.MaxEntryBytes / 2 }
-
-// rerouteBatches marks all unfinished batches for resending, after a change of leader or term.
-func (r *Replica) rerouteBatches() {
-	o := &r.origin
-	o.sentCount = 0
-	o.blocked = false
-	o.retryMs = r.config.RetryMs
-	o.hasOffset = false
-}
-
-// retryBatches marks a follower's unfinished batches for resending if no result has arrived
-// within the backoff. A leader needs no such timer, because its batches are in its own log.
-func (r *Replica) retryBatches() {
-	o := &r.origin
-	hasRemoteLeader := r.route.leader != 0 && r.route.leader != r.config.ID
-	if !hasRemoteLeader || len(o.inFlight) == 0 || r.now-o.sentAt < o.retryMs ||
-		r.delaysLargeRetry() {
-		return
-	}
-	o.sentCount = 0
-	o.blocked = false
-	o.retryMs = min(2*o.retryMs, retryMaxFactor*r.config.RetryMs)
-}
-
-// delaysLargeRetry reports whether resending must wait because the batches in flight are large.
-// Each resent copy would take memory at all nodes, and the first copy may only be waiting behind a
-// long request.
-func (r *Replica) delaysLargeRetry() bool {
-	const bytesPerRetry = 4 << 20
-	o := &r.origin
-	bytes := uint64(0)
-	for i := range o.inFlight {
-		bytes += uint64(len(o.inFlight[i].encoded))
-	}
-	return !o.blocked && bytes >= bytesPerRetry &&
-		(r.now-o.sentAt < o.retryMs+bytes/bytesPerRetry*r.config.RetryMs || r.Behind())
-}
 
 // onRefusal handles the leader's refusal of a batch. No more batches are sent until retryMs has
 // passed or the leader changes, because the state machine would skip the batches after the missing
@@ -375,6 +341,7 @@ func (r *Replica) finish(results []api.Result) {
 	o.sentCount = max(o.sentCount-1, 0)
 	o.sentAt = r.now
 	o.retryMs = r.config.RetryMs
+	o.batchAsks = batchAsks{}
 	o.blocked = o.blocked && len(o.inFlight) > 0
 }
 

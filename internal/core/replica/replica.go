@@ -10,6 +10,7 @@
 //
 // # Where to look
 //
+//   - Deciding whether a forwarded batch is lost or only slow (retry.go: retryBatches).
 //   - Deciding when another entry may be in flight (pace.go: nextAt).
 //   - Making an entry wait for more requests (linger.go: missingRequests).
 //   - Appending an entry so that a key or a lease expires (due.go: isDue).
@@ -132,6 +133,10 @@ func (r *Replica) Receive(from raft.NodeID, m api.PeerMessage) {
 		r.onForward(from, m)
 	case api.Refusal:
 		r.onRefusal(from, m)
+	case api.BatchAsk:
+		r.onBatchAsk(from, m)
+	case api.BatchMissing:
+		r.onBatchMissing(m)
 	case api.ReadAsk:
 		r.onReadAsk(from, m)
 	case api.ReadAnswer:

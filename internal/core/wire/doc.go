@@ -42,6 +42,8 @@
 //   - 22 ClockAsk: u64 Term, u64 AskedAt, u64 a node with a wrong clock or 0, u64 its error in ms
 //     (signed); from the entry that raises the cluster version to 6 on, and just before it.
 //   - 23 ClockAnswer: u64 Term, u64 AskedAt, u64 UnixMs.
+//   - 24 BatchAsk: u64 ID, u64 Boot, u64 Number; from cluster version 9 on.
+//   - 25 BatchMissing: u64 ID, u64 Commit.
 //   - 32 Hello: u32 Protocol, u64 Node, u64 To, u64 Boot; tagged: 1 Cluster, 2 Incarnation, 3 Peer,
 //     4 HTTP, 5 RESP (UTF-8), 6 Features, 7 Life (u64), 8 Knows (u64): the highest cluster version
 //     that the node supports; 1 if absent, 9 Origin, 10 OriginIndex, 11 OriginTerm (u64 each):
@@ -49,9 +51,10 @@
 //     time): both only for Sentinel, and absent up to release 0.4, 16 Name (UTF-8), 17 NonVoter:
 //     the Incarnation of a node that asks to join as a non-voter, in place of tag 2, so that an
 //     older release refuses it, 18 Founders: the list that a node without a cluster has from
-//     Node.Bootstrap, as a sorted JSON array.
+//     Node.Bootstrap, as a sorted JSON array, 19 Lineup (UTF-8), 20 Pair (u64), 21 Routes (UTF-8).
 //   - 33 HelloReply: tagged: 1 Code, 2 Detail (UTF-8), 3 Hello (the body of a Hello), 4 Grant
 //     (JSON: cluster, peers, admitted, boots, addresses, origin, node, match).
+//   - 34 Tally: u64 the number of messages sent on the entry connection; see EntryWatch.
 //   - 48 ShipOffer: u64 Bytes, u64 LastIncludedIndex, u64 LastIncludedTerm, bytes Members.
 //   - 49 ShipHave: u64 Bytes, u32 Sum.
 //   - 50 ShipChunk: u64 Offset, bytes Data: 256 KiB at most.

@@ -19,6 +19,9 @@ func FuzzDecodeMessage(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := DecodeMessage(b)
+		if _, isTally := DecodeTally(b); isTally && err == nil {
+			t.Fatal("a body is both a message and a tally")
+		}
 		if err != nil {
 			return
 		}

@@ -53,6 +53,13 @@ type Hello struct {
 	// Lineup is a hash of the incarnations of all founders, 32 hex digits. Only a founder that has met
 	// them all, and has no cluster yet, sets it.
 	Lineup string
+
+	// Pair is a random number that a dialer puts into the hellos of a control connection and of its
+	// entry connection, so that the acceptor can match them.
+	Pair uint64
+	// Routes has the addresses at which a member reaches its peers, as a JSON object by node ID. Only
+	// the answer to the question who listens at an address has it.
+	Routes string
 }
 
 // FeatureShip, in a dialer's Hello, says that the connection is to carry one snapshot instead of
@@ -97,6 +104,9 @@ const FeatureConfirmed = 1 << 8
 // FeatureCallEnded marks the Hello of a node whose list of Founders is left from a call that has
 // failed. Its next call may bring another list.
 const FeatureCallEnded = 1 << 9
+
+// FeatureEntries, in a dialer's Hello, marks an entry connection. The acceptor repeats it.
+const FeatureEntries = 1 << 10
 
 // Supports returns the highest cluster version at which the node can take part. A hold that comes
 // after the version was raised must not cost the cluster a member.
@@ -158,6 +168,8 @@ const (
 	tagNonVoter    = 17
 	tagFounders    = 18
 	tagLineup      = 19
+	tagPair        = 20
+	tagRoutes      = 21
 )
 
 // The tagged fields of a HelloReply.
@@ -197,7 +209,9 @@ func EncodeHello(dst []byte, h Hello) []byte {
 		dst = appendBytes(append(dst, tagNonVoter), []byte(h.Incarnation))
 	}
 	dst = appendTagged(dst, tagFounders, h.Founders)
-	return appendTagged(dst, tagLineup, h.Lineup)
+	dst = appendTagged(dst, tagLineup, h.Lineup)
+	dst = appendTaggedNumber(dst, tagPair, h.Pair)
+	return appendTagged(dst, tagRoutes, h.Routes)
 }
 
 // appendTaggedNumber appends a tagged u64, unless it is 0.
@@ -266,6 +280,10 @@ func DecodeHello(b []byte) (Hello, error) {
 			h.Founders = c.text(value)
 		case tagLineup:
 			h.Lineup = c.text(value)
+		case tagPair:
+			h.Pair = c.number(value)
+		case tagRoutes:
+			h.Routes = c.text(value)
 		}
 	}
 	if err := c.err("hello"); err != nil {

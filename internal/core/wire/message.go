@@ -58,6 +58,15 @@ func encodePeer(dst []byte, m api.PeerMessage) []byte {
 		dst = appendU64(dst, m.Number)
 		dst = appendU64(dst, m.Leader)
 		dst = appendBytes(dst, []byte(m.Code))
+	case api.BatchAsk:
+		dst = append(dst, Version, kindBatchAsk)
+		dst = appendU64(dst, m.ID)
+		dst = appendU64(dst, m.Boot)
+		dst = appendU64(dst, m.Number)
+	case api.BatchMissing:
+		dst = append(dst, Version, kindBatchMissing)
+		dst = appendU64(dst, m.ID)
+		dst = appendU64(dst, m.Commit)
 	case api.ReadAsk:
 		dst = append(dst, Version, kindReadAsk)
 		dst = appendU64(dst, m.ID)
@@ -102,6 +111,10 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 		m = api.Refusal{
 			Boot: c.Uint64(), Number: c.Uint64(), Leader: c.Uint64(), Code: api.Code(c.bytes()),
 		}
+	case kindBatchAsk:
+		m = api.BatchAsk{ID: c.Uint64(), Boot: c.Uint64(), Number: c.Uint64()}
+	case kindBatchMissing:
+		m = api.BatchMissing{ID: c.Uint64(), Commit: c.Uint64()}
 	case kindReadAsk:
 		a := api.ReadAsk{ID: c.Uint64()}
 		space, numbers := c.space()

@@ -60,6 +60,8 @@ func samples() []Message {
 		api.ReadAnswer{ID: 29, OK: true, Space: api.SpaceLow},
 		api.Call{ID: 30, Body: []byte("{}")},
 		api.CallReply{ID: 31},
+		api.BatchAsk{ID: 41, Boot: 42, Number: 43},
+		api.BatchMissing{ID: 44, Commit: 45},
 		api.ClockAsk{Term: 32, AskedAt: 33, Skew: api.ClockSkew{Node: 34, Ms: -35}},
 		api.ClockAnswer{Term: 36, AskedAt: 37, UnixMs: 38},
 	} {

@@ -32,17 +32,20 @@ var (
 const (
 	kindAppendEntries = 3 // the kinds below 16 are those of raft.EncodeMessage
 
-	kindForward    = 16
-	kindRefusal    = 17
-	kindReadAsk    = 18
-	kindReadAnswer = 19
-	kindCall       = 20
-	kindCallReply  = 21
-	kindClockAsk   = 22
-	kindClockReply = 23
+	kindForward      = 16
+	kindRefusal      = 17
+	kindReadAsk      = 18
+	kindReadAnswer   = 19
+	kindCall         = 20
+	kindCallReply    = 21
+	kindClockAsk     = 22
+	kindClockReply   = 23
+	kindBatchAsk     = 24
+	kindBatchMissing = 25
 
 	kindHello      = 32
 	kindHelloReply = 33
+	kindTally      = 34
 
 	kindShipOffer   = 48
 	kindShipHave    = 49

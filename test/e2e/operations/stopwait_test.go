@@ -36,7 +36,7 @@ func startPatient(t *testing.T, flags ...string) *proc.Cluster {
 
 func TestStopWaitsForAVoterThatIsDown(t *testing.T) {
 	t.Parallel()
-	for name, flags := range map[string][]string{"version 8": nil, "held": {"--hold-upgrades"}} {
+	for name, flags := range map[string][]string{"newest version": nil, "held": {"--hold-upgrades"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := startPatient(t, flags...)

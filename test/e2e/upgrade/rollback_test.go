@@ -241,7 +241,7 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 	poll.Eventually(t, "the held version", func() bool {
 		var s api.Status
 		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
-		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.6")
+		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.7")
 	})
 }
 
