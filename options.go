@@ -78,7 +78,7 @@ type Options struct {
 	// called. The flags for peer TLS apply on top, but a certificate's host names need not match the
 	// peer's address.
 	//
-	// Dial is called from several goroutines, and should return when ctx ends, after 5 seconds at
+	// Dial is called from several goroutines, and should return when ctx ends, after 15 seconds at
 	// most. The node does not wait longer, and closes a connection that comes too late. The connection
 	// must outlive ctx, and its Close must end a blocked Read or Write.
 	Dial func(ctx context.Context, address string) (net.Conn, error)

@@ -126,7 +126,6 @@ func (t *Transport) AcceptError() error {
 
 // serve is one accepted connection, from its hello to its end.
 func (t *Transport) serve(socket net.Conn) {
-	defer socket.Close()
 	stop := context.AfterFunc(t.ctx, func() { socket.Close() })
 	defer stop()
 	t.tune(socket)
@@ -137,31 +136,61 @@ func (t *Transport) serve(socket net.Conn) {
 	if err == nil {
 		h, err = t.welcome(conn, r)
 	}
-	t.pending.remove(socket)
+	if err == nil {
+		conn.SetDeadline(time.Time{})
+		err = t.serveAccepted(socket, accepted{conn, r, h})
+	}
 	if err != nil {
+		t.pending.remove(socket)
+		socket.Close()
 		t.reportHandshake(socket.RemoteAddr(), err)
-		return
 	}
-	conn.SetDeadline(time.Time{})
+}
+
+// serveAccepted takes over a connection after its handshake, unless it returns an error. The socket
+// counts as pending until its link is complete.
+func (t *Transport) serveAccepted(socket net.Conn, first accepted) error {
+	h := first.hello
 	p := t.peer(raft.NodeID(h.Node))
-	l := newLink(conn, h)
-	if h.Features&wire.FeatureShip != 0 {
-		if t.config.Accept != nil {
-			p.receiveShip(l, r)
+	l := newLink(first.conn, h)
+	switch {
+	case h.Features&wire.FeatureShip != 0:
+		t.pending.remove(socket)
+		p.receiveShip(l, first.input)
+		return nil
+	case h.Features&wire.FeatureEntries != 0:
+		defer t.pending.remove(socket)
+		return t.pairs.handOver(t.ctx, first)
+	case wire.HaveEntryConnection(t.config.Hello(), h):
+		second, err := t.pairs.await(t.ctx, h)
+		if err != nil {
+			return err
 		}
-		return
+		l.entryConn = second.conn
+		l.hello = second.hello
+		l.readers = p.newReaderPair(l, first.input, second.input)
+	default:
+		l.readers = []*reader{p.newReader(l, first.input)}
 	}
-	l.reader = &reader{
-		peer: p, link: l, buffer: bufio.NewReaderSize(r, readBuffer),
-		scratch: make([]byte, 0, handshakeBuffer),
-	}
+	l.hello.Features &^= wire.FeatureEntries
+	l.hello.Pair = 0
+	t.pending.remove(socket)
+	t.receiveMessages(p, l)
+	return nil
+}
+
+// receiveMessages establishes an accepted link, and returns when it has ended.
+func (t *Transport) receiveMessages(p *peer, l *link) {
+	defer l.close()
 	if !p.establish(t.ctx, l, true) {
 		return
 	}
-	t.reportSource(socket, h)
+	t.reportSource(l.conn, l.hello)
 	p.lives()
-	l.reader.run()
-	select { // another goroutine may have taken over
+	for _, r := range l.readers {
+		t.running.Go(r.run)
+	}
+	select {
 	case <-l.broken:
 	case <-t.ctx.Done():
 	}
@@ -206,6 +235,7 @@ func (t *Transport) welcome(conn net.Conn, r *bufio.Reader) (wire.Hello, error) 
 	}
 	verdict := t.judge(h)
 	verdict.Hello = t.hello(h.Node)
+	verdict.Hello.Features |= h.Features & wire.FeatureEntries
 	if t.config.Accept != nil {
 		verdict.Hello.Features |= h.Features & wire.FeatureShip
 	}

@@ -80,7 +80,7 @@ func TestSecondConnectionOfOneBootIsNoLoss(t *testing.T) {
 	h := newHost(t, 1).start()
 	first := join(h, 1)
 	second := call(h)
-	hello := newHost(t, 2).hello
+	hello := strangerHello(t, 2)
 	hello.Protocol, hello.To = wire.Protocol, 1
 	second.introduce(hello)
 	second.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{}))

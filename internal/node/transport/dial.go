@@ -5,11 +5,9 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
-	"os"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
-	"github.com/drystone-store/drystone/internal/node/sockets"
 )
 
 const (
@@ -25,11 +23,15 @@ const (
 	// closes would be dialled without a pause.
 	shortLife = time.Second
 
+	// A dial that takes longer is reported as a miss, and goes on. It may be waiting for a look-up,
+	// and meanwhile the peer can be found at another address.
+	slowDial = time.Second
+
 	// So many failures in a row are logged. Fewer are normal while a process starts.
 	failuresToTell = 20
 
-	// So many bytes are encoded and written at a time, or one message. Urgent messages wait no longer
-	// than that takes.
+	// So many bytes are encoded and written at a time, or one message. On a single connection, control
+	// messages wait no longer than that takes.
 	burstBytes = 256 << 10
 
 	// A blocked write is woken only when much of the system's buffer is free, which takes long on a
@@ -62,7 +64,7 @@ func (p *peer) dial(ctx context.Context) {
 		l, answer, err := p.connect(ctx, address)
 		began := time.Now()
 		if err == nil {
-			l.sender.run(ctx)
+			l.runSenders(ctx)
 		}
 		if ctx.Err() != nil {
 			return
@@ -132,9 +134,70 @@ func (p *peer) reportMiss(address string, answer wire.Hello) {
 	p.mu.Unlock()
 }
 
-// connect dials once, with the handshake. It also returns the hello of the node that has answered,
-// if any. errRefused: one of the two nodes refuses the other.
+// connect dials once, and establishes the link. It also returns the hello of the node that has
+// answered, if any. errRefused: one of the two nodes refuses the other.
 func (p *peer) connect(ctx context.Context, address string) (*link, wire.Hello, error) {
+	stop := p.reportIfSlow(address)
+	l, answer, err := p.openLink(ctx, address)
+	stop()
+	if err != nil {
+		return nil, answer, err
+	}
+	l.address = address
+	l.addSenders(p)
+	if !p.establish(ctx, l, false) {
+		return nil, answer, errors.New("the connection was superseded by a newer one to the same peer")
+	}
+	p.t.log.Debug("connected to a peer", "peer", p.id, "address", address)
+	if reached := p.t.config.Reached; reached != nil {
+		reached(p.id, address, l.conn.RemoteAddr())
+	}
+	return l, answer, nil
+}
+
+// reportIfSlow reports a miss after slowDial, unless stop is called before.
+func (p *peer) reportIfSlow(address string) (stop func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(slowDial, func() {
+		defer close(reported)
+		p.reportMiss(address, wire.Hello{})
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+		}
+	}
+}
+
+// openLink opens the connections of a link; see pair.go.
+func (p *peer) openLink(ctx context.Context, address string) (*link, wire.Hello, error) {
+	pair := rand.Uint64()
+	conn, first, err := p.openConn(ctx, address, purpose{pair: pair})
+	if err != nil {
+		return nil, first, err
+	}
+	if !wire.HaveEntryConnection(p.t.config.Hello(), first) {
+		return newLink(conn, first), first, nil
+	}
+	entryConn, second, err := p.openConn(ctx, address, purpose{wire.FeatureEntries, pair})
+	if err != nil {
+		conn.Close()
+		return nil, second, err
+	}
+	second.Features &^= wire.FeatureEntries
+	l := newLink(conn, second)
+	l.entryConn = entryConn
+	if second.Life != first.Life {
+		l.close()
+		return nil, wire.Hello{}, errors.New("two different processes have answered at the address")
+	}
+	return l, second, nil
+}
+
+// openConn opens one connection, with its handshake.
+func (p *peer) openConn(ctx context.Context, address string, use purpose) (
+	net.Conn, wire.Hello, error,
+) {
 	conn, err := p.t.dial(ctx, address)
 	if err != nil {
 		p.t.diagnose(ctx, address, err)
@@ -142,24 +205,18 @@ func (p *peer) connect(ctx context.Context, address string) (*link, wire.Hello, 
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	h, err := p.introduce(conn)
+	h, err := p.introduce(conn, use)
 	p.t.diagnose(ctx, address, err)
 	if err != nil {
 		conn.Close()
 		return nil, h, err
 	}
-	l := newLink(conn, h)
-	l.sender = newSender(p, l)
-	if !p.establish(ctx, l, false) {
-		return nil, h, errors.New("the connection was superseded by a newer one to the same peer")
-	}
-	p.t.log.Debug("connected to a peer", "peer", p.id, "address", address)
-	return l, h, nil
+	return conn, h, nil
 }
 
 // introduce is the handshake of a connection for messages.
-func (p *peer) introduce(conn net.Conn) (wire.Hello, error) {
-	shaken, err := p.t.shake(conn, p.id, 0)
+func (p *peer) introduce(conn net.Conn, use purpose) (wire.Hello, error) {
+	shaken, err := p.t.shake(conn, p.id, use)
 	if shaken.theirs.Code != wire.HelloOK {
 		p.refusedBy(shaken.theirs)
 		return shaken.theirs.Hello, err
@@ -198,42 +255,4 @@ func (p *peer) silent() bool {
 		p.asked = time.Now()
 	}
 	return time.Since(p.asked) > limit
-}
-
-// stallLimit returns how long a connection may take no data.
-func (p *peer) stallLimit(l *link) time.Duration {
-	if l.throttled.Load() {
-		return throttledTimeouts * p.t.config.WriteTimeout
-	}
-	return p.t.config.WriteTimeout
-}
-
-// watch reads from a connection on which nothing should arrive. So it notices a broken connection
-// before the next write does.
-//
-// It also notices a closed window. A slow proxy opens its window in large steps, many seconds
-// apart, and the system would close the connection as if the peer were unreachable.
-func (p *peer) watch(l *link) {
-	socket := socketOf(l.conn) // a read of TLS could write an alert, and only the sender may write
-	tcp, _ := socket.(*net.TCPConn)
-	var b [1]byte
-	for wasClosed := false; ; {
-		if tcp != nil {
-			tcp.SetReadDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
-		}
-		_, err := socket.Read(b[:])
-		if err == nil {
-			p.t.counters.badFrames.Add(1)
-			err = errors.New("the peer sent unexpected data on a one-way connection")
-		}
-		if tcp == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
-			p.breaks(l, err)
-			return
-		}
-		closed := sockets.WindowClosed(tcp)
-		if throttled := closed || wasClosed; l.throttled.Swap(throttled) != throttled {
-			sockets.LimitUnacked(tcp, p.stallLimit(l)) // tune has logged it if this cannot work
-		}
-		wasClosed = closed
-	}
 }

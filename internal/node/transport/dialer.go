@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// dialTimeout is how long a node waits for a TCP connection to a peer.
+// dialTimeout is how long a node waits for a TCP connection to one IP address.
 const dialTimeout = 2 * time.Second
 
 // DialFunc connects to a peer address. Every outgoing peer connection is opened by one.
 type DialFunc = func(ctx context.Context, address string) (net.Conn, error)
 
-// dialTCP is the default of Config.Dial.
+// dialTCP connects to an IP address; see resolver for names.
 func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	d := net.Dialer{Timeout: dialTimeout}
 	return d.DialContext(ctx, "tcp", address)
@@ -60,8 +60,10 @@ func (t *Transport) speaksTLS(ctx context.Context, address string) bool {
 	return err != nil && answered
 }
 
-// Reachable reports whether a peer address accepts a connection within the timeout.
+// Reachable reports whether a peer address accepts a connection within the timeout, which
+// begins after the look-up.
 func (t *Transport) Reachable(address string, timeoutMs uint64) bool {
+	t.awaitLookUp(address)
 	ctx, cancel := context.WithTimeout(t.ctx, time.Duration(timeoutMs)*time.Millisecond)
 	defer cancel()
 	conn, err := t.config.Dial(ctx, address)
@@ -70,4 +72,12 @@ func (t *Transport) Reachable(address string, timeoutMs uint64) bool {
 	}
 	conn.Close()
 	return true
+}
+
+// awaitLookUp waits until a dial of an address has the IP addresses that it needs.
+func (t *Transport) awaitLookUp(address string) {
+	host, _, err := net.SplitHostPort(address)
+	if t.resolver != nil && err == nil {
+		_, _ = t.resolver.resolve(t.ctx, host) // the dial reports a failure
+	}
 }

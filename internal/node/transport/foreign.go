@@ -21,8 +21,9 @@ import (
 // A bridge provides these properties on top of any net.Conn, at the price of one copy.
 
 const (
-	// foreignDialTimeout limits a program's own dial, which may include handshakes of its own.
-	foreignDialTimeout = 5 * time.Second
+	// foreignDialTimeout limits a program's own dial, which may include a look-up, and handshakes of
+	// its own.
+	foreignDialTimeout = SlowLookUp + 5*time.Second
 
 	// bridgeLinger is how long a closed bridge may take to write its last bytes.
 	bridgeLinger = time.Second
@@ -47,21 +48,8 @@ func AdaptDial(dial DialFunc) DialFunc {
 // awaitConn calls a program's function that opens a connection, and adapts the result. It returns
 // when ctx ends, even if the function does not, and closes a connection that comes too late.
 func awaitConn(ctx context.Context, open func() (net.Conn, error)) (net.Conn, error) {
-	type result struct {
-		conn net.Conn
-		err  error
-	}
-	opened := make(chan result)
-	go func() {
-		conn, err := open()
-		select {
-		case opened <- result{conn, err}:
-		case <-ctx.Done():
-			if err == nil {
-				conn.Close()
-			}
-		}
-	}()
+	opened := make(chan dialResult)
+	go deliverConn(ctx, opened, open)
 	select {
 	case r := <-opened:
 		if r.err != nil {

@@ -87,7 +87,7 @@ func (s *speech) SetWriteDeadline(time.Time) error { return nil }
 // come from the node that said hello, and are for this node. A peer that is not accepted leaves
 // nothing behind.
 func FuzzConversation(f *testing.F) {
-	hello := newHost(f, 2).hello
+	hello := strangerHello(f, 2)
 	hello.Protocol, hello.To = wire.Protocol, 1
 	say := func(h wire.Hello) []byte { return wire.EncodeHello(nil, h) }
 	ok := wire.EncodeHelloReply(nil, wire.HelloReply{})

@@ -83,13 +83,19 @@ type shaken struct {
 	theirs, ours wire.HelloReply
 }
 
-// shake is the dialer's side of the handshake, for a connection with these features, which the
-// acceptor must support. errRefused: one of the two nodes refuses the other.
-func (t *Transport) shake(conn net.Conn, to raft.NodeID, features uint64) (shaken, error) {
+// purpose is what a dialer adds to its hello, to say what a connection is for.
+type purpose struct {
+	features uint64 // the acceptor must support them
+	pair     uint64 // see wire.Hello.Pair
+}
+
+// shake is the dialer's side of the handshake. errRefused: one of the two nodes refuses the other.
+func (t *Transport) shake(conn net.Conn, to raft.NodeID, use purpose) (shaken, error) {
 	t.tune(conn)
 	conn.SetDeadline(time.Now().Add(t.config.HandshakeTimeout))
 	hello := t.hello(uint64(to))
-	hello.Features |= features
+	hello.Features |= use.features
+	hello.Pair = use.pair
 	if _, err := conn.Write(wire.AppendHelloFrame(nil, hello)); err != nil {
 		return shaken{}, err
 	}
@@ -102,7 +108,7 @@ func (t *Transport) shake(conn net.Conn, to raft.NodeID, features uint64) (shake
 	}
 	s := shaken{hello: reply.Hello, ours: t.judge(reply.Hello)}
 	if s.ours.Code == wire.HelloOK {
-		s.ours = t.expect(reply.Hello, to, features)
+		s.ours = t.expect(reply.Hello, to, use.features)
 	}
 	if s.ours.Code != wire.HelloOK {
 		t.refusing(reply.Hello.Node, conn.RemoteAddr(), s.ours)

@@ -81,7 +81,7 @@ func TestMissAndSourceAreReported(t *testing.T) {
 		c.CalledFrom = func(_ raft.NodeID, address string) { a.note(func() { source = address }) }
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			if address != "hangs" {
-				return dialTCP(ctx, address)
+				return newResolver(ctx).dial(ctx, address)
 			}
 			close(hangs)
 			<-ctx.Done()
@@ -134,7 +134,7 @@ func TestWrongNodeIsRefusedByTheDialer(t *testing.T) {
 func TestHellosRefusedByTheTransport(t *testing.T) {
 	h := newHost(t, 1).start()
 	join(h, 5)
-	good := newHost(t, 2).hello
+	good := strangerHello(t, 2)
 	good.Protocol, good.To, good.Boot = wire.Protocol, 1, 5
 	for _, c := range []struct {
 		name   string
@@ -188,7 +188,7 @@ func TestWhatIsNoHelloEndsTheConnection(t *testing.T) {
 func TestNothingIsReadBeforeBothAgree(t *testing.T) {
 	h := newHost(t, 1).start()
 	s := call(h)
-	hello := newHost(t, 2).hello
+	hello := strangerHello(t, 2)
 	hello.Protocol, hello.To = wire.Protocol, 1
 	s.introduce(hello)
 	s.say(wire.AppendFrame(nil, beat(2, 1, 1)))
@@ -233,7 +233,7 @@ func receive(t testing.TB, l net.Listener) *stranger {
 	if _, err := wire.ReadFrame(s.r, wire.MaxHelloBytes, nil); err != nil {
 		t.Fatal(err)
 	}
-	hello := newHost(t, 2).hello
+	hello := strangerHello(t, 2)
 	hello.Protocol, hello.To = wire.Protocol, 1
 	s.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{Hello: hello}))
 	if r, err := readReply(s.r); err != nil || r.Code != wire.HelloOK {

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -60,6 +61,7 @@ func newHost(t testing.TB, id uint64) *host {
 		hello: wire.Hello{
 			Node: id, Boot: 1, Cluster: strings.Repeat("c", 32),
 			Incarnation: strings.Repeat(string(rune('0'+id)), 32), HTTP: "127.0.0.1:1",
+			Knows: api.ClusterVersion,
 		},
 	}
 }
@@ -215,6 +217,14 @@ type stranger struct {
 	r *bufio.Reader
 }
 
+// strangerHello returns the hello of a node that, like those of release 0.7, has one connection for
+// all messages.
+func strangerHello(t testing.TB, id uint64) wire.Hello {
+	hello := newHost(t, id).hello
+	hello.Knows = api.EntryConnectionSince - 1
+	return hello
+}
+
 // call connects to h without sending anything.
 func call(h *host) *stranger {
 	h.t.Helper()
@@ -253,7 +263,7 @@ func (s *stranger) introduce(h wire.Hello) wire.HelloReply {
 func join(h *host, boot uint64) *stranger {
 	h.t.Helper()
 	s := call(h)
-	hello := newHost(h.t, 2).hello
+	hello := strangerHello(h.t, 2)
 	hello.Protocol, hello.To, hello.Boot = wire.Protocol, h.hello.Node, boot
 	if r := s.introduce(hello); r.Code != wire.HelloOK {
 		h.t.Fatalf("refused: %+v", r)

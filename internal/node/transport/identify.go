@@ -9,11 +9,12 @@ import (
 )
 
 // Identify asks the node at an address for its hello, as WhoIs does. The hello is zero if no node
-// answers within the timeout. connected then reports whether the address accepts connections, and
-// mismatch describes TLS settings that keep the two nodes apart.
+// answers within the timeout, which begins after the look-up. connected then reports whether the
+// address accepts connections, and mismatch describes TLS settings that keep the two nodes apart.
 func (t *Transport) Identify(address string, timeout time.Duration) (
 	hello wire.Hello, connected bool, mismatch string,
 ) {
+	t.awaitLookUp(address)
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
 	dial := func(ctx context.Context, address string) (net.Conn, error) {

@@ -60,6 +60,9 @@ func (t *Transport) letJoin(conn net.Conn, h wire.Hello) error {
 		reply = t.config.Join(ctx, h)
 	}
 	reply.Hello = t.hello(h.Node)
+	if onlyAsks && t.config.Routes != nil {
+		reply.Hello.Routes = t.config.Routes()
+	}
 	// Package membership logs repairs.
 	if reply.Code != wire.HelloOK && !onlyAsks && h.Features&wire.FeatureRepair == 0 {
 		t.refusing(h.Node, conn.RemoteAddr(), reply)

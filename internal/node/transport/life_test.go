@@ -128,3 +128,21 @@ func TestMessagesWaitForAConnectionComingUp(t *testing.T) {
 		theirs.Close()
 	})
 }
+
+// A copy of a founder's directory, from before the cluster formed, can have the boot number of the
+// original. Meeting the copy must not lock the original out.
+func TestCopyWithoutAClusterKeepsNobodyOut(t *testing.T) {
+	h := newHost(t, 1).start()
+	hello := strangerHello(t, 2)
+	hello.Protocol, hello.To = wire.Protocol, 1
+	ofCopy := hello
+	ofCopy.Cluster = ""
+	ofCopy.Life = 7
+	copied := call(h)
+	copied.introduce(ofCopy)
+	copied.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{}))
+	h.await("the copy", func() bool { return len(h.met) == 1 })
+	if r := call(h).introduce(hello); r.Code != wire.HelloOK {
+		t.Errorf("the original is refused: %s", r.Detail)
+	}
+}

@@ -2,9 +2,8 @@ package transport
 
 import (
 	"context"
-	"net"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -19,7 +18,6 @@ const idleQueueBytes = 1 << 20
 type peer struct {
 	t    *Transport
 	id   raft.NodeID
-	wake chan struct{} // something is queued
 	kick chan struct{} // the peer is alive: dial now
 
 	events sync.Mutex // held while Met or Lost runs, one at a time; lock it before mu
@@ -39,35 +37,12 @@ type peer struct {
 	lost     bool      // Lost was called since the last Met
 	refusal  wire.HelloReply
 	queue    queue
+	sorted   []wire.Message // scratch space of send
 	counters peerCounters
 }
 
-// link is one established connection.
-type link struct {
-	conn   net.Conn
-	hello  wire.Hello
-	broken chan struct{} // closed when the connection has ended
-	once   sync.Once
-
-	reader *reader // of an accepted connection for messages
-	sender *sender // of a dialled one
-
-	throttled atomic.Bool // the receiver's window was closed a moment ago: see watch
-}
-
-func newLink(conn net.Conn, h wire.Hello) *link {
-	return &link{conn: conn, hello: h, broken: make(chan struct{})}
-}
-
-func (l *link) close() {
-	l.once.Do(func() {
-		close(l.broken)
-		l.conn.Close()
-	})
-}
-
 func newPeer(t *Transport, id raft.NodeID) *peer {
-	return &peer{t: t, id: id, wake: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
+	return &peer{t: t, id: id, kick: make(chan struct{}, 1)}
 }
 
 // dialTo starts to keep a connection to address. Called with t.mu held.
@@ -113,36 +88,55 @@ func (p *peer) undial() {
 
 func (p *peer) send(messages []wire.Message) {
 	p.mu.Lock()
-	if p.cancel == nil {
-		p.counters.dropped += uint64(len(messages))
-		p.mu.Unlock()
-		return
-	}
-	if p.out != nil && p.out.sender.sendDirect(messages) {
-		p.mu.Unlock()
-		return
-	}
-	limit := p.t.config.MaxQueueBytes
-	if p.out == nil {
-		limit = min(limit, idleQueueBytes)
-	}
-	dropped := 0
-	for _, m := range messages {
-		dropped += p.queue.push(m, limit, p.t.config.MaxFrameBytes)
+	dropped, isConnected := 0, p.out != nil
+	switch {
+	case p.cancel == nil:
+		dropped = len(messages)
+	case isConnected:
+		for _, s := range p.out.senders {
+			dropped += p.sendOn(s, messages)
+		}
+	default:
+		dropped = p.enqueue(messages, min(p.t.config.MaxQueueBytes, idleQueueBytes))
 	}
 	p.counters.dropped += uint64(dropped)
-	connected := p.out != nil
 	p.mu.Unlock()
-	signal(p.wake)
-	if dropped > 0 && connected {
+	if dropped > 0 && isConnected {
 		p.t.warn("dropped", p.id, "dropped messages to a peer: its send queue is full, or a "+
 			"message is too large", "peer", p.id, "messages", dropped)
 	}
 }
 
+// sendOn writes or queues those of the messages that a sender carries. It returns how many messages
+// were dropped. The caller holds mu.
+func (p *peer) sendOn(s *sender, messages []wire.Message) (dropped int) {
+	own := p.sorted[:0]
+	for _, m := range messages {
+		if slices.Contains(s.lanes, p.queue.laneOf(m)) {
+			own = append(own, m)
+		}
+	}
+	if len(own) > 0 && !s.sendDirect(own) {
+		dropped = p.enqueue(own, p.t.config.MaxQueueBytes-p.out.writingBytes())
+		signal(s.wake)
+	}
+	clear(own)
+	p.sorted = own
+	return dropped
+}
+
+// enqueue queues messages, and returns how many were dropped. The caller holds mu.
+func (p *peer) enqueue(messages []wire.Message, limit int) (dropped int) {
+	for _, m := range messages {
+		dropped += p.queue.push(m, limit, p.t.config.MaxFrameBytes)
+	}
+	return dropped
+}
+
 // stale says whether h is from before the last start of the peer that this node has met. It may be
 // a late message of a process that has ended, or the directory was replaced by an older copy. Such
-// a copy does not know all votes and acknowledgements of the node, so it must be refused.
+// a copy does not know all votes and acknowledgements of the node, so it must be refused. A
+// directory without a cluster has none, and may itself be the copy.
 func (p *peer) stale(h wire.Hello) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,8 +144,12 @@ func (p *peer) stale(h wire.Hello) bool {
 }
 
 func (p *peer) staleLocked(h wire.Hello) bool {
-	return p.met && h.Incarnation == p.hello.Incarnation &&
+	return p.hello.Cluster != "" && h.Incarnation == p.hello.Incarnation &&
 		(h.Boot < p.hello.Boot || h.Boot == p.hello.Boot && h.Life != p.hello.Life)
+}
+
+func isSameProcess(a, b wire.Hello) bool {
+	return a.Incarnation == b.Incarnation && a.Boot == b.Boot && a.Life == b.Life
 }
 
 // establish makes l the peer's connection in its direction, and calls the Handler. If there is a
@@ -167,7 +165,7 @@ func (p *peer) establish(ctx context.Context, l *link, inbound bool) bool {
 	}
 	lost := false
 	var overtaken []*link
-	if p.met && (l.hello.Boot != p.hello.Boot || l.hello.Incarnation != p.hello.Incarnation) {
+	if p.met && !isSameProcess(l.hello, p.hello) {
 		// The peer has started again, so the connections of the old process are dead, even if the system
 		// has not noticed yet.
 		lost = !p.lost && (p.in != nil || p.out != nil)

@@ -1,20 +1,11 @@
 package transport
 
-import (
-	"github.com/drystone-store/drystone/internal/core/wire"
-	"github.com/drystone-store/drystone/raft"
-)
+import "github.com/drystone-store/drystone/internal/core/wire"
 
-// queue has the messages that wait for the connection. Its size is limited, together with what the
-// writer is sending. Queued messages are encoded when they are sent and not before, because the
-// callers of Send must not wait.
-//
-// Raft messages without entries, such as heartbeats, are sent before all others. A heartbeat after
-// megabytes of entries would come too late to prevent an election, and none of these messages
-// depends on earlier ones. All other messages keep their order.
+// queue has the messages that wait for a connection. Its size is limited. Queued messages are
+// encoded when they are sent and not before, because the callers of Send must not wait.
 type queue struct {
-	urgent, rest lane
-	writing      int // bytes that the writer holds
+	control, bulk lane // see wire.IsBulk
 }
 
 // lane is messages in the order they were sent.
@@ -28,36 +19,27 @@ type queued struct {
 	bytes   int // of its frame, at most
 }
 
-func (q *queue) bytes() int { return q.urgent.bytes + q.rest.bytes + q.writing }
+func (q *queue) bytes() int { return q.control.bytes + q.bulk.bytes }
 
-func (q *queue) len() int { return len(q.urgent.waiting) + len(q.rest.waiting) }
+func (q *queue) len() int { return len(q.control.waiting) + len(q.bulk.waiting) }
 
-// urgent says whether a message is sent before others.
-func urgent(m wire.Message) bool {
-	if m.Raft == nil {
-		return false
+func (q *queue) laneOf(m wire.Message) *lane {
+	if wire.IsBulk(m) {
+		return &q.bulk
 	}
-	switch m.Raft.Body.(type) {
-	case raft.AppendEntries, raft.InstallSnapshot:
-		return false
-	}
-	return true
+	return &q.control
 }
 
 // push appends a message, and returns how many were dropped to stay within limit. The oldest are
-// dropped, because later messages of raft replace earlier ones, and urgent ones last. A message
-// with a frame above maxFrame is dropped at once.
+// dropped, because later messages of raft replace earlier ones, and control messages last. A
+// message with a frame above maxFrame is dropped at once.
 func (q *queue) push(m wire.Message, limit, maxFrame int) (dropped int) {
 	bytes := wire.FrameBound(m)
 	if bytes > maxFrame {
 		return 1
 	}
-	if urgent(m) {
-		q.urgent.push(m, bytes)
-	} else {
-		q.rest.push(m, bytes)
-	}
-	for _, l := range []*lane{&q.rest, &q.urgent} {
+	q.laneOf(m).push(m, bytes)
+	for _, l := range []*lane{&q.bulk, &q.control} {
 		for q.bytes() > limit && len(l.waiting) > 0 {
 			l.shift()
 			dropped++
@@ -66,23 +48,23 @@ func (q *queue) push(m wire.Message, limit, maxFrame int) (dropped int) {
 	return dropped
 }
 
-// take returns the next messages for the writer, of about so many bytes, but at least one if there
-// is any.
-func (q *queue) take(dst []wire.Message, bytes int) []wire.Message {
-	for _, l := range []*lane{&q.urgent, &q.rest} {
-		for len(l.waiting) > 0 && q.writing < bytes {
+// take appends the next messages of some lanes to dst, in the order of the lanes. It takes about
+// maxBytes, but at least one message if there is any, and also returns their size.
+func take(dst []wire.Message, lanes []*lane, maxBytes int) (_ []wire.Message, bytes int) {
+	for _, l := range lanes {
+		for len(l.waiting) > 0 && bytes < maxBytes {
 			first := l.shift()
-			q.writing += first.bytes
+			bytes += first.bytes
 			dst = append(dst, first.message)
 		}
 	}
-	return dst
+	return dst, bytes
 }
 
 // clear drops all that waits and says how many messages that was.
 func (q *queue) clear() (dropped int) {
 	dropped = q.len()
-	*q = queue{writing: q.writing}
+	*q = queue{}
 	return dropped
 }
 

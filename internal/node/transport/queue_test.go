@@ -20,7 +20,7 @@ func TestQueueKeepsTheLatest(t *testing.T) {
 		maxFrame := rapid.IntRange(100, 500).Draw(t, "max frame")
 		var q queue
 		var urgent, rest []wire.Message
-		writing, dropped, gone := 0, 0, 0
+		dropped, gone := 0, 0
 		weigh := func(all []wire.Message) (total int) {
 			for _, m := range all {
 				total += wire.FrameBound(m)
@@ -35,7 +35,7 @@ func TestQueueKeepsTheLatest(t *testing.T) {
 			}
 			*to = append(*to, m)
 			for _, list := range []*[]wire.Message{&rest, &urgent} {
-				for weigh(rest)+weigh(urgent)+writing > limit && len(*list) > 0 {
+				for weigh(rest)+weigh(urgent) > limit && len(*list) > 0 {
 					*list = (*list)[1:]
 					gone++
 				}
@@ -52,7 +52,9 @@ func TestQueueKeepsTheLatest(t *testing.T) {
 				push(beat(1, 2, rapid.Uint64().Draw(t, "read")), &urgent)
 			case 7:
 				bytes := rapid.IntRange(1, 1000).Draw(t, "burst")
-				for _, m := range q.take(nil, bytes) {
+				taken, _ := take(nil, []*lane{&q.control, &q.bulk}, bytes)
+				writing := 0
+				for _, m := range taken {
 					if writing >= bytes {
 						t.Fatalf("a burst of %d bytes goes on after %d", bytes, writing)
 					}
@@ -70,8 +72,6 @@ func TestQueueKeepsTheLatest(t *testing.T) {
 					t.Fatalf("%d of %d bytes taken, and %d messages wait", writing, bytes,
 						len(urgent)+len(rest))
 				}
-			case 8:
-				q.writing, writing = 0, 0
 			case 9:
 				if n := q.clear(); n != len(urgent)+len(rest) {
 					t.Fatalf("%d messages cleared of %d", n, len(urgent)+len(rest))
@@ -82,32 +82,11 @@ func TestQueueKeepsTheLatest(t *testing.T) {
 				t.Fatalf("%d dropped, want %d", dropped, gone)
 			}
 			if q.len() != len(urgent)+len(rest) ||
-				q.bytes() != weigh(urgent)+weigh(rest)+writing {
+				q.bytes() != weigh(urgent)+weigh(rest) {
 				t.Fatalf("%d messages of %d bytes wait", q.len(), q.bytes())
 			}
 		}
 	})
-}
-
-// A message that depends on earlier entries keeps its place. Others are sent first.
-func TestWhatIsUrgent(t *testing.T) {
-	for _, body := range []raft.Body{
-		raft.Heartbeat{}, raft.HeartbeatReply{}, raft.AppendReply{}, raft.RequestVote{},
-		raft.VoteReply{}, raft.TimeoutNow{}, raft.SnapshotReply{},
-	} {
-		if !urgent(wire.Message{Raft: &raft.Message{Body: body}}) {
-			t.Errorf("%T waits its turn", body)
-		}
-	}
-	for _, m := range []wire.Message{
-		{Raft: &raft.Message{Body: raft.AppendEntries{}}},
-		{Raft: &raft.Message{Body: raft.InstallSnapshot{}}},
-		{Peer: api.Forward{}}, {Peer: api.Refusal{}}, {Peer: api.ReadAsk{}},
-	} {
-		if urgent(m) {
-			t.Errorf("%v goes ahead of what was sent before it", m)
-		}
-	}
 }
 
 // A short queue uses little memory, however much has gone through it.
@@ -117,11 +96,11 @@ func TestQueueLetsGo(t *testing.T) {
 	for range 10_000 {
 		q.push(small, 1000, 1000)
 	}
-	if n := cap(q.rest.waiting); n > 100 {
+	if n := cap(q.bulk.waiting); n > 100 {
 		t.Errorf("room for %d messages is held for %d", n, q.len())
 	}
 	q.clear()
-	if q.rest.waiting != nil || q.bytes() != 0 {
+	if q.bulk.waiting != nil || q.bytes() != 0 {
 		t.Errorf("%d bytes are held after a break", q.bytes())
 	}
 }

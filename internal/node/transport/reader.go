@@ -2,7 +2,9 @@ package transport
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -17,16 +19,40 @@ type reader struct {
 	buffer  *bufio.Reader
 	scratch []byte
 
+	watch     *entryWatch // nil if the link has a single connection
+	isControl bool        // it reads the control connection of a link with two
+
 	loans uint64        // how often a goroutine was lent
 	loan  atomic.Uint64 // the number of the loan in progress; 0 while a goroutine reads
 	seen  uint64        // the loan that Reclaim saw last; guarded by peer.mu
+}
+
+func (p *peer) newReader(l *link, input io.Reader) *reader {
+	return &reader{
+		peer: p, link: l, buffer: bufio.NewReaderSize(input, readBuffer),
+		scratch: make([]byte, 0, handshakeBuffer),
+	}
+}
+
+// newReaderPair returns the readers of a link with two connections.
+func (p *peer) newReaderPair(l *link, controlInput, entryInput io.Reader) []*reader {
+	watch := newEntryWatch(p.t.config.Election)
+	entries := p.newReader(l, watchedInput{entryInput, watch})
+	entries.watch = watch
+	control := p.newReader(l, controlInput)
+	control.watch = watch
+	control.isControl = true
+	return []*reader{entries, control}
 }
 
 // run passes on what arrives, until the connection fails or another goroutine has taken over.
 func (r *reader) run() {
 	p := r.peer
 	for {
-		batch, size, err := p.readBatch(r.buffer, r.scratch)
+		batch, size, err := r.readBatch()
+		if err == nil {
+			batch, err = r.checkProgress(batch)
+		}
 		if len(batch) > 0 {
 			p.mu.Lock()
 			p.counters.receivedFrames += uint64(len(batch))
@@ -49,6 +75,27 @@ func (r *reader) run() {
 	}
 }
 
+// checkProgress counts a batch of the entry connection, or holds back one of the control connection
+// while the entry connection is stalled. It returns the messages to deliver.
+func (r *reader) checkProgress(batch []wire.Message) ([]wire.Message, error) {
+	p := r.peer
+	switch {
+	case r.isControl:
+		// The sender gives up after the WriteTimeout, and cannot name the cause.
+		err := r.watch.awaitProgress(r.link, p.t.config.WriteTimeout*4/5)
+		if errors.Is(err, errStalled) {
+			p.t.warn("stalled", p.id, "small messages from a peer arrive, but its entries do not; check "+
+				"the MTU, and the firewalls between the nodes", "peer", p.id)
+		}
+		if err != nil {
+			return nil, err
+		}
+	case r.watch != nil:
+		r.watch.onMessages(len(batch))
+	}
+	return batch, nil
+}
+
 // Reclaim starts a new goroutine for each connection whose goroutine has been in Config.Borrow
 // since the previous call. Call it periodically: Borrow then delays a peer's messages by at most
 // two periods.
@@ -61,32 +108,36 @@ func (t *Transport) Reclaim() {
 	for _, p := range t.peers {
 		p.mu.Lock()
 		if p.in != nil {
-			r := p.in.reader
-			loan := r.loan.Load()
-			if loan != 0 && loan == r.seen && r.loan.CompareAndSwap(loan, 0) {
-				t.running.Go(r.run)
+			for _, r := range p.in.readers {
+				r.reclaim()
 			}
-			r.seen = loan
 		}
 		p.mu.Unlock()
 	}
 }
 
-// readBatch waits for one message, and also returns all that have arrived after it. A message that
-// refers to the memory of its frame gets a frame of its own; the others share scratch.
-func (p *peer) readBatch(r *bufio.Reader, scratch []byte) ([]wire.Message, int, error) {
-	var batch []wire.Message
-	size := 0
-	for {
-		buf := scratch
-		if head, err := r.Peek(wire.HeaderBytes + 2); err == nil &&
-			wire.Aliases(head[wire.HeaderBytes:]) {
-			buf = nil
-		}
-		body, err := wire.ReadFrame(r, p.t.config.MaxFrameBytes, buf)
+// reclaim is Reclaim for one connection. The caller holds peer.mu.
+func (r *reader) reclaim() {
+	loan := r.loan.Load()
+	if loan != 0 && loan == r.seen && r.loan.CompareAndSwap(loan, 0) {
+		r.peer.t.running.Go(r.run)
+	}
+	r.seen = loan
+}
+
+// readBatch waits for one message, and also returns all that have arrived after it.
+func (r *reader) readBatch() (batch []wire.Message, size int, err error) {
+	p := r.peer
+	for len(batch) == 0 || r.hasFrame() {
+		body, err := r.readFrame()
 		if err != nil {
 			p.t.countBad(err)
 			return batch, size, err
+		}
+		size += wire.HeaderBytes + len(body)
+		if sent, isTally := wire.DecodeTally(body); isTally && r.isControl {
+			r.watch.onTally(sent)
+			continue
 		}
 		m, err := wire.DecodeMessage(body)
 		if err == nil {
@@ -97,12 +148,26 @@ func (p *peer) readBatch(r *bufio.Reader, scratch []byte) ([]wire.Message, int, 
 			return batch, size, err
 		}
 		batch = append(batch, m)
-		size += wire.HeaderBytes + len(body)
-		head, _ := r.Peek(min(r.Buffered(), wire.HeaderBytes))
-		if len(head) < wire.HeaderBytes || wire.FrameBytes(head) > r.Buffered() {
-			return batch, size, nil
-		}
 	}
+	return batch, size, nil
+}
+
+// readFrame returns the body of the next frame. A message that refers to the memory of its frame
+// gets a frame of its own; the others share scratch.
+func (r *reader) readFrame() ([]byte, error) {
+	buf := r.scratch
+	head, err := r.buffer.Peek(wire.HeaderBytes + 2)
+	if err == nil && wire.Aliases(head[wire.HeaderBytes:]) {
+		buf = nil
+	}
+	return wire.ReadFrame(r.buffer, r.peer.t.config.MaxFrameBytes, buf)
+}
+
+// hasFrame reports whether a whole frame can be read without waiting.
+func (r *reader) hasFrame() bool {
+	buffered := r.buffer.Buffered()
+	head, _ := r.buffer.Peek(min(buffered, wire.HeaderBytes))
+	return len(head) == wire.HeaderBytes && wire.FrameBytes(head) <= buffered
 }
 
 // addressed returns an error for a raft message with another sender or receiver than the two ends

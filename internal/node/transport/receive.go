@@ -58,7 +58,7 @@ func (r *receiving) turn(l *link) (end func()) {
 // receiveShip is one accepted connection that carries a snapshot.
 func (p *peer) receiveShip(l *link, r *bufio.Reader) {
 	defer l.close()
-	if !p.track(l) {
+	if p.t.config.Accept == nil || !p.track(l) {
 		return
 	}
 	defer p.untrack(l)

@@ -1,10 +1,11 @@
 package transport
 
 import (
-	"context"
 	"errors"
+	"net"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -18,26 +19,34 @@ const maxDirectBytes = 128 << 10
 const maxCopiedBytes = 1 << 20
 
 // sender writes messages to an established connection. If nothing is queued, the caller of Send
-// writes as much as the socket takes without blocking. All else is left to the dialer's goroutine.
-//
-// Its fields belong to the dialer's goroutine while peer.queue.writing is not 0, and are guarded by
-// peer.mu otherwise.
+// writes as much as the socket takes without blocking. All else is left to the sender's goroutine.
 type sender struct {
 	peer    *peer
 	link    *link
+	conn    net.Conn
 	socket  *sockets.Conn // nil if the connection cannot be written without blocking
 	write   writeFunc     // encrypts, if the connection has TLS, and calls toSocket
-	frames  []byte
-	written int // the bytes of the frames that were written last
+	lanes   []*lane       // of the peer's queue, whose messages it carries
+	entries *sender       // set at a control connection: the sender of its entry connection
+	wake    chan struct{} // something is queued
 
-	direct bool   // the caller of Send is writing
-	unsent []byte // the rest of a direct write, encrypted already
+	throttled atomic.Bool   // the receiver's window was closed a moment ago: see watch
+	begun     atomic.Uint64 // the messages whose write has begun
+
+	// writing is the bytes that the goroutine has taken, and not yet written. peer.mu guards it. The
+	// fields below belong to the goroutine while it is not 0, and are guarded by peer.mu otherwise.
+	writing int
+	frames  []byte
+	written int    // the bytes of the frames that were written last
+	tally   uint64 // the last count of the entry connection that this one has carried
+	direct  bool   // the caller of Send is writing
+	unsent  []byte // the rest of a direct write, encrypted already
 }
 
-func newSender(p *peer, l *link) *sender {
-	s := &sender{peer: p, link: l}
-	s.socket, _ = sockets.Wrap(socketOf(l.conn)).(*sockets.Conn)
-	s.write = writerOf(l.conn, s.toSocket)
+func newSender(p *peer, l *link, conn net.Conn, lanes ...*lane) *sender {
+	s := &sender{peer: p, link: l, conn: conn, lanes: lanes, wake: make(chan struct{}, 1)}
+	s.socket, _ = sockets.Wrap(socketOf(conn)).(*sockets.Conn)
+	s.write = writerOf(conn, s.toSocket)
 	return s
 }
 
@@ -57,7 +66,7 @@ func (s *sender) toSocket(b []byte) (int, error) {
 // to be sent before them. The caller holds peer.mu.
 func (s *sender) sendDirect(messages []wire.Message) bool {
 	p := s.peer
-	if s.socket == nil || p.queue.bytes() > 0 || len(s.unsent) > 0 || p.silent() {
+	if s.socket == nil || s.isBusy() || p.silent() {
 		return false
 	}
 	bytes := 0
@@ -71,17 +80,37 @@ func (s *sender) sendDirect(messages []wire.Message) bool {
 	err := s.writeFrames(messages)
 	s.direct = false
 	if err != nil {
-		return false // TLS has failed for good: the dialer's goroutine gets the same error
+		return false // TLS has failed for good: the sender's goroutine gets the same error
 	}
 	s.count(len(messages))
 	if len(s.unsent) > 0 {
-		signal(p.wake)
+		signal(s.wake)
 	}
 	return true
 }
 
+// isBusy reports whether earlier messages are still to be written. The caller holds peer.mu.
+func (s *sender) isBusy() bool {
+	isWaiting := func(l *lane) bool { return len(l.waiting) > 0 }
+	return s.writing > 0 || len(s.unsent) > 0 || slices.ContainsFunc(s.lanes, isWaiting)
+}
+
+// appendTally reports the count of the entry connection, if it has changed; see wire.EntryWatch.
+func (s *sender) appendTally(frames []byte) []byte {
+	if s.entries == nil || s.entries.begun.Load() == s.tally {
+		return frames
+	}
+	s.tally = s.entries.begun.Load()
+	return wire.AppendTallyFrame(frames, s.tally)
+}
+
 func (s *sender) writeFrames(messages []wire.Message) error {
-	s.frames, s.written = s.frames[:0], 0
+	s.written = 0
+	if len(messages) == 0 {
+		return nil
+	}
+	s.begun.Add(uint64(len(messages)))
+	s.frames = s.appendTally(s.frames[:0])
 	for i, m := range messages {
 		var tail []byte
 		s.frames, tail = wire.AppendFrameHead(s.frames, m, maxCopiedBytes)
@@ -108,23 +137,18 @@ func (s *sender) count(frames int) {
 	s.peer.counters.sentBytes += uint64(s.written)
 }
 
-// run sends what is queued, a burst in one write, until the connection breaks or ctx ends.
-func (s *sender) run(ctx context.Context) {
+// run sends what is queued, a burst in one write, until the link ends.
+func (s *sender) run() {
 	p, l := s.peer, s.link
-	stop := context.AfterFunc(ctx, l.close)
-	defer stop()
-	defer func() {
-		l.close()
-		p.mu.Lock()
-		p.queue.writing = 0
-		p.mu.Unlock()
-	}()
-	p.t.running.Go(func() { p.watch(l) })
 	var messages []wire.Message
 	for {
 		p.mu.Lock()
-		messages = p.queue.take(messages[:0], burstBytes)
-		p.queue.writing += len(s.unsent)
+		if p.out != l { // the queue belongs to the next link
+			p.mu.Unlock()
+			return
+		}
+		messages, s.writing = take(messages[:0], s.lanes, burstBytes)
+		s.writing += len(s.unsent)
 		idle := len(messages)+len(s.unsent) == 0
 		if idle && cap(s.frames) > keepBytes {
 			s.frames = nil
@@ -132,7 +156,7 @@ func (s *sender) run(ctx context.Context) {
 		p.mu.Unlock()
 		if idle {
 			select {
-			case <-p.wake:
+			case <-s.wake:
 				continue
 			case <-l.broken:
 				return
@@ -159,7 +183,7 @@ func (s *sender) writeBurst(messages []wire.Message) error {
 	p := s.peer
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue.writing = 0
+	s.writing = 0
 	s.count(len(messages))
 	if p.silent() {
 		return errSilent
@@ -167,18 +191,57 @@ func (s *sender) writeBurst(messages []wire.Message) error {
 	return nil
 }
 
-// writeAll writes b to the link's socket, for as long as the socket takes any bytes of it.
+// writeAll writes b to the socket, for as long as the socket takes any bytes of it.
 func (s *sender) writeAll(b []byte) (written int, err error) {
-	p, socket := s.peer, socketOf(s.link.conn)
+	p, socket := s.peer, socketOf(s.conn)
 	for moved := time.Now(); len(b) > 0; {
 		socket.SetWriteDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
 		n, err := socket.Write(b[written:])
 		if written += n; n > 0 && err != nil {
 			moved = time.Now()
 		}
-		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(moved) >= p.stallLimit(s.link) {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(moved) >= s.stallLimit() {
 			return written, err
 		}
 	}
 	return 0, nil
+}
+
+// stallLimit returns how long a connection may take no data.
+func (s *sender) stallLimit() time.Duration {
+	if s.throttled.Load() {
+		return throttledTimeouts * s.peer.t.config.WriteTimeout
+	}
+	return s.peer.t.config.WriteTimeout
+}
+
+// watch reads from a connection on which nothing should arrive. So it notices a broken connection
+// before the next write does.
+//
+// It also notices a closed window. A slow proxy opens its window in large steps, many seconds
+// apart, and the system would close the connection as if the peer were unreachable.
+func (s *sender) watch() {
+	p := s.peer
+	socket := socketOf(s.conn) // a read of TLS could write an alert, and only the sender may write
+	tcp, _ := socket.(*net.TCPConn)
+	var b [1]byte
+	for wasClosed := false; ; {
+		if tcp != nil {
+			tcp.SetReadDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
+		}
+		_, err := socket.Read(b[:])
+		if err == nil {
+			p.t.counters.badFrames.Add(1)
+			err = errors.New("the peer sent unexpected data on a one-way connection")
+		}
+		if tcp == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
+			p.breaks(s.link, err)
+			return
+		}
+		closed := sockets.WindowClosed(tcp)
+		if throttled := closed || wasClosed; s.throttled.Swap(throttled) != throttled {
+			sockets.LimitUnacked(tcp, s.stallLimit()) // tune has logged it if this cannot work
+		}
+		wasClosed = closed
+	}
 }

@@ -65,6 +65,9 @@ func (t *Transport) Ship(ctx context.Context, to raft.NodeID, s Shipment) error 
 func (p *peer) ship(ctx context.Context, s Shipment) error {
 	p.mu.Lock()
 	address, dialled := p.address, p.cancel != nil
+	if p.out != nil {
+		address = p.out.address
+	}
 	p.mu.Unlock()
 	if !dialled {
 		return errors.New("the peer's address is unknown")
@@ -75,7 +78,7 @@ func (p *peer) ship(ctx context.Context, s Shipment) error {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	shaken, err := p.t.shake(conn, p.id, wire.FeatureShip)
+	shaken, err := p.t.shake(conn, p.id, purpose{features: wire.FeatureShip})
 	if err != nil {
 		return err
 	}

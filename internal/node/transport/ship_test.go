@@ -130,7 +130,7 @@ func (w *wires) set(rule func(int64, []byte) bool) {
 
 func (w *wires) use(c *Config) {
 	c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := dialTCP(ctx, address)
+		conn, err := newResolver(ctx).dial(ctx, address)
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if err == nil && w.rule != nil {
@@ -387,7 +387,7 @@ func TestShipNothingMoves(t *testing.T) {
 		t.Fatal(err)
 	}
 	x := newStranger(t, silent)
-	hello := newHost(t, 2).hello
+	hello := strangerHello(t, 2)
 	hello.Protocol, hello.To, hello.Features = wire.Protocol, 1, wire.FeatureShip
 	x.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{Hello: hello}))
 	x.say(wire.AppendShipFrame(nil, wire.ShipHave{}))
@@ -427,7 +427,7 @@ func TestShipRefused(t *testing.T) {
 func dialShip(h *host, s Shipment) *stranger {
 	h.t.Helper()
 	x := call(h)
-	hello := newHost(h.t, 3).hello
+	hello := strangerHello(h.t, 3)
 	hello.Protocol, hello.To, hello.Features = wire.Protocol, h.hello.Node, wire.FeatureShip
 	if r := x.introduce(hello); r.Hello.Features&wire.FeatureShip == 0 {
 		h.t.Fatalf("%+v", r)

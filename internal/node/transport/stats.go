@@ -91,6 +91,8 @@ func (p *peer) stats() PeerStats {
 	}
 	if p.out == nil {
 		s.Refusal = p.refusal
+	} else {
+		s.QueuedBytes += p.out.writingBytes()
 	}
 	return s
 }

@@ -1,19 +1,19 @@
 // Package transport carries wire.Messages between nodes over TCP, or over the connections of a
 // program that embeds a node (see AdaptDial).
 //
-// Two nodes have two connections for messages, one in each direction. The dialer sends a Hello. The
-// acceptor answers with its verdict and its own Hello, and the dialer answers with its verdict.
-// After that the dialer only sends and the acceptor only receives. No other message is accepted
-// before both agree, so a node of another cluster, or one with an emptied directory, cannot send a
-// term or a vote.
+// Two nodes have a link for messages in each direction. A link is a control connection and an entry
+// connection (link.go), or a single connection with a node of release 0.7 or older. On each, the
+// dialer sends a Hello. The acceptor answers with its verdict and its own Hello, and the dialer
+// answers with its verdict. After that the dialer only sends and the acceptor only receives. No
+// other message is accepted before both agree, so a node of another cluster, or one with an emptied
+// directory, cannot send a term or a vote.
 //
 // With a Security, a TLS handshake in which both sides show a certificate comes before the Hello.
 //
 // Messages may be lost, as raft allows: if there is no connection, if a peer is too slow and its
 // queue is full, or if a connection breaks. They are never changed, and a connection never repeats
-// them. It keeps their order, except that raft messages without entries (heartbeats, votes,
-// acknowledgements) are sent first, so that they need not wait for megabytes of entries. All queues
-// have a limit.
+// them. Bulk messages (wire.IsBulk) keep their order, and so do the others, but either kind may
+// overtake the other. All queues have a limit.
 //
 // A snapshot has a connection of its own, so that it never delays a heartbeat: see Ship.
 //
@@ -69,13 +69,23 @@ type Config struct {
 	// the work that the messages cause. If it can block, call Reclaim periodically. It may be nil.
 	Borrow func()
 
-	// Missed is called after each dial that has not led to a connection. answer is the hello of the
-	// node at that address, or zero if none has answered. It may be nil.
+	// Missed is called after each dial that has not led to a connection, and once during a dial that
+	// takes long. answer is the hello of the node at that address, or zero if none has answered. It
+	// may be nil.
 	Missed func(id raft.NodeID, address string, answer wire.Hello)
 
 	// CalledFrom is called after Handler.Met for a peer that has dialed over TCP. address has the
 	// connection's source host, and the port that the peer advertises. It may be nil.
 	CalledFrom func(id raft.NodeID, address string)
+
+	// Reached is called after Handler.Met for a peer that this node has dialed at an address. remote
+	// is where that connection ends. It may be nil.
+	Reached func(id raft.NodeID, address string, remote net.Addr)
+
+	// Routes returns wire.Hello.Routes, for a node that asks who this one is. It may be nil.
+	Routes func() string
+
+	Election time.Duration // the shortest election timeout, 300 ms; see wire.EntryWatch
 
 	MaxQueueBytes    int           // waiting for one peer, 64 MiB; then the oldest are dropped
 	MaxFrameBytes    int           // of one message, 64 MiB; a larger one cannot be sent
@@ -128,6 +138,8 @@ type Transport struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	pending  handshakes
+	pairs    pairs
+	resolver *resolver // nil with Config.Dial
 	inbound  receiving // of snapshots
 	counters counters
 
@@ -140,6 +152,7 @@ type Transport struct {
 
 // Start listens, and accepts from then on. The error is that of listening.
 func Start(c Config, h Handler) (*Transport, error) {
+	setDefault(&c.Election, 300*time.Millisecond)
 	setDefault(&c.MaxQueueBytes, 64<<20)
 	setDefault(&c.MaxFrameBytes, 64<<20)
 	setDefault(&c.WriteTimeout, 5*time.Second)
@@ -154,9 +167,6 @@ func Start(c Config, h Handler) (*Transport, error) {
 	if c.Borrow == nil {
 		c.Borrow = func() {}
 	}
-	if c.Dial == nil {
-		c.Dial = dialTCP
-	}
 	if c.Listener == nil {
 		l, err := net.Listen("tcp", c.Listen)
 		if err != nil {
@@ -170,6 +180,10 @@ func Start(c Config, h Handler) (*Transport, error) {
 	}
 	t.SetNode(c.Hello().Node)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	if c.Dial == nil {
+		t.resolver = newResolver(t.ctx)
+		t.config.Dial = t.resolver.dial
+	}
 	t.running.Go(t.accept)
 	return t, nil
 }

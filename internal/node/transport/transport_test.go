@@ -21,6 +21,7 @@ func TestTwoTalk(t *testing.T) {
 	meet(a, b)
 	said := []wire.Message{
 		beat(1, 2, 7),
+		{Peer: api.ReadAsk{ID: 8}},
 		{Raft: &raft.Message{From: 1, To: 2, Term: 3, Body: raft.AppendEntries{
 			PrevLogIndex: 4,
 			Entries: []raft.Entry{
@@ -28,11 +29,14 @@ func TestTwoTalk(t *testing.T) {
 			},
 		}}},
 		{Peer: api.Forward{Batch: []byte("batch")}},
-		{Peer: api.ReadAsk{ID: 8}},
 	}
 	a.tr.Send(2, said)
 	b.await("all of it", func() bool { return len(b.received[1]) == len(said) })
-	if diff := cmp.Diff(said, b.told().received[1]); diff != "" {
+	// Each connection keeps its order.
+	control := slices.DeleteFunc(slices.Clone(b.told().received[1]), wire.IsBulk)
+	isControl := func(m wire.Message) bool { return !wire.IsBulk(m) }
+	bulk := slices.DeleteFunc(slices.Clone(b.told().received[1]), isControl)
+	if diff := cmp.Diff(said, append(control, bulk...)); diff != "" {
 		t.Errorf("(-sent +got):\n%s", diff)
 	}
 	b.tr.Send(1, []wire.Message{beat(2, 1, 9)})
@@ -134,7 +138,7 @@ func TestLargestFrame(t *testing.T) {
 	a.tr.Send(2, []wire.Message{
 		{Peer: api.Forward{Batch: append(slices.Clone(largest), 'y')}}, // cannot be sent
 		{Peer: api.Forward{Batch: largest}},
-		{Peer: api.ReadAsk{ID: 1}},
+		{Peer: api.BatchAsk{ID: 1}},
 	})
 	b.await("two messages", func() bool { return len(b.received[1]) == 2 })
 	got, ok := b.told().received[1][0].Peer.(api.Forward)

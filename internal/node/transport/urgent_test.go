@@ -7,16 +7,18 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 
-// jammed returns two hosts over pipes, which have no buffers. The second host accepts no message
-// until free is called.
+// jammed returns two hosts with a single connection over a pipe, which has no buffer.
+// The second host accepts no message until free is called.
 func jammed(t *testing.T) (from, to *host, free func()) {
 	here, there := newPipes(), newPipes()
 	gate := make(chan struct{})
 	from, to = newHost(t, 1), newHost(t, 2)
+	to.hello.Knows = api.EntryConnectionSince - 1
 	to.receive = func(id raft.NodeID, ms []wire.Message) {
 		<-gate
 		to.note(func() { to.received[id] = append(to.received[id], ms...) })

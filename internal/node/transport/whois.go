@@ -10,7 +10,7 @@ import (
 // WhoIs asks the node at a peer address for its hello. The question contains nothing about this
 // node and changes nothing. A node with a damaged data directory finds the others in this way.
 func (s *Security) WhoIs(ctx context.Context, address string) (wire.Hello, error) {
-	return s.whoIs(ctx, dialTCP, address)
+	return s.whoIs(ctx, newResolver(ctx).dial, address)
 }
 
 // WhoIs is like Security.WhoIs, with the transport's own Dial and Security.
