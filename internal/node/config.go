@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node/backup"
@@ -29,8 +30,8 @@ const (
 	maxFrameBytes = 64 << 20
 	maxEntryBytes = 4 << 20
 
-	// What is under way to one peer. It shares a connection, and in the end a disk, with what must
-	// not wait, so a message is small, and all are no more than a fast disk syncs in a heartbeat.
+	// What is under way to one peer. It shares a link, and in the end a disk, with what must not
+	// wait, so a message is small, and all are no more than a fast disk syncs in a heartbeat.
 	maxAppendBytes   = 256 << 10
 	maxAppends       = 64
 	maxInflightBytes = 2 * maxEntryBytes
@@ -58,6 +59,9 @@ type Config struct {
 	AdvertisePeer string       // what others are told; the listen address when empty
 	AdvertiseHTTP string
 	AdvertiseRESP string
+	// AddressSource is that of AdvertisePeer. Unless it is stated, a member advertises the entry of
+	// Hints at which it answers.
+	AddressSource membership.AddressSource
 	// Dial, if not nil, opens every connection to a peer, and a peer address may be any string.
 	Dial transport.DialFunc
 	// AdvertiseSentinel is the address of the port that is only a sentinel, if there is one.

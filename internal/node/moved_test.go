@@ -2,13 +2,16 @@ package node
 
 import (
 	"net"
+	"slices"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // move has a node start at another address next time. Nobody's --cluster names that.
@@ -148,5 +151,62 @@ func TestMovedBehindAStaleName(t *testing.T) {
 	poll.Eventually(t, "the log has the advertised address", func() bool {
 		held, _ := members.RosterOf(c.Nodes[id].member.seen.Load().status.Members).Holder(id)
 		return held.Peer == config.AdvertisePeer
+	})
+}
+
+// All nodes move, and each assumes that another node's entry of the list is its own.
+func TestMovedInAnyOrder(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.Start(1, 2, 3)
+		do(t, c.Nodes[c.Leader()], "before")
+		var entries []string
+		for id := uint64(1); id <= 3; id++ {
+			c.shutDown(id)
+			c.move(id)
+			entries = append(entries, c.configs[id].PeerListener.Addr().String())
+		}
+		for id, config := range c.configs {
+			config.Cluster = nil
+			config.Hints = entries
+			config.AdvertisePeer = entries[id%3]
+			config.AddressSource = membership.AddressGuessed
+			c.configs[id] = config
+		}
+		c.Start(1, 2, 3)
+		c.connected()
+		poll.Eventually(t, "the log has the entry at which each node answers", func() bool {
+			var recorded []string
+			for _, e := range members.RosterOf(c.Nodes[1].member.seen.Load().status.Members) {
+				recorded = append(recorded, e.Peer)
+			}
+			return slices.Equal(recorded, entries)
+		})
+	})
+}
+
+// Two followers move, and keep advertising addresses that no longer lead to them. Only the leader
+// learns where they are, as it would from their calls over TCP.
+func TestMovedFindEachOtherThroughAThird(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.Start(1, 2, 3)
+		leader := c.Leader()
+		for id := uint64(1); id <= 3; id++ {
+			if id == leader {
+				continue
+			}
+			c.shutDown(id)
+			c.move(id)
+			config := c.configs[id]
+			config.AdvertisePeer = config.Cluster[id]
+			c.configs[id] = config
+			c.Nodes[leader].withMembership(func(m *membership.Membership) {
+				m.CalledFrom(raft.NodeID(id), config.PeerListener.Addr().String())
+			})
+			c.Start(id)
+			c.Leader()
+		}
+		c.connected()
 	})
 }

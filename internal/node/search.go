@@ -1,10 +1,12 @@
 package node
 
 import (
+	"net"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -24,6 +26,21 @@ func (n *Node) calledFrom(id raft.NodeID, address string) {
 	}
 }
 
+// reached takes a dial that has succeeded. Peers are told the IP address, because a name may
+// resolve differently for them. Only a program's own Dial knows what its addresses mean.
+func (n *Node) reached(id raft.NodeID, address string, remote net.Addr) {
+	if n.config.Dial == nil {
+		address = remote.String()
+	}
+	n.withMembership(func(m *membership.Membership) { m.Reached(id, address) })
+}
+
+// routes returns where this node reaches its peers.
+func (n *Node) routes() (routes string) {
+	n.withMembership(func(m *membership.Membership) { routes = m.Routes() })
+	return routes
+}
+
 // inquire asks a hint who is there, after the inquiry's delay.
 func (n *Node) inquire(q membership.Inquiry) {
 	select {
@@ -31,6 +48,10 @@ func (n *Node) inquire(q membership.Inquiry) {
 	case <-n.ending:
 		return
 	}
-	answer, _, _ := n.peers.Identify(q.Address, inquiryTimeout)
+	timeout := inquiryTimeout
+	if n.config.Dial != nil { // its look-up cannot be timed apart
+		timeout += transport.SlowLookUp
+	}
+	answer, _, _ := n.peers.Identify(q.Address, timeout)
 	n.withMembership(func(m *membership.Membership) { m.Inquired(q.Address, answer) })
 }

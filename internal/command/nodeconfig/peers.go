@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/core/membership"
 )
 
 // setPeers sets the peer addresses: those of the other nodes, the one at which this node listens,
@@ -29,11 +30,28 @@ func (p *Plan) setPeers() error {
 		return err
 	}
 	p.Config.Node.Hints = p.list.addresses()
+	p.Config.Node.AddressSource = p.addressSource()
 	p.Config.Node.Cluster = p.clusterByID(own)
 	if p.me.joins {
 		return p.setJoin(own)
 	}
 	return nil
+}
+
+// addressSource returns how far the node can trust the address that it advertises. Only a member
+// checks that address.
+func (p *Plan) addressSource() membership.AddressSource {
+	in, me, c := p.input, &p.me, &p.Config.Node
+	isNamed := in.Advertise != "" || in.hasIDs() || me.host.key() != 0
+	isListenAddress := in.Listener == nil && in.Dial == nil && !everywhere(c.PeerListen)
+	isListed := p.list.find(c.AdvertisePeer) != 0
+	switch {
+	case !me.record.isMember || len(p.list) < 2 || isNamed || isListenAddress:
+		return membership.AddressStated
+	case c.AdvertisePeer == me.record.recorded(me.id) && (isListed || me.joins):
+		return membership.AddressRecorded
+	}
+	return membership.AddressGuessed
 }
 
 // clusterByID returns the peer addresses by node ID, or nil if the list of a joining node has no

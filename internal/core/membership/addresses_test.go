@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -65,7 +66,7 @@ func TestSearchUsesAHintOnlyForAMember(t *testing.T) {
 	m.Effects()
 	m.Missed(2, "old:2", wire.Hello{})
 	m.Missed(3, "old:3", wire.Hello{})
-	if got := inquired(m); !slices.Equal(got, []string{"x", "y"}) {
+	if got := inquired(m); !slices.Equal(got, []string{"x", "new:1", "y"}) {
 		t.Errorf("the node asks %q", got)
 	}
 	otherCluster, emptied := helloOf(m, 2, "x"), helloOf(m, 2, "x")
@@ -100,7 +101,7 @@ func TestSearchTriesTheSourceAddress(t *testing.T) {
 	m.Met(2, helloOf(m, 3, "old:3"))
 	m.CalledFrom(2, "source:2")
 	m.Missed(2, "old:2", wire.Hello{})
-	if got := inquired(m); !slices.Equal(got, []string{"source:2"}) {
+	if got := inquired(m); !slices.Equal(got, []string{"old:3", "source:2"}) {
 		t.Errorf("the node asks %q", got)
 	}
 	m.Inquired("source:2", helloOf(m, 2, "old:2"))
@@ -109,6 +110,61 @@ func TestSearchTriesTheSourceAddress(t *testing.T) {
 	wantAt(t, m, 2, "old:2", "after a miss there")
 	m.Missed(2, "old:2", wire.Hello{})
 	wantAt(t, m, 2, "source:2", "after a miss at both")
+}
+
+func TestSearchAsksPeersWhereTheyReachAMember(t *testing.T) {
+	m := restarted(Config{Hello: wire.Hello{Knows: api.ClusterVersion}})
+	m.Met(2, helloOf(m, 3, "old:3"))
+	m.Reached(3, "ip:3")
+	if got := m.Routes(); got != `{"3":"ip:3"}` {
+		t.Errorf("the node tells %s", got)
+	}
+	m.Missed(2, "old:2", wire.Hello{})
+	if got := inquired(m); !slices.Equal(got, []string{"ip:3"}) {
+		t.Errorf("the node asks %q", got)
+	}
+	third := helloOf(m, 3, "old:3")
+	third.Routes = `{"1":"ip:1","2":"ip:2"}`
+	stranger := third
+	stranger.Cluster = who("f")
+	m.Inquired("ip:3", stranger)
+	if got := inquired(m); len(got) > 0 {
+		t.Errorf("after a stranger's answer, the node asks %q", got)
+	}
+	m.Inquired("ip:3", third)
+	if got := inquired(m); !slices.Equal(got, []string{"ip:2"}) {
+		t.Errorf("after a member's answer, the node asks %q", got)
+	}
+	wantAt(t, m, 2, "old:2", "before it has answered")
+	m.Inquired("ip:2", helloOf(m, 2, "old:2"))
+	wantAt(t, m, 2, "ip:2", "after its answer")
+}
+
+func TestOwnAddressFollowsTheAnswers(t *testing.T) {
+	for name, c := range map[string]struct {
+		source        AddressSource
+		isOtherAtOwn  bool
+		want, wantURL string
+	}{
+		"a guess without an answer":    {AddressGuessed, false, "b:1", "https://b:2"},
+		"a swap with another member":   {AddressRecorded, true, "b:1", "https://b:2"},
+		"a recorded name that is dead": {AddressRecorded, false, "a:1", "https://a:2"},
+		"a stated address":             {AddressStated, true, "a:1", "https://a:2"},
+	} {
+		m := restarted(Config{
+			Hello: wire.Hello{Peer: "a:1", HTTP: "https://a:2", RESP: "aa:3"}, Hints: []string{"a:1", "b:1"},
+			AddressSource: c.source,
+		})
+		var atOwn wire.Hello
+		if c.isOtherAtOwn {
+			atOwn = helloOf(m, 2, "b:1")
+		}
+		m.Inquired("b:1", m.Hello())
+		m.Inquired("a:1", atOwn)
+		if h := m.Hello(); h.Peer != c.want || h.HTTP != c.wantURL || h.RESP != "aa:3" {
+			t.Errorf("%s: the node advertises %s, %s and %s", name, h.Peer, h.HTTP, h.RESP)
+		}
+	}
 }
 
 // A tunnel in --cluster is used although the recorded address may be reachable too.

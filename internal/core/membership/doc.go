@@ -35,7 +35,8 @@
 //
 //   - All checks of a handshake, in their order (handshake.go: Check).
 //   - Where a member can be reached (addresses.go: locate), and the search for one that has moved
-//     (addresses.go: Missed).
+//     (search.go: Missed).
+//   - Which entry of --cluster a member advertises after a move (ownaddress.go: correctOwnAddress).
 //   - Founders that discover each other, and agree on their list (founding.go: Propose).
 //   - Why two nodes with one ID form no second cluster (lineup.go: agreeOnLineup).
 //   - Keeping copies of a directory apart (incarnation.go).

@@ -22,7 +22,7 @@ type Membership struct {
 	saving   *storage.Identity // the identity of Effects.Save, until Saved
 	contacts []*contact        // ascending by node ID
 
-	inquiries    map[string]bool // the hints that have been asked; true until the answer
+	hints        hints
 	foreignCalls foreignCalls
 
 	// At most one of these is set. A member whose log is open has none.
@@ -58,6 +58,8 @@ type Config struct {
 	ElectionMs  uint64
 	Random      uint32 // drawn at each start; see members.Derive
 	HasPosition bool   // its program has started with the database of some cluster
+
+	AddressSource AddressSource // of Hello.Peer
 }
 
 // Effects is what the node must do, in the order of the fields.
@@ -87,8 +89,9 @@ func New(opened storage.Startup, c Config) *Membership {
 	m := &Membership{
 		config: c, identity: id, stored: id.Incarnation, repair: opened.Repair, left: id.Removed != "",
 		applied: members.ConfigurationOf(members.First(id)), rules: members.RulesOf(0),
-		outages: health.OutageLog{ElectionMs: c.ElectionMs}, inquiries: make(map[string]bool),
+		outages: health.OutageLog{ElectionMs: c.ElectionMs}, hints: make(hints),
 	}
+	m.checkOwnAddress()
 	mustJoin := len(c.Join) > 0 || c.Hello.Features&wire.FeatureWaiting != 0
 	switch {
 	case opened.Unchecked:

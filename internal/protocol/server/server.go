@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -213,8 +214,9 @@ func Start(c Config) (*Server, error) {
 	})
 	s.conns.FitMemory(c.Node.MemoryBytes, s.keyring != nil)
 	tokens.follow(s.done)
+	ownAddresses := []string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}
 	s.api = web.New(s.gateway, web.Config{
-		Hosts:     append([]string{c.HTTP, c.Node.HTTPListen, c.Node.AdvertiseHTTP}, c.Hosts...),
+		Hosts:     slices.Concat(ownAddresses, c.candidateAddresses(), c.Hosts),
 		Resources: s.resources,
 		Logger:    log, Routes: c.Routes, Faults: s.node, Process: c.Process,
 		Metrics: s.scrape,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 	"github.com/drystone-store/drystone/internal/node/transport"
@@ -94,7 +95,7 @@ func (c *Config) ownHosts() []string {
 	all := slices.Concat([]string{
 		"localhost", "127.0.0.1", "::1", c.HTTP, n.HTTPListen, n.AdvertiseHTTP, n.AdvertiseRESP,
 		n.AdvertiseSentinel, addressOf(c.RESP), addressOf(c.Sentinel),
-	}, c.peerAddresses(), c.Hosts)
+	}, c.peerAddresses(), c.candidateAddresses(), c.Hosts)
 	if c.listensEverywhere() {
 		all = append(all, machineName())
 	}
@@ -108,12 +109,24 @@ func (c *Config) ownHosts() []string {
 	return sortedSet(hosts)
 }
 
-// peerAddresses returns this node's own peer addresses, the advertised one first. With a program's
-// own Dial they may be any strings, and only those of the form host:port say anything about a host.
+// peerAddresses returns this node's own peer addresses, the advertised one first.
 func (c *Config) peerAddresses() []string {
 	n := &c.Node
-	all := []string{n.AdvertisePeer, n.Cluster[n.ID], n.PeerListen}
-	if n.Dial == nil {
+	return c.withHosts([]string{n.AdvertisePeer, n.Cluster[n.ID], n.PeerListen})
+}
+
+// candidateAddresses returns the peer addresses that may turn out to be this node's own.
+func (c *Config) candidateAddresses() []string {
+	if c.Node.AddressSource == membership.AddressStated {
+		return nil
+	}
+	return c.withHosts(slices.Clone(c.Node.Hints))
+}
+
+// withHosts keeps the peer addresses that name a host. With a program's own Dial they may be any
+// strings.
+func (c *Config) withHosts(all []string) []string {
+	if c.Node.Dial == nil {
 		return all
 	}
 	return slices.DeleteFunc(all, func(address string) bool {

@@ -1,0 +1,88 @@
+package membership
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/internal/core/wire"
+)
+
+// A member that listens on all interfaces cannot tell from its flags which entry of --cluster leads
+// to it. It begins with the entry that it had, or the one at its position. If the members have
+// moved in another order, that entry is wrong. So a member searches for itself as it does for its
+// peers, and advertises the entry at which it answers. The leader then records that entry.
+
+// AddressSource says where the address that a node advertises comes from.
+type AddressSource uint8
+
+// The sources of an advertised address.
+const (
+	AddressStated   AddressSource = iota // by a flag or a host name, or it is the listen address
+	AddressRecorded                      // the node had this entry of --cluster before
+	AddressGuessed                       // by its position in --cluster, or for lack of an entry
+)
+
+// checkOwnAddress asks who is at the address that this node advertises, unless that is stated.
+func (m *Membership) checkOwnAddress() {
+	if m.config.AddressSource != AddressStated {
+		m.inquire(m.config.Hello.Peer)
+	}
+}
+
+// isOwnHello reports whether a hello is that of this process.
+func (m *Membership) isOwnHello(h wire.Hello) bool {
+	own := &m.config.Hello
+	return h.Node == m.identity.Node && h.Life == own.Life && h.StartedMs == own.StartedMs
+}
+
+// correctOwnAddress is called after an inquiry of an address has ended.
+func (m *Membership) correctOwnAddress(asked string) {
+	own, self := m.config.Hello.Peer, m.identity.Node
+	atOwn := m.hints[own]
+	if m.config.AddressSource == AddressStated || m.left || !atOwn.wasAnswered || atOwn.member == self {
+		return
+	}
+	// Silence at the recorded entry proves nothing, because the DNS may be stale.
+	isInDoubt := atOwn.member != 0 || m.config.AddressSource == AddressGuessed
+	leadsHere := func(entry string) bool { return m.hints[entry].member == self }
+	found := slices.IndexFunc(m.config.Hints, leadsHere)
+	switch {
+	case isInDoubt && found >= 0:
+		m.advertise(m.config.Hints[found])
+	case asked == own && (isInDoubt || found >= 0):
+		m.inquire(own)
+		for _, entry := range m.config.Hints {
+			m.inquire(entry)
+		}
+	}
+}
+
+// advertise changes this node's peer address, and the client addresses that have its host.
+func (m *Membership) advertise(peer string) {
+	h := &m.config.Hello
+	m.log(health.Info, "this node answers at another entry of --cluster than it had assumed, and "+
+		"advertises that entry", "address", peer, "assumed", h.Peer)
+	for _, address := range []*string{&h.HTTP, &h.RESP, &h.Sentinel} {
+		*address = replaceHost(*address, h.Peer, peer)
+	}
+	h.Peer = peer
+	m.hangUpAll() // the next handshakes carry the address
+}
+
+// replaceHost returns a client address or URL with the host of newPeer, if it has that of oldPeer.
+func replaceHost(address, oldPeer, newPeer string) string {
+	oldHost, newHost := hostWithColon(oldPeer), hostWithColon(newPeer)
+	if oldHost == "" || newHost == "" {
+		return address
+	}
+	for _, scheme := range []string{"", "http://", "https://"} {
+		if port, hasHost := strings.CutPrefix(address, scheme+oldHost); hasHost {
+			return scheme + newHost + port
+		}
+	}
+	return address
+}
+
+// hostWithColon returns an address up to its port, or "" if it has no port.
+func hostWithColon(address string) string { return address[:strings.LastIndex(address, ":")+1] }
