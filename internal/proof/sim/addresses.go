@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
@@ -17,11 +18,13 @@ import (
 const hintsOnly = "Hints Only"
 
 var (
-	markAllMoved      = newMark("all moved")      // at the same time
-	markListReordered = newMark("list reordered") // at the start of a member
-	markListShortened = newMark("list shortened") // likewise
-	markFoundByHint   = newMark("found by hint")  // a search has found a member
-	markFoundBySource = newMark("stale DNS")      // at the address from which it has called
+	markAllMoved      = newMark("all moved")       // at the same time
+	markListReordered = newMark("list reordered")  // at the start of a member
+	markListShortened = newMark("list shortened")  // likewise
+	markWrongGuess    = newMark("wrong own entry") // a member begins with the address of another
+	markFoundByHint   = newMark("found by hint")   // a search has found a member
+	markFoundBySource = newMark("stale DNS")       // at the address from which it has called
+	markTwoStale      = newMark("two stale names") // the two machines must find each other
 )
 
 // strangerAddress is in some lists. A node of another cluster listens there.
@@ -29,8 +32,8 @@ const strangerAddress = "stranger:1"
 
 // moving is the state of the moves.
 type moving struct {
-	random random  // its own, so that the other draws of a seed stay as they are
-	stale  *server // the machine whose DNS entry is stale, or nil
+	random random    // its own, so that the other draws of a seed stay as they are
+	stale  []*server // the machines whose DNS entries are stale
 }
 
 // mayMove reports whether machines move now.
@@ -69,16 +72,48 @@ func (h *server) mayChangeAddress() {
 	case w.mayMove() && (isMember || w.plan.churn == 0) && r.below(8) == 0:
 		h.move()
 	case w.hasStaleDNS() && w.moving.stale == nil && isMember && w.founded() && r.below(2) == 0:
-		w.moving.stale = h
-		delete(w.addresses, h.address)
-		w.addresses[h.sourceAddress()] = h
-		w.trace.line(h, "has a stale DNS entry")
+		h.outdateDNS()
 	}
+}
+
+// outdateDNS lets the address that a machine advertises lead nowhere.
+func (h *server) outdateDNS() {
+	w := h.world
+	w.moving.stale = append(w.moving.stale, h)
+	delete(w.addresses, h.address)
+	w.addresses[h.sourceAddress()] = h
+	w.trace.line(h, "has a stale DNS entry")
+}
+
+// mayOutdateSecondDNS restarts a second machine with a stale DNS entry, once all machines are
+// healthy. Only a third member can tell the two where the other one is.
+func (w *world) mayOutdateSecondDNS() {
+	if len(w.moving.stale) != 1 || len(w.hosts) < 3 || !w.allTellRoutes() {
+		return
+	}
+	second := w.hosts[(w.moving.stale[0].index+1)%len(w.hosts)]
+	w.reach(markTwoStale)
+	second.crash(lifeKilled)
+	second.outdateDNS()
+}
+
+// allTellRoutes reports whether all machines are members that run the newest release.
+func (w *world) allTellRoutes() bool {
+	f := w.check.latest()
+	return f != nil && len(w.machinesOf(f)) == len(w.hosts) &&
+		every(w.hosts, func(h *server) bool { return h.knows >= api.RoutesSince && !h.isRepairing() })
+}
+
+// staleMachinesMeet reports whether the machines with stale DNS entries have found each other.
+func (w *world) staleMachinesMeet() bool {
+	s := w.moving.stale
+	return len(s) < 2 || !w.allTellRoutes() ||
+		s[0].contact(s[1].id).out != nil && s[1].contact(s[0].id).out != nil
 }
 
 // sourceAddress returns the address from which a machine's connections come.
 func (h *server) sourceAddress() string {
-	if h.world.moving.stale == h {
+	if slices.Contains(h.world.moving.stale, h) {
 		return "source-of-" + h.address
 	}
 	return h.address
@@ -86,7 +121,7 @@ func (h *server) sourceAddress() string {
 
 // refreshDNS ends a machine's stale DNS entry, because the leader must reach it for a join.
 func (h *server) refreshDNS() {
-	if h.world.moving.stale == h {
+	if slices.Contains(h.world.moving.stale, h) {
 		h.world.addresses[h.address] = h
 	}
 }
@@ -116,7 +151,7 @@ func (w *world) planAllMove() {
 }
 
 // addList adds --cluster to the configuration of a start. A member's list may give any address for
-// any ID but its own, which package nodeconfig finds.
+// any ID. Package nodeconfig finds the member's own entry, unless the member has moved.
 func (h *server) addList(c *membership.Config, isMember bool) {
 	w, r := h.world, &h.world.moving.random
 	c.Cluster = make(map[uint64]string)
@@ -139,6 +174,11 @@ func (h *server) addList(c *membership.Config, isMember bool) {
 		return
 	}
 	w.reach(markListReordered)
+	if h.hasMoved && h.knows >= api.RoutesSince {
+		c.Hello.Peer = pick(r, c.Hints...)
+		c.AddressSource = membership.AddressGuessed
+		w.reachIf(c.Hello.Peer != h.address, markWrongGuess)
+	}
 	c.Hints = append(c.Hints, strangerAddress)
 	others := slices.DeleteFunc(slices.Clone(c.Hints), func(a string) bool { return a == h.address })
 	for _, id := range h.listed {
@@ -179,6 +219,7 @@ func (h *server) inquire(q membership.Inquiry) {
 			var hello wire.Hello
 			if peer.up {
 				hello = peer.hello(0)
+				hello.Routes = peer.membership.Routes()
 				w.reachIf(hello.Cluster != "" && q.Address == peer.address, markFoundByHint)
 				w.reachIf(q.Address != peer.address, markFoundBySource)
 			}

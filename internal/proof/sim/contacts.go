@@ -18,6 +18,7 @@ type conn struct {
 	boot              uint32     // of the process that accepted
 	dialerBoot        uint32     // of the process that dialled
 	open              bool       // that process knows that the dialer accepts it, too
+	hasEntries        bool       // it stands for a control connection and an entry connection
 }
 
 // contact is what package transport has of a peer.
@@ -110,7 +111,8 @@ func (h *server) judge(hello *wire.Hello) (verdict wire.HelloReply) {
 }
 
 func (c *contact) stale(hello *wire.Hello) bool {
-	return hello.Incarnation == c.hello.Incarnation && hello.Boot < c.hello.Boot
+	return c.hello.Cluster != "" && hello.Incarnation == c.hello.Incarnation &&
+		hello.Boot < c.hello.Boot
 }
 
 // onHello answers a node that presents itself.
@@ -178,7 +180,13 @@ func (h *server) connect(p *contact) {
 				again(refusedPause, r.Hello)
 				return
 			}
+			// The nodes of a scenario have one connection, so that its messages arrive as it tells them.
+			c.hasEntries = wire.HaveEntryConnection(c.hello, r.Hello) && w.story == nil
+			boot := h.boot
 			h.meets(p, &p.out, c, r.Hello)
+			if h.boot == boot {
+				h.membership.Reached(p.id, address)
+			}
 		}
 	})
 }
@@ -208,7 +216,8 @@ func (h *server) onVerdict(c *conn, r wire.HelloReply) {
 // meets notes a handshake that both sides accepted, for a connection in one direction. If the peer
 // has a new process, the connections of the old one are dead, also if nothing has told so yet.
 func (h *server) meets(p *contact, side **conn, c *conn, hello wire.Hello) {
-	if p.hello.Boot != hello.Boot || p.hello.Incarnation != hello.Incarnation {
+	if p.hello.Boot != hello.Boot || p.hello.Incarnation != hello.Incarnation ||
+		p.hello.Life != hello.Life {
 		h.drops(p)
 	}
 	if c.speaker.rolledBack || c.listener.rolledBack {

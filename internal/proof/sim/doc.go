@@ -11,7 +11,7 @@
 // membership, open, contacts, joining and administer (a node among others), loop, writer and
 // applier (a node without goroutines), clock and flags, network, faults, diskfaults, rot, repair,
 // disks, operators, clients, sessions, keys, waiting, blocking, settle and oracle, truth and what
-// is settled in it, check and configurations, live, trials, slowapply and slowlink.
+// is settled in it, check and configurations, live, trials, slowapply, slowlink and narrow.
 //
 // docs/internals/verification.md explains how to run it, and how to read a trace. plan.go lists the
 // faults.
@@ -47,6 +47,9 @@
 //   - Disk Timeout: a leader whose disk hangs is replaced in time; one with a slow disk stays.
 //   - Apply Timeout: a node whose applier hangs neither keeps nor takes the leadership; if all
 //     hang, the leader stays.
+//   - Narrow Link: while entries take longer than an election timeout, the term does not rise,
+//     rounds of reads go on, and nothing is sent twice. A leader whose entries do not arrive at all
+//     is replaced.
 //
 // # Properties of membership
 //

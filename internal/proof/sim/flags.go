@@ -83,8 +83,7 @@ func (h *server) upgrade() {
 	}
 }
 
-// comparesLineups reports whether a start runs a release after 0.7. That release has the newest
-// cluster version too, so a third of the seeds draw it apart, for a machine's first start.
+// comparesLineups reports whether a start runs a release after 0.7.
 //
 // A scenario is about what follows the founding. Its nodes found as in 0.7, because each further
 // handshake would change the runs that the lessons and scripts have recorded.
@@ -93,10 +92,8 @@ func (h *server) comparesLineups() bool {
 	if w.Options.Scenario != "" || w.story != nil {
 		return false
 	}
-	chance := random{w.Options.Seed<<39 + uint64(h.index)}
-	runs07 := w.Options.Seed%3 == 2 && h.boot == 1 && chance.below(2) == 0
-	w.reachIf(runs07 && h.listed != nil, markFounderOf07)
-	return h.knows == api.ClusterVersion && !runs07
+	w.reachIf(h.knows == api.FoundingSince && h.listed != nil && h.boot == 1, markFounderOf07)
+	return h.knows > api.FoundingSince
 }
 
 var markFounderOf07 = newMark("founder of 0.7")

@@ -38,6 +38,7 @@ const (
 	phaseSlow                // the leader's disk is slow: it must lead on
 	phaseApply               // appliers hang or are slow: the others must serve
 	phaseLink                // a follower's link is slow: it must catch up
+	phaseNarrow              // large entries travel slowly, and then not at all
 	phaseQuiet               // nothing new begins; what is under way ends
 	phaseSettle              // each node takes a write, shows a read, and says that it is well
 )
@@ -222,6 +223,7 @@ func (w *world) onCheck() {
 		w.reachIf(outgrown, markOutgrown)
 		if outgrown || c.progress() >= w.coreGoal {
 			w.cureAll()
+			w.mayOutdateSecondDNS()
 			w.missing = missing
 			w.enter(phaseWork)
 		}
@@ -257,6 +259,11 @@ func (w *world) onCheck() {
 		if w.linkOver() {
 			w.link = linkTrial{}
 			w.net.heal()
+			w.enter(phaseNarrow)
+		}
+	case phaseNarrow:
+		if w.narrowOver() {
+			w.narrow = narrowTrial{}
 			w.enter(phaseQuiet)
 		}
 	case phaseQuiet:
@@ -342,7 +349,7 @@ func (w *world) converged() bool {
 	if f == nil || f.Joint() || l == nil || len(w.machinesOf(f)) < len(f.Voters) {
 		return false
 	}
-	if !w.namesSettled(f) {
+	if !w.namesSettled(f) || !w.staleMachinesMeet() {
 		return false
 	}
 	end := raft.Index(w.truth.Index)

@@ -201,11 +201,20 @@ func (h *server) send(to raft.NodeID, m wire.Message) {
 	if to == h.id || to == 0 {
 		h.fail("Addressing", "sends a message to the invalid destination n%d", to)
 	}
-	if c := h.contact(to).out; c != nil {
-		p := packet{c, wire.EncodeMessage(make([]byte, 0, 128), m)} // most are short
-		h.world.say(p)
-		h.remember(p, m.Peer)
+	c := h.contact(to).out
+	if c == nil {
+		return
 	}
+	p := packet{
+		conn: c, body: wire.EncodeMessage(make([]byte, 0, 128), m), // most are short
+		isBulk: c.hasEntries && wire.IsBulk(m),
+	}
+	if h.world.narrow.step != narrowOff {
+		h.world.sayNarrow(p, m)
+		return
+	}
+	h.world.say(p)
+	h.remember(p, m.Peer)
 }
 
 // transfer asks a leader to hand over, which is void if it leads no more or hands over already.

@@ -1,5 +1,7 @@
 package sim
 
+import "slices"
+
 // network carries things between machines. It loses, repeats, reorders and holds back as the plan
 // says.
 type network struct {
@@ -7,25 +9,46 @@ type network struct {
 	cut     [hostsMax][hostsMax]bool
 	severed [hostsMax][hostsMax]uint64 // what was sent before is lost: an event's number
 	clogged [hostsMax][hostsMax]int64  // nothing arrives before
-	last    [hostsMax][hostsMax]int64  // when the newest thing on a link arrives
-	free    [hostsMax][hostsMax]int64  // when a slow link has carried all that was sent
-	old     [32]packet                 // of long ago, to be delivered again
+	lanes   [hostsMax][hostsMax]lanes
+	old     [32]packet // of long ago, to be delivered again
+}
+
+// lanes are the two connections from one machine to another. Neither waits for the other.
+type lanes struct{ control, entries lane }
+
+type lane struct {
+	last int64 // when the newest thing on it arrives
+	free int64 // when a slow link has carried all that was sent
 }
 
 // packet is an encoded message on a connection.
 type packet struct {
-	conn *conn
-	body []byte
+	conn   *conn
+	body   []byte
+	isBulk bool // it travels on the entry connection
+}
+
+func (p packet) lane() *lane {
+	both := &p.conn.from.world.net.lanes[p.conn.from.index][p.conn.to.index]
+	if p.isBulk {
+		return &both.entries
+	}
+	return &both.control
 }
 
 // copy has bytes of its own: what a receiver does to a message, its repeat must not show.
-func (p packet) copy() packet { return packet{p.conn, append([]byte(nil), p.body...)} }
+func (p packet) copy() packet {
+	p.body = slices.Clone(p.body)
+	return p
+}
 
 // send puts something on its way; take is called when it arrives. It is false if that is lost.
-func (w *world) send(from, to *server, take func()) bool { return w.sendAfter(0, from, to, take) }
+func (w *world) send(from, to *server, take func()) bool {
+	return w.sendAfter(0, &w.net.lanes[from.index][to.index].control, from, to, take)
+}
 
-// sendAfter is like send, with an additional delay.
-func (w *world) sendAfter(delay int64, from, to *server, take func()) bool {
+// sendAfter is like send, on a given lane and with an additional delay.
+func (w *world) sendAfter(delay int64, on *lane, from, to *server, take func()) bool {
 	n := &w.net
 	if w.healing {
 		delay += 50 + n.random.spread(300)
@@ -35,14 +58,14 @@ func (w *world) sendAfter(delay int64, from, to *server, take func()) bool {
 	if n.cut[from.index][to.index] || !w.healing && n.random.chance(w.plan.loss) {
 		return false
 	}
-	w.carry(from, to, delay, take)
+	w.carry(on, from, to, delay, take)
 	return true
 }
 
 // say puts a message on its way, and perhaps repeats it, or one of long ago.
 func (w *world) say(p packet) {
 	n := &w.net
-	if !w.sendAfter(w.throttle(p), p.conn.from, p.conn.to, p.arrives) || w.healing {
+	if !w.sendAfter(w.throttle(p), p.lane(), p.conn.from, p.conn.to, p.arrives) || w.healing {
 		return
 	}
 	if n.random.chance(w.plan.duplicate) {
@@ -59,17 +82,16 @@ func (w *world) say(p packet) {
 }
 
 func (w *world) repeat(p packet, delay int64) {
-	w.carry(p.conn.from, p.conn.to, delay, p.copy().arrives)
+	w.carry(p.lane(), p.conn.from, p.conn.to, delay, p.copy().arrives)
 }
 
-func (w *world) carry(from, to *server, delay int64, take func()) {
+func (w *world) carry(on *lane, from, to *server, delay int64, take func()) {
 	n := &w.net
 	arrives := max(w.now+delay, n.clogged[from.index][to.index])
-	last := &n.last[from.index][to.index]
 	if !w.plan.reorder || w.healing {
-		arrives = max(arrives, *last)
+		arrives = max(arrives, on.last)
 	}
-	*last = max(*last, arrives)
+	on.last = max(on.last, arrives)
 	sent := w.agenda.planned
 	w.add(arrives-w.now, event{node: to, do: func() {
 		if sent >= n.severed[from.index][to.index] {
@@ -122,9 +144,9 @@ func (n *network) holdTo(to int, until int64) {
 
 // held reports whether a link still keeps what was sent long ago, and so what is sent behind it.
 func (n *network) held(now int64) bool {
-	for from := range n.last {
-		for to := range n.last[from] {
-			if n.last[from][to] > now+10*ms {
+	for from := range n.lanes {
+		for _, both := range n.lanes[from] {
+			if max(both.control.last, both.entries.last) > now+10*ms {
 				return true
 			}
 		}

@@ -159,7 +159,7 @@ func TestTrialsWaitForHeldLinks(t *testing.T) {
 		t.Fatal("all is well, and no leader can be tried")
 	}
 	w.net.clogged[2][1] = w.now + second
-	w.carry(w.hosts[2], w.hosts[1], ms, func() {})
+	w.carry(&w.net.lanes[2][1].entries, w.hosts[2], w.hosts[1], ms, func() {})
 	w.net.unclog()
 	if l := w.triable(); l != nil {
 		t.Errorf("n%d is tried, and n2 hears nothing of n3 for a second", l.id)

@@ -44,7 +44,7 @@ func (w *world) throttle(p packet) int64 {
 	if !w.slowLink(p.conn.from, p.conn.to) {
 		return 0
 	}
-	free := &w.net.free[p.conn.from.index][p.conn.to.index]
+	free := &p.lane().free
 	*free = max(*free, w.now) + int64(len(p.body))*second/slowRate
 	return *free - w.now
 }
@@ -55,7 +55,7 @@ func (w *world) tryLink() phase {
 	l := w.triable()
 	if !w.plan.slowLinks || l == nil || l.flags.snapEntries > 200 || l.flags.trailingBytes > 8<<10 ||
 		len(w.machinesOf(w.check.latest())) < len(w.check.latest().Voters) {
-		return phaseQuiet
+		return phaseNarrow
 	}
 	for _, h := range w.machinesOf(w.check.latest()) {
 		if h != l && h.up && h.core != nil {
@@ -65,7 +65,7 @@ func (w *world) tryLink() phase {
 			return phaseLink
 		}
 	}
-	return phaseQuiet
+	return phaseNarrow
 }
 
 // linkOver advances the trial, and reports whether it has ended.

@@ -1,0 +1,276 @@
+package sim
+
+import (
+	"cmp"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Simulated entries are small. So this trial declares some entries and batches large, and every
+// copy of one occupies its connection for several election timeouts. Nothing else fails meanwhile,
+// except that one connection of the leader breaks in some runs. Afterwards, the leader's links drop
+// all entries, and carry everything else.
+
+// narrowLink is the property of the trial.
+const narrowLink = "Narrow Link"
+
+const (
+	largeTime    = 1500 * ms // for which a large entry or batch occupies its connection
+	largeEntries = 2         // the first entries of the trial are large, and each node's first batch
+
+	maxRoundGap   = second     // between the answers to a follower's rounds of reads
+	narrowTime    = 4 * second // the least time of the first step, and the most without any entry
+	replaceWithin = 6 * second // a leader whose entries are dropped, by a clock at half the speed
+)
+
+var (
+	markLargeEntry     = newMark("large entry")     // it takes longer than an election timeout
+	markLargeBatch     = newMark("large batch")     // likewise, on its way to the leader
+	markLargeProbe     = newMark("large probe")     // the connection has broken in a large entry
+	markEntriesDropped = newMark("entries dropped") // and their leader was replaced
+)
+
+type narrowStep uint8
+
+const (
+	narrowOff      narrowStep = iota
+	narrowSlow                // large entries and batches are slow: the leader must stay
+	narrowDropping            // the leader's entries are dropped: it must be replaced
+)
+
+type narrowTrial struct {
+	step      narrowStep
+	began     int64 // of the step
+	leader    *server
+	term      raft.Term
+	elections int        // so far
+	first     raft.Index // of the large entries
+	droppedAt int64      // when the first entry was dropped; 0: none was
+	peers     [hostsMax]narrowPeer
+}
+
+// narrowPeer is what the trial notes about one follower.
+type narrowPeer struct {
+	answeredAt int64 // when it last got the answer to a round of reads
+
+	copies    [largeEntries]int // of each large entry that were sent to it
+	isProbed  bool              // its connection has broken
+	batch     uint64            // the number of its large batch; 0: it has sent none
+	isRefused bool              // the leader has refused one of its batches
+
+	watch    wire.EntryWatch // of its entry connection from the leader
+	bulkSent uint64
+}
+
+// narrowOver advances the trial, and reports whether it has ended.
+func (w *world) narrowOver() bool {
+	t := &w.narrow
+	switch t.step {
+	case narrowOff:
+		if w.Options.Seed%4 >= 2 || w.truth.Version < api.EntryConnectionSince {
+			return true
+		}
+		if !w.fitForNarrowTrial() {
+			return w.now-w.phaseSince > trialPatience
+		}
+		w.beginNarrow()
+	case narrowSlow:
+		w.checkNarrow()
+		if w.now-t.began > narrowTime && !w.net.held(w.now) {
+			w.trace.line(t.leader, "recovery test: its links drop all entries")
+			t.step = narrowDropping
+			t.began = w.now
+		}
+	case narrowDropping:
+		return w.droppingOver()
+	}
+	return false
+}
+
+// fitForNarrowTrial reports whether all voters have caught up, so that none needs a snapshot.
+func (w *world) fitForNarrowTrial() bool {
+	if !w.fitForApplyTrial() {
+		return false
+	}
+	for _, p := range w.leader().core.Status().Progress {
+		if p.State != raft.ProgressReplicate {
+			return false
+		}
+	}
+	return true
+}
+
+func (w *world) beginNarrow() {
+	l := w.leader()
+	s := l.core.Status()
+	w.trace.line(l, "recovery test: the links are narrow")
+	w.narrow = narrowTrial{
+		step: narrowSlow, began: w.now, leader: l, term: s.Hard.CurrentTerm, elections: w.elections,
+		first: s.LastIndex + 1,
+	}
+	for i := range w.narrow.peers {
+		p := &w.narrow.peers[i]
+		p.answeredAt = w.now
+		p.watch.ElectionMs = l.memberClock().Election
+	}
+	if w.Options.Seed%4 == 1 {
+		w.always(largeTime/2, w.breakInLargeEntry)
+	}
+}
+
+// breakInLargeEntry breaks the leader's connection to a follower, which is dialed again at once.
+func (w *world) breakInLargeEntry() {
+	t := &w.narrow
+	for _, h := range w.machinesOf(w.check.latest()) {
+		p := &t.peers[h.index]
+		if h == t.leader || p.copies[0] == 0 {
+			continue
+		}
+		w.reach(markLargeProbe)
+		w.trace.line(t.leader, "recovery test: lost the connection to n%d", h.id)
+		w.net.severed[t.leader.index][h.index] = w.agenda.planned
+		w.net.lanes[t.leader.index][h.index] = lanes{}
+		p.copies = [largeEntries]int{}
+		p.isProbed = true
+		p.watch = wire.EntryWatch{ElectionMs: p.watch.ElectionMs}
+		p.bulkSent = 0
+		t.leader.events.Lost = append(t.leader.events.Lost, h.id)
+		t.leader.wake()
+		return
+	}
+}
+
+// checkNarrow checks that the leader stays, and answers rounds of reads.
+func (w *world) checkNarrow() {
+	t := &w.narrow
+	for _, h := range w.machinesOf(w.check.latest()) {
+		s := h.core.Status()
+		if s.Hard.CurrentTerm != t.term || s.Leader != t.leader.id {
+			h.fail(narrowLink, "no longer follows n%d in term %d, although nothing has failed; %s",
+				t.leader.id, t.term, w.diagnosis())
+		}
+		if gap := w.now - t.peers[h.index].answeredAt; h != t.leader && gap > maxRoundGap {
+			h.fail(narrowLink, "has had no answer to a round of reads for %d ms", gap/ms)
+		}
+	}
+}
+
+// droppingOver looks for another leader.
+func (w *world) droppingOver() bool {
+	t, l := &w.narrow, w.leader()
+	switch {
+	case l != nil && l != t.leader && l.seen.status.CommittedTerm:
+		w.reach(markEntriesDropped)
+		w.elections = t.elections
+		return true
+	case t.droppedAt == 0:
+		return w.now-t.began > narrowTime
+	case w.now-t.droppedAt > replaceWithin:
+		w.fail(narrowLink, "no other leader for %d ms, although no entry of n%d arrives; %s",
+			(w.now-t.droppedAt)/ms, t.leader.id, w.diagnosis())
+	}
+	return false
+}
+
+// sayNarrow is like say, during the trial.
+func (w *world) sayNarrow(p packet, m wire.Message) {
+	t, from, to := &w.narrow, p.conn.from, p.conn.to
+	on, arrives := p.lane(), p.arrives
+	if t.step == narrowSlow && w.countLarge(from, to, m) {
+		on.free = max(on.free, w.now) + largeTime
+	}
+	if from == t.leader {
+		peer := &t.peers[to.index]
+		if p.isBulk {
+			peer.bulkSent++
+		}
+		if p.isBulk && t.step == narrowDropping {
+			t.droppedAt = cmp.Or(t.droppedAt, w.now)
+			return
+		}
+		tally := peer.bulkSent
+		arrives = func() { w.arrivesFromLeader(p, m, tally) }
+	}
+	w.sendAfter(max(0, on.free-w.now), on, from, to, arrives)
+}
+
+// arrivesFromLeader is the receiver's side of a link, as package transport has it. tally is how
+// many messages had been sent on the entry connection. A message that the receiver holds back is
+// lost.
+func (w *world) arrivesFromLeader(p packet, m wire.Message, tally uint64) {
+	t, to := &w.narrow, p.conn.to
+	if t.step == narrowOff {
+		p.arrives()
+		return
+	}
+	peer, now := &t.peers[to.index], to.clock()
+	if p.isBulk || w.net.lanes[t.leader.index][to.index].entries.free > w.now {
+		peer.watch.OnBytes(now)
+	}
+	if p.isBulk {
+		peer.watch.OnMessages(1)
+	} else {
+		peer.watch.OnTally(now, tally)
+	}
+	if !p.isBulk && peer.watch.IsStalled(now) {
+		return
+	}
+	if answer, isAnswer := m.Peer.(api.ReadAnswer); isAnswer && answer.OK {
+		peer.answeredAt = w.now
+	}
+	p.arrives()
+}
+
+// countLarge reports whether a message has a large entry or batch, and checks that this was not
+// sent before.
+func (w *world) countLarge(from, to *server, m wire.Message) bool {
+	if m.Raft != nil {
+		a, _ := m.Raft.Body.(raft.AppendEntries)
+		return w.countLargeEntries(to, a.Entries)
+	}
+	switch body := m.Peer.(type) {
+	case api.Refusal:
+		w.narrow.peers[to.index].isRefused = true
+	case api.Forward:
+		return w.countLargeBatch(from, body)
+	}
+	return false
+}
+
+func (w *world) countLargeEntries(to *server, entries []raft.Entry) (isLarge bool) {
+	t, peer := &w.narrow, &w.narrow.peers[to.index]
+	for _, e := range entries {
+		if e.Index < t.first || e.Index >= t.first+largeEntries {
+			continue
+		}
+		w.reach(markLargeEntry)
+		isLarge = true
+		allowed := 1
+		if peer.isProbed && len(e.Data) <= w.plan.raft.MaxAppendBytes {
+			allowed = 2 // the first probe may carry it
+		}
+		copies := &peer.copies[e.Index-t.first]
+		*copies++
+		if *copies > allowed {
+			t.leader.fail(narrowLink, "sends entry %d to n%d again, although it is only slow", e.Index,
+				to.id)
+		}
+	}
+	return isLarge
+}
+
+func (w *world) countLargeBatch(from *server, m api.Forward) (isLarge bool) {
+	peer := &w.narrow.peers[from.index]
+	_, _, number := api.BatchName(m.Batch)
+	switch {
+	case peer.batch == 0:
+		w.reach(markLargeBatch)
+		peer.batch = number
+		return true
+	case number == peer.batch && !peer.isRefused:
+		from.fail(narrowLink, "forwards batch %d again, although it is only slow", number)
+	}
+	return false
+}
