@@ -88,7 +88,7 @@ stress: ## new and changed tests, TIMES=20 on busy cores; BASE=HEAD~3, or ALL=1 
 	@BASE='$(BASE)' TIMES=$(TIMES) $(SUITE) $(if $(ALL),stressall,stress)
 
 nightly: ## all that a release must pass, with SEEDS=1000 and the mutants
-	TEST_NIGHTLY=1 $(MAKE) -k check test test-slow test-hosts test-kubernetes sim mutants
+	TEST_NIGHTLY=1 $(MAKE) -k check test test-slow test-hosts test-kubernetes test-network sim mutants
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS) --engine etcd
 	$(MAKE) stress ALL=1 TIMES=3
 
@@ -103,7 +103,12 @@ test-kubernetes: ## the manual's procedures on a real Kubernetes; ONLY=Upgrade
 	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -parallel 5 -v -run '$(ONLY)' \
 	  -exec 'bash cluster.sh' ./test/kubernetes
 
-.PHONY: test-hosts test-kubernetes
+# It needs root, iproute2 and a quiet machine.
+test-network: ## narrow and broken links, shaped by the kernel; ONLY=Failover
+	TEST_NIGHTLY=1 TEST_COMPLETE=1 TEST_OWN_NETWORK=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' \
+	  -exec 'unshare --net' ./test/network
+
+.PHONY: test-hosts test-kubernetes test-network
 
 race: ## all packages with goroutines, with the race detector
 	@$(SUITE) raceall

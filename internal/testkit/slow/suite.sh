@@ -118,14 +118,14 @@ suite_stress() {
 	done <"$temp/changed"
 }
 
-# suite_stressall repeats all packages whose tests start a node, on busy cores. The two that need a
+# suite_stressall repeats all packages whose tests start a node, on busy cores. Those that need a
 # sandbox are left to their own targets.
 suite_stressall() {
 	keep_busy
 	for module in . test/redisclients test/browser; do
 		packages=$($GO list -C $module -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
 			grep -E ' .*(testkit/(localcluster|pipenet|proc)|protocol/server|drystone/drystonetest)\b' |
-			cut -d ' ' -f 1 | grep -vE '/test/(hosts|kubernetes)$')
+			cut -d ' ' -f 1 | grep -vE '/test/(hosts|kubernetes|network)$')
 		(cd $module && TEST_SLOW=1 gotest -p 3 -count="$TIMES" -timeout 0 $packages) || result=1
 	done
 }
