@@ -18,6 +18,7 @@ type location struct {
 	missedRoute bool   // the last dial has missed it at the route, so the next one goes elsewhere
 	source      string // the host from which it has called last, with the port that it advertises
 	reached     string // where the last dial has connected to it; "" after a miss
+	told        string // where another member reaches it, while this node does not
 	awaits      string // a hint whose answer comes before any dial: see preferListed
 }
 

@@ -127,13 +127,15 @@ func TestSearchAsksPeersWhereTheyReachAMember(t *testing.T) {
 	third.Routes = `{"1":"ip:1","2":"ip:2"}`
 	stranger := third
 	stranger.Cluster = who("f")
-	m.Inquired("ip:3", stranger)
-	if got := inquired(m); len(got) > 0 {
-		t.Errorf("after a stranger's answer, the node asks %q", got)
-	}
-	m.Inquired("ip:3", third)
-	if got := inquired(m); !slices.Equal(got, []string{"ip:2"}) {
-		t.Errorf("after a member's answer, the node asks %q", got)
+	for _, answer := range []wire.Hello{stranger, third} {
+		m.Inquired("ip:3", answer)
+		if got := inquired(m); len(got) > 0 {
+			t.Errorf("before another miss, the node asks %q", got)
+		}
+		m.Missed(2, "old:2", wire.Hello{})
+		if got := inquired(m); slices.Contains(got, "ip:2") != (answer == third) {
+			t.Errorf("after the answer %+v, the node asks %q", answer, got)
+		}
 	}
 	wantAt(t, m, 2, "old:2", "before it has answered")
 	m.Inquired("ip:2", helloOf(m, 2, "old:2"))

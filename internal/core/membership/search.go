@@ -48,7 +48,9 @@ func (m *Membership) CalledFrom(id raft.NodeID, address string) {
 
 // Reached takes the address at which a dial has connected to a peer.
 func (m *Membership) Reached(id raft.NodeID, address string) {
-	m.contact(uint64(id)).reached = address
+	c := m.contact(uint64(id))
+	c.reached = address
+	c.told = ""
 }
 
 func (c *contact) isReached() bool { return c.connected && c.reached != "" }
@@ -96,7 +98,7 @@ func (m *Membership) Missed(id raft.NodeID, address string, answer wire.Hello) {
 }
 
 func (m *Membership) hintsFor(sought *contact) []string {
-	all := append(m.givenAddresses(), sought.source)
+	all := append(m.givenAddresses(), sought.source, sought.told)
 	for _, c := range m.contacts {
 		if c.isReached() {
 			all = append(all, c.reached)
@@ -170,7 +172,7 @@ func (m *Membership) Inquired(address string, answer wire.Hello) {
 		m.updateDials()
 	}
 	if isPeer {
-		m.inquireRoutes(answer.Routes)
+		m.takeRoutes(answer.Routes)
 	}
 	m.correctOwnAddress(address)
 	m.noteOtherCluster(address, answer)
@@ -185,17 +187,16 @@ func (m *Membership) setRoute(c *contact, address string) {
 	c.missedRoute = false
 }
 
-// inquireRoutes asks the addresses at which a peer reaches the members that this node does not.
-func (m *Membership) inquireRoutes(encoded string) {
+// takeRoutes notes where a peer reaches the members that this node does not. Such an address is
+// asked only after another miss, because it may be a tunnel of that peer's own.
+func (m *Membership) takeRoutes(encoded string) {
 	var routes map[uint64]string
 	if json.Unmarshal([]byte(encoded), &routes) != nil {
 		return // up to release 0.7, the field is empty
 	}
 	for _, c := range m.contacts {
-		address := routes[c.node]
-		isSought := c.node != m.identity.Node && !c.isReached()
-		if isSought && address != c.route && members.Valid("", address) {
-			m.inquire(address)
+		if address := routes[c.node]; address != "" && !c.isReached() && members.Valid("", address) {
+			c.told = address
 		}
 	}
 }
