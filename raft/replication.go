@@ -96,11 +96,11 @@ func (r *Raft) maySend(p *progress) bool {
 
 // appendBytes is how much the next AppendEntries to a peer may carry.
 //
-// A probe carries no entry above the limit. The peer may refuse the probe, and otherwise may answer
-// a repeated probe first, so the entry would travel twice.
+// A probe carries no entry of over twice the limit. The peer may refuse the probe, and otherwise
+// may answer a repeated probe first, so the entry would travel again.
 func (r *Raft) appendBytes(p *progress) int {
 	if p.state == ProgressProbe {
-		if next, ok := r.log.at(p.nextIndex); ok && len(next.Data) > r.config.MaxAppendBytes {
+		if next, ok := r.log.at(p.nextIndex); ok && len(next.Data) > 2*r.config.MaxAppendBytes {
 			return 0
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// trimProbe removes the entries from a probe that is a repeat, or has an entry above the limit, as
+// trimProbe removes the entries from a probe that is a repeat, or has a large entry, as
 // package raft does. etcd repeats a probe, with its entries, at each reply to a heartbeat. On a
 // narrow link the copies would pile up.
 //
@@ -19,7 +19,7 @@ func (e *Engine) trimProbe(m raft.Message) raft.Message {
 	first := &a.Entries[0]
 	isRepeat := first.Index == p.sentFrom
 	p.sentFrom = first.Index
-	if (isRepeat || len(first.Data) > e.config.MaxAppendBytes) && e.isProbing(m.To) {
+	if (isRepeat || len(first.Data) > 2*e.config.MaxAppendBytes) && e.isProbing(m.To) {
 		a.Entries = nil
 		m.Body = a
 	}

@@ -248,7 +248,7 @@ func (w *world) countLargeEntries(to *server, entries []raft.Entry) (isLarge boo
 		w.reach(markLargeEntry)
 		isLarge = true
 		allowed := 1
-		if peer.isProbed && len(e.Data) <= w.plan.raft.MaxAppendBytes {
+		if peer.isProbed && len(e.Data) <= 2*w.plan.raft.MaxAppendBytes {
 			allowed = 2 // the first probe may carry it
 		}
 		copies := &peer.copies[e.Index-t.first]

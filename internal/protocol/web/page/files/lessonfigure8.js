@@ -57,7 +57,8 @@ export const figure8 = {
         Object.assign(l.memory, { second, rival, rest: rest.sort() });
         await l.withholdNextEntry([rival, ...rest]);
         const began = l.now;
-        l.push("x".repeat(1 << 20), "2s", leader); // so large that it travels alone
+        // The value is so large that it travels alone, and so small that a real leader's probe carries it.
+        l.push("x".repeat(l.real ? 384 << 10 : 1 << 20), "2s", leader);
         await l.appended([leader], l.real ? "KiB" : "bytes");
         l.watch(began);
       },
