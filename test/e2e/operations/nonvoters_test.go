@@ -87,8 +87,8 @@ func TestNonVotersFrozenAndWithoutMajority(t *testing.T) {
 
 	// The last voter campaigns. With the non-voters, it would have three of five members.
 	term := e2e.NodeStatus(t, leader).Term
+	followers[0].Kill() // first, or the two followers could elect a leader in between
 	leader.Kill()
-	followers[0].Kill()
 	followers[1].WaitStatus("it campaigns", func(s api.Status) bool {
 		return s.Role == "pre_candidate"
 	})
