@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -220,6 +221,25 @@ func TestIdentityOfMember(t *testing.T) {
 				t.Errorf("%s\n got %s\nwant %s", c.line, got, c.want)
 			}
 		})
+	}
+}
+
+func TestAddressSourceOfMember(t *testing.T) {
+	slow.Long(t)
+	t.Chdir(t.TempDir())
+	founded.write(t, "drystone-2", 2)
+	for line, want := range map[string]membership.AddressSource{
+		"--id 2 --peer :1 --cluster x:1,y:1,z:1":                      membership.AddressGuessed,
+		"--id 2 --peer :1 --cluster x:1,a:1,z:1":                      membership.AddressGuessed,
+		"--id 2 --peer :1 --cluster c:1,a:1,b:1":                      membership.AddressRecorded,
+		"--id 2 --cluster x:1,y:1,z:1":                                membership.AddressStated,
+		"--id 2 --peer :1 --cluster 1=x:1,2=y:1,3=z:1":                membership.AddressStated,
+		"--id 2 --peer :1 --cluster x:1,y:1,z:1 --advertise-peer z:1": membership.AddressStated,
+		"--id auto --peer :1 --cluster b:1,a:1,c:1":                   membership.AddressStated,
+	} {
+		if got := must(serve(t, "b", line, nil)).Config.Node.AddressSource; got != want {
+			t.Errorf("%s: the source is %d, want %d", line, got, want)
+		}
 	}
 }
 

@@ -40,7 +40,8 @@ func (m *Membership) isOwnHello(h wire.Hello) bool {
 func (m *Membership) correctOwnAddress(asked string) {
 	own, self := m.config.Hello.Peer, m.identity.Node
 	atOwn := m.hints[own]
-	if m.config.AddressSource == AddressStated || m.left || !atOwn.wasAnswered || atOwn.member == self {
+	isChecked := m.config.AddressSource != AddressStated && !m.left
+	if !isChecked || !atOwn.wasAnswered || atOwn.member == self {
 		return
 	}
 	// Silence at the recorded entry proves nothing, because the DNS may be stale.
