@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -93,46 +95,71 @@ func (c *Client) PromoteMember(ctx context.Context, id uint64) (Members, error) 
 	return c.members(ctx, http.MethodPost, memberPath(id)+"/promote", nil)
 }
 
+const replaceSuffix = "/replace"
+
 // ReplaceMember removes a member whose data directory is lost, and lets a node with an empty
-// directory join under the same ID.
+// directory join under the same ID. It means the directory that the member has when the call
+// begins, so no retry within the call removes the replacement. While an available voter is needed
+// for a majority, the call waits, and then fails with the code "unsafe_change".
 func (c *Client) ReplaceMember(ctx context.Context, id uint64) (Members, error) {
-	return c.members(ctx, http.MethodPost, memberPath(id)+"/replace", nil)
+	before, err := c.Members(ctx, ReadOptions{})
+	if err != nil {
+		return Members{}, err
+	}
+	k := call{method: http.MethodPost, path: memberPath(id) + replaceSuffix}
+	at := slices.IndexFunc(before.Members, func(m Member) bool { return m.ID == id })
+	if at < 0 || before.Members[at].Incarnation == "" {
+		return c.changeMembers(ctx, k)
+	}
+	named := k
+	named.idempotent = true
+	named.body, err = json.Marshal(map[string]string{"incarnation": before.Members[at].Incarnation})
+	if err != nil {
+		return Members{}, err
+	}
+	after, err := c.changeMembers(ctx, named)
+	var e *Error
+	if errors.As(err, &e) && e.Status == http.StatusBadRequest && errors.Is(err, ErrNotApplied) {
+		return c.changeMembers(ctx, k) // up to release 0.7, a node refuses the field
+	}
+	return after, err
 }
 
-// RemoveMember removes a member permanently. Its ID is never reused.
+// RemoveMember removes a member permanently. Its ID is never reused. Like ReplaceMember, it waits
+// while the member is needed for a majority.
 func (c *Client) RemoveMember(ctx context.Context, id uint64) (Members, error) {
 	return c.members(ctx, http.MethodDelete, memberPath(id), nil)
 }
 
-// transferPath is the only change that may do more when it is repeated.
 const transferPath = "/v1/leader/transfer"
 
 // TransferLeadership transfers leadership to a voter, or, if to is 0, to the voter with the most
 // up-to-date log. With 0 the client retries only if the transfer certainly did not happen, because
 // each retry would move leadership again.
 func (c *Client) TransferLeadership(ctx context.Context, to uint64) (Members, error) {
-	var body []byte
+	k := call{method: http.MethodPost, path: transferPath}
 	if to != 0 {
-		body = strconv.AppendUint([]byte(`{"to":`), to, 10)
-		body = append(body, '}')
+		k.body = fmt.Appendf(nil, `{"to":%d}`, to)
+		k.idempotent = true
 	}
-	return c.members(ctx, http.MethodPost, transferPath, body)
+	return c.changeMembers(ctx, k)
 }
 
 func memberPath(id uint64) string { return "/v1/members/" + strconv.FormatUint(id, 10) }
 
-// members asks for a change. A change that names its result can be repeated without a key. It has
-// one anyway, so that an unknown outcome is reported as such.
-func (c *Client) members(ctx context.Context, method, path string, body []byte) (
-	out Members, err error,
-) {
+// members asks for a change that names its result, and so can be retried.
+func (c *Client) members(ctx context.Context, method, path string, body []byte) (Members, error) {
+	return c.changeMembers(ctx, call{method: method, path: path, body: body, idempotent: true})
+}
+
+// changeMembers asks for a change. An idempotent one needs no key. It has one anyway, so that an
+// unknown outcome is reported as such.
+func (c *Client) changeMembers(ctx context.Context, k call) (out Members, err error) {
+	k.waits = true
 	// Changes of members are not among the requests in the log. With this name, Settle says so instead
 	// of "fenced".
-	k := call{
-		method: method, path: path, body: body, waits: true, id: "front-" + strings.ToLower(NewKey()),
-	}
-	k.idempotent = path != transferPath || len(body) > 0
-	if len(body) > 0 {
+	k.id = "front-" + strings.ToLower(NewKey())
+	if len(k.body) > 0 {
 		k.contentType = "application/json"
 	}
 	meta, err := c.write(ctx, k, WriteOptions{NoKey: !k.idempotent}, &out)

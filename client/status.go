@@ -108,6 +108,9 @@ type Member struct {
 	// PromoteMember is called. A member with neither Voter nor NonVoter is a learner, which the leader
 	// promotes once it has caught up.
 	NonVoter bool `json:"non_voter,omitempty"`
+	// Incarnation names the member's data directory. It is set only in the result of Members without
+	// ReadOptions.Stale, and not up to release 0.7.
+	Incarnation string `json:"incarnation,omitempty"`
 }
 
 // StatusOptions are the options of Client.Status.

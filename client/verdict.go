@@ -146,6 +146,8 @@ func (k *call) wayOut(e *Error) string {
 			"Or call Client.Settle to resolve the outcome without a retry."
 	case k.path == transferPath:
 		return "Check which node is the leader before you retry: a retry may move leadership again."
+	case strings.HasSuffix(k.path, replaceSuffix):
+		return "Check the members before you retry: a retry may remove the replacement."
 	case e.RequestID != "":
 		return "Call Client.Settle to resolve the outcome."
 	}

@@ -56,9 +56,9 @@ var memberErrors = Table{{
 }, {
 	Code: "unsafe_change", Statuses: []int{409}, Outcomes: notApplied,
 	Title:  "Change would lose the quorum",
-	Cause:  "Too few of the remaining voters are reachable to form a majority.",
+	Cause:  "Too few of the remaining voters are available to form a majority.",
 	Effect: NoEffect,
-	Next:   "Restore the unreachable voters first, or add other nodes.",
+	Next:   "Wait until `drystone status` shows the other voters as available, or add other nodes.",
 }, {
 	Code: "transfer_failed", Statuses: []int{503}, Outcomes: notApplied,
 	Title: "Leadership transfer failed",

@@ -16,6 +16,6 @@ func (n *Node) AwaitStop(ctx context.Context) {
 	case <-decided:
 	case <-c.ended:
 	case <-ctx.Done():
-		c.call(c.host.DecideStop)
+		c.call(c.host.EndStopWait)
 	}
 }

@@ -153,6 +153,10 @@ type MemberStatus struct {
 	// NonVoter is set for a member that is no voter, and becomes one only at an operator's request.
 	NonVoter bool `json:"non_voter,omitempty"`
 
+	// Incarnation names the member's data directory. Only the linearizable list of members has it,
+	// and no peer message does.
+	Incarnation string `json:"incarnation,omitempty"`
+
 	Sentinel  string `json:"-"` // see wire.Hello
 	StartedMs uint64 `json:"-"`
 }
@@ -164,7 +168,7 @@ type Availability string
 const (
 	VoterAvailable Availability = "available"
 	VoterSilent    Availability = "silent"   // it does not answer the leader
-	VoterBehind    Availability = "behind"   // it lacks committed entries
+	VoterBehind    Availability = "behind"   // it lacks committed entries, or is replaying its log
 	VoterFull      Availability = "full"     // its disk takes no more entries
 	VoterStopping  Availability = "stopping" // it has decided to stop
 )

@@ -225,10 +225,14 @@ const (
 // It changes these encodings:
 //
 //   - BatchAsk and BatchMissing: new peer messages.
+//   - Call: {"op":"reach","polls":true}: a leader that waits to stop repeats this to each voter,
+//     which sends {"op":"reach"} to the others, and replies with those that have answered, as
+//     reached.
 //   - Hello: the fields Pair and Routes. They leave nothing behind, so two nodes use them as soon
 //     as both support this version, also under a hold.
 const (
 	BatchAsksSince       = 9 // a follower resends a batch only if its leader lacks it
 	EntryConnectionSince = 9 // entries and batches have a connection of their own
+	ReachCallsSince      = 9 // a leader asks who reaches whom before it stops
 	RoutesSince          = 9 // a member tells where it reaches the other members
 )

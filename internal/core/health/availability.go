@@ -9,11 +9,13 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// A voter is available if it would help a write now: it follows the leader, and has the entries
-// that were committed a few seconds ago. Being connected is not enough, because a write that needs
-// a voter waits until that voter has the whole log before it.
+// A voter is available if it would help a write now: it follows the leader, has disk space, and has
+// the entries that were committed a few seconds ago. Being connected is not enough, because a write
+// that needs a voter waits until that voter has the whole log before it. After a start it must also
+// have applied its log, because it can neither serve nor lead before.
 //
-// The status command, the dashboard and serve --stop-wait all use the verdict of Tracker.Observe.
+// The status command, the dashboard, serve --stop-wait, and the removal and replacement of a member
+// all use the verdict of Tracker.Observe.
 
 // currentMs is how old an entry may be that an available voter lacks. Under full load, a healthy
 // follower lacks the entries of a fraction of a second.
@@ -24,11 +26,12 @@ const sampleMs = 100
 
 // Voter is what a leader knows of a voter, or of itself.
 type Voter struct {
-	ID         raft.NodeID
-	Match      raft.Index
-	Follows    bool // it has answered this leader recently, and since its connection last broke
-	IsFull     bool // its disk takes no more entries
-	IsStopping bool // it has decided to stop
+	ID          raft.NodeID
+	Match       raft.Index
+	Follows     bool // it has answered this leader recently, and since its connection last broke
+	IsFull      bool // its disk takes no more entries
+	IsReplaying bool // it has not applied the log that it started with
+	IsStopping  bool // it has decided to stop
 }
 
 // Availabilities has the availability of each voter. It is nil at a node that does not lead.
@@ -68,7 +71,7 @@ func (t *Tracker) Observe(now uint64, commit raft.Index, voters []Voter) Availab
 			all[v.ID] = api.VoterStopping
 		case v.IsFull:
 			all[v.ID] = api.VoterFull
-		case v.Match < max(due, t.missed[v.ID]):
+		case v.IsReplaying || v.Match < max(due, t.missed[v.ID]):
 			all[v.ID] = api.VoterBehind
 		default:
 			all[v.ID] = api.VoterAvailable
@@ -92,7 +95,7 @@ func (t *Tracker) sample(now uint64, commit raft.Index) raft.Index {
 }
 
 // ObserveRows is Observe for a leader's list of members that lacks their availability, as it does
-// before cluster version 8. Such a list does not show who is full or stopping.
+// before cluster version 8. Such a list does not show who is full, replaying or stopping.
 func (t *Tracker) ObserveRows(now, commit uint64, rows []api.MemberStatus) Availabilities {
 	var voters []Voter
 	for _, m := range rows {

@@ -63,7 +63,7 @@ func TestAvailabilityFromAListOfMembers(t *testing.T) {
 	}
 }
 
-func TestDecideStop(t *testing.T) {
+func TestStopVerdicts(t *testing.T) {
 	letters := map[rune]api.Availability{
 		'a': api.VoterAvailable, 'b': api.VoterBehind, 'd': api.VoterSilent, 's': api.VoterStopping,
 	}
@@ -93,9 +93,29 @@ func TestDecideStop(t *testing.T) {
 			m.Voters = append(m.Voters, raft.NodeID(i+1))
 			all[raft.NodeID(i+1)] = letters[letter]
 		}
-		got := DecideStop(1, m, all, c.waiting)
+		got := (&Stop{Voter: 1, Members: m, Voters: all, Waiting: c.waiting}).Judge()
 		if got.MayStop != (c.awaited == nil) || !slices.Equal(got.Awaited.Unavailable(), c.awaited) {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestStopOfALeaderNeedsAnHeir(t *testing.T) {
+	stop := Stop{
+		Voter: 1, Members: raft.Members{Voters: []raft.NodeID{1, 2, 3, 4, 5}},
+		Voters: Availabilities{
+			2: api.VoterAvailable, 3: api.VoterAvailable, 4: api.VoterAvailable, 5: api.VoterStopping,
+		},
+	}
+	for _, c := range []struct {
+		reachedBy2 []raft.NodeID
+		mayStop    bool
+	}{{nil, false}, {[]raft.NodeID{1, 3, 5}, false}, {[]raft.NodeID{3, 4}, true}} {
+		stop.Reaches = func(from, to raft.NodeID) bool {
+			return from == 2 && slices.Contains(c.reachedBy2, to)
+		}
+		if got := stop.Judge(); got.MayStop != c.mayStop || got.AreParted == c.mayStop {
+			t.Errorf("node 2 reaches %v: %+v", c.reachedBy2, got)
 		}
 	}
 }

@@ -10,6 +10,6 @@
 //   - The order in which causes of bad health are reported (view.go: health).
 //   - Deciding that a voter does not respond (view.go: isSilent).
 //   - Deciding that a voter would help a write (availability.go: Observe), and that one may stop
-//     (stopping.go: DecideStop).
+//     (stopping.go: Judge).
 //   - Logging a lost majority once (outages.go: Observe).
 package health

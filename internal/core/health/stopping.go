@@ -14,44 +14,64 @@ import (
 type StopVerdict struct {
 	MayStop bool           `json:"may_stop,omitempty"`
 	Awaited Availabilities `json:"awaited,omitempty"` // the other voters that are not available
+	// AreParted is set if enough voters are available, but could not elect a successor of the leader.
+	AreParted bool `json:"-"`
 }
 
-// DecideStop decides whether a voter may stop. It may if a majority is available without it, or if
-// waiting cannot help, because all the other voters that run are about to stop too. waiting has the
-// voters that wait for such a verdict.
-func DecideStop(
-	self raft.NodeID, m raft.Members, a Availabilities, waiting []raft.NodeID,
-) StopVerdict {
-	hasMajority := func(voters []raft.NodeID) bool {
-		others := 0
-		for _, id := range voters {
-			if id != self && a[id] == api.VoterAvailable {
-				others++
-			}
-		}
-		return others > len(voters)/2
-	}
-	if hasMajority(m.Voters) && (!m.Joint() || hasMajority(m.Next)) {
+// Stop is what is known about a voter that was asked to stop.
+type Stop struct {
+	Voter   raft.NodeID
+	Members raft.Members
+	Voters  Availabilities
+	Waiting []raft.NodeID // the voters that wait for a verdict
+
+	// Reaches reports whether one voter reaches another. It is nil unless the voter that stops is the
+	// leader, and the others can be asked.
+	Reaches func(from, to raft.NodeID) bool
+}
+
+// Judge decides whether the voter may stop. It may if a majority is available without it, and can
+// elect a leader if it needs one. It also may if waiting cannot help, because all the other voters
+// that run are about to stop too.
+func (s *Stop) Judge() StopVerdict {
+	hasMajority := s.Members.Quorum(s.remains)
+	if hasMajority && s.canElect() || s.allStop() {
 		return StopVerdict{MayStop: true}
 	}
+	awaited := maps.Clone(s.Voters)
+	maps.DeleteFunc(awaited, func(id raft.NodeID, _ api.Availability) bool {
+		return id == s.Voter || s.remains(id)
+	})
+	return StopVerdict{Awaited: awaited, AreParted: hasMajority}
+}
+
+// remains reports whether a voter is available after the stop.
+func (s *Stop) remains(id raft.NodeID) bool {
+	return id != s.Voter && s.Voters[id] == api.VoterAvailable
+}
+
+// canElect reports whether one of the remaining voters reaches a majority of them.
+func (s *Stop) canElect() bool {
+	return s.Reaches == nil || slices.ContainsFunc(s.Members.All(), func(heir raft.NodeID) bool {
+		return s.remains(heir) && s.Members.Quorum(func(id raft.NodeID) bool {
+			return id == heir || s.remains(id) && s.Reaches(heir, id)
+		})
+	})
+}
+
+// allStop reports whether all voters that run were asked to stop.
+func (s *Stop) allStop() bool {
 	waits, stays := 0, 0
-	for _, id := range m.Voters {
-		if id == self || slices.Contains(waiting, id) {
+	for _, id := range s.Members.Voters {
+		if id == s.Voter || slices.Contains(s.Waiting, id) {
 			waits++
-		} else if a[id] != api.VoterSilent && a[id] != api.VoterStopping {
+		} else if s.Voters[id] != api.VoterSilent && s.Voters[id] != api.VoterStopping {
 			stays++
 		}
 	}
 	// If the waiting voters are a minority, a silent one may be back in a moment. Otherwise they soon
 	// find that they reach no majority.
-	if stays == 0 && waits > len(m.Voters)/2 {
-		return StopVerdict{MayStop: true}
-	}
-	awaited := maps.Clone(a)
-	maps.DeleteFunc(awaited, func(id raft.NodeID, availability api.Availability) bool {
-		return id == self || availability == api.VoterAvailable
-	})
-	return StopVerdict{Awaited: awaited}
+	return stays == 0 && waits > len(s.Members.Voters)/2
 }
 
 // addStopWarning adds the warning of a voter that was asked to stop, and is waiting.
@@ -60,7 +80,12 @@ func (v *View) addStopWarning(s *api.Status) {
 		return
 	}
 	cause := v.StopWait.Awaited.FormatUnavailable()
-	if cause == "" {
+	switch {
+	case v.StopWait.AreParted:
+		cause = "the other voters do not reach each other, so they could elect no leader"
+	case cause == "" && len(v.Raft.Members.Voters) < 3:
+		cause = "a learner has yet to become a voter"
+	case cause == "":
 		cause = "no leader has confirmed that the other voters are available"
 	}
 	s.Warn(warning.WaitingToStop, "this node was asked to stop, but goes on serving until a majority "+

@@ -35,29 +35,33 @@ func (h *Host) Administer(q api.AdminRequest, timeoutMs uint64, answer func(api.
 	r := &adminRelay{request: q}
 	r.until = h.now + timeoutMs
 	r.deliver = answer
-	h.calls.relays = append(h.calls.relays, r)
 	if q.Op == api.AdminReplace && q.Incarnation == "" {
-		r.pinHolder(h)
+		r.pinHolder(h, timeoutMs)
 	}
+	h.calls.relays = append(h.calls.relays, r)
 }
 
 // pinHolder names the incarnation that a replacement means: the present holder of the ID. The
 // request may be executed late or twice, and by then another incarnation may have joined.
 //
-// If this node knows no holder, it may lag. The request then waits until the node has applied a
-// read index, and times out if that read fails.
-func (r *adminRelay) pinHolder(h *Host) {
-	if held, known := h.applied.Roster.Holder(r.request.Node); known {
-		r.request.Incarnation = held.Incarnation
-		return
-	}
+// This node may have missed a replacement. So the request waits until the node has applied the
+// members that the leader lists, and times out if there is no such list.
+func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 	r.pinAt = never
-	read := Read{Options: api.ReadOptions{Kind: api.SettingsQuery}, Until: r.until}
-	h.readOwn(read, func(result api.ReadResult) {
-		if result.Code == "" {
-			r.pinAt = result.Index
+	h.Administer(api.AdminRequest{Op: api.AdminList}, timeoutMs, func(list api.AdminReply) {
+		if list.Code == "" {
+			r.pinAt = max(list.Index, 1)
 		}
 	})
+}
+
+// addIncarnations adds each member's incarnation to a reply that this node has applied. With that,
+// a client can name the holder that it wants replaced.
+func (h *Host) addIncarnations(reply *api.AdminReply) {
+	for i := range reply.Members {
+		held, _ := h.applied.Roster.Holder(reply.Members[i].ID)
+		reply.Members[i].Incarnation = held.Incarnation
+	}
 }
 
 // finishPinning looks up the holder once the node is up to date. If the ID has none, the
@@ -86,8 +90,12 @@ func (r *adminRelay) advance(h *Host) {
 	}
 	switch {
 	case r.reply != nil:
+		isApplied := uint64(s.Applied) >= r.reply.Index
+		if isApplied && r.request.Op == api.AdminList {
+			h.addIncarnations(r.reply)
+		}
 		// A removed node may never apply the entry.
-		if uint64(s.Applied) >= r.reply.Index || h.now >= r.until || h.removed != "" {
+		if isApplied || h.now >= r.until || h.removed != "" {
 			r.end(*r.reply)
 		}
 	case h.removed != "":
@@ -121,7 +129,7 @@ func (r *adminRelay) send(h *Host, s *raft.Status, to raft.NodeID, q api.AdminRe
 	h.sendPeer(to, api.Call{ID: r.callID, Body: encode(q)})
 }
 
-func (r *adminRelay) decodeReply(h *Host, body []byte) func() {
+func (r *adminRelay) decodeReply(h *Host, _ raft.NodeID, body []byte) func() {
 	return decode(body, func(reply api.AdminReply) { r.takeReply(h, reply) })
 }
 

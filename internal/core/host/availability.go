@@ -65,7 +65,7 @@ func (h *Host) describeVoters(s *raft.Status) []health.Voter {
 	if s.Members.IsVoter(s.ID) {
 		voters = append(voters, health.Voter{
 			ID: s.ID, Match: s.LastIndex, Follows: true, IsFull: h.space == api.SpaceNone,
-			IsStopping: h.stop.step == stopDecided,
+			IsReplaying: h.replica.IsReplaying(), IsStopping: h.stop.step == stopDecided,
 		})
 	}
 	for _, p := range s.Progress {
@@ -82,6 +82,19 @@ func (h *Host) describeFollower(p raft.Progress) health.Voter {
 	isRecent := hasAnswered && h.now-answeredAt <= 2*h.config.Clock.Election
 	v.Follows = isRecent && h.isConnected(p.ID) // a last reply may arrive after the news of the loss
 	v.IsFull = h.replica.PeerSpace(p.ID) == api.SpaceNone
+	v.IsReplaying = !h.replica.IsReporting(p.ID)
 	v.IsStopping = h.noticeOf(p.ID) == stopDecided
 	return v
+}
+
+// availableVoters returns the voters that are available to this leader, and whether it has led for
+// long enough to know that the others are not.
+func (h *Host) availableVoters(s *raft.Status) (available []raft.NodeID, isComplete bool) {
+	h.observeVoters(s)
+	for _, id := range s.Members.All() {
+		if h.voters.current[id] == api.VoterAvailable {
+			available = append(available, id)
+		}
+	}
+	return available, h.now-h.voters.ledAt > 2*h.config.Clock.Election
 }

@@ -12,9 +12,10 @@ import (
 )
 
 // A call is a request that one node sends to another, and that has one reply (api.Call). There are
-// five kinds: an operator's request (admin.go), a read that a node with a full disk forwards
-// (forwarding.go), a hash check (comparison.go), the preparation of a transfer (handover.go), and
-// a stop call (stopping.go). The first two are relayed to the leader.
+// six kinds: an operator's request (admin.go), a read that a node with a full disk forwards
+// (forwarding.go), a hash check (comparison.go), the preparation of a transfer (handover.go), a
+// stop call (stopping.go), and the question whom a voter reaches (reach.go). The first two are
+// relayed to the leader.
 
 // maxCallMs bounds how long a node works on a peer's call.
 const maxCallMs = 60_000
@@ -29,15 +30,22 @@ type calls struct {
 	sent   uint64  // see nextCallID
 }
 
+// replyTaker is a part of the host that has sent calls.
+type replyTaker interface {
+	// awaits reports whether it still takes the replies to a call.
+	awaits(callID uint64) bool
+	// decodeReply runs outside the loop. The loop then calls the function that it returns.
+	decodeReply(h *Host, from raft.NodeID, body []byte) (then func())
+}
+
 // relay is a request that this node sends to the leader, and again to each next leader, until it
 // has a reply.
 type relay interface {
+	replyTaker
 	state() *relayState
 	isDone() bool
 	// advance sends the request if that is due, or ends the relay. It is called at each turn.
 	advance(h *Host)
-	// decodeReply runs outside the loop. The loop then calls the function that it returns.
-	decodeReply(h *Host, body []byte) (then func())
 	// abandon ends the relay, because the node stops.
 	abandon(h *Host)
 }
@@ -75,6 +83,8 @@ type relayState struct {
 }
 
 func (r *relayState) state() *relayState { return r }
+
+func (r *relayState) awaits(callID uint64) bool { return callID == r.callID }
 
 // giveUp stops waiting for the reply of a leader, which may have begun the request.
 func (r *relayState) giveUp() {
@@ -164,6 +174,8 @@ func (h *Host) onCall(from raft.NodeID, m api.Call) {
 		serveCall(h, from, m, h.executeHashCheck)
 	case opHandover:
 		serveCall(h, from, m, h.executeHandover)
+	case opReach:
+		serveCall(h, from, m, h.executeReach)
 	case opStop:
 		serveCall(h, from, m, func(call stopCall, reply func(health.StopVerdict)) {
 			h.onStopCall(from, call, reply)
@@ -193,36 +205,37 @@ func serveCall[Request, Reply any](
 	})
 }
 
-// onCallReply passes a reply to the relay, comparison, preparation or stop that awaits it.
+// onCallReply passes a reply to the part of the host that awaits it. A reply may be large, so it is
+// decoded outside the loop.
 func (h *Host) onCallReply(from raft.NodeID, m api.CallReply) {
-	if p := h.preparation; p != nil && m.ID == p.callID {
-		take := decode(m.Body, func(r handoverReply) { p.ready[from] = r.Ready })
-		take()
+	taker := h.takerOf(m.ID)
+	if taker == nil {
 		return
 	}
-	if m.ID == h.comparison.id {
-		h.inBackground(func() func() {
-			return decode(m.Body, func(r hashReply) { h.takeHash(from, m.ID, r) })
-		})
-		return
-	}
-	if m.ID == h.stop.callID && h.stop.step == stopWaiting {
-		h.inBackground(func() func() { return decode(m.Body, h.takeStopVerdict) })
-		return
-	}
-	for _, r := range h.calls.relays {
-		if r.state().callID != m.ID {
-			continue
-		}
-		h.inBackground(func() func() {
-			take := r.decodeReply(h, m.Body)
-			return func() {
-				if !r.isDone() && r.state().callID == m.ID {
-					take()
-				}
+	h.inBackground(func() func() {
+		take := taker.decodeReply(h, from, m.Body)
+		return func() {
+			if h.takerOf(m.ID) == taker {
+				take()
 			}
-		})
+		}
+	})
+}
+
+// takerOf returns the part of the host that awaits the replies to a call, or nil.
+func (h *Host) takerOf(callID uint64) replyTaker {
+	takers := []replyTaker{&h.preparation, &h.comparison, &h.stop, &h.reach}
+	for _, r := range h.calls.relays {
+		if !r.isDone() {
+			takers = append(takers, r)
+		}
 	}
+	for _, taker := range takers {
+		if callID != 0 && taker.awaits(callID) {
+			return taker
+		}
+	}
+	return nil
 }
 
 // decode returns a function that passes a decoded reply to take. It ignores an invalid reply.

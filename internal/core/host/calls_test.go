@@ -85,8 +85,9 @@ func FuzzCall(f *testing.F) {
 		admin, read := &adminRelay{}, &readRelay{}
 		admin.deliver = func(api.AdminReply) {}
 		read.deliver = func(readReply) {}
-		admin.decodeReply(a.host, body)()
-		read.decodeReply(a.host, body)()
-		decode(body, func(r hashReply) { a.host.takeHash(2, 1, r) })()
+		admin.decodeReply(a.host, 2, body)()
+		read.decodeReply(a.host, 2, body)()
+		a.host.comparison.reported = map[raft.NodeID]uint64{}
+		a.host.comparison.decodeReply(a.host, 2, body)()
 	})
 }

@@ -17,14 +17,15 @@ type change struct {
 	request api.AdminRequest
 	step    changeStep
 
-	transfer  *members.Transfer // in handingOver
+	isReached bool              // the leader has connected to the joiner
+	transfer  *members.Transfer // not nil once the leader has tried to hand over
 	obstacle  *members.Refusal  // in deciding: the last transient refusal
 	waitUntil uint64            // ms; from then on, a transient refusal is final
 	proposed  raft.Members      // in committing
 }
 
-// changeStep is a step of a change. A change begins with deciding, or with one of the steps before
-// it.
+// changeStep is a step of a change. A change begins with probing or deciding. Only when its turn
+// has come does it choose reaching or handingOver, after which it is decided again.
 type changeStep uint8
 
 const (
@@ -38,6 +39,9 @@ const (
 // dialTimeoutMs is how long the leader tries to connect to a new member.
 const dialTimeoutMs = 2000
 
+// maxReplyMs is how long before its deadline a dismissal stops waiting for the other voters.
+const maxReplyMs = 1000
+
 // Probe is what a leader has found at a peer address.
 type Probe struct {
 	Connected bool       // the address accepts connections
@@ -49,34 +53,16 @@ type Probe struct {
 func (h *Host) beginChange(p adminPromise, q api.AdminRequest) {
 	c := &change{adminPromise: p, request: q, step: deciding, waitUntil: never}
 	h.calls.tasks = append(h.calls.tasks, c)
-	handsOver := members.HandsOverFirst(q, h.replica.Status())
-	refusal, isNeeded := members.Validate(q), false
-	if refusal == nil && (q.Op == api.AdminJoin || handsOver) {
-		isNeeded, refusal = h.rehearse(q)
-	}
-	switch {
+	switch refusal := members.Validate(q); {
 	case refusal != nil:
 		c.end(refusal.Reply())
 	case q.Op == api.AdminAdd && q.Peer != "":
 		c.probe(h)
-	case q.Op == api.AdminJoin && isNeeded:
-		c.reach(h)
-	case handsOver && isNeeded:
-		c.step = handingOver
-		c.transfer = h.newTransfer(0, c.until)
 	case q.Op == api.AdminPromote: // the learner reports within an election timeout, if it can
 		c.waitUntil = h.now + min(2*h.config.Clock.Election, (c.until-h.now)/2)
+	case q.Op == api.AdminRemove || q.Op == api.AdminReplace: // the refusal must arrive in time
+		c.waitUntil = c.until - min((c.until-h.now)/5, maxReplyMs)
 	}
-}
-
-// rehearse decides a change without proposing it, to spare a slow first step. isNeeded is false if
-// the change has already been made. final is a refusal that waiting would not end.
-func (h *Host) rehearse(q api.AdminRequest) (isNeeded bool, final *members.Refusal) {
-	next, refusal := members.Decide(q, h.facts())
-	if refusal != nil && !refusal.Transient {
-		return false, refusal
-	}
-	return next != nil || refusal != nil, nil
 }
 
 func (c *change) advance(h *Host) {
@@ -123,6 +109,7 @@ func (c *change) onProbed(h *Host, found Probe) (refusal *members.Refusal) {
 	case hello.Features&wire.FeatureWaiting != 0,
 		q.Node == 0 && h.isMember(hello) && (q.Name == "" || q.Name == hello.Name): // as a retry
 		c.request, refusal = h.config.Membership.JoinRequestFor(q, hello)
+		c.isReached = true
 		return cmp.Or(refusal, members.Validate(c.request))
 	case q.Node != 0 && found.Connected:
 		return nil
@@ -146,11 +133,12 @@ func (h *Host) isMember(peer wire.Hello) bool {
 // reach connects to a joiner's address. A member that the leader cannot reach would never catch up.
 func (c *change) reach(h *Host) {
 	c.step = reaching
-	address, timeoutMs := c.request.Peer, min(c.until-h.now, dialTimeoutMs)
+	address, timeoutMs := c.request.Peer, min(c.until-min(h.now, c.until), dialTimeoutMs)
 	h.inBackground(func() func() {
 		connected := h.config.Reach(address, timeoutMs)
 		return func() {
 			c.step = deciding
+			c.isReached = connected
 			if !connected {
 				c.end(c.unreachable(h).Reply())
 			}
@@ -200,7 +188,9 @@ func (c *change) propose(h *Host) {
 	if !isSettled(&s) || !s.CommittedTerm {
 		return
 	}
-	next, refusal := members.Decide(c.request, h.facts())
+	facts := h.facts()
+	facts.Available, facts.KnowsUnavailable = h.availableVoters(&s)
+	next, refusal := members.Decide(c.request, facts)
 	switch {
 	case refusal != nil && refusal.Transient && h.now < c.waitUntil:
 		c.obstacle = refusal
@@ -210,6 +200,13 @@ func (c *change) propose(h *Host) {
 		return
 	case next == nil:
 		c.finish(h, max(s.MembersIndex, 1))
+		return
+	case c.request.Op == api.AdminJoin && !c.isReached:
+		c.reach(h)
+		return
+	case members.HandsOverFirst(c.request, s) && c.transfer == nil:
+		c.step = handingOver
+		c.transfer = h.newTransfer(0, c.until)
 		return
 	}
 	// After any other error, such as a transfer in progress, the next turn tries again.

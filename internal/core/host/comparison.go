@@ -106,6 +106,12 @@ func (h *Host) compareIfDue() {
 	h.judgeHashes()
 }
 
+func (c *comparison) awaits(callID uint64) bool { return callID == c.id }
+
+func (c *comparison) decodeReply(h *Host, from raft.NodeID, body []byte) func() {
+	return decode(body, func(r hashReply) { h.takeHash(from, r) })
+}
+
 // hashTask answers a peer's hash check, once this node has applied the index.
 type hashTask struct {
 	promise[hashReply]
@@ -127,9 +133,9 @@ func (t *hashTask) advance(h *Host) {
 	}
 }
 
-// takeHash takes a peer's reply if it belongs to the current comparison.
-func (h *Host) takeHash(from raft.NodeID, id uint64, r hashReply) {
-	if c := &h.comparison; c.id != 0 && id == c.id && r.Code == "" && r.Index == c.index {
+// takeHash takes a peer's reply to the current comparison.
+func (h *Host) takeHash(from raft.NodeID, r hashReply) {
+	if c := &h.comparison; r.Code == "" && r.Index == c.index {
 		c.reported[from] = r.Hash
 		h.judgeHashes()
 	}

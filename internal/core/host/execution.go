@@ -105,8 +105,9 @@ func (h *Host) newTransfer(to raft.NodeID, until uint64) *members.Transfer {
 	return &members.Transfer{To: to, Clock: h.config.Clock, Prepare: prepare}
 }
 
-// stepTransfer calls t.Step, with the members that are behind in applying the log.
+// stepTransfer calls t.Step, with the voters that would make a poor leader.
 func (h *Host) stepTransfer(t *members.Transfer, now uint64) (bool, *members.Refusal) {
 	t.Behind = h.replica.PeersBehind()
+	t.Unavailable = h.voters.current.Unavailable()
 	return t.Step(h.replica.Engine(), now)
 }

@@ -93,7 +93,7 @@ func (r *readRelay) advance(h *Host) {
 	h.sendPeer(s.Leader, api.Call{ID: r.callID, Body: encode(r.call)})
 }
 
-func (r *readRelay) decodeReply(h *Host, body []byte) func() {
+func (r *readRelay) decodeReply(h *Host, _ raft.NodeID, body []byte) func() {
 	return decode(body, func(reply readReply) { r.takeReply(h, reply) })
 }
 

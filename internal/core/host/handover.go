@@ -80,12 +80,11 @@ func (h *Host) prepareMembers() bool {
 // callMembers sends the calls that are due, and returns their preparation. It begins a new one if
 // the last has not been continued, because the members may have resumed their writes by now.
 func (h *Host) callMembers(asked []raft.NodeID, term raft.Term) *preparation {
-	p := h.preparation
-	if p == nil || p.term != term || h.now-p.called > h.config.Clock.Election {
-		p = &preparation{
+	p := &h.preparation
+	if p.term != term || h.now-p.called > h.config.Clock.Election {
+		*p = preparation{
 			callID: h.nextCallID(), term: term, began: h.now, ready: map[raft.NodeID]bool{},
 		}
-		h.preparation = p
 	} else if h.now-p.called < handoverCallMs {
 		return p
 	}
@@ -95,6 +94,12 @@ func (h *Host) callMembers(asked []raft.NodeID, term raft.Term) *preparation {
 		h.sendPeer(id, call)
 	}
 	return p
+}
+
+func (p *preparation) awaits(callID uint64) bool { return callID == p.callID }
+
+func (p *preparation) decodeReply(_ *Host, from raft.NodeID, body []byte) func() {
+	return decode(body, func(r handoverReply) { p.ready[from] = r.Ready })
 }
 
 // isComplete reports whether each of the asked members is ready, or has used up its time.

@@ -33,8 +33,9 @@ type Host struct {
 	callers     callers
 	calls       calls
 	comparison  comparison
-	preparation *preparation // of the last planned transfer, or nil
+	preparation preparation // of the last planned transfer
 	voters      voterWatch
+	reach       reachWatch
 
 	stop      stopState
 	draining  bool             // the node is about to stop, and takes no more requests
@@ -171,7 +172,7 @@ func (h *Host) drain() {
 	if !h.draining {
 		h.draining, h.drainEnds = true, h.now+handoverPatience*h.config.Clock.Election
 	}
-	h.DecideStop()
+	h.EndStopWait()
 	h.replica.Drain()
 	h.refuseWaiters(sleeping, lapsed)
 }

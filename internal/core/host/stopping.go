@@ -9,12 +9,14 @@ import (
 )
 
 // A voter that is asked to stop may first wait until a majority is available without it (serve
-// --stop-wait). It repeats a stop call to the leader, which answers by health.DecideStop, and
+// --stop-wait). It repeats a stop call to the leader, which answers by health.Stop.Judge, and
 // counts a voter as unavailable from the moment that it lets it go. So waiting voters leave one at
 // a time. A voter that has decided to stop keeps calling, for the sake of the next leader.
 //
 // Each wait has a health.Tracker of its own. So the other voters must also have all that was
 // committed when the wait began: after a burst, a slow one may need much longer than a few seconds.
+//
+// A leader also asks its followers whom they reach (reach.go), from cluster version 9 on.
 //
 // Before cluster version 8 there is no such call. A voter then decides by itself, from the leader's
 // list of members, and does not learn who else is waiting or stopping. A follower then also misses
@@ -47,7 +49,7 @@ type stopState struct {
 	step       stopStep
 	onDecided  func()
 	askedAt    uint64 // ms
-	majorityAt uint64 // ms; when this node last reached a majority
+	majorityAt uint64 // ms; when this node last reached a majority, and had three voters in sight
 	verdict    health.StopVerdict
 	tracker    health.Tracker // used if this node leads, or before cluster version 8
 
@@ -80,8 +82,8 @@ func (h *Host) RequestStop(onDecided func()) {
 	h.stop = stopState{step: stopWaiting, onDecided: onDecided, askedAt: h.now, majorityAt: h.now}
 }
 
-// DecideStop ends any wait, and lets the leader know that this node is about to stop.
-func (h *Host) DecideStop() {
+// EndStopWait ends any wait, and lets the leader know that this node is about to stop.
+func (h *Host) EndStopWait() {
 	was := h.stop.step
 	h.stop.step = stopDecided
 	if was == stopWaiting {
@@ -102,7 +104,7 @@ func (h *Host) StopWait() *health.StopVerdict {
 func (h *Host) advanceStop(s *raft.Status) {
 	own := &h.stop
 	if own.step == stopWaiting && !h.waitingHelps(s) {
-		h.DecideStop()
+		h.EndStopWait()
 	}
 	if own.step == serving || !s.Members.IsVoter(s.ID) {
 		return
@@ -119,7 +121,10 @@ func (h *Host) advanceStop(s *raft.Status) {
 	own.nextAt = h.now + stopCallMs
 	switch {
 	case s.Leader == s.ID:
-		h.takeStopVerdict(h.decideStop(s, s.ID, &own.tracker))
+		if own.step == stopWaiting {
+			h.callVoters(reachCall{Op: opReach, Polls: true})
+		}
+		h.takeStopVerdict(h.judgeStop(s, s.ID, &own.tracker))
 	case h.replica.Version() >= api.StopCallsSince:
 		body := encode(stopCall{Op: opStop, Decided: own.step == stopDecided})
 		h.sendPeer(s.Leader, api.Call{ID: own.callID, Body: body})
@@ -129,20 +134,40 @@ func (h *Host) advanceStop(s *raft.Status) {
 	}
 }
 
-// waitingHelps reports whether this node is one of at least three voters, and reaches a majority.
+// waitingHelps reports whether this node is one of at least three voters, and reaches a majority. A
+// learner that runs, and is due to vote, counts as one of the three.
 func (h *Host) waitingHelps(s *raft.Status) bool {
+	listed, running := 0, 0
+	for _, id := range s.Members.All() {
+		isVoter := s.Members.IsVoter(id)
+		if !isVoter && h.inForce.Roster.IsNonVoter(id) {
+			continue
+		}
+		listed++
+		if isVoter || h.isConnected(id) {
+			running++
+		}
+	}
 	voters := len(s.Members.Voters)
-	if voters-len(h.config.Membership.Silent(h.now, s)) > voters/2 {
+	if running >= 3 && voters-len(h.config.Membership.Silent(h.now, s)) > voters/2 {
 		h.stop.majorityAt = h.now
 	}
 	isCutOff := h.now-h.stop.majorityAt > 2*h.config.Clock.Election+cutOffStopMs
-	return s.Members.IsVoter(s.ID) && voters >= 3 && !isCutOff
+	return s.Members.IsVoter(s.ID) && listed >= 3 && !isCutOff
+}
+
+func (s *stopState) awaits(callID uint64) bool {
+	return s.step == stopWaiting && callID == s.callID
+}
+
+func (s *stopState) decodeReply(h *Host, _ raft.NodeID, body []byte) func() {
+	return decode(body, h.takeStopVerdict)
 }
 
 func (h *Host) takeStopVerdict(v health.StopVerdict) {
 	h.stop.verdict = v
 	if v.MayStop {
-		h.DecideStop()
+		h.EndStopWait()
 	}
 }
 
@@ -155,7 +180,8 @@ func (h *Host) onListedForStop(r api.AdminReply) {
 	}
 	s := h.replica.Status()
 	voters := own.tracker.ObserveRows(h.now, r.Commit, r.Members)
-	h.takeStopVerdict(health.DecideStop(s.ID, s.Members, voters, nil))
+	stop := health.Stop{Voter: s.ID, Members: s.Members, Voters: voters}
+	h.takeStopVerdict(stop.Judge())
 }
 
 // onStopCall records a peer's stop call, and answers it if this node leads.
@@ -171,7 +197,7 @@ func (h *Host) onStopCall(from raft.NodeID, call stopCall, reply func(health.Sto
 	if s := h.replica.Status(); !call.Decided && s.Role == raft.Leader {
 		verdict := health.StopVerdict{MayStop: true} // an earlier such reply may have been lost
 		if notice.step == stopWaiting {
-			verdict = h.decideStop(&s, from, &notice.tracker)
+			verdict = h.judgeStop(&s, from, &notice.tracker)
 		}
 		if verdict.MayStop {
 			notice.step = stopDecided
@@ -181,8 +207,8 @@ func (h *Host) onStopCall(from raft.NodeID, call stopCall, reply func(health.Sto
 	h.voters.notices[from] = notice
 }
 
-// decideStop decides, at the leader, whether a voter may stop.
-func (h *Host) decideStop(s *raft.Status, voter raft.NodeID, t *health.Tracker) health.StopVerdict {
+// judgeStop decides, at the leader, whether a voter may stop.
+func (h *Host) judgeStop(s *raft.Status, voter raft.NodeID, t *health.Tracker) health.StopVerdict {
 	h.observeVoters(s) // this node may have become the leader since the last tick
 	voters := t.Observe(h.now, s.Commit, h.describeVoters(s))
 	if h.now-h.voters.ledAt < stopGraceMs {
@@ -194,7 +220,11 @@ func (h *Host) decideStop(s *raft.Status, voter raft.NodeID, t *health.Tracker) 
 		}
 		return h.noticeOf(id) != stopWaiting
 	})
-	return health.DecideStop(voter, s.Members, voters, waiting)
+	stop := health.Stop{Voter: voter, Members: s.Members, Voters: voters, Waiting: waiting}
+	if voter == s.ID && h.replica.Version() >= api.ReachCallsSince {
+		stop.Reaches = h.reaches
+	}
+	return stop.Judge()
 }
 
 // noticeOf returns how far a peer is on its way to a stop.

@@ -76,7 +76,7 @@ func apply(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Ref
 	case api.AdminPromote:
 		return promote(q.Node, c, f)
 	case api.AdminRemove:
-		return dismiss(q.Node, spendID, c, f)
+		return dismissOnRequest(q.Node, spendID, c, f)
 	case api.AdminReplace:
 		return replace(q, c, f)
 	case api.AdminRepair:

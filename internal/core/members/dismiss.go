@@ -1,6 +1,8 @@
 package members
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -70,6 +72,24 @@ func checkQuorum(voters []raft.NodeID, node uint64, f *Facts) *Refusal {
 	return refusal.transientIf(count(voters, f.responds) >= needed)
 }
 
+// dismissOnRequest is dismiss for an operator. If the member is an available voter, a majority of
+// the remaining voters must be available too, or every write would wait for one of them. Any other
+// member helps no write, so it can always be replaced.
+func dismissOnRequest(
+	node uint64, d disposal, c *Configuration, f *Facts,
+) (*Configuration, *Refusal) {
+	id, voters := raft.NodeID(node), without(c.Voters, node)
+	isAvailable := func(id raft.NodeID) bool { return slices.Contains(f.Available, id) }
+	mayHelp := c.IsVoter(id) && (isAvailable(id) || !f.KnowsUnavailable && f.isConnected(id))
+	available, needed := count(voters, isAvailable), len(voters)/2+1
+	if !mayHelp || len(voters) == 0 || available >= needed {
+		return dismiss(node, d, c, f)
+	}
+	return nil, Refuse(api.CodeUnsafeChange, "without node %d there would be %d voters, %d of them "+
+		"available, but a quorum needs %d: writes would stop. Retry once `drystone status` shows the "+
+		"other voters as available", node, len(voters), available, needed).transientIf(true)
+}
+
 // replace dismisses the incarnation that a request names, and makes its ID vacant. The request may
 // arrive late or twice, so it spares any other incarnation.
 func replace(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
@@ -81,7 +101,7 @@ func replace(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *R
 		return nil, Refuse(api.CodeMemberExists, "node %d has joined since the replacement was "+
 			"requested, and stays: request it again only if this data directory is lost too", q.Node)
 	}
-	return dismiss(q.Node, vacateID, c, f)
+	return dismissOnRequest(q.Node, vacateID, c, f)
 }
 
 // repair decides a damaged node's request to be replaced. Its conditions are stricter than those of

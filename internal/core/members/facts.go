@@ -16,6 +16,10 @@ type Facts struct {
 
 	QuietTicks int           // a follower responds if the leader has heard it within so many ticks
 	Applied    []raft.NodeID // the learners that have applied the log: see Promoter.HasApplied
+
+	Available []raft.NodeID // the voters that would help a write now: see health.Tracker
+	// KnowsUnavailable is false while the leader is so new that any other voter may be available too.
+	KnowsUnavailable bool
 }
 
 // Peers is what a node knows of the members from outside the log.

@@ -19,8 +19,8 @@ import (
 
 // The scripts in testdata/*.txt have three kinds of command.
 //
-// `members [version=N] [required=N]` sets the leader's facts; node 1 leads. Each line of its input
-// is an entry of the roster, as "ID INCARNATION ROLE FLAG...":
+// `members [version=N] [required=N] [new-leader]` sets the leader's facts; node 1 leads. Each line
+// of its input is an entry of the roster, as "ID INCARNATION ROLE FLAG...":
 //
 //	INCARNATION  a hexadecimal digit for the stem, and optionally a counter: a, a2; "-" for a vacancy
 //	ROLE         voter, learner, non-voter, dismissed or vacant
@@ -114,6 +114,8 @@ func parseFacts(input string, args flags) *Facts {
 		Raft:       raft.Status{ID: 1, Role: raft.Leader, LastIndex: 1000},
 		Rules:      LeaderRules(version, args.number("required", version)),
 		QuietTicks: 30,
+
+		KnowsUnavailable: !args.has("new-leader"),
 	}
 	var roster Roster
 	for line := range strings.Lines(input) {
@@ -167,6 +169,9 @@ func addMember(f *Facts, e Entry, has flags) {
 		p.Match = 10
 	}
 	f.Raft.Progress = append(f.Raft.Progress, p)
+	if has.has("voter") && p.QuietTicks == 0 && p.Match == 990 {
+		f.Available = append(f.Available, id)
+	}
 	if !has.has("unapplied") {
 		f.Applied = append(f.Applied, id)
 	}

@@ -19,7 +19,9 @@ type Transfer struct {
 	To     raft.NodeID   // 0: the choice is the leader's
 	Passed []raft.NodeID // whom it does not choose
 	Behind []raft.NodeID // voters that are behind in applying the log, and would refuse
-	Clock  Clock
+	// Unavailable has the voters that it chooses only if there is no other.
+	Unavailable []raft.NodeID
+	Clock       Clock
 	// Prepare, if not nil, delays a valid transfer until it returns true.
 	Prepare func() bool
 
@@ -45,8 +47,11 @@ func (t *Transfer) Step(e Engine, now uint64) (done bool, verdict *Refusal) {
 		return s.Leader != 0 && s.Leader != s.ID, nil
 	}
 	if t.To == 0 {
-		t.To = cmp.Or(Heir(s, t.Clock.Quiet, slices.Concat(t.Passed, t.Behind)),
-			Heir(s, t.Clock.Quiet, t.Passed))
+		t.To = cmp.Or(
+			Heir(s, t.Clock.Quiet, slices.Concat(t.Passed, t.Behind, t.Unavailable)),
+			Heir(s, t.Clock.Quiet, slices.Concat(t.Passed, t.Behind)),
+			Heir(s, t.Clock.Quiet, t.Passed),
+		)
 	}
 	t.begun, t.beganT = true, now
 	at := slices.IndexFunc(s.Progress, func(p raft.Progress) bool { return p.ID == t.To })

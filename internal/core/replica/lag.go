@@ -137,23 +137,44 @@ func (r *Replica) PeersBehind() (behind []raft.NodeID) {
 	return behind
 }
 
-// restoresAsLearner reports whether this node has no vote, and has not restored the snapshot that
-// it received, or not applied the log up to its latest committed configuration. It then sends the
-// leader no api.ReadAsk, which delays its promotion. It cannot report a lag instead, because it may
-// not have applied the cluster version either.
-func (r *Replica) restoresAsLearner() bool {
+// IsReplaying reports whether this node has yet to apply the committed entries that it started
+// with, or a snapshot that it has received. It can then serve no request, and as a leader propose
+// nothing.
+func (r *Replica) IsReplaying() bool {
 	s := &r.status
-	return r.applied < uint64(max(s.SnapshotIndex, min(s.MembersIndex, s.Commit))) &&
+	return r.applied < uint64(max(s.SnapshotIndex, min(r.loaded, s.Commit)))
+}
+
+// withholdsReports reports whether this node sends the leader no api.ReadAsk: it is replaying, or
+// it has no vote, and has not applied the log up to its latest committed configuration. The leader
+// then does not count it as available, and does not promote it. The node cannot report a lag
+// instead, because it may not have applied the cluster version either.
+func (r *Replica) withholdsReports() bool {
+	s := &r.status
+	isNewLearner := r.applied < uint64(min(s.MembersIndex, s.Commit)) &&
 		!s.Members.IsVoter(r.config.ID)
+	return isNewLearner || r.lead == nil && r.IsReplaying()
 }
 
 // ReportedAt returns when a member last sent this leader an api.ReadAsk, in ms; or 0 if it has not,
-// or was behind. Each member does so every Config.RetryMs, except as restoresAsLearner describes.
+// or was behind. Each member does so every Config.RetryMs, except as withholdsReports describes.
 func (r *Replica) ReportedAt(id raft.NodeID) uint64 {
 	if r.observe(); r.lead == nil || r.exceeds(r.lead.peers[id].lagMs, 1) {
 		return 0
 	}
 	return r.lead.peers[id].reportedAt
+}
+
+// IsReporting reports whether a member has sent this leader an api.ReadAsk recently, and since its
+// connection last broke.
+func (r *Replica) IsReporting(id raft.NodeID) bool {
+	const missedReports = 8
+	r.observe()
+	if r.lead == nil {
+		return false
+	}
+	p := r.lead.peers[id]
+	return p.hasReported && r.now-p.reportedAt <= missedReports*r.config.RetryMs
 }
 
 // deferCampaign drops the pre-vote requests of a node that is behind, so that another node wins.

@@ -83,10 +83,11 @@ func (r *Replica) nextEntryAt() uint64 {
 
 // peer is what a node has reported to its leader. Without a report, it has enough space.
 type peer struct {
-	boot       uint64 // of the peer, in which it reported
-	space      api.Space
-	lagMs      uint64
-	reportedAt uint64
+	boot        uint64 // of the peer, in which it reported
+	space       api.Space
+	lagMs       uint64
+	reportedAt  uint64
+	hasReported bool // since its connection last broke
 	// sharedLagMs is the highest lag that it had together with the leader, since that fell behind.
 	sharedLagMs uint64
 

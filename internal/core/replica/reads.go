@@ -114,7 +114,7 @@ func (r *Replica) askReads() {
 		q.round.id = 0 // of one for nobody, which is older than they are
 	}
 	due := len(q.round.readers) > 0 || r.now >= q.refreshAt
-	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused && !r.restoresAsLearner() {
+	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused && !r.withholdsReports() {
 		q.round.id, q.round.askedAt = r.nextReadID(), r.now
 		q.round.since = r.continuousNow()
 		q.refreshAt = r.now + r.config.RetryMs
@@ -149,6 +149,7 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 		p := l.peers[from]
 		l.restamp = l.restamp || p.boot != id>>32
 		p.boot, p.space, p.lagMs, p.reportedAt = id>>32, m.Space, m.LagMs, r.now
+		p.hasReported = true
 		p.sharedLagMs = r.sharedLag(p)
 		l.peers[from] = p
 		r.touched = true

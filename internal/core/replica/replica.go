@@ -69,8 +69,9 @@ type Replica struct {
 	due         uint64    // log time at which something is due next, as of there; 0: nothing is
 	calendar    calendar
 	agreed      agreement
-	handed      uint64 // index of the last entry handed out to be applied
-	settled     bool   // the cluster has settings, or they are handed out
+	loaded      raft.Index // the last entry of the log at the start
+	handed      uint64     // index of the last entry handed out to be applied
+	settled     bool       // the cluster has settings, or they are handed out
 
 	origin        origin
 	reads         reads
@@ -105,6 +106,7 @@ func New(c Config, e Engine, p statemachine.Point, now uint64) *Replica {
 		// Settings are the first request of every log.
 		settled: p.Op > 0,
 	}
+	r.loaded = e.Status().LastIndex
 	r.origin.retryMs = c.RetryMs
 	return r
 }
@@ -153,6 +155,11 @@ func (r *Replica) Receive(from raft.NodeID, m api.PeerMessage) {
 // Lost says that the connection to a peer broke. What was sent to it may not have arrived.
 func (r *Replica) Lost(peer raft.NodeID) {
 	r.Engine().Unreachable(peer)
+	if l := r.lead; l != nil {
+		p := l.peers[peer]
+		p.hasReported = false
+		l.peers[peer] = p
+	}
 	if peer == r.route.leader {
 		r.rerouteBatches()
 		r.rerouteReads()

@@ -36,9 +36,9 @@
 //     majority, 2 LogTime, 4 Calendar: a correction of the wall clock that the log lacks, from
 //     cluster version 6 on (u64 each).
 //   - 20 Call: u64 ID, bytes Body in JSON: an api.AdminRequest, or by its op a forwarded read, a
-//     hash check, a handover or a stop (package host).
+//     hash check, a handover, a stop or a reach (package host).
 //   - 21 CallReply: u64 ID, bytes Body in JSON: an api.AdminReply, or the reply to a read, a hash
-//     check, a handover or a stop.
+//     check, a handover, a stop or a reach.
 //   - 22 ClockAsk: u64 Term, u64 AskedAt, u64 a node with a wrong clock or 0, u64 its error in ms
 //     (signed); from the entry that raises the cluster version to 6 on, and just before it.
 //   - 23 ClockAnswer: u64 Term, u64 AskedAt, u64 UnixMs.

@@ -49,7 +49,22 @@ func (x *Exchange) readAdminRequest(q *api.AdminRequest) (ok bool) {
 		return x.readObject(webjson.Uint("to", &q.Node, 1))
 	}
 	q.Node, ok = x.pathNumber("member")
+	if ok && q.Op == api.AdminReplace {
+		return x.readHolder(q)
+	}
 	return ok && x.readObject()
+}
+
+// readHolder reads the incarnation that a replacement means, if the body names one.
+func (x *Exchange) readHolder(q *api.AdminRequest) bool {
+	if !x.readObject(webjson.String("incarnation", &q.Incarnation)) {
+		return false
+	}
+	if !members.Valid(q.Incarnation, "") {
+		return x.Failf(gateway.CodeBadRequest, "The field incarnation is %s; it must be 32 hexadecimal "+
+			"digits, as in the list of members.", words.Quote(q.Incarnation))
+	}
+	return true
 }
 
 // readNewMember reads the body of a request to add a member. The ID 0 and a name each stand for the

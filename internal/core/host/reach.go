@@ -1,0 +1,89 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// Followers send nothing to each other, so they may not know that the link between them is cut.
+// Before a leader stops, it therefore polls them again and again. At each poll a follower calls the
+// other voters, and replies with those that have answered its earlier calls.
+
+const opReach = "reach"
+
+// reachMs is for how long the reply to a reachCall counts.
+const reachMs = 2000
+
+// reachCall is the body of such a call, from api.ReachCallsSince on.
+type reachCall struct {
+	Op    string `json:"op"`
+	Polls bool   `json:"polls,omitempty"` // the receiver is to call the other voters
+}
+
+// reachReply is the body of the reply to a reachCall.
+type reachReply struct {
+	Reached []raft.NodeID `json:"reached,omitempty"`
+}
+
+// reachWatch has the last replies to this node's reachCalls.
+type reachWatch struct {
+	callID  uint64 // of all these calls; 0: there was none
+	replies map[raft.NodeID]timedReach
+}
+
+type timedReach struct {
+	reachReply
+	at uint64 // ms
+}
+
+func (w *reachWatch) awaits(callID uint64) bool { return callID == w.callID }
+
+func (w *reachWatch) decodeReply(h *Host, from raft.NodeID, body []byte) func() {
+	return decode(body, func(r reachReply) { w.replies[from] = timedReach{r, h.now} })
+}
+
+// callVoters sends a reachCall to all other voters.
+func (h *Host) callVoters(call reachCall) {
+	if h.replica.Version() < api.ReachCallsSince {
+		return
+	}
+	w := &h.reach
+	if w.callID == 0 {
+		*w = reachWatch{callID: h.nextCallID(), replies: map[raft.NodeID]timedReach{}}
+	}
+	self := h.replica.Status().ID
+	for _, id := range h.inForce.All() {
+		if id != self && h.inForce.IsVoter(id) {
+			h.sendPeer(id, api.Call{ID: w.callID, Body: encode(call)})
+		}
+	}
+}
+
+func (h *Host) executeReach(call reachCall, reply func(reachReply)) {
+	if !call.Polls {
+		reply(reachReply{})
+		return
+	}
+	h.callVoters(reachCall{Op: opReach})
+	var r reachReply
+	for _, id := range h.inForce.All() {
+		if _, hasAnswered := h.lastReach(id); hasAnswered {
+			r.Reached = append(r.Reached, id)
+		}
+	}
+	reply(r)
+}
+
+// lastReach returns a voter's last reply, and whether that still counts.
+func (h *Host) lastReach(id raft.NodeID) (reachReply, bool) {
+	last, hasAnswered := h.reach.replies[id]
+	return last.reachReply, hasAnswered && h.now-last.at <= reachMs
+}
+
+// reaches reports whether one voter has told this leader that it reaches another.
+func (h *Host) reaches(from, to raft.NodeID) bool {
+	reply, counts := h.lastReach(from)
+	return counts && slices.Contains(reply.Reached, to)
+}
