@@ -32,6 +32,7 @@ func (o *ClusterView) fetchAvailability(ctx context.Context, g *cli.Globals) {
 	for i := range o.Nodes {
 		if n := &o.Nodes[i]; n.Voter {
 			n.Availability = voters[raft.NodeID(n.ID)]
+			o.lacksAvailability = o.lacksAvailability || n.Availability == ""
 		}
 	}
 }

@@ -25,8 +25,9 @@ type ClusterView struct {
 	Expected []uint64 `json:"expected,omitempty"` // nodes that have yet to join
 	Warnings []string `json:"warnings,omitempty"` // besides those in each node's status
 
-	missing         int  // the number of voters that a majority still needs
-	expectedUnknown bool // Expected could not be fetched
+	missing           int  // the number of voters that a majority still needs
+	lacksAvailability bool // the leader's verdict on some voter has not arrived
+	expectedUnknown   bool // Expected could not be fetched
 }
 
 // NodeView is the state of one node in a ClusterView.

@@ -185,3 +185,14 @@ func TestRespondingOfRelease02(t *testing.T) {
 		t.Error("the report of a node that sets Responding was overruled")
 	}
 }
+
+func TestVerdictNeedsTheAvailabilityOfEachVoter(t *testing.T) {
+	leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
+	leader.Status.Members = []api.MemberStatus{{ID: 1, Availability: api.VoterAvailable}, {ID: 2}}
+	o := ClusterView{Nodes: []NodeView{leader, upVoter(2, "follower", api.HealthOK, 9, "aa")}}
+	o.fetchAvailability(t.Context(), nil)
+	o.judge()
+	if o.Verdict != "degraded" || !strings.Contains(o.Reason, "did not arrive") {
+		t.Errorf("%s: %s", o.Verdict, o.Reason)
+	}
+}

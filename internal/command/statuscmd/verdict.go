@@ -107,6 +107,10 @@ func (o *ClusterView) judge() {
 		}
 	case len(unhealthy) > 0:
 		o.Verdict, o.Reason = "degraded", strings.Join(unhealthy, "; ")
+	case o.lacksAvailability:
+		o.Verdict = "degraded"
+		o.Reason = fmt.Sprintf("node %d is the leader, but its verdict on the voters did not arrive in "+
+			"time, so some of them may be far behind; stop no node yet", o.Leader)
 	case o.hasFormedPartly():
 		o.Verdict = "degraded"
 		o.Reason = fmt.Sprintf("the cluster has formed without some of its nodes; node %d is the "+
