@@ -11,7 +11,8 @@
 // membership, open, contacts, joining and administer (a node among others), loop, writer and
 // applier (a node without goroutines), clock and flags, network, faults, diskfaults, rot, repair,
 // disks, operators, clients, sessions, keys, waiting, blocking, settle and oracle, truth and what
-// is settled in it, check and configurations, live, trials, slowapply, slowlink and narrow.
+// is settled in it, check and configurations, live, trials, slowapply, slowlink, narrow and
+// leaving.
 //
 // docs/internals/verification.md explains how to run it, and how to read a trace. plan.go lists the
 // faults.
@@ -56,6 +57,8 @@
 //   - One Change: membership changes happen one at a time, through joint consensus.
 //   - Enough Left: voters are removed only if the leader is in contact with a majority of the
 //     remaining voters.
+//   - May Leave: once a voter has been let go, by a stop that waits, a removal or a replacement,
+//     the others can commit without it.
 //   - Log Decides: a node uses the latest configuration of its snapshot and log.
 //   - Caught Up First: a learner becomes a voter only when it has nearly the whole log.
 //   - Non-Voters: a member that joined as a non-voter stays one, also when it is replaced or

@@ -91,7 +91,7 @@ func (w *world) strike(f fault, h *server) {
 	switch f {
 	case faultKill:
 		if w.random.below(3) == 0 {
-			h.stop()
+			h.stopByChance()
 			return
 		}
 		w.trace.line(h, "killed")

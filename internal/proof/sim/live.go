@@ -32,15 +32,16 @@ const electionsHealthy = 6
 type phase uint8
 
 const (
-	phaseCore   phase = iota // a majority is well and must do its work, whatever the others do
-	phaseWork                // clients go on until enough is acknowledged
-	phaseStuck               // the leader's disk hangs: another must lead
-	phaseSlow                // the leader's disk is slow: it must lead on
-	phaseApply               // appliers hang or are slow: the others must serve
-	phaseLink                // a follower's link is slow: it must catch up
-	phaseNarrow              // large entries travel slowly, and then not at all
-	phaseQuiet               // nothing new begins; what is under way ends
-	phaseSettle              // each node takes a write, shows a read, and says that it is well
+	phaseCore    phase = iota // a majority is well and must do its work, whatever the others do
+	phaseWork                 // clients go on until enough is acknowledged
+	phaseStuck                // the leader's disk hangs: another must lead
+	phaseSlow                 // the leader's disk is slow: it must lead on
+	phaseApply                // appliers hang or are slow: the others must serve
+	phaseLink                 // a follower's link is slow: it must catch up
+	phaseNarrow               // large entries travel slowly, and then not at all
+	phaseLeaving              // a voter leaves only if the others suffice
+	phaseQuiet                // nothing new begins; what is under way ends
+	phaseSettle               // each node takes a write, shows a read, and says that it is well
 )
 
 // onHeal ends the safety phase. From here on nothing goes wrong that did not before: first only
@@ -82,8 +83,8 @@ func (w *world) stable(h *server) {
 	if w.check.stood[candidacy{term, h.id}] && w.now-w.healed < wishesLast {
 		return
 	}
-	if w.phase == phaseApply {
-		return // the trial counts them
+	if w.phase == phaseApply || w.phase == phaseLeaving {
+		return // the one trial counts them, and the other causes them
 	}
 	w.elections++
 	if w.elections > electionsHealthy {
@@ -264,6 +265,10 @@ func (w *world) onCheck() {
 	case phaseNarrow:
 		if w.narrowOver() {
 			w.narrow = narrowTrial{}
+			w.enter(phaseLeaving)
+		}
+	case phaseLeaving:
+		if w.leavingOver() {
 			w.enter(phaseQuiet)
 		}
 	case phaseQuiet:

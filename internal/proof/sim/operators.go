@@ -221,7 +221,12 @@ func (o *operators) ask(q api.AdminRequest) {
 func (h *server) asked(q api.AdminRequest, timeoutMs uint64) {
 	w := h.world
 	w.trace.line(h, "is asked by an operator to %s n%d", q.Op, q.Node)
-	a := answered{h, q, api.AdminReply{}, len(w.check.leaders), h.seen.status.Hard.CurrentTerm}
+	a := answered{
+		by: h, request: q, elected: len(w.check.leaders), term: h.seen.status.Hard.CurrentTerm,
+	}
+	if f := w.check.latest(); f != nil {
+		a.holder, _ = f.Roster.Holder(q.Node)
+	}
 	h.administer(q, timeoutMs, func(r api.AdminReply) {
 		w.trace.line(h, "answers to %s n%d: %s %s %s", q.Op, q.Node, outcomes[r.Outcome], r.Code,
 			r.Detail)
@@ -235,8 +240,9 @@ type answered struct {
 	by      *server
 	request api.AdminRequest
 	reply   api.AdminReply
-	elected int       // terms that had a leader when it was asked
-	term    raft.Term // of the node that was asked, by then
+	elected int           // terms that had a leader when it was asked
+	term    raft.Term     // of the node that was asked, by then
+	holder  members.Entry // of the request's node ID, by then
 }
 
 // told checks what an operator is told: with the entry that is named, it is so.
@@ -261,6 +267,8 @@ func (c *checker) told(a *answered) {
 		wrong = "it is a member there"
 	case at && member && q.Op == api.AdminReplace && held.Generation == 0 && !f.Roster.Vacant(q.Node):
 		wrong = "its first directory is a member there"
+	case at && member && q.Op == api.AdminReplace && held.Incarnation == a.holder.Incarnation:
+		wrong = "the directory that it had at the request is still a member there"
 	case at && q.Op == api.AdminPromote && !f.IsVoter(raft.NodeID(q.Node)):
 		wrong = "it is not a voter there"
 	case at && q.Op == api.AdminJoin && !(named && member):

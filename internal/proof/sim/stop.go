@@ -18,6 +18,9 @@ type stopping struct {
 	asked bool
 	at    uint64 // ms, by its clock
 	led   bool
+
+	isWaiting bool // it was asked to stop once that is safe
+	isLetGo   bool // and its wait has ended
 }
 
 // peerReply is when a node's consensus received a follower's reply.
@@ -35,10 +38,49 @@ func (h *server) stop() {
 		h.crash(lifeKilled)
 		return
 	}
-	h.stopping = stopping{asked: true, at: h.clock(), led: h.seen.status.Role == raft.Leader}
+	h.stopping.asked = true
+	h.stopping.at = h.clock()
+	h.stopping.led = h.seen.status.Role == raft.Leader
 	h.events.Drain = true
 	w.after(stopWithin, h, func() { h.crash(lifeKilled) })
 	h.wake()
+}
+
+// stopByChance asks a process to end, which in every other run first waits for up to stopWithin.
+func (h *server) stopByChance() {
+	if h.world.Options.Seed%2 == 0 || h.node == nil || h.stopping.isWaiting || h.stopping.asked {
+		h.stop()
+		return
+	}
+	h.world.after(stopWithin, h, func() { h.inLoop(func() { h.node.EndStopWait() }) })
+	h.awaitStop(h.stop)
+}
+
+// awaitStop begins a stop that waits, as with serve --stop-wait. It calls then when the wait is
+// over.
+func (h *server) awaitStop(then func()) {
+	w := h.world
+	w.trace.line(h, "is asked to stop once that is safe")
+	h.stopping.isWaiting = true
+	began := w.now
+	h.inLoop(func() {
+		h.node.RequestStop(func() {
+			w.trace.line(h, "is let go")
+			w.reachIf(w.now-began > second, markStopWaited)
+			h.stopping.isLetGo = true
+			w.after(0, h, then)
+		})
+	})
+}
+
+var markStopWaited = newMark("stop waited") // for over a second
+
+// inLoop calls f in the next turn of the loop, unless the node has left its cluster.
+func (h *server) inLoop(f func()) {
+	if h.node != nil {
+		h.events.Calls = append(h.events.Calls, f)
+		h.wake()
+	}
 }
 
 // goesIf ends the process once the node may go and everybody is answered. A leader goes only if it

@@ -43,6 +43,7 @@ type world struct {
 	trial      trial
 	applying   applyTrial
 	link       linkTrial
+	leaving    leavingTrial
 	narrow     narrowTrial
 	probes     int // the first probe among the operations
 }

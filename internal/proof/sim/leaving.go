@@ -1,0 +1,270 @@
+package sim
+
+import (
+	"slices"
+	"syscall"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// In this trial one follower has a handicap, and then another voter is stopped, removed or
+// replaced. The handicap ends after a while, unless that voter has been let go before. No other
+// fault comes, and none of the exceptions of a stop applies. So once the voter is let go, the
+// others must be fit to commit, and must then do so without it.
+
+// mayLeave is the property of the trial.
+const mayLeave = "May Leave"
+
+const (
+	noticeTime    = 1500 * ms   // in which a leader notices a handicap, by a clock at half the speed
+	handicapTime  = 2 * second  // for which it lasts after the request
+	leaveWithin   = 30 * second // after its end, the voter is let go
+	commitsWithin = 15 * second // the others commit without that voter
+)
+
+var (
+	markLeftBeside = newMark("left beside fault") // the others sufficed in spite of the handicap
+	markLeftAfter  = newMark("left after fault")  // the voter had to wait for its end
+)
+
+type handicap uint8
+
+const (
+	handicapDown handicap = iota
+	handicapIsolated
+	handicapSlowDisk
+	handicapFullDisk
+	handicapReplay   // it has restarted, and applies its log slowly
+	handicapStopping // it was let go, and is slow to end
+	handicapParted   // no follower reaches another
+	handicapCount
+)
+
+var handicapNames = [handicapCount]string{
+	"is down", "is cut off", "has a slow disk", "has a full disk", "replays its log slowly",
+	"is stopping", "reaches only the leader, like all followers",
+}
+
+type leavingStep uint8
+
+const (
+	leavingOff      leavingStep = iota
+	leavingPrepared             // the handicap has begun
+	leavingAsked                // the voter is to go
+	leavingGone                 // it was let go
+)
+
+type leavingTrial struct {
+	step     leavingStep
+	began    int64 // of the step
+	random   random
+	handicap handicap
+	isCured  bool
+
+	weak, leaver *server
+	op           api.AdminOp // that dismisses the leaver; "": it stops
+
+	replayGoal raft.Index // what weak must apply again
+	signalled  raft.Index // what was committed when the leaver was asked to stop
+	goal       int        // of committed entries, after it has gone
+}
+
+// leavingOver advances the trial, and reports whether it has ended.
+func (w *world) leavingOver() bool {
+	t := &w.leaving
+	took := w.now - t.began
+	switch t.step {
+	case leavingOff:
+		if w.Options.Seed%4 < 2 || w.truth.Version < api.ReachCallsSince {
+			return true
+		}
+		if !w.fitForLeavingTrial() {
+			return w.now-w.phaseSince > trialPatience
+		}
+		w.beginLeaving()
+	case leavingPrepared:
+		if took > noticeTime {
+			w.askToLeave()
+		}
+	case leavingAsked:
+		w.awaitLeaving(took)
+	case leavingGone:
+		if len(w.check.committed) >= t.goal {
+			w.endLeaving()
+			return true
+		}
+		if took > commitsWithin {
+			w.fail(mayLeave, "nothing is committed since n%d was let go, while n%d %s; %s", t.leaver.id,
+				t.weak.id, handicapNames[t.handicap], w.diagnosis())
+		}
+		w.submitAtLeader()
+	}
+	return false
+}
+
+// fitForLeavingTrial reports whether all members are healthy voters. With stale DNS entries, some
+// could not find each other after a restart.
+func (w *world) fitForLeavingTrial() bool {
+	isStopping := func(h *server) bool { return h.stopping != stopping{} }
+	return w.fitForNarrowTrial() && len(w.moving.stale) == 0 &&
+		!slices.ContainsFunc(w.hosts, isStopping)
+}
+
+func (w *world) beginLeaving() {
+	t, l := &w.leaving, w.leader()
+	*t = leavingTrial{step: leavingPrepared, began: w.now, random: random{w.Options.Seed << 41}}
+	r := &t.random
+	voters := w.machinesOf(w.check.latest())
+	except := func(h *server) []*server {
+		return slices.DeleteFunc(slices.Clone(voters), func(other *server) bool { return other == h })
+	}
+	t.weak = pick(r, except(l)...)
+	t.leaver = pick(r, except(t.weak)...)
+	t.handicap = handicap(r.below(int(handicapCount)))
+	if w.plan.churn > 0 {
+		t.op = pick(r, "", "", api.AdminRemove, api.AdminReplace)
+	}
+	w.trace.line(t.weak, "recovery test: %s", handicapNames[t.handicap])
+	w.beginHandicap(l)
+}
+
+func (w *world) beginHandicap(leader *server) {
+	t, h := &w.leaving, w.leaving.weak
+	switch t.handicap {
+	case handicapDown:
+		h.ill = true
+		h.crash(lifePower)
+	case handicapIsolated:
+		w.isolate(h, 0)
+	case handicapSlowDisk:
+		h.slow = h.local(int64(w.plan.raft.DiskTicks) * 10 * ms / 2)
+	case handicapFullDisk:
+		h.fared(host.ForShipment, "receive a snapshot", disk.Full(syscall.ENOSPC))
+	case handicapReplay:
+		for _, p := range leader.core.Status().Progress {
+			if p.ID == h.id {
+				t.replayGoal = min(p.Match, raft.Index(h.state.Point().Index))
+			}
+		}
+		h.slowApplier(second, 1<<60)
+		h.crash(lifeKilled)
+	case handicapStopping:
+		h.awaitStop(func() {})
+	case handicapParted:
+		for _, from := range w.hosts {
+			for _, to := range w.hosts {
+				w.net.cut[from.index][to.index] = from != to && from != leader && to != leader
+			}
+		}
+	}
+}
+
+func (w *world) endHandicap() {
+	t, h := &w.leaving, w.leaving.weak
+	if t.isCured {
+		return
+	}
+	t.isCured = true
+	w.trace.line(h, "recovery test: is healthy again")
+	w.net.heal()
+	h.ill = false
+	w.cure(h)
+	switch t.handicap {
+	case handicapFullDisk:
+		h.fared(host.ForShipment, "receive a snapshot", nil)
+	case handicapStopping:
+		h.stop()
+	}
+}
+
+func (w *world) askToLeave() {
+	t := &w.leaving
+	t.step = leavingAsked
+	t.began = w.now
+	if t.op != "" {
+		t.leaver.asked(api.AdminRequest{Op: t.op, Node: uint64(t.leaver.id)}, uint64(leaveWithin/ms))
+		return
+	}
+	t.signalled = raft.Index(len(w.check.committed))
+	t.leaver.awaitStop(func() {
+		w.onLetGo()
+		t.leaver.ill = true
+		t.leaver.stop()
+	})
+}
+
+// awaitLeaving looks whether some leader has begun the dismissal, and ends the handicap in time.
+func (w *world) awaitLeaving(took int64) {
+	t := &w.leaving
+	if l := w.leader(); t.op != "" && l != nil {
+		if f := w.check.inForce(&l.record.handed); f.Joint() || !f.IsVoter(t.leaver.id) {
+			w.onLetGo()
+			return
+		}
+	}
+	if took > handicapTime {
+		w.endHandicap()
+	}
+	if took > handicapTime+leaveWithin {
+		w.fail(mayLeave, "n%d is not let go, although all are healthy; %s", t.leaver.id, w.diagnosis())
+	}
+}
+
+// onLetGo checks that a majority without the leaver is fit to commit.
+func (w *world) onLetGo() {
+	t := &w.leaving
+	voters := 0
+	var fit []*server
+	for _, h := range w.machinesOf(w.check.latest()) {
+		if h != t.leaver || t.op == "" { // a dismissed voter no longer counts
+			voters++
+		}
+		if h != t.leaver && w.isFitToCommit(h) {
+			fit = append(fit, h)
+		}
+	}
+	hasMajority := func(leader *server) bool {
+		linked := 0
+		for _, h := range fit {
+			if !w.net.cut[leader.index][h.index] && !w.net.cut[h.index][leader.index] {
+				linked++
+			}
+		}
+		return linked > voters/2
+	}
+	if !slices.ContainsFunc(fit, hasMajority) {
+		w.fail(mayLeave, "n%d is let go, although n%d %s; %s", t.leaver.id, t.weak.id,
+			handicapNames[t.handicap], w.diagnosis())
+	}
+	w.reachIf(t.isCured, markLeftAfter)
+	w.reachIf(!t.isCured, markLeftBeside)
+	t.step = leavingGone
+	t.began = w.now
+	t.goal = len(w.check.committed) + 3 // beyond a change of the members, or an election
+	t.weak.slow = 0                     // a slow disk may lose every election, without being unfit
+}
+
+func (w *world) isFitToCommit(h *server) bool {
+	t := &w.leaving
+	isReplaying := h == t.weak && h.core != nil && raft.Index(h.state.Point().Index) < t.replayGoal
+	return h.up && h.core != nil && !h.stopping.isLetGo && h.events.Space != api.SpaceNone &&
+		h.record.durable.last() >= t.signalled && !isReplaying
+}
+
+// submitAtLeader sends a write, because the clients may only be reading.
+func (w *world) submitAtLeader() {
+	c := &w.clients
+	if l := w.leader(); l != nil && l != w.leaving.leaver {
+		c.all = append(c.all, client{op: -1})
+		c.fresh(len(c.all)-1, l, true, 1000)
+	}
+}
+
+func (w *world) endLeaving() {
+	w.endHandicap()
+	w.leaving.leaver.ill = false
+	w.leaving.leaver.restart()
+}
