@@ -67,9 +67,6 @@ spec:
   # DRYSTONE_STOP_WAIT keeps the majority then.
   updateStrategy:
     type: RollingUpdate
-  # The DNS may give a restarted pod's old address for 30 s. Two pods that restart within that time
-  # cannot find each other.
-  minReadySeconds: 30
   selector:
     matchLabels:
       app.kubernetes.io/name: drystone
@@ -86,12 +83,15 @@ spec:
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector: {matchLabels: {app.kubernetes.io/name: drystone}}
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: drystone
+            topologyKey: kubernetes.io/hostname
       topologySpreadConstraints:
+        # A hard rule would strand the pods whose volumes are bound to one machine, once there is a second.
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
+          whenUnsatisfiable: ScheduleAnyway
           nodeTaintsPolicy: Honor
           labelSelector: {matchLabels: {app.kubernetes.io/name: drystone}}
         - topologyKey: topology.kubernetes.io/zone

@@ -13,6 +13,8 @@ founders: [0, 1, 2]
 holdUpgrades: false
 # A pod that is told to stop serves until a majority is available without it, for this long at most.
 stopWaitMinutes: 2
+# With OnDelete, an upgrade restarts no pod: you delete the pods yourself.
+updateStrategy: RollingUpdate
 
 # A new cluster limits its data to a quarter of the memory limit.
 # There is no CPU limit, because throttling delays heartbeats.
@@ -52,13 +54,16 @@ serviceMonitor:
 
 # Further flags of `drystone serve`, such as --hostname=drystone.example.com.
 extraArgs: []
+# Further volumes of the pods, such as a certificate from cert-manager for --tls-cert.
+extraVolumes: []
+extraVolumeMounts: []
 clusterDomain: cluster.local
 
-# The pods are spread evenly over the machines. If this is true, two pods never share a machine, so
-# the cluster needs as many machines as replicas.
+# The pods are spread over the machines where possible. If this is true, two pods never share a
+# machine, so the cluster needs as many machines as replicas.
 separateMachines: false
-# These two replace the chart's own rules.
 affinity: {}
+# These replace the chart's own spread.
 topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []

@@ -25,12 +25,13 @@ const manifestHeader = `# A cluster of three nodes, in any namespace. docs/opera
 
 `
 
-// render returns the documents of a release, without the lines that Helm adds.
+// render returns the documents of a release, without the lines that Helm adds, and for any
+// namespace.
 func render(t *testing.T, release string, flags ...string) string {
 	t.Helper()
 	slow.Needs(t, "helm")
 	out := run(t, ".", append([]string{"helm", "template", release, chart}, flags...)...)
-	out = regexp.MustCompile(`(?m)^(# Source: .*)?\n`).ReplaceAllString(out+"\n", "")
+	out = regexp.MustCompile(`(?m)^(# Source: .*|  namespace: .*)?\n`).ReplaceAllString(out+"\n", "")
 	return strings.TrimPrefix(out, "---\n")
 }
 
@@ -107,6 +108,37 @@ func TestChartMonitoring(t *testing.T) {
 		"{name: jobs-drystone-tokens, key: metrics}", "{name: jobs-drystone-certs, key: ca.pem}") {
 		if !strings.Contains(out, want) {
 			t.Errorf("it lacks %q", want)
+		}
+	}
+}
+
+func TestChartHeedsValues(t *testing.T) {
+	t.Parallel()
+	out := render(t, "jobs", "--values=testdata/all-values.yaml")
+	for _, want := range []string{
+		"nodeAffinity:", "podAntiAffinity:", "type: OnDelete", `"secretName":"web-tls"`,
+		`"mountPath":"/etc/drystone/web"`, "status, --node",
+		`{name: DRYSTONE_CLIENT_CA, value: "/etc/drystone/certs/clients.pem"}`,
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("it lacks %q", want)
+		}
+	}
+	const inTwoWords = `{name: DRYSTONE_CLIENT_CA, value: "/ca.pem"}`
+	out = render(t, "jobs", "--set=extraArgs={--client-ca,/ca.pem}")
+	if !strings.Contains(out, inTwoWords) {
+		t.Errorf("it lacks %q", inTwoWords)
+	}
+}
+
+func TestChartNamesItsNamespace(t *testing.T) {
+	t.Parallel()
+	slow.Needs(t, "helm")
+	out := run(t, ".", "helm", "template", "jobs", chart, "--namespace=shop",
+		"--set=serviceMonitor.enabled=true")
+	for _, object := range decodeYAML(t, out) {
+		if metadata := object["metadata"].(map[string]any); metadata["namespace"] != "shop" {
+			t.Errorf("the %s has the metadata %v", object["kind"], metadata)
 		}
 	}
 }

@@ -176,7 +176,6 @@ func TestReleasedValuesKeepTheirEffect(t *testing.T) {
 	names := valueNames(changed)
 	expect(t, "the values in "+releasedValues, fmt.Sprint(names), fmt.Sprint(valueNames(defaults)))
 	conflicts := map[string]string{
-		"separateMachines":           "affinity",       // which replaces that rule
 		"serviceMonitor.tokenSecret": "existingSecret", // which requires that value
 	}
 	withAll := renderChart(t, chart, "jobs", changed)

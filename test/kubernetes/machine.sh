@@ -170,7 +170,8 @@ volumes() {
 	cat <<-END
 		{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
 		 "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
-		 "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
+		 "provisioner": "kubernetes.io/no-provisioner", "allowVolumeExpansion": true,
+		 "volumeBindingMode": "WaitForFirstConsumer"}
 	END
 	for i in {1..80}; do
 		mkdir -p "volumes/$i/lost+found"

@@ -60,3 +60,32 @@ func TestVolumes(t *testing.T) {
 	o.run(`for i in 0 1 2; do kubectl get pod drystone-$i -o yaml | grep backup-drystone-$i; done`)
 	l.expectNoOutage("add the backup's volume")
 }
+
+// The volumes here are folders, so only the claims grow.
+func TestEnlarge(t *testing.T) {
+	o := newOperator(t)
+	o.install("")
+	o.awaitVoters(3)
+	l := o.startLoad()
+	o.run(`helm upgrade drystone deploy/chart --reuse-values --set storage.size=10240Mi`)
+	o.expectRefusal(`helm upgrade drystone deploy/chart --reuse-values --set storage.size=20Gi`,
+		"Enlarge the volumes")
+	o.run(o.manual("Enlarge the volumes")[0])
+	o.awaitVoters(3)
+	sizes := o.run(`kubectl get statefulset,pvc -o jsonpath='{..requests.storage}'`)
+	if sizes != "20Gi 20Gi 20Gi 20Gi" {
+		t.Errorf("the StatefulSet and its claims request %s", sizes)
+	}
+	l.expectNoOutage("enlarge the volumes")
+}
+
+// With --client-ca, a pod is ready only while its node is.
+func TestClientCA(t *testing.T) {
+	o := newOperator(t)
+	o.run(o.manual("Install")[0] + smallPods +
+		" --set 'extraArgs={--client-ca=/etc/drystone/certs/ca.pem}'")
+	o.run(`kubectl delete pvc data-drystone-2 --wait=false; kubectl delete pod drystone-2`)
+	o.await(`kubectl get events > events; grep 'Readiness probe failed.*different data directory' events`)
+	o.run(`kubectl wait --for=condition=Ready=false pod/drystone-2
+		kubectl wait --for=condition=Ready pod/drystone-0 pod/drystone-1`)
+}

@@ -176,7 +176,8 @@ func (o *operator) service() string { return "drystone." + o.namespace + ".svc" 
 // awaitVoters waits until all pods are current and ready, and all voters are available.
 func (o *operator) awaitVoters(n int) {
 	o.t.Helper()
-	o.await(fmt.Sprintf(`kubectl rollout status statefulset/drystone --timeout=5s
+	o.await(fmt.Sprintf(`kubectl get statefulset/drystone -o yaml > set
+		grep -q 'type: OnDelete' set || kubectl rollout status statefulset/drystone --timeout=5s
 		drystone status --check > status
 		grep '%d of %[1]d voters available' status`, n))
 }

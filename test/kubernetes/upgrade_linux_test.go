@@ -3,6 +3,8 @@ package kubernetes
 import (
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 func (o *operator) expectImage(image string) {
@@ -19,11 +21,14 @@ func TestUpgrade(t *testing.T) {
 	o := newOperator(t)
 	o.set("IMAGE", releasedImage)
 	o.set("NEW_IMAGE", currentImage)
-	o.install("")
+	proc.ReleasedData(t, proc.Release07, "deploy", o.path("released"))
+	o.run(`helm install drystone released/deploy/chart --set image=$IMAGE,redis.enabled=true --wait` +
+		smallPods)
+	o.connect()
 	o.awaitVoters(3)
 	o.awaitClusterVersion(8)
-	steps := o.manual("Upgrade")
-	upgrade, rollback, finish := steps[0], steps[1], steps[2]
+	steps := o.manual("Upgrade from 0.7 or older")
+	upgrade, finish, rollback := steps[0], steps[1], o.manual("Upgrade")[1]
 
 	for _, step := range []struct {
 		name, script, image string
@@ -32,12 +37,40 @@ func TestUpgrade(t *testing.T) {
 		{"upgrade from 0.7", upgrade, currentImage, 8},
 		{"rollback", rollback, releasedImage, 8},
 		{"upgrade and finish", upgrade + finish, currentImage, 9},
+		{"upgrade of this release", o.manual("Upgrade")[0], currentImage, 9},
 	} {
 		l := o.startLoad()
 		o.run(step.script)
 		o.expectImage(step.image)
 		o.awaitClusterVersion(step.version)
 		l.expectNoOutage(step.name)
+	}
+}
+
+// TestDrain evicts the pods as quickly as their disruption budget allows, and then restarts them,
+// while the DNS still has their old addresses.
+func TestDrain(t *testing.T) {
+	o := newOperator(t)
+	o.install("")
+	o.awaitVoters(3)
+	o.awaitClusterVersion(9)
+	for range 3 {
+		l := o.startLoad()
+		o.run(`for pod in drystone-0 drystone-1 drystone-2; do
+			echo '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"'$pod'"}}' > eviction
+			until kubectl create --raw /api/v1/namespaces/$NAMESPACE/pods/$pod/eviction -f eviction; do
+				sleep 0.2
+			done
+		done`)
+		o.await(`kubectl get pods -o jsonpath='{..deletionTimestamp}' > deleted; test ! -s deleted`)
+		o.awaitVoters(3)
+		l.expectNoOutage("three evictions")
+
+		l = o.startLoad()
+		o.run(`kubectl rollout restart statefulset/drystone
+			kubectl rollout status statefulset/drystone`)
+		o.awaitVoters(3)
+		l.expectNoOutage("rollout restart")
 	}
 }
 

@@ -38,3 +38,35 @@ resources:
 - --hostname={{ .name }}.$(POD_NAMESPACE).svc
 - --hostname={{ .name }}.$(POD_NAMESPACE).svc.{{ .domain }}
 {{- end }}
+
+{{/* The value of --client-ca in extraArgs, or nothing. */}}
+{{- define "drystone.clientCA" -}}
+{{- $flag := join "\n" .Values.extraArgs | regexFind "(?m)^--client-ca[=\n].+" -}}
+{{ regexReplaceAll "^--client-ca[=\n]" $flag "" }}
+{{- end }}
+
+{{/* The user's affinity, with the rule of separateMachines added. */}}
+{{- define "drystone.affinity" -}}
+{{- $affinity := deepCopy (.Values.affinity | default dict) }}
+{{- if .Values.separateMachines }}
+{{- $kind := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $selector := dict "matchLabels" (include "drystone.label" . | fromYaml) }}
+{{- $rule := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+{{- $anti := get $affinity "podAntiAffinity" | default dict }}
+{{- $_ := set $anti $kind (append (get $anti $kind | default list) $rule) }}
+{{- $_ := set $affinity "podAntiAffinity" $anti }}
+{{- end }}
+{{- with $affinity }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* A size in bytes. Kubernetes may store a size in another unit than it was given in. */}}
+{{- define "drystone.bytes" -}}
+{{- $unit := regexFind "[A-Za-z]*$" . }}
+{{- $factor := 1.0 }}
+{{- $power := dict "k" 1 "K" 1 "M" 2 "G" 3 "T" 4 "P" 5 }}
+{{- range until (get $power (trimSuffix "i" $unit) | default 0 | int) }}
+{{- $factor = mulf $factor (ternary 1024 1000 (hasSuffix "i" $unit)) }}
+{{- end }}
+{{- if eq $unit "m" }}{{ $factor = 0.001 }}{{ end -}}
+{{ mulf (trimSuffix $unit .) $factor | floor | int64 }}
+{{- end }}

@@ -9,6 +9,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace }}
   labels: {{ toJson $labels }}
 spec:
   # This Service also has the pods that are not ready.
@@ -31,6 +32,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace }}
   labels: {{ toJson $labels }}
 spec: {{- $.Files.Get "alerts.yml" | fromYaml | toYaml | nindent 2 }}
 {{- end }}

@@ -15,6 +15,14 @@
 {{- fail (printf "Kubernetes cannot add or remove the backup's volume in the StatefulSet %s: follow \"Add the backup's volume\". %s %s" $name $reuse $manual) }}
 {{- end }}
 
+{{- range .spec.volumeClaimTemplates }}
+{{- $value := ternary "backup" "storage" (eq .metadata.name "backup") }}
+{{- $size := .spec.resources.requests.storage }}
+{{- if ne (include "drystone.bytes" $size) (include "drystone.bytes" (get $.Values $value).size) }}
+{{- fail (printf "Kubernetes cannot change %s.size, which is %s, in the StatefulSet %s: follow \"Enlarge the volumes\". %s %s" $value $size $name $reuse $manual) }}
+{{- end }}
+{{- end }}
+
 {{- if $replicas }}
 {{- range untilStep $replicas (int .spec.replicas) 1 }}
 {{- $pod := printf "%s-%d" $name . }}

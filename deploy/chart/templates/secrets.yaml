@@ -12,6 +12,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "drystone.name" . }}-tokens
+  namespace: {{ $.Release.Namespace }}
   labels:
     {{ include "drystone.label" . }}
   annotations:
@@ -25,6 +26,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $certs }}
+  namespace: {{ $.Release.Namespace }}
   labels:
     {{ include "drystone.label" . }}
   annotations:

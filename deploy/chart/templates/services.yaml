@@ -5,6 +5,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-peers
+  namespace: {{ $.Release.Namespace }}
   labels:
     {{ include "drystone.label" . }}
     app.kubernetes.io/component: peers
@@ -25,6 +26,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace }}
   labels:
     {{ include "drystone.label" . }}
 spec:
@@ -41,6 +43,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace }}
   labels:
     {{ include "drystone.label" . }}
 spec:

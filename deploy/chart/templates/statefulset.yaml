@@ -1,6 +1,7 @@
 {{- $name := include "drystone.name" . }}
 {{- $label := include "drystone.label" . }}
 {{- $domain := .Values.clusterDomain }}
+{{- $clientCA := include "drystone.clientCA" . }}
 {{- $founders := list }}
 {{- range .Values.founders }}
 {{- $founders = append $founders (printf "%s-%d.%s-peers.$(POD_NAMESPACE).svc:12379" $name (int .) $name) }}
@@ -9,6 +10,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace }}
   labels:
     {{ $label }}
 spec:
@@ -20,10 +22,7 @@ spec:
   # An update may delete a second pod while one is down, and it ignores the PodDisruptionBudget.
   # DRYSTONE_STOP_WAIT keeps the majority then.
   updateStrategy:
-    type: RollingUpdate
-  # The DNS may give a restarted pod's old address for 30 s. Two pods that restart within that time
-  # cannot find each other.
-  minReadySeconds: 30
+    type: {{ .Values.updateStrategy | default "RollingUpdate" }}
   selector:
     matchLabels:
       {{ $label }}
@@ -48,22 +47,17 @@ spec:
       {{ $field }}: {{ toJson . }}
       {{- end }}
       {{- end }}
-      {{- if .Values.affinity }}
-      affinity: {{- toYaml .Values.affinity | nindent 8 }}
-      {{- else if .Values.separateMachines }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector: {matchLabels: { {{- $label -}} }}
+      {{- with include "drystone.affinity" . }}
+      affinity: {{- . | nindent 8 }}
       {{- end }}
       topologySpreadConstraints:
         {{- with .Values.topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}
         {{- else }}
+        # A hard rule would strand the pods whose volumes are bound to one machine, once there is a second.
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
+          whenUnsatisfiable: ScheduleAnyway
           nodeTaintsPolicy: Honor
           labelSelector: {matchLabels: { {{- $label -}} }}
         - topologyKey: topology.kubernetes.io/zone
@@ -120,17 +114,21 @@ spec:
             - name: DRYSTONE_HOLD_UPGRADES
               value: "true"
             {{- end }}
+            {{- with $clientCA }}
+            # With these, the readiness probe shows the node's own certificate.
+            - {name: DRYSTONE_CERTS, value: /etc/drystone/certs}
+            - {name: DRYSTONE_CLIENT_CA, value: {{ quote . }}}
+            {{- end }}
           ports:
             - {name: peer, containerPort: 12379}
             - {name: https, containerPort: 12380}
             {{- if .Values.redis.enabled }}
             - {name: redis, containerPort: 6379}
             {{- end }}
-          {{- /* The kubelet has no client certificate, so with --client-ca it can only connect. */}}
-          {{- $needsCertificate := join " " .Values.extraArgs | contains "--client-ca" }}
+          {{- /* The kubelet has no client certificate, so with --client-ca it cannot ask the node itself. */}}
           # /livez responds while the node loads its data or repairs itself, and without a leader.
           livenessProbe:
-            {{- if $needsCertificate }}
+            {{- if $clientCA }}
             tcpSocket: {port: https}
             {{- else }}
             httpGet: {scheme: HTTPS, port: https, path: /livez}
@@ -139,8 +137,9 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            {{- if $needsCertificate }}
-            tcpSocket: {port: https}
+            {{- if $clientCA }}
+            exec:
+              command: [/usr/bin/drystone, status, --node, --timeout=2s]
             {{- else }}
             httpGet: {scheme: HTTPS, port: https, path: /readyz}
             {{- end }}
@@ -162,6 +161,9 @@ spec:
             {{- end }}
             # Without subPath, so that changes of the Secret reach the running node.
             - {name: certs, mountPath: /etc/drystone/certs, readOnly: true}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: certs
           secret:
@@ -169,6 +171,9 @@ spec:
             secretName: {{ include "drystone.certs" . }}
             # Readable by fsGroup. A node refuses a key that all users can read, as by default.
             defaultMode: 0440
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec: {{- include "drystone.claim" .Values.storage | nindent 8 }}

@@ -22,3 +22,8 @@ priorityClassName: system-cluster-critical
 podAnnotations: {example.com/port: "12380"}
 podLabels: {team: jobs, app.kubernetes.io/name: ignored}
 podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
+separateMachines: true
+updateStrategy: OnDelete
+extraVolumes: [{name: web, secret: {secretName: web-tls, defaultMode: 0440}}]
+extraVolumeMounts: [{name: web, mountPath: /etc/drystone/web, readOnly: true}]
+enabled: true
