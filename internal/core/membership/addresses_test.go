@@ -169,6 +169,19 @@ func TestOwnAddressFollowsTheAnswers(t *testing.T) {
 	}
 }
 
+func TestLateHandshakeKeepsACorrectedAddress(t *testing.T) {
+	m := restarted(Config{})
+	corrected := helloOf(m, 2, "right:2")
+	corrected.Features = wire.FeatureCorrected
+	m.Met(2, corrected)
+	guessed := helloOf(m, 2, "wrong:2")
+	m.Met(3, guessed)
+	wantAt(t, m, 2, "right:2", "after a late handshake")
+	guessed.Boot++
+	m.Met(4, guessed)
+	wantAt(t, m, 2, "wrong:2", "after its restart")
+}
+
 // A tunnel in --cluster is used although the recorded address may be reachable too.
 func TestListedAddressIsAskedBeforeTheFirstDial(t *testing.T) {
 	m := restarted(Config{Cluster: map[uint64]string{1: "old:1", 2: "tunnel", 3: "stranger"}})

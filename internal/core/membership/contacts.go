@@ -51,6 +51,7 @@ func (m *Membership) Met(now uint64, h wire.Hello) {
 	// This node's identity may have changed since it accepted the handshake.
 	trusted := m.Check(now, h).Code == wire.HelloOK
 	c := m.contact(h.Node)
+	h = keepCorrection(h, c.hello)
 	changed := !c.connected || c.hello.Peer != h.Peer
 	if c.hello.Peer != "" && c.hello.Peer != h.Peer { // it has moved
 		c.location = location{}

@@ -68,7 +68,21 @@ func (m *Membership) advertise(peer string) {
 		*address = replaceHost(*address, h.Peer, peer)
 	}
 	h.Peer = peer
+	h.Features |= wire.FeatureCorrected
 	m.hangUpAll() // the next handshakes carry the address
+}
+
+// keepCorrection returns a peer's hello, with the addresses of its last one if those are newer.
+func keepCorrection(h, last wire.Hello) wire.Hello {
+	isSameProcess := h.Boot == last.Boot && h.Life == last.Life && h.Incarnation == last.Incarnation
+	if isSameProcess && last.Features&^h.Features&wire.FeatureCorrected != 0 {
+		h.Features |= wire.FeatureCorrected
+		h.Peer = last.Peer
+		h.HTTP = last.HTTP
+		h.RESP = last.RESP
+		h.Sentinel = last.Sentinel
+	}
+	return h
 }
 
 // replaceHost returns a client address or URL with the host of newPeer, if it has that of oldPeer.

@@ -108,6 +108,10 @@ const FeatureCallEnded = 1 << 9
 // FeatureEntries, in a dialer's Hello, marks an entry connection. The acceptor repeats it.
 const FeatureEntries = 1 << 10
 
+// FeatureCorrected marks the Hello of a process that has corrected its addresses since its start. A
+// late handshake may still bring the earlier ones.
+const FeatureCorrected = 1 << 11
+
 // Supports returns the highest cluster version at which the node can take part. A hold that comes
 // after the version was raised must not cost the cluster a member.
 func (h Hello) Supports() uint64 {
