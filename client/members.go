@@ -98,9 +98,9 @@ func (c *Client) PromoteMember(ctx context.Context, id uint64) (Members, error) 
 const replaceSuffix = "/replace"
 
 // ReplaceMember removes a member whose data directory is lost, and lets a node with an empty
-// directory join under the same ID. It means the directory that the member has when the call
-// begins, so no retry within the call removes the replacement. While an available voter is needed
-// for a majority, the call waits, and then fails with the code "unsafe_change".
+// directory join under the same ID. It first lists the members, and then names the listed
+// directory, so no retry within the call removes the replacement. While the member is an available
+// voter that a majority needs, the call waits, and then fails with the code "unsafe_change".
 func (c *Client) ReplaceMember(ctx context.Context, id uint64) (Members, error) {
 	before, err := c.Members(ctx, ReadOptions{})
 	if err != nil {

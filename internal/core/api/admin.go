@@ -62,6 +62,10 @@ type AdminReply struct {
 	Node         uint64            `json:"node,omitempty"`          // join, add: the admitted node
 	InvitedNames map[string]uint64 `json:"invited_names,omitempty"` // of the IDs in Invited
 
+	// HeldMs has, by node ID, for how long the leader has known each member's incarnation. Only a list
+	// has it, from cluster version 9 on.
+	HeldMs map[uint64]uint64 `json:"held_ms,omitempty"`
+
 	Generation uint64 `json:"generation,omitempty"` // join: of the incarnation under its ID
 }
 

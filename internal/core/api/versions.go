@@ -228,11 +228,13 @@ const (
 //   - Call: {"op":"reach","polls":true}: a leader that waits to stop repeats this to each voter,
 //     which sends {"op":"reach"} to the others, and replies with those that have answered, as
 //     reached.
+//   - CallReply: a list of members has held_ms.
 //   - Hello: the fields Pair and Routes. They leave nothing behind, so two nodes use them as soon
 //     as both support this version, also under a hold.
 const (
 	BatchAsksSince       = 9 // a follower resends a batch only if its leader lacks it
 	EntryConnectionSince = 9 // entries and batches have a connection of their own
+	HolderAgesSince      = 9 // the list of members says for how long the leader has known each
 	ReachCallsSince      = 9 // a leader asks who reaches whom before it stops
 	RoutesSince          = 9 // a member tells where it reaches the other members
 )

@@ -17,8 +17,7 @@ type adminRelay struct {
 	relayState
 	request api.AdminRequest
 
-	// pinAt, if not 0, is the index at which to look up request.Incarnation; see pinHolder.
-	pinAt uint64
+	pin *holderSearch // not nil while request.Incarnation is still to be looked up
 	// reply is the leader's. It is delivered once this node has applied the entry that it names, so
 	// that the node's status agrees with it.
 	reply *api.AdminReply
@@ -41,51 +40,10 @@ func (h *Host) Administer(q api.AdminRequest, timeoutMs uint64, answer func(api.
 	h.calls.relays = append(h.calls.relays, r)
 }
 
-// pinHolder names the incarnation that a replacement means: the present holder of the ID. The
-// request may be executed late or twice, and by then another incarnation may have joined.
-//
-// This node may have missed a replacement. So the request waits until the node has applied the
-// members that the leader lists, and times out if there is no such list.
-func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
-	r.pinAt = never
-	h.Administer(api.AdminRequest{Op: api.AdminList}, timeoutMs, func(list api.AdminReply) {
-		if list.Code == "" {
-			r.pinAt = max(list.Index, 1)
-		}
-	})
-}
-
-// addIncarnations adds each member's incarnation to a reply that this node has applied. With that,
-// a client can name the holder that it wants replaced.
-func (h *Host) addIncarnations(reply *api.AdminReply) {
-	for i := range reply.Members {
-		held, _ := h.applied.Roster.Holder(reply.Members[i].ID)
-		reply.Members[i].Incarnation = held.Incarnation
-	}
-}
-
-// finishPinning looks up the holder once the node is up to date. If the ID has none, the
-// request changes nothing, and is not sent: a leader of an older release would remove a later
-// joiner.
-func (r *adminRelay) finishPinning(h *Host, s *raft.Status) {
-	node := r.request.Node
-	held, known := h.applied.Roster.Holder(node)
-	r.request.Incarnation = held.Incarnation
-	r.pinAt = 0
-	switch {
-	case known || members.IsMember(h.applied.Members, node):
-		return
-	case h.applied.Roster.Vacant(node):
-		r.reply = new(h.describe(s, h.applied.Members, s.Applied))
-	default:
-		r.reply = new(members.Refuse(api.CodeNoSuchMember, "node %d is not a member", node).Reply())
-	}
-}
-
 func (r *adminRelay) advance(h *Host) {
 	s := h.replica.Status()
 	isLocal := r.followLeader(h, &s)
-	if r.pinAt != 0 && uint64(s.Applied) >= r.pinAt {
+	if r.pin != nil && uint64(s.Applied) >= r.pin.index {
 		r.finishPinning(h, &s)
 	}
 	switch {
@@ -104,7 +62,7 @@ func (r *adminRelay) advance(h *Host) {
 		return
 	case h.now >= r.until:
 		r.end(r.unanswered(api.CodeNoLeader, "timed out waiting for the leader"))
-	case !r.mayCall(h) || r.pinAt != 0:
+	case !r.mayCall(h) || r.pin != nil:
 		return
 	case r.request.Stale:
 		r.send(h, &s, s.ID, r.request)

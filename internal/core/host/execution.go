@@ -61,7 +61,11 @@ func (h *Host) beginListing(p adminPromise, stale bool) {
 			reply.StaleMs = r.StaleMs
 			l.end(reply)
 		default:
-			l.end(h.leaderReply())
+			reply := h.leaderReply()
+			if h.replica.Version() >= api.HolderAgesSince {
+				reply.HeldMs = h.heldMs(h.replica.Status().Members)
+			}
+			l.end(reply)
 		}
 	})
 }

@@ -24,6 +24,8 @@ type Host struct {
 	changing *change // the change of the members that is being committed
 	inUpkeep bool    // a change that this node has begun by itself is under way
 
+	holderSince map[string]uint64 // ms, by incarnation; see noteHolders
+
 	catchingUp []raft.NodeID // followers for which this leader retains its log
 
 	unapplied      backlog
@@ -217,6 +219,7 @@ func (h *Host) setApplied(encoded []byte) {
 		panic("host: " + err.Error())
 	}
 	h.applied = applied
+	h.noteHolders()
 }
 
 // receive takes messages of a peer, unless its ID belongs to a later incarnation. A peer that is

@@ -98,10 +98,15 @@ func replace(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *R
 	case q.Incarnation != "" && q.Incarnation != held.Incarnation:
 		return nil, nil
 	case q.Incarnation == "" && hasHolder && IsMember(c.Members, q.Node) && f.Rules.NamedReplacements:
-		return nil, Refuse(api.CodeMemberExists, "node %d has joined since the replacement was "+
-			"requested, and stays: request it again only if this data directory is lost too", q.Node)
+		return nil, RefuseNewHolder(q.Node)
 	}
 	return dismissOnRequest(q.Node, vacateID, c, f)
+}
+
+// RefuseNewHolder refuses to replace an incarnation that the caller cannot have meant.
+func RefuseNewHolder(node uint64) *Refusal {
+	return Refuse(api.CodeMemberExists, "node %d has joined since the replacement was requested, "+
+		"and stays: request it again only if this data directory is lost too", node)
 }
 
 // repair decides a damaged node's request to be replaced. Its conditions are stricter than those of
