@@ -85,7 +85,7 @@ func TestClientCA(t *testing.T) {
 	o.run(o.manual("Install")[0] + smallPods +
 		" --set 'extraArgs={--client-ca=/etc/drystone/certs/ca.pem}'")
 	o.run(`kubectl delete pvc data-drystone-2 --wait=false; kubectl delete pod drystone-2`)
-	o.await(`kubectl get events > events; grep 'Readiness probe failed.*different data directory' events`)
+	o.await(`kubectl get events > events; grep 'Readiness probe failed.*is damaged' events`)
 	o.run(`kubectl wait --for=condition=Ready=false pod/drystone-2
 		kubectl wait --for=condition=Ready pod/drystone-0 pod/drystone-1`)
 }

@@ -144,7 +144,7 @@ spec:
             httpGet: {scheme: HTTPS, port: https, path: /readyz}
             {{- end }}
             periodSeconds: 2
-            timeoutSeconds: 2
+            timeoutSeconds: {{ if $clientCA }}5{{ else }}2{{ end }}
             failureThreshold: 3
           # A new cluster limits its data to a quarter of the memory limit.
           resources: {{- toYaml .Values.resources | nindent 12 }}
