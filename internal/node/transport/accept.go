@@ -209,7 +209,10 @@ func (t *Transport) reportSource(conn net.Conn, h wire.Hello) {
 // reportHandshake counts and logs a failed handshake of an accepted connection.
 func (t *Transport) reportHandshake(address net.Addr, err error) {
 	// A connection that ends without a hello is a port check, or a peer that connects again.
-	if errors.Is(err, errRefused) || errors.Is(err, errUnpaired) || isHangUp(err) || t.ctx.Err() != nil {
+	if isHangUp(err) || t.ctx.Err() != nil {
+		return
+	}
+	if errors.Is(err, errRefused) || errors.Is(err, errUnpaired) {
 		return
 	}
 	t.counters.failedHandshakes.Add(1)

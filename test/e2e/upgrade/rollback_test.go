@@ -205,7 +205,8 @@ func TestHoldUpgrades(t *testing.T) {
 	awaitClusterVersion(c, api.ClusterVersion)
 	e2e.RestartAs(held, proc.Binary(t), holdFlag)
 	message = warningtest.Expect(t, warning.HoldTooLate, watched)
-	if !strings.Contains(message, "release 0.7 cannot read") || strings.Contains(message, "still roll") {
+	namesRelease := strings.Contains(message, "release 0.7 cannot read")
+	if !namesRelease || strings.Contains(message, "still roll") {
 		t.Errorf("the warning does not name the releases to which a rollback is possible: %s", message)
 	}
 	warningtest.ExpectGone(t, warning.UpgradesHeld, watched)
