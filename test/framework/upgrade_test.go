@@ -581,6 +581,8 @@ func TestUpgradeOldNodeRefusesNewCalls(t *testing.T) {
 				t.Errorf("before there is an upgrade, %s is answered with %d %s", request, status, body)
 			}
 		}
+		// In virtual time. The announcement of an old release must not be in flight during the upgrade.
+		time.Sleep(10 * time.Second)
 		c.stop(1)
 		upgraded[1] = true
 		c.start(1)

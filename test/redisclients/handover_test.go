@@ -24,9 +24,9 @@ const handoverClients = 8 // of each kind
 //
 // `make failover ONLY=resp-wait` has 30 transfers and 15 stops, with and without --resp-wait. The
 // test fails if a job is lost or doubled, or if a client gets an error. It can fail on an
-// overloaded machine, because a node waits only a second for the rest of a pipeline.
+// overloaded machine, because a node waits only a second for the rest of a pipeline. So it
+// does not run beside the other tests of this package.
 func TestPlannedHandover(t *testing.T) {
-	t.Parallel()
 	transfers, stops, waits := 3, 1, []string{"0"}
 	if *fullFailover {
 		transfers, stops, waits = 30, 15, []string{"0", "20s"}
