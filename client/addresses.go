@@ -17,6 +17,10 @@ import (
 // resolveInterval is the shortest time between two lookups of a name.
 const resolveInterval = time.Second
 
+// slowLookup is how long a call waits for a lookup if it has an address already. After a lookup
+// that took longer, connections go to the address, so that each does not need a lookup of its own.
+const slowLookup = 250 * time.Millisecond
+
 // lookupFor returns the function that resolves names for a caller's HTTP client. It returns nil if
 // the client has its own way to connect, for which a name need not be in the DNS.
 func lookupFor(given *http.Client) func(context.Context, string) ([]string, error) {
@@ -54,7 +58,11 @@ func (c *Client) resolve(ctx context.Context, e *endpoint, timeout time.Duration
 	if due && !c.usesProxy(e.url) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
+		began := time.Now()
 		addresses, _ = c.lookup(ctx, e.name) // a dial by the name reports the error
+		if len(addresses) == 1 && time.Since(began) < slowLookup {
+			addresses = []string{""}
+		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,15 +77,12 @@ func (c *Client) resolve(ctx context.Context, e *endpoint, timeout time.Duration
 	return !slices.Contains(p.all, e)
 }
 
-// setAddresses makes the endpoints with a URL match the addresses of its name. The endpoint of a
-// name with one address connects by that name. The caller holds the lock.
+// setAddresses makes the endpoints with a URL match the addresses of its name. The endpoint of the
+// address "" connects by the name. The caller holds the lock.
 func (p *pool) setAddresses(url string, addresses []string, pin func(string) *http.Client) {
 	first := slices.IndexFunc(p.all, func(e *endpoint) bool { return e.url == url })
 	if first < 0 { // its member has left
 		return
-	}
-	if len(addresses) == 1 {
-		addresses = []string{""}
 	}
 	old := p.all[first]
 	var siblings []*endpoint
@@ -156,8 +161,8 @@ func (c *Client) pinnedHTTP(address string) *http.Client {
 	}
 	pinned := *c.http
 	pinned.Transport = t
-	if _, own := c.http.Transport.(*transport); own {
-		pinned.Transport = newTransport(t)
+	if own, ok := c.http.Transport.(*transport); ok {
+		pinned.Transport = newTransport(t, own.rootCAs)
 	}
 	return &pinned
 }

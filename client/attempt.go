@@ -1,265 +1,90 @@
 package client
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"io"
-	"net/http"
-	"net/http/httptrace"
-	"strconv"
-	"sync/atomic"
 	"time"
 )
 
-// shortestShare is the least time for one endpoint before the next one is asked, unless half of the
-// time that is left is less.
-const shortestShare = time.Second
+// attempt is one step of a call at one endpoint. It either connects, which sends nothing of the
+// call, or sends the request. While it runs, only the retry loop may use the second group of
+// fields, and only the attempt's goroutine the third.
+type attempt struct {
+	activity
+	endpoint *endpoint
+	sends    bool
+	mayDial  bool // the request may open a connection, because the node was just identified
+	attemptPlan
 
-// fairShare is how much of the time that is left one of n endpoints may take. One that hangs must
-// leave time for those that answer. A single endpoint counts as two, because there may be several
-// nodes behind it.
-func fairShare(left time.Duration, n int) time.Duration {
-	n = max(n, 2)
-	return max(left/time.Duration(n), min(shortestShare, left/2), min(shortestAttempt, left))
+	cancel    context.CancelFunc
+	isSilent  bool // the loop has moved on from it, and has marked its endpoint
+	abandoned bool // the loop has cancelled it
+
+	reply    reply
+	err      *Error
+	replaced bool // a lookup has replaced the endpoint by those of its addresses
 }
 
-// longestAsked is the longest time that a node accepts as a timeout.
-const longestAsked = 60 * time.Second
+// silentAt returns the time at which the attempt has shown no sign of life for too long.
+func (a *attempt) silentAt() time.Time {
+	quietSince := time.Duration(a.last.Load())
+	if !a.responding.Load() {
+		quietSince = max(quietSince, a.wait)
+	}
+	return a.began.Add(quietSince + a.silence)
+}
 
-// bytesType is the media type of a value as it is.
-const bytesType = "application/octet-stream"
+// probeAt returns the time at which a probe must begin, to be answered before silentAt.
+func (a *attempt) probeAt() time.Time { return a.silentAt().Add(-a.silence / 2) }
 
-// maxProblemBytes bounds the body of an error.
-const maxProblemBytes = 1 << 20
+// isReceiving reports whether a successful response has begun, and its bytes still move.
+func (a *attempt) isReceiving() bool {
+	return a.responding.Load() && time.Now().Before(a.silentAt())
+}
 
-// attempt sends a call once, to an endpoint that belongs to the cluster.
-func (c *Client) attempt(ctx context.Context, k call, e *endpoint) (reply, *Error) {
-	k.via = e
-	meet := func(left time.Duration) *Error {
-		err := c.meet(ctx, e, fairShare(min(left, c.timeout), c.pool.size()))
-		if err != nil && err.useless && k.alone {
-			return nil
+// end returns the time at which the attempt times out.
+func (a *attempt) end() time.Time { return a.began.Add(a.wait + a.timeout) }
+
+// abandon cancels the attempt, although its call goes on. Its result still arrives.
+func (a *attempt) abandon() {
+	a.abandoned = true
+	a.cancel()
+}
+
+// connect identifies the node at the attempt's endpoint, which leaves an idle connection to it. If
+// lookup is not nil, it receives the result of Client.resolve for the endpoint.
+func (c *Client) connect(ctx context.Context, k *call, a *attempt, lookup <-chan bool) {
+	if lookup != nil {
+		var useKnownAddress <-chan time.Time
+		if a.endpoint.address != "" {
+			useKnownAddress = time.After(slowLookup)
 		}
-		return err
-	}
-	if !c.pool.isMember(e) {
-		if err := meet(timeLeft(ctx)); err != nil {
-			return reply{}, err
-		}
-	}
-	// The number of endpoints is known only now.
-	share := timeLeft(ctx)
-	if c.local != nil {
-		share = min(share, c.maxLocalShare(&k))
-	}
-	if !k.known.IsZero() {
-		share = min(share, time.Until(k.known))
-	}
-	if p := &k.patience; p.wait > 0 {
-		p.attempt(share, c.timeout)
-		k.body = p.content(p.now)
-		share -= p.now
-	}
-	if !k.waits && k.repeatable() {
-		share = fairShare(share, c.pool.size())
-	}
-	end := time.Now().Add(share + k.patience.now)
-	r, err := c.exchange(ctx, k, e.url, time.Until(end))
-	if err == nil || !err.unmet {
-		return r, err
-	}
-	if err := meet(time.Until(end)); err != nil {
-		return reply{}, err
-	}
-	return c.exchange(mayDial(ctx), k, e.url, time.Until(end))
-}
-
-// exchange sends a request and takes its reply, within a time.
-func (c *Client) exchange(ctx context.Context, k call, endpoint string, share time.Duration) (
-	reply, *Error,
-) {
-	if c.isLocal(&k) {
-		return c.exchangeLocal(ctx, &k, endpoint, share)
-	}
-	if ctx.Err() != nil || share <= 0 {
-		return reply{}, unreached(endpoint, false, cmp.Or(ctx.Err(), context.DeadlineExceeded))
-	}
-	conn, request := c.preparePlain(&k, endpoint, share)
-	if conn == nil {
-		return c.exchangeHTTP(ctx, &k, endpoint, share, 0)
-	}
-	end := time.Now().Add(share)
-	r, err, broken := conn.exchangePlain(k.caller, request, endpoint, end)
-	if broken && (k.method == http.MethodGet || k.key != "") { // as in transport.RoundTrip
-		return c.exchangeHTTP(ctx, &k, endpoint, time.Until(end), 1)
-	}
-	if _, ok := ctx.Deadline(); err != nil && (k.caller.Err() != nil || ok && timeLeft(ctx) <= 0) {
-		<-ctx.Done() // the socket may have noticed the end of the call first
-	}
-	return r, err
-}
-
-// exchangeHTTP is exchange through net/http, for a request of which some copies were sent already.
-func (c *Client) exchangeHTTP(
-	ctx context.Context, k *call, endpoint string, share time.Duration, copies int32,
-) (r reply, err *Error) {
-	// If there was no connection yet, TLS handshake included, the request was not sent. After that it
-	// may have been sent, whatever the error says.
-	var connections atomic.Int32
-	connections.Store(copies)
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(httptrace.GotConnInfo) { connections.Add(1) },
-	})
-	defer func() {
-		// net/http repeats a request with an Idempotency-Key by itself if a kept connection breaks. The
-		// answer is then about the last copy only.
-		if err != nil && k.key != "" && connections.Load() > 1 {
-			err.resent = true
-		}
-	}()
-	ctx, cancel := context.WithTimeout(ctx, share)
-	defer cancel()
-	target := endpoint + k.target()
-	req, fault := http.NewRequestWithContext(ctx, k.method, target, bytes.NewReader(k.body))
-	if fault != nil {
-		return reply{}, unreached(endpoint, false, fault)
-	}
-	c.head(req, k, share)
-	resp, fault := c.roundTrip(req, k)
-	if fault != nil {
-		sent := connections.Load() > 0
-		err := unreached(endpoint, sent, fault)
-		err.unmet = !sent && errors.Is(fault, errNotMet)
-		return reply{}, err
-	}
-	if stream, ok := resp.Body.(*responseStream); ok && resp.StatusCode == http.StatusOK &&
-		resp.Header.Get("Drystone-Index") != "" {
-		stream.detach()
-		r = reply{Meta: metaOf(resp.Header), stream: stream}
-		r.Endpoint, r.status = endpoint, resp.StatusCode
-		return r, nil
-	}
-	return readReply(endpoint, resp)
-}
-
-// readReply reads and closes the body of a response.
-func readReply(endpoint string, resp *http.Response) (reply, *Error) {
-	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		body, fault := io.ReadAll(io.LimitReader(resp.Body, maxProblemBytes))
-		if fault != nil {
-			return reply{}, unreached(endpoint, true, fault)
-		}
-		return reply{}, errorOf(endpoint, resp.StatusCode, resp.Header, body)
-	}
-	// Other servers may answer 200 with JSON as well, of any length. Only a node sends this header.
-	if resp.Header.Get("Drystone-Index") == "" {
-		return reply{}, stranger(endpoint, resp.StatusCode)
-	}
-	body, fault := io.ReadAll(resp.Body)
-	if fault != nil {
-		return reply{}, unreached(endpoint, true, fault)
-	}
-	r := replyOf(resp.Header)
-	r.body = body
-	return r.complete(endpoint, resp.StatusCode)
-}
-
-// complete checks a reply whose body has been read, and returns it with its origin.
-func (r *reply) complete(endpoint string, status int) (reply, *Error) {
-	if !r.raw && !json.Valid(r.body) { // cut short on its way
-		return reply{}, unreached(endpoint, true, io.ErrUnexpectedEOF)
-	}
-	r.Endpoint, r.status = endpoint, status
-	return *r, nil
-}
-
-func (c *Client) head(req *http.Request, k *call, share time.Duration) {
-	c.setHeader(k, share, func(name, value string) { req.Header[name] = []string{value} })
-}
-
-// setHeader calls set for each header field of a request.
-func (c *Client) setHeader(k *call, share time.Duration, set func(name, value string)) {
-	for name, value := range k.headers {
-		set(name, value)
-	}
-	if k.contentType != "" {
-		set("Content-Type", k.contentType)
-	}
-	if k.key != "" {
-		set("Idempotency-Key", QuoteKey(k.key))
-	}
-	if k.session != nil {
-		set("Drystone-Session", k.session.id)
-		set("Drystone-Seq", strconv.FormatUint(k.seq, 10))
-		set("Drystone-Ack", strconv.FormatUint(k.session.ack(), 10))
-	}
-	if c.token != "" {
-		set("Authorization", "Bearer "+c.token)
-	}
-	timeout := nodeTimeout(share - k.patience.now)
-	set("Drystone-Timeout", strconv.FormatInt(timeout.Milliseconds(), 10)+"ms")
-}
-
-// nodeTimeout returns the node's timeout for an attempt. It is a little less than the client waits,
-// so that the reply arrives in time.
-func nodeTimeout(share time.Duration) time.Duration {
-	return max(time.Millisecond, min(share-min(share/10, 100*time.Millisecond), longestAsked))
-}
-
-func metaOf(h http.Header) Meta { return replyOf(h).Meta }
-
-func replyOf(h http.Header) (r reply) {
-	for name, values := range h {
-		if len(values) > 0 {
-			r.setField(name, values[0])
+		select {
+		case a.replaced = <-lookup:
+		case <-useKnownAddress:
+		case <-ctx.Done():
 		}
 	}
-	return r
+	if a.replaced {
+		return
+	}
+	a.err = c.meet(ctx, a.endpoint, time.Until(a.end()))
+	if a.err != nil && a.err.useless && k.alone {
+		a.err = nil
+	}
 }
 
-// setField takes a header field of a response, and reports whether a reply has such a field.
-func (r *reply) setField(name, value string) bool {
-	number := func() uint64 {
-		n, _ := strconv.ParseUint(value, 10, 64)
-		return n
+// probe asks the node of a quiet attempt for its status, until ctx ends. The answer of a node that
+// can serve counts as a sign of life.
+func (c *Client) probe(ctx context.Context, a *attempt) {
+	for ctx.Err() == nil {
+		if wait := time.Until(a.probeAt()); wait > 0 {
+			sleep(ctx, wait)
+			continue
+		}
+		if _, err := c.identify(ctx, a.endpoint, time.Until(a.end())); err != nil {
+			sleep(ctx, a.silence/2)
+			continue
+		}
+		a.touch()
 	}
-	switch name {
-	case "Content-Type":
-		r.raw = value == bytesType
-	case "Drystone-Expires-In-Ms":
-		r.expiresInMs = number()
-	case "Drystone-Index":
-		r.Index = number()
-	case "Drystone-Op":
-		r.Op, r.hasOp = number(), value != ""
-	case "Drystone-Request-Id":
-		r.RequestID = value
-	case "Drystone-Stale-Ms":
-		r.StaleMs = number()
-	case "Drystone-Term":
-		r.Term = number()
-	case "Etag":
-		r.tag = value
-	case "Idempotency-Replayed":
-		r.Replayed = value == "true"
-	default:
-		return false
-	}
-	return true
-}
-
-// retryAfter reads the header of that name: seconds, or a date; 0 for none.
-func retryAfter(h http.Header) time.Duration {
-	text := h.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	if date, err := http.ParseTime(text); err == nil {
-		return max(0, time.Until(date))
-	}
-	return 0
 }

@@ -1,12 +1,10 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"time"
@@ -31,8 +29,13 @@ type call struct {
 	patience    patience
 	readOptions ReadOptions // also in query
 
-	// caller is the context of Client.do. That of an attempt adds only a deadline to it.
+	// caller is the context whose end closes the connection of a plain request; see plain.go.
 	caller context.Context
+	// Of the current attempt:
+	activity  *activity     // may be nil
+	roundTrip time.Duration // to its node, by which the node's timeout is shorter
+
+	transfer *time.Duration // receives the time that the reply's body took to arrive; may be nil
 
 	binary bool          // body and reply are not JSON, and the result is a *[]byte; see LocalNode
 	early  *earlyAttempt // made before the call was built; may be nil
@@ -250,203 +253,4 @@ func unfitResult(k call, err error) *Error {
 		e.Outcome, e.Detail = OutcomeApplied, "The write was applied. "+e.Detail
 	}
 	return e
-}
-
-// Pauses between rounds over all endpoints grow from the first to the last, each drawn from its
-// upper half so that many clients do not come at once.
-const (
-	firstPause = 10 * time.Millisecond
-	lastPause  = 500 * time.Millisecond
-)
-
-// shortestAttempt is the least time for another attempt after a node has refused the call. An
-// attempt that is cut short would leave the outcome unknown, where it is clear now.
-const shortestAttempt = 100 * time.Millisecond
-
-// upgradePatience is how long a call waits for a new release that is being rolled out. A node that
-// is the last to get it tells the others within that time.
-const upgradePatience = 1500 * time.Millisecond
-
-// longSilence is a long time without an answer. If the caller leaves after that, the next call
-// begins at another endpoint.
-const longSilence = 500 * time.Millisecond
-
-// do sends a call until it has a final answer or its time is up.
-func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
-	early := c.attemptEarly(ctx, &k)
-	if early.endpoint != nil && early.err == nil {
-		return early.reply, nil
-	}
-	k.patience.begin()
-	k.caller = ctx
-	caller, progress := ctx, attempts{began: early.began, doubt: k.again}
-	ctx, cancel := c.limit(caller, &progress, c.timeout+k.patience.wait-time.Since(early.began))
-	defer func() { cancel() }()
-	if early.endpoint == nil && ctx.Err() != nil {
-		e := unreached("", false, ctx.Err())
-		e.Detail = "The context ended before the request could be sent."
-		progress.note(ctx, e)
-		return reply{}, progress.giveUp(ctx, k)
-	}
-	if k.forgotten() { // an earlier call's
-		progress.note(ctx, &Error{Code: codeOutcomeUnknown, Title: "Unknown outcome",
-			Outcome: OutcomeUnknown, Detail: "An earlier attempt may have taken effect."})
-		return reply{}, progress.verdict(k, progress.cause)
-	}
-	if k.endpoint != "" {
-		return c.ask(ctx, k, &progress)
-	}
-	way, pause := newRotation(&c.pool), firstPause
-	way.alone = k.alone
-	for {
-		e, wait := way.next()
-		if e = cmp.Or(early.endpoint, e); e == nil {
-			if c.rediscover(ctx, way) {
-				continue
-			}
-			if wait < 0 { // all have turned out to be of no use
-				return reply{}, progress.verdict(k, progress.cause)
-			}
-			late := wait >= timeLeft(ctx) // none will take it in time, by its own word
-			if !late {
-				rest(ctx, wait, pause)
-				late = ctx.Err() != nil || k.forgotten() ||
-					(progress.cause == nil || progress.refused()) && timeLeft(ctx) < shortestAttempt
-			}
-			if late {
-				if progress.cause == nil {
-					progress.note(ctx, allBusy(wait))
-				}
-				return reply{}, progress.giveUp(ctx, k)
-			}
-			pause = min(2*pause, lastPause)
-			way.again()
-			continue
-		}
-		began, r, err := early.began, early.reply, early.err
-		if early.endpoint == nil {
-			if e.name != "" && !c.pool.wasMet(e) &&
-				c.resolve(ctx, e, fairShare(min(timeLeft(ctx), c.timeout), c.pool.size())) {
-				continue
-			}
-			began = time.Now()
-			r, err = c.attempt(ctx, k, e)
-		}
-		early.endpoint = nil
-		if err == nil {
-			c.pool.succeeded(e)
-			return r, nil
-		}
-		c.pool.attribute(err, e)
-		progress.note(ctx, err)
-		if progress.doubt {
-			k.doubted(began, c.Retention())
-		}
-		if err.Refused {
-			c.pool.succeeded(e)
-			return reply{}, progress.verdict(k, err)
-		}
-		if !err.final() && c.localHasStopped() {
-			closed := progress.verdict(k, progress.cause)
-			closed.Closed = true
-			return reply{}, closed
-		}
-		if ctx.Err() != nil && !err.final() {
-			if err.Status == 0 && time.Since(began) >= longSilence {
-				c.pool.turnFrom(e)
-			}
-			return reply{}, progress.giveUp(ctx, k)
-		}
-		if _, limited := caller.Deadline(); err.Code == codeNotReady && k.byName {
-			// It has waited, and may go on at once, for as long as its caller does. Each time may leave
-			// something in the log, so the node is asked to wait for long.
-			waited := k.waits
-			err.retryAfter, pause, k.waits = 0, firstPause, true
-			if limited {
-				cancel()
-				ctx, cancel = c.limit(caller, &progress, max(c.timeout, waitPart))
-			}
-			// The node has answered a little early. One more write would go to the log in that moment.
-			if waited && k.write && timeLeft(ctx) < 3*shortestAttempt {
-				return reply{}, progress.giveUp(ctx, k)
-			}
-		}
-		way.failed(e, err)
-		switch {
-		case !k.repeatable() && err.Outcome != OutcomeNotApplied:
-			return reply{}, progress.verdict(k, err)
-		case err.Code == codeNotReady && k.byName: // it waits on
-		case err.Code == codeNotFound && (k.byName || k.streams): // a later release may have it
-			way.drop(e)
-		case err.Code == codeNeedsUpgrade && !c.awaitsUpgrade(&progress),
-			err.Code == codeTableFull && k.makesRoom:
-			return reply{}, progress.verdict(k, err)
-		case err.hopeless, err.Code == CodeOtherCluster,
-			err.Code == CodeNotDrystone && !err.mayPass():
-			way.drop(e)
-		case !err.mayPass():
-			return reply{}, progress.verdict(k, err)
-		}
-		if k.forgotten() || progress.refused() && timeLeft(ctx) < shortestAttempt {
-			return reply{}, progress.giveUp(ctx, k)
-		}
-	}
-}
-
-// ask asks the one endpoint that a call is for. A node that answers, but not yet, is asked again.
-func (c *Client) ask(ctx context.Context, k call, progress *attempts) (reply, *Error) {
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		r, err := c.exchange(mayDial(ctx), k, k.endpoint, timeLeft(ctx))
-		if err == nil {
-			return r, nil
-		}
-		c.pool.attribute(err, c.pool.find(k.endpoint))
-		progress.note(ctx, err)
-		switch {
-		case ctx.Err() != nil && !err.final():
-			return reply{}, progress.giveUp(ctx, k)
-		case err.Status == 0 || err.Refused || !err.mayPass():
-			return reply{}, progress.verdict(k, err)
-		}
-		rest(ctx, err.retryAfter, pause)
-		if timeLeft(ctx) < shortestAttempt {
-			return reply{}, progress.giveUp(ctx, k)
-		}
-	}
-}
-
-// timeLeft is what a context's deadline leaves.
-func timeLeft(ctx context.Context) time.Duration {
-	deadline, _ := ctx.Deadline()
-	return time.Until(deadline)
-}
-
-// rest waits for a while, and then a part of a pause, at least half of it, that differs from call
-// to call.
-func rest(ctx context.Context, atLeast, pause time.Duration) {
-	t := time.NewTimer(atLeast + pause/2 + rand.N(pause/2))
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
-
-// final says whether the error is a node's decision about the call.
-func (e *Error) final() bool {
-	return e.Refused || !passing(e.Status) && e.Code != CodeNotDrystone
-}
-
-// mayPass reports whether the same endpoint, or another one, may answer differently later.
-func (e *Error) mayPass() bool { return e.interim || passing(e.Status) }
-
-// passing says whether a status is temporary: this node, or another one, may answer differently
-// later.
-func passing(status int) bool {
-	switch status {
-	case 0, http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway,
-		http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return true
-	}
-	return false
 }

@@ -212,6 +212,7 @@ func TestHangingNode(t *testing.T) { overPipes(t, testHangingNode) }
 func testHangingNode(t *testing.T) {
 	bad, good := newNode(t, hangs), newNode(t, pushed)
 	c := newClient(t, 3*time.Second, bad.URL, good.URL)
+	began := time.Now()
 	for range 2 {
 		if got, err := push(c, ""); err != nil || got.Endpoint != good.URL {
 			t.Fatalf("%+v, %v", got, err)
@@ -220,9 +221,11 @@ func testHangingNode(t *testing.T) {
 	if n := len(bad.requests()); n != 1 {
 		t.Errorf("the node that hangs was asked %d times", n)
 	}
-	asked := bad.requests()[0].header.Get("Drystone-Timeout")
-	d, err := time.ParseDuration(asked)
-	if err != nil || d > 1500*time.Millisecond || d < time.Second {
+	if took := time.Since(began); took > 1500*time.Millisecond || took < time.Second {
+		t.Errorf("it was left after %v", took)
+	}
+	// It may only be slow, so it has the time of the whole call.
+	if asked := bad.requests()[0].header.Get("Drystone-Timeout"); asked != "2900ms" {
 		t.Errorf("it was given %s", asked)
 	}
 }

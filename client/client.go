@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -41,6 +42,10 @@ type Options struct {
 	// endpoint if Token is set. TLS replaces the TLS configuration of HTTP's transport, which must
 	// then be nil or an *http.Transport.
 	TLS *tls.Config
+	// RootCAs, unless it is nil, is called for each new connection, and its result replaces
+	// TLS.RootCAs. So a program can follow a change of the CA, as it can renew its own certificate
+	// with TLS.GetClientCertificate. It is not used with a proxy, or with a Transport in HTTP.
+	RootCAs func() *x509.CertPool
 	// Timeout limits a call, including all its retries. The call's context can end it earlier. Zero
 	// means DefaultTimeout; a negative value is an error.
 	Timeout time.Duration
@@ -115,7 +120,7 @@ func New(o Options) (*Client, error) {
 		t.TLSClientConfig = o.TLS.Clone()
 	}
 	if o.HTTP == nil || o.HTTP.Transport == nil {
-		c.http.Transport = newTransport(c.http.Transport.(*http.Transport))
+		c.http.Transport = newTransport(c.http.Transport.(*http.Transport), o.RootCAs)
 	}
 	return c, nil
 }

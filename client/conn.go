@@ -83,6 +83,15 @@ func (c *conn) hold(ctx context.Context, deadline time.Time) *responseBody {
 	return &responseBody{conn: c, ctx: ctx, detach: context.AfterFunc(ctx, c.abort)}
 }
 
+// rebind replaces the context and the deadline of hold.
+func (b *responseBody) rebind(ctx context.Context, deadline time.Time) {
+	if b.detach() {
+		b.detach = context.AfterFunc(ctx, b.conn.abort)
+		b.ctx = ctx
+	}
+	b.conn.socket.SetDeadline(deadline)
+}
+
 // receive returns the response to r, with b as its body. r may be nil.
 func (b *responseBody) receive(r *http.Request) (*http.Response, error) {
 	response, err := b.conn.receive(r)

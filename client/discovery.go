@@ -14,9 +14,6 @@ import (
 // does not know the call's key or session, and would execute a repeated write again. The answer
 // also has the members. An error says that nothing of the call was sent.
 func (c *Client) meet(ctx context.Context, e *endpoint, timeout time.Duration) *Error {
-	if c.pool.hasUntriedSibling(e) {
-		timeout = min(timeout, shortestShare)
-	}
 	_, err := c.identify(ctx, e, timeout)
 	if err == nil || err.useless {
 		c.startRefresher()
@@ -32,6 +29,7 @@ func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duratio
 	*Status, *Error,
 ) {
 	k := call{method: http.MethodGet, path: "/v1/status", via: e}
+	k.activity = &activity{began: time.Now()}
 	r, err := c.exchange(mayDial(ctx), k, e.url, timeout)
 	if err != nil {
 		return nil, err
@@ -40,7 +38,16 @@ func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duratio
 	if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 && s.Name == "" || s.Health == "" {
 		return nil, stranger(e.url, r.status)
 	}
+	c.pool.measured(e, k.activity.responseTime())
 	return &s, c.pool.learn(e, &s)
+}
+
+// measured notes the time that an endpoint has just taken for its status.
+func (p *pool) measured(e *endpoint, roundTrip time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	e.roundTrip = roundTrip
+	e.lastAnswer = time.Now()
 }
 
 // learn compares an endpoint's cluster with the client's, and takes over the list of its members.

@@ -30,7 +30,7 @@ func threeNodes(health string, first func(*http.Request) *http.Response) hosts {
 func TestOneEndpointLeavesTimeForOthers(t *testing.T) {
 	atItsDeadline := func(r *http.Request) *http.Response {
 		d, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
-		time.Sleep(d)
+		sleep(r.Context(), d)
 		return told(503, `{"code":"no_leader","outcome":"not_applied","retry_safe":true}`)
 	}
 	for name, first := range map[string]func(*http.Request) *http.Response{

@@ -25,6 +25,9 @@ type endpoint struct {
 	resolved     time.Time // when name was last looked up
 	rediscovered time.Time // see mayRediscover
 
+	roundTrip  time.Duration // an upper bound of the time for a small request; 0: not known
+	lastAnswer time.Time
+
 	member time.Time     // when it was last known to belong to the cluster; zero: ask it first
 	rested time.Time     // ask others before this time, if there are any
 	pause  time.Duration // its last pause; 0 after a success
@@ -128,6 +131,21 @@ func (p *pool) size() int {
 	return len(p.all)
 }
 
+// conditions returns what the time limits of an attempt at an endpoint depend on.
+func (p *pool) conditions(e *endpoint) (endpoints int, retention, roundTrip time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.all), p.retention, e.roundTrip
+}
+
+// hasJustAnswered reports whether an endpoint has answered so recently that its last connection
+// very likely works.
+func (p *pool) hasJustAnswered(e *endpoint) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(e.lastAnswer) < time.Second
+}
+
 // rotation is the order in which one call asks the endpoints. Each is asked once in a round.
 type rotation struct {
 	pool  *pool
@@ -139,8 +157,6 @@ type rotation struct {
 
 	unavailable []*endpoint // the nodes that have answered 503 in this round
 }
-
-func newRotation(p *pool) *rotation { return &rotation{pool: p} }
 
 func (r *rotation) hasTried(e *endpoint) bool { return e == r.first || slices.Contains(r.tried, e) }
 
@@ -227,10 +243,13 @@ func (r *rotation) failed(e *endpoint, err *Error) {
 // drop leaves an endpoint out of the rest of the call.
 func (r *rotation) drop(e *endpoint) { r.out = append(r.out, e) }
 
-func (p *pool) succeeded(e *endpoint) {
+// succeeded notes that an endpoint has given a call its result, within a time.
+func (p *pool) succeeded(e *endpoint, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.current = e
+	e.lastAnswer = time.Now()
+	e.roundTrip = min(e.roundTrip, took)
 	p.givenFails = p.givenFails && !e.given
 	e.rested, e.busy, e.pause = time.Time{}, time.Time{}, 0
 }

@@ -163,6 +163,7 @@ type Error struct {
 	hopeless   bool          // another attempt at this endpoint would fail in the same way
 	useless    bool          // the node says that it cannot reach a majority
 	interim    bool          // another server has answered where a node answered before
+	cutShort   bool          // a successful response was still arriving when the call ended
 	source     *endpoint     // the endpoint of the attempt; may be nil
 }
 

@@ -26,13 +26,12 @@ const maxPlainBytes = 1 << 20
 func (c *Client) preparePlain(k *call, endpoint string, share time.Duration) (*conn, []byte) {
 	h := c.httpFor(k.via)
 	t, own := h.Transport.(*transport)
-	if !own || h.Jar != nil || h.Timeout != 0 || k.caller == nil || k.streams ||
-		len(k.body) > largeBodyBytes {
+	if !own || h.Jar != nil || h.Timeout != 0 || k.caller == nil || k.streams || k.isLarge() {
 		return nil, nil
 	}
-	scheme, address, _ := strings.Cut(endpoint, "://")
-	host, _, _ := strings.Cut(address, "/")
-	conn := t.takeIdle(origin{scheme, host})
+	server := originOf(endpoint)
+	prefix := endpoint[len(server.scheme)+len("://")+len(server.host):]
+	conn := t.takeIdle(server)
 	if conn == nil {
 		return nil, nil
 	}
@@ -43,9 +42,9 @@ func (c *Client) preparePlain(k *call, endpoint string, share time.Duration) (*c
 		}
 		b = append(b, "\r\n"...)
 	}
-	line(k.method, " ", address[len(host):], k.target(), " HTTP/1.1")
+	line(k.method, " ", prefix, k.target(), " HTTP/1.1")
 	valid = valid && bytes.Count(b, []byte(" ")) == 2
-	line("Host: ", host)
+	line("Host: ", server.host)
 	line("User-Agent: Go-http-client/1.1")
 	if len(k.body) > 0 || k.method != http.MethodGet && k.method != http.MethodDelete {
 		line("Content-Length: ", strconv.Itoa(len(k.body)))
@@ -67,20 +66,49 @@ func isPrintable(s string) bool {
 	return true
 }
 
-// exchangePlain is like Client.exchange, for a request from preparePlain. broken reports that the
-// connection broke before the first byte of a response.
-func (c *conn) exchangePlain(
-	caller context.Context, request []byte, endpoint string, deadline time.Time,
-) (_ reply, _ *Error, broken bool) {
+// sendPlain sends a request from preparePlain, and returns the body of its response. The response
+// is read even if sending fails, because it may give the reason.
+func (c *conn) sendPlain(caller context.Context, request []byte, deadline time.Time) *responseBody {
 	b := c.hold(caller, deadline)
 	_, fault := c.stream.Write(request)
 	b.reusable = fault == nil
-	_, fault = c.in.Peek(1) // even if sending has failed, because the response may give the reason
-	buffered, _ := c.in.Peek(c.in.Buffered())
-	if h, ok := parsePlainHead(buffered); ok {
+	return b
+}
+
+// peekPlain waits for the first bytes of a response, and parses them without consuming any.
+func (b *responseBody) peekPlain() (_ plainHead, ok bool, fault error) {
+	in := b.conn.in
+	_, fault = in.Peek(1)
+	buffered, _ := in.Peek(in.Buffered())
+	h, ok := parsePlainHead(buffered)
+	return h, ok, fault
+}
+
+// takeBuffered waits for the first bytes of a response. If they are a whole plain response, it
+// returns that and releases the connection. Otherwise it consumes nothing.
+func (b *responseBody) takeBuffered() (_ plainHead, ok bool) {
+	in := b.conn.in
+	h, ok, _ := b.peekPlain() // receivePlain gets a lasting error again
+	if !ok || in.Buffered() < h.length+h.bodyLength {
+		return h, false
+	}
+	in.Discard(h.length)
+	h.body = make([]byte, h.bodyLength)
+	in.Read(h.body)
+	b.release(true)
+	return h, true
+}
+
+// receivePlain returns the reply to a request of sendPlain. broken reports that the connection
+// broke before the first byte of a response. a may be nil.
+func (b *responseBody) receivePlain(endpoint string, a *activity) (_ reply, _ *Error, broken bool) {
+	c := b.conn
+	h, ok, fault := b.peekPlain()
+	if ok {
+		a.beginResponse()
 		c.in.Discard(h.length)
 		h.body = make([]byte, h.bodyLength)
-		if _, fault = io.ReadFull(c.in, h.body); fault == nil {
+		if _, fault = io.ReadFull(a.track(c.in), h.body); fault == nil {
 			b.release(true)
 			r, err := h.complete(endpoint, http.StatusOK)
 			return r, err, false
@@ -90,12 +118,12 @@ func (c *conn) exchangePlain(
 		if fault != nil {
 			return reply{}, unreached(endpoint, true, fault), false
 		}
-		r, err := readReply(endpoint, response)
+		r, err := readReply(endpoint, response, a)
 		return r, err, false
 	}
 	b.release(false)
-	broken = c.received == 0 && caller.Err() == nil && !errors.Is(fault, os.ErrDeadlineExceeded)
-	return reply{}, unreached(endpoint, true, cmp.Or(caller.Err(), fault)), broken
+	broken = c.received == 0 && b.ctx.Err() == nil && !errors.Is(fault, os.ErrDeadlineExceeded)
+	return reply{}, unreached(endpoint, true, cmp.Or(b.ctx.Err(), fault)), broken
 }
 
 // plainHead is the status line and header of a response.

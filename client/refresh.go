@@ -15,6 +15,8 @@ const (
 	minRefreshInterval, maxRefreshInterval = 40 * time.Second, 50 * time.Second
 	// refreshTimeout limits the wait for each endpoint during a periodic refresh.
 	refreshTimeout = 5 * time.Second
+	// refreshLookupTimeout allows for two name servers that are down, at the usual 5 s each.
+	refreshLookupTimeout = 12 * time.Second
 	// rediscoverInterval is the shortest time between two calls of rediscover that ask one endpoint.
 	rediscoverInterval = time.Second
 )
@@ -79,7 +81,7 @@ func (c *Client) refresh(ctx context.Context) {
 			return
 		}
 		asked = append(asked, e)
-		if c.resolve(ctx, e, refreshTimeout) {
+		if c.resolve(ctx, e, refreshLookupTimeout) {
 			continue
 		}
 		if c.askMembers(ctx, e, refreshTimeout) {

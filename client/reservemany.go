@@ -36,7 +36,14 @@ type ReservedBatch struct {
 func (c *Client) ReserveMany(ctx context.Context, stacks []string, count uint64, o ReserveOptions) (
 	r ReservedBatch, err error,
 ) {
-	k := call{method: http.MethodPost, path: "/v1/reserve"}
+	return c.reserveMany(ctx, stacks, count, o, nil)
+}
+
+// reserveMany is ReserveMany, with transfer for call.transfer.
+func (c *Client) reserveMany(
+	ctx context.Context, stacks []string, count uint64, o ReserveOptions, transfer *time.Duration,
+) (r ReservedBatch, err error) {
+	k := call{method: http.MethodPost, path: "/v1/reserve", transfer: transfer}
 	ask := func(wait time.Duration) []byte {
 		body := o.body(wait)
 		body.Count = max(1, count)

@@ -41,8 +41,8 @@ func retry(ctx context.Context, report func(error), call func(WriteOptions) erro
 // minCallTimeout gives each of three nodes its shortestShare.
 const minCallTimeout = 3 * shortestShare
 
-// retryWithin is retry with a timeout for each call, of which a node that hangs gets only its
-// share, whatever Options.Timeout is. The timeout doubles, in case the cluster is only slow.
+// retryWithin is retry with a timeout for each call, so that a node that hangs is left after a
+// share of it, whatever Options.Timeout is. The timeout doubles, in case the cluster is only slow.
 func retryWithin(
 	ctx context.Context, timeout time.Duration, report func(error),
 	call func(context.Context, WriteOptions) error,

@@ -3,6 +3,7 @@ package client
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -74,5 +75,31 @@ func TestTLSKeepsTheToken(t *testing.T) {
 	}
 	if !slices.Contains(c.Endpoints(), strings.Replace(plain.URL, "http:", "https:", 1)) {
 		t.Errorf("endpoints: %v", c.Endpoints())
+	}
+}
+
+func TestRootCAsAreReadForEachConnection(t *testing.T) {
+	n := &node{steps: []step{pushed}}
+	n.about.Store(`{"cluster_id":"c","node_id":1,"health":"ok"}`)
+	server := httptest.NewUnstartedServer(n)
+	server.Config.ErrorLog = quiet
+	server.StartTLS()
+	defer server.Close()
+	trusted := x509.NewCertPool()
+	c, err := New(Options{
+		Endpoints: []string{server.URL}, TLS: &tls.Config{},
+		RootCAs: func() *x509.CertPool { return trusted },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := push(c, ""); !errors.Is(err, ErrNotApplied) {
+		t.Errorf("without the node's CA: %v", err)
+	}
+	trusted = x509.NewCertPool()
+	trusted.AddCert(server.Certificate())
+	if _, err := push(c, ""); err != nil {
+		t.Errorf("with the node's CA: %v", err)
 	}
 }

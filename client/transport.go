@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -25,20 +26,28 @@ const maxIdleConns = 1024
 type transport struct {
 	base *http.Transport // has the settings, and sends the requests that need a proxy
 
+	rootCAs func() *x509.CertPool // see Options.RootCAs
+
 	mu   sync.Mutex
 	idle map[origin][]*conn // the most recently used is last
 }
 
 type origin struct{ scheme, host string }
 
+func originOf(endpoint string) origin {
+	scheme, address, _ := strings.Cut(endpoint, "://")
+	host, _, _ := strings.Cut(address, "/")
+	return origin{scheme, host}
+}
+
 // newTransport returns a transport with the settings of base, or base itself if it has a setting
 // that only net/http implements.
-func newTransport(base *http.Transport) http.RoundTripper {
+func newTransport(base *http.Transport, rootCAs func() *x509.CertPool) http.RoundTripper {
 	if !canPeek || base.DialTLSContext != nil || base.DisableKeepAlives || base.Protocols != nil ||
 		base.MaxConnsPerHost > 0 || base.ResponseHeaderTimeout > 0 {
 		return base
 	}
-	return &transport{base: base, idle: map[origin][]*conn{}}
+	return &transport{base: base, rootCAs: rootCAs, idle: map[origin][]*conn{}}
 }
 
 // RoundTrip sends a request. Like an http.Transport, it resends a read or a request with an
@@ -107,6 +116,9 @@ func (t *transport) dial(ctx context.Context, u *url.URL) (*conn, error) {
 func (t *transport) handshake(ctx context.Context, socket net.Conn, host string) (net.Conn, error) {
 	config := cmp.Or(t.base.TLSClientConfig, &tls.Config{}).Clone()
 	config.ServerName, config.NextProtos = cmp.Or(config.ServerName, host), []string{"http/1.1"}
+	if t.rootCAs != nil {
+		config.RootCAs = t.rootCAs()
+	}
 	if timeout := t.base.TLSHandshakeTimeout; timeout > 0 {
 		socket.SetDeadline(time.Now().Add(timeout))
 		defer socket.SetDeadline(time.Time{})
@@ -164,6 +176,29 @@ func (t *transport) expire(c *conn) {
 		t.idle[c.origin] = slices.Delete(t.idle[c.origin], i, i+1)
 		c.close()
 	}
+}
+
+// closeIdleTo closes the idle connections to one server.
+func (t *transport) closeIdleTo(o origin) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.idle[o] {
+		c.close()
+	}
+	delete(t.idle, o)
+}
+
+// dropIdleConnections closes the idle connections to an endpoint at which an attempt was silent. If
+// a load balancer has forgotten that connection, it has forgotten the others too. An http.Transport
+// can only close its connections to all endpoints.
+func (c *Client) dropIdleConnections(e *endpoint) {
+	h := c.httpFor(e)
+	if t, own := h.Transport.(*transport); own {
+		t.closeIdleTo(originOf(e.url))
+		t.base.CloseIdleConnections() // those through a proxy
+		return
+	}
+	h.CloseIdleConnections()
 }
 
 // CloseIdleConnections is called by the method of http.Client with that name.

@@ -33,7 +33,7 @@ func newPooled(t *testing.T, h http.HandlerFunc) *pooled {
 			p.dials.Add(1)
 			return new(net.Dialer).DialContext(ctx, network, address)
 		},
-	}).(*transport)
+	}, nil).(*transport)
 	t.Cleanup(func() { p.CloseIdleConnections(); p.Close() })
 	return p
 }

@@ -20,7 +20,8 @@ type attempts struct {
 	name    string    // the name that the node gave to that attempt
 	reasons []string  // why endpoints gave no answer, each once
 
-	failures failures
+	failures     failures
+	wasReceiving bool // the end of the call has cut a successful response short
 
 	upgradeWaitBegan time.Time // see Client.awaitsUpgrade
 }
@@ -175,6 +176,7 @@ func (a *attempts) expired(v *Error) *Error {
 func (a *attempts) giveUp(ctx context.Context, k call) *Error {
 	v := a.verdict(k, a.cause)
 	v.cause = cmp.Or(ctx.Err(), context.DeadlineExceeded)
+	v.cutShort = a.wasReceiving
 	if deadline, _ := ctx.Deadline(); k.byName && deadline.Equal(a.end) {
 		v.cause = nil // the caller's context goes on
 	}

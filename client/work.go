@@ -29,7 +29,9 @@ var ErrReturnJob = errors.New("the job is returned uncounted")
 
 // WorkOptions are the options of Work. Zero selects a field's default.
 type WorkOptions struct {
-	Concurrency int // how many jobs run at once; the default is 1
+	// Concurrency is how many jobs run at once; the default is 1. On a narrow link, the worker fills
+	// its slots with several requests, so that each job arrives well within its lease.
+	Concurrency int
 	// Lease is how long a job stays reserved after its worker has crashed, at least MinTTL. It is
 	// renewed while the job runs. A running job outlasts an outage of half the lease.
 	Lease time.Duration

@@ -39,6 +39,7 @@ type worker struct {
 	freed      chan struct{} // signals that busy has fallen
 	running    sync.WaitGroup
 	results    chan jobResult
+	fetchLimit fetchLimit // only takeJobs uses it
 
 	mu         sync.Mutex // also serializes OnError
 	err        error      // the result of Work
@@ -124,6 +125,7 @@ func (w *worker) reportRetry(err error) {
 func (w *worker) takeJobs(ctx context.Context) error {
 	var idle time.Duration // grows while there is no job
 	loaded := false        // the last reserve took several jobs
+	w.fetchLimit = newFetchLimit(w.Lease, w.client.timeout)
 	for !w.stopping() {
 		free := w.Concurrency - int(w.busy.Load())
 		if free == 0 {
@@ -138,7 +140,7 @@ func (w *worker) takeJobs(ctx context.Context) error {
 		if w.UntilEmpty || loaded || w.OnReady != nil {
 			wait = idle
 		}
-		items, err := w.reserve(uint64(min(free, MaxReserveCount)), wait)
+		items, err := w.reserve(uint64(min(free, w.fetchLimit.jobs)), wait)
 		if err != nil {
 			return err
 		}
@@ -168,9 +170,17 @@ func (w *worker) reserve(count uint64, wait time.Duration) ([]ReservedItem, erro
 		o.Backoff, o.MaxBackoff = w.Backoff, w.MaxBackoff
 	}
 	var batch ReservedBatch
+	var transfer time.Duration
 	send := func(ctx context.Context, identity WriteOptions) (err error) {
 		o.WriteOptions = identity
-		batch, err = w.client.ReserveMany(ctx, w.stacks, count, o)
+		batch, err = w.client.reserveMany(ctx, w.stacks, count, o, &transfer)
+		if e, ok := errors.AsType[*Error](err); ok && e.cutShort && count > 1 && !w.stopping() {
+			// The jobs have become larger, and a retry would get the same response, as slowly.
+			w.fetchLimit.jobs = 1
+			w.report(fmt.Errorf("up to %d jobs did not arrive in time, and return when their leases "+
+				"expire; the worker now reserves fewer at once: %w", count, err))
+			return nil
+		}
 		return err
 	}
 	err := retryWithin(w.taking, wait+max(w.Lease, minCallTimeout), w.reportRetry, send)
@@ -181,6 +191,7 @@ func (w *worker) reserve(count uint64, wait time.Duration) ([]ReservedItem, erro
 		o.Key, o.Wait = e.RequestID, 0
 		batch, err = w.client.ReserveMany(ctx, w.stacks, count, o)
 	}
+	w.fetchLimit.observe(len(batch.Items), transfer)
 	return batch.Items, err
 }
 

@@ -1,0 +1,65 @@
+package client
+
+import "net/http"
+
+// decision is what the error of one attempt means for its call.
+type decision int
+
+const (
+	retryCall    decision = iota // try the next endpoint, and this one again in the next round
+	dropEndpoint                 // try the next endpoint, and never this one again
+	keepWaiting                  // the operation blocks: send it again at once, to wait for long
+	endCall                      // begin no further attempt
+)
+
+// decide returns what an error means for a call. awaitsUpgrade reports whether the call still waits
+// for the cluster to raise its version.
+func decide(k *call, err *Error, awaitsUpgrade bool) decision {
+	switch {
+	case err.Refused:
+		return endCall
+	case !k.repeatable() && err.Outcome != OutcomeNotApplied:
+		return endCall
+	case err.Code == codeNotReady && k.byName:
+		return keepWaiting
+	case err.Code == codeNotFound && (k.byName || k.streams):
+		return dropEndpoint // a node with a later release may have the route
+	case err.Code == codeNeedsUpgrade && !awaitsUpgrade:
+		return endCall
+	case err.Code == codeTableFull && k.makesRoom:
+		return endCall
+	case err.hopeless, err.Code == CodeOtherCluster:
+		return dropEndpoint
+	case err.mayPass():
+		return retryCall
+	case err.Code == CodeNotDrystone:
+		return dropEndpoint
+	}
+	return endCall
+}
+
+// holdsForAllAttempts reports whether an error is the result of the whole call, whatever becomes of
+// its other attempts.
+func holdsForAllAttempts(k *call, err *Error) bool {
+	return !k.write || err.Refused || err.Outcome == OutcomeApplied ||
+		err.Code == codeKeyReused || err.Code == codeFenced
+}
+
+// final reports whether the error is a node's decision about the call.
+func (e *Error) final() bool {
+	return e.Refused || !passing(e.Status) && e.Code != CodeNotDrystone
+}
+
+// mayPass reports whether the same endpoint, or another one, may answer differently later.
+func (e *Error) mayPass() bool { return e.interim || passing(e.Status) }
+
+// passing reports whether a status is transient: this node, or another one, may answer differently
+// later.
+func passing(status int) bool {
+	switch status {
+	case 0, http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway,
+		http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	}
+	return false
+}

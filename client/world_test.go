@@ -1,0 +1,224 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// behavior is how a node of a world treats requests.
+type behavior int
+
+const (
+	serves       behavior = iota
+	freezes               // answers nothing, not even its status
+	losesReplies          // applies a write, and never answers it
+	refuses               // answers every call with no_space
+)
+
+// world is a cluster behind one link, in virtual time. It carries real HTTP over pipes.
+type world struct {
+	rate      float64       // of the link in each direction, in bytes a second
+	latency   time.Duration // added to each response
+	lookup    time.Duration // of a name
+	delay     time.Duration // of a node, for each call
+	valueSize int           // of a response
+	byName    bool          // one name has the addresses of all nodes
+	ownPool   bool          // the client uses its own transport, and not that of net/http
+
+	network pipes
+	nodes   []string // their ports
+
+	mu         sync.Mutex
+	behaviors  []behavior
+	up, down   time.Time // at which the link is free again
+	generation int       // connections of earlier generations are dead
+	copies     []*receivedCopy
+	executions int
+	keys       map[string]bool
+}
+
+// receivedCopy is the time during which a call was open at a node.
+type receivedCopy struct{ from, to time.Time }
+
+// start starts the nodes, and returns a client for them.
+func (w *world) start(t *testing.T, timeout time.Duration) *Client {
+	w.network.listeners = map[string]*pipeListener{}
+	w.keys = map[string]bool{}
+	var endpoints, addresses []string
+	for i := range w.behaviors {
+		listener := w.network.listen()
+		server := &http.Server{ErrorLog: quiet}
+		server.Handler = http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+			w.serve(i, out, r)
+		})
+		go server.Serve(listener)
+		t.Cleanup(func() { server.Close() })
+		w.nodes = append(w.nodes, listener.Addr().String())
+		endpoints = append(endpoints, fmt.Sprintf("node%d:1", i))
+		addresses = append(addresses, fmt.Sprintf("10.0.0.%d", i))
+	}
+	if w.byName {
+		endpoints = []string{"all:1"}
+	}
+	base := &http.Transport{DialContext: w.dial, MaxIdleConnsPerHost: maxIdleConns}
+	c, err := New(Options{
+		Endpoints: endpoints, Fixed: true, Timeout: timeout, KeepReplies: true,
+		HTTP: &http.Client{Transport: base},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if w.ownPool {
+		c.http.Transport = newTransport(c.baseTransport(), nil)
+	}
+	c.lookup = func(ctx context.Context, name string) ([]string, error) {
+		sleep(ctx, w.lookup)
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case name == "all":
+			return addresses, nil
+		}
+		return []string{"10.0.0." + strings.TrimPrefix(name, "node")}, nil
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
+func (w *world) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	var i int
+	if _, err := fmt.Sscanf(address, "10.0.0.%d:1", &i); err != nil {
+		fmt.Sscanf(address, "node%d:1", &i)
+		sleep(ctx, w.lookup)
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	far, err := w.network.dial(ctx, network, w.nodes[i])
+	if err != nil {
+		return nil, err
+	}
+	near, middle := net.Pipe()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	go w.carry(far, middle, &w.up, w.generation)
+	go w.carry(middle, far, &w.down, w.generation)
+	return near, nil
+}
+
+// carry copies one direction of a connection. All connections take turns on the link.
+func (w *world) carry(to, from net.Conn, linkFree *time.Time, generation int) {
+	defer to.Close()
+	defer from.Close()
+	packet := make([]byte, 8<<10)
+	for {
+		n, err := from.Read(packet)
+		if err != nil {
+			return
+		}
+		w.mu.Lock()
+		wait := max(0, time.Until(*linkFree)) + time.Duration(float64(n)/w.rate*float64(time.Second))
+		*linkFree = time.Now().Add(wait)
+		isDead := generation < w.generation
+		w.mu.Unlock()
+		time.Sleep(wait)
+		if isDead {
+			continue
+		}
+		if _, err := to.Write(packet[:n]); err != nil {
+			return
+		}
+	}
+}
+
+// forgetConnections makes all open connections drop their bytes, without a reset.
+func (w *world) forgetConnections() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.generation++
+}
+
+func (w *world) serve(node int, out http.ResponseWriter, r *http.Request) {
+	w.mu.Lock()
+	behavior := w.behaviors[node]
+	w.mu.Unlock()
+	if r.URL.Path == "/v1/status" && behavior != freezes {
+		sleep(r.Context(), w.latency)
+		says(200, fmt.Sprintf(`{"cluster_id":"c","node_id":%d,"health":"ok"}`, node+1))(out, r)
+		return
+	}
+	timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
+	deadline := time.Now().Add(timeout)
+	if r.URL.Path != "/v1/status" {
+		defer w.receive()()
+	}
+	if _, err := io.Copy(io.Discard, r.Body); err != nil {
+		return
+	}
+	answer := w.execute(r, behavior, deadline)
+	sleep(r.Context(), w.latency)
+	answer(out, r)
+}
+
+// receive records a copy of a call, until the function that it returns is called.
+func (w *world) receive() (end func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	received := &receivedCopy{from: time.Now()}
+	w.copies = append(w.copies, received)
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		received.to = time.Now()
+	}
+}
+
+// execute returns a node's answer to a call. A write is applied even if its node times out.
+func (w *world) execute(r *http.Request, behavior behavior, deadline time.Time) step {
+	if behavior == freezes {
+		return hangs
+	}
+	timesOut := time.Until(deadline) < w.delay
+	if behavior != refuses && r.Method != http.MethodGet {
+		w.apply(r.Header.Get("Idempotency-Key"))
+	}
+	sleep(r.Context(), min(w.delay, time.Until(deadline)))
+	switch {
+	case behavior == losesReplies:
+		return hangs
+	case timesOut:
+		return fails(504, codeOutcomeUnknown, OutcomeUnknown)
+	case behavior == refuses:
+		return fails(503, "no_space", OutcomeNotApplied)
+	}
+	body := `"` + strings.Repeat("x", w.valueSize) + `"`
+	return says(200, body, "Content-Length", fmt.Sprint(len(body)))
+}
+
+func (w *world) apply(key string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if key == "" || !w.keys[key] {
+		w.executions++
+	}
+	w.keys[key] = true
+}
+
+// firstOverlap returns the first time at which a call was open at two nodes, or zero.
+func (w *world) firstOverlap() time.Time {
+	for i, later := range w.copies {
+		for _, earlier := range w.copies[:i] {
+			if earlier.to.After(later.from) {
+				return later.from
+			}
+		}
+	}
+	return time.Time{}
+}
