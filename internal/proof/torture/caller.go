@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
@@ -30,6 +31,8 @@ type Caller struct {
 	resp      []string // the same for the Redis protocol; nil if the nodes have none
 	http      *http.Client
 	now       func() int64
+
+	goClient *client.Client // for all nodes; may be nil
 }
 
 // NewCaller returns a Caller for nodes at these HTTP addresses; the first is node 1. now returns
@@ -64,11 +67,21 @@ func newCaller(c *cluster, now func() int64) *Caller {
 		return d.DialContext(ctx, network, address)
 	}
 	caller.http.Transport.(*http.Transport).DialContext = dial
+	var err error
+	caller.goClient, err = client.New(client.Options{
+		Endpoints: front, Fixed: true, Timeout: attemptMax, KeepReplies: true,
+	})
+	assert(err == nil, "a proxy has no address")
 	return caller
 }
 
 // Close closes all idle connections.
-func (c *Caller) Close() { c.http.CloseIdleConnections() }
+func (c *Caller) Close() {
+	c.http.CloseIdleConnections()
+	if c.goClient != nil {
+		c.goClient.Close()
+	}
+}
 
 // Do sends an operation to a node and fills in its outcome, which is unknown if ctx ends or
 // patience is over before the answer. The node gets four fifths of patience as its deadline.

@@ -27,7 +27,8 @@
 //
 // Three clients at a time share a few objects of each type, and use every operation on them, over
 // HTTP and the Redis protocol, also in transactions and scripts. Every written value is unique, and
-// most writes are retried with an idempotency key. Clients move to new names regularly, to keep the
+// most writes are retried with an idempotency key. Some pushes, pops, reads and increments go
+// through the Go client, with its own retries. Clients move to new names regularly, to keep the
 // linearizability search small. One more client watches all keys, and others disconnect during
 // their pops.
 package torture

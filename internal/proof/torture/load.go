@@ -231,6 +231,8 @@ func (c *loadClient) run(ctx context.Context) {
 		switch {
 		case c.onlyRESP && op.Op != history.Txn && op.Key == "" && c.random.IntN(3) == 0:
 			c.pipeline(ctx, op, in)
+		case c.load.caller.goClient != nil && suitsGoClient(&op) && c.random.IntN(2) == 0:
+			c.withGoClient(ctx, op, in)
 		case op.Key != "":
 			c.withKey(ctx, op, in)
 		case op.Writes():
@@ -290,6 +292,15 @@ func (c *loadClient) pipeline(ctx context.Context, first history.Op, in set) {
 		}
 		c.learn(&op)
 	}
+}
+
+// withGoClient leaves the retries of an operation to package client.
+func (c *loadClient) withGoClient(ctx context.Context, op history.Op, in set) {
+	op = c.load.record(c.load.caller.doWithGoClient(ctx, op))
+	if op.Outcome == history.Unknown {
+		c.things.doubt(in)
+	}
+	c.learn(&op)
 }
 
 // withoutKey sends a write without a key. It may be repeated only if it was refused.
