@@ -19,7 +19,8 @@ func ClientOptions(
 	endpoints []string, c httpclient.Credentials, timeout time.Duration,
 ) client.Options {
 	return client.Options{
-		Endpoints: endpoints, Token: c.Token, TLS: c.TLS, Timeout: timeout, HTTP: httpclient.Default,
+		Endpoints: endpoints, Token: c.Token, TLS: c.TLS, RootCAs: c.RootCAs, Timeout: timeout,
+		HTTP: httpclient.Default,
 	}
 }
 

@@ -70,14 +70,16 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 				"To send the token without TLS, omit these flags and unset %s.", g.App.Env("ca"))
 		}
 	}
-	if g.tlsConfig == nil { // a pipe can be read only once
+	if g.tlsSetup.Config == nil { // a pipe can be read only once
 		var err error
-		if g.tlsConfig, err = certs.ClientConfig(g.TLS.CA, g.TLS.Cert); err != nil {
+		if g.tlsSetup, err = certs.LoadClient(g.TLS.CA, g.TLS.Cert); err != nil {
 			return httpclient.Credentials{}, Errorf("%v", err).WithNext("Check --ca and --client-cert, "+
 				"or %s and %s in the environment.", g.App.Env("ca"), g.App.Env("client-cert"))
 		}
 	}
-	return httpclient.Credentials{Token: g.Token, TLS: g.tlsConfig}, nil
+	return httpclient.Credentials{
+		Token: g.Token, TLS: g.tlsSetup.Config, RootCAs: g.tlsSetup.RootCAs,
+	}, nil
 }
 
 // CheckTLS returns an error with advice if the TLS settings keep the client from the first node. It

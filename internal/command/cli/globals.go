@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"crypto/tls"
 	"os"
 	"strings"
 	"time"
@@ -12,6 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/command/dev"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
+	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 // Globals holds the global flags, and the state of the running command.
@@ -25,7 +26,7 @@ type Globals struct {
 	TLS       ClientTLS
 
 	out       *output
-	tlsConfig *tls.Config // see Credentials
+	tlsSetup  certs.Client // see Credentials
 	key       string
 	cmdline   commandLine
 	keyed     bool   // the command is a write with an idempotency key
@@ -34,10 +35,21 @@ type Globals struct {
 	noContact bool   // no node responded to the command
 	queriedID string // the ID given to the request command; otherwise ""
 
+	timeoutGiven bool // on the command line, or in the environment
+
 	completion *completion // nil unless a shell asks for candidates
 }
 
 const defaultTimeout = 10 * time.Second
+
+// NewPace returns the pace for a command's status requests. Its Limit is --timeout, or zero if the
+// user has not set that.
+func (g *Globals) NewPace() *httpclient.Pace {
+	if !g.timeoutGiven && g.Timeout == defaultTimeout {
+		return &httpclient.Pace{}
+	}
+	return &httpclient.Pace{Limit: g.Timeout}
+}
 
 // check fills in unset global flags from the environment, and validates them.
 func (g *Globals) check(c *cobra.Command) error {
@@ -64,6 +76,7 @@ func (g *Globals) check(c *cobra.Command) error {
 		}
 		g.Timeout = d
 	}
+	g.timeoutGiven = given("timeout") || os.Getenv(g.App.Env("timeout")) != ""
 	if g.Timeout < time.Millisecond || g.Timeout > time.Minute {
 		return Usagef("invalid --timeout %v: must be between 1ms and 1m", g.Timeout)
 	}

@@ -240,6 +240,8 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 			failure.Status == http.StatusInternalServerError {
 			return backup.Header{}, d.CallFailure(failure)
 		}
+		// No node was quick, so the next round also waits for slow ones.
+		d.credentials.Pace = &httpclient.Pace{Limit: time.Until(deadline)}
 		select {
 		case <-time.After(backupBackoff):
 		case <-ctx.Done():
@@ -251,7 +253,10 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 func (d *download) sources(ctx context.Context) iter.Seq2[string, httpclient.Credentials] {
 	return func(yield func(string, httpclient.Credentials) bool) {
 		for i := 0; i < len(d.nodes); i++ {
-			for _, credentials := range d.credentials.ForEachAddress(ctx, d.nodes[i]) {
+			lookup, cancel := context.WithTimeout(ctx, d.Timeout)
+			addresses := d.credentials.ForEachAddress(lookup, d.nodes[i])
+			cancel()
+			for _, credentials := range addresses {
 				if !yield(d.nodes[i], credentials) {
 					return
 				}
@@ -318,7 +323,7 @@ func (d *download) fetchFrom(ctx context.Context, node string, c httpclient.Cred
 	return h, e
 }
 
-// probe finds out within two seconds whether a node hangs or has no leader. The request for a
+// probe finds out quickly whether a node hangs or has no leader. The request for a
 // backup would take its whole timeout for that. Any other failure is left to that request.
 func (d *download) probe(ctx context.Context, node string, c httpclient.Credentials) *client.Error {
 	s, err := httpclient.Status(ctx, node, c)

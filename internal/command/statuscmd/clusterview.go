@@ -28,6 +28,8 @@ type ClusterView struct {
 	missing           int  // the number of voters that a majority still needs
 	lacksAvailability bool // the leader's verdict on some voter has not arrived
 	expectedUnknown   bool // Expected could not be fetched
+
+	pace *httpclient.Pace // at which the nodes have answered; may be nil
 }
 
 // NodeView is the state of one node in a ClusterView.
@@ -62,11 +64,15 @@ func (v *NodeView) baseURL() string { return MemberURL(v.HTTP, "http") }
 
 // observe fetches the status of each endpoint, and of every member that those statuses list.
 func observe(ctx context.Context, g *cli.Globals) *ClusterView {
-	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
-	defer cancel()
 	credentials, err := g.Credentials()
 	if err != nil {
 		return &ClusterView{}
+	}
+	credentials.Pace = g.NewPace()
+	if limit := credentials.Pace.Limit; limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
 	}
 	return observeFrom(ctx, g.Servers(), credentials, "")
 }
@@ -107,7 +113,7 @@ func observeFrom(
 	}
 	ask(urls)
 	each.Wait()
-	o := &ClusterView{}
+	o := &ClusterView{pace: c.Pace}
 	for _, v := range views {
 		o.add(*v)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 // A node that was added or replaced is not a member until it has joined, so no node's status lists
@@ -25,7 +24,7 @@ func (o *ClusterView) fetchMembers(ctx context.Context, g *cli.Globals, read cli
 		return client.Members{}, err
 	}
 	url := MemberURL(o.Nodes[at].HTTP, "http")
-	options := cli.ClientOptions([]string{url}, credentials, httpclient.StatusTimeout)
+	options := cli.ClientOptions([]string{url}, credentials, min(o.pace.CallTimeout(), g.Timeout))
 	options.Fixed = true
 	cl, err := client.New(options)
 	if err != nil {

@@ -4,26 +4,33 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"time"
 )
 
 // lookupHost returns the addresses of a name. Tests replace it.
 var lookupHost = net.DefaultResolver.LookupHost
 
+// lookupTimeout allows for two name servers that are down, at the usual 5 s each.
+const lookupTimeout = 12 * time.Second
+
 // ForEachAddress returns a copy of c for each address of a URL's host, so that a node that hangs
-// does not hide the others behind the same name. It returns only c if the host has one address or
-// none, or is reached through a proxy. The lookup takes at most StatusTimeout.
+// does not hide the others behind the same name. The copies connect without another lookup. It
+// returns only c if the host is no name, has no address, or is reached through a proxy.
 func (c Credentials) ForEachAddress(ctx context.Context, url string) []Credentials {
 	r, err := http.NewRequest(http.MethodGet, url, nil)
 	if err != nil || c.address != "" || r.URL.Hostname() == "localhost" {
 		return []Credentials{c}
 	}
+	if net.ParseIP(r.URL.Hostname()) != nil {
+		return []Credentials{c}
+	}
 	if proxy, err := http.ProxyFromEnvironment(r); !c.NoProxy && (proxy != nil || err != nil) {
 		return []Credentials{c}
 	}
-	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	addresses, _ := lookupHost(ctx, r.URL.Hostname()) // a dial by the name reports the error
-	if len(addresses) < 2 {
+	if len(addresses) == 0 {
 		return []Credentials{c}
 	}
 	var each []Credentials

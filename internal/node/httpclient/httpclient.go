@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/http"
@@ -34,7 +35,11 @@ type Credentials struct {
 	Token string      // sent as a bearer token; may be empty
 	TLS   *tls.Config // for https; may be nil
 
-	NoProxy bool // ignore the proxy in the environment
+	// RootCAs, unless it is nil, returns the CAs that replace those of TLS for a new connection.
+	RootCAs func() *x509.CertPool
+
+	Pace    *Pace // of status requests; may be nil
+	NoProxy bool  // ignore the proxy in the environment
 
 	host, address string // connect to this address of this host; see ForEachAddress
 }
@@ -47,6 +52,10 @@ func (c Credentials) client() *http.Client {
 	// DisableKeepAlives would send "Connection: close". The node would then close first, and reset the
 	// connection when the client's TLS alert arrives, which ends `kubectl port-forward`.
 	transport := &http.Transport{TLSClientConfig: c.TLS, MaxIdleConnsPerHost: -1}
+	if c.TLS != nil && c.RootCAs != nil {
+		transport.TLSClientConfig = c.TLS.Clone()
+		transport.TLSClientConfig.RootCAs = c.RootCAs()
+	}
 	if c.address != "" {
 		transport.DialContext = c.dial
 	}

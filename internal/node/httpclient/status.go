@@ -13,7 +13,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// StatusTimeout is how long Status waits for a node.
+// StatusTimeout is how long Status waits for a node after the lookup of its name, unless a Pace
+// allows more.
 const StatusTimeout = 2 * time.Second
 
 // ErrUnauthenticated means that a node has answered 401.
@@ -27,17 +28,22 @@ var (
 // Status returns the status of the node at a base URL. It makes one attempt at each address of
 // the host, all at once, and prefers the status of a node that has a leader.
 func Status(ctx context.Context, url string, c Credentials) (*api.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
-	defer cancel()
 	type result struct {
 		status *api.Status
 		err    error
 	}
+	began := time.Now()
 	each := c.ForEachAddress(ctx, url)
+	lookup := time.Since(began)
+	ctx, cancel := c.Pace.withTimeout(ctx)
+	defer cancel()
 	results := make(chan result, len(each))
 	for _, c := range each {
 		go func() {
 			s, err := fetchStatus(ctx, url, c)
+			if err == nil {
+				c.Pace.observe(lookup, time.Since(began)-lookup)
+			}
 			results <- result{s, err}
 		}()
 	}

@@ -308,5 +308,8 @@ func FuzzParse(f *testing.F) {
 		if err == nil && (caErr != nil || pair.Leaf == nil) {
 			t.Errorf("a pair without a certificate: %v", caErr)
 		}
+		if _, clientErr := parseClientPair("f", content, false); (clientErr == nil) != (err == nil) {
+			t.Errorf("a client gets %v, and a node %v", clientErr, err)
+		}
 	})
 }

@@ -1,46 +1,120 @@
 package certs
 
 import (
+	"bytes"
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// ClientConfig returns the TLS configuration of a client. ca is a CA file or a certificate
-// directory; if it is empty, the system's CAs are used. cert is a file with a client certificate
-// and its key, or empty.
-func ClientConfig(ca, cert string) (*tls.Config, error) {
-	config := &tls.Config{}
+// Client is the TLS setup of a client, which follows the changes of its files.
+type Client struct {
+	// Config has the CAs as they were at first, and offers the current client certificate.
+	Config *tls.Config
+	// RootCAs returns the current CAs. It is nil if the system's CAs are used.
+	RootCAs func() *x509.CertPool
+}
+
+// LoadClient returns the TLS setup of a client. ca is a CA file or a certificate directory; if it
+// is empty, the system's CAs are used. cert is a file with a client certificate and its key, or
+// empty. The files are read again for each connection. If one cannot be used then, its last valid
+// content stays in force.
+func LoadClient(ca, cert string) (Client, error) {
+	c := Client{Config: &tls.Config{}}
 	if ca != "" {
 		if info, err := os.Stat(ca); err == nil && info.IsDir() {
 			ca = filepath.Join(ca, CAFile)
 		}
-		content, err := readOnce(ca)
+		trusted, err := follow(ca, func(content []byte, _ bool) (*authorities, error) {
+			return parseAuthorities(ca, content)
+		})
 		if err != nil {
-			return nil, err
+			return c, err
 		}
-		trusted, err := parseAuthorities(ca, content)
-		if err != nil {
-			return nil, err
-		}
-		config.RootCAs = trusted.pool
+		c.RootCAs = func() *x509.CertPool { return trusted.current().pool }
+		c.Config.RootCAs = trusted.value.pool
 	}
 	if cert != "" {
-		content, err := readOnce(cert)
+		pair, err := follow(cert, func(content []byte, isReload bool) (*tls.Certificate, error) {
+			return parseClientPair(cert, content, isReload)
+		})
 		if err != nil {
-			return nil, err
+			return c, err
 		}
-		pair, err := Pair{cert, cert}.parse(content, content)
-		if err != nil {
-			return nil, fmt.Errorf("%w: a client certificate and its key must be in one PEM file", err)
-		}
-		config.GetClientCertificate = offer(func() *tls.Certificate { return pair })
+		c.Config.GetClientCertificate = offer(pair.current)
 	}
-	return config, nil
+	return c, nil
+}
+
+// ClientConfig returns the Config of LoadClient, for a client that need not follow the CA's file.
+func ClientConfig(ca, cert string) (*tls.Config, error) {
+	c, err := LoadClient(ca, cert)
+	return c.Config, err
+}
+
+// parseClientPair parses a client certificate and its key. A certificate that replaces another one
+// must be valid now. The first is offered anyway, so that the node's refusal names the cause.
+func parseClientPair(path string, content []byte, isReload bool) (*tls.Certificate, error) {
+	pair, err := Pair{path, path}.parse(content, content)
+	if err != nil {
+		return nil, fmt.Errorf("%w: a client certificate and its key must be in one PEM file", err)
+	}
+	if now := time.Now(); isReload && (now.Before(pair.Leaf.NotBefore) ||
+		now.After(pair.Leaf.NotAfter)) {
+		return nil, errors.New("the certificate is not valid now")
+	}
+	return pair, nil
+}
+
+// followedFile is the last valid content of a file. Unlike a node, a client has no loop that could
+// poll an auth.Reloader, and its file may be a pipe.
+type followedFile[T any] struct {
+	path  string
+	parse func(content []byte, isReload bool) (T, error)
+
+	mu      sync.Mutex
+	content []byte
+	value   T
+}
+
+func follow[T any](
+	path string, parse func(content []byte, isReload bool) (T, error),
+) (*followedFile[T], error) {
+	content, err := readClientFile(path)
+	if err != nil {
+		return nil, err
+	}
+	value, err := parse(content, false)
+	if err != nil {
+		return nil, err
+	}
+	return &followedFile[T]{path: path, parse: parse, content: content, value: value}, nil
+}
+
+// current reads the file again, unless it is a pipe, and returns its last valid content.
+func (f *followedFile[T]) current() T {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if info, err := os.Stat(f.path); err != nil || !info.Mode().IsRegular() {
+		return f.value
+	}
+	content, err := readClientFile(f.path)
+	if err != nil || bytes.Equal(content, f.content) {
+		return f.value
+	}
+	if value, err := f.parse(content, true); err == nil {
+		f.content = content
+		f.value = value
+	}
+	return f.value
 }
 
 // offer returns a callback that sends a certificate even if the server names other CAs. The
@@ -51,8 +125,8 @@ func offer(
 	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert(), nil }
 }
 
-// readOnce reads a file that is never reloaded, and so may be a pipe.
-func readOnce(path string) (content []byte, err error) {
+// readClientFile reads a file, which may be a pipe.
+func readClientFile(path string) (content []byte, err error) {
 	f, err := os.Open(path)
 	if err == nil {
 		defer f.Close()

@@ -1,0 +1,77 @@
+package httpclient
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Pace lets the status requests of one command wait for longer than StatusTimeout, if all nodes are
+// slow. A node that is far slower than one that has answered still counts as hung. A Pace is safe
+// for concurrent use. A nil Pace always waits for StatusTimeout.
+type Pace struct {
+	// Limit is how long a request waits while no node has answered. Zero means StatusTimeout.
+	Limit time.Duration
+
+	mu            sync.Mutex
+	hasAnswer     bool
+	slowestAnswer time.Duration
+	slowestLookup time.Duration
+}
+
+// timeout returns how long a status request may take after its lookup.
+func (p *Pace) timeout() time.Duration {
+	if p == nil {
+		return StatusTimeout
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.hasAnswer {
+		return max(StatusTimeout, p.Limit)
+	}
+	return max(StatusTimeout, 2*p.slowestAnswer)
+}
+
+// CallTimeout returns a timeout for a small call of package client at a node that has answered. It
+// covers a lookup, a request for the node's identity, and the call.
+func (p *Pace) CallTimeout() time.Duration {
+	if p == nil {
+		return StatusTimeout
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return StatusTimeout + 2*p.slowestLookup + 4*p.slowestAnswer
+}
+
+func (p *Pace) observe(lookup, answer time.Duration) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hasAnswer = true
+	p.slowestLookup = max(p.slowestLookup, lookup)
+	p.slowestAnswer = max(p.slowestAnswer, answer)
+}
+
+// withTimeout returns a context that ends after p.timeout, which may change meanwhile.
+func (p *Pace) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if p == nil {
+		return context.WithTimeout(ctx, StatusTimeout)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	began := time.Now()
+	go func() {
+		for ctx.Err() == nil {
+			left := p.timeout() - time.Since(began)
+			if left <= 0 {
+				cancel(context.DeadlineExceeded)
+			}
+			select {
+			case <-time.After(min(left, StatusTimeout/4)):
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
