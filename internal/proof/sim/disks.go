@@ -71,6 +71,9 @@ func (w *world) wipe(h *server) {
 	w.faults[faultWipe]++
 	w.trace.line(h, "its data directory is wiped")
 	h.mount(disk.NewMem(w.random.next()), &record{node: h.id})
+	if !h.isRival() {
+		h.founders = nil // its program calls Node.Bootstrap only for its first directory
+	}
 	h.redrawNaming()
 	if w.random.below(2) == 0 {
 		w.disturb(w.random.spread(8*second), h.takeFromShelf)
