@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -77,17 +78,17 @@ func TestUselessNodesComeLast(t *testing.T) {
 // There may be several nodes behind one address, and one of them hangs. So the address is asked
 // again.
 func TestOneAddressIsAskedAgain(t *testing.T) {
-	asked := 0
+	var asked atomic.Int64
 	balancer := met(`{"cluster_id":"c","node_id":1,"health":"ok"}`, func(*http.Request) *http.Response {
-		if asked++; asked == 1 {
+		if asked.Add(1) == 1 {
 			return nil
 		}
 		return told(200, `{"size":1,"index":5}`)
 	})
 	o := Options{Endpoints: []string{"a:1"}, Fixed: true}
 	inVirtualTime(t, hosts{"a:1": balancer}, o, func(t *testing.T, c *Client) {
-		if got, err := push(c, ""); err != nil || asked != 2 {
-			t.Errorf("%+v after %d requests, %v", got, asked, err)
+		if got, err := push(c, ""); err != nil || asked.Load() != 2 {
+			t.Errorf("%+v after %d requests, %v", got, asked.Load(), err)
 		}
 	})
 }

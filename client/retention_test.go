@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -14,6 +15,8 @@ import (
 // are lost.
 type forgetful struct {
 	keeps time.Duration
+
+	mu    sync.Mutex // of the node, which may have a request and its hedge at once
 	lost  int
 	took  int                  // popped items; there is always another one
 	known map[string]time.Time // when a key was executed
@@ -22,6 +25,8 @@ type forgetful struct {
 func (f *forgetful) node() func(*http.Request) *http.Response {
 	const about = `{"cluster_id":"c","node_id":1,"health":"ok","settings":{"request_retention_ms":%d}}`
 	return met(fmt.Sprintf(about, f.keeps.Milliseconds()), func(r *http.Request) *http.Response {
+		f.mu.Lock()
+		defer f.mu.Unlock()
 		key := r.Header.Get("Idempotency-Key")
 		if at, ok := f.known[key]; !ok || time.Since(at) >= f.keeps {
 			f.took++

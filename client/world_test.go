@@ -213,6 +213,8 @@ func (w *world) apply(key string) {
 
 // firstOverlap returns the first time at which a call was open at two nodes, or zero.
 func (w *world) firstOverlap() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for i, later := range w.copies {
 		for _, earlier := range w.copies[:i] {
 			if earlier.to.After(later.from) {
