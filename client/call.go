@@ -26,7 +26,7 @@ type call struct {
 	blocks      bool              // of a Caller: the operation is known to wait
 	makesRoom   bool              // it may be what ends table_full, so it does not wait for that
 	streams     bool              // the caller reads the response from reply.stream, after the call
-	patience    patience
+	longPoll    longPoll
 	readOptions ReadOptions // also in query
 
 	// caller is the context whose end closes the connection of a plain request; see plain.go.

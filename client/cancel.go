@@ -22,7 +22,7 @@ func (k *call) mustFence(err *Error) bool {
 		return false
 	}
 	ownIdentity := k.slot != nil || k.ownKey || k.session != nil && !k.again
-	return k.patience.wait > 0 || k.blocks || k.byName && ownIdentity
+	return k.longPoll.wait > 0 || k.blocks || k.byName && ownIdentity
 }
 
 // fenceCancelled resolves the unknown outcome of a cancelled write. It returns the reply if the
@@ -45,7 +45,7 @@ func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (
 		return reply{}, &fenced
 	}
 	// It was executed. A retry gets the stored reply or refusal, in the form that the call expects.
-	k.again, k.patience, k.blocks = true, patience{}, false
+	k.again, k.longPoll, k.blocks = true, longPoll{}, false
 	r, failed := c.do(ctx, k)
 	r.Replayed = false // to the caller it is the first answer
 	if failed == nil {

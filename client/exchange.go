@@ -181,7 +181,7 @@ func (c *Client) setHeader(k *call, share time.Duration, set func(name, value st
 	if c.token != "" {
 		set("Authorization", "Bearer "+c.token)
 	}
-	timeout := nodeTimeout(share - k.patience.now - k.roundTrip)
+	timeout := nodeTimeout(share - k.longPoll.now - k.roundTrip)
 	set("Drystone-Timeout", strconv.FormatInt(timeout.Milliseconds(), 10)+"ms")
 }
 

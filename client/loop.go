@@ -56,13 +56,13 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	if early.endpoint != nil && early.err == nil {
 		return early.reply, nil
 	}
-	k.patience.begin()
+	k.longPoll.begin()
 	k.caller = ctx
 	l := &retryLoop{
 		client: c, call: k, progress: attempts{began: early.began, doubt: k.again},
 		rotation: rotation{pool: &c.pool, alone: k.alone}, backoff: firstPause,
 	}
-	l.ctx, l.cancel = c.limit(ctx, &l.progress, c.timeout+k.patience.wait-time.Since(early.began))
+	l.ctx, l.cancel = c.limit(ctx, &l.progress, c.timeout+k.longPoll.wait-time.Since(early.began))
 	defer l.close()
 	switch {
 	case early.endpoint != nil:

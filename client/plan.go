@@ -80,12 +80,12 @@ func (l *retryLoop) planRequest(k *call) (p attemptPlan) {
 	if !k.known.IsZero() {
 		left = min(left, time.Until(k.known))
 	}
-	if k.patience.wait > 0 {
+	if k.longPoll.wait > 0 {
 		if l.openRequests() == 0 { // an open request has used up the wait
-			k.patience.attempt(left, c.timeout)
+			k.longPoll.attempt(left, c.timeout)
 		}
-		p.wait = k.patience.now
-		k.body = k.patience.content(p.wait)
+		p.wait = k.longPoll.now
+		k.body = k.longPoll.content(p.wait)
 		left -= p.wait
 	}
 	endpoints, retention, roundTrip := c.pool.conditions(k.via)

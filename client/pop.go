@@ -91,13 +91,13 @@ func (c *Client) inParts(
 func (k call) waiting(wait time.Duration, body func(time.Duration) []byte) call {
 	if body != nil {
 		k.contentType, k.body = "application/json", body(0)
-		k.patience = patience{wait: wait, content: body}
+		k.longPoll = longPoll{wait: wait, content: body}
 	}
 	return k
 }
 
-// patience is how long a call asks the node to wait, in addition to the time of the call itself.
-type patience struct {
+// longPoll is how long a call asks the node to wait, in addition to the time of the call itself.
+type longPoll struct {
 	wait    time.Duration              // 0: it does not
 	end     time.Time                  // of the wait
 	now     time.Duration              // what is left of it in this attempt
@@ -105,10 +105,10 @@ type patience struct {
 }
 
 // begin starts the wait.
-func (p *patience) begin() { p.end = time.Now().Add(p.wait) }
+func (p *longPoll) begin() { p.end = time.Now().Add(p.wait) }
 
 // attempt divides the time that is left between the wait and the answer.
-func (p *patience) attempt(left, timeout time.Duration) {
+func (p *longPoll) attempt(left, timeout time.Duration) {
 	p.now = max(0, min(time.Until(p.end), waitWithin(left, timeout))).Truncate(time.Millisecond)
 }
 

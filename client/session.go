@@ -116,7 +116,7 @@ func (s *Session) ack() uint64 { return s.window.ack() }
 // write sends a write of the session: a new one, or with a seq one whose outcome is unknown.
 func (s *Session) write(ctx context.Context, k call, seq uint64, out any) (Meta, error) {
 	// This time includes waiting for room in the window. The wait that the call asks for is extra.
-	ctx, cancel := context.WithTimeout(ctx, s.client.timeout+k.patience.wait)
+	ctx, cancel := context.WithTimeout(ctx, s.client.timeout+k.longPoll.wait)
 	defer cancel()
 	k.session, k.seq, k.again = s, seq, seq != 0
 	if k.again && !s.window.retake(seq) {
