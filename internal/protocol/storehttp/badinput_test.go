@@ -219,3 +219,21 @@ func TestValueTooLarge(t *testing.T) {
 		t.Errorf("the log decided again, at %d", f.Service.Index)
 	}
 }
+
+// Whatever its fields, the refusal of a JSON document explains how to store it as a value.
+func TestJSONAsValueGetsAdvice(t *testing.T) {
+	f := apitest.Start(t)
+	for path, method := range map[string]string{"/v1/stacks/a/push": "POST", "/v1/kv/k": "PUT"} {
+		for _, body := range []string{`{"to":"anna"}`, `{}`, `["anna"]`, `7`, `{"end":"friday"}`,
+			`{"at":"noon"}`, `{"delay_ms":5}`, `{"encoding":"utf-8"}`, `{"values":["a"],"to":"anna"}`} {
+			refusal := f.JSON(method, path, body)
+			if refusal.Status != 400 || !strings.Contains(refusal.Body, "Content-Type") {
+				t.Errorf("%s %s: %d %s", path, body, refusal.Status, refusal.Body)
+			}
+			advised := f.Call(method, path, []byte(body), "Content-Type", "application/octet-stream")
+			if advised.Status/100 != 2 {
+				t.Errorf("%s %s as bytes: %d %s", path, body, advised.Status, advised.Body)
+			}
+		}
+	}
+}

@@ -33,21 +33,41 @@ func (q *parsedRequest) readValues() bool {
 	e := readWithValues(&q.values, q.bodyFields, func(all ...webjson.Field) *gateway.Error {
 		return webjson.ReadObject(body, all...)
 	})
-	single := q.bodyFields[0].Name == "value"
-	switch {
-	case e != nil && single && e.Code == gateway.CodeUnknownField:
-		return q.Fail(e.Advise("To store the JSON itself, send it as bytes: " +
-			q.Curl("-H 'Content-Type: application/octet-stream' --data-binary @FILE")))
-	case e != nil:
-		return q.Fail(e)
-	case len(q.values) == 0 && single:
-		return q.Failf(gateway.CodeBadRequest, `The JSON body has no "value" field. To store the JSON `+
-			"itself, send it as application/octet-stream.")
-	case len(q.values) == 0:
-		return q.Failf(gateway.CodeBadRequest, `There is nothing to %s: the "values" array must have `+
-			"at least one string.", q.operation.Name)
+	if e == nil && len(q.values) > 0 {
+		return q.Check(q.Gateway().CheckValues(q.values))
 	}
-	return q.Check(q.Gateway().CheckValues(q.values))
+	if e == nil {
+		e = q.noValueError()
+	}
+	// The body may be the caller's own JSON, even if one of its fields has the name of an option.
+	// The advice of bad_json covers that case already.
+	if e.Code == gateway.CodeUnknownField || e.Code == gateway.CodeBadRequest && len(q.values) == 0 {
+		e = e.Advise(q.rawJSONAdvice())
+	}
+	return q.Fail(e)
+}
+
+func (q *parsedRequest) takesOneValue() bool { return q.bodyFields[0].Name == "value" }
+
+// noValueError returns the error for a valid JSON body without a value.
+func (q *parsedRequest) noValueError() *gateway.Error {
+	if q.takesOneValue() {
+		return gateway.Errorf(gateway.CodeBadRequest, `The JSON body has no "value" field.`)
+	}
+	return gateway.Errorf(gateway.CodeBadRequest, `There is nothing to %s: the "values" array must `+
+		"have at least one string.", q.operation.Name)
+}
+
+// rawJSONAdvice returns the advice for a JSON body that may be meant as the value itself. Most HTTP
+// libraries send such a value as application/json.
+func (q *parsedRequest) rawJSONAdvice() string {
+	form := `{"values":["…"]}`
+	if q.takesOneValue() {
+		form = `{"value":"…"}`
+	}
+	return "As application/json, the body must be " + form + ", plus any valid options. " +
+		"To store the JSON itself, send it as bytes: " +
+		q.Curl("-H 'Content-Type: application/octet-stream' --data-binary @FILE")
 }
 
 // meansEmptyValue reports whether an empty body is a deliberate empty value and not a mistake. It
