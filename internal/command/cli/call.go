@@ -153,6 +153,11 @@ func (g *Globals) CallFailure(err error) error {
 	return f
 }
 
+// WrongPortAdvice is the advice for an error that satisfies httpclient.MayBeWrongPort.
+const WrongPortAdvice = "Check that each endpoint is a node's HTTP port, which is usually its " +
+	"peer port + 1, and not its Redis port.\nIf so, check any proxy in between, and that the nodes " +
+	"are running."
+
 func replayNotice(e *client.Error) string {
 	return "This is the stored reply to an earlier request with idempotency key " + e.RequestID +
 		"; nothing was applied again."

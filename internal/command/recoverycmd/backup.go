@@ -370,8 +370,12 @@ func backupError(node, code, format string, args ...any) *client.Error {
 }
 
 func unreachableError(node string, err error) *client.Error {
-	return backupError(node, client.CodeUnreachable, "Cannot reach %s: %s", node,
+	e := backupError(node, client.CodeUnreachable, "Cannot reach %s: %s", node,
 		httpclient.FormatError(err))
+	if httpclient.MayBeWrongPort(err) {
+		e.Next = cli.WrongPortAdvice
+	}
+	return e
 }
 
 // readProblem returns the error in a response.

@@ -124,9 +124,12 @@ func (o *ClusterView) unreachableError(explicit bool) error {
 		Next: "Is a cluster running? Start a local one with `drystone dev`, or connect to another " +
 			"with --endpoints.",
 	}
-	if slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.rejects }) {
+	switch {
+	case slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.rejects }):
 		e.Next = rejectionAdvice
-	} else if explicit {
+	case explicit && slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.wrongPort }):
+		e.Next = cli.WrongPortAdvice
+	case explicit:
 		e.Next = "Restart the nodes with the same flags and data directories; a majority must be up. " +
 			"Each node's log shows why it exited.\nIf they are running, check the addresses in --endpoints."
 	}

@@ -53,7 +53,8 @@ type NodeView struct {
 	// Availability is "" unless the node is a voter, and the cluster has a leader.
 	Availability api.Availability `json:"availability,omitempty"`
 
-	rejects bool // the node is running, but TLS or the token keeps this command out
+	rejects   bool // the node is running, but TLS or the token keeps this command out
+	wrongPort bool // a server listens at the address, but does not respond as an HTTP port of a node
 }
 
 // isDown reports whether the node is unreachable both for this command and for the other nodes.
@@ -143,6 +144,7 @@ func fetchNode(ctx context.Context, url string, c httpclient.Credentials) NodeVi
 	if err != nil {
 		v.Error = httpclient.FormatError(err)
 		v.rejects = httpclient.IsRejection(err)
+		v.wrongPort = httpclient.MayBeWrongPort(err)
 		if proxy, _ := cli.DescribeProxy([]string{url}); proxy != "" {
 			v.Error += "; " + proxy
 		}

@@ -2,11 +2,16 @@ package statuscmd
 
 import (
 	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // outsideVoter returns a voter that takes no part in a cluster, and lists three members.
@@ -111,5 +116,34 @@ func TestRejectionIsNoReasonToRestart(t *testing.T) {
 	o := &ClusterView{Nodes: []NodeView{{HTTP: "h", Error: "requires TLS", rejects: true}}}
 	if e, _ := errors.AsType[*client.Error](o.unreachableError(true)); e.Next != rejectionAdvice {
 		t.Errorf("the advice is %q", e.Next)
+	}
+}
+
+// The errors come from real connections, because net/http gives some of them only as strings.
+func TestWrongPortIsNoReasonToRestart(t *testing.T) {
+	for name, c := range map[string]struct{ response, want string }{
+		"the Redis port":        {"-ERR unknown command\r\n", "HTTP port"},
+		"the peer port":         {"", "HTTP port"},
+		"another web server":    {"HTTP/1.0 404 Not Found\r\n\r\n", "HTTP port"},
+		"a page at any path":    {"HTTP/1.0 200 OK\r\n\r\n<html>", "HTTP port"},
+		"a proxy without nodes": {"HTTP/1.0 502 Bad Gateway\r\n\r\n", "Restart"},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				io.WriteString(conn, c.response)
+				conn.Close()
+			}
+		}))
+		var n NodeView
+		poll.Eventually(t, "a response in time", func() bool {
+			n = fetchNode(t.Context(), server.URL, httpclient.Credentials{})
+			return n.Error != "timed out"
+		})
+		server.Close()
+		o := &ClusterView{Nodes: []NodeView{n}}
+		e, _ := errors.AsType[*client.Error](o.unreachableError(true))
+		if !strings.Contains(e.Next, c.want) {
+			t.Errorf("%s: the advice for %q lacks %q: %s", name, n.Error, c.want, e.Next)
+		}
 	}
 }

@@ -35,11 +35,28 @@ func FormatError(err error) string {
 		return "cannot resolve host " + dns.Name
 	case IsTimeout(err), errors.Is(err, context.DeadlineExceeded):
 		return "timed out"
-	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
-		strings.HasSuffix(err.Error(), "EOF"):
+	case isClosedByServer(err):
 		return "connection closed by the server"
+	case isNotHTTP(err):
+		return "sent a response that is not HTTP"
 	}
 	return words.Cause(err)
+}
+
+func isClosedByServer(err error) bool {
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
+		strings.HasSuffix(err.Error(), "EOF") ||
+		strings.HasSuffix(err.Error(), "server closed idle connection")
+}
+
+// isNotHTTP matches the text of the error, because net/http exports no type for it.
+func isNotHTTP(err error) bool { return strings.Contains(err.Error(), "malformed HTTP") }
+
+// MayBeWrongPort reports whether a server has accepted the connection, but has not responded as a
+// node's HTTP port does. The Redis port replies in its own protocol, and the peer port closes the
+// connection. So may a TCP proxy whose node is down.
+func MayBeWrongPort(err error) bool {
+	return isNotHTTP(err) || isClosedByServer(err) || errors.As(err, new(otherServerError))
 }
 
 // IsRejection reports whether Status has reached a running server, and has failed only because of

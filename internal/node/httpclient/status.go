@@ -25,6 +25,11 @@ var (
 	errForeignHost = errors.New("does not accept this host name: start it with --hostname")
 )
 
+// otherServerError describes a response from a working HTTP server that is not a node.
+type otherServerError string
+
+func (e otherServerError) Error() string { return string(e) }
+
 // Status returns the status of the node at a base URL. It makes one attempt at each address of
 // the host, all at once, and prefers the status of a node that has a leader.
 func Status(ctx context.Context, url string, c Credentials) (*api.Status, error) {
@@ -86,11 +91,14 @@ func fetchStatus(ctx context.Context, url string, c Credentials) (*api.Status, e
 		case "foreign_host":
 			return nil, errForeignHost
 		}
+		if reply.StatusCode < http.StatusInternalServerError && problem.Code == "" {
+			return nil, otherServerError("unexpected response " + reply.Status)
+		}
 		return nil, fmt.Errorf("unexpected response %s", reply.Status)
 	}
 	var s api.Status
 	if err := json.NewDecoder(io.LimitReader(reply.Body, 16<<20)).Decode(&s); err != nil {
-		return nil, errors.New("the response is not the JSON status of a drystone node")
+		return nil, otherServerError("the response is not the JSON status of a drystone node")
 	}
 	// Closing a connection with unread bytes would reset it.
 	_, _ = io.CopyN(io.Discard, reply.Body, 1<<10)
