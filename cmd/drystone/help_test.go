@@ -92,7 +92,15 @@ func TestSuggestions(t *testing.T) {
 		"stacks list":              "stack list",
 		"node replace 2":           "member replace",
 		"psuh work 1":              "push",
-		"kv set a b":               "get or put",
+		"kv set a b":               "put",
+		"set a b":                  "kv put or settings set",
+		"key set a b":              "kv put or settings set",
+		"enqueue jobs 1":           "push",
+		"queue enqueue jobs 1":     "drystone push",
+		"stack dequeue jobs":       "drystone pop --bottom",
+		"unpause jobs":             "resume",
+		"RPUSH jobs 1":             "push --bottom",
+		"stack del jobs":           "delete",
 		"stack remove jobs":        "",
 		"stack stack":              "",
 	} {
@@ -100,6 +108,15 @@ func TestSuggestions(t *testing.T) {
 		_, got, _ := strings.Cut(message, "; did you mean ")
 		if got, _, _ = strings.Cut(got, "?"); got != want {
 			t.Errorf("drystone %s suggests %q, want %q: %s", line, got, want, message)
+		}
+	}
+}
+
+func TestSynonymsNameCommands(t *testing.T) {
+	slow.Long(t)
+	for word, line := range synonyms {
+		if _, warning := runLine(t, line+" --help", cli.ExitOK); warning != "" {
+			t.Errorf("%s suggests %s: %s", word, line, warning)
 		}
 	}
 }

@@ -40,17 +40,28 @@ var engines = cli.Engines{
 	},
 }
 
+// synonyms has the words of other queues and of Redis. By spelling alone, some of them resemble a
+// command with another effect: enqueue and requeue, or unpause and pause.
+var synonyms = map[string]string{
+	"enqueue": "push", "dequeue": "pop --bottom", "peek": "top", "consume": "work",
+	"retry": "requeue", "unpause": "resume",
+	"lpush": "push", "rpush": "push --bottom", "lpop": "pop", "rpop": "pop --bottom",
+	"llen": "size", "lrange": "stack items",
+	"set": "kv put", "del": "kv delete",
+}
+
 // app is the built-in store.
 var app = &cli.App{
 	Name: "drystone", Version: version,
 	Short: "A replicated store for jobs and locks",
-	Long: `drystone is a replicated store for jobs and locks that loses nothing it has
-acknowledged, even if any minority of its nodes fails. Use it over HTTP, with
-these commands, from Go, or with any Redis client.`,
+	Long: `drystone is a replicated job queue and lock server. A failover loses no
+acknowledged write. Use it over HTTP, with these commands, from Go, or with any
+Redis client.`,
 	Example: `  drystone push mails anna       # add a job to a queue
   drystone work mails -- cat     # run a command for each job
-  drystone lock nightly -- date  # run a command while holding a lock`,
+  drystone lock db -- ./migrate  # run a migration while holding a lock`,
 	Everyday: []string{"kv", "lock", "pop", "push", "status"},
+	Synonyms: synonyms,
 	Machine:  func(*slog.Logger) statemachine.Machine { return store.New() },
 	API:      storeapi.Application,
 	Routes:   storehttp.Routes,

@@ -34,6 +34,7 @@ func Run(a *cli.App, args []string, stdin io.Reader, stdout, stderr io.Writer) i
 		g.PrintCandidates(root, args[1:], root.OutOrStdout())
 		return cli.ExitOK
 	}
+	args = impliedVersion(root, args)
 	return g.Execute(root, reorderArguments(root, impliedServe(root, args)))
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +14,7 @@ import (
 func newVersionCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the version",
+		Short: "Print the version (also --version)",
 		Args:  cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			v := struct {
@@ -36,6 +37,26 @@ func newVersionCommand(g *cli.Globals) *cobra.Command {
 			return nil
 		},
 	}
+}
+
+// impliedVersion replaces --version with the command version, if all other arguments are global
+// flags. It is not a flag of the root command, because a service's operation may have a --version
+// that takes a value.
+func impliedVersion(root *cobra.Command, args []string) []string {
+	found := -1
+	for at := 0; at < len(args); {
+		flag, n := cli.FlagAt(root.PersistentFlags(), args[at:])
+		if args[at] == "--version" {
+			found = at
+		} else if flag == nil {
+			return args
+		}
+		at += n
+	}
+	if found < 0 {
+		return args
+	}
+	return slices.Concat([]string{"version"}, args[:found], args[found+1:])
 }
 
 // revision returns the commit that the binary was built from, or "" if it is unknown.

@@ -23,25 +23,52 @@ func didYouMean(commands []string) string {
 	return "; did you mean " + strings.Join(commands, " or ") + "?"
 }
 
+// synonymPrefix begins the keys under which the root command's annotations hold App.Synonyms.
+const synonymPrefix = "synonym:"
+
+func synonymAnnotations(synonyms map[string]string) map[string]string {
+	annotations := map[string]string{}
+	for word, command := range synonyms {
+		annotations[synonymPrefix+word] = command
+	}
+	return annotations
+}
+
+// lookUpSynonym returns the command that App.Synonyms has for a word, or "".
+func lookUpSynonym(c *cobra.Command, word string) string {
+	return c.Root().Annotations[synonymPrefix+strings.ToLower(word)]
+}
+
 // suggestInGroup returns suggestions for a name after a group such as stack. It never suggests a
 // command of another group: `stack remove` does not mean `member remove`.
 func suggestInGroup(group *cobra.Command, name string) []string {
 	if top := suggestTopLevel(group, name); top != nil {
 		return top
 	}
+	if own, ok := strings.CutPrefix(lookUpSynonym(group, name), group.Name()+" "); ok {
+		return []string{own}
+	}
 	return similarNames(group, name)
 }
 
-// suggestTopLevel returns the top-level command with a name, unless that is c itself.
+// suggestTopLevel returns the top-level command with a name or synonym, unless that is c itself.
 func suggestTopLevel(c *cobra.Command, name string) []string {
 	if top := subcommand(c.Root(), name); top != nil && top != c {
 		return []string{top.CommandPath()}
+	}
+	meant := lookUpSynonym(c, name)
+	first, _, _ := strings.Cut(meant, " ")
+	if top := subcommand(c.Root(), first); top != nil && top != c && !top.HasSubCommands() {
+		return []string{c.Root().Name() + " " + meant}
 	}
 	return nil
 }
 
 // suggestAtTop returns suggestions for arguments that do not begin with a command.
 func suggestAtTop(root *cobra.Command, args []string) []string {
+	if meant := lookUpSynonym(root, args[0]); meant != "" {
+		return append([]string{meant}, nestedCommands(root.Commands(), args[0])...)
+	}
 	if nested := nestedCommands(root.Commands(), args[0]); nested != nil {
 		return nested // "get" is more likely "kv get" than a typo
 	}
@@ -63,6 +90,9 @@ func suggestAtTop(root *cobra.Command, args []string) []string {
 	}
 	if top := suggestTopLevel(root, args[1]); top != nil {
 		return top
+	}
+	if meant := lookUpSynonym(root, args[1]); meant != "" {
+		return append([]string{meant}, nestedCommands(root.Commands(), args[1])...)
 	}
 	if nested := nestedCommands(root.Commands(), args[1]); len(nested) == 1 && len(similar) == 0 {
 		return nested
