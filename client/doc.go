@@ -33,10 +33,10 @@
 // [Lock.Context], which ends before the lock can expire. [Lock.Token] is a fencing token, with
 // which another system can reject the late write of an earlier holder.
 //
-//	lock, err := c.Lock(ctx, "nightly-report", client.LockOptions{})
+//	lock, err := c.Lock(ctx, "migrate", client.LockOptions{})
 //	…
 //	defer lock.Unlock()
-//	err = writeReport(lock.Context(), lock.Token)
+//	err = migrate(lock.Context(), lock.Token)
 //
 // # Keys, decisions and transactions
 //

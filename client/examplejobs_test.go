@@ -78,13 +78,13 @@ func ExampleClient_Lock() {
 	must(err)
 	defer c.Close()
 
-	lock, err := c.Lock(context.Background(), "nightly-report", client.LockOptions{})
+	lock, err := c.Lock(context.Background(), "migrate", client.LockOptions{})
 	must(err)
 	// The lock's context ends before the lock can expire. The condition also rejects the write of a
 	// holder that was paused for longer; for another system, send lock.Token.
 	r, err := c.Txn(lock.Context(), client.Txn{
-		If:   []client.Fields{{"key": "nightly-report", "value": lock.Value}},
-		Then: []client.Fields{{"do": "put", "key": "report", "value": "17 orders"}},
+		If:   []client.Fields{{"key": "migrate", "value": lock.Value}},
+		Then: []client.Fields{{"do": "put", "key": "schema-version", "value": "17"}},
 	}, client.WriteOptions{})
 	must(err)
 	fmt.Println("written:", r.Succeeded)

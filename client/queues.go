@@ -66,7 +66,8 @@ func (c *Client) ListQueues(ctx context.Context, o ListOptions) (QueueList, erro
 	return QueueList{Meta: meta, Queues: in.Queues, Next: in.next}, err
 }
 
-// Pause makes reserves treat a stack as empty, until Resume. Pushes, pops and open leases go on.
+// Pause makes reserves treat a stack as empty, until Resume. Pushes, pops and open leases go on,
+// so the workers of a Redis library still get jobs.
 // It returns ErrNoSuchStack if the stack does not exist.
 func (c *Client) Pause(ctx context.Context, stack string, o WriteOptions) (Meta, error) {
 	return c.write(ctx, postJSON(stackPath(stack)+"/pause", Fields{}), o, nil)

@@ -33,6 +33,9 @@ func newLockCommand(g *cli.Globals) *cobra.Command {
 		Long: `Wait for the lock, run COMMAND without a shell, and release the lock. The lock
 is the key NAME, with a TTL that is renewed while the command runs.
 
+A lock only keeps runs from overlapping: each caller runs COMMAND in its turn.
+To run a job once for several machines, push it to a queue with --key.
+
 The command's environment has DRYSTONE_FENCING_TOKEN, a number that rises from
 holder to holder, and DRYSTONE_LOCK_VALUE, the key's value, for the condition of
 a transaction.
@@ -53,7 +56,7 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
   1    the lock was not acquired, and the command did not run
   3    the lock was lost, and the command was stopped
   126  the command cannot be started; 127 if it does not exist`,
-		Example: `  drystone lock nightly -- ./report.sh
+		Example: `  drystone lock migrate -- ./migrate.sh
   drystone lock migrate --wait 0 -- ./migrate.sh`,
 		Args: namesAndCommand(1),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -122,17 +122,30 @@ func newPauseCommands(g *cli.Globals) []*cobra.Command {
 					cli.WriteMeta
 				}{paused, w})
 			}
-			c.PrintErrf("stack %q was %sd\n", args[0], c.Name())
+			reportPause(c, args[0], paused)
 			return nil
 		})
 	}
 	return []*cobra.Command{{
-		Use: "pause STACK", Short: "Stop the delivery of a stack's jobs to workers",
+		Use: "pause STACK", Short: "Stop the delivery of a stack's jobs to work and reserve",
 		Long: `Make reserve and work treat a stack as empty, until "drystone resume". Pushes,
-pops, Redis commands and open leases go on, and work --until-empty keeps waiting.`,
+pops and open leases go on, and work --until-empty keeps waiting.
+
+Redis clients still pop jobs. To stop the workers of a library such as Celery or
+BullMQ, use that library's own commands, or stop their processes.`,
 		Example: "  drystone pause jobs", Args: cli.ExactArgs("STACK"), RunE: run,
 	}, {
 		Use: "resume STACK", Short: "Deliver the jobs of a paused stack again",
 		Example: "  drystone resume jobs", Args: cli.ExactArgs("STACK"), RunE: run,
 	}}
+}
+
+// reportPause prints that a stack was paused or resumed.
+func reportPause(c *cobra.Command, stack string, paused bool) {
+	if !paused {
+		c.PrintErrf("stack %q was resumed\n", stack)
+		return
+	}
+	c.PrintErrf("stack %q was paused: work and reserve get no jobs, but Redis clients still pop "+
+		"them\n", stack)
 }

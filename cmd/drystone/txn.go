@@ -140,7 +140,7 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	var lines [][]byte
 	switch {
 	case s.Do == "pause" || s.Do == "resume":
-		c.PrintErrf("stack %q was %sd\n", s.Stack, s.Do)
+		reportPause(c, s.Stack, s.Do == "pause")
 	case len(r.IDs) > 0:
 		lines = formatIDs(r.IDs)
 	case has.Cancelled != nil:

@@ -74,8 +74,8 @@ func failoverClient(t *testing.T, nodes []string, token string,
 func useRedsync(t *testing.T, nodes []string, token string, tlsConfig *tls.Config) {
 	client := failoverClient(t, nodes, token, tlsConfig)
 	locks := redsync.New(goredis.NewPool(client))
-	mutex := locks.NewMutex("locks:backup", redsync.WithExpiry(time.Minute))
-	rival := locks.NewMutex("locks:backup", redsync.WithExpiry(time.Minute))
+	mutex := locks.NewMutex("locks:schema", redsync.WithExpiry(time.Minute))
+	rival := locks.NewMutex("locks:schema", redsync.WithExpiry(time.Minute))
 	must(0, mutex.Lock())
 	_, taken := errors.AsType[*redsync.ErrTaken](rival.TryLock())
 	equal(t, "true true true <nil>", taken, must(mutex.Extend()), must(mutex.Unlock()), rival.Lock())

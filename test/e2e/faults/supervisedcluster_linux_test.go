@@ -38,7 +38,7 @@ func TestSupervisedCommandsCluster(t *testing.T) {
 			want = c.variable + " theirs"
 		}
 		e2e.WantExit(t, 0, "--endpoints", c.endpoints, "push", "jobs", "job")
-		for _, supervisor := range []string{"work jobs --until-empty", "lock nightly"} {
+		for _, supervisor := range []string{"work jobs --until-empty", "lock migrate"} {
 			args := strings.Fields("--token ours --endpoints " + c.endpoints + " " + supervisor)
 			args = append(args, "--", "sh", "-c", "echo $DRYSTONE_ENDPOINTS $DRYSTONE_TOKEN")
 			command := exec.CommandContext(t.Context(), proc.Binary(t), args...)
