@@ -40,13 +40,14 @@ func TestPages(t *testing.T) {
 }
 
 // TestPagesOnOneCluster follows the pages of a new user, who keeps the cluster of the README. A
-// page fails if it uses a stack or an idempotency key that an earlier page has left behind.
+// page fails if it uses a port, a variable, a stack or an idempotency key that an earlier page has
+// left behind.
 func TestPagesOnOneCluster(t *testing.T) {
 	slow.Needs(t, "redis-cli")
 	t.Parallel()
 	followPages(t, "README.md", "docs/start/tutorial.md", "docs/guides/once.md",
-		"docs/guides/queue.md", "docs/start/client.md", "docs/guides/redis.md",
-		"docs/guides/faults.md", "docs/guides/lock.md")
+		"docs/operate/tokens.md", "docs/operate/backup.md", "docs/guides/queue.md",
+		"docs/start/client.md", "docs/guides/redis.md", "docs/guides/faults.md", "docs/guides/lock.md")
 }
 
 // TestPagesOfAService follows the pages that build one service, step by step.
@@ -102,11 +103,15 @@ func furnish(t *testing.T, home string, base int) []string {
 	must(t, err)
 	known := strings.Split(string(out), "\n")
 	// No command may ask nodes that are not the page's, whatever its directory.
-	nodes := fmt.Sprintf("_ENDPOINTS=127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", base+1, base+10_001,
-		base+20_001)
+	nodes := "_ENDPOINTS=" + devEndpoints(base)
 	return append(os.Environ(), "HOME="+home, "GOMODCACHE="+known[0], "GOCACHE="+known[1],
 		"GOFLAGS="+os.Getenv("GOFLAGS")+" -ldflags=-w", // which links in half the time
 		"DRYSTONE"+nodes, "COUNTER"+nodes, "LOCK"+nodes)
+}
+
+// devEndpoints returns the HTTP addresses of the dev cluster at a base port.
+func devEndpoints(base int) string {
+	return fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", base+1, base+10_001, base+20_001)
 }
 
 // spared is a command in a form that does not build again what is there, and leaves the usual ports
@@ -124,6 +129,8 @@ func spared(typed string, base int) string {
 		return "test -x drystone\n"
 	case strings.HasPrefix(typed, "go get github.com/drystone-store/drystone"):
 		return "cp ~/examples/counter/go.mod ~/examples/counter/go.sum .\n" // they lead to this tree
+	case strings.HasPrefix(typed, "unset DRYSTONE_ENDPOINTS"): // the default has the usual ports
+		return typed + "export DRYSTONE_ENDPOINTS=" + devEndpoints(base) + "\n"
 	case clusters.MatchString(typed) && strings.Contains(typed, " dev"):
 		return strings.TrimSuffix(typed, "\n") + " --base-port " + strconv.Itoa(base) + "\n"
 	}
