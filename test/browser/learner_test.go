@@ -34,22 +34,22 @@ func TestLessonsOnClusterInUse(t *testing.T) {
 	p.takeLessons(t, "used", members)
 
 	// While the user reads, the lesson's entry leaves the part of the log that the nodes report.
-	p.run(`location.hash = "#lesson=partition"`)
-	for _, button := range []string{"Push “apple”", "Split the network", "Hold an election",
-		"Push “plum”"} {
+	p.run(`location.hash = "#lesson=replication"`)
+	for _, button := range []string{"Push “apple”", "Pause a follower", "Push two values"} {
 		p.takeStep(button, button)
 	}
-	p.paused("the partition").checkClaims()
-	majority := connect(t, members[value[int](p, "drystone.scene.leader.id")-1].HTTP)
+	p.paused("the pushes").checkClaims()
+	leader := connect(t, members[value[int](p, "drystone.scene.leader.id")-1].HTTP)
 	for range 30 {
-		must(majority.Push(t.Context(), "other", job, client.PushOptions{}))(t)
+		must(leader.Push(t.Context(), "other", job, client.PushOptions{}))(t)
 	}
-	p.takeStep("the late healing", "Heal the network")
-	p.paused("the late healing").checkClaims()
+	for _, button := range []string{"Ask the leader", "Resume the follower"} {
+		p.takeStep(button, button)
+		p.paused(button).checkClaims()
+	}
 	p.picture("used-late.png", "")
-	p.takeStep("the late retry", "Follow the first client")
-	p.paused("the late retry").checkClaims()
-	p.press(".lesson", "Done")
+	p.press(".lesson", "← All lessons")
+	p.wait("end of the lesson", `!location.hash.includes("lesson")`)
 
 	p.run(`location.hash = "#lesson=replication"`)
 	go func() {
@@ -109,6 +109,11 @@ func TestLessonByKeyboard(t *testing.T) {
 		reach(kb.ArrowRight, steps-1)
 		if i == 0 || *thorough {
 			p.accessible("the lesson " + l.ID)
+		}
+		if i+1 < len(p.lessons()) {
+			p.key(kb.Enter, "focus in the next lesson",
+				`document.activeElement.matches(".lesson.ready .strong")`)
+			p.run(`document.querySelector(".lesson header button").focus()`)
 		}
 		p.key(kb.Enter, "focus in the list of lessons", `document.activeElement.matches(".tour button")`)
 	}

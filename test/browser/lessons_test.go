@@ -25,6 +25,7 @@ func TestLiveLessons(t *testing.T) {
 			p := open(t, url+"#lesson=split-vote", 1366, 768)
 			p.says("Break some links")
 			p.says(fmt.Sprintf("All %d nodes respond", nodes))
+			p.says(map[int]string{3: "Tolerates one failure.", 5: "Tolerates two failures."}[nodes])
 			p.takeLessons(t, fmt.Sprint("live", nodes), p.status(url).Members)
 		})
 	}
@@ -142,7 +143,24 @@ func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 			at.equal("the picture after going back and on", p.paused(name).drawing, seen[i])
 		}
 	}
-	p.show(clickForward)
+	p.finishLesson(l)
+}
+
+// finishLesson follows the last button of a lesson, and then returns to the list.
+func (p *tab) finishLesson(l lesson) {
+	all := p.lessons()
+	next := 1 + slices.IndexFunc(all, func(other lesson) bool { return other.ID == l.ID })
+	if next == len(all) {
+		p.press(".lesson", "Done")
+	} else {
+		p.press(".lesson", "Next lesson")
+		p.wait("the next lesson", fmt.Sprintf(`drystone.memory.lesson?.lesson.id === %q &&
+			document.querySelector(".lesson.ready")`, all[next].ID))
+		if all[next].ID == "partition" {
+			p.showsKind("Model")
+		}
+		p.press(".lesson", "← All lessons")
+	}
 	p.wait("end of the lesson", `!drystone.memory.lesson && !location.hash.includes("lesson")`)
 }
 

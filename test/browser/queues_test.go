@@ -68,6 +68,29 @@ func pushInvoices(t *testing.T, store *client.Client, queue string, count int) {
 	must(store.Push(t.Context(), queue, values, client.PushOptions{}))(t)
 }
 
+// pictureOfQueues takes the README's first picture. It adds queues to fill the list, and deletes
+// them afterwards.
+func (p *tab) pictureOfQueues(t *testing.T, store *client.Client) {
+	if *pictures == "" {
+		return
+	}
+	sizes := map[string]int{"exports": 12, "invoices": 87, "payments": 9, "reminders": 240,
+		"reports": 6, "search-index": 655, "thumbnails": 318, "webhooks": 41}
+	for name, size := range sizes {
+		pushInvoices(t, store, name, size)
+		for range size % 5 {
+			must(store.Reserve(t.Context(), name, client.ReserveOptions{Lease: time.Hour}))(t)
+		}
+	}
+	for name := range sizes {
+		p.says(name)
+	}
+	(&tab{TB: t, ctx: p.ctx, width: 1280, height: 680}).picture("queues.webp", "")
+	for name := range sizes {
+		must(store.DeleteStack(t.Context(), name, client.WriteOptions{}))(t)
+	}
+}
+
 // Among the queues of all databases, an operator finds three failed jobs and their causes, retries
 // one, deletes one, and pauses the queue.
 func TestDeadLetters(t *testing.T) {
@@ -102,6 +125,7 @@ func TestDeadLetters(t *testing.T) {
 
 	p.press("tr:nth-child(2)", "mail")
 	p.says("from-celery")
+	p.says("A list of 3 jobs")
 	if value[bool](p, `/Dead|Delayed|Pause/.test(document.querySelector(".detail").innerText)`) {
 		t.Error("the card of a Redis list has counts or a pause that its library does not use")
 	}
@@ -131,7 +155,7 @@ func TestDeadLetters(t *testing.T) {
 	p.says("line 12\nKeyError: 'address'")
 	p.wait("date with its year", `((e) => e.innerText.includes(new Date(e.dateTime).getFullYear()) &&
 		Math.abs(Date.parse(e.dateTime) - Date.now()) < 3600e3)(document.querySelector(".jobs time"))`)
-	p.picture("queues.webp", "")
+	p.pictureOfQueues(t, store)
 	p.uncut("dead")
 	p.accessible("dead jobs")
 
@@ -147,7 +171,10 @@ func TestDeadLetters(t *testing.T) {
 	const hostile = `</code><img src=x onerror="throw 1">&amp;`
 	p.failJob("mail", hostile+"\x1b[2J\u202e"+strings.Repeat("W", 900))
 	p.press(".detail", "Pause")
+	p.says("Redis clients such as Celery and BullMQ still take jobs")
+	p.picture("pause.png", "")
 	p.press("#question", "Pause the queue")
+	p.says("but Redis clients still pop them")
 	p.queues(bull, "mail paused 0 1,496 1 0 2")
 	p.says(hostile + `\u001b[2J\u202eWWW`)
 	p.uncut("hostile")
@@ -161,7 +188,7 @@ func TestDeadLetters(t *testing.T) {
 	p.says("no job ID")
 	p.says("Waiting 0")
 	p.says("Dead 3")
-	p.press(".detail", "Retry all dead items")
+	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")
 	p.queues("mail-2 0 1 0 0 0", bull, "mail 0 3 0 0 0")
 
@@ -184,7 +211,7 @@ func TestRetryAllSendsSeveralRequests(t *testing.T) {
 	p := open(t, url+"/#queues", 1440, 600)
 	p.queues("mail 0 0 0 0 12,000")
 	p.press(".list", "mail")
-	p.press(".detail", "Retry all dead items")
+	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")
 	p.queues("mail 0 12,000 0 0 0")
 }
@@ -213,7 +240,7 @@ func TestQueuesBeforeUpgrade(t *testing.T) {
 	if value[bool](p, `/Pause|Retry(?! all)/.test(document.querySelector(".detail").innerText)`) {
 		t.Error("the card offers an action of cluster version 6")
 	}
-	p.press(".detail", "Retry all dead items")
+	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")
 	p.says("Waiting 3")
 }
@@ -252,14 +279,14 @@ func TestDelayedItems(t *testing.T) {
 	rows(50, "to anna")
 
 	p.press(".jobs", "Cancel")
-	p.press("#question", "Remove the item")
-	p.says("The item is cancelled.")
+	p.press("#question", "Remove the job")
+	p.says("The job is cancelled.")
 	rows(50, "reminder")
 	p.queues("mail 0 0 0 50 0")
 
 	p.press(".jobs", "Cancel")
 	must(store.Cancel(ctx, "mail", reminders[0], client.WriteOptions{}))(t)
-	p.press("#question", "Remove the item")
+	p.press("#question", "Remove the job")
 	p.says("Nothing was changed")
 	rows(49, "reminder")
 

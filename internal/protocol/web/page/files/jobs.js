@@ -1,4 +1,4 @@
-// The waiting, reserved, delayed and dead items of one queue, and the actions on one of them.
+// The waiting, reserved, delayed and dead jobs of one queue, and the actions on one of them.
 import { failure } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may, Pager, write } from "./listing.js";
@@ -50,7 +50,7 @@ export function Delayed(p) {
   return jobList(p, "delayed", (/** @type {Job & {due_in_ms:number}} */ job, received) => ({
     facts: [job.id !== job.job && `ID ${job.id}`, html`due in ${timeSpan(job.due_in_ms)}, on ${localTime(received + job.due_in_ms)}`],
     buttons: html`${Boolean(job.job) && html`<button type="button" aria-label=${`Run now: job ${job.job}`} onClick=${() => retry(p, job)}>Run now</button>`}
-      <button type="button" class="danger" aria-label=${`Cancel item ${job.id}`} onClick=${() => cancel(p, job)}>Cancel</button>`,
+      <button type="button" class="danger" aria-label=${`Cancel job ${job.job || job.id}`} onClick=${() => cancel(p, job)}>Cancel</button>`,
   }));
 }
 
@@ -108,7 +108,7 @@ async function deleteDead({ app, name }, job) {
 
 /** @param {Listing} p @param {Job} job */
 async function cancel({ app, name }, job) {
-  if (!(await app.confirm("Remove the item", html`The delayed item ${preview(job)} of ${shown(name)} will be gone for good.`))) return;
+  if (!(await app.confirm("Remove the job", html`The delayed job ${preview(job)} of ${shown(name)} will be gone for good.`))) return;
   const r = await write(app, "POST", pathOf("stacks", name, "/cancel"), { id: job.id });
-  app.say(failure(r) || (r.body.cancelled ? "The item is cancelled." : "Nothing was changed: the item has fallen due, or was cancelled already."));
+  app.say(failure(r) || (r.body.cancelled ? "The job is cancelled." : "Nothing was changed: the job has fallen due, or was cancelled already."));
 }

@@ -81,10 +81,9 @@ export class Actor {
    * @param {string} value
    * @param {string} [timeout]
    * @param {number} [node] takes the request, if the page can call it
-   * @param {string} [key] the idempotency key
    */
-  push(value, timeout = "10s", node = 0, key = newKey()) {
-    const headers = { "Drystone-Timeout": timeout, "Idempotency-Key": key };
+  push(value, timeout = "10s", node = 0) {
+    const headers = { "Drystone-Timeout": timeout, "Idempotency-Key": newKey() };
     const base = (this.real && endpoints.members.get(node)) || "";
     return this.call("POST", `${base}v1/stacks/lesson/push`, value, headers);
   }
@@ -136,7 +135,7 @@ export class Actor {
       if (failure(r)) return failure(r);
       if (f.link || f.cut) this.faults.set((r.body.faults?.[0] || r.body).id, f);
       if (f.do === "kill") await this.heal((other) => other.link?.[0] === f.node);
-      return f.cut && r.body.silent?.length ? "A node did not respond." : "";
+      return "";
     }));
     if (problems.some(Boolean)) throw new Error(problems.find(Boolean));
   }

@@ -14,16 +14,14 @@ const isOwnRequest = (e) => /^(lesson$|attack-)/.test(e.name || "");
 const isOwnEntry = (e) => /push lesson |decide attack-|KiB/.test(e.text || "");
 
 /**
- * Returns the exchanges of the clients that a lesson has placed beside nodes. A real node reports a
- * request only when it replies, but the lesson knows when it sent one.
+ * Returns the exchanges of the clients that a lesson has placed beside nodes of the model.
  * @type {(run:Run, at:number)=>Scene["exchanges"]}
  */
-function placedExchanges({ memory, source, real }, at) {
-  const isFinal = (/** @type {Event} */ e) => !real || e.outcome === "applied";
+function placedExchanges({ memory, source }, at) {
   return Object.entries(memory.clients).flatMap(([home, { node, value, sent }]) => {
     if (at < sent) return [];
     const reply = source.recording.writes
-      .find((e) => e.at > sent && e.node === node && isOwnRequest(e) && isFinal(e));
+      .find((e) => e.at > sent && e.node === node && isOwnRequest(e));
     const event = reply
       ? { ...reply, ms: reply.at - sent - hopMs } : { kind: "asked", at: sent, node };
     return { ...exchangeAt(event, at), text: `push "${value}"`, home: Number(home) };
@@ -43,7 +41,6 @@ export function focusScene(run, scene, previous) {
     const earlier = log.filter((e) => e.index <= Math.min(commit, n.state.commit || 0));
     n.state = { ...n.state, earlier, stack: n.state.stack?.name === "lesson" ? n.state.stack : undefined };
   }
-  if (run.memory.clients) return scene;
   scene.exchanges = exchangesAt(run.source.recording, scene.at, 0, isOwnRequest);
   return scene;
 }

@@ -11,3 +11,11 @@ import { terms } from "./lessonterms.js";
 export const lessons = [
   first, terms, election, replication, splitVote, partition, figure8, membership, generals,
 ];
+
+/** @typedef {import("./lessonrun.js").Lesson} Lesson */
+
+/** @param {Lesson} lesson */
+export const linkOf = (lesson) => `#lesson=${lesson.id}`;
+
+/** @type {(lesson:Lesson)=>Lesson|undefined} */
+export const lessonAfter = (lesson) => lessons[lessons.indexOf(lesson) + 1];

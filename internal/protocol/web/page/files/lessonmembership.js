@@ -96,7 +96,7 @@ export const membership = {
       say: "Removing a voter takes the same two entries: a joint configuration, and then the new one.",
       button: "Remove the dead node", run: (l) => change(l, "DELETE", `v1/members/${l.memory.dead}`),
       claims: ({ memory: { dead, added, rest, index } }, { leader }) => leader && {
-        text: `${name(added)} has replaced ${name(dead)}, and one of the three voters may fail again.`,
+        text: `${name(added)} has replaced ${name(dead)}, and the cluster tolerates one failure again.`,
         leader: leader.id, voters: rest,
         nodes: [{ ids: rest, entry: { index: index + 1, committed: true } }],
       },

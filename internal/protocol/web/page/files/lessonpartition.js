@@ -1,47 +1,33 @@
 // The lesson on a partition, with a client on each side, and on repairing the log after it (§5.3).
-import { failure, newKey } from "./api.js";
+// It runs only on the model: a real node retries a replaced write at once, so its logs would never
+// show the repair without the retry.
 import { entryAt } from "./cut.js";
-import { sleep } from "./lessonactor.js";
 import { name, names } from "./verdict.js";
 
 /** @typedef {import("./lessonrun.js").Run} Run */
 /** @typedef {import("./scene.js").Node} Node */
 
-const timeout = "60s"; // the longest that a node allows
-const backoffMs = 200;
+const timeout = "60s"; // of the model's time, so the first client waits until the network heals
 
 /**
- * Pushes a value through a node, as a client that is drawn beside its home node from now on. The
- * user may read for longer than the timeout, so the client of a real node retries.
- * @type {(l:Run, value:string, node:number, home?:number)=>Promise<void>}
+ * Pushes a value to the latest leader, `node`, as a client that is drawn beside its home node from
+ * now on. It does not wait for the reply.
+ * @type {(l:Run, value:string, node:number, home?:number)=>void}
  */
-async function pushAsClient(l, value, node, home = node) {
-  const client = { node, value, sent: l.now };
-  const key = newKey();
-  l.memory.clients = { ...l.memory.clients, [home]: client };
-  while (!l.stopped && l.memory.clients?.[home] === client) {
-    const reply = await l.push(value, timeout, node, key);
-    if (!failure(reply) || !l.real) return;
-    await sleep(backoffMs);
-  }
+function pushAsClient(l, value, node, home = node) {
+  l.memory.clients = { ...l.memory.clients, [home]: { node, value, sent: l.now } };
+  l.push(value, timeout);
 }
 
 /** Cuts the leader off from the majority, with a push in its log. @param {Run} l */
 async function split(l) {
   const m = l.memory;
-  const { leader, followers } = m;
-  const neighbour = followers.find((/** @type {number} */ id) => id > leader) || followers[0];
-  m.minority = followers.length > 3 ? [leader, neighbour] : [leader];
-  m.majority = followers.filter((/** @type {number} */ id) => !m.minority.includes(id));
-  // On a busy machine, a leader that is cut off steps down before a later push arrives. So the push
-  // goes first, and its entry is kept from the majority.
-  await l.withholdNextEntry(m.majority);
-  const began = l.now;
-  pushAsClient(l, "pear", leader);
-  await l.appended(m.minority, '"pear"');
-  l.watch(began);
+  m.minority = [m.leader];
+  m.majority = m.followers;
+  l.watch();
   await l.fault({ cut: m.minority });
-  await l.heal((f) => f.link);
+  pushAsClient(l, "pear", m.leader);
+  await l.appended(m.minority, '"pear"');
 }
 
 /** Claims that the minority has “pear”, uncommitted. @param {Run} l */
@@ -49,14 +35,14 @@ const stranded = ({ memory: { minority, index, term } }) =>
   ({ ids: minority, entry: { index, term, committed: false } });
 
 /** Returns the index of the majority's push, or 0. @type {(l:Run, n:Node)=>number} */
-const plumIndex = ({ memory: { index } }, { state: { log = [], earlier = [] } }) =>
-  [...earlier, ...log].find((e) => e.index > index && e.text?.includes('"plum"'))?.index || 0;
+const plumIndex = ({ memory: { index } }, { state: { log = [] } }) =>
+  log.find((e) => e.index > index && e.text?.includes('"plum"'))?.index || 0;
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const partition = {
-  id: "partition", title: "Network partition", nodes: 3, data: true, direct: true,
+  id: "partition", title: "Network partition", nodes: 3, model: true,
   about: "The network splits, and only the side with a majority can commit.",
-  uses: ["leader", "log", "majority", "term", "pre-vote", "no-op", "index", "fault"],
+  uses: ["leader", "log", "majority", "term", "no-op", "index"],
   label: ({ index, clients }, e) =>
     (clients && e.index > index && e.text?.includes('"pear"') ? 'retry "pear"' : ""),
   steps: [
@@ -65,7 +51,7 @@ export const partition = {
       say: "While the network is whole, the leader reaches every node.",
       run: async (l) => {
         l.memory.clients = undefined;
-        await l.begin(true);
+        await l.begin();
         l.watch();
         l.memory.index = await l.indexOf(l.push("apple"));
       },
@@ -123,12 +109,13 @@ export const partition = {
         if (exchanges.some((x) => x.phase === "reply")) return false; // it would hang in the air
         const { minority, index, term } = l.memory;
         const later = (leader && entryAt(leader.state, index)?.term) || 0;
+        const plum = leader ? plumIndex(l, leader) : 0; // no retry follows it yet
         return leader && later > term && {
           text: `On ${names(minority)}, the no-op and “plum” have replaced the uncommitted “pear”.`,
           leader: leader.id,
           nodes: [
             { ids: voters, follows: leader.id, entry: { index, term: later, committed: true } },
-            { ids: voters, entry: { index: plumIndex(l, leader), committed: true } },
+            { ids: voters, last: plum, entry: { index: plum, committed: true } },
           ],
         };
       },
@@ -137,7 +124,6 @@ export const partition = {
       button: "Follow the first client", client: true,
       say: "“pear” was never acknowledged, so no promise is broken, and the request is retried.",
       run: async (l) => {
-        if (l.real) return l.playOn(); // a real node retries for its client
         l.watch();
         pushAsClient(l, "pear", l.order[0], l.memory.leader);
       },

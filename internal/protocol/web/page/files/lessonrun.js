@@ -4,6 +4,7 @@ import { falseClaim } from "./claims.js";
 import { silentMs } from "./cut.js";
 import { Actor, sleep } from "./lessonactor.js";
 import { focusScene, simplifyScene } from "./lessonfocus.js";
+import { lessonAfter, linkOf } from "./lessonlist.js";
 import { after, timeOf } from "./recording.js";
 import { advance, sceneAt } from "./scene.js";
 
@@ -31,7 +32,6 @@ import { advance, sceneAt } from "./scene.js";
  * @property {string} about
  * @property {number} nodes how many it needs
  * @property {boolean} [data] it needs stacks or decisions
- * @property {boolean} [direct] it needs to call each node directly
  * @property {boolean} [model] it never uses a real cluster
  * @property {Part[]} uses the parts of the picture that it takes from earlier lessons
  * @property {Step[]} steps
@@ -58,7 +58,6 @@ export class Run extends Actor {
     this.pauses = [];
     this.running = false;
     this.began = 0; // the moment at which the running step's action began
-    this.pausedAt = 0; // the moment at which the step before the running one has paused
     this.broken = false; // the cluster may not be as the earlier steps left it
     this.preparing = false; // the earlier steps are being repeated
     this.skipping = false;
@@ -118,11 +117,6 @@ export class Run extends Actor {
     if (!this.preparing) this.play(from, Infinity);
   }
 
-  /** Lets a step go on from where the previous one has paused. */
-  playOn() {
-    this.watch(this.pausedAt);
-  }
-
   /** @param {number} from @param {number} to */
   play(from, to) {
     this.app.player.seek(from);
@@ -160,9 +154,8 @@ export class Run extends Actor {
     try {
       if (this.preparing && i === 0) await this.calm();
       this.began = this.now;
-      this.pausedAt = this.pauses[i - 1]?.scene.at;
       if (step.run) await step.run(this);
-      else this.playOn();
+      else this.watch(this.pauses[i - 1].scene.at);
       const found = await this.find(step, this.pauses[i - 1]?.scene);
       return { ...found, began: this.began, say: this.sayOf(i), memory: { ...this.memory } };
     } finally {
@@ -236,7 +229,7 @@ export class Run extends Actor {
   /** Shows a finished step, or the one after the last, without any effect on the cluster. @param {number} step */
   turnTo(step) {
     if (this.running || step < 0 || step > this.pauses.length) return;
-    if (step === this.lesson.steps.length) return this.leave();
+    if (step === this.lesson.steps.length) return this.finish();
     if (step === this.pauses.length) this.say = this.sayOf(step);
     this.step = step;
     this.app.seek((this.pauses[step] || this.pauses[step - 1]).scene.at);
@@ -246,6 +239,13 @@ export class Run extends Actor {
   showPresent() {
     this.app.player.live();
     this.app.speed(this.real ? 1 : lessonSpeed);
+  }
+
+  /** Opens the next lesson by its link, or returns to the list after the last one. */
+  finish() {
+    const next = lessonAfter(this.lesson);
+    if (next) location.hash = linkOf(next);
+    else this.leave();
   }
 
   leave() {

@@ -1,8 +1,7 @@
 // The panel of lessons: their list, their links, and the text and buttons of a step.
-import { endpoints } from "./api.js";
 import { html } from "./html.js";
 import { LessonLegend } from "./legend.js";
-import { lessons } from "./lessonlist.js";
+import { lessonAfter, lessons, linkOf } from "./lessonlist.js";
 import { Run } from "./lessonrun.js";
 import { Live } from "./live.js";
 import { sceneAt } from "./scene.js";
@@ -11,9 +10,6 @@ import { chooseView } from "./views.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./lessonrun.js").Lesson} Lesson */
-
-/** @param {Lesson} lesson */
-const linkOf = (lesson) => `#lesson=${lesson.id}`;
 
 const maxEntriesPerSecond = 8; // above this, a lesson's entries leave the reported logs before it can show them
 
@@ -30,8 +26,7 @@ function begin(app, lesson, displaced = false) {
   const { source } = app;
   const live = source instanceof Live;
   const voters = live ? source.status?.members.filter((/** @type {any} */ m) => m.voter).length : 0;
-  const suits = voters >= lesson.nodes && (source.data || !lesson.data) &&
-    (endpoints.members.size > 0 || !lesson.direct);
+  const suits = voters >= lesson.nodes && (source.data || !lesson.data);
   const real = live && !displaced && source.faults && suits && !lesson.model;
   if (!real) {
     app.model(lesson.nodes);
@@ -72,6 +67,9 @@ export function followLessonLink(app) {
     if (chooseView(app) !== "raft") return; // a look at another view
     memory.lesson.leave();
     memory.linkedLesson = undefined;
+    if (!linked) return;
+    memory.lastLesson = null; // the focus goes to the linked lesson, and not to the list
+    followLessonLink(app);
   } else if (!(source instanceof Live) || source.status) {
     memory.linkedLesson = linked;
     if (linked) begin(app, linked);
@@ -104,7 +102,7 @@ const focus = once((e) => e.focus({ preventScroll: true }));
 function forwardLabel({ lesson, phase, step, trouble, preparing }) {
   if (phase === "runs") return preparing && step > 0 ? "Setting up again…" : "Skip ahead";
   if (phase === "ready") return trouble ? "Try again" : lesson.steps[step].button;
-  if (step === lesson.steps.length - 1) return "Done";
+  if (step === lesson.steps.length - 1) return lessonAfter(lesson) ? "Next lesson" : "Done";
   return lesson.steps[step + 1].button;
 }
 
@@ -117,7 +115,8 @@ function Buttons({ app, run }) {
     else if (replayable) run.play(pause.began, pause.scene.at);
   };
   const forward = (/** @type {MouseEvent} */ e) => {
-    if (e.detail < 2 || !run.running) run.forward(); // a double click does not skip the step that it has started
+    // A double click neither skips the step that it has started, nor starts the lesson that it has opened.
+    if (e.detail < 2 || run.phase === "happened") run.forward();
   };
   return html`<div class="buttons steps">
     <button type="button" class="strong" ref=${focus} aria-describedby="lesson-text" aria-keyshortcuts="ArrowRight" onClick=${forward}>${forwardLabel(run)}</button>

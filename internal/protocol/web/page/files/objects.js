@@ -23,8 +23,7 @@ const types = {
 };
 
 /** @param {{type:string, size:number}} object */
-function amount(object) {
-  const { units } = types[object.type];
+function amount(object, units = types[object.type].units) {
   return units ? `${number(object.size)} ${units[Number(object.size !== 1)]}` : size(object.size);
 }
 
@@ -58,8 +57,8 @@ export function ObjectCard(p) {
   return html`<${Detail} app=${p.app} title=${shown(p.name)} close=${p.close}><${ObjectContent} ...${p} /><//>`;
 }
 
-/** @param {{app:App, db:number, name:string, close:()=>void}} p */
-export function ObjectContent({ app, db, name, close }) {
+/** @param {{app:App, db:number, name:string, units?:[string, string], close:()=>void}} p */
+export function ObjectContent({ app, db, name, units, close }) {
   const path = pathOf("objects", name, `?db=${db}`);
   if (app.memory.object?.path !== path) app.memory.object = { path, offset: 0 };
   /** @type {{offset:number}} */
@@ -76,7 +75,7 @@ export function ObjectContent({ app, db, name, close }) {
     const type = types[object.type];
     const columns = /** @type {("name"|"value")[]} */ (["name", "value"]).filter((column) => type[column]);
     const more = Boolean(type.units) && m.offset + membersShown < object.size;
-    return html`<p class="none">A ${type.title} of ${amount(object)} in database ${db}.</p>
+    return html`<p class="none">A ${type.title} of ${amount(object, units)} in database ${db}.</p>
       ${object.members.length > 0 && html`<table class="list"><thead><tr>${columns.map((column) => html`<th class=${type[column] === "index" ? "index" : ""}>${type[column]}</th>`)}</tr></thead>
         <tbody>${object.members.map((/** @type {any} */ member) => html`<tr>${columns.map((column) => html`<td>${expandable(member[column], member.encoding)}
           ${member.truncated && column === columns.at(-1) && html`<small>Only the first 4 KiB are shown.</small>`}</td>`)}</tr>`)}</tbody></table>`}

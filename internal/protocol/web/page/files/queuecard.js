@@ -1,4 +1,4 @@
-// The card of one queue: its age and length, its items, and the actions on all of them.
+// The card of one queue: its age and length, its jobs, and the actions on all of them.
 import { failure } from "./api.js";
 import { html } from "./html.js";
 import { Dead, Delayed, Items, Leases } from "./jobs.js";
@@ -22,11 +22,11 @@ const parts = [["waiting", "Waiting"], ["reserved", "Reserved"], ["delayed", "De
 export function StackCard({ app, db, name, close }) {
   const { reply, row, exists } = loadQueue(app, { db, name });
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>${loaded(reply, () => html`
-    <p class="none">${row.paused && html`<b class="paused">Paused: workers get no jobs. </b>`}
-      ${row.waiting === 0 ? "No item is waiting." : row.oldest_ms !== undefined && `The oldest item has waited ${timeSpan(row.oldest_ms)}.`}</p>
+    <p class="none">${row.paused && html`<b class="paused">Paused: drystone’s own workers get no jobs, but Redis clients still pop them. </b>`}
+      ${row.waiting === 0 ? "No job is waiting." : row.oldest_ms !== undefined && `The oldest job has waited ${timeSpan(row.oldest_ms)}.`}</p>
     <${LengthChart} queue=${row} />
     ${row.dead !== undefined || !hasQueueDetails(app) ? html`<${Parts} app=${app} row=${row} close=${close} />`
-      : exists && html`<${ObjectContent} app=${app} db=${db} name=${name} close=${close} />`}`)}<//>`;
+      : exists && html`<${ObjectContent} app=${app} db=${db} name=${name} units=${["job", "jobs"]} close=${close} />`}`)}<//>`;
 }
 
 /** @param {{app:App, db:number, name:string, group:string, row?:Queue, close:()=>void}} p */
@@ -58,33 +58,33 @@ function Parts({ app, row, close }) {
 /** @param {{app:App, row:Queue, onDead:boolean, close:()=>void}} p */
 function Actions({ app, row: { name, waiting, reserved = 0, delayed = 0, dead = 0, paused }, onDead, close }) {
   const togglePause = async () => {
-    if (!paused && !(await app.confirm("Pause the queue", html`Workers that reserve from ${shown(name)} will get no jobs until you resume it. Pushes, pops and running jobs go on.`))) return;
+    if (!paused && !(await app.confirm("Pause the queue", html`Workers that reserve from ${shown(name)} will get no jobs until you resume it. Pushes, pops and running jobs go on, so Redis clients such as Celery and BullMQ still take jobs.`))) return;
     const r = await write(app, "POST", pathOf("stacks", name, paused ? "/resume" : "/pause"));
-    app.say(failure(r) || (paused ? "The queue is resumed." : "The queue is paused."));
+    app.say(failure(r) || (paused ? "The queue is resumed." : "The queue is paused, but not for Redis clients."));
   };
   const requeue = async () => {
-    if (!(await app.confirm("Retry all", html`Workers of ${shown(name)} will get ${plural(dead, "dead item")} again.`))) return;
+    if (!(await app.confirm("Retry all", html`Workers of ${shown(name)} will get ${plural(dead, "dead job")} again.`))) return;
     let moved = 0;
     while (moved < dead) {
       const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { count: Math.min(dead - moved, maxRequeued) });
       if (failure(r)) {
-        app.say(`${moved ? `Requeued only ${number(moved)} of ${plural(dead, "item")}. ` : ""}${failure(r)}`);
+        app.say(`${moved ? `Requeued only ${number(moved)} of ${plural(dead, "job")}. ` : ""}${failure(r)}`);
         return;
       }
       if (r.body.moved === 0) break; // another client has taken the rest
       moved += r.body.moved;
     }
-    app.say(`Requeued ${plural(moved, "item")}.`);
+    app.say(`Requeued ${plural(moved, "job")}.`);
   };
   const remove = async () => {
-    const lost = onDead ? plural(dead, "dead item") : `${plural(waiting, "waiting item")}, ${plural(reserved, "reserved item")} and ${plural(delayed, "delayed item")}`;
-    if (!(await app.confirm(onDead ? "Delete the dead items" : "Delete the stack", html`${lost} of ${shown(name)} will be gone for good.`))) return;
+    const lost = onDead ? plural(dead, "dead job") : `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and ${plural(delayed, "delayed job")}`;
+    if (!(await app.confirm(onDead ? "Delete the dead jobs" : "Delete the queue", html`${lost} of ${shown(name)} will be gone for good.`))) return;
     const r = await write(app, "DELETE", pathOf("stacks", onDead ? `${name}.dead` : name));
     app.say(failure(r) || "Deleted.");
     if (!failure(r) && !onDead) close();
   };
   return html`<div class="buttons">
     ${paused !== undefined && html`<button type="button" class=${paused ? "strong" : ""} onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`}
-    ${dead > 0 && html`<button type="button" onClick=${requeue}>Retry all dead items</button>`}
-    ${(!onDead || dead > 0) && html`<button type="button" class="danger" onClick=${remove}>${onDead ? "Delete dead items" : "Delete stack"}</button>`}</div>`;
+    ${dead > 0 && html`<button type="button" onClick=${requeue}>Retry all dead jobs</button>`}
+    ${(!onDead || dead > 0) && html`<button type="button" class="danger" onClick=${remove}>${onDead ? "Delete dead jobs" : "Delete queue"}</button>`}</div>`;
 }

@@ -13,6 +13,10 @@ export const names = (ids) =>
 
 const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
 
+/** Formats how many voters the cluster can lose. @type {(spare:number, degraded:boolean)=>string} */
+const formatTolerance = (spare, degraded) =>
+  `Tolerates ${numbers[spare] || spare} ${degraded ? "more " : ""}${spare === 1 ? "failure" : "failures"}.`;
+
 /**
  * @param {Scene} s
  * @param {boolean} [inLesson] a lesson pauses at one event, and the leader reports its voters' availability a moment later
@@ -40,7 +44,7 @@ export function verdict(s, inLesson = false) {
     const unavailable = inLesson ? [] : answer.filter((id) => s.leader?.state.unavailable?.includes(id));
     if (unavailable.length > 0) {
       const left = spare - unavailable.length;
-      const outlook = left < 0 ? "Writes may have to wait." : left === 0 ? "One more failure stops writes." : `${left} more may fail.`;
+      const outlook = left < 0 ? "Writes may have to wait." : left === 0 ? "One more failure stops writes." : formatTolerance(left, true);
       return { tone: "warn", head, rest: `${all}. But ${names(unavailable)} would not help a write now. ${outlook}` };
     }
     if (spare === 0) {
@@ -48,8 +52,7 @@ export function verdict(s, inLesson = false) {
       const rest = alone ? "It is the only node, so the data is not replicated." : `${count}. One more failure stops writes.`;
       return { tone: "warn", head, rest };
     }
-    const may = `${numbers[spare] || spare} ${all === count ? "more " : ""}may fail`;
-    return { tone: all === count ? "warn" : "good", head, rest: `${all}. ${may[0].toUpperCase()}${may.slice(1)}.` };
+    return { tone: all === count ? "warn" : "good", head, rest: `${all}. ${formatTolerance(spare, all === count)}` };
   }
   if (s.leader) {
     return {
