@@ -8,6 +8,7 @@ type jobLedger struct {
 	mu       sync.Mutex
 	jobs     []jobRecord // by number
 	exits    []int       // by event; the last event is the current one
+	excused  []int       // by event: the exits that a known bug of the library has caused
 	progress jobProgress
 }
 
@@ -22,6 +23,7 @@ type jobProgress struct{ sent, answered, newestRun int }
 // jobCounts is the result of a library in an event.
 type jobCounts struct {
 	acknowledged, failed, ranTwice, exits int
+	excused                               int   // of the exits
 	lost                                  []int // acknowledged, and never ran
 }
 
@@ -29,6 +31,7 @@ func (l *jobLedger) beginEvent() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.exits = append(l.exits, 0)
+	l.excused = append(l.excused, 0)
 }
 
 func (l *jobLedger) newJob() int {
@@ -56,10 +59,13 @@ func (l *jobLedger) record(outcome string, job int) bool {
 	return true
 }
 
-func (l *jobLedger) recordExit() {
+func (l *jobLedger) recordExit(excused bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.exits[len(l.exits)-1]++
+	if excused {
+		l.excused[len(l.excused)-1]++
+	}
 }
 
 func (l *jobLedger) current() jobProgress {
@@ -71,7 +77,7 @@ func (l *jobLedger) current() jobProgress {
 func (l *jobLedger) count(event int) jobCounts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	counts := jobCounts{exits: l.exits[event]}
+	counts := jobCounts{exits: l.exits[event], excused: l.excused[event]}
 	for number, job := range l.jobs {
 		switch {
 		case job.event != event:

@@ -10,10 +10,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/hibiken/asynq"
@@ -179,8 +181,10 @@ func (p jobProgram) start(r *jobTrial, q *jobQueue) {
 	for range p.workers {
 		running.Go(func() { // restarts the worker, as a service manager would
 			q.held.Wait()
-			for runAs("worker", q.hung) {
-				q.recordExit()
+			for start := 0; runAs("worker", q.hung); {
+				text := must(os.ReadFile(log.Name()))
+				q.recordExit(kombuCrash.Match(text[start:]))
+				start = len(text) // a traceback excuses only one exit
 				time.Sleep(time.Second)
 			}
 		})
@@ -194,4 +198,31 @@ func (p jobProgram) start(r *jobTrial, q *jobQueue) {
 			t.Logf("the log of %s ends with:\n%s", q.name, text[max(0, len(text)-4000):])
 		}
 	})
+}
+
+// kombuCrash matches the traceback with which a Celery worker can exit while it reconnects, on
+// redis-server too: https://github.com/celery/kombu/issues/1774.
+var kombuCrash = regexp.MustCompile(
+	`Unrecoverable error: RuntimeError\('Set changed size during iteration'\)(?s:.*)` +
+		`kombu/asynchronous/hub\.py", line \d+, in create_loop\s+for tick_callback in on_tick:`)
+
+func TestOnlyKombuCrashIsExcused(t *testing.T) {
+	const crash = `Unrecoverable error: RuntimeError('Set changed size during iteration')
+Traceback (most recent call last):
+  File "kombu/asynchronous/hub.py", line 310, in create_loop
+    for tick_callback in on_tick:
+RuntimeError: Set changed size during iteration`
+	var ledger jobLedger
+	ledger.beginEvent()
+	for _, log := range []string{
+		crash, "",
+		strings.ReplaceAll(crash, "Unrecoverable error", "pidbox command error"),
+		strings.ReplaceAll(crash, "RuntimeError", "ResponseError"),
+		strings.ReplaceAll(crash, "kombu/asynchronous/hub", "celery/worker/control"),
+	} {
+		ledger.recordExit(kombuCrash.MatchString(log))
+	}
+	if c := ledger.count(0); c.exits != 5 || c.excused != 1 {
+		t.Errorf("%d of %d exits are excused, want 1 of 5", c.excused, c.exits)
+	}
 }

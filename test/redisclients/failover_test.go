@@ -53,6 +53,7 @@ func TestFailover(t *testing.T) {
 	}
 	if trials.Wait(); *fullFailover {
 		printTrials(t, finished)
+		printLeaseSummary(os.Stdout, finished)
 	}
 }
 

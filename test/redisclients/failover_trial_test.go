@@ -113,7 +113,12 @@ func (r *jobTrial) checkPromises() {
 			r.t.Errorf("%s: these jobs were acknowledged and never ran: %v", q.name, jobs)
 		}
 		for i, event := range r.events {
-			if exits := q.count(i).exits; exits > 0 && !event.dropsReplies && !q.hasGroup {
+			c := q.count(i)
+			if c.excused > 0 {
+				r.t.Logf("%s: a known bug of the library ended %d workers in the %s", q.name, c.excused,
+					event.name)
+			}
+			if exits := c.exits - c.excused; exits > 0 && !event.dropsReplies && !q.hasGroup {
 				r.t.Errorf("%s: %d workers exited in the %s", q.name, exits, event.name)
 			}
 		}
