@@ -127,6 +127,9 @@ func (h *server) takeFromShelf() {
 		return
 	}
 	if !r.rolledBack && (r.cluster != "" || h.world.check.known[r.incarnation]) {
+		if x.shelf.record.node != r.node {
+			h.world.operators.removeAbandoned(x.shelf.record)
+		}
 		x.shelf = nil // the new one is a member: the old one is not missed
 		return
 	}

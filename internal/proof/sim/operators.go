@@ -209,6 +209,22 @@ func (o *operators) again() {
 	}
 }
 
+// removeAbandoned removes the member of a directory whose machine an operator has added anew, under
+// another name and ID. That member never returns, and a cluster removes no member by itself.
+func (o *operators) removeAbandoned(r *record) {
+	w := o.world
+	w.always(second, func() {
+		f := w.check.latest()
+		if !members.IsMember(f.Members, uint64(r.node)) || w.check.directory(f, r.node) != r {
+			return
+		}
+		if l := w.leader(); l != nil && w.healing {
+			l.asked(api.AdminRequest{Op: api.AdminRemove, Node: uint64(r.node)}, 1000)
+		}
+		o.removeAbandoned(r)
+	})
+}
+
 // ask puts a request to some node, most often one that is a member.
 func (o *operators) ask(q api.AdminRequest) {
 	w := o.world
