@@ -46,10 +46,13 @@ endif
 
 .PHONY: bench-against
 
-bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 13 minutes; AGAINST=COMMIT PEERS=-help
+bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 16 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node
 	$(GO) build -C bench/dragonboat -o ../out/dragonboat .
 	$(BENCH) $(if $(AGAINST),-against $(OTHER)) $(PEERS)
+
+bench-zones: build bench-against bench/out/etcd bench/out/nats-server ## only the latencies in three simulated zones (Linux, root); AGAINST=COMMIT PEERS='-for 5s'
+	$(BENCH) -rows zones $(if $(AGAINST),-against $(OTHER)) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod
 	$(GO) build -C bench/etcd -o ../out/etcd go.etcd.io/etcd/server/v3
@@ -86,6 +89,6 @@ scale: ## memory, latency and restart time by number of keys and items: VALUES=1
 interference: build ## what mass expiry, delayed items and unrelated watchers cost a node and its writes (Linux); INTERFERENCE='-help'
 	$(BENCH) interference $(INTERFERENCE)
 
-.PHONY: failover housekeeping quota bench bench-peers record replay instructions compare scale interference
+.PHONY: failover housekeeping quota bench bench-peers bench-zones record replay instructions compare scale interference
 
 endif

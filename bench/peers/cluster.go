@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/bench/zones"
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/proof/launch"
@@ -24,12 +25,13 @@ type cluster struct {
 	dir     string
 	timeout time.Duration // of await
 	nodes   []*node       // after findLeader, the leader is the first
+	region  *zones.Region // nil unless the nodes are in simulated zones
 
 	wrapper     []string // a command that runs each node's command
 	clientsWait bool     // Redis clients must send waitCommands after their writes
 }
 
-// node is one process. It listens only on loopback.
+// node is one process. It listens only on loopback, or inside its simulated zone.
 type node struct {
 	*launch.Node
 	control string // the address for RPCs
@@ -130,6 +132,9 @@ func (c *cluster) close() {
 			fmt.Fprintln(os.Stderr, "peers: cannot kill a node:", err)
 		}
 	}
+	if c.region != nil {
+		c.region.Close()
+	}
 	os.RemoveAll(c.dir)
 }
 
@@ -151,10 +156,11 @@ func (c *cluster) spec(callers int) load.Spec {
 
 // call calls a method of library.Node in the node's process.
 func (n *node) call(ctx context.Context, method string, argument, reply any) error {
-	client, err := rpc.Dial("tcp", n.control)
+	conn, err := zones.Dial(ctx, "tcp", n.control)
 	if err != nil {
 		return err
 	}
+	client := rpc.NewClient(conn)
 	defer client.Close()
 	defer context.AfterFunc(ctx, func() { client.Close() })()
 	return client.Call("Node."+method, argument, reply)

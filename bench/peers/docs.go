@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,6 +61,14 @@ func writeDocs(root string, paths []string) error {
 		if all := groups[group]; all != nil {
 			blocks[group] = formatBlock(formatRatios(all), formatCaptions(all))
 		}
+	}
+	if all := groups[zonesGroup]; all != nil {
+		first := all[0].run
+		if slices.ContainsFunc(all, func(c comparison) bool { return c.run.Zones != first.Zones }) {
+			return errors.New("the rows of the zones have different delays: pass runs with the same delays")
+		}
+		blocks[zonesGroup] = formatBlock(zoneTable(all).markdown(), first.describeZones(),
+			formatCaptions(all))
 	}
 	for group, file := range charts {
 		if groups[group] == nil {
@@ -191,6 +200,12 @@ func formatHeadlines(byName map[string]comparison) map[string]string {
 	add := func(name, format string, figures ...any) {
 		end := "<!--_/" + name + "_-->" // takes the place of the block's end on the last line
 		blocks[name] = "\n" + strings.TrimSuffix(wrap(fmt.Sprintf(format, figures...)+end, "  "), end)
+	}
+	write, read := byName["zones/put/all/300"], byName["zones/get/all/2000"]
+	if write.run != nil && read.run != nil {
+		add(zonesGroup, "In three simulated zones, with clients at all nodes, the median put takes "+
+			"%.1f ms (etcd: %.1f ms) and the median linearizable get %.1f ms (etcd: %.1f ms).",
+			write.value, write.theirs, read.value, read.theirs)
 	}
 	if push, get := byName["push/256"], byName["get/256"]; push.run != nil && get.run != nil {
 		add("headline", "With 256 clients and three durable nodes sharing %d cores, it serves %s "+

@@ -92,6 +92,9 @@ func (s *drystoneServer) serve(ctx context.Context, flags ...string) error {
 		if s.resp {
 			command = append(command, "--resp", n.RESP)
 		}
+		if s.region != nil {
+			command = append(command, "--insecure-bind") // only the other zones can reach the address
+		}
 		return command
 	}, func(n *node) bool { return s.leads(ctx, n) })
 }
@@ -182,6 +185,9 @@ type request struct {
 func (s *drystoneServer) connect(ctx context.Context, to *node, operation string, callers int) (
 	[]load.Call, error,
 ) {
+	if s.region != nil {
+		return s.connectClient(ctx, to, operation, callers)
+	}
 	const key = "/v1/kv/" + bench.Number
 	switch operation {
 	case "put":
@@ -205,6 +211,21 @@ func (s *drystoneServer) connect(ctx context.Context, to *node, operation string
 		}}, callers), err
 	}
 	return nil, fmt.Errorf("drystone has no operation %q", operation)
+}
+
+// connectClient returns calls that share a Go client, for the operation "put" or "get".
+func (s *drystoneServer) connectClient(
+	ctx context.Context, to *node, operation string, callers int,
+) ([]load.Call, error) {
+	c, err := s.newClient(ctx, to, client.DefaultTimeout)
+	return slices.Repeat([]load.Call{func(ctx context.Context, key int) (err error) {
+		if operation == "get" {
+			_, err = c.Get(ctx, keyNames[key], client.ReadOptions{})
+		} else {
+			_, err = c.Put(ctx, keyNames[key], value, client.PutOptions{})
+		}
+		return err
+	}}, callers), err
 }
 
 // newClient returns a Go client of one node, which is closed when ctx ends.

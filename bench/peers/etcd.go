@@ -3,13 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/bench/zones"
 )
 
 // etcdConnections is the number of gRPC connections to each node. The callers share them, because
@@ -28,8 +31,13 @@ func measureEtcd(ctx context.Context, t *trial) error {
 	for _, n := range t.nodes {
 		members = append(members, fmt.Sprintf("%d=http://%s", n.ID, n.Peer))
 	}
+	dialer := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		return zones.Dial(ctx, "tcp", address)
+	})
 	connect := func(n *node) error {
-		c, err := etcd.New(etcd.Config{Endpoints: []string{n.HTTP}, Logger: zap.NewNop()})
+		c, err := etcd.New(etcd.Config{
+			Endpoints: []string{n.HTTP}, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{dialer},
+		})
 		if err == nil {
 			s.clients[n] = append(s.clients[n], c)
 			context.AfterFunc(ctx, func() { c.Close() })
@@ -80,11 +88,11 @@ func (s etcdServer) connect(_ context.Context, to *node, operation string, calle
 	for i := range callers {
 		c := s.clients[to][i%etcdConnections]
 		put := func(ctx context.Context, key int) error {
-			_, err := c.Put(ctx, etcdKeys[key], text)
+			_, err := c.Put(ctx, keyNames[key], text)
 			return err
 		}
 		get := func(ctx context.Context, key int) error {
-			_, err := c.Get(ctx, etcdKeys[key])
+			_, err := c.Get(ctx, keyNames[key])
 			return err
 		}
 		switch operation {
@@ -101,8 +109,8 @@ func (s etcdServer) connect(_ context.Context, to *node, operation string, calle
 	return calls, nil
 }
 
-// etcdKeys are formatted once, so that etcd's callers do not pay for it.
-var etcdKeys = func() (keys [load.Keys]string) {
+// keyNames are formatted once, so that the callers do not pay for it.
+var keyNames = func() (keys [load.Keys]string) {
 	for i := range keys {
 		keys[i] = fmt.Sprintf("%08d", i)
 	}

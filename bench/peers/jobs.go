@@ -42,9 +42,13 @@ type openQueue func(ctx context.Context, name string, callers int) (jobQueue, er
 func offerJobs(t *trial, open openQueue) {
 	queues := 0
 	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
-		_, callers := splitWorkload(workload)
 		queues++
-		q, err := open(ctx, fmt.Sprint("jobs", queues), callers)
+		name := fmt.Sprint("jobs", queues)
+		if t.region != nil {
+			return newArrivals(workload).openJobs(ctx, t, open, name)
+		}
+		_, callers := splitWorkload(workload)
+		q, err := open(ctx, name, callers)
 		if err != nil {
 			return nil, err
 		}

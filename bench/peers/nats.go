@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/drystone-store/drystone/bench/zones"
 )
 
 const natsConfig = `server_name: %q
@@ -73,9 +76,16 @@ func measureNATS(ctx context.Context, t *trial) error {
 	return nil
 }
 
+// natsDialer also reaches the nodes in simulated zones.
+type natsDialer struct{}
+
+func (natsDialer) Dial(network, address string) (net.Conn, error) {
+	return zones.Dial(context.Background(), network, address)
+}
+
 // dialNATS returns a connection that is closed when ctx ends.
 func dialNATS(ctx context.Context, n *node) (jetstream.JetStream, error) {
-	conn, err := nats.Connect("nats://"+n.HTTP, nats.NoReconnect())
+	conn, err := nats.Connect("nats://"+n.HTTP, nats.NoReconnect(), nats.SetCustomDialer(natsDialer{}))
 	if err != nil {
 		return nil, err
 	}

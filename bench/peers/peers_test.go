@@ -12,10 +12,12 @@ import (
 
 	"github.com/drystone-store/drystone/bench/library"
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/bench/zones"
 )
 
 func TestMain(m *testing.M) {
 	runIfNode()
+	zones.RunIfRelay()
 	if len(os.Args) > 1 && os.Args[1] == library.Mode {
 		library.Run(os.Args[1:], library.Open)
 	}
@@ -210,6 +212,12 @@ func TestDocs(t *testing.T) {
 	page := read(performancePage)
 	for _, c := range r.comparisons() {
 		cells := strings.Join(c.cells()[2:], " | ")
+		if c.isInZones() {
+			if !strings.Contains(page, c.title+" | drystone") {
+				t.Errorf("the page lacks the row %s", c.name)
+			}
+			continue
+		}
 		if c.group != "nodes" && !strings.Contains(page, c.title+" | "+c.cells()[1]+" | "+cells) &&
 			!strings.Contains(page, "\n|  |  | "+cells) {
 			t.Errorf("the page lacks the row %s", c.name)
@@ -239,9 +247,9 @@ func TestDocs(t *testing.T) {
 	must(separate.save(saved))
 	must(writeDocs(root, []string{saved}))
 	for name, wanted := range map[string][]string{
-		performancePage: {"| etcd put/64 |", "| 7.00 |", "| 9.00 |"},
+		performancePage: {"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |"},
 		benchPage:       {"| 51 ms |  |"},
-		readme:          {"2.0 times etcd's", "9.0 times as many"},
+		readme:          {"2.0 times etcd's", "9.0 times as many", "ms).<!-- /zones"},
 		filepath.Join(picturesDir, charts[peersGroup]):     {"2.0 × etcd"},
 		filepath.Join(picturesDir, charts[librariesGroup]): {"9.0 × dragonboat"},
 	} {

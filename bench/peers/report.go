@@ -39,6 +39,10 @@ func (r *results) print(w io.Writer) {
 		noisy = noisy || r.plan.maxMargin > 0 && c.ratio.margin > r.plan.maxMargin*c.ratio.value
 	}
 	t.print(w)
+	if t := zoneTable(r.comparisons()); len(t) > 1 {
+		t.print(w)
+		fmt.Fprintln(w, r.describeZones())
+	}
 	if noisy {
 		fmt.Fprintf(w, "The machine was too noisy to tell a difference of %.0f %%. "+
 			"Stop other programs, or raise -rounds.\n", 100*r.plan.maxMargin)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/bench/zones"
 )
 
 // results is what one run has measured, and its file's format.
@@ -17,7 +18,8 @@ type results struct {
 	Machine  machine                  `json:"machine"`
 	Rows     []string                 `json:"rows"`
 	Delays   int                      `json:"delays,omitempty"` // see plan
-	Samples  map[series][]load.Sample `json:"samples"`          // by round; see series.beside
+	Zones    zones.Delays             `json:"zones,omitzero"`
+	Samples  map[series][]load.Sample `json:"samples"` // by round; see series.beside
 	Failures []string                 `json:"failures,omitempty"`
 
 	plan plan

@@ -45,6 +45,10 @@ var libraryWorkloads = []string{
 }
 
 var contenders = append([]experiment{
+	inZones("drystone-zones", measureDrystone),
+	inZones("etcd-zones", measureEtcd),
+	inZones("drystone-work-zones", measureDrystoneJobs),
+	inZones("nats-zones", measureNATS),
 	{"drystone", 3, measureDrystone,
 		[]string{"push/1", "get/64", "get/256", "mixed/256", "push/64", "push/256", "client/64"}},
 	{"drystone-tls", 3, measureSecureDrystone, []string{"push/64", "push/256"}},

@@ -45,9 +45,10 @@ var (
 const peersGroup, librariesGroup = "peers", "libraries"
 
 // defaultGroups have the rows that run unless -rows names others.
-var defaultGroups = []string{peersGroup, librariesGroup, jobsGroup, scriptsGroup}
+var defaultGroups = []string{zonesGroup, peersGroup, librariesGroup, jobsGroup, scriptsGroup}
 
 var rows = slices.Concat(
+	inGroup(zonesGroup, zoneRows),
 	inGroup(peersGroup,
 		perCallers(row{
 			name: "push/#", title: "HTTP push, # connections", metric: throughput,

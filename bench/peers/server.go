@@ -15,14 +15,16 @@ import (
 // add an entry to contenders and rows that name the entry.
 type server interface {
 	// connect returns the calls of a number of callers, who send an operation to a node. Every server
-	// has the operations "put", "get" and "mixed". The connections close when ctx ends.
+	// has the operations "put", "get" and "mixed". The connections close when ctx ends. In the
+	// zones, only "put" and "get" are used, and each call must be safe for concurrent use.
 	connect(ctx context.Context, to *node, operation string, callers int) ([]load.Call, error)
 	// warm writes every key, and waits until the work that the nodes do after their start is over.
 	warm(ctx context.Context) error
 	leads(ctx context.Context, n *node) bool
 }
 
-// failover is the name of the workload that kills the leader. All others are OPERATION/CALLERS.
+// failover is the name of the workload that kills the leader. All others are OPERATION/CALLERS,
+// except in the zones (see arrivals).
 const failover = "failover"
 
 // mix returns a call that makes nine reads and a write in turn. Each caller starts at another point
@@ -61,6 +63,9 @@ func measureServer(ctx context.Context, t *trial, s server) error {
 	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
 		if err := t.findLeader(ctx, leads); err != nil {
 			return nil, err
+		}
+		if t.region != nil {
+			return newArrivals(workload).openServer(ctx, t, s)
 		}
 		operation, callers := splitWorkload(workload)
 		calls, err := s.connect(ctx, t.nodes[0], operation, callers)
