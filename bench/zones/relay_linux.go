@@ -132,8 +132,9 @@ func (r *relay) delaySync(listener int32) {
 		return // a signal has interrupted the sync, which will be restarted
 	}
 	r.syncs++
-	_, _ = unix.Pwrite(counterFD, binary.NativeEndian.AppendUint64(nil, r.syncs), 0) // in memory
-	response := struct {                                                             // struct seccomp_notif_resp
+	// The file is in memory, so the write does not fail.
+	_, _ = unix.Pwrite(counterFD, binary.NativeEndian.AppendUint64(nil, r.syncs), 0)
+	response := struct { // struct seccomp_notif_resp
 		id    uint64
 		_     [12]byte
 		flags uint32
