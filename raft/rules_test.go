@@ -199,7 +199,7 @@ func TestDivergencesAreExplained(t *testing.T) {
 		t.Fatal(err)
 	}
 	entries := regexp.MustCompile(`(?m)^## DIFFERS\(([0-9]+)\)`).FindAllSubmatch(text, -1)
-	cited := citedIn(t, "raft")
+	cited := append(citedIn(t, "raft"), citedIn(t, "internal/core/replica")...)
 	for i, e := range entries {
 		n := string(e[1])
 		if n != fmt.Sprint(i+1) {

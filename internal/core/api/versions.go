@@ -224,6 +224,7 @@ const (
 //
 // It changes these encodings:
 //
+//   - ReadAsk: the tagged field Term.
 //   - BatchAsk and BatchMissing: new peer messages.
 //   - Call: {"op":"reach","polls":true}: a leader that waits to stop repeats this to each voter,
 //     which sends {"op":"reach"} to the others, and replies with those that have answered, as
@@ -232,6 +233,7 @@ const (
 //   - Hello: the fields Pair and Routes. They leave nothing behind, so two nodes use them as soon
 //     as both support this version, also under a hold.
 const (
+	AskTermsSince        = 9 // a follower's question for a read index confirms its leader
 	BatchAsksSince       = 9 // a follower resends a batch only if its leader lacks it
 	EntryConnectionSince = 9 // entries and batches have a connection of their own
 	HolderAgesSince      = 9 // the list of members says for how long the leader has known each

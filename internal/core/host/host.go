@@ -243,6 +243,11 @@ func (h *Host) receive(p *Received) {
 			if h.mayStep(&before, m.Raft) {
 				h.replica.Engine().Step(*m.Raft)
 			}
+		case api.ReadAsk:
+			if !counts {
+				peer.Term = 0 // the term would confirm this leader, like a reply
+			}
+			h.replica.Receive(p.From, peer)
 		case api.Call:
 			h.onCall(p.From, peer)
 		case api.CallReply:

@@ -66,6 +66,7 @@ func (r *Replica) Ready() (Effects, bool) {
 		r.sendForwards()
 	}
 	r.askReads()
+	r.beginReadRound()
 	if r.deferring != r.defersCommit() {
 		r.deferring = !r.deferring
 		r.engine.DeferCommit(r.deferring)

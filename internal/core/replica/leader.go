@@ -57,6 +57,7 @@ func (r *Replica) onCommit(commit raft.Index) {
 	count, requests := 0, 0
 	for ; count < len(l.flights) && l.flights[count].index <= commit; count++ {
 		requests += l.flights[count].requests
+		r.sample(&r.pace.writes, l.flights[count].proposedAt)
 	}
 	if count > 0 {
 		l.flights = slices.Delete(l.flights, 0, count)
@@ -78,7 +79,9 @@ func (r *Replica) nextEntryAt() uint64 {
 	if bytes >= r.config.MaxEntryBytes || max(r.space.own, r.space.cluster) != api.SpaceEnough {
 		return never
 	}
-	return r.pace.nextAt(len(flights), flights[len(flights)-1].proposedAt)
+	last := &flights[len(flights)-1]
+	mayOverlap := r.status.Durable >= last.index && !r.gathersRequests()
+	return r.pace.nextAt(len(flights), last.proposedAt, mayOverlap)
 }
 
 // peer is what a node has reported to its leader. Without a report, it has enough space.
@@ -194,6 +197,7 @@ func (r *Replica) takeOwn() {
 // wait for more requests (linger.go) allow it.
 func (r *Replica) propose() {
 	l := r.lead
+	l.linger.countEarlier(r.origin.unsent.len())
 	if !r.leads() || r.now < r.nextEntryAt() || l.stalled || r.missingRequests() > 0 {
 		return
 	}
@@ -277,7 +281,7 @@ func (r *Replica) propose() {
 		r.markSent(b, requests)
 	}
 	l.flights = append(l.flights, f)
-	r.endLinger()
+	r.endLinger(requests)
 }
 
 // admitted is the log time at which a batch was encoded, as far as this leader can tell.

@@ -11,30 +11,14 @@ import "cmp"
 //
 // The next round of linearizable reads waits likewise, on any node.
 //
-// A lone client never waits for others, and followers learn of an isolated write at once.
+// A lone client never waits for others, nor do independent clients (gathering.go). Followers learn
+// of an isolated write at once.
 
 const (
 	lingerMs = 2
-	// minGathered is the smallest number of requests that an entry waits for. With fewer, an entry
-	// saves too little to risk a delay of lingerMs.
-	minGathered = 8
 	// maxHeld is the most requests or reads that may queue up before the replica sees them.
 	maxHeld = 4096
 )
-
-// gathering is a wait for the clients that have just been answered.
-type gathering struct {
-	until    uint64 // monotonic ms
-	expected int    // the number of requests that were in progress
-}
-
-// missing returns how many more requests to wait for, if so many have arrived.
-func (g *gathering) missing(now uint64, arrived int) int {
-	if now >= g.until || g.expected < minGathered {
-		return 0
-	}
-	return max(0, min(g.expected, maxHeld)-arrived)
-}
 
 // linger is a leader's state between a commit and its next entry.
 type linger struct {
@@ -45,14 +29,24 @@ type linger struct {
 
 // beginLinger is called when entries have been committed, with so many of this node's requests.
 func (r *Replica) beginLinger(committed int) {
-	l := &r.lead.linger
-	l.until, l.expected = r.now+lingerMs, committed+r.origin.unsent.len()
+	r.lead.linger.begin(r.now, committed+r.origin.unsent.len())
 }
 
-// endLinger is called when an entry has been proposed.
-func (r *Replica) endLinger() {
+// endLinger is called when an entry has been proposed, with so many of this node's requests.
+func (r *Replica) endLinger(proposed int) {
 	l := &r.lead.linger
-	l.busy, l.until = l.until != 0 && r.now < l.until+lingerMs, 0
+	l.busy = len(r.lead.flights) > 1 || l.until != 0 && r.now < l.until+lingerMs
+	l.end(r.now, proposed+r.origin.unsent.len(), &r.pace.writes)
+}
+
+// gathersRequests reports whether the requests in progress should come together in one entry.
+func (r *Replica) gathersRequests() bool {
+	l := r.lead
+	requests := r.origin.unsent.len()
+	for i := range l.flights {
+		requests += l.flights[i].requests
+	}
+	return len(l.queue) == 0 && l.linger.isWorthwhile(r.now, requests, &r.pace.writes)
 }
 
 func (r *Replica) lingers() bool {
@@ -65,12 +59,12 @@ func (r *Replica) missingRequests() int {
 	if !r.lingers() || len(r.lead.queue) > 0 || r.inflightBytes >= r.maxBatchBytes() {
 		return 0
 	}
-	return r.lead.linger.missing(r.now, r.origin.unsent.len())
+	return r.lead.linger.missing(r.now, r.origin.unsent.len(), &r.pace.writes)
 }
 
 // missingReads returns how many more reads the next round waits for.
 func (r *Replica) missingReads() int {
-	return r.reads.gathering.missing(r.now, len(r.reads.waiting))
+	return r.reads.gathering.missing(r.now, len(r.reads.waiting), &r.pace.reads)
 }
 
 // defersCommit reports whether the followers can wait for the commit index. A follower with

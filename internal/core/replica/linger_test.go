@@ -137,3 +137,29 @@ func TestLingerGathersReads(t *testing.T) {
 		t.Errorf("the read took %d ms", o.ret-o.inv)
 	}
 }
+
+// TestLingerResumesForReturningClients: on a slow disk, two groups that take turns would each need
+// twice as long as one group.
+func TestLingerResumesForReturningClients(t *testing.T) {
+	w, l := zones(t, 8)
+	w.randomLoad(func() *op { return w.submit(l, 5000) })
+	const clients, rounds = 30, 120
+	writes := w.loopClients(l, clients, clients*rounds)
+	for _, o := range writes[clients*(rounds-20) : clients*(rounds-2)] {
+		if ms := o.ret - o.inv; ms > 10 {
+			t.Fatalf("a write took %d ms, more than one commit", ms)
+		}
+	}
+}
+
+func TestLingerSparesIndependentReaders(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	ms := w.randomLoad(func() *op {
+		o := w.read(l, api.ReadOptions{}, 1000)
+		l.pump()
+		return o
+	})
+	if ms > 2.75 {
+		t.Errorf("the mean read took %.2f ms, with a round trip of 2 ms", ms)
+	}
+}

@@ -458,6 +458,7 @@ func TestGhost(t *testing.T) {
 			Command: api.EncodeSettings(nil, api.SettingsChange{IfUnset: true})}}})
 	l.receive(n.id, api.Forward{Batch: batch})
 	w.run(700)
+	n.replica.pace = pace{} // so that the fifth write stays unsent
 	sent := w.submit(n, 1000)
 	waits := []*op{w.submit(n, 1000), w.submit(n, 1000), w.submit(n, 1000), w.submit(n, 1000)}
 	w.until(100, "the end", n.replica.Fenced)

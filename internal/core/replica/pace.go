@@ -1,58 +1,88 @@
 package replica
 
-// On a fast network a leader has one entry in flight, and all requests that arrive meanwhile share
-// the next one. On a slow network that wait would add most of a round trip to each write. So the
-// number of entries in flight, the window, grows with the round trip, and the entries are spread
-// evenly over it. Sent as soon as possible, they would all leave at its start, and later requests
-// would wait as long as before. A follower's batches are paced in the same way.
+// A leader usually has one entry in flight, and all requests that arrive meanwhile share the next
+// one. That saves CPU time and syncs, but it adds half a commit to each write. So a leader overlaps
+// its entries while the cluster is only waiting: a typical commit takes little longer than the
+// shortest recent one, which has waited for the network and the disks, and hardly for a CPU.
 //
-// Only the network's delay counts. If the disk or the CPU makes commits slow, more entries would
-// only add to its work. So the round trip is that of the rounds of reads (reads.go), which wait for
-// no disk, and the shortest recent one counts, which has waited least for a CPU.
+// The next entry then leaves once the leader's own disk has the last one. An earlier entry would
+// only queue at the disks. Entries do not overlap while the leader gathers callers that return
+// after each reply (linger.go), because one shared entry serves those callers sooner.
+//
+// On a slow network, entries always overlap. Its round trip is that of the rounds of reads
+// (reads.go), which wait for no disk.
+//
+// The entries in flight, the window, are spread evenly over the delay. Sent as soon as possible,
+// they would all leave at its start, and later requests would wait as long as before. A follower's
+// batches are paced in the same way.
 
 const (
-	// minSpacingMs is the shortest time between two entries in flight. With less, another entry
-	// costs more than it saves.
+	// minSpacingMs is the shortest time between two entries in flight, unless the cluster is only
+	// waiting. With less, another entry costs more than it saves.
 	minSpacingMs = 4
 	// maxWindow bounds the window. With it, a request waits for a sixteenth of a round trip on
 	// average.
 	maxWindow = 8
-	// periodRetries is the length of a period of samples, in RetryMs. Each node takes at least one
-	// sample in RetryMs.
+	// periodRetries is the length of a period of samples, in RetryMs. Each node measures at least one
+	// round of reads in RetryMs.
 	periodRetries = 8
+	// typicalSamples is about the number of samples that a typical duration averages.
+	typicalSamples = 16
 )
 
-// pace estimates the round trip from this node to a majority, by way of the leader.
+// pace holds a node's measurements of its route.
 type pace struct {
-	// The shortest samples of this period and of the one before, in ms. So the estimate falls at
-	// once, and rises only after a whole period of longer samples.
+	reads  latency // of a round of reads
+	writes latency // from a leader's entry to its commit, or from a follower's batch to its result
+}
+
+// latency summarizes recent durations, in ms.
+type latency struct {
+	// The shortest samples of this period and of the one before. So their minimum falls at once, and
+	// rises only after a whole period of longer samples.
 	current, previous uint64
 	periodEnds        uint64 // monotonic ms; 0: there is no sample yet
+
+	typicalSum uint64 // typicalSamples times the moving average
 }
 
-// sampleRoundTrip records the duration of a round of reads that has just ended.
-func (r *Replica) sampleRoundTrip(askedAt uint64) {
-	p, ms := &r.pace, r.now-askedAt
-	if p.periodEnds == 0 {
-		p.current = ms
+// sample records a duration that has just ended.
+func (r *Replica) sample(l *latency, beganAt uint64) {
+	ms := r.now - beganAt
+	if l.periodEnds == 0 {
+		l.current = ms
+		l.typicalSum = typicalSamples * ms
 	}
-	if r.now >= p.periodEnds {
-		p.previous, p.current = p.current, ms
-		p.periodEnds = r.now + periodRetries*r.config.RetryMs
+	if r.now >= l.periodEnds {
+		l.previous = l.current
+		l.current = ms
+		l.periodEnds = r.now + periodRetries*r.config.RetryMs
 	}
-	p.current = min(p.current, ms)
+	l.current = min(l.current, ms)
+	l.typicalSum = l.typicalSum - l.typicalSum/typicalSamples + ms
 }
 
-// nextAt returns when another message may leave, if so many are in flight and the last one left at
-// lastAt. It returns never if the window is full.
-func (p *pace) nextAt(inFlight int, lastAt uint64) uint64 {
-	roundTrip := min(p.current, p.previous)
-	window := min(roundTrip/minSpacingMs, maxWindow)
-	switch {
-	case inFlight <= 0:
-		return 0
-	case uint64(inFlight) >= window:
+func (l *latency) shortest() uint64 { return min(l.current, l.previous) }
+
+// isOnlyWaiting reports whether two thirds of a typical duration are a delay that even the shortest
+// one had. The clock counts whole ms, so that delay is up to a ms above its sample.
+func (l *latency) isOnlyWaiting() bool {
+	return l.shortest() > 0 && 2*l.typicalSum <= 3*typicalSamples*(l.shortest()+1)
+}
+
+// nextAt returns when another entry or batch may leave, if so many are in flight and the last one
+// left at lastAt. It returns never if the window is full. mayOverlap is false if the caller has a
+// reason to wait, even though the cluster is only waiting.
+func (p *pace) nextAt(inFlight int, lastAt uint64, mayOverlap bool) uint64 {
+	delay := p.reads.shortest()
+	window := delay / minSpacingMs
+	if mayOverlap && p.writes.isOnlyWaiting() {
+		delay = p.writes.shortest() + 1
+		window = delay
+	}
+	window = min(window, maxWindow)
+	if uint64(inFlight) >= window {
 		return never
 	}
-	return lastAt + (roundTrip+window-1)/window
+	return lastAt + (delay+window-1)/window
 }

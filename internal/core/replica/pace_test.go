@@ -77,12 +77,42 @@ func TestPaceNeedsNoOtherEvent(t *testing.T) {
 	}
 }
 
-func TestPaceIgnoresASlowDisk(t *testing.T) {
-	w, l := quiet(t, defaults(3, 1))
-	w.o.diskMin, w.o.diskMax = 50, 50
-	for range 3 {
-		if _, flights := w.steadyWrites(l); flights != 1 {
-			t.Fatalf("%d entries were in flight", flights)
+// zones returns a world whose commits wait for a round trip of 2 ms and for a sync, and its leader.
+func zones(t *testing.T, syncMs uint64) (*world, *node) {
+	o := defaults(3, 1)
+	o.diskMin = syncMs
+	return quiet(t, o)
+}
+
+// randomLoad starts operations at random, two in a ms on average, for three seconds. It returns
+// their mean latency in ms.
+func (w *world) randomLoad(start func() *op) float64 {
+	var ops []*op
+	for range 6000 {
+		w.at(w.between(0, 2999), func() { ops = append(ops, start()) })
+	}
+	w.run(3500)
+	total := uint64(0)
+	for _, o := range ops {
+		w.expect(o, api.Applied, "")
+		total += o.ret - o.inv
+	}
+	return float64(total) / float64(len(ops))
+}
+
+// TestPaceOverlapsWhileTheClusterWaits: a write waits for half a sync on average, and neither for
+// the commit before it nor for other callers.
+func TestPaceOverlapsWhileTheClusterWaits(t *testing.T) {
+	for _, syncMs := range []uint64{2, 8} {
+		w, l := zones(t, syncMs)
+		w.spy = func() {
+			if len(l.writes) > 1 {
+				t.Fatalf("%d entries queue at the leader's disk", len(l.writes))
+			}
+		}
+		ms := w.randomLoad(func() *op { return w.submit(l, 5000) })
+		if limit := 2 + 1.5*float64(syncMs); ms > limit {
+			t.Errorf("with syncs of %d ms, the mean write took %.2f ms, above %.1f", syncMs, ms, limit)
 		}
 	}
 }
@@ -91,11 +121,17 @@ func TestPaceIgnoresASlowDisk(t *testing.T) {
 func TestPaceIgnoresQueueing(t *testing.T) {
 	w, l := quiet(t, defaults(3, 1))
 	for range 3 {
-		w.at(1500, func() { w.o.netMin, w.o.netMax = 1, 1 })
-		w.o.netMin, w.o.netMax = 20, 20
-		if _, flights := w.steadyWrites(l); flights != 1 {
-			t.Fatalf("%d entries were in flight", flights)
+		w.o.netMin = 20
+		for ms := 0; ms < 1500; ms += 3 {
+			w.submit(l, 5000)
+			w.run(3)
+			// The first two commits show that the cluster is busy.
+			if flights := len(l.replica.lead.flights); ms > 120 && flights > 1 {
+				t.Fatalf("%d entries are in flight after %d ms", flights, ms)
+			}
 		}
+		w.o.netMin = 1
+		w.steadyWrites(l)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/raft"
 )
 
 // reads are this node's own. Linearizable ones wait for a round: the leader names its commitIndex
@@ -49,20 +48,6 @@ type reader struct {
 }
 
 func (q *reads) len() int { return len(q.waiting) + len(q.round.readers) + len(q.granted) }
-
-// ask is somebody's wish for a read index.
-type ask struct {
-	from raft.NodeID
-	id   uint64 // theirs
-}
-
-// readRound is a question under way in a leader's engine, for everybody who had asked.
-type readRound struct {
-	id      uint64 // ours; 0: none
-	asks    []ask
-	askedAt uint64
-	flight  raft.Index // of the newest entry in flight when it began; 0: none
-}
 
 // Read hands in a read. It comes out in Effects.Queries once it may run, or in Effects.ReadAnswers,
 // within timeoutMs; 0 waits for ever. A stale read waits for a round only if the state is too old.
@@ -109,7 +94,9 @@ func (r *Replica) nextReadID() uint64 {
 // askReads begins a round for what waits, or begins it anew after a no or a change of leader.
 func (r *Replica) askReads() {
 	q := &r.reads
+	q.gathering.countEarlier(len(q.waiting))
 	if len(q.round.readers) == 0 && len(q.waiting) > 0 && r.missingReads() == 0 {
+		q.gathering.end(r.now, len(q.waiting), &r.pace.reads)
 		q.round.readers, q.waiting = q.waiting, q.round.readers[:0]
 		q.round.id = 0 // of one for nobody, which is older than they are
 	}
@@ -121,75 +108,18 @@ func (r *Replica) askReads() {
 		if r.route.leader == r.config.ID {
 			r.onReadAsk(r.config.ID, api.ReadAsk{ID: q.round.id})
 		} else {
-			r.send(r.route.leader, api.ReadAsk{ID: q.round.id, Space: r.space.own, LagMs: r.reportedLag()})
+			r.send(r.route.leader, r.newReadAsk(q.round.id))
 		}
-	}
-	l := r.lead
-	if !r.leads() || l.round.id != 0 || len(l.asks) == 0 || r.awaitsClocks() {
-		return
-	}
-	id := r.nextReadID()
-	r.touched = true
-	if r.engine.Read(id) == nil {
-		l.round = readRound{id: id, asks: l.asks, askedAt: r.now, flight: l.flightIndex()}
-		l.asks = nil
 	}
 }
 
-// onReadAsk joins the next round of this leader. Of one node only the latest question counts.
-func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
-	r.observe()
-	id, l := m.ID, r.lead
-	if l == nil {
-		r.send(from, api.ReadAnswer{ID: id})
-		return
+// newReadAsk returns a follower's question for a round whose reads have all begun.
+func (r *Replica) newReadAsk(id uint64) api.ReadAsk {
+	m := api.ReadAsk{ID: id, Space: r.space.own, LagMs: r.reportedLag()}
+	if r.version >= api.AskTermsSince {
+		m.Term = uint64(r.route.term)
 	}
-	if from != r.config.ID {
-		l.linger.peerAskedAt = r.now
-		p := l.peers[from]
-		l.restamp = l.restamp || p.boot != id>>32
-		p.boot, p.space, p.lagMs, p.reportedAt = id>>32, m.Space, m.LagMs, r.now
-		p.hasReported = true
-		p.sharedLagMs = r.sharedLag(p)
-		l.peers[from] = p
-		r.touched = true
-	}
-	at := slices.IndexFunc(l.asks, func(a ask) bool { return a.from == from })
-	switch {
-	case at < 0:
-		l.asks = append(l.asks, ask{from: from, id: id})
-	case l.asks[at].id < id:
-		l.asks[at].id = id
-	}
-}
-
-// onReadGrants answers everybody whose round is confirmed.
-func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
-	for _, g := range grants {
-		l := r.lead
-		if l == nil || g.ID != l.round.id {
-			continue // of a past leadership, or of a round begun anew
-		}
-		// An entry may have been committed since the round began, and be in neither index.
-		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex())
-		r.sampleRoundTrip(l.round.askedAt)
-		l.round = readRound{}
-		for _, a := range asks {
-			m := api.ReadAnswer{
-				ID: a.id, Index: uint64(g.Index), Flight: uint64(flight), Clock: r.now, OK: true,
-				Space: r.space.cluster,
-			}
-			if r.version >= api.TimedReadsSince {
-				m.LogTime = r.clock.read(r.now)
-				m.Calendar = r.pendingCorrection(m.LogTime)
-			}
-			if a.from == r.config.ID {
-				r.onReadAnswer(m)
-			} else {
-				r.send(a.from, m)
-			}
-		}
-	}
+	return m
 }
 
 // onReadAnswer ends this node's round, if it is the answer to that.
@@ -207,7 +137,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 		return
 	}
 	if r.lead == nil {
-		r.sampleRoundTrip(round.askedAt)
+		r.sample(&r.pace.reads, round.askedAt)
 	}
 	r.learnSpace(m.Space)
 	r.reads.servesTo = r.now + 3*r.config.RetryMs // a round begins every RetryMs
@@ -225,7 +155,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 		r.reads.granted = append(r.reads.granted, rd)
 	}
 	if n := len(round.readers); n > 0 {
-		r.reads.gathering = gathering{until: r.now + lingerMs, expected: n + len(r.reads.waiting)}
+		r.reads.gathering.begin(r.now, n+len(r.reads.waiting))
 	}
 	clear(round.readers)
 	round.readers = round.readers[:0]

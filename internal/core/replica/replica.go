@@ -3,10 +3,11 @@
 // A request enters at any node with Submit and waits there. Each node sends its requests to the
 // leader in one stream of numbered batches (origin.go), which package statemachine applies strictly
 // in order and once. The leader packs what arrives into entries (leader.go, linger.go), of which
-// one is in flight, or several on a slow network (pace.go). Answers come from the node's own apply
-// stream, never from the leader: the result came out, or the deadline passed (deadline.go). Reads
-// ask the leader for an index and wait until it is applied (reads.go). A node that is slow to apply
-// the log avoids the leadership (lag.go). The log's wall clock follows a majority (wallclock.go).
+// one is in flight, or several while the cluster is only waiting (pace.go). Answers come from the
+// node's own apply stream, never from the leader: the result came out, or the deadline passed
+// (deadline.go). Reads ask the leader for an index (readindex.go), and wait until it is applied
+// (reads.go). A node that is slow to apply the log avoids the leadership (lag.go). The log's wall
+// clock follows a majority (wallclock.go).
 //
 // # Where to look
 //

@@ -55,7 +55,7 @@ func (c *cursor) skipTagged() {
 
 // space reads the tagged fields of a body that may have a tagSpace, to its end. It also returns the
 // fields that are a u64, by tag.
-func (c *cursor) space() (space api.Space, numbers [tagCalendar + 1]uint64) {
+func (c *cursor) space() (space api.Space, numbers [tagAskTerm + 1]uint64) {
 	var last uint8
 	for {
 		tag, value, ok := c.tagged(&last)

@@ -31,7 +31,7 @@
 //   - 16 Forward: u64 EncodedAt, bytes Batch.
 //   - 17 Refusal: u64 Boot, u64 Number, u64 Leader, bytes Code.
 //   - 18 ReadAsk: u64 ID; tagged: 1 Space of the node, 3 LagMs of its applier (u64; from cluster
-//     version 5 on).
+//     version 5 on), 5 Term of the node (u64; from cluster version 9 on).
 //   - 19 ReadAnswer: u64 ID, u64 Index, u64 Flight, u64 Clock, flags: 1 OK; tagged: 1 Space of a
 //     majority, 2 LogTime, 4 Calendar: a correction of the wall clock that the log lacks, from
 //     cluster version 6 on (u64 each).

@@ -71,6 +71,7 @@ func encodePeer(dst []byte, m api.PeerMessage) []byte {
 		dst = append(dst, Version, kindReadAsk)
 		dst = appendU64(dst, m.ID)
 		dst = appendTaggedNumber(appendSpace(dst, m.Space), tagLag, m.LagMs)
+		dst = appendTaggedNumber(dst, tagAskTerm, m.Term)
 	case api.ReadAnswer:
 		dst = append(dst, Version, kindReadAnswer)
 		dst = appendU64(dst, m.ID)
@@ -118,7 +119,9 @@ func (c *cursor) peer(kind uint8) (Message, error) {
 	case kindReadAsk:
 		a := api.ReadAsk{ID: c.Uint64()}
 		space, numbers := c.space()
-		a.Space, a.LagMs = space, numbers[tagLag]
+		a.Space = space
+		a.LagMs = numbers[tagLag]
+		a.Term = numbers[tagAskTerm]
 		m = a
 	case kindReadAnswer:
 		a := api.ReadAnswer{

@@ -54,6 +54,7 @@ func samples() []Message {
 		api.ReadAsk{ID: 26},
 		api.ReadAsk{ID: 26, Space: api.SpaceNone},
 		api.ReadAsk{ID: 26, LagMs: 27},
+		api.ReadAsk{ID: 26, Term: 28},
 		api.ReadAnswer{ID: 27, Index: 28, Flight: 32, Clock: 33, OK: true},
 		api.ReadAnswer{ID: 29},
 		api.ReadAnswer{ID: 29, Calendar: 39},

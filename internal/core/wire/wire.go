@@ -61,6 +61,7 @@ const (
 	tagLogTime  = 2 // ReadAnswer: a u64 other than 0
 	tagLag      = 3 // ReadAsk: a u64 other than 0
 	tagCalendar = 4 // ReadAnswer: a u64 other than 0
+	tagAskTerm  = 5 // ReadAsk: a u64 other than 0
 )
 
 // The bits of a flags byte. Others are refused: a later version adds tagged fields instead.

@@ -1,0 +1,118 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// The leader's side of linearizable reads. It answers each node's question with its commit index,
+// once a majority has confirmed that it still leads (thesis §6.4). reads.go has the asker's side.
+
+// ask is a node's question for a read index.
+type ask struct {
+	from raft.NodeID
+	id   uint64 // theirs
+}
+
+// readRound is a question under way in a leader's engine, for everybody who had asked.
+type readRound struct {
+	id      uint64 // ours; 0: none
+	asks    []ask
+	askedAt uint64
+	flight  raft.Index // of the newest entry in flight when it began; 0: none
+}
+
+// servesReads reports whether this node leads, and knows the commit index and the cluster's time.
+func (r *Replica) servesReads() bool { return r.leads() && !r.awaitsClocks() }
+
+// beginReadRound asks the engine to confirm the leadership, for all questions that wait.
+func (r *Replica) beginReadRound() {
+	l := r.lead
+	if !r.servesReads() || l.round.id != 0 || len(l.asks) == 0 {
+		return
+	}
+	id := r.nextReadID()
+	r.touched = true
+	if r.engine.Read(id) == nil {
+		l.round = readRound{id: id, asks: l.asks, askedAt: r.now, flight: l.flightIndex()}
+		l.asks = nil
+	}
+}
+
+// onReadAsk answers a question at once, or adds it to the next round of this leader. Of one node
+// only the latest question counts.
+func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
+	r.observe()
+	id, l := m.ID, r.lead
+	if l == nil {
+		r.send(from, api.ReadAnswer{ID: id})
+		return
+	}
+	if from != r.config.ID {
+		l.linger.peerAskedAt = r.now
+		p := l.peers[from]
+		l.restamp = l.restamp || p.boot != id>>32
+		p.boot, p.space, p.lagMs, p.reportedAt = id>>32, m.Space, m.LagMs, r.now
+		p.hasReported = true
+		p.sharedLagMs = r.sharedLag(p)
+		l.peers[from] = p
+		r.touched = true
+	}
+	if r.isConfirmedByAsker(from, raft.Term(m.Term)) {
+		r.observe() // the answer has the cluster's space, which the report may have changed
+		r.answerAsk(ask{from: from, id: id}, r.status.Commit, l.flightIndex())
+		return
+	}
+	at := slices.IndexFunc(l.asks, func(a ask) bool { return a.from == from })
+	switch {
+	case at < 0:
+		l.asks = append(l.asks, ask{from: from, id: id})
+	case l.asks[at].id < id:
+		l.asks[at].id = id
+	}
+}
+
+// isConfirmedByAsker reports whether a question itself shows that no later leader was elected
+// before the asker's reads began. It shows nothing about the reads of any other node.
+//
+// DIFFERS(13): thesis §6.4 confirms every read with a round of heartbeats.
+func (r *Replica) isConfirmedByAsker(asker raft.NodeID, term raft.Term) bool {
+	isOfTheTwo := func(id raft.NodeID) bool { return id == r.config.ID || id == asker }
+	return term == r.lead.term && r.servesReads() && r.status.Members.Quorum(isOfTheTwo)
+}
+
+// onReadGrants answers everybody whose round is confirmed.
+func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
+	for _, g := range grants {
+		l := r.lead
+		if l == nil || g.ID != l.round.id {
+			continue // of a past leadership, or of a round begun anew
+		}
+		// An entry may have been committed since the round began, and be in neither index.
+		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex())
+		r.sample(&r.pace.reads, l.round.askedAt)
+		l.round = readRound{}
+		for _, a := range asks {
+			r.answerAsk(a, g.Index, flight)
+		}
+	}
+}
+
+// answerAsk sends a confirmed read index, and the index of the newest entry in flight.
+func (r *Replica) answerAsk(a ask, index, flight raft.Index) {
+	m := api.ReadAnswer{
+		ID: a.id, Index: uint64(index), Flight: uint64(flight), Clock: r.now, OK: true,
+		Space: r.space.cluster,
+	}
+	if r.version >= api.TimedReadsSince {
+		m.LogTime = r.clock.read(r.now)
+		m.Calendar = r.pendingCorrection(m.LogTime)
+	}
+	if a.from == r.config.ID {
+		r.onReadAnswer(m)
+	} else {
+		r.send(a.from, m)
+	}
+}

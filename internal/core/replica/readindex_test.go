@@ -1,0 +1,74 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/raft"
+)
+
+func TestReadIndexRoundTripsAtAFollower(t *testing.T) {
+	for _, c := range []struct {
+		nodes               int
+		version, roundTrips uint64
+	}{
+		{3, api.AskTermsSince, 1},
+		{3, api.AskTermsSince - 1, 2},
+		{4, api.AskTermsSince, 2},
+		{5, api.AskTermsSince, 2},
+	} {
+		w, _ := clockWorld(t, c.nodes, c.version)
+		w.run(1050)
+		follower := w.follower()
+		read := w.read(follower, api.ReadOptions{}, 1000)
+		follower.pump()
+		w.until(1000, "the read", read.done)
+		if ms := read.ret - read.inv; ms != 2*w.o.netMax*c.roundTrips {
+			t.Errorf("%+v: the read took %d ms", c, ms)
+		}
+	}
+}
+
+// answersAtOnce reports whether a leader answers a question without a round.
+func answersAtOnce(l *node, from raft.NodeID, term raft.Term) bool {
+	l.replica.out = Effects{}
+	l.replica.Receive(from, api.ReadAsk{ID: 7, Term: uint64(term)})
+	return slices.ContainsFunc(l.replica.out.Forward, func(m Outgoing) bool {
+		answer, _ := m.Body.(api.ReadAnswer)
+		return answer.OK
+	})
+}
+
+func TestReadIndexNeedsTheTermAndTheClocks(t *testing.T) {
+	w, _ := clockWorld(t, 3, api.AskTermsSince)
+	w.run(1000)
+	l, asker := w.leader(), w.follower().id
+	term := l.replica.lead.term
+	for _, asked := range []raft.Term{0, term - 1, term, term + 1} {
+		if got := answersAtOnce(l, asker, asked); got != (asked == term) {
+			t.Errorf("the leader of term %d answers term %d at once: %t", term, asked, got)
+		}
+	}
+	l.replica.lead.clocks.ready = false
+	if answersAtOnce(l, asker, term) {
+		t.Error("the leader answers before it has polled the clocks")
+	}
+}
+
+// TestReadIndexConfirmsOnlyTheAsker: a question may be older than the leader's own reads.
+func TestReadIndexConfirmsOnlyTheAsker(t *testing.T) {
+	w, _ := clockWorld(t, 3, api.AskTermsSince)
+	w.run(1000)
+	l, asker := w.leader(), w.follower().id
+	w.isolate(l.id, true)
+	read := w.read(l, api.ReadOptions{}, 1000)
+	l.pump()
+	if !answersAtOnce(l, asker, l.replica.lead.term) {
+		t.Fatal("the question was not answered")
+	}
+	w.run(100)
+	if read.done() {
+		t.Error("a follower's question has confirmed a read at the leader")
+	}
+}
