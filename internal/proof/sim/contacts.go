@@ -180,8 +180,9 @@ func (h *server) connect(p *contact) {
 				again(refusedPause, r.Hello)
 				return
 			}
-			// The nodes of a scenario have one connection, so that its messages arrive as it tells them.
-			c.hasEntries = wire.HaveEntryConnection(c.hello, r.Hello) && w.story == nil
+			// Most scenarios have one connection, so that their messages arrive in the order of the steps.
+			c.hasEntries = wire.HaveEntryConnection(c.hello, r.Hello) &&
+				(w.story == nil || w.story.isUpgraded)
 			boot := h.boot
 			h.meets(p, &p.out, c, r.Hello)
 			if h.boot == boot {

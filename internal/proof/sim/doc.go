@@ -43,7 +43,7 @@
 //   - True Alarm: a node stops because of a peer's messages only if its directory has lost data or
 //     is an older copy.
 //   - Read Quorum: a leader grants a read as soon as a majority of the voters has confirmed its
-//     leadership, and no earlier; native engine only.
+//     leadership, and no earlier. A follower's question counts as its confirmation.
 //   - Check Quorum: a leader without a majority steps down.
 //   - Disk Timeout: a leader whose disk hangs is replaced in time; one with a slow disk stays.
 //   - Apply Timeout: a node whose applier hangs neither keeps nor takes the leadership; if all

@@ -99,6 +99,7 @@ type part struct {
 	seen        view // what the checker saw last
 
 	pendingReads pendingReads
+	hasGranted   bool // the engine's last Ready has ended a round of reads
 }
 
 // newHost adds a machine with an empty directory, for a node of that number.

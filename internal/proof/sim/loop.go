@@ -151,6 +151,7 @@ func (h *server) carryOut(fx *host.Effects) {
 		h.sendRaft(&fx.Send[i])
 	}
 	for i := range fx.Forward {
+		h.checkReadAnswer(fx.Forward[i])
 		h.send(fx.Forward[i].To, wire.Message{Peer: fx.Forward[i].Body})
 	}
 	if s := h.world.story; s != nil {

@@ -17,7 +17,7 @@ var stepSentences = map[string]string{
 	"tear":     "The last write in the log of %s is torn.",
 	"rot":      "A bit flips in the log of %s.",
 	"remove":   "An operator asks the leader to remove %s.",
-	"replace":  "An operator asks the leader to replace %s.",
+	"replace":  "An operator asks to replace %s.",
 	"transfer": "An operator asks the leader to transfer its leadership to %s.",
 }
 
@@ -49,6 +49,8 @@ func (n *narrator) afterStep(l *line) {
 				n.add("%s refuses to start.", n.name(h))
 			}
 		}
+	case "narrow":
+		n.add("The leader stayed while its entries were slow, and was replaced once they were dropped.")
 	case "stall":
 		n.add("Disk operations hang for %v on %s.", l.Time, n.list(n.targets[0]))
 	case "cut", "mend", "isolate", "split", "heal", "lose":

@@ -58,7 +58,7 @@ type narrowPeer struct {
 	copies    [largeEntries]int // of each large entry that were sent to it
 	isProbed  bool              // its connection has broken
 	batch     uint64            // the number of its large batch; 0: it has sent none
-	isRefused bool              // the leader has refused one of its batches
+	mayResend bool              // one of its batches was refused, or lost before the trial
 
 	watch    wire.EntryWatch // of its entry connection from the leader
 	bulkSent uint64
@@ -115,7 +115,8 @@ func (w *world) beginNarrow() {
 		p.answeredAt = w.now
 		p.watch.ElectionMs = l.memberClock().Election
 	}
-	if w.Options.Seed%4 == 1 {
+	// With the lowest limit, every entry is too large for a probe.
+	if w.Options.Seed%4 == 1 || w.plan.raft.MaxAppendBytes == 1 {
 		w.always(largeTime/2, w.breakInLargeEntry)
 	}
 }
@@ -232,7 +233,7 @@ func (w *world) countLarge(from, to *server, m wire.Message) bool {
 	}
 	switch body := m.Peer.(type) {
 	case api.Refusal:
-		w.narrow.peers[to.index].isRefused = true
+		w.narrow.peers[to.index].mayResend = true
 	case api.Forward:
 		return w.countLargeBatch(from, body)
 	}
@@ -269,7 +270,9 @@ func (w *world) countLargeBatch(from *server, m api.Forward) (isLarge bool) {
 		w.reach(markLargeBatch)
 		peer.batch = number
 		return true
-	case number == peer.batch && !peer.isRefused:
+	case number < peer.batch:
+		peer.mayResend = true // the log skips the batches behind a lost one
+	case number == peer.batch && !peer.mayResend:
 		from.fail(narrowLink, "forwards batch %d again, although it is only slow", number)
 	}
 	return false

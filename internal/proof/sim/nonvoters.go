@@ -32,7 +32,10 @@ type role struct {
 // founders join with it. A member gets it at random, which must not change its role.
 func (h *server) drawNonVoter(opened storage.Startup) bool {
 	w := h.world
-	if w.story != nil || w.program(h.index) < api.NonVotersSince {
+	if w.story != nil {
+		return h.record.nonVoter
+	}
+	if w.program(h.index) < api.NonVotersSince {
 		return false
 	}
 	chance := random{w.Options.Seed<<24 + uint64(h.index)<<16}
@@ -77,6 +80,9 @@ func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 // challengeRole soon promotes, replaces or damages a member whose role has just been set. Among all
 // members and faults, chance alone would seldom pick that one.
 func (w *world) challengeRole(id raft.NodeID) {
+	if w.story != nil {
+		return
+	}
 	r := &w.operators.random
 	w.disturb(r.spread(2*second), func() {
 		machines, l := w.machinesOf(w.check.latest()), w.leader()

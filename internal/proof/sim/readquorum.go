@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -11,8 +12,11 @@ import (
 // confirmed its leadership (thesis §6.4). A wrong quorum rarely shows as a stale read, which also
 // needs a second leader at that moment.
 //
-// Only the native engine is checked, because etcd's heartbeats do not carry the ID of a read.
+// Rounds are checked only on the native engine, because etcd's heartbeats do not carry the ID of a
+// read. Answers without a round are checked on both.
 const readQuorum = "Read Quorum"
+
+var markAskConfirmed = newMark("read without round") // the asker and the leader are a quorum
 
 // pendingReads are the reads that a leader has accepted in a term and not granted, oldest first.
 type pendingReads struct {
@@ -89,8 +93,26 @@ func (h *server) checkGrants(grants []raft.ReadGrant) {
 	}
 }
 
+// checkReadAnswer checks a message that a node sends. Without a round, only a leader that is a
+// quorum together with the asker may answer. The members may have changed during the turn.
+func (h *server) checkReadAnswer(m replica.Outgoing) {
+	if answer, _ := m.Body.(api.ReadAnswer); !answer.OK || h.hasGranted {
+		return
+	}
+	h.world.reach(markAskConfirmed)
+	if h.world.story != nil {
+		return // a scenario goes on, to show the stale read
+	}
+	read := pendingRead{confirmed: []raft.NodeID{h.id, m.To}}
+	now := h.core.Status().Members
+	if !read.hasQuorum(h.seen.status.Members) && !read.hasQuorum(now) {
+		h.fail(readQuorum, "answers n%d without a round; the members are %v", m.To, now)
+	}
+}
+
 func (e watched) Ready() (raft.Ready, bool) {
 	ready, more := e.Engine.Ready()
 	e.node.checkGrants(ready.Reads)
+	e.node.hasGranted = len(ready.Reads) > 0
 	return ready, more
 }

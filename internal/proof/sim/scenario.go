@@ -84,6 +84,7 @@ var settings = []rule{
 	{"segment 4096..1048576", func(s *story, l *line) { s.plan.segmentBytes = int64(l.Count) }},
 	{"snapshot 1..1048576", func(s *story, l *line) { s.plan.snapEntries = uint64(l.Count) }},
 	{"trailing 0..1048576", func(s *story, l *line) { s.plan.raft.TrailingBytes = l.Count }},
+	{"upgraded", func(s *story, _ *line) { s.isUpgraded = true }},
 	{"one-by-one", func(s *story, _ *line) {
 		s.plan.raft.MaxAppendBytes, s.plan.raft.MaxInflight = 1, 1
 	}},
@@ -105,6 +106,8 @@ type story struct {
 	requests map[string]int          // by their names: indexes into clients.ops
 	places   map[int][]raft.Position // where in logs those operations were seen
 
+	isUpgraded bool // no founder runs an older release, whatever the seed
+
 	narrator *narrator // nil without Options.Narrate
 }
 
@@ -122,6 +125,11 @@ func newStoryWorld(o Options, text *scenario.Scenario) *world {
 	}
 	s.world = newPlannedWorld(o, s.plan, random{o.Seed})
 	s.world.story = s
+	if s.isUpgraded {
+		for _, h := range s.world.hosts {
+			h.knows = api.ClusterVersion
+		}
+	}
 	if o.Narrate {
 		s.narrator = &narrator{story: s, world: s.world}
 	}

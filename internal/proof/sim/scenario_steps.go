@@ -47,6 +47,7 @@ var steps = []rule{
 	{"split NODES [| NODES]...", links(true, true)},
 	{"heal", func(s *story, _ *line) { s.world.net.heal() }},
 	{"lose 0..99 of 100", func(s *story, l *line) { s.world.plan.loss = l.Count * 10_000 }},
+	{"narrow", (*story).narrow},
 
 	{"stall NODES for TIME", each("", func(s *story, h *server, l *line) {
 		h.stalled = s.world.now + l.Time.Microseconds()
@@ -62,9 +63,9 @@ var steps = []rule{
 	{"tear NODE 1..4096", each("down", (*story).tear)},
 	{"rot NODES", each("down", (*story).rot)},
 
-	{"add NEXT", (*story).add},
+	{"add NEXT [non-voter]", (*story).add},
 	{"remove NODE", operator(api.AdminRemove)},
-	{"replace NODE", operator(api.AdminReplace)},
+	{"replace NODE [via NODE]", operator(api.AdminReplace)},
 	{"transfer NODE", operator(api.AdminTransfer)},
 
 	{"wait TIME", func(s *story, l *line) { s.waits = s.waited() < l.Time }},
@@ -184,21 +185,43 @@ func links(cut, both bool, rest ...string) func(*story, *line) {
 	}
 }
 
+// narrow runs the trial of narrow links, and waits for its end.
+func (s *story) narrow(*line) {
+	w := s.world
+	if w.narrow.step == narrowOff {
+		if w.leader() == nil {
+			s.fail("there is no leader to send large entries")
+		}
+		if !s.isUpgraded || !s.busy {
+			s.fail("this step needs the settings upgraded and clients")
+		}
+		w.beginNarrow()
+	}
+	s.waits = !w.narrowOver()
+	if !s.waits {
+		w.narrow = narrowTrial{}
+	}
+}
+
 // add starts a machine that asks to be let in.
 func (s *story) add(l *line) {
 	h := s.world.newHost(raft.NodeID(l.Count))
+	h.record.nonVoter = l.Has("non-voter")
 	h.seeds = s.world.machinesOf(s.world.check.latest())
 	h.start()
 }
 
-// operator asks the leader to do something about a node.
+// operator asks the leader, or the node that the line names second, to do something about a node.
 func operator(op api.AdminOp) func(*story, *line) {
 	return func(s *story, l *line) {
-		h, leader := s.machine(l.Nodes[0]), s.world.leader()
-		if leader == nil {
+		h, asked := s.machine(l.Nodes[0]), s.world.leader()
+		if l.Has("via") {
+			asked = s.machine(l.Nodes[1])
+		}
+		if asked == nil {
 			s.fail("there is no leader to send the request to")
 		}
-		leader.asked(api.AdminRequest{Op: op, Node: uint64(h.id)}, 10_000)
+		asked.asked(api.AdminRequest{Op: op, Node: uint64(h.id)}, 10_000)
 	}
 }
 
