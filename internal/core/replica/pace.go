@@ -44,6 +44,9 @@ type latency struct {
 	periodEnds        uint64 // monotonic ms; 0: there is no sample yet
 
 	typicalSum uint64 // typicalSamples times the moving average
+	// busyUntil is not 0 from a slow average until the first sample after this time. Without that
+	// backoff, entries would overlap again at once, and keep the CPUs at their limit.
+	busyUntil uint64
 }
 
 // sample records a duration that has just ended.
@@ -60,15 +63,23 @@ func (r *Replica) sample(l *latency, beganAt uint64) {
 	}
 	l.current = min(l.current, ms)
 	l.typicalSum = l.typicalSum - l.typicalSum/typicalSamples + ms
+	if l.isSlow() {
+		l.busyUntil = r.now + r.config.RetryMs
+	} else if r.now >= l.busyUntil {
+		l.busyUntil = 0
+	}
+}
+
+// isSlow reports whether a typical duration is over a quarter longer than the shortest one. The
+// clock counts whole ms, so the shortest one is up to a ms above its sample.
+func (l *latency) isSlow() bool {
+	return 4*l.typicalSum > 5*typicalSamples*(l.shortest()+1)
 }
 
 func (l *latency) shortest() uint64 { return min(l.current, l.previous) }
 
-// isOnlyWaiting reports whether two thirds of a typical duration are a delay that even the shortest
-// one had. The clock counts whole ms, so that delay is up to a ms above its sample.
-func (l *latency) isOnlyWaiting() bool {
-	return l.shortest() > 0 && 2*l.typicalSum <= 3*typicalSamples*(l.shortest()+1)
-}
+// isOnlyWaiting reports whether there is a delay, and little of it is a wait for a CPU.
+func (l *latency) isOnlyWaiting() bool { return l.shortest() > 0 && l.busyUntil == 0 }
 
 // nextAt returns when another entry or batch may leave, if so many are in flight and the last one
 // left at lastAt. It returns never if the window is full. mayOverlap is false if the caller has a
