@@ -201,10 +201,11 @@ func formatHeadlines(byName map[string]comparison) map[string]string {
 		end := "<!--_/" + name + "_-->" // takes the place of the block's end on the last line
 		blocks[name] = "\n" + strings.TrimSuffix(wrap(fmt.Sprintf(format, figures...)+end, "  "), end)
 	}
-	write, read := byName["zones/put/all/300"], byName["zones/get/all/2000"]
+	// At the higher rates, etcd waits for the cores that all nodes share, which would flatter us.
+	write, read := byName["zones/put/all/300"], byName["zones/get/leader/lone"]
 	if write.run != nil && read.run != nil {
-		add(zonesGroup, "In three simulated zones, with clients at all nodes, the median put takes "+
-			"%.1f ms (etcd: %.1f ms) and the median linearizable get %.1f ms (etcd: %.1f ms).",
+		add(zonesGroup, "In three simulated zones, the median put takes %.1f ms at 300 a second "+
+			"(etcd: %.1f ms), and a lone linearizable get %.1f ms (etcd: %.1f ms).",
 			write.value, write.theirs, read.value, read.theirs)
 	}
 	if push, get := byName["push/256"], byName["get/256"]; push.run != nil && get.run != nil {
