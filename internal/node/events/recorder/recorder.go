@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// maxDelayMs is how long an event is held back before it is written, so that earlier events that
+	// maxDelay is how long an event is held back before it is written, so that earlier events that
 	// arrive late from other nodes can be sorted in before it.
-	maxDelayMs = 1000
+	maxDelay = time.Second
 	// silenceTimeout is how long a stream may be silent before the recorder tries another node. A
 	// running node sends events all the time.
 	silenceTimeout = 2 * time.Second
@@ -39,8 +39,9 @@ type Recorder struct {
 }
 
 type timedLine struct {
-	ms   float64
-	line []byte
+	ms        float64
+	line      []byte
+	arrivedAt time.Time
 }
 
 // Start starts to record a cluster, beginning with the past events that its nodes still hold.
@@ -122,17 +123,19 @@ func (r *Recorder) follow(ctx context.Context, address string) {
 	}
 }
 
-// insert adds events to the pending list, sorted by time. It then writes the events that are more
-// than maxDelayMs older than the newest, because no late arrival can precede them.
+// insert adds events to the pending list, sorted by time. It then writes the oldest events, as far
+// as they have been held back for maxDelay. That counts from their arrival, because the past events
+// of one node may arrive after the newest events of another.
 func (r *Recorder) insert(lines [][]byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	now := time.Now()
 	for _, line := range lines {
-		r.pending = append(r.pending, timedLine{timeOf(line), line})
+		r.pending = append(r.pending, timedLine{timeOf(line), line, now})
 	}
 	slices.SortStableFunc(r.pending, func(a, b timedLine) int { return cmp.Compare(a.ms, b.ms) })
 	n := 0
-	for n < len(r.pending) && r.pending[n].ms < r.pending[len(r.pending)-1].ms-maxDelayMs {
+	for n < len(r.pending) && now.Sub(r.pending[n].arrivedAt) > maxDelay {
 		n++
 	}
 	r.write(n)
