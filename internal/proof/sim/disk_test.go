@@ -190,6 +190,7 @@ func successor(base *world) *world {
 		now.directories[r.incarnation] = h.record
 		h.record.durable = h.record.durable.copy()
 		h.boot = base.hosts[i].boot + 1
+		h.hasMoved = base.hosts[i].hasMoved // it is back at its first address, which is not on record
 	}
 	var script func()
 	script = func() {
