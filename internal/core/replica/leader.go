@@ -80,7 +80,8 @@ func (r *Replica) nextEntryAt() uint64 {
 		return never
 	}
 	last := &flights[len(flights)-1]
-	mayOverlap := r.status.Durable >= last.index && !r.gathersRequests()
+	mayOverlap := r.status.Durable >= last.index && !r.isOverdue(flights[0].proposedAt) &&
+		!r.gathersRequests()
 	return r.pace.nextAt(len(flights), last.proposedAt, mayOverlap)
 }
 

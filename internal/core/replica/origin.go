@@ -101,7 +101,8 @@ func (r *Replica) nextBatchAt() uint64 {
 	if len(batches) < unpacedBatches {
 		return 0
 	}
-	return r.pace.nextAt(1+len(batches)-unpacedBatches, batches[len(batches)-1].encodedAt, true)
+	mayOverlap := !r.isOverdue(batches[0].encodedAt)
+	return r.pace.nextAt(1+len(batches)-unpacedBatches, batches[len(batches)-1].encodedAt, mayOverlap)
 }
 
 // proposeSettings queues the cluster's initial settings ahead of all other requests of the first

@@ -81,6 +81,12 @@ func (l *latency) shortest() uint64 { return min(l.current, l.previous) }
 // isOnlyWaiting reports whether there is a delay, and little of it is a wait for a CPU.
 func (l *latency) isOnlyWaiting() bool { return l.shortest() > 0 && l.busyUntil == 0 }
 
+// isOverdue reports whether an entry or batch has been in flight for twice the shortest time. The
+// majority may be lost then. A request that stays unsent can still be reported as not applied.
+func (r *Replica) isOverdue(sentAt uint64) bool {
+	return r.now-sentAt > 2*(r.pace.writes.shortest()+1)
+}
+
 // nextAt returns when another entry or batch may leave, if so many are in flight and the last one
 // left at lastAt. It returns never if the window is full. mayOverlap is false if the caller has a
 // reason to wait, even though the cluster is only waiting.

@@ -117,6 +117,17 @@ func TestPaceOverlapsWhileTheClusterWaits(t *testing.T) {
 	}
 }
 
+// TestPaceHoldsWritesBehindAnOverdueEntry: their outcome would be unknown if they entered the log.
+func TestPaceHoldsWritesBehindAnOverdueEntry(t *testing.T) {
+	w, l := zones(t, 2)
+	w.isolate(l.id, true)
+	w.submit(l, 1000)
+	w.run(20)
+	later := w.submit(l, 1000)
+	w.until(2000, "an answer", later.done)
+	w.expect(later, api.NotApplied, api.CodeNoLeader)
+}
+
 // TestPaceIgnoresQueueing: messages wait for up to 40 ms, as for a busy CPU, but some do not.
 func TestPaceIgnoresQueueing(t *testing.T) {
 	w, l := quiet(t, defaults(3, 1))
