@@ -111,8 +111,10 @@ func (p *tab) takeLessons(t *testing.T, prefix string, members []api.MemberStatu
 
 func (p *tab) takeLesson(l lesson, prefix string, members []api.MemberStatus) {
 	p.run(fmt.Sprintf(`location.hash = "#lesson=%s"`, l.ID))
-	p.wait(l.Title, fmt.Sprintf(`document.querySelector(".lesson") && [...document.querySelectorAll(
-		"h1, h2")].some((e) => e.textContent === %q)`, l.Title))
+	// The site only hides the panel of the last lesson that was open, which may be this one.
+	p.wait(l.Title, fmt.Sprintf(`drystone.memory.lesson?.lesson.id === %q &&
+		document.querySelector(".lesson")?.checkVisibility() &&
+		[...document.querySelectorAll("h1, h2")].some((e) => e.textContent === %q)`, l.ID, l.Title))
 	p.picture(prefix+"-"+l.ID+"-0.png", "")
 	var seen []drawing
 	for i, step := range l.Steps {
