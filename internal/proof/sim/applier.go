@@ -146,5 +146,8 @@ func (h *server) onSave() {
 	w.moment(h)
 	w.trace.line(h, "saved snapshot %v of %d bytes", x.saving, size)
 	h.events.Saved = append(h.events.Saved, x.saving)
+	if w.phase >= phaseQuiet {
+		h.startApply() // as a real node does, because no further entry may begin the next snapshot
+	}
 	h.wake()
 }

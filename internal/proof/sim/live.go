@@ -306,7 +306,8 @@ func (h *server) entriesAfterSnapshot() (count uint64, tooMany bool) {
 // take seconds on a slow disk.
 func (w *world) awaitsSnapshot() bool {
 	for _, h := range w.machinesOf(w.check.latest()) {
-		if _, tooMany := h.entriesAfterSnapshot(); tooMany && h.applier.frozen != nil {
+		isBusy := h.applier.frozen != nil || h.applier.step != 0
+		if _, tooMany := h.entriesAfterSnapshot(); tooMany && isBusy {
 			return true
 		}
 	}
