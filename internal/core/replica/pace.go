@@ -70,16 +70,16 @@ func (r *Replica) sample(l *latency, beganAt uint64) {
 	}
 }
 
-// isSlow reports whether a typical duration is over a quarter longer than the shortest one. The
+// isSlow reports whether a typical duration is over one and a half times the shortest one. The
 // clock counts whole ms, so the shortest one is up to a ms above its sample.
 func (l *latency) isSlow() bool {
-	return 4*l.typicalSum > 5*typicalSamples*(l.shortest()+1)
+	return 2*l.typicalSum > 3*typicalSamples*(l.shortest()+1)
 }
 
 func (l *latency) shortest() uint64 { return min(l.current, l.previous) }
 
 // isOnlyWaiting reports whether there is a delay, and little of it is a wait for a CPU.
-func (l *latency) isOnlyWaiting() bool { return l.shortest() > 0 && l.busyUntil == 0 }
+func (l *latency) isOnlyWaiting() bool { return l.shortest() > 0 && !l.isSlow() }
 
 // isOverdue reports whether an entry or batch has been in flight for twice the shortest time. The
 // majority may be lost then. A request that stays unsent can still be reported as not applied.
@@ -93,7 +93,7 @@ func (r *Replica) isOverdue(sentAt uint64) bool {
 func (p *pace) nextAt(inFlight int, lastAt uint64, mayOverlap bool) uint64 {
 	delay := p.reads.shortest()
 	window := delay / minSpacingMs
-	if mayOverlap && p.writes.isOnlyWaiting() {
+	if mayOverlap && p.writes.isOnlyWaiting() && p.writes.busyUntil == 0 {
 		delay = p.writes.shortest() + 1
 		window = delay
 	}

@@ -117,6 +117,16 @@ func TestPaceOverlapsWhileTheClusterWaits(t *testing.T) {
 	}
 }
 
+// TestPaceBackoffAddsNoLinger: with one entry in flight, a write takes one and a half commits.
+func TestPaceBackoffAddsNoLinger(t *testing.T) {
+	const commitMs = 4
+	w, l := zones(t, 2)
+	l.replica.pace.writes.busyUntil = never
+	if ms := w.randomLoad(func() *op { return w.submit(l, 5000) }); ms > 1.5*commitMs {
+		t.Errorf("the mean write took %.2f ms", ms)
+	}
+}
+
 // TestPaceHoldsWritesBehindAnOverdueEntry: their outcome would be unknown if they entered the log.
 func TestPaceHoldsWritesBehindAnOverdueEntry(t *testing.T) {
 	w, l := zones(t, 2)
