@@ -115,7 +115,7 @@ func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 func TestCloseLeavesOutcomeUnknown(t *testing.T) {
 	p := pending{now: func() uint64 { return 0 }}
 	write := &Attempt{done: make(bell, 1)}
-	read := &Attempt{Read: new(ReadPart), TimeoutMs: 60_000, done: make(bell, 1)}
+	read := &Attempt{Read: new(ReadPart), TimeoutMs: 60_000, deadline: 60_000, done: make(bell, 1)}
 	p.add(write, new(host.Events))
 	p.add(read, new(host.Events))
 	p.close()

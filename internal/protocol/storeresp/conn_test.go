@@ -94,6 +94,10 @@ func TestOutcomesWithoutAMajority(t *testing.T) {
 		t.Errorf("a write that is in the log (%v) gets %s", inLog, reply)
 	}
 	blocked.expectClosed()
+	// Until then, a leader that has measured slow round trips may append a second entry.
+	poll.Eventually(t, "the leader steps down", func() bool {
+		return statusOf(c.nodes[leader]).Role != "leader"
+	})
 	r.run("GET n; PING; SET k 1", "-CLUSTERDOWN …Nothing was applied.; +PONG; -CLUSTERDOWN …")
 }
 
