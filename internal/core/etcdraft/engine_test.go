@@ -5,6 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/testkit/rafttest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -34,7 +35,7 @@ func TestClaims(t *testing.T) {
 
 func TestRandomHistories(t *testing.T) {
 	histories := 10
-	if rafttest.RaceEnabled || testing.Short() {
+	if slow.RaceEnabled || testing.Short() {
 		histories = 2
 	}
 	for name, engines := range clusters {

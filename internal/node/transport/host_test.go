@@ -14,10 +14,14 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	slow.SerializeBubbles()
+	goleak.VerifyTestMain(m)
+}
 
 // patience is how long a test waits for something before it fails.
 const patience = 20 * time.Second

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // quiet is a plan without chance's faults, for runs in which a test says what goes wrong.
@@ -61,7 +62,7 @@ func TestCrashAtEveryDiskOp(t *testing.T) {
 		t.Fatalf("the run has only %d disk operations", count)
 	}
 	step := uint64(1)
-	if testing.Short() || raceEnabled {
+	if testing.Short() || slow.RaceEnabled {
 		step = 3
 	}
 	var died atomic.Uint64
@@ -104,7 +105,7 @@ func TestEveryTear(t *testing.T) {
 		name, end = lastRecord(t, base.hosts[0].mem)
 	}
 	stride := *tearsApart
-	if testing.Short() || raceEnabled {
+	if testing.Short() || slow.RaceEnabled {
 		stride = 37
 	}
 	inParallel(int(4<<10/stride)+1, func(i int) {

@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // told is what a client knows of its operation's result.
@@ -103,7 +104,7 @@ func linearizableRun(seed uint64) *world {
 // verdict is not the only one.
 func TestLinearizable(t *testing.T) {
 	count := uint64(20)
-	if testing.Short() || raceEnabled {
+	if testing.Short() || slow.RaceEnabled {
 		count = 4
 	}
 	checked := 0

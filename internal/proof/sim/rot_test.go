@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -22,7 +23,7 @@ func TestRot(t *testing.T) {
 		bases = append(bases, base)
 	}
 	count := 90
-	if testing.Short() || raceEnabled {
+	if testing.Short() || slow.RaceEnabled {
 		count = 45
 	}
 	reached := make([]atomic.Uint64, len(markNames))

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/proof/scenario"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // TestScenarios plays every scenario of the library from several seeds.
 func TestScenarios(t *testing.T) {
 	seeds := uint64(8)
-	if testing.Short() || raceEnabled {
+	if testing.Short() || slow.RaceEnabled {
 		seeds = 2
 	}
 	for _, name := range scenario.Names() {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/proof/model"
 	"github.com/drystone-store/drystone/internal/proof/workload/storeload"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // seedsOK runs seeds and fails for each that does not hold.
@@ -39,7 +40,7 @@ var seedsMost = flag.Int("seeds.most", 0,
 // TestSeeds runs as many drawn worlds as a test may take; the long runs are the command's.
 func TestSeeds(t *testing.T) {
 	count := 24
-	if testing.Short() || raceEnabled {
+	if testing.Short() || slow.RaceEnabled {
 		count = 6
 	}
 	s := seedsOK(t, Options{}, 1, count)

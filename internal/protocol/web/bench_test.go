@@ -16,7 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
-	"github.com/drystone-store/drystone/internal/testkit/rafttest"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // repeater is a node that, once frozen, repeats its last result without an allocation.
@@ -96,7 +96,7 @@ func repeatRequest(t testing.TB, i int) func() {
 
 func TestHotRequestAllocations(t *testing.T) {
 	for i, r := range hotRequests {
-		if rafttest.RaceEnabled {
+		if slow.RaceEnabled {
 			r.allocations += 8 // sync.Pool then drops a quarter of its values
 		}
 		if got := testing.AllocsPerRun(200, repeatRequest(t, i)); got > r.allocations {

@@ -19,6 +19,7 @@ func InBubble(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	slow.Long(t)
 	t.Parallel()
+	slow.SerializeBubbles()
 	synctest.Test(t, func(t *testing.T) {
 		// The clock stops when the test ends, and the goroutines of closed connections need it to exit.
 		t.Cleanup(func() { time.Sleep(time.Minute) })

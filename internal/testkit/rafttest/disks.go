@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -193,7 +194,7 @@ func onlyDiskHangs(c *Cluster) {
 // and with any number of them.
 func durableIsOnDisk(c *Cluster) {
 	histories := uint64(1000)
-	if RaceEnabled {
+	if slow.RaceEnabled {
 		histories = 100
 	}
 	for seed := range histories {

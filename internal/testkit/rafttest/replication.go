@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -37,7 +38,7 @@ func normalCase(c *Cluster) {
 // waited for the write. No committed entry is lost, and in the end all nodes agree.
 func crashAtEachWrite(c *Cluster) {
 	step := 1
-	if RaceEnabled {
+	if slow.RaceEnabled {
 		step = 5
 	}
 	for victim := range raft.NodeID(3) {

@@ -30,6 +30,15 @@ func Overlap() {
 	}
 }
 
+// SerializeBubbles limits the process to one running goroutine if the race detector is on. The
+// detector can crash when two threads run the expired timers of one bubble of testing/synctest
+// (go.dev/issue/78156). It still finds races, because it looks for missing synchronization.
+func SerializeBubbles() {
+	if RaceEnabled {
+		runtime.GOMAXPROCS(1)
+	}
+}
+
 // CollectLess trades memory for time in a package whose tests compute much on a small heap. Call it
 // in TestMain.
 func CollectLess() { debug.SetGCPercent(800) }

@@ -1,6 +1,6 @@
-//go:build !race
+//go:build race
 
-package rafttest
+package slow
 
 // RaceEnabled reports whether the race detector is on. Tests that are slow with it do less then.
-const RaceEnabled = false
+const RaceEnabled = true
