@@ -2,8 +2,8 @@ package replica
 
 // A gathering is a wait for the callers that have just been answered (linger.go). It pays only if
 // those callers send their next request at once. Independent callers do not: their requests arrive
-// no faster after the replies than before them. If a gathering finds that while the cluster is only
-// waiting (pace.go), the node stops gathering for a backoff, and then tries again.
+// no faster after the replies than before them. If a gathering finds that while the node is eager,
+// because the cluster is only waiting (pace.go), it stops gathering for a backoff.
 
 const (
 	// minGathered is the smallest number of requests that a gathering waits for. With fewer, a shared
@@ -46,21 +46,21 @@ func (g *gathering) countEarlier(waiting int) {
 }
 
 // isWorthwhile reports whether so many requests in progress should be gathered.
-func (g *gathering) isWorthwhile(now uint64, requests int, l *latency) bool {
-	return requests >= minGathered && (now >= g.resumeAt || !l.isOnlyWaiting())
+func (g *gathering) isWorthwhile(now uint64, requests int, isEager bool) bool {
+	return requests >= minGathered && (now >= g.resumeAt || !isEager)
 }
 
 // missing returns how many more requests to wait for, if so many have arrived.
-func (g *gathering) missing(now uint64, arrived int, l *latency) int {
-	if now >= g.until || !g.isWorthwhile(now, g.expected, l) {
+func (g *gathering) missing(now uint64, arrived int, isEager bool) int {
+	if now >= g.until || !g.isWorthwhile(now, g.expected, isEager) {
 		return 0
 	}
 	return max(0, min(g.expected, maxHeld)-arrived)
 }
 
 // end is called when so many requests leave. It adjusts the backoff if they were gathered.
-func (g *gathering) end(now uint64, arrived int, l *latency) {
-	if g.until != 0 && l.isOnlyWaiting() && g.isWorthwhile(now, g.expected, l) {
+func (g *gathering) end(now uint64, arrived int, isEager bool) {
+	if g.until != 0 && isEager && g.isWorthwhile(now, g.expected, isEager) {
 		if g.haveCallersReturned(now, arrived) {
 			g.backoffMs /= 2
 		} else {

@@ -36,7 +36,7 @@ func (r *Replica) beginLinger(committed int) {
 func (r *Replica) endLinger(proposed int) {
 	l := &r.lead.linger
 	l.busy = len(r.lead.flights) > 1 || l.until != 0 && r.now < l.until+lingerMs
-	l.end(r.now, proposed+r.origin.unsent.len(), &r.pace.writes)
+	l.end(r.now, proposed+r.origin.unsent.len(), r.pace.writesEagerly())
 }
 
 // gathersRequests reports whether the requests in progress should come together in one entry.
@@ -46,7 +46,7 @@ func (r *Replica) gathersRequests() bool {
 	for i := range l.flights {
 		requests += l.flights[i].requests
 	}
-	return len(l.queue) == 0 && l.linger.isWorthwhile(r.now, requests, &r.pace.writes)
+	return len(l.queue) == 0 && l.linger.isWorthwhile(r.now, requests, r.pace.writesEagerly())
 }
 
 func (r *Replica) lingers() bool {
@@ -59,12 +59,12 @@ func (r *Replica) missingRequests() int {
 	if !r.lingers() || len(r.lead.queue) > 0 || r.inflightBytes >= r.maxBatchBytes() {
 		return 0
 	}
-	return r.lead.linger.missing(r.now, r.origin.unsent.len(), &r.pace.writes)
+	return r.lead.linger.missing(r.now, r.origin.unsent.len(), r.pace.writesEagerly())
 }
 
 // missingReads returns how many more reads the next round waits for.
 func (r *Replica) missingReads() int {
-	return r.reads.gathering.missing(r.now, len(r.reads.waiting), &r.pace.reads)
+	return r.reads.gathering.missing(r.now, len(r.reads.waiting), r.pace.reads.isOnlyWaiting())
 }
 
 // defersCommit reports whether the followers can wait for the commit index. A follower with

@@ -81,6 +81,13 @@ func (l *latency) shortest() uint64 { return min(l.current, l.previous) }
 // isOnlyWaiting reports whether there is a delay, and little of it is a wait for a CPU.
 func (l *latency) isOnlyWaiting() bool { return l.shortest() > 0 && !l.isSlow() }
 
+// writesEagerly reports whether the cluster is only waiting, and a commit takes at most two round
+// trips. With slower disks, an early entry saves little. And a request that follows a commit, such
+// as a worker's try for the job that was just pushed, would miss it and wait for another sync.
+func (p *pace) writesEagerly() bool {
+	return p.writes.isOnlyWaiting() && p.writes.shortest() <= 2*(p.reads.shortest()+1)
+}
+
 // isOverdue reports whether an entry or batch has been in flight for twice the shortest time. The
 // majority may be lost then. A request that stays unsent can still be reported as not applied.
 func (r *Replica) isOverdue(sentAt uint64) bool {
@@ -93,7 +100,7 @@ func (r *Replica) isOverdue(sentAt uint64) bool {
 func (p *pace) nextAt(inFlight int, lastAt uint64, mayOverlap bool) uint64 {
 	delay := p.reads.shortest()
 	window := delay / minSpacingMs
-	if mayOverlap && p.writes.isOnlyWaiting() && p.writes.busyUntil == 0 {
+	if mayOverlap && p.writesEagerly() && p.writes.busyUntil == 0 {
 		delay = p.writes.shortest() + 1
 		window = delay
 	}

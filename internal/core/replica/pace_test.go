@@ -103,7 +103,7 @@ func (w *world) randomLoad(start func() *op) float64 {
 // TestPaceOverlapsWhileTheClusterWaits: a write waits for half a sync on average, and neither for
 // the commit before it nor for other callers.
 func TestPaceOverlapsWhileTheClusterWaits(t *testing.T) {
-	for _, syncMs := range []uint64{2, 8} {
+	for _, syncMs := range []uint64{2, 4} {
 		w, l := zones(t, syncMs)
 		w.spy = func() {
 			if len(l.writes) > 1 {
@@ -113,6 +113,27 @@ func TestPaceOverlapsWhileTheClusterWaits(t *testing.T) {
 		ms := w.randomLoad(func() *op { return w.submit(l, 5000) })
 		if limit := 2 + 1.5*float64(syncMs); ms > limit {
 			t.Errorf("with syncs of %d ms, the mean write took %.2f ms, above %.1f", syncMs, ms, limit)
+		}
+	}
+}
+
+// TestPaceLingersOnSlowDisks: among independent writes, one that closely follows a commit still
+// gets into the next entry.
+func TestPaceLingersOnSlowDisks(t *testing.T) {
+	const commitMs = 10
+	w, l := zones(t, 8)
+	for ms := range uint64(3000) {
+		w.at(ms, func() { w.submit(l, 5000) })
+	}
+	w.run(1000)
+	first := w.submit(l, 5000)
+	w.until(100, "a reply", first.done)
+	for range 50 {
+		w.run(1)
+		next := w.submit(l, 5000)
+		w.until(100, "a reply", next.done)
+		if ms := next.ret - next.inv; ms > commitMs+lingerMs {
+			t.Fatalf("a write after a commit took %d ms", ms)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (r *Replica) askReads() {
 	q := &r.reads
 	q.gathering.countEarlier(len(q.waiting))
 	if len(q.round.readers) == 0 && len(q.waiting) > 0 && r.missingReads() == 0 {
-		q.gathering.end(r.now, len(q.waiting), &r.pace.reads)
+		q.gathering.end(r.now, len(q.waiting), r.pace.reads.isOnlyWaiting())
 		q.round.readers, q.waiting = q.waiting, q.round.readers[:0]
 		q.round.id = 0 // of one for nobody, which is older than they are
 	}
