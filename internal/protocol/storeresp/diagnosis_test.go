@@ -19,7 +19,11 @@ func TestSlowlogNamesScriptKeyAndClient(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, withoutTimeouts)
 	r := c.connect(0)
-	sha := r.do("SCRIPT", "LOAD", "for i = 1, 1.8e7 do end").Text
+	rounds := 18_000_000
+	if slow.RaceEnabled {
+		rounds /= 8 // the detector slows the loop down by more than that
+	}
+	sha := r.do("SCRIPT", "LOAD", fmt.Sprintf("for i = 1, %d do end", rounds)).Text
 	entry := func(command, key string) string {
 		return fmt.Sprintf(`[…[:… :… :… [%q %q %q] %q "me"]…]`, command, sha, key, r.LocalAddr())
 	}
