@@ -38,10 +38,6 @@ var preludes = []string{
 	"PING", "WATCH watched", "MULTI; SET queued 1", "WATCH watched; MULTI; SET queued 1",
 }
 
-// probe shows the state of a connection: its name, its protocol, whether MULTI is open or aborted,
-// and whether a name is watched.
-const probe = "CLIENT GETNAME; MULTI; SET probe 1; EXEC; CLIENT GETNAME"
-
 // failureWay is one way to make commands fail.
 type failureWay struct {
 	name  string
@@ -50,15 +46,10 @@ type failureWay struct {
 	spoil func(a []string) []string // nil: the command stays as it is
 }
 
-// twins is a connection to a node, and one to redis-server that must end up in the same state.
-type twins struct {
-	node, redis *respclient.Conn
-	commands    [][]string
-	history     []string // the commands, with the node's replies
-	codes       []string // of the node's errors
-	inOutage    bool
-	mayClose    bool
-	loggedOut   bool // by RESET, which leaves a redis-server without a password usable
+// failureCase is what a connection sends before a failure, and during it.
+type failureCase struct {
+	prelude  string
+	commands [][]string
 }
 
 // TestFailures fails each command in each way, inside and outside MULTI and WATCH, and then
@@ -78,27 +69,24 @@ func TestFailures(t *testing.T) {
 		byName[name] = append(byName[name], pattern)
 	}
 	for _, way := range f.ways(&g) {
-		var cases []*twins
+		var cases []failureCase
 		for _, name := range must(f.admin.Do("COMMAND", "LIST")).Texts() {
 			if byName[name] == nil {
 				t.Fatalf("the command %s has no pattern", name)
 			}
 			for _, prelude := range preludes {
 				command := g.expand(byName[name][g.IntN(len(byName[name]))])
-				if name == "once" {
-					command[1] = fmt.Sprint("once", g.Uint64())
-				}
 				if way.spoil != nil {
 					command = way.spoil(command)
 				}
-				c := f.connect(prelude)
-				if c.commands = [][]string{command}; strings.Contains(prelude, "MULTI") && g.IntN(2) == 0 {
+				c := failureCase{prelude: prelude, commands: [][]string{command}}
+				if strings.Contains(prelude, "MULTI") && g.IntN(2) == 0 {
 					c.commands = append(c.commands, []string{"EXEC"})
 				}
 				cases = append(cases, c)
 			}
 		}
-		f.run(way, cases)
+		f.check(way, cases)
 	}
 }
 
@@ -199,120 +187,115 @@ func (f *failing) ways(g *generator) []failureWay {
 	}
 }
 
-func (f *failing) connect(prelude string) *twins {
-	c := &twins{node: f.dial("secret"), redis: must(respclient.Dial(f.redis, 10*time.Minute))}
-	for command := range strings.SplitSeq(prelude, "; ") {
-		if c.send(strings.Fields(command)); len(c.codes) > 0 {
-			f.t.Fatal("the prelude has failed:", c.history)
+// check compares the states after one way of failing. A stall of the machine is a further outage,
+// which hides the state of some connections. Their cases are repeated, and must then match.
+func (f *failing) check(way failureWay, cases []failureCase) {
+	const attempts = 4
+	for attempt := 1; len(cases) > 0; attempt++ {
+		results := f.run(way, cases)
+		if attempt == 1 {
+			f.checkCoverage(way, results)
+		}
+		cases = nil
+		for _, c := range results {
+			mayClose := c.mayClose || way.code == "NOAUTH" // 5 s without a token end it
+			if c.nodeState == c.redisState || c.nodeState == "closed" && mayClose {
+				continue
+			}
+			report := f.t.Errorf
+			if attempt < attempts && showsOutage.MatchString(c.nodeState) {
+				report = f.t.Logf
+				cases = append(cases, c.failureCase)
+			}
+			report("seed %d, %s, attempt %d: drystone has %q, and redis-server %q, after %q",
+				*firstSeed, way.name, attempt, c.nodeState, c.redisState, c.history)
 		}
 	}
-	return c
 }
 
-func (f *failing) run(way failureWay, cases []*twins) {
+// showsOutage matches the states that a stalled node may cause.
+var showsOutage = regexp.MustCompile(`^closed$|-(CLUSTERDOWN|TRYAGAIN|UNKNOWN) `)
+
+// checkCoverage checks that enough commands have failed in the intended way.
+func (f *failing) checkCoverage(way failureWay, results []*twins) {
+	failed, closed := 0, 0
+	for _, c := range results {
+		if slices.Contains(c.codes, way.code) || way.code == "" && len(c.codes) > 0 ||
+			slices.Contains(c.codes, "UNKNOWN") {
+			failed++
+		}
+		if c.nodeState == "closed" {
+			closed++
+		}
+	}
+	total := len(results)
+	f.t.Logf("%-17s %d connections: %d had that error, %d were closed", way.name, total, failed,
+		closed)
+	if failed < total/3 || closed > total/3 && way.code != "NOAUTH" {
+		f.t.Errorf("%s: too few states after a failure were compared", way.name)
+	}
+}
+
+// run sends the commands of all cases during one failure, and then reads the connections' states.
+func (f *failing) run(way failureWay, cases []failureCase) []*twins {
+	const workers = 8 // their writes share commits, and their handshakes stay within the timeout
+	results := make([]*twins, len(cases))
+	concurrently(workers, len(cases), func(i int) { results[i] = f.connect(cases[i]) })
 	end := func() {}
 	if way.begin != nil {
 		end = way.begin()
 	}
-	var all sync.WaitGroup
-	for _, c := range cases {
-		c.inOutage = way.code == "CLUSTERDOWN"
-		all.Go(func() {
-			for _, command := range c.commands {
-				c.send(command)
-			}
-		})
-	}
-	all.Wait()
+	concurrently(len(cases), len(cases), func(i int) {
+		results[i].inOutage = way.code == "CLUSTERDOWN"
+		for _, command := range cases[i].commands {
+			results[i].send(withNewOnceKey(command))
+		}
+	})
 	end()
 	f.await(f.certs.Token, "", "SET", "watched", "changed")
 	other := must(respclient.Dial(f.redis, proc.Timeout))
 	must(other.Do("SET", "watched", "changed"))
 	other.Close()
-	failed, closed := 0, 0
-	for _, c := range cases {
-		if slices.Contains(c.codes, way.code) || way.code == "" && len(c.codes) > 0 ||
-			slices.Contains(c.codes, "UNKNOWN") {
-			failed++
-		}
-		if c.loggedOut {
-			c.node.Do("AUTH", "secret") // if that fails, so does the probe
-		}
-		got, want := stateOf(c.node), stateOf(c.redis)
-		if got == "closed" && (c.mayClose || way.code == "NOAUTH") { // 5 s without a token end it
-			closed++
-		} else if got != want {
-			f.t.Errorf("seed %d, %s: after %q\nredis-server: %s\ndrystone:     %s", *firstSeed, way.name,
-				c.history, want, got)
-		}
-		c.node.Close()
-		c.redis.Close()
-	}
-	f.t.Logf("%-17s %d connections: %d had that error, %d were closed", way.name, len(cases), failed,
-		closed)
-	if failed < len(cases)/3 || closed > len(cases)/3 && way.code != "NOAUTH" {
-		f.t.Errorf("%s: too few states after a failure were compared", way.name)
-	}
+	concurrently(workers, len(cases), func(i int) { results[i].readStates() })
+	return results
 }
 
-// popsOrBlocks matches a word of the commands whose connection is closed in an outage.
-var popsOrBlocks = regexp.MustCompile(`^(B?(.M?POP|ZPOPM..)|BRPOPLPUSH|BLMOVE|BLOCK)$`)
-
-// send sends a command to the node, and its counterpart to redis-server.
-func (c *twins) send(command []string) {
-	reply, err := c.node.Do(command...)
-	c.history = append(c.history, fmt.Sprintf("%.20s: %.60s", command, reply))
-	code := reply.ErrorCode()
-	if err != nil {
-		c.mayClose = c.mayClose || c.inOutage && slices.ContainsFunc(command, popsOrBlocks.MatchString)
-		return
-	} else if code != "" {
-		c.codes = append(c.codes, code)
+// concurrently calls do for each index below count, on so many goroutines.
+func concurrently(workers, count int, do func(i int)) {
+	var all sync.WaitGroup
+	for first := range workers {
+		all.Go(func() {
+			for i := first; i < count; i += workers {
+				do(i)
+			}
+		})
 	}
-	refused := slices.Contains(strings.Fields("NOPERM NOAUTH TRYAGAIN CLUSTERDOWN UNKNOWN"), code)
-	// The node ends a connection that is refused again.
-	c.mayClose = c.mayClose || refused && code != "NOPERM" && len(c.codes) > 1
-	if command[0] == "ONCE" && len(command) > 2 {
-		refused, command = refused || code != "" && command[2] != "EXEC", command[2:]
-	}
-	switch name := command[0]; {
-	case name == "RESET" && code == "":
-		c.loggedOut = must(c.node.Do("AUTH", "secret")).Kind == '-' // the token may be revoked
-	case name == "CLUSTER" && code == "": // the node queues it with any arguments, to refuse it later
-		command = []string{"CLUSTER", "INFO"}
-	case name == "EXEC" && (refused || strings.Contains(reply.Text, "NOAUTH")):
-		command = []string{"EXEC", "refused"}
-	case refused, name == "DECIDE" && code != "", strings.Contains(reply.Text, "not allowed inside a"):
-		command = []string{"REFUSED"} // redis-server treats every command that it refuses alike
-	case name == "SENTINEL" && code == "":
-		command = []string{"PING"}
-	case strings.HasSuffix(name, "SUBSCRIBE") && code == "": // it has a reply for each argument
-		must(0, c.redis.Send(command))
-		must(c.redis.Receive())
-		for range len(command) - 2 {
-			c.node.Receive() // if that fails, so does the probe
-			must(c.redis.Receive())
-		}
-		return
-	case name == "DECIDE":
-		command = []string{"GET", "decision"}
-	}
-	c.redis.Do(command...) // it fails after QUIT
+	all.Wait()
 }
 
-// stateOf returns the replies to the probe, without the texts of errors and the results of EXEC.
-func stateOf(c *respclient.Conn) (state string) {
-	for command := range strings.SplitSeq(probe, "; ") {
-		switch reply, err := c.Do(strings.Fields(command)...); {
-		case err != nil:
-			return "closed"
-		case reply.Kind == '-':
-			state += "-" + reply.ErrorCode() + " "
-		case len(reply.Elements) > 0:
-			state += fmt.Sprintf("*%d ", len(reply.Elements))
-		default:
-			state += reply.String() + " "
-		}
+// withNewOnceKey keeps a ONCE from getting the reply of an earlier one.
+func withNewOnceKey(command []string) []string {
+	if command[0] != "ONCE" || len(command) < 2 {
+		return command
 	}
-	return state
+	return slices.Concat([]string{"ONCE", fmt.Sprint("once", rand.Uint64())}, command[2:])
+}
+
+// connect returns connections on which the prelude of a case has succeeded.
+func (f *failing) connect(of failureCase) *twins {
+	for end := time.Now().Add(proc.Timeout); ; {
+		c := &twins{failureCase: of, node: f.dial("secret")}
+		c.redis = must(respclient.Dial(f.redis, 10*time.Minute))
+		for command := range strings.SplitSeq(of.prelude, "; ") {
+			c.send(strings.Fields(command))
+		}
+		if len(c.codes) == 0 {
+			return c
+		}
+		if !showsOutage.MatchString("-"+c.codes[0]+" ") || time.Now().After(end) {
+			f.t.Error("the prelude has failed:", c.history)
+			return c
+		}
+		c.close()
+	}
 }
