@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -163,4 +164,27 @@ func printPackage(out io.Writer, action string, output []event) {
 		text.WriteString(e.Output)
 	}
 	fmt.Fprint(out, text.String())
+	if len(output) > screenLines {
+		repeatMessages(out, output)
+	}
+}
+
+// screenLines is about as much of the end of an output as a reader sees at once.
+const screenLines = 24
+
+// messageStart matches the first line of a message of t.Error, t.Fatal or t.Log.
+var messageStart = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
+
+// repeatMessages prints the first lines of the last messages. The logs of a test's nodes follow the
+// cause of its failure, and push it off the screen.
+func repeatMessages(out io.Writer, output []event) {
+	var messages []string
+	for _, e := range output {
+		if messageStart.MatchString(e.Output) {
+			messages = append(messages, fmt.Sprintf("%s: %.300s", e.Test, strings.TrimSpace(e.Output)))
+		}
+	}
+	for _, message := range messages[max(0, len(messages)-screenLines/2):] {
+		fmt.Fprintln(out, message)
+	}
 }

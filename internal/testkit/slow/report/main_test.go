@@ -36,6 +36,18 @@ func TestSummaryKeepsFailures(t *testing.T) {
 	}
 }
 
+func TestLongFailureEndsWithItsCause(t *testing.T) {
+	output := []event{{Test: "TestBad", Output: "    bad_test.go:7: wrong\n"}}
+	for range 100 {
+		output = append(output, event{Test: "TestBad", Output: "        a line of a node's log\n"})
+	}
+	var out strings.Builder
+	printPackage(&out, "fail", output)
+	if want := "log\nTestBad: bad_test.go:7: wrong\n"; !strings.HasSuffix(out.String(), want) {
+		t.Errorf("the output does not end with %q:\n%s", want, &out)
+	}
+}
+
 func TestRunFailsWithItsCommand(t *testing.T) {
 	dir := t.TempDir()
 	if err := run(dir, []string{"true"}); err != nil {
