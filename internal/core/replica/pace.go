@@ -3,7 +3,8 @@ package replica
 // A leader usually has one entry in flight, and all requests that arrive meanwhile share the next
 // one. That saves CPU time and syncs, but it adds half a commit to each write. So a leader overlaps
 // its entries while the cluster is only waiting: a typical commit takes little longer than the
-// shortest recent one, which has waited for the network and the disks, and hardly for a CPU.
+// shortest recent one, which has waited for the network and the disks, and hardly for a CPU. It
+// does not if a slow disk takes most of a commit (writesEagerly).
 //
 // The next entry then leaves once the leader's own disk has the last one. An earlier entry would
 // only queue at the disks. Entries do not overlap while the leader gathers callers that return
