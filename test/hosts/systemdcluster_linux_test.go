@@ -170,6 +170,6 @@ func TestSystemdUpgrade(t *testing.T) {
 	f.roll(upgrade)
 	f.nodes[0].run("systemctl restart drystone-worker")
 	f.roll(finish)
-	f.expectRelease(newer, 8)
+	f.expectRelease(newer, 9)
 	f.checkJobs()
 }
