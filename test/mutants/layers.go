@@ -143,6 +143,9 @@ func failedTest(out string) (test string) {
 	for _, said := range []string{"TestScripts/", "TestScenarios/", "TestNothingIsBroken"} {
 		test = strings.TrimPrefix(test, said) // the layer's name says it already
 	}
+	if strings.Contains(out, "panic: test timed out") {
+		test += " (timed out)" // on a busy machine, the mutant may not be the cause
+	}
 	return test
 }
 

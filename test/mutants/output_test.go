@@ -169,7 +169,8 @@ func TestFailedTest(t *testing.T) {
 		{"panic: raft: commits beyond the log\n\ngoroutine 7 [running]:\n" +
 			"github.com/drystone-store/drystone/wal.TestModel(0xc0001)\n", "TestModel"},
 		{"--- FAIL: TestNothingIsBroken (0.04s)\n", ""},
-		{"panic: test timed out after 5m0s\n\trunning tests:\n\t\tTestModel (4m59s)\n", "TestModel"},
+		{"panic: test timed out after 5m0s\n\trunning tests:\n\t\tTestModel (4m59s)\n",
+			"TestModel (timed out)"},
 		{"fatal error: out of memory\n", ""},
 	} {
 		if got := failedTest(c.out); got != c.want {
