@@ -230,14 +230,28 @@ func TestReleasedRoutes(t *testing.T) {
 		}
 		return d
 	}
-	lacks(t, "", document(then), document(now))
+	released := document(then)
+	lacks(t, released, "", released, document(now))
 }
 
-// lacks reports what is missing now from a part of the document. Descriptions may change.
-func lacks(t *testing.T, at string, then, now any) {
+// resolve returns the part of a document that a $ref names.
+func resolve(document any, reference string) map[string]any {
+	part := document.(map[string]any)
+	for _, name := range strings.Split(reference, "/")[1:] {
+		part = part[name].(map[string]any)
+	}
+	return part
+}
+
+// lacks reports what is missing now from a part of the released document. Descriptions may change,
+// and a shared part may be written out in its place.
+func lacks(t *testing.T, released any, at string, then, now any) {
 	switch then := then.(type) {
 	case map[string]any:
 		now, _ := now.(map[string]any)
+		if reference, wasShared := then["$ref"].(string); wasShared && now["$ref"] == nil {
+			then = resolve(released, reference)
+		}
 		for name, part := range then {
 			if slices.Contains([]string{"info", "description", "summary", "example", "examples"}, name) {
 				if _, text := part.(string); text || name == "info" || name == "examples" {
@@ -250,7 +264,7 @@ func lacks(t *testing.T, at string, then, now any) {
 				}
 				continue
 			}
-			lacks(t, at+"/"+name, part, now[name])
+			lacks(t, released, at+"/"+name, part, now[name])
 		}
 	case []any:
 		now, _ := now.([]any)

@@ -111,13 +111,13 @@ func TestRollbackRandom05(t *testing.T) {
 
 func TestRollbackRandom06(t *testing.T) {
 	t.Parallel()
-	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release06).Binary, 7)
+	old := proc.ReleasedAt(t, proc.Release06).Binary
+	swapReleases(t, old, old, 7)
 }
 
 func TestRollbackRandom07(t *testing.T) {
 	t.Parallel()
-	old := proc.ReleasedAt(t, proc.Release07).Binary
-	swapReleases(t, old, old, 8)
+	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release07).Binary, 8)
 }
 
 // swapReleases sends random requests to a held node of a cluster that the binary founder began. The
