@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node/sockets"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 )
 
@@ -93,7 +94,7 @@ func (s *Server) interruptWhenQuiet(ctx context.Context) {
 		isLast := !sleep(ctx, quiet) || time.Since(began) > stopGrace
 		left = slices.DeleteFunc(left, func(c *client) bool {
 			before, wasQuiet := received[c]
-			ends := isLast || c.done.Load() || wasQuiet && before == c.received.Load()
+			ends := isLast || c.done.Load() || wasQuiet && c.isSilentSince(before)
 			if ends {
 				c.socket.interrupt()
 			}
@@ -104,6 +105,13 @@ func (s *Server) interruptWhenQuiet(ctx context.Context) {
 			quiet = briefQuiet
 		}
 	}
+}
+
+// isSilentSince reports whether the client has sent nothing since it had sent this many commands.
+// If the node has stalled, as under a CPU limit, a command may still wait in the kernel. The kernel
+// is asked first, so that a command which is read in between has time to be counted.
+func (c *client) isSilentSince(received int64) bool {
+	return !sockets.HasUnreadInput(c.socket.TCPConn) && c.received.Load() == received
 }
 
 // isBusy reports whether a connection or a return still needs the node.
