@@ -184,6 +184,10 @@ func (p jobProgram) start(r *jobTrial, q *jobQueue) {
 			for start := 0; runAs("worker", q.hung); {
 				text := must(os.ReadFile(log.Name()))
 				q.recordExit(kombuCrash.Match(text[start:]))
+				if !q.hasGroup { // the test itself kills the workers of a group
+					now := time.Now().Format(time.TimeOnly)
+					t.Logf("%s a worker of %s has exited after:\n%s", now, q.name, logTail(text[start:]))
+				}
 				start = len(text) // a traceback excuses only one exit
 				time.Sleep(time.Second)
 			}
@@ -195,10 +199,13 @@ func (p jobProgram) start(r *jobTrial, q *jobQueue) {
 			file.Close()
 		}
 		if text := must(os.ReadFile(log.Name())); t.Failed() {
-			t.Logf("the log of %s ends with:\n%s", q.name, text[max(0, len(text)-4000):])
+			t.Logf("the log of %s ends with:\n%s", q.name, logTail(text))
 		}
 	})
 }
+
+// logTail returns enough of a log's end to hold a traceback.
+func logTail(text []byte) []byte { return text[max(0, len(text)-4000):] }
 
 // kombuCrash matches the traceback with which a Celery worker can exit while it reconnects, on
 // redis-server too: https://github.com/celery/kombu/issues/1774.
