@@ -13,7 +13,7 @@ VALUES ?= 100000,1000000
 # TestFailover fails if ONLY selects none of its runs.
 FAILOVER_TESTS = $(if $(filter resp-wait%,$(ONLY)),PlannedHandover,Failover|PlannedHandover)
 
-failover: ## the jobs and workers that restarts, stalls and failovers cost seven libraries, here and on Redis (Linux), 30 minutes; ONLY=drystone/1
+failover: ## the jobs and workers that restarts, stalls and failovers cost seven libraries, here and on Redis (Linux), 20 minutes; ONLY=drystone/1
 	cd test/redisclients && TEST_COMPLETE=1 TEST_NIGHTLY=1 $(GO) test -timeout 0 -v -run '^Test($(FAILOVER_TESTS))$$/$(ONLY)' -failover.full
 
 housekeeping: ## the times of the libraries' bulk operations, here and on Redis; JOBS=100000 NODES=3 ONLY=BullMQ-drain
