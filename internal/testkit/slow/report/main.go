@@ -95,7 +95,8 @@ type event struct {
 // summarize reads events to their end. It writes a line to durations for each test and subtest, and
 // to notes for each that was left out: the reason, a tab, and the name.
 func summarize(events io.Reader, out, durations, notes io.Writer) {
-	pending := map[string][]event{} // by package: the output of the tests that have not passed
+	pending := map[string][]event{} // by package: the output of the tests that have not ended
+	failed := map[string][]event{}  // by package: the output of failures, which a later pass keeps
 	lines := bufio.NewReader(events)
 	for {
 		line, err := lines.ReadBytes('\n')
@@ -115,7 +116,7 @@ func summarize(events io.Reader, out, durations, notes io.Writer) {
 			}
 		case "pass", "skip", "fail":
 			if e.Test == "" {
-				printPackage(out, e.Action, pending[e.Package])
+				printPackage(out, e.Action, slices.Concat(failed[e.Package], pending[e.Package]))
 				continue
 			}
 			if e.Action == "skip" {
@@ -123,12 +124,24 @@ func summarize(events io.Reader, out, durations, notes io.Writer) {
 			} else {
 				fmt.Fprintf(durations, "%7.1f s  %s %s\n", e.Elapsed, path.Base(e.Package), e.Test)
 			}
-			if e.Action != "fail" {
-				isOwn := func(o event) bool { return o.Test == e.Test }
-				pending[e.Package] = slices.DeleteFunc(pending[e.Package], isOwn)
+			own, others := splitByTest(pending[e.Package], e.Test)
+			pending[e.Package] = others
+			if e.Action == "fail" {
+				failed[e.Package] = append(failed[e.Package], own...)
 			}
 		}
 	}
+}
+
+func splitByTest(output []event, test string) (own, others []event) {
+	for _, e := range output {
+		if e.Test == test {
+			own = append(own, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	return own, others
 }
 
 // writeNote writes why a test was left out.

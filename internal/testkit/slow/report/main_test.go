@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,21 @@ func TestSummaryKeepsFailures(t *testing.T) {
 	}
 	if want := "    2.0 s  p TestGood\n    0.0 s  p TestBad/case\n"; durations.String() != want {
 		t.Errorf("the durations are %q, want %q", &durations, want)
+	}
+}
+
+func TestLaterPassDoesNotHideAFailure(t *testing.T) {
+	const events = `{"Action":"output","Package":"m/p","Test":"TestFlaky","Output":"wrong\n"}
+{"Action":"fail","Package":"m/p","Test":"TestFlaky"}
+{"Action":"output","Package":"m/p","Test":"TestFlaky","Output":"noise\n"}
+{"Action":"pass","Package":"m/p","Test":"TestFlaky"}
+{"Action":"output","Package":"m/p","Output":"FAIL m/p\n"}
+{"Action":"fail","Package":"m/p"}
+`
+	var out strings.Builder
+	summarize(strings.NewReader(events), &out, io.Discard, io.Discard)
+	if want := "wrong\nFAIL m/p\n"; out.String() != want {
+		t.Errorf("the summary is %q, want %q", &out, want)
 	}
 }
 
