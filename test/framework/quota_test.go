@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -45,5 +47,55 @@ func TestLogQuota(t *testing.T) {
 			t.Fatalf("a command that frees: %v", err)
 		}
 		awaitCode("")
+	})
+}
+
+// A process may stall during a measurement, as under a CPU limit. That must not suspend the
+// measurements, because only they notice a small command that adds much data.
+func TestLogQuotaAfterOneStall(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		const quota = 1 << 20
+		var log *drystone.Log
+		newCluster(t, 1, func(_ int, o drystone.Options) (_ *drystone.Node, err error) {
+			o.Flags = []string{fmt.Sprint("--max-data-bytes=", quota)}
+			log, err = drystone.OpenLog(o)
+			if err != nil {
+				return nil, err
+			}
+			return log.Node(), nil
+		})
+		stalled := make(chan struct{})
+		stallOnce := sync.OnceFunc(func() {
+			time.Sleep(time.Second)
+			close(stalled)
+		})
+		go func() {
+			size := 1
+			for e := range log.Committed() {
+				switch {
+				case e.Save != nil:
+					if size > 1 {
+						stallOnce()
+					}
+					e.Save.Write(make([]byte, size))
+				case string(e.Command) == "fill":
+					size += quota
+				default:
+					size++
+				}
+			}
+		}()
+		if _, err := log.Propose(t.Context(), []byte("add")); err != nil {
+			t.Fatal(err)
+		}
+		<-stalled
+		if _, err := log.Propose(t.Context(), []byte("fill")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Second)
+		_, err := log.Propose(t.Context(), []byte("add"))
+		if e, _ := errors.AsType[*drystone.Error](err); e == nil || e.Code != "no_space" {
+			t.Errorf("15 s after the data has reached the quota, a write gets %v, want no_space", err)
+		}
 	})
 }

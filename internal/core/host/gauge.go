@@ -14,7 +14,9 @@ type Gauge struct {
 	measuring bool
 	began     uint64 // ms
 	ended     uint64 // ms
-	stalledMs uint64 // for how long the last one has stopped the writes
+
+	// stallsMs is for how long each of the last two measurements has stopped the writes.
+	stallsMs [2]uint64
 }
 
 // The pause after a measurement is the longer of a minimum and a multiple of the time that it took.
@@ -45,8 +47,11 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	if quota > 0 {
 		pause = min(pause, max(longPauseMs, longPauseFactor*took))
 	}
-	if g.known && g.stalledMs >= longStallMs && (quota == 0 || estimate < quota/2) {
-		pause = max(pause, stallPauseFactor*g.stalledMs)
+	// Only a stall that repeats is the cost of the state. A single stall may be a pause of the whole
+	// process, and would suspend the measurements of a small state for minutes.
+	stallMs := min(g.stallsMs[0], g.stallsMs[1])
+	if g.known && stallMs >= longStallMs && (quota == 0 || estimate < quota/2) {
+		pause = max(pause, stallPauseFactor*stallMs)
 	}
 	if now < g.ended+pause {
 		return false, g.ended + pause - now
@@ -56,7 +61,7 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 }
 
 // Frozen says that the measurement has its copy of the state, and that writes go on.
-func (g *Gauge) Frozen(now uint64) { g.stalledMs = now - g.began }
+func (g *Gauge) Frozen(now uint64) { g.stallsMs = [2]uint64{g.stallsMs[1], now - g.began} }
 
 // Measuring reports whether a measurement has begun and not ended.
 func (g *Gauge) Measuring() bool { return g.measuring }

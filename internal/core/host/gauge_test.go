@@ -32,17 +32,33 @@ func TestGaugePauses(t *testing.T) {
 	}
 }
 
-// A measurement that has stopped the writes for a second is not repeated soon, unless the data
-// grows.
+// measure runs a measurement that begins at a time, stops the writes for stallMs, and finds 100
+// bytes.
+func measure(t *testing.T, g *Gauge, at, stallMs uint64) {
+	t.Helper()
+	if begin, waitMs := g.Begin(at, at+1, LogSize{}, 1000); !begin {
+		t.Fatalf("at %d ms, the next measurement is %d ms away", at, waitMs)
+	}
+	g.Frozen(at + stallMs)
+	g.End(at+stallMs, 100)
+}
+
+// Measurements that stop the writes for a second are not repeated soon, unless the data grows.
 func TestGaugeAvoidsStalls(t *testing.T) {
 	var g Gauge
-	g.Begin(0, 1, LogSize{}, 1000)
-	g.Frozen(1000)
-	g.End(2000, 100)
+	measure(t, &g, 0, 1000)
+	measure(t, &g, 6000, 1000)
 	if begin, wait := g.Begin(60_000, 2, LogSize{HeapBytes: 1}, 1000); begin || wait < 60_000 {
 		t.Errorf("far from the quota: begin is %v, and the wait %d ms", begin, wait)
 	}
 	if begin, _ := g.Begin(60_000, 3, LogSize{HeapBytes: 400}, 1000); !begin {
 		t.Error("at half of the quota, the state is not measured")
+	}
+}
+
+func TestGaugeIgnoresSingleStalls(t *testing.T) {
+	var g Gauge
+	for i, stallMs := range []uint64{1000, 1, 1000, 1, 1} {
+		measure(t, &g, uint64(i)*6000, stallMs)
 	}
 }
