@@ -5,6 +5,7 @@ package framework
 import (
 	"context"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -25,8 +26,7 @@ const (
 	onPipes wiring = iota
 	// onTCP is for a test that needs real time, and is not about elections. The leader is stable.
 	onTCP
-	// throughProxies connects each pair of nodes through a proxy that can inject faults. A proxy has
-	// sockets, so the test runs in real time.
+	// throughProxies is onPipes with a proxy between each pair of nodes, which can inject faults.
 	throughProxies
 )
 
@@ -42,7 +42,7 @@ type cluster struct {
 	t       *testing.T
 	open    opener
 	options []drystone.Options
-	network *pipenet.Network       // only onPipes
+	network *pipenet.Network       // nil onTCP
 	lines   map[[2]int]*proxy.Line // by sender and receiver; only throughProxies
 	lifts   []func()
 }
@@ -68,11 +68,11 @@ func (w wiring) newCluster(t *testing.T, size int, open opener) *cluster {
 		},
 		Status: readStatus[api.Status],
 	}
-	switch w {
-	case onPipes:
+	if w != onTCP {
 		c.network = pipenet.New()
 		driver.OnPipes = true
-	case throughProxies:
+	}
+	if w == throughProxies {
 		c.lines = map[[2]int]*proxy.Line{}
 		driver.Proxy = c.startProxy
 	}
@@ -116,10 +116,8 @@ func connect(network *pipenet.Network, o drystone.Options) drystone.Options {
 }
 
 func (c *cluster) startProxy(from, to uint64, target string) string {
-	line, err := proxy.Listen(target, true)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	dial := func(ctx context.Context) (net.Conn, error) { return c.network.Dial(ctx, target) }
+	line := proxy.Serve(c.network.Listen(pipenet.NewAddress()), dial, true)
 	c.t.Cleanup(line.Close)
 	c.lines[[2]int{indexOf(from), indexOf(to)}] = line
 	return line.Address()

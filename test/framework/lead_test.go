@@ -20,8 +20,9 @@ type tally struct{ N int }
 
 // Work starts on a leader that has applied all earlier writes. It ends when that is cut off, and
 // the next leader's has a higher token.
-func TestLead(t *testing.T) {
-	t.Parallel()
+func TestLead(t *testing.T) { localcluster.InBubble(t, checkLead) }
+
+func checkLead(t *testing.T) {
 	type term struct {
 		ctx         context.Context
 		node, token uint64
@@ -55,7 +56,7 @@ func TestLead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for len(terms) > 0 || current.ctx.Err() != nil { // a busy machine has more elections
+		for len(terms) > 0 || current.ctx.Err() != nil { // there may have been more elections
 			current = <-terms
 		}
 		c.cutOff(int(current.node) - 1)

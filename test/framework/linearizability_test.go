@@ -15,6 +15,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 var linearTime = flag.Duration("linear.time", 3*time.Second, "how long faults are injected")
@@ -109,9 +110,11 @@ func (h *history) answered() (n int) {
 }
 
 // The history of all calls is linearizable, whichever nodes and links fail.
-//
-// The test is not parallel, because the nodes must elect leaders with a timeout of 100 ms.
 func TestLinearizableUnderFaults(t *testing.T) {
+	localcluster.InBubble(t, checkLinearizableUnderFaults)
+}
+
+func checkLinearizableUnderFaults(t *testing.T) {
 	c := throughProxies.newTables(t, 5, "--heartbeat=20ms", "--election=100ms",
 		"--snapshot-bytes=16KiB", "--segment-bytes=64KiB", "--trailing-bytes=4KiB")
 	h := &history{began: time.Now()}

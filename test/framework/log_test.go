@@ -207,9 +207,9 @@ func TestLogLeaderStops(t *testing.T) {
 
 // A leader without a majority acknowledges nothing. Its callers get an error by their deadline, or
 // a reply soon after the majority is back.
-//
-// The test is not parallel, because it bounds durations in real time.
-func TestLogLeaderPartitioned(t *testing.T) {
+func TestLogLeaderPartitioned(t *testing.T) { localcluster.InBubble(t, checkLogLeaderPartitioned) }
+
+func checkLogLeaderPartitioned(t *testing.T) {
 	c := throughProxies.newTables(t, 5)
 	c.add(0, "x")
 	leader := c.leader()
@@ -238,7 +238,7 @@ func TestLogLeaderPartitioned(t *testing.T) {
 			t.Errorf("without a majority: %v", err)
 		}
 	}
-	if took := time.Since(began); took > 6*time.Second { // on a busy machine; the others have 10
+	if took := time.Since(began); took > 2*time.Second {
 		t.Errorf("an answer that was due after 1s came after %v", took)
 	}
 	if c.add(c.leader(c.others(leader, c.others(leader)[0])...), "x") != 2 {

@@ -309,7 +309,10 @@ func TestReadWhenSeesReadyState(t *testing.T) {
 
 // A call that is retried with its idempotency key, at any node and any time, is executed once.
 func TestCallRetryIsExecutedOnce(t *testing.T) {
-	t.Parallel()
+	localcluster.InBubble(t, checkCallRetryIsExecutedOnce)
+}
+
+func checkCallRetryIsExecutedOnce(t *testing.T) {
 	s := newJobs()
 	c := throughProxies.newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
 		o.Flags = []string{"--snapshot-entries=10", "--trailing-bytes=1"}
@@ -348,7 +351,10 @@ func TestCallRetryIsExecutedOnce(t *testing.T) {
 
 // Every blocked caller gets a job across leader changes, and a canceled call takes none.
 func TestWriteWhenSurvivesLeaderChange(t *testing.T) {
-	t.Parallel()
+	localcluster.InBubble(t, checkWriteWhenSurvivesLeaderChange)
+}
+
+func checkWriteWhenSurvivesLeaderChange(t *testing.T) {
 	s := newJobs()
 	c := throughProxies.newCluster(t, 3, s.start)
 	ctx := within(t, time.Minute)

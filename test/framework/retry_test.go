@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
 // proposeOverHTTP sends a command with an idempotency key to a node's handler.
@@ -31,8 +32,9 @@ func proposeOverHTTP(n *drystone.Node, key string, command []byte) *httptest.Res
 // Callers share the batches of a leader that has lost its majority. Some time out and some cancel.
 // Each retries with its request ID at another node, in process or over HTTP, either before the
 // original can reach the log or after it has.
-func TestLogRetryByRequestID(t *testing.T) {
-	t.Parallel()
+func TestLogRetryByRequestID(t *testing.T) { localcluster.InBubble(t, checkLogRetryByRequestID) }
+
+func checkLogRetryByRequestID(t *testing.T) {
 	for _, originalFirst := range []bool{false, true} {
 		c := throughProxies.newTables(t, 3)
 		leader := c.leader()

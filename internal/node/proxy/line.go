@@ -51,7 +51,7 @@ const dialTimeout = 2 * time.Second
 // Line listens on a port of its own and passes connections on to a target. It is safe for
 // concurrent use.
 type Line struct {
-	target   string
+	dial     func(context.Context) (net.Conn, error) // connects to the target
 	framed   bool
 	lost     func(wire.Message) // nil: nobody is told
 	listener net.Listener
@@ -74,13 +74,23 @@ func Listen(target string, framed bool) (*Line, error) {
 	if err != nil {
 		return nil, err
 	}
+	dial := func(ctx context.Context) (net.Conn, error) {
+		d := net.Dialer{Timeout: dialTimeout}
+		return d.DialContext(ctx, "tcp", target)
+	}
+	return Serve(l, dial, framed), nil
+}
+
+// Serve is Listen for any network. The line takes over the listener, and calls dial for each
+// connection that it accepts.
+func Serve(l net.Listener, dial func(context.Context) (net.Conn, error), framed bool) *Line {
 	line := &Line{
-		target: target, framed: framed, listener: l, imposed: map[int]Faults{},
+		dial: dial, framed: framed, listener: l, imposed: map[int]Faults{},
 		changed: make(chan struct{}), pairs: map[*pair]struct{}{},
 	}
 	line.ctx, line.close = context.WithCancel(context.Background())
 	line.running.Go(line.accept)
-	return line, nil
+	return line
 }
 
 // TellLost has f told of each message that is lost, by several goroutines. Call it before anybody
@@ -160,8 +170,7 @@ func (l *Line) accept() {
 
 // serve passes on one connection until it ends.
 func (l *Line) serve(down net.Conn) {
-	d := net.Dialer{Timeout: dialTimeout}
-	up, err := d.DialContext(l.ctx, "tcp", l.target)
+	up, err := l.dial(l.ctx)
 	if err != nil {
 		reset(down)
 		return
