@@ -105,8 +105,8 @@ test-kubernetes: ## the manual's procedures on a real Kubernetes; ONLY=Upgrade
 
 # It needs root, iproute2 and a quiet machine.
 test-network: ## narrow and broken links, shaped by the kernel; ONLY=Failover
-	TEST_NIGHTLY=1 TEST_COMPLETE=1 TEST_OWN_NETWORK=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' \
-	  -exec 'unshare --net' ./test/network
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 TEST_OWN_NETWORK=1 $(GO) test -count=1 -vet=off -timeout 60m -v \
+	  -run '$(ONLY)' -exec 'unshare --net' ./test/network
 
 .PHONY: test-hosts test-kubernetes test-network
 

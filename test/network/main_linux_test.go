@@ -22,7 +22,9 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(proc.Main(slow.Package(m))) }
+
+func TestSample(t *testing.T) { slow.Sample(t) }
 
 const (
 	peerPort = "12379"
