@@ -175,6 +175,30 @@ func TestFaults(t *testing.T) {
 	}
 }
 
+// lateContext ends some time after its deadline, as any context does on a busy machine.
+type lateContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c lateContext) Deadline() (time.Time, bool) { return c.deadline, true }
+
+// An attempt fails as soon as the deadline has passed, which may be before the context ends. Its
+// timeout must not replace the error that names the cause.
+func TestTimeoutAtDeadlineKeepsEarlierError(t *testing.T) {
+	deadlinePassed := lateContext{t.Context(), time.Now()}
+	const endpoint = "http://node"
+	broken := unreached(endpoint, true, io.EOF)
+	broken.Outcome = OutcomeNotApplied // as in Client.meet
+	progress := attempts{began: time.Now()}
+	progress.note(t.Context(), broken)
+	progress.note(deadlinePassed, unreached(endpoint, false, context.DeadlineExceeded))
+	e := progress.giveUp(deadlinePassed, call{})
+	if e.Code != CodeNoAnswer || strings.Contains(e.Detail, "timed out") {
+		t.Errorf("the error is %v, want only the broken connection", e)
+	}
+}
+
 // A write without a key is repeated only if it is certain that it was not applied.
 func TestNoKey(t *testing.T) {
 	refused := fails(503, "no_leader", "not_applied")

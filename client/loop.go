@@ -185,7 +185,7 @@ func (c *Client) ask(ctx context.Context, k call, progress *attempts) (reply, *E
 		c.pool.attribute(err, c.pool.find(k.endpoint))
 		progress.note(ctx, err)
 		switch {
-		case ctx.Err() != nil && !err.final():
+		case hasEnded(ctx) && !err.final():
 			return reply{}, progress.giveUp(ctx, k)
 		case err.Status == 0 || err.Refused || !err.mayPass():
 			return reply{}, progress.verdict(k, err)
@@ -201,6 +201,13 @@ func (c *Client) ask(ctx context.Context, k call, progress *attempts) (reply, *E
 func timeLeft(ctx context.Context) time.Duration {
 	deadline, _ := ctx.Deadline()
 	return time.Until(deadline)
+}
+
+// hasEnded reports whether ctx is done or past its deadline. Attempts time out by the clock, so one
+// may fail before the context's own timer has fired.
+func hasEnded(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return ctx.Err() != nil || hasDeadline && !time.Now().Before(deadline)
 }
 
 // jitter returns a random duration from the upper half of a backoff.

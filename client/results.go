@@ -57,7 +57,7 @@ func (l *retryLoop) record(a *attempt) {
 		ctx = context.Background()
 	}
 	l.progress.note(ctx, err)
-	if a.responding.Load() && l.ctx.Err() != nil {
+	if a.responding.Load() && hasEnded(l.ctx) {
 		l.progress.wasReceiving = true
 	}
 	if l.progress.doubt {

@@ -46,7 +46,7 @@ func (a *attempts) note(ctx context.Context, e *Error) {
 	if e.resent || e.Outcome == OutcomeUnknown && !gone {
 		a.doubt, a.name = true, e.RequestID
 	}
-	if a.cause != nil && ctx.Err() != nil && e.Status == 0 {
+	if a.cause != nil && hasEnded(ctx) && e.Status == 0 {
 		return
 	}
 	if e.Code == codeNotFound && a.refused() {
