@@ -23,9 +23,11 @@ func clientAt(t *testing.T, address string, keepReplies bool) *client.Client {
 
 // A large reply is freed by Close, and a huge one before its call returns. A late copy of the pop
 // takes nothing then.
+//
+// The test is not parallel, because all clients of a process share their slots. A client of another
+// test's cluster could take the slot before Close frees its reply.
 func TestFreeReplies(t *testing.T) {
 	slow.Long(t)
-	t.Parallel()
 	address, stop := oneNode()
 	t.Cleanup(stop)
 	observer := clientAt(t, address, false)
