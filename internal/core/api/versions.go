@@ -15,7 +15,7 @@ const ClusterVersion = 9
 // ReleasedVersion is the highest cluster version that a release has. It and all lower versions are
 // frozen. While it equals ClusterVersion, a cluster can return to the latest release at any time,
 // so only the first change that needs the next version raises ClusterVersion.
-const ReleasedVersion = 8
+const ReleasedVersion = 9
 
 // With --hold-upgrades, a cluster keeps the version that it has, with two exceptions.
 //
@@ -29,7 +29,7 @@ const (
 // ReleaseOf returns the release that introduced a cluster version up to ReleasedVersion.
 func ReleaseOf(version uint64) string {
 	return [ReleasedVersion + 1]string{
-		1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5", 7: "0.6", 8: "0.7",
+		1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5", 7: "0.6", 8: "0.7", 9: "0.8",
 	}[version]
 }
 
@@ -220,7 +220,7 @@ const (
 	StopCallsSince     = 8 // voters call the leader before they stop; its list shows who is available
 )
 
-// Version 9, of the next release.
+// Version 9, of release 0.8.
 //
 // It changes these encodings:
 //
