@@ -234,3 +234,14 @@ func TestSearchLeavesANodeThatIsNotTheHolder(t *testing.T) {
 	m.Missed(2, "former:2", repaired)
 	wantAt(t, m, 2, "old:2", "after it has refused the connection")
 }
+
+func TestSearchLogsOnlyAnotherAddress(t *testing.T) {
+	m := restarted(Config{})
+	m.Effects()
+	for _, address := range []string{"x", "old:2"} {
+		m.Inquired(address, helloOf(m, 2, "old:2"))
+		if lines := m.Effects().Log; (len(lines) > 0) != (address == "x") {
+			t.Errorf("after an answer at %s, the log has %v", address, lines)
+		}
+	}
+}

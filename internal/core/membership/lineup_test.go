@@ -185,3 +185,16 @@ func TestLineupBesideRelease07(t *testing.T) {
 		expectOneCluster(t, all...)
 	}
 }
+
+// A founder of release 0.7 forms its cluster without any confirmation, so it vouches for no other.
+func TestLineupIsNotFormedByRelease07Alone(t *testing.T) {
+	old, two, three := newFounder(1, "a"), newFounder(2, "b"), newFounder(3, "c")
+	old.config.Hello.Features = 0
+	shakeHands(old, two, three)
+	shakeHands(old, two)
+	if old.Identity().Cluster == "" {
+		t.Fatal("the founder of release 0.7 has formed no cluster")
+	}
+	expectObstacle(t, two, "waiting for node 3")
+	expectOneCluster(t, old, two, three)
+}

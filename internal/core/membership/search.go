@@ -179,7 +179,10 @@ func (m *Membership) Inquired(address string, answer wire.Hello) {
 }
 
 func (m *Membership) setRoute(c *contact, address string) {
-	if c.route != address && address != m.locate(c.node) {
+	held, _ := m.configuration().Roster.Holder(c.node)
+	recorded := m.recordedAddress(held)
+	isElsewhere := recorded != "" && address != recorded
+	if isElsewhere && c.route != address && address != m.locate(c.node) {
 		m.log(health.Info, "found a member at another address than the one on record",
 			"peer", c.node, "address", address)
 	}
