@@ -24,6 +24,10 @@ import (
 // not campaign. It must in the end, because it may be the only one with the whole log.
 const deferElections = 4
 
+// maxReportMs is the longest interval between a member's reports. The leader waits for the next one
+// after a snapshot, and its election timeout may be much shorter than the member's.
+const maxReportMs = 1000
+
 // lag measures in ticks, so that a process that was paused does not find itself lagging.
 type lag struct {
 	ticks      uint64
@@ -165,8 +169,9 @@ func (r *Replica) ReportedAt(id raft.NodeID) uint64 {
 	return r.lead.peers[id].reportedAt
 }
 
-// IsReporting reports whether a member has sent this leader an api.ReadAsk recently, and since its
-// connection last broke.
+// IsReporting reports whether a member has sent this leader an api.ReadAsk since its connection
+// last broke. The interval of the reports depends on the member's election timeout, so a report
+// expires only if the member may have begun to restore a snapshot since.
 func (r *Replica) IsReporting(id raft.NodeID) bool {
 	const missedReports = 8
 	r.observe()
@@ -174,7 +179,26 @@ func (r *Replica) IsReporting(id raft.NodeID) bool {
 		return false
 	}
 	p := r.lead.peers[id]
-	return p.hasReported && r.now-p.reportedAt <= missedReports*r.config.RetryMs
+	return p.hasReported && (!p.mayRestore || r.now-p.reportedAt <= missedReports*r.config.RetryMs)
+}
+
+// noteSnapshots sets peer.mayRestore for the members to which this leader is sending a snapshot.
+func (r *Replica) noteSnapshots() {
+	for _, progress := range r.status.Progress {
+		if progress.State == raft.ProgressSnapshot {
+			p := r.lead.peers[progress.ID]
+			p.mayRestore = true
+			r.lead.peers[progress.ID] = p
+		}
+	}
+}
+
+// replicatesTo reports whether a member takes this leader's entries, and so has acknowledged any
+// snapshot.
+func (r *Replica) replicatesTo(id raft.NodeID) bool {
+	return slices.ContainsFunc(r.status.Progress, func(p raft.Progress) bool {
+		return p.ID == id && p.State == raft.ProgressReplicate
+	})
 }
 
 // deferCampaign drops the pre-vote requests of a node that is behind, so that another node wins.

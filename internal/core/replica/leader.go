@@ -92,6 +92,7 @@ type peer struct {
 	lagMs       uint64
 	reportedAt  uint64
 	hasReported bool // since its connection last broke
+	mayRestore  bool // it was sent a snapshot, and has not reported since it acknowledged that
 	// sharedLagMs is the highest lag that it had together with the leader, since that fell behind.
 	sharedLagMs uint64
 

@@ -56,6 +56,7 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 		l.restamp = l.restamp || p.boot != id>>32
 		p.boot, p.space, p.lagMs, p.reportedAt = id>>32, m.Space, m.LagMs, r.now
 		p.hasReported = true
+		p.mayRestore = p.mayRestore && !r.replicatesTo(from)
 		p.sharedLagMs = r.sharedLag(p)
 		l.peers[from] = p
 		r.touched = true

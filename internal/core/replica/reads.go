@@ -104,7 +104,7 @@ func (r *Replica) askReads() {
 	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused && !r.withholdsReports() {
 		q.round.id, q.round.askedAt = r.nextReadID(), r.now
 		q.round.since = r.continuousNow()
-		q.refreshAt = r.now + r.config.RetryMs
+		q.refreshAt = r.now + min(r.config.RetryMs, maxReportMs)
 		if r.route.leader == r.config.ID {
 			r.onReadAsk(r.config.ID, api.ReadAsk{ID: q.round.id})
 		} else {

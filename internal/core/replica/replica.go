@@ -252,6 +252,7 @@ func (r *Replica) observe() {
 	}
 	if leads {
 		r.weighSpace(s.Members)
+		r.noteSnapshots()
 		r.onCommit(s.Commit)
 	}
 	if changed {
