@@ -3,9 +3,12 @@ package statuscmd
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -13,6 +16,8 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // eviction is a command that removes a node's data directory from the cluster for good. If the node
@@ -45,7 +50,7 @@ func newEvictCommand(g *cli.Globals, e *eviction, short, long string) *cobra.Com
 			return changeMembership(g, c, fmt.Sprintf(e.done, id, was), func(ctx context.Context,
 				cl *client.Client,
 			) (client.Members, error) {
-				return e.do(cl, ctx, id)
+				return e.request(ctx, g, c, cl, id)
 			})
 		},
 	}
@@ -55,6 +60,59 @@ func newEvictCommand(g *cli.Globals, e *eviction, short, long string) *cobra.Com
 	c.Flags().BoolVar(&e.yes, "yes", false, "do not ask for confirmation, even if the node is "+
 		"up and healthy")
 	return c
+}
+
+// request sends the request, and explains a wait or an interruption.
+func (e *eviction) request(
+	ctx context.Context, g *cli.Globals, c *cobra.Command, cl *client.Client, id uint64,
+) (client.Members, error) {
+	deadline := time.Now().Add(g.Timeout)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	var notice sync.WaitGroup
+	if !g.JSON {
+		notice.Go(func() { e.printAwaited(ctx, c, cl, id) })
+	}
+	m, err := e.do(cl, ctx, id)
+	isInterrupted := errors.Is(ctx.Err(), context.Canceled)
+	cancel()
+	notice.Wait()
+	failed, _ := errors.AsType[*client.Error](err)
+	if isInterrupted && failed != nil && failed.Outcome == client.OutcomeUnknown {
+		failed.Detail = fmt.Sprintf("The command was interrupted, but the leader may still %s node %d "+
+			"until %s (in %v). Check the member list after that.", e.verb, id,
+			deadline.Add(time.Second).Format("15:04:05 MST"), time.Until(deadline).Round(time.Second))
+	}
+	return m, err
+}
+
+// awaitedInterval is how often a command that waits lists the members.
+const awaitedInterval = time.Second
+
+// printAwaited prints the other voters that are not available, whenever they change, until ctx
+// ends.
+func (e *eviction) printAwaited(
+	ctx context.Context, c *cobra.Command, cl *client.Client, id uint64,
+) {
+	printed := ""
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(awaitedInterval):
+		}
+		list, _ := cl.Members(ctx, client.ReadOptions{}) // the request itself reports any failure
+		voters := health.Availabilities{}
+		for _, m := range list.Members {
+			if m.ID != id && m.Availability != "" {
+				voters[raft.NodeID(m.ID)] = api.Availability(m.Availability)
+			}
+		}
+		if cause := voters.FormatUnavailable(); cause != "" && cause != printed {
+			c.PrintErrf("waiting to %s node %d until a majority is available without it: %s\n", e.verb,
+				id, cause)
+			printed = cause
+		}
+	}
 }
 
 // isHealthy says whether a node is a member that answers and takes part. A degraded node does:
