@@ -169,7 +169,7 @@ const (
 	VoterAvailable Availability = "available"
 	VoterSilent    Availability = "silent"   // it does not answer the leader
 	VoterBehind    Availability = "behind"   // it lacks committed entries, or is replaying its log
-	VoterFull      Availability = "full"     // its disk takes no more entries
+	VoterFull      Availability = "full"     // it refuses writes for lack of space
 	VoterStopping  Availability = "stopping" // it has decided to stop
 )
 

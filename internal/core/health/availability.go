@@ -29,7 +29,7 @@ type Voter struct {
 	ID          raft.NodeID
 	Match       raft.Index
 	Follows     bool // it has answered this leader recently, and since its connection last broke
-	IsFull      bool // its disk takes no more entries
+	IsFull      bool // it refuses writes for lack of space
 	IsReplaying bool // it has not applied the log that it started with
 	IsStopping  bool // it has decided to stop
 }

@@ -21,6 +21,8 @@ type adminRelay struct {
 	// reply is the leader's. It is delivered once this node has applied the entry that it names, so
 	// that the node's status agrees with it.
 	reply *api.AdminReply
+
+	resend resendCheck // of a dismissal
 }
 
 // Administer takes an operator's request. answer is called once, after timeoutMs at the latest.
@@ -66,6 +68,8 @@ func (r *adminRelay) advance(h *Host) {
 		return
 	case r.request.Stale:
 		r.send(h, &s, s.ID, r.request)
+	case r.needsResendCheck(h):
+		r.checkResend(h)
 	case h.reachesLeader(&s):
 		q, refusal := members.Onward(r.request, r.begun, &s)
 		if refusal != nil {
@@ -79,6 +83,7 @@ func (r *adminRelay) advance(h *Host) {
 // send has a node execute the request.
 func (r *adminRelay) send(h *Host, s *raft.Status, to raft.NodeID, q api.AdminRequest) {
 	r.onCall(h, s, to)
+	r.resend.onSend(h)
 	q.TimeoutMs = r.until - h.now
 	if to == s.ID {
 		h.executeAdmin(q, func(reply api.AdminReply) { r.takeReply(h, reply) })

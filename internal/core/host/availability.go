@@ -56,43 +56,56 @@ func (h *Host) observeVoters(s *raft.Status) {
 		w.ledAt = h.now
 		w.tracker = health.Tracker{}
 	}
-	w.current = w.tracker.Observe(h.now, s.Commit, h.describeVoters(s))
+	w.current = w.tracker.Observe(h.now, s.Commit, h.describeVoters(s, api.SpaceLow))
+}
+
+// fullFrom returns the lack of space from which a voter cannot stand in for one that leaves.
+// Normally it must take writes. If the leaver refuses them too, it only has to take entries, so
+// that a cluster of full nodes can be restarted or replaced one by one.
+func (h *Host) fullFrom(leaver raft.NodeID) api.Space {
+	if h.replica.PeerSpace(leaver) >= api.SpaceLow {
+		return api.SpaceNone
+	}
+	return api.SpaceLow
 }
 
 // describeVoters returns what this leader knows of each voter.
-func (h *Host) describeVoters(s *raft.Status) []health.Voter {
+func (h *Host) describeVoters(s *raft.Status, fullFrom api.Space) []health.Voter {
 	voters := make([]health.Voter, 0, 1+len(s.Progress))
 	if s.Members.IsVoter(s.ID) {
 		voters = append(voters, health.Voter{
-			ID: s.ID, Match: s.LastIndex, Follows: true, IsFull: h.space == api.SpaceNone,
+			ID: s.ID, Match: s.LastIndex, Follows: true, IsFull: h.space >= fullFrom,
 			IsReplaying: h.replica.IsReplaying(), IsStopping: h.stop.step == stopDecided,
 		})
 	}
 	for _, p := range s.Progress {
 		if p.ID != s.ID && s.Members.IsVoter(p.ID) {
-			voters = append(voters, h.describeFollower(p))
+			voters = append(voters, h.describeFollower(p, fullFrom))
 		}
 	}
 	return voters
 }
 
-func (h *Host) describeFollower(p raft.Progress) health.Voter {
+func (h *Host) describeFollower(p raft.Progress, fullFrom api.Space) health.Voter {
 	v := health.Voter{ID: p.ID, Match: p.Match}
 	answeredAt, hasAnswered := h.voters.answeredAt[p.ID]
 	isRecent := hasAnswered && h.now-answeredAt <= 2*h.config.Clock.Election
 	v.Follows = isRecent && h.isConnected(p.ID) // a last reply may arrive after the news of the loss
-	v.IsFull = h.replica.PeerSpace(p.ID) == api.SpaceNone
+	v.IsFull = h.replica.PeerSpace(p.ID) >= fullFrom
 	v.IsReplaying = !h.replica.IsReporting(p.ID)
 	v.IsStopping = h.noticeOf(p.ID) == stopDecided
 	return v
 }
 
-// availableVoters returns the voters that are available to this leader, and whether it has led for
-// long enough to know that the others are not.
-func (h *Host) availableVoters(s *raft.Status) (available []raft.NodeID, isComplete bool) {
+// availableVoters returns the voters that are available when a member is to leave, and whether this
+// node has led for long enough to know that the others are not.
+func (h *Host) availableVoters(
+	s *raft.Status, leaver raft.NodeID,
+) (available []raft.NodeID, isComplete bool) {
 	h.observeVoters(s)
+	voters := h.voters.tracker.Observe(h.now, s.Commit, h.describeVoters(s, h.fullFrom(leaver)))
 	for _, id := range s.Members.All() {
-		if h.voters.current[id] == api.VoterAvailable {
+		if voters[id] == api.VoterAvailable {
 			available = append(available, id)
 		}
 	}

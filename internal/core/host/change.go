@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -22,6 +23,8 @@ type change struct {
 	obstacle  *members.Refusal  // in deciding: the last transient refusal
 	waitUntil uint64            // ms; from then on, a transient refusal is final
 	proposed  raft.Members      // in committing
+
+	waitsSince *members.Configuration // in which a dismissal began to wait; nil: it has not
 }
 
 // changeStep is a step of a change. A change begins with probing or deciding. Only when its turn
@@ -60,7 +63,7 @@ func (h *Host) beginChange(p adminPromise, q api.AdminRequest) {
 		c.probe(h)
 	case q.Op == api.AdminPromote: // the learner reports within an election timeout, if it can
 		c.waitUntil = h.now + min(2*h.config.Clock.Election, (c.until-h.now)/2)
-	case q.Op == api.AdminRemove || q.Op == api.AdminReplace: // the refusal must arrive in time
+	case members.IsDismissal(q): // the refusal must arrive in time
 		c.waitUntil = c.until - min((c.until-h.now)/5, maxReplyMs)
 	}
 }
@@ -189,11 +192,18 @@ func (c *change) propose(h *Host) {
 		return
 	}
 	facts := h.facts()
-	facts.Available, facts.KnowsUnavailable = h.availableVoters(&s)
+	facts.Available, facts.KnowsUnavailable = h.availableVoters(&s, raft.NodeID(c.request.Node))
 	next, refusal := members.Decide(c.request, facts)
+	if c.waitsSince != nil {
+		current := members.ConfigurationOf(s.Members)
+		refusal = cmp.Or(members.CheckOvertaken(c.request.Node, c.waitsSince, current), refusal)
+	}
 	switch {
 	case refusal != nil && refusal.Transient && h.now < c.waitUntil:
 		c.obstacle = refusal
+		if c.waitsSince == nil && members.IsDismissal(c.request) {
+			c.waitsSince = members.ConfigurationOf(s.Members)
+		}
 		return
 	case refusal != nil:
 		c.end(refusal.Reply())
@@ -204,6 +214,8 @@ func (c *change) propose(h *Host) {
 	case c.request.Op == api.AdminJoin && !c.isReached:
 		c.reach(h)
 		return
+	case members.HandsOverFirst(c.request, s) && c.waitsBesideAnother(h):
+		return // the other goes first, because the next leader would carry out both as new requests
 	case members.HandsOverFirst(c.request, s) && c.transfer == nil:
 		c.step = handingOver
 		c.transfer = h.newTransfer(0, c.until)
@@ -221,6 +233,14 @@ func (c *change) propose(h *Host) {
 	case errors.As(err, new(raft.NotLeaderError)):
 		c.end(members.NotLeader.Reply())
 	}
+}
+
+// waitsBesideAnother reports whether this dismissal and that of another node are both waiting.
+func (c *change) waitsBesideAnother(h *Host) bool {
+	return c.waitsSince != nil && slices.ContainsFunc(h.calls.tasks, func(t task) bool {
+		other, isChange := t.(*change)
+		return isChange && !other.done && other.waitsSince != nil && other.request.Node != c.request.Node
+	})
 }
 
 // isSettled reports whether the configuration in force is committed, and is not joint.

@@ -210,7 +210,7 @@ func (h *Host) onStopCall(from raft.NodeID, call stopCall, reply func(health.Sto
 // judgeStop decides, at the leader, whether a voter may stop.
 func (h *Host) judgeStop(s *raft.Status, voter raft.NodeID, t *health.Tracker) health.StopVerdict {
 	h.observeVoters(s) // this node may have become the leader since the last tick
-	voters := t.Observe(h.now, s.Commit, h.describeVoters(s))
+	voters := t.Observe(h.now, s.Commit, h.describeVoters(s, h.fullFrom(voter)))
 	if h.now-h.voters.ledAt < stopGraceMs {
 		return health.StopVerdict{}
 	}

@@ -75,19 +75,49 @@ func checkQuorum(voters []raft.NodeID, node uint64, f *Facts) *Refusal {
 // dismissOnRequest is dismiss for an operator. If the member is an available voter, a majority of
 // the remaining voters must be available too, or every write would wait for one of them. Any other
 // member helps no write, so it can always be replaced.
+//
+// The request waits only for voters that run. If too many are down, the operator has probably named
+// the wrong node.
 func dismissOnRequest(
 	node uint64, d disposal, c *Configuration, f *Facts,
 ) (*Configuration, *Refusal) {
+	next, refusal := dismiss(node, d, c, f)
+	if refusal != nil {
+		return nil, refusal
+	}
 	id, voters := raft.NodeID(node), without(c.Voters, node)
 	isAvailable := func(id raft.NodeID) bool { return slices.Contains(f.Available, id) }
 	mayHelp := c.IsVoter(id) && (isAvailable(id) || !f.KnowsUnavailable && f.isConnected(id))
 	available, needed := count(voters, isAvailable), len(voters)/2+1
-	if !mayHelp || len(voters) == 0 || available >= needed {
-		return dismiss(node, d, c, f)
+	if !mayHelp || available >= needed {
+		return next, nil
 	}
 	return nil, Refuse(api.CodeUnsafeChange, "without node %d there would be %d voters, %d of them "+
 		"available, but a quorum needs %d: writes would stop. Retry once `drystone status` shows the "+
 		"other voters as available", node, len(voters), available, needed).transientIf(true)
+}
+
+// IsDismissal reports whether a request is an operator's removal or replacement of a member.
+func IsDismissal(q api.AdminRequest) bool {
+	return q.Op == api.AdminRemove || q.Op == api.AdminReplace
+}
+
+// CheckOvertaken refuses a waiting dismissal of a node if another member has been dismissed between
+// two committed configurations. The operator has judged a cluster that no longer exists, and the
+// other dismissal may have been the correction of this one.
+func CheckOvertaken(node uint64, before, now *Configuration) *Refusal {
+	hasLeft := func(id raft.NodeID) bool {
+		held, _ := before.Roster.Holder(uint64(id))
+		return now.Dismissed(held.Node, held.Incarnation)
+	}
+	all := before.All()
+	at := slices.IndexFunc(all, hasLeft)
+	if at < 0 || hasLeft(raft.NodeID(node)) {
+		return nil
+	}
+	return Refuse(api.CodeUnsafeChange, "node %d was removed or replaced while this request was "+
+		"waiting, so node %d stays. Check the member list, and retry only if node %[2]d must go too",
+		all[at], node)
 }
 
 // replace dismisses the incarnation that a request names, and makes its ID vacant. The request may
@@ -155,7 +185,7 @@ func repair(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Re
 // to another voter (thesis §4.2.2). If it dismissed itself while the log grows, no other node might
 // have the whole log, and all would wait for an election timeout.
 func HandsOverFirst(q api.AdminRequest, s raft.Status) bool {
-	return (q.Op == api.AdminRemove || q.Op == api.AdminReplace) && raft.NodeID(q.Node) == s.ID &&
+	return IsDismissal(q) && raft.NodeID(q.Node) == s.ID &&
 		s.Role == raft.Leader && !s.Members.Joint() && IsMember(s.Members, q.Node)
 }
 

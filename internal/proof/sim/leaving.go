@@ -65,7 +65,8 @@ type leavingTrial struct {
 	isCured  bool
 
 	weak, leaver *server
-	op           api.AdminOp // that dismisses the leaver; "": it stops
+	op           api.AdminOp     // that dismisses the leaver; "": it stops
+	reply        *api.AdminReply // to the last such request
 
 	replayGoal raft.Index // what weak must apply again
 	signalled  raft.Index // what was committed when the leaver was asked to stop
@@ -185,7 +186,7 @@ func (w *world) askToLeave() {
 	t.step = leavingAsked
 	t.began = w.now
 	if t.op != "" {
-		t.leaver.asked(api.AdminRequest{Op: t.op, Node: uint64(t.leaver.id)}, uint64(leaveWithin/ms))
+		t.requestDismissal()
 		return
 	}
 	t.signalled = raft.Index(len(w.check.committed))
@@ -194,6 +195,11 @@ func (w *world) askToLeave() {
 		t.leaver.ill = true
 		t.leaver.stop()
 	})
+}
+
+func (t *leavingTrial) requestDismissal() {
+	q := api.AdminRequest{Op: t.op, Node: uint64(t.leaver.id)}
+	t.reply = t.leaver.asked(q, uint64(leaveWithin/ms))
 }
 
 // awaitLeaving looks whether some leader has begun the dismissal, and ends the handicap in time.
@@ -207,6 +213,10 @@ func (w *world) awaitLeaving(took int64) {
 	}
 	if took > handicapTime {
 		w.endHandicap()
+	}
+	// A dismissal does not wait for a voter that is down, so the operator retries.
+	if t.op != "" && t.isCured && t.reply.Code == api.CodeUnsafeChange {
+		t.requestDismissal()
 	}
 	if took > handicapTime+leaveWithin {
 		w.fail(mayLeave, "n%d is not let go, although all are healthy; %s", t.leaver.id, w.diagnosis())

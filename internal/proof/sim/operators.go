@@ -233,8 +233,9 @@ func (o *operators) ask(q api.AdminRequest) {
 	}
 }
 
-// asked puts an operator's request to this node. The checker gets the answer.
-func (h *server) asked(q api.AdminRequest, timeoutMs uint64) {
+// asked puts an operator's request to this node. The checker gets the answer, and so does the
+// returned reply, which is zero until then.
+func (h *server) asked(q api.AdminRequest, timeoutMs uint64) *api.AdminReply {
 	w := h.world
 	w.trace.line(h, "is asked by an operator to %s n%d", q.Op, q.Node)
 	a := answered{
@@ -249,6 +250,7 @@ func (h *server) asked(q api.AdminRequest, timeoutMs uint64) {
 		a.reply = r
 		w.always(0, func() { w.check.told(&a) }) // what is committed by now is known then
 	})
+	return &a.reply
 }
 
 // answered is what an operator was told.
