@@ -15,14 +15,14 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-// releasedValues changes every value of the chart of release 0.7.
-const releasedValues = "testdata/values-0.7.yaml"
+// releasedValues changes every value of the chart of the latest release.
+const releasedValues = "testdata/values-0.8.yaml"
 
-// releasedDeploy returns the folder deploy of release 0.7.
-func releasedDeploy(t *testing.T) string {
+// releasedDeploy returns the folder deploy of a release.
+func releasedDeploy(t *testing.T, commit string) string {
 	slow.Needs(t, "helm")
 	dir := t.TempDir()
-	proc.ReleasedData(t, proc.Release07, "deploy", dir)
+	proc.ReleasedData(t, commit, "deploy", dir)
 	return filepath.Join(dir, "deploy")
 }
 
@@ -110,7 +110,7 @@ func expectUpgradeInPlace(t *testing.T, what, released, current string) {
 	t.Helper()
 	then, now := lastingFields(t, released), lastingFields(t, current)
 	if !slices.ContainsFunc(then, immutableField.MatchString) {
-		t.Fatalf("%s had no StatefulSet in release 0.7: %q", what, then)
+		t.Fatalf("%s had no StatefulSet in the release: %q", what, then)
 	}
 	for _, line := range then {
 		if !slices.Contains(now, line) {
@@ -124,13 +124,21 @@ func expectUpgradeInPlace(t *testing.T, what, released, current string) {
 	}
 }
 
-// The manifest and the chart can replace those of release 0.7, also with --reuse-values.
+// The manifest and the chart can replace those of a release, also with --reuse-values.
 func TestReleasedObjectsKeepTheirFields(t *testing.T) {
 	t.Parallel()
-	released := releasedDeploy(t)
+	t.Run("0.7", func(t *testing.T) {
+		slow.Nightly(t)
+		expectKeptFields(t, proc.Release07, "testdata/values-0.7.yaml")
+	})
+	t.Run("0.8", func(t *testing.T) { expectKeptFields(t, proc.Release08, releasedValues) })
+}
+
+func expectKeptFields(t *testing.T, commit, valuesFile string) {
+	released := releasedDeploy(t, commit)
 	expectUpgradeInPlace(t, "kubernetes.yaml", readFile(t, released, "kubernetes.yaml"),
 		readFile(t, root, "deploy/kubernetes.yaml"))
-	changed := decodeYAML(t, readFile(t, ".", releasedValues))[0]
+	changed := decodeYAML(t, readFile(t, ".", valuesFile))[0]
 	for release, values := range map[string]map[string]any{
 		"drystone":              {},
 		"defaults":              decodeYAML(t, readFile(t, released, "chart/values.yaml"))[0],
@@ -168,10 +176,10 @@ func withoutValue(values map[string]any, name string) map[string]any {
 	return values
 }
 
-// The chart accepts every value of release 0.7, and each still has an effect.
+// The chart accepts every value of the latest release, and each still has an effect.
 func TestReleasedValuesKeepTheirEffect(t *testing.T) {
 	t.Parallel()
-	defaults := decodeYAML(t, readFile(t, releasedDeploy(t), "chart/values.yaml"))[0]
+	defaults := decodeYAML(t, readFile(t, releasedDeploy(t, proc.Release08), "chart/values.yaml"))[0]
 	changed := decodeYAML(t, readFile(t, ".", releasedValues))[0]
 	names := valueNames(changed)
 	expect(t, "the values in "+releasedValues, fmt.Sprint(names), fmt.Sprint(valueNames(defaults)))

@@ -109,11 +109,20 @@ func TestReleasedServiceBatches06(t *testing.T) {
 // A program of release 0.7 on Node.Bootstrap builds with this tree. It checks its three clusters
 // itself: one has formed, and two continue their founding. Its loop still passes CheckLoop.
 func TestReleasedServiceFounders07(t *testing.T) {
+	slow.Nightly(t)
 	t.Parallel()
 	p := copyReleasedProgram(t, proc.Release07, "founders")
 	p.build()
 	p.run(p.binary, "check", p.data)
 	p.run("go", "test", "-mod=mod", "-vet=off", ".")
+}
+
+// Founders of release 0.8 that have stored their lineup form a cluster only with each other.
+func TestReleasedServiceFounders08(t *testing.T) {
+	t.Parallel()
+	p := copyReleasedProgram(t, proc.Release08, "founders")
+	p.build()
+	p.run(p.binary, "check", p.data)
 }
 
 // A program on OpenDiskLog of release 0.3 builds with this tree, and continues with its databases,

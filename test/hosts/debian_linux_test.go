@@ -15,8 +15,8 @@ const (
 	debianSuite = "bookworm"
 
 	// The release from which the tests upgrade.
-	oldCommit  = "1678551c"
-	oldVersion = "0.7.0"
+	oldCommit  = "af606132"
+	oldVersion = "0.8.0"
 )
 
 // cached returns a directory in the user's cache. If it does not exist yet, a bash script first

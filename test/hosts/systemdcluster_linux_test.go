@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // fleet is the manual's cluster: nodes with TLS on a, b and c, and a worker on a. The operator's
@@ -160,16 +162,16 @@ func TestSystemdUpgrade(t *testing.T) {
 	rollBack := variables + manualBlock(t, "deploy.md", "dpkg --install --force-confold $OLD")
 	finish := manualBlock(t, "deploy.md", "sed -i '/^hold-upgrades/d'")
 
-	f.expectRelease(older, 8)
+	f.expectRelease(older, 9)
 	f.operator.run(". ./environment; drystone backup before.backup")
 	f.roll(upgrade)
-	f.expectRelease(newer, 8)
+	f.expectRelease(newer, 9)
 	f.roll(rollBack)
-	f.expectRelease(older, 8)
+	f.expectRelease(older, 9)
 
 	f.roll(upgrade)
 	f.nodes[0].run("systemctl restart drystone-worker")
 	f.roll(finish)
-	f.expectRelease(newer, 9)
+	f.expectRelease(newer, api.ClusterVersion)
 	f.checkJobs()
 }

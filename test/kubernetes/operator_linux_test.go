@@ -21,7 +21,8 @@ const (
 	root = "../.."
 
 	currentImage  = "localhost/drystone:latest"
-	releasedImage = "localhost/drystone:0.7"
+	releasedImage = "localhost/drystone:0.8"
+	image07       = "localhost/drystone:0.7" // the last release whose pods need a pause
 	image06       = "localhost/drystone:0.6" // the last release without a chart
 	workerImage   = "localhost/worker:1"
 
@@ -52,7 +53,8 @@ func newOperator(t *testing.T) *operator {
 	o := &operator{t: t, namespace: name, dir: t.TempDir(), env: os.Environ()}
 	o.set("PATH", filepath.Dir(proc.Binary(t))+":"+os.Getenv("PATH"))
 	o.set("REPOSITORY", repository)
-	o.set("RELEASED", proc.ReleasedAt(t, proc.Release07).Source)
+	o.set("RELEASED", proc.ReleasedAt(t, proc.Release08).Source)
+	o.set("RELEASE_07", proc.ReleasedAt(t, proc.Release07).Source)
 	o.set("RELEASE_06", proc.ReleasedAt(t, proc.Release06).Source)
 	o.set("IMAGE", currentImage)
 	o.set("WORKER_IMAGE", workerImage)
@@ -60,6 +62,7 @@ func newOperator(t *testing.T) *operator {
 		o.run(`gzip -dcf $REPOSITORY/dist/drystone-image.tar | ctr images import -
 			image() { bash $REPOSITORY/test/kubernetes/image.sh "$@"; }
 			image ` + releasedImage + ` /usr/bin/drystone=$RELEASED/drystone
+			image ` + image07 + ` /usr/bin/drystone=$RELEASE_07/drystone
 			image ` + image06 + ` /usr/bin/drystone=$RELEASE_06/drystone
 			image $WORKER_IMAGE /usr/bin/drystone=$(which drystone) /usr/local/bin/job=/bin/true`)
 	})

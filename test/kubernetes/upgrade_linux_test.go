@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
@@ -19,25 +20,37 @@ func (o *operator) expectImage(image string) {
 
 func TestUpgrade(t *testing.T) {
 	o := newOperator(t)
-	o.set("IMAGE", releasedImage)
+	steps := o.manual("Upgrade")
+	o.upgradeFrom(proc.Release08, releasedImage, 9, steps[0], steps[2])
+}
+
+func TestUpgrade07(t *testing.T) {
+	o := newOperator(t)
+	steps := o.manual("Upgrade from 0.7 or older")
+	o.upgradeFrom(proc.Release07, image07, 8, steps[0], steps[1])
+}
+
+// upgradeFrom installs a release with its chart, upgrades it, rolls it back, and upgrades it for
+// good. upgrade and finish are the manual's commands for that release.
+func (o *operator) upgradeFrom(release, image string, version int, upgrade, finish string) {
+	o.set("IMAGE", image)
 	o.set("NEW_IMAGE", currentImage)
-	proc.ReleasedData(t, proc.Release07, "deploy", o.path("released"))
+	proc.ReleasedData(o.t, release, "deploy", o.path("released"))
 	o.run(`helm install drystone released/deploy/chart --set image=$IMAGE,redis.enabled=true --wait` +
 		smallPods)
 	o.connect()
 	o.awaitVoters(3)
-	o.awaitClusterVersion(8)
-	steps := o.manual("Upgrade from 0.7 or older")
-	upgrade, finish, rollback := steps[0], steps[1], o.manual("Upgrade")[1]
+	o.awaitClusterVersion(version)
+	rollback := o.manual("Upgrade")[1]
 
 	for _, step := range []struct {
 		name, script, image string
 		version             int
 	}{
-		{"upgrade from 0.7", upgrade, currentImage, 8},
-		{"rollback", rollback, releasedImage, 8},
-		{"upgrade and finish", upgrade + finish, currentImage, 9},
-		{"upgrade of this release", o.manual("Upgrade")[0], currentImage, 9},
+		{"upgrade", upgrade, currentImage, version},
+		{"rollback", rollback, image, version},
+		{"upgrade and finish", upgrade + finish, currentImage, api.ClusterVersion},
+		{"upgrade of this release", o.manual("Upgrade")[0], currentImage, api.ClusterVersion},
 	} {
 		l := o.startLoad()
 		o.run(step.script)
@@ -53,7 +66,7 @@ func TestDrain(t *testing.T) {
 	o := newOperator(t)
 	o.install("")
 	o.awaitVoters(3)
-	o.awaitClusterVersion(9)
+	o.awaitClusterVersion(api.ClusterVersion)
 	for range 3 {
 		l := o.startLoad()
 		o.run(`for pod in drystone-0 drystone-1 drystone-2; do
@@ -78,7 +91,7 @@ func TestDrain(t *testing.T) {
 func TestRestart(t *testing.T) {
 	o := newOperator(t)
 	o.install("")
-	o.awaitClusterVersion(9)
+	o.awaitClusterVersion(api.ClusterVersion)
 	l := o.startLoad()
 
 	// The pod cannot start while the folder of its volume is missing.
@@ -113,7 +126,7 @@ func TestManifest(t *testing.T) {
 	o.run(`sed 's|localhost/drystone:VERSION|` + currentImage + `\n          imagePullPolicy: Never|' new.yaml |
 		kubectl apply -f -`)
 	o.expectImage(currentImage)
-	o.awaitClusterVersion(9)
+	o.awaitClusterVersion(api.ClusterVersion)
 	l.expectNoOutage("upgrade of the manifest of 0.6")
 
 	l = o.startLoad()

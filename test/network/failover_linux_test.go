@@ -48,7 +48,7 @@ func dropEntryConnections(m *machine) {
 }
 
 // TestFailover prints the time until a follower commits a write again after its leader has failed,
-// beside that of the latest release.
+// beside that of release 0.7, the last with one connection for all messages.
 func TestFailover(t *testing.T) {
 	slow.Nightly(t)
 	const rounds = 7

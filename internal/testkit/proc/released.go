@@ -56,8 +56,9 @@ const (
 	Release05 = "335ec2f4"
 	Release06 = "5adddb9b"
 	Release07 = "1678551c"
+	Release08 = "af606132"
 
-	latestRelease = Release07
+	latestRelease = Release08
 )
 
 var building sync.Mutex

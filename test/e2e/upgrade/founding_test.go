@@ -8,13 +8,17 @@ import (
 )
 
 // A founder of 0.7 confirms no lineup: it forms the cluster as soon as it has met all founders.
-func TestFoundingBeside07(t *testing.T) {
+func TestFoundingBeside07(t *testing.T) { foundBeside(t, proc.Release07) }
+
+func TestFoundingBeside08(t *testing.T) { foundBeside(t, proc.Release08) }
+
+func foundBeside(t *testing.T, release string) {
 	t.Parallel()
 	for olds := 1; olds <= 2; olds++ {
 		t.Run(fmt.Sprint(olds, " of 3"), func(t *testing.T) {
 			c := proc.New(t, proc.Options{})
 			for _, n := range c.Nodes[:olds] {
-				n.Upgrade(proc.ReleasedAt(t, proc.Release07).Binary)
+				n.Upgrade(proc.ReleasedAt(t, release).Binary)
 			}
 			for _, n := range c.Nodes {
 				n.Start()

@@ -23,7 +23,7 @@ import (
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
 func TestReleasedExports05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.7 have the same formats, and the same kinds of data
+	slow.Nightly(t) // the backups of release 0.8 have the same formats, and the same kinds of data
 	exportsReleased(t, proc.Release05)
 }
 
@@ -39,7 +39,7 @@ func exportsReleased(t *testing.T, release string) {
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.7 have the same format, and the same kinds of data
+	slow.Nightly(t) // the exports of release 0.8 have the same format, and the same kinds of data
 	importsReleased(t, proc.Release05)
 }
 

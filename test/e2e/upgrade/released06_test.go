@@ -17,12 +17,12 @@ import (
 )
 
 func TestReleasedExports06(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.7 have the same formats, and the same kinds of data
+	slow.Nightly(t) // the backups of release 0.8 have the same formats, and the same kinds of data
 	exportsReleased(t, proc.Release06)
 }
 
 func TestReleasedImports06(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.7 have the same format, and the same kinds of data
+	slow.Nightly(t) // the exports of release 0.8 have the same format, and the same kinds of data
 	importsReleased(t, proc.Release06)
 }
 

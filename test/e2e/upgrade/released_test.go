@@ -65,14 +65,19 @@ func TestReleasedData06(t *testing.T) { opensReleased(t, proc.Release06) }
 
 // TestReleasedData07 is the same for release 0.7, which adds whole pages of streams, and the expiry
 // in the read of a key.
-func TestReleasedData07(t *testing.T) { opensReleased(t, proc.Release07) }
+func TestReleasedData07(t *testing.T) {
+	slow.Nightly(t) // release 0.8 has the same formats, and the same kinds of data
+	opensReleased(t, proc.Release07)
+}
+
+func TestReleasedData08(t *testing.T) { opensReleased(t, proc.Release08) }
 
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
 			if release == proc.Release05 && engine == "etcd" ||
 				release == proc.Release06 && engine == "native" {
-				slow.Nightly(t) // release 0.7 has the same formats, and the same kinds of data
+				slow.Nightly(t) // release 0.8 has the same formats, and the same kinds of data
 			}
 			dir := t.TempDir()
 			proc.ReleasedData(t, release, engine, dir)
@@ -89,7 +94,7 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.7 have the same formats, and the same kinds of data
+	slow.Nightly(t) // the backups of release 0.8 have the same formats, and the same kinds of data
 	restoresReleased(t, proc.Release05)
 }
 
@@ -98,7 +103,12 @@ func TestReleasedBackups06(t *testing.T) {
 	restoresReleased(t, proc.Release06)
 }
 
-func TestReleasedBackups07(t *testing.T) { restoresReleased(t, proc.Release07) }
+func TestReleasedBackups07(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release07)
+}
+
+func TestReleasedBackups08(t *testing.T) { restoresReleased(t, proc.Release08) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

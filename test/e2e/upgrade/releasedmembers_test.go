@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -86,7 +87,12 @@ func wantCopyRefused(c *proc.Cluster, members []recordedMember) {
 
 func TestReleasedMembers06(t *testing.T) { opensReleasedMembers(t, proc.Release06) }
 
-func TestReleasedMembers07(t *testing.T) { opensReleasedMembers(t, proc.Release07) }
+func TestReleasedMembers07(t *testing.T) {
+	slow.Nightly(t) // release 0.8 has the same roster
+	opensReleasedMembers(t, proc.Release07)
+}
+
+func TestReleasedMembers08(t *testing.T) { opensReleasedMembers(t, proc.Release08) }
 
 // opensReleasedMembers starts the nodes of a released cluster at new addresses. No member has
 // --non-voter or --name, so roles and names come from the directories.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/test/e2e"
 )
@@ -117,7 +118,22 @@ func TestRollbackRandom06(t *testing.T) {
 
 func TestRollbackRandom07(t *testing.T) {
 	t.Parallel()
-	swapReleases(t, proc.Binary(t), proc.ReleasedAt(t, proc.Release07).Binary, 8)
+	swapWithRelease(t, proc.Release07, 8)
+}
+
+func TestRollbackRandom08(t *testing.T) {
+	t.Parallel()
+	swapWithRelease(t, proc.Release08, 9)
+}
+
+// swapWithRelease founds the cluster with this build, if its hold gives the release's version.
+func swapWithRelease(t *testing.T, release string, version uint64) {
+	old := proc.ReleasedAt(t, release).Binary
+	founder := old
+	if version == api.PreviousVersion {
+		founder = proc.Binary(t)
+	}
+	swapReleases(t, founder, old, version)
 }
 
 // swapReleases sends random requests to a held node of a cluster that the binary founder began. The

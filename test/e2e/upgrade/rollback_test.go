@@ -54,6 +54,11 @@ func TestRollback07(t *testing.T) {
 	rollBack(t, proc.Release07, 8)
 }
 
+func TestRollback08(t *testing.T) {
+	t.Parallel()
+	rollBack(t, proc.Release08, 9)
+}
+
 // rollBack runs a cluster of an older release with this release and the hold on all nodes, takes
 // it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
 // If the release has non-voters, the cluster has one, which must keep its name and its role.
@@ -205,8 +210,9 @@ func TestHoldUpgrades(t *testing.T) {
 	awaitClusterVersion(c, api.ClusterVersion)
 	e2e.RestartAs(held, proc.Binary(t), holdFlag)
 	message = warningtest.Expect(t, warning.HoldTooLate, watched)
-	namesRelease := strings.Contains(message, "release 0.7 cannot read")
-	if !namesRelease || strings.Contains(message, "still roll") {
+	namesRelease := strings.Contains(message, api.ReleaseOf(api.PreviousVersion)+" cannot read")
+	offersRollback := strings.Contains(message, "still roll back")
+	if !namesRelease || offersRollback != (api.ClusterVersion == api.ReleasedVersion) {
 		t.Errorf("the warning does not name the releases to which a rollback is possible: %s", message)
 	}
 	warningtest.ExpectGone(t, warning.UpgradesHeld, watched)
@@ -241,7 +247,8 @@ func TestHoldUpgradesInOptions(t *testing.T) {
 	poll.Eventually(t, "the held version", func() bool {
 		var s api.Status
 		read(t, "http://"+proc.Loopback(ports[1])+"/v1/status", &s)
-		return s.ClusterVersion == api.PreviousVersion && strings.Contains(s.Warning, "release 0.7")
+		return s.ClusterVersion == api.PreviousVersion &&
+			strings.Contains(s.Warning, "release "+api.ReleaseOf(api.PreviousVersion))
 	})
 }
 
