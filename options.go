@@ -76,7 +76,7 @@ type Options struct {
 	// 300 bytes of UTF-8 that Dial understands. Give every node a Dial that understands all
 	// addresses: a node with Dial does not look for a peer at the host from which that peer has
 	// called. The flags for peer TLS apply on top, but a certificate's host names need not match the
-	// peer's address.
+	// peer's address. Dial may also get this node's own address.
 	//
 	// Dial is called from several goroutines, and should return when ctx ends, after 15 seconds at
 	// most. The node does not wait longer, and closes a connection that comes too late. The connection
