@@ -1,5 +1,6 @@
 apiVersion: v2
 name: drystone
 description: A fault-tolerant, replicated store of stacks, keys and decisions
-version: 0.1.0
+# The release that will ship this chart. Flux and chart repositories notice a change only by it.
+version: 0.9.0
 kubeVersion: ">=1.31.0-0"

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"flag"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -105,7 +106,7 @@ func TestChartMonitoring(t *testing.T) {
 	out := render(t, "jobs", "--set=serviceMonitor.enabled=true")
 	alerts := regexp.MustCompile(`- alert: \w+`).FindAllString(readFile(t, root, "deploy/alerts.yml"), -1)
 	for _, want := range append(alerts, "kind: ServiceMonitor", "kind: PrometheusRule",
-		"{name: jobs-drystone-tokens, key: metrics}", "{name: jobs-drystone-certs, key: ca.pem}") {
+		`{name: "jobs-drystone-tokens", key: metrics}`, `{name: "jobs-drystone-certs", key: ca.pem}`) {
 		if !strings.Contains(out, want) {
 			t.Errorf("it lacks %q", want)
 		}
@@ -134,12 +135,55 @@ func TestChartHeedsValues(t *testing.T) {
 func TestChartNamesItsNamespace(t *testing.T) {
 	t.Parallel()
 	slow.Needs(t, "helm")
-	out := run(t, ".", "helm", "template", "jobs", chart, "--namespace=shop",
-		"--set=serviceMonitor.enabled=true")
-	for _, object := range decodeYAML(t, out) {
-		if metadata := object["metadata"].(map[string]any); metadata["namespace"] != "shop" {
-			t.Errorf("the %s has the metadata %v", object["kind"], metadata)
+	for _, namespace := range []string{"shop", "4711", "no"} {
+		out := run(t, ".", "helm", "template", "jobs", chart, "--namespace="+namespace,
+			"--set=serviceMonitor.enabled=true")
+		for _, object := range decodeYAML(t, out) {
+			if metadata := object["metadata"].(map[string]any); metadata["namespace"] != namespace {
+				t.Errorf("in %q, the %s has the metadata %#v", namespace, object["kind"], metadata)
+			}
 		}
+	}
+}
+
+// Without quotes, YAML reads a name such as 0x1267 as a number, which Kubernetes refuses.
+func TestChartKeepsNamesAsStrings(t *testing.T) {
+	t.Parallel()
+	const name, asNumber = "0x1267", "=4711"
+	flags := []string{"--set=serviceMonitor.enabled=true,backup.enabled=true"}
+	for _, value := range []string{
+		"image", "existingSecret", "serviceMonitor.tokenSecret", "storage.class", "backup.class",
+		"priorityClassName", "clusterDomain", "podLabels.a", "podAnnotations.a", "nodeSelector.a",
+		"serviceMonitor.labels.a", "extraArgs[0]",
+	} {
+		flags = append(flags, "--set-string="+value+"="+name)
+	}
+	for _, object := range decodeYAML(t, render(t, name, flags...)) {
+		for _, field := range flatten("", object) {
+			if strings.HasSuffix(field, asNumber) {
+				t.Errorf("the %s has %s", object["kind"], field)
+			}
+		}
+	}
+}
+
+// The chart has the version of the release that ships it.
+func TestChartVersionRises(t *testing.T) {
+	versionIn := func(file, pattern string) []int {
+		text := regexp.MustCompile(pattern).FindStringSubmatch(readFile(t, root, file))[1]
+		v := make([]int, 3)
+		_, err := fmt.Sscanf(text+".0", "%d.%d.%d", &v[0], &v[1], &v[2])
+		must(t, err)
+		return v
+	}
+	version := versionIn("deploy/chart/Chart.yaml", `(?m)^version: (.+)`)
+	released := versionIn("CHANGELOG.md", `(?m)^## (\d.+)`)
+	isRelease := !strings.Contains(readFile(t, root, "CHANGELOG.md"), "\n## Next release\n")
+	switch order := slices.Compare(version, released); {
+	case isRelease && order != 0:
+		t.Errorf("the chart has the version %v, and this release is %v", version, released)
+	case !isRelease && order <= 0:
+		t.Errorf("the chart has the version %v: raise it above the release %v", version, released)
 	}
 }
 

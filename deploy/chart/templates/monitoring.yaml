@@ -9,7 +9,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ toJson $labels }}
 spec:
   # This Service also has the pods that are not ready.
@@ -23,16 +23,16 @@ spec:
       tlsConfig:
         serverName: {{ $name }}
         ca:
-          secret: {name: {{ include "drystone.certs" $ }}, key: ca.pem}
+          secret: {name: {{ include "drystone.certs" $ | quote }}, key: ca.pem}
       authorization:
-        credentials: {name: {{ .tokenSecret | default (print $name "-tokens") }}, key: metrics}
+        credentials: {name: {{ .tokenSecret | default (print $name "-tokens") | quote }}, key: metrics}
 {{- if .alerts }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ toJson $labels }}
 spec: {{- $.Files.Get "alerts.yml" | fromYaml | toYaml | nindent 2 }}
 {{- end }}

@@ -12,7 +12,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "drystone.name" . }}-tokens
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{ include "drystone.label" . }}
   annotations:
@@ -26,7 +26,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $certs }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{ include "drystone.label" . }}
   annotations:

@@ -10,7 +10,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{ $label }}
 spec:
@@ -68,7 +68,7 @@ spec:
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       containers:
         - name: drystone
-          image: {{ .Values.image }}
+          image: {{ toYaml .Values.image }}
           {{- with .Values.imagePullPolicy }}
           imagePullPolicy: {{ . }}
           {{- end }}
@@ -168,7 +168,7 @@ spec:
         - name: certs
           secret:
             # It has the files of `drystone cert init`. Only `helm install` generates it.
-            secretName: {{ include "drystone.certs" . }}
+            secretName: {{ include "drystone.certs" . | toYaml }}
             # Readable by fsGroup. A node refuses a key that all users can read, as by default.
             defaultMode: 0440
         {{- range .Values.extraVolumes }}
