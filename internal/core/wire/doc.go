@@ -54,7 +54,8 @@
 //     Node.Bootstrap, as a sorted JSON array, 19 Lineup (UTF-8), 20 Pair (u64), 21 Routes (UTF-8).
 //   - 33 HelloReply: tagged: 1 Code, 2 Detail (UTF-8), 3 Hello (the body of a Hello), 4 Grant
 //     (JSON: cluster, peers, admitted, boots, addresses, origin, node, match).
-//   - 34 Tally: u64 the number of messages sent on the entry connection; see EntryWatch.
+//   - 34 Tally: u64 the number of messages sent on the entry connection; see EntryWatch. With
+//     FeatureKeepalives, the entry connection carries it too, and its number is ignored there.
 //   - 48 ShipOffer: u64 Bytes, u64 LastIncludedIndex, u64 LastIncludedTerm, bytes Members.
 //   - 49 ShipHave: u64 Bytes, u32 Sum.
 //   - 50 ShipChunk: u64 Offset, bytes Data: 256 KiB at most.

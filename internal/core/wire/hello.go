@@ -112,6 +112,10 @@ const FeatureEntries = 1 << 10
 // late handshake may still bring the earlier ones.
 const FeatureCorrected = 1 << 11
 
+// FeatureKeepalives marks the Hello of a release after 0.8, which accepts a tally as a keepalive on
+// any connection for messages. Release 0.8 closes an entry connection that carries a tally.
+const FeatureKeepalives = 1 << 12
+
 // Supports returns the highest cluster version at which the node can take part. A hold that comes
 // after the version was raised must not cost the cluster a member.
 func (h Hello) Supports() uint64 {

@@ -38,6 +38,9 @@ const (
 	// slow link. So it is retried this often in a timeout, to see whether any bytes have left.
 	checksPerTimeout = 5
 
+	// The window of a connection without new messages is checked every 3 s, in place of every second.
+	idleCheckFactor = 3
+
 	// A peer that answers, but keeps its window closed, has so many times the WriteTimeout.
 	throttledTimeouts = 12
 

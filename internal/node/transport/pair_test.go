@@ -112,6 +112,10 @@ func TestPairHoldsHeartbeatsDuringAStall(t *testing.T) {
 		from, to, conns := oneWay(t, refusesNone)
 		defer from.tr.Close()
 		defer to.tr.Close()
+		// The tally counts each message of a burst. Otherwise the receiver's count would stay ahead.
+		const burst = 3
+		from.tr.Send(2, slices.Repeat(entries(1, 100), burst))
+		to.await("the burst", func() bool { return len(to.received[1]) == burst })
 		<-conns
 		(<-conns).isDropping.Store(true)
 		from.tr.Send(2, entries(1, 100))
@@ -120,7 +124,7 @@ func TestPairHoldsHeartbeatsDuringAStall(t *testing.T) {
 			from.tr.Send(2, []wire.Message{beat(1, 2, uint64(n))})
 			time.Sleep(50 * time.Millisecond)
 		}
-		if got := len(to.told().received[1]); got != 4 {
+		if got := len(to.told().received[1]) - burst; got != 4 {
 			t.Errorf("%d heartbeats have arrived, want those of half an election timeout", got)
 		}
 		to.await("another link", func() bool { return len(to.met) == 2 })

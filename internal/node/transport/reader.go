@@ -135,8 +135,10 @@ func (r *reader) readBatch() (batch []wire.Message, size int, err error) {
 			return batch, size, err
 		}
 		size += wire.HeaderBytes + len(body)
-		if sent, isTally := wire.DecodeTally(body); isTally && r.isControl {
-			r.watch.onTally(sent)
+		if sent, isTally := wire.DecodeTally(body); isTally {
+			if r.isControl { // elsewhere it is only a keepalive
+				r.watch.onTally(sent)
+			}
 			continue
 		}
 		m, err := wire.DecodeMessage(body)

@@ -39,7 +39,7 @@ type sender struct {
 	frames  []byte
 	written int    // the bytes of the frames that were written last
 	tally   uint64 // the last count of the entry connection that this one has carried
-	direct  bool   // the caller of Send is writing
+	direct  bool   // the caller of Send, or of sendKeepalive, is writing
 	unsent  []byte // the rest of a direct write, encrypted already
 }
 
@@ -55,7 +55,7 @@ func (s *sender) toSocket(b []byte) (int, error) {
 		return s.writeAll(b)
 	}
 	written := 0
-	if len(s.unsent) == 0 {
+	if s.socket != nil && len(s.unsent) == 0 {
 		written = s.socket.TryWrite(b)
 	}
 	s.unsent = append(s.unsent, b[written:]...)
@@ -185,7 +185,7 @@ func (s *sender) writeBurst(messages []wire.Message) error {
 	defer p.mu.Unlock()
 	s.writing = 0
 	s.count(len(messages))
-	if p.silent() {
+	if len(messages) > 0 && p.silent() { // a keepalive gets no answer
 		return errSilent
 	}
 	return nil
@@ -219,15 +219,22 @@ func (s *sender) stallLimit() time.Duration {
 // before the next write does.
 //
 // It also notices a closed window. A slow proxy opens its window in large steps, many seconds
-// apart, and the system would close the connection as if the peer were unreachable.
+// apart, and the system would close the connection as if the peer were unreachable. That takes a
+// WriteTimeout, so an idle connection can be checked less often, which saves wake-ups.
 func (s *sender) watch() {
 	p := s.peer
 	socket := socketOf(s.conn) // a read of TLS could write an alert, and only the sender may write
 	tcp, _ := socket.(*net.TCPConn)
 	var b [1]byte
+	var begun uint64
 	for wasClosed := false; ; {
+		interval := p.t.config.WriteTimeout / checksPerTimeout
+		if s.begun.Load() == begun && !s.throttled.Load() {
+			interval *= idleCheckFactor
+		}
+		begun = s.begun.Load()
 		if tcp != nil {
-			tcp.SetReadDeadline(time.Now().Add(p.t.config.WriteTimeout / checksPerTimeout))
+			tcp.SetReadDeadline(time.Now().Add(interval))
 		}
 		_, err := socket.Read(b[:])
 		if err == nil {

@@ -22,7 +22,8 @@
 // # Goroutines
 //
 // [Start], [Transport.SetPeers] and [Transport.Reclaim] start the acceptor, and the dialers,
-// readers and senders, which each work on one connection. [Transport.Close] stops them all.
+// readers and senders, which each work on one connection. One goroutine sends the keepalives of all
+// connections. [Transport.Close] stops them all.
 //
 // The three frames of the handshake must arrive within 5 s. The acceptor also closes the connection
 // if a Raft message is wrongly addressed: the field From must name the dialer, and the field To
@@ -185,6 +186,7 @@ func Start(c Config, h Handler) (*Transport, error) {
 		t.config.Dial = t.resolver.dial
 	}
 	t.running.Go(t.accept)
+	t.running.Go(t.sendKeepalives)
 	return t, nil
 }
 

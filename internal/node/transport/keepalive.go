@@ -1,0 +1,57 @@
+package transport
+
+import (
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/wire"
+)
+
+// keepaliveInterval suits a proxy that closes a connection after 5 s without data. Proxies do not
+// count the keepalives of TCP. The end of an idle entry connection would end its link, and a
+// follower takes that for the death of its leader.
+const keepaliveInterval = 3 * time.Second
+
+// sendKeepalives serves all dialed connections with one wake-up, until the transport is closed.
+func (t *Transport) sendKeepalives() {
+	ticker := time.NewTicker(keepaliveInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-t.ctx.Done():
+			return
+		}
+		t.mu.Lock()
+		for _, p := range t.peers {
+			p.sendKeepalives()
+		}
+		t.mu.Unlock()
+	}
+}
+
+func (p *peer) sendKeepalives() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.out == nil || p.out.hello.Features&wire.FeatureKeepalives == 0 {
+		return
+	}
+	for _, s := range p.out.senders {
+		s.sendKeepalive()
+	}
+}
+
+// sendKeepalive repeats the last tally without blocking, unless there is other data to write. The
+// caller holds peer.mu.
+func (s *sender) sendKeepalive() {
+	if s.isBusy() {
+		return
+	}
+	s.frames = wire.AppendTallyFrame(s.frames[:0], s.tally)
+	s.direct = true
+	written, _ := s.write(s.frames) // only TLS can fail, and the next message gets the same error
+	s.direct = false
+	s.peer.counters.sentBytes += uint64(written)
+	if len(s.unsent) > 0 {
+		signal(s.wake)
+	}
+}
