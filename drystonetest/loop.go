@@ -36,9 +36,10 @@ import (
 // index that is taken for the ID of a command, or a position that is not stored with its changes.
 // It also fails if the loop panics, ends early, or takes more than 10 seconds for an entry.
 //
-// A test that passes prints a warning to standard error if the loop writes nothing to Save, or if
-// all replies are equal and the states are not compared. Run go test without a list of packages, or
-// with -v: otherwise it hides all output of a package that passes.
+// A test that passes prints a warning to standard error if the loop writes nothing to Save, if it
+// seems to count log entries, or if all replies are equal and the states are not compared. Run go
+// test without a list of packages, or with -v: otherwise it hides all output of a package that
+// passes.
 //
 // CheckLoop finds only what the commands bring out. Give it each kind of command, with several keys
 // and with deletions. If the replies do not show the whole state, call [Copy.CompareState]. All

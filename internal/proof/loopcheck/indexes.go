@@ -2,6 +2,7 @@ package loopcheck
 
 import (
 	"maps"
+	"math/rand/v2"
 	"slices"
 )
 
@@ -9,22 +10,28 @@ import (
 // loop may put that index into its replies and its state, so a replica with other indexes cannot
 // simply be compared with the reference. It is compared with two controls, in which the commands of
 // each pair have different indexes, and which agree wherever the first one's index does not show.
+//
+// A difference is a fault only if the loop loses commands. All nodes get the same indexes, so a
+// loop may count its log entries, for example.
 
 const causeSharedIndex = "The loop probably takes Entry.Index for the ID of a command, or skips " +
 	"a command whose index it has seen. Several commands may share an index, and the loop gets " +
 	"none of them twice. Count the commands instead, or on disk store Entry.Position."
 
+const causeCountedIndexes = "That is correct if the loop means to count log entries. Several " +
+	"commands may share an index, so Entry.Index neither counts nor identifies commands."
+
 // pairing gives each pair of consecutive commands two log indexes.
 type pairing struct {
-	shift int // 0 or 1: how many commands the first pair lacks
-	base  int // is added to all indexes
-	gap   int // from the first index of a pair to the second, which does not depend on it
+	shift    int // 0 or 1: how many commands the first pair lacks
+	base     int // is added to all indexes
+	distance int // from one pair to the next
+	gap      int // from the first index of a pair to the second, which does not depend on it
 }
 
 func (p pairing) logIndex(count int) uint64 {
-	const pairDistance = 1000
 	place := count + p.shift
-	second := p.base + (place/2+1)*pairDistance
+	second := p.base + (place/2+1)*p.distance
 	if place%2 == 0 {
 		return uint64(second - p.gap)
 	}
@@ -41,8 +48,9 @@ func (c *checker) checkSharedIndexes() error {
 	return nil
 }
 
-// checkPairs reports a difference only if it shows with many bases. The controls may agree by
-// chance, for example if the loop seeds random numbers with the index.
+// checkPairs reports a difference only if it shows with many bases and distances. The controls may
+// agree by chance, for example if the loop seeds random numbers with the index, or remembers a
+// command for a number of indexes that is a multiple of the distance.
 func (c *checker) checkPairs(shift int) error {
 	suspects := slices.Sorted(maps.Keys(c.reference))
 	s := scenario{
@@ -50,9 +58,12 @@ func (c *checker) checkPairs(shift int) error {
 		cause: causeSharedIndex, stepwise: true,
 	}
 	var byGap [3]observations
-	for base := range confirmations {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range confirmations {
+		base := random.IntN(1000)
+		distance := 1000 + random.IntN(1000)
 		for gap := range byGap {
-			s.pairing = &pairing{shift, base, gap}
+			s.pairing = &pairing{shift, base, distance, gap}
 			r := c.run(s, len(c.log))
 			if r.err != nil {
 				return r.err
@@ -67,11 +78,75 @@ func (c *checker) checkPairs(shift int) error {
 		}
 	}
 	at := suspects[0]
-	return c.reportAt(difference{at, byGap[1][at], byGap[0][at]}, s)
+	shared, near := byGap[0], byGap[1]
+	d := difference{at, near[at], shared[at]}
+	if c.losesCommands(*s.pairing, shared, near) {
+		return c.reportAt(d, s)
+	}
+	s.cause = causeCountedIndexes
+	c.warn(c.reportAt(d, s).Error())
+	return nil
 }
 
-// isHarmedBySharing reports whether a shared index has changed an observation that it must not
-// change. An observation that shows an index may change, as in a loop that numbers the commands
+// losesCommands reports whether a loop skips the second command of an index, or lets it overwrite
+// the first. Those commands then get no replies, or their content matters less than with an index
+// of their own. shared and near are the observations with gaps of 0 and 1.
+func (c *checker) losesCommands(p pairing, shared, near observations) bool {
+	var firsts, seconds []int
+	for i := p.shift; i+1 < len(c.log); i += 2 {
+		firsts = append(firsts, i)
+		seconds = append(seconds, i+1)
+	}
+	repliesToSeconds := func(seen observations) bool {
+		return slices.ContainsFunc(seconds, func(i int) bool { return seen[replyTo(i)] != "" })
+	}
+	if repliesToSeconds(near) && !repliesToSeconds(shared) {
+		return true
+	}
+	mattersLess := func(replaced, partners []int) bool {
+		s := scenario{stepwise: true, pairing: &p, log: slices.Clone(c.log)}
+		for pair, i := range replaced {
+			s.log[i] = c.log[partners[pair]]
+		}
+		var byGap [2]influence
+		for gap, original := range []observations{shared, near} {
+			p.gap = gap
+			r := c.run(s, len(s.log))
+			if r.err != nil {
+				return false // the program need not accept a log that its test does not have
+			}
+			byGap[gap] = influenceOf(replaced, original, r.seen)
+		}
+		return byGap[0] < byGap[1]
+	}
+	return mattersLess(seconds, firsts) || mattersLess(firsts, seconds)
+}
+
+// influence is how far the observations depend on the content of some commands.
+type influence int
+
+const (
+	noInfluence    influence = iota
+	briefInfluence           // on their own replies, and on the state until the next command
+	lastingInfluence
+)
+
+// influenceOf compares the observations before and after some commands were replaced.
+func influenceOf(replaced []int, before, after observations) influence {
+	if maps.Equal(before, after) {
+		return noInfluence
+	}
+	for at := range before {
+		lastCommand := int(at-1) / 2
+		if before[at] != after[at] && !slices.Contains(replaced, lastCommand) {
+			return lastingInfluence
+		}
+	}
+	return briefInfluence
+}
+
+// isHarmedBySharing reports whether a shared index has changed an observation that shows no
+// index. An observation that shows an index may change, as in a loop that numbers the commands
 // within each index, unless the command has left no trace.
 func (c *checker) isHarmedBySharing(at point, shared, near, far observations) bool {
 	got, isObserved := shared[at]

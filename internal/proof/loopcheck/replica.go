@@ -137,9 +137,13 @@ func (r *replica) applyTo(count int) {
 func (r *replica) applyNext() {
 	index, m, loop := r.applied, r.machine, r.process.log.Loop
 	ctx := &statemachine.Context{Index: r.scenario.logIndex(index), Op: uint64(index + 1)}
+	command := r.checker.log[index]
+	if r.scenario.log != nil {
+		command = r.scenario.log[index]
+	}
 	var reply string
 	done := r.step("at "+r.checker.command(index), func() error {
-		return loop.Run(func() { reply = string(m.Apply(ctx, r.checker.log[index]).Reply) })
+		return loop.Run(func() { reply = string(m.Apply(ctx, command).Reply) })
 	})
 	if done {
 		r.applied++

@@ -14,6 +14,7 @@ type scenario struct {
 	zone     *time.Location // its time.Local, unless nil
 	stepwise bool           // a state on disk gets Flush after each log entry
 	pairing  *pairing       // gives the commands their Entry.Index, unless nil
+	log      [][]byte       // replaces the commands, unless nil
 	play     func(*replica) // may be nil
 }
 
