@@ -2,6 +2,8 @@ package sim
 
 import (
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/api"
 )
 
 // TestOutgrownCore: a learner that falls ill as it becomes a voter may leave those who are well
@@ -42,4 +44,22 @@ func TestStability(t *testing.T) {
 			w.stable(follower)
 		}
 	})
+}
+
+// TestLivenessRetriesAnOverloadedProbe: a probe may share its entry with a command that uses up the
+// entry's steps. Its client retries it, and the refusal itself never counts as served.
+func TestLivenessRetriesAnOverloadedProbe(t *testing.T) {
+	w, _, _ := ended(t)
+	c := &w.clients
+	probe := &c.ops[w.probes]
+	probe.code = api.CodeOverload
+	for tries := range 20 {
+		c.all[probe.client] = client{op: w.probes, tries: tries}
+		c.settle(probe.client, api.NotApplied)
+		if c.all[probe.client].op != w.probes {
+			t.Fatalf("the probe is given up after %d tries", tries)
+		}
+	}
+	probe.outcome = api.NotApplied
+	breaks(t, liveness, w.check.ends)
 }
