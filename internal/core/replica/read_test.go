@@ -70,7 +70,7 @@ func TestReadRounds(t *testing.T) {
 	w.settle()
 }
 
-// TestReadAnswers: only the answer to the last question counts; a no is not asked again at once.
+// TestReadAnswers: only the answer to a pending question counts; a no is not asked again at once.
 func TestReadAnswers(t *testing.T) {
 	w, l := quiet(t, defaults(3, 32))
 	n := w.follower()

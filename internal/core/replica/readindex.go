@@ -18,10 +18,11 @@ type ask struct {
 
 // readRound is a question under way in a leader's engine, for everybody who had asked.
 type readRound struct {
-	id      uint64 // ours; 0: none
-	asks    []ask
-	askedAt uint64
-	flight  raft.Index // of the newest entry in flight when it began; 0: none
+	id         uint64 // ours, of its first attempt; 0: none
+	asks       []ask
+	askedAt    uint64 // of its newest attempt
+	isRepeated bool
+	flight     raft.Index // of the newest entry in flight when it began; 0: none
 }
 
 // servesReads reports whether this node leads, and knows the commit index and the cluster's time.
@@ -39,6 +40,16 @@ func (r *Replica) beginReadRound() {
 		l.round = readRound{id: id, asks: l.asks, askedAt: r.now, flight: l.flightIndex()}
 		l.asks = nil
 	}
+}
+
+// repeatReadRound asks the engine again, for the same questions. The grant of any attempt ends the
+// round, because the majority may only be far away.
+func (r *Replica) repeatReadRound() {
+	round := &r.lead.round
+	round.askedAt = r.now
+	round.isRepeated = true
+	r.touched = true
+	_ = r.engine.Read(r.nextReadID()) // it fails only with the leadership, which ends the round
 }
 
 // onReadAsk answers a question at once, or adds it to the next round of this leader. Of one node
@@ -88,12 +99,14 @@ func (r *Replica) isConfirmedByAsker(asker raft.NodeID, term raft.Term) bool {
 func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 	for _, g := range grants {
 		l := r.lead
-		if l == nil || g.ID != l.round.id {
-			continue // of a past leadership, or of a round begun anew
+		if l == nil || l.round.id == 0 || g.ID < l.round.id {
+			continue // of a past leadership, or of an earlier round
 		}
 		// An entry may have been committed since the round began, and be in neither index.
 		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex())
-		r.sample(&r.pace.reads, l.round.askedAt)
+		if !l.round.isRepeated {
+			r.sample(&r.pace.reads, l.round.askedAt)
+		}
 		l.round = readRound{}
 		for _, a := range asks {
 			r.answerAsk(a, g.Index, flight)

@@ -10,15 +10,18 @@ import (
 // once a majority has confirmed that it still leads (thesis §6.4). There is one round at a time,
 // for all that wait when it begins: its index may be too old for those that come later. When nobody
 // reads there is one now and then, to know how old the state is (age.go).
+//
+// A round repeats its ReadIndex request after RetryMs, but the answer may only be slow. So an answer
+// to any pending request serves the reads that began before that request was sent.
 type reads struct {
 	waiting []reader
 	round   struct {
 		readers []reader
-		id      uint64 // 0: not asked yet, or the answer was no
+		id      uint64 // of its newest request; 0: not asked yet, or the answer was no
 		askedAt uint64
-		since   uint64 // askedAt, by Replica.continuousNow
 	}
-	gathering gathering // of the readers for the next round
+	pending   []pendingAsk // on this route, oldest first
+	gathering gathering    // of the readers for the next round
 
 	refused bool     // the leader said no: wait for another, or for RetryMs
 	granted []reader // need is known: they wait for that to be applied
@@ -30,12 +33,22 @@ type reads struct {
 	committed uint64 // the newest index that a round named: its entry may be on its way here yet
 }
 
+// pendingAsk is a ReadIndex request that has no answer yet.
+type pendingAsk struct {
+	id    uint64
+	since uint64 // when it was sent, by Replica.continuousNow
+}
+
+// maxPendingAsks bounds reads.pending. With a RetryMs of 300, it covers a round trip of 76 s.
+const maxPendingAsks = 256
+
 // reader is one read.
 type reader struct {
 	ticket     Ticket
 	kind       api.QueryKind
 	query      []byte
 	deadline   uint64
+	afterID    uint64 // the last ID in use when it began: only later requests can serve it
 	need       uint64 // the index that must be applied before
 	flight     uint64 // and this one, if it asks about a request and the route stays
 	stale      bool
@@ -54,7 +67,7 @@ func (q *reads) len() int { return len(q.waiting) + len(q.round.readers) + len(q
 func (r *Replica) Read(t Ticket, q []byte, opts api.ReadOptions, timeoutMs uint64) {
 	rd := reader{
 		ticket: t, kind: opts.Kind, query: q, deadline: r.deadline(timeoutMs), need: opts.MinIndex,
-		maxReply: opts.MaxReply, timed: opts.Timed,
+		maxReply: opts.MaxReply, timed: opts.Timed, afterID: r.lastReadID(),
 	}
 	size := readBytes(&rd)
 	r.inflightBytes += size
@@ -88,8 +101,10 @@ func readBytes(rd *reader) int { return requestOverheadBytes + len(rd.query) }
 // uses the numbers of later boots, of which thousands are free (node).
 func (r *Replica) nextReadID() uint64 {
 	r.reads.counter++
-	return r.config.Boot<<32 + r.reads.counter
+	return r.lastReadID()
 }
+
+func (r *Replica) lastReadID() uint64 { return r.config.Boot<<32 + r.reads.counter }
 
 // askReads begins a round for what waits, or begins it anew after a no or a change of leader.
 func (r *Replica) askReads() {
@@ -103,14 +118,32 @@ func (r *Replica) askReads() {
 	due := len(q.round.readers) > 0 || r.now >= q.refreshAt
 	if due && q.round.id == 0 && r.route.leader != 0 && !q.refused && !r.withholdsReports() {
 		q.round.id, q.round.askedAt = r.nextReadID(), r.now
-		q.round.since = r.continuousNow()
 		q.refreshAt = r.now + min(r.config.RetryMs, maxReportMs)
+		q.addPending(pendingAsk{id: q.round.id, since: r.continuousNow()})
 		if r.route.leader == r.config.ID {
 			r.onReadAsk(r.config.ID, api.ReadAsk{ID: q.round.id})
 		} else {
 			r.send(r.route.leader, r.newReadAsk(q.round.id))
 		}
 	}
+}
+
+func (q *reads) addPending(a pendingAsk) {
+	if len(q.pending) == maxPendingAsks {
+		q.pending = slices.Delete(q.pending, 0, 1)
+	}
+	q.pending = append(q.pending, a)
+}
+
+// takePending removes a request that has been answered, and the older ones.
+func (q *reads) takePending(id uint64) (a pendingAsk, wasPending bool) {
+	at := slices.IndexFunc(q.pending, func(a pendingAsk) bool { return a.id == id })
+	if at < 0 {
+		return pendingAsk{}, false
+	}
+	a = q.pending[at]
+	q.pending = slices.Delete(q.pending, 0, at+1)
+	return a, true
 }
 
 // newReadAsk returns a follower's question for a round whose reads have all begun.
@@ -122,28 +155,42 @@ func (r *Replica) newReadAsk(id uint64) api.ReadAsk {
 	return m
 }
 
-// onReadAnswer ends this node's round, if it is the answer to that.
+// onReadAnswer takes the answer to a pending request, also if that has been repeated since.
 func (r *Replica) onReadAnswer(m api.ReadAnswer) {
-	round := &r.reads.round
-	if m.OK && m.ID > r.reads.routeID { // also when it was given up, where the way is long
+	q := &r.reads
+	if m.OK && m.ID > q.routeID {
 		r.origin.recordClockOffset(m.Clock - r.now)
 	}
-	if m.ID != round.id || round.id == 0 {
+	request, wasPending := q.takePending(m.ID)
+	if !wasPending {
 		return
 	}
-	round.id = 0
+	isNewest := m.ID == q.round.id
+	if isNewest {
+		q.round.id = 0
+		q.refused = !m.OK
+	}
 	if !m.OK {
-		r.reads.refused = true
 		return
 	}
-	if r.lead == nil {
-		r.sample(&r.pace.reads, round.askedAt)
+	if isNewest && r.lead == nil {
+		r.sample(&r.pace.reads, q.round.askedAt)
 	}
 	r.learnSpace(m.Space)
-	r.reads.servesTo = r.now + 3*r.config.RetryMs // a round begins every RetryMs
-	r.age.answered(round.since, m.Index, r.handed)
-	for i := range round.readers {
-		rd := round.readers[i]
+	q.servesTo = r.now + 3*r.config.RetryMs // a round begins every RetryMs
+	q.committed = max(q.committed, m.Index)
+	r.age.answered(request.since, m.Index, r.handed)
+	r.grantReads(&m)
+}
+
+// grantReads gives an answer's index to the reads that began before its request was sent.
+func (r *Replica) grantReads(m *api.ReadAnswer) {
+	q := &r.reads
+	count := len(q.round.readers)
+	q.round.readers = slices.DeleteFunc(q.round.readers, func(rd reader) bool {
+		if m.ID <= rd.afterID {
+			return false
+		}
 		rd.need, rd.asked = max(rd.need, m.Index), true
 		if rd.timed {
 			rd.logTime, rd.calendar = m.LogTime, m.Calendar
@@ -152,20 +199,19 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 			// It may be in the log already. Who hears after this that nothing is known may rely on that.
 			rd.flight = m.Flight
 		}
-		r.reads.granted = append(r.reads.granted, rd)
+		q.granted = append(q.granted, rd)
+		return true
+	})
+	if count > 0 && len(q.round.readers) == 0 {
+		q.gathering.begin(r.now, count+len(q.waiting))
 	}
-	if n := len(round.readers); n > 0 {
-		r.reads.gathering.begin(r.now, n+len(r.reads.waiting))
-	}
-	clear(round.readers)
-	round.readers = round.readers[:0]
-	r.reads.committed = max(r.reads.committed, m.Index)
 }
 
 // rerouteReads asks again, with fresh ids, when there is another leader or another term.
 func (r *Replica) rerouteReads() {
 	q := &r.reads
-	q.round.id, q.refused, q.refreshAt, q.routeID = 0, false, 0, r.config.Boot<<32+q.counter
+	q.round.id, q.refused, q.refreshAt, q.routeID = 0, false, 0, r.lastReadID()
+	q.pending = nil
 	q.servesTo = 0
 	// An entry that was in flight may be lost with its leader, and its index never come.
 	q.granted = slices.DeleteFunc(q.granted, func(rd reader) bool {
@@ -178,14 +224,20 @@ func (r *Replica) rerouteReads() {
 	})
 }
 
-// retryReads gives up on questions that were not answered for RetryMs.
+// retryReads repeats the requests that were not answered for RetryMs. The reads that have waited
+// behind a round join it.
 func (r *Replica) retryReads() {
-	round := &r.reads.round
-	if r.now-round.askedAt >= r.config.RetryMs {
-		round.id, r.reads.refused = 0, false
+	q := &r.reads
+	if r.now-q.round.askedAt >= r.config.RetryMs {
+		q.round.id = 0
+		q.refused = false
+		if len(q.round.readers) > 0 {
+			q.round.readers = append(q.round.readers, q.waiting...)
+			q.waiting = nil
+		}
 	}
 	if l := r.lead; l != nil && l.round.id != 0 && r.now-l.round.askedAt >= r.config.RetryMs {
-		l.round = readRound{} // whoever had asked asks again
+		r.repeatReadRound()
 	}
 }
 
