@@ -205,6 +205,7 @@ func (c *canonical) leader(l *leader) {
 		p := &peers[i]
 		c.nodes(p.id)
 		c.numbers(p.nextIndex, p.matchIndex, Index(p.state), p.told, p.matched, Index(p.installs))
+		c.numbers(Index(p.restarts), Index(p.backoff))
 		c.flags(p.asked, p.shipping)
 		c.meta(p.shipped)
 		c.number(len(p.inflight.messages))

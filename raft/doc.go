@@ -50,6 +50,11 @@
 // The package's example is a complete host. EncodeMessage and DecodeMessage convert messages for
 // the network.
 //
+// The network may lose, duplicate and reorder messages. For speed, it should deliver the
+// AppendEntries to one peer in order, including the empty ones, as one TCP connection does. A peer
+// refuses an AppendEntries that has overtaken another, and the leader then sends entries again. All
+// other messages may overtake them at no cost, and on a narrow link heartbeats should.
+//
 // Slices in a Ready, and entry data everywhere, are shared and must not be modified.
 //
 // # Where to look

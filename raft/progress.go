@@ -22,8 +22,10 @@ type progress struct {
 	state      ProgressState
 	quiet      int   // ticks since anything was heard of it
 	told       Index // the highest commit index that it was told
+	restarts   int   // of the pipeline since matchIndex last advanced, up to maxRestarts
 
-	asked    bool     // probe: an AppendEntries is under way
+	asked    bool     // probe: an AppendEntries is under way, or waits for the backoff
+	backoff  int      // probe: the HeartbeatReplies to skip before the next AppendEntries
 	inflight inflight // replicate: the AppendEntries under way
 	matched  Index    // replicate: matchIndex at the last HeartbeatReply
 
@@ -66,7 +68,27 @@ func (p *progress) becomeProbe(next Index) {
 	assert(next > p.matchIndex, "sends what is known to be there")
 	p.state, p.nextIndex = ProgressProbe, next
 	p.asked = false
+	p.backoff = 0
 	p.inflight.clear()
+}
+
+// One restart of the pipeline is the normal price of a lost message. If more follow without any
+// progress, the peer drops the entries, or they are still on their way, and copies only add load.
+const (
+	stalledRestarts = 2 // from so many on, only one AppendEntries is in flight
+	maxRestarts     = 6 // bounds the backoff
+)
+
+// restart continues after the last acknowledged entry, because the peer lacks one that was sent.
+// The third restart in a row skips one HeartbeatReply before it probes, and later ones 2, 4 and 8.
+// With a heartbeat every 50 ms, a stalled peer then gets one message with entries in 500 ms.
+func (p *progress) restart() {
+	p.becomeProbe(p.matchIndex + 1)
+	p.restarts = min(p.restarts+1, maxRestarts)
+	if p.restarts > stalledRestarts {
+		p.asked = true
+		p.backoff = 1 << (p.restarts - stalledRestarts - 1)
+	}
 }
 
 func (p *progress) becomeReplicate() {
@@ -89,6 +111,7 @@ func (p *progress) advanceMatch(i Index) bool {
 		return false
 	}
 	p.matchIndex = i
+	p.restarts = 0
 	p.nextIndex = max(p.nextIndex, i+1)
 	p.inflight.upTo(i)
 	return true

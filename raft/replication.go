@@ -87,6 +87,9 @@ func (r *Raft) maySend(p *progress) bool {
 		if len(p.inflight.messages) == 0 {
 			return true
 		}
+		if p.restarts >= stalledRestarts {
+			return false
+		}
 		next, ok := r.log.at(p.nextIndex)
 		return len(p.inflight.messages) < r.config.MaxInflight &&
 			(!ok || p.inflight.bytes+next.bytes() <= r.config.InflightBytes)
@@ -263,8 +266,7 @@ func (r *Raft) onRefusal(p *progress, a AppendReply) {
 		r.rule(L3, LateRefusal, p.id, Position{Index: refused}, Position{Index: p.matchIndex})
 		return
 	case p.state == ProgressReplicate:
-		// An earlier message was lost or came too late: continue after what is acknowledged.
-		p.becomeProbe(p.matchIndex + 1)
+		p.restart() // an earlier message was lost or came too late
 	default:
 		// Fig2/L.3: decrement nextIndex and retry. With the hint, go back by a whole term at a time.
 		agree := a.HintIndex
@@ -297,7 +299,9 @@ func (r *Raft) onHeartbeatReply(l *leader, p *progress, h HeartbeatReply) {
 	r.confirmReads(l, p.id, h.Read)
 	switch p.state {
 	case ProgressProbe:
-		if p.asked {
+		if p.backoff > 0 {
+			p.backoff--
+		} else if p.asked {
 			// Repeat the probe without entries, because it may only be slow.
 			r.sendAppend(p, 0)
 		}

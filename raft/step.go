@@ -1,7 +1,8 @@
 package raft
 
 // Step processes a message from a peer. The host must have checked that m.From is the sender.
-// Messages may be lost, delayed, duplicated and reordered.
+// Messages may be lost, delayed, duplicated and reordered. Replication is fastest if the
+// AppendEntries from one peer arrive in order.
 func (r *Raft) Step(m Message) {
 	if m.To != r.id || m.From == r.id || m.From == 0 || m.Body == nil {
 		r.rule(Protocol, Misaddressed, m.From, Position{}, Position{})

@@ -42,7 +42,7 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 	switch b := m.Body.(type) {
 	case raft.AppendEntries:
 		switch {
-		case !h.hasRoomFor(b.Entries), len(b.Entries) > 0 && h.mustDelayEntries(before):
+		case !h.hasRoomFor(b.Entries), leadsToEntries(before, &b) && h.mustDelayEntries(before):
 			return false
 		// A former leader's entry may have lost to one of an earlier term (Figure 8).
 		case m.Term >= before.Hard.CurrentTerm && forked(before, b.Entries):
@@ -68,6 +68,12 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 		h.err = members.Legible(nil, b.Meta.Members)
 	}
 	return h.err == nil
+}
+
+// leadsToEntries reports whether a message has entries, or asks about one beyond the log. The
+// refusal of the latter would make the leader send its whole window again.
+func leadsToEntries(s *raft.Status, a *raft.AppendEntries) bool {
+	return len(a.Entries) > 0 || a.PrevLogIndex > s.LastIndex
 }
 
 // isReply reports whether a message can count towards a majority.

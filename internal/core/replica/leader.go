@@ -96,8 +96,8 @@ type peer struct {
 	// sharedLagMs is the highest lag that it had together with the leader, since that fell behind.
 	sharedLagMs uint64
 
-	sentAt    uint64 // when it last got entries with content though it had no room
-	offeredAt uint64 // when it was last offered the leadership
+	sparedUntil uint64 // while it is full, it gets no AppendEntries before
+	offeredAt   uint64 // when it was last offered the leadership
 }
 
 // batchID names a batch in the cluster.

@@ -133,23 +133,26 @@ func (r *Replica) onNoSpace(number uint64) {
 	o.sentCount = min(o.sentCount, first)
 }
 
-// sparing leaves out most of what a leader sends to nodes without room, which would lose it.
+// sparing limits a full node, which drops most entries, to one message with data in RetryMs. It
+// also leaves out the AppendEntries without data in between: the node would refuse them because of
+// the gap, and each refusal would cause another probe at once.
 func (r *Replica) sparing(send []raft.Message) []raft.Message {
 	if r.lead == nil {
 		return send
 	}
 	return slices.DeleteFunc(send, func(m raft.Message) bool {
 		p := r.lead.peers[m.To]
-		if p.space != api.SpaceNone {
+		a, isAppend := m.Body.(raft.AppendEntries)
+		if p.space != api.SpaceNone || !isAppend {
 			return false
 		}
-		a, _ := m.Body.(raft.AppendEntries)
-		holds := slices.ContainsFunc(a.Entries, func(e raft.Entry) bool { return len(e.Data) > 0 })
-		if !holds || r.now-p.sentAt < r.config.RetryMs {
-			return holds
+		if r.now < p.sparedUntil {
+			return true
 		}
-		p.sentAt = r.now
-		r.lead.peers[m.To] = p
+		if slices.ContainsFunc(a.Entries, func(e raft.Entry) bool { return len(e.Data) > 0 }) {
+			p.sparedUntil = r.now + r.config.RetryMs
+			r.lead.peers[m.To] = p
+		}
 		return false
 	})
 }

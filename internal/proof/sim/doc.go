@@ -51,6 +51,8 @@
 //   - Narrow Link: while entries take longer than an election timeout, the term does not rise,
 //     rounds of reads go on, and nothing is sent twice. A leader whose entries do not arrive at all
 //     is replaced.
+//   - Bounded Waste: a follower that makes no progress gets a bounded number of repeated messages
+//     and bytes, apart from a small allowance for each heartbeat.
 //
 // # Properties of membership
 //

@@ -98,6 +98,8 @@ type part struct {
 	stopping    stopping
 	seen        view // what the checker saw last
 
+	wastes map[raft.NodeID]*waste // by follower
+
 	pendingReads pendingReads
 	hasGranted   bool // the engine's last Ready has ended a round of reads
 }

@@ -46,6 +46,7 @@ func (h *server) loop() {
 	ticked := e.Ticked
 	skippable := h.takeIdleTick(now, e)
 	e.Calendar = h.calendar()
+	e.SnapshotBehind = h.delaysEntries()
 	h.handle(now, e)
 	h.seen.reported = h.state.Point().Index // the events held all that the applier has done
 	if slices.Contains(e.Lost, h.heard.leader) {
@@ -111,6 +112,7 @@ func (e watched) Step(m raft.Message) {
 	before := check.beforeStep(e.node, &m)
 	e.node.checkTicksFirst(&m)
 	e.node.confirmReads(&m)
+	e.node.creditReply(&m)
 	e.Engine.Step(m)
 	check.stepped(e.node, &m, before)
 }
@@ -205,6 +207,9 @@ func (h *server) send(to raft.NodeID, m wire.Message) {
 	c := h.contact(to).out
 	if c == nil {
 		return
+	}
+	if m.Raft != nil {
+		c.checkWaste(m.Raft)
 	}
 	p := packet{
 		conn: c, body: wire.EncodeMessage(make([]byte, 0, 128), m), // most are short

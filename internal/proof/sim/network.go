@@ -65,7 +65,11 @@ func (w *world) sendAfter(delay int64, on *lane, from, to *server, take func()) 
 // say puts a message on its way, and perhaps repeats it, or one of long ago.
 func (w *world) say(p packet) {
 	n := &w.net
-	if !w.sendAfter(w.throttle(p), p.lane(), p.conn.from, p.conn.to, p.arrives) || w.healing {
+	if !w.sendAfter(w.throttle(p), p.lane(), p.conn.from, p.conn.to, p.arrives) {
+		p.conn.excuseWaste()
+		return
+	}
+	if w.healing {
 		return
 	}
 	if n.random.chance(w.plan.duplicate) {
@@ -82,6 +86,7 @@ func (w *world) say(p packet) {
 }
 
 func (w *world) repeat(p packet, delay int64) {
+	p.conn.excuseWaste()
 	w.carry(p.lane(), p.conn.from, p.conn.to, delay, p.copy().arrives)
 }
 

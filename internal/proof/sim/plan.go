@@ -94,6 +94,8 @@ type plan struct {
 	retryMs  uint64
 	weighed  bool // a snapshot waits until the log outweighs the last one, as on a node
 
+	delaysEntries bool // a node whose applier hangs drops new entries
+
 	trials    bool // of the leader's disk and of the appliers, at the end
 	slowLinks bool // snapshots travel slowly during the faults, and the trials include a slow link
 

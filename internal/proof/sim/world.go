@@ -65,6 +65,7 @@ func newWorld(o Options) *world {
 	shape := chance.fork()
 	p := draw(&shape, o.Nodes)
 	p.selfRepair = o.Seed%4 != 0
+	p.delaysEntries = o.Seed%5 < 3
 	p.skipsTicks = drawSkipsTicks(o.Seed)
 	p.founding = usesBootstrap(o.Seed)
 	p.applyFocus(&shape, o)
