@@ -273,7 +273,7 @@ func (w *world) onCheck() {
 		}
 	case phaseQuiet:
 		w.within(settleWithin, "some operations still have no outcome")
-		if c.idle() && w.converged() {
+		if c.idle() && w.converged() && !w.isMemberStopping() {
 			w.enter(phaseSettle)
 			w.probe()
 		}

@@ -75,6 +75,13 @@ func (h *server) awaitStop(then func()) {
 
 var markStopWaited = newMark("stop waited") // for over a second
 
+// isMemberStopping reports whether a member that was asked to stop still runs.
+func (w *world) isMemberStopping() bool {
+	return slices.ContainsFunc(w.machinesOf(w.check.latest()), func(h *server) bool {
+		return h.stopping.asked || h.stopping.isWaiting && !h.stopping.isLetGo
+	})
+}
+
 // inLoop calls f in the next turn of the loop, unless the node has left its cluster.
 func (h *server) inLoop(f func()) {
 	if h.node != nil {
