@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
@@ -90,9 +89,7 @@ func noSpaceError(s api.Status) *Error {
 	own := fmt.Sprintf("Node %d: %s", s.NodeID, words.WithPeriod(s.Reason))
 	disks := fmt.Sprintf("There is not enough disk space for a request of this size on node %d, or "+
 		"on so many voters that no majority can store it.", s.NodeID)
-	keepsLog := slices.ContainsFunc(s.Warnings, func(w warning.Warning) bool {
-		return w.Kind == warning.SnapshotFailing
-	})
+	keepsLog := s.HasWarning(warning.SnapshotFailing)
 	const fixEncoder = "Fix the state with a small write, or fix the program's encoder: the warning " +
 		"snapshot_failing has the cause. Writes resume after the next snapshot."
 	switch {
@@ -102,6 +99,11 @@ func noSpaceError(s api.Status) *Error {
 		return memoryError(own).Advise("Remove data, or give the nodes that `drystone status` names " +
 			"more memory. Writes resume automatically. If only one node is full, the others still " +
 			"accept writes.")
+	case s.HasWarning(warning.FilesMissing):
+		e := NewError(api.CodeNoSpace, own)
+		e.Title = "Files missing"
+		return e.Advise("Back up before any restart, and then follow the warning in `drystone status`. " +
+			"If only one node has lost files, the others still accept writes.")
 	case s.Health == api.HealthDiskFull:
 		return diskError(own)
 	case keepsLog:

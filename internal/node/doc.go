@@ -60,6 +60,7 @@
 //   - Two workers take the role of the writer or the applier, for one step at a time.
 //   - One goroutine preallocates the next log segment.
 //   - One goroutine checks the files daily, one at a time, and rewrites those that are damaged.
+//   - One goroutine looks for deleted files every few seconds (missing.go: watchFiles).
 //
 // The other goroutines each do one task, and then end:
 //

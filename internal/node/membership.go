@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -105,7 +106,9 @@ func (n *Node) enter(fx membership.Effects) (err error) {
 func (n *Node) saveIdentity(id storage.Identity) (fx membership.Effects, err error) {
 	n.savingIdentity.Lock()
 	defer n.savingIdentity.Unlock()
-	if err := storage.SaveIdentity(n.dir, id); err != nil {
+	err = storage.SaveIdentity(n.dir, id)
+	isUnneeded := id.Removed != "" && errors.Is(err, disk.ErrDirDeleted) // no start will read it
+	if err != nil && !isUnneeded {
 		return fx, err
 	}
 	n.mu.Lock()

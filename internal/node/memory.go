@@ -87,6 +87,9 @@ func (n *member) reportSpace(disk *host.DiskSpace) {
 	if n.heapFull {
 		left = max(left, api.SpaceLow)
 	}
+	if n.missing.Load() != nil {
+		left = api.SpaceNone
+	}
 	n.inbox.put(func(p *host.Events) { p.Space = left })
 }
 

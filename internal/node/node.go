@@ -25,6 +25,7 @@ import (
 type Node struct {
 	config  Config
 	dir     disk.Dir
+	owned   *disk.Owned // beneath dir; nil for a disk in memory
 	unlock  func()
 	started time.Time
 	life    uint64 // a random number below lives
@@ -70,18 +71,14 @@ func Open(config Config) (*Node, error) {
 	if err := config.setDefaults(); err != nil {
 		return nil, err
 	}
-	dir, err := disk.OS(config.Dir)
-	if err != nil {
+	if _, err := disk.OS(config.Dir); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", config.Dir, err)
 	}
-	unlock, err := disk.Lock(config.Dir)
+	dir, err := disk.Own(config.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if config.UnsafeNoFsync {
-		dir = disk.NoSync(dir)
-	}
-	return open(config, dir, unlock)
+	return open(config, dir, dir.Close)
 }
 
 // open is Open in a directory that is the node's own until unlock.
@@ -98,6 +95,10 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	n.left = make(chan struct{})
 	n.markLeft = sync.OnceFunc(func() { close(n.left) })
 	n.pending = pending{now: n.now}
+	n.owned, _ = dir.(*disk.Owned)
+	if config.UnsafeNoFsync {
+		dir = disk.NoSync(dir)
+	}
 	if config.Faults {
 		n.faults = faults.New(config.ID, n.deliver, config.Witness)
 		dir = n.faults.Dir(dir)

@@ -22,6 +22,9 @@ const (
 	// rewriteTimeout bounds each wait of a rewrite, for the applier and for the snapshot.
 	rewriteTimeout = 10 * time.Minute
 	rewritePoll    = 20 * time.Millisecond
+
+	// maxRewriteBackoff bounds the time between two attempts to rewrite deleted files.
+	maxRewriteBackoff = 10 * time.Second
 )
 
 // scrub reads the node's files once per Config.ScrubInterval. A running node has forgotten nothing,
@@ -30,8 +33,14 @@ const (
 func (n *member) scrub() {
 	interval := n.config.ScrubInterval
 	backoff := interval / scrubRetryDivisor
-	// The jitter keeps the nodes of a cluster from reading at the same time.
-	for wait := interval; n.sleep(wait - rand.N(wait/10+1)); {
+	for wait := interval; ; {
+		select {
+		case <-n.ctx.Done():
+			return
+		case <-n.rewriteDue:
+		case <-time.After(wait - rand.N(wait/10+1)): // the nodes should not read at the same time
+		}
+		n.rewriteMissing()
 		warning := n.scrubOnce()
 		if n.ctx.Err() != nil {
 			return
@@ -45,19 +54,47 @@ func (n *member) scrub() {
 	}
 }
 
+// rewriteMissing rewrites deleted files until they are back, or until a person must act first.
+func (n *member) rewriteMissing() {
+	m := n.checkFiles()
+	for backoff := rewritePoll; m != nil && m.canRewrite; {
+		n.tryRewrite()
+		m = n.checkFiles()
+		if m == nil {
+			n.rewrites.Add(1)
+			n.config.Logger.Info("the repair is complete: the missing files are rewritten")
+			return
+		}
+		if !n.sleep(backoff) {
+			return
+		}
+		backoff = min(2*backoff, maxRewriteBackoff)
+		m = n.checkFiles()
+	}
+}
+
+// tryRewrite does not stop the node after an error, because its memory may hold the last copy. If
+// the log itself has failed, its next use stops the node.
+func (n *member) tryRewrite() {
+	if err := n.rewrite(); err != nil {
+		n.config.Logger.Error("cannot rewrite the files of the data directory; will retry", "cause", err)
+	}
+}
+
 // scrubOnce reads the files, and rewrites them if they are damaged. It returns a warning, or "" if
-// they are intact in the end.
+// they are intact in the end. Missing files have a warning of their own.
 func (n *member) scrubOnce() (warning string) {
 	dir := pacedDir{n.dir, n}
 	err := n.store.Scrub(dir)
+	if err != nil && n.checkFiles() != nil {
+		n.rewriteMissing()
+		return ""
+	}
 	var damage *disk.DamageError
 	if errors.As(err, &damage) && n.config.SelfRepair {
 		n.config.Logger.Error("found damage in the data directory; rewriting the files from memory",
 			"file", damage.File, "offset", damage.Offset, "cause", damage.Detail)
-		if err := n.rewrite(); err != nil && !disk.IsFull(disk.Full(err)) {
-			n.fail(fmt.Errorf("rewrite the damaged files: %w", err))
-			return ""
-		}
+		n.tryRewrite()
 		if err = n.store.Scrub(dir); err == nil {
 			n.rewrites.Add(1)
 			n.config.Logger.Info("the repair is complete: the rewritten files are intact")
@@ -87,13 +124,32 @@ func (n *member) rewrite() error {
 	if err != nil {
 		return err
 	}
+	if name := n.config.Service; name != "" && storage.ReadService(n.dir) == "" {
+		if err := storage.SaveService(n.dir, name); err != nil {
+			return err
+		}
+	}
+	if err := n.store.Reconcile(); err != nil {
+		return err
+	}
 	last, err := n.store.Seal()
 	if err != nil {
 		return err
 	}
 	n.spare.ring()
-	if last > 0 && n.await(func() bool { return n.point.Load().Point.Index >= uint64(last) }) {
-		n.applier.snapshots.with((*host.Snapshots).Damaged)
+	requestSnapshot := (*host.Snapshots).Damaged
+	if m := n.missing.Load(); m != nil {
+		if !m.hasData {
+			return nil
+		}
+		// Writes wait for this snapshot, so it must not be postponed.
+		requestSnapshot = (*host.Snapshots).DamagedForFollower
+	}
+	isApplied := func() bool { // a new leader may have shortened the log
+		return n.point.Load().Point.Index >= uint64(min(last, n.seen.Load().status.LastIndex))
+	}
+	if last > 0 && n.await(isApplied) {
+		n.applier.snapshots.with(requestSnapshot)
 		n.await(func() (saved bool) {
 			n.applier.wake()
 			n.applier.snapshots.with(func(s *host.Snapshots) { saved = s.Idle() })
@@ -123,7 +179,8 @@ func (n *member) sleep(d time.Duration) bool {
 	}
 }
 
-// pacedDir limits reads to scrubBytesPerSecond, and fails them once the node stops.
+// pacedDir limits reads to scrubBytesPerSecond, and fails them once the node stops. It also fails
+// them while files are missing, so that a long scrub does not delay the rewrite.
 type pacedDir struct {
 	disk.Dir
 	node *member
@@ -145,7 +202,7 @@ type pacedFile struct {
 
 func (f *pacedFile) ReadAt(b []byte, off int64) (int, error) {
 	if f.owed >= 10*time.Millisecond {
-		if !f.node.sleep(f.owed) {
+		if f.node.missing.Load() != nil || !f.node.sleep(f.owed) {
 			return 0, errClosed
 		}
 		f.owed = 0

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -100,6 +101,9 @@ func (n *member) learnSpace(use host.Use, err error) {
 		was, crowded, before := s.Full(), s.Crowded(), s.Left()
 		s.Learn(n.now(), use, disk.IsFull(err), free, n.store.Room())
 		switch {
+		case !was && errors.Is(err, disk.ErrDeleted):
+			n.spare.ring()
+			n.rewriteDue.ring() // the check of the files logs the cause
 		case !was && s.Full():
 			n.spare.ring() // keepSpare tries again from now on
 			n.config.Logger.Error("the disk is full: this node keeps serving reads, but will reject "+

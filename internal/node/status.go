@@ -90,7 +90,17 @@ func (n *Node) hostStatus() api.Status {
 		Name: n.config.Dir, Space: space.Left(), Full: space.Full(), LogBytes: c.store.Bytes(),
 		StalledMs: c.writer.stalledMs(), TimeoutMs: ms(n.config.DiskTimeout),
 	}
+	missing := c.missing.Load()
+	if missing != nil {
+		v.Disk.Space = api.SpaceNone
+	}
 	status := v.Status()
+	if missing != nil {
+		status.Warn(warning.FilesMissing, missing.warning())
+		if status.Health == api.HealthDiskFull {
+			status.Reason = missing.reason()
+		}
+	}
 	if message := c.scrubWarning.Load(); message != nil && *message != "" {
 		status.Warn(warning.DirectoryDamaged, *message)
 	}

@@ -42,6 +42,9 @@ var (
 	DirectoryDamaged = declare("directory_damaged", urgent,
 		"The daily check found a file damaged or unreadable, and could not "+
 			"[rewrite](lost-nodes.md#a-damaged-data-directory) it")
+	FilesMissing = declare("files_missing", urgent,
+		"The data directory, or a file that a restart needs, was "+
+			"[deleted or replaced](lost-nodes.md#deleted-files). Back up before any restart")
 )
 
 // Members.

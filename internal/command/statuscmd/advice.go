@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/dev"
@@ -34,6 +35,9 @@ func (o *ClusterView) advise(command string, dev bool) string {
 			loading = append(loading, fmt.Sprintf("node %d", n.ID))
 		case n.Status.Health == api.HealthQuarantined:
 			quarantined = append(quarantined, n.ID) // the node's own reason has the advice
+		case n.Status.HasWarning(warning.FilesMissing): // any other step might end the last copy
+			return fmt.Sprintf("Run `%s backup FILE` before you restart any node. Then follow the "+
+				"warning of node %d.", command, n.ID)
 		case n.Status.Health == api.HealthDiskFull:
 			full = append(full, fmt.Sprintf("node %d", n.ID))
 		case n.Status.Health == api.HealthDiskStalled:

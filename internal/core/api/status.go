@@ -246,3 +246,13 @@ type ReadResult struct {
 
 	Calendar uint64 // with Timed: see ReadAnswer
 }
+
+// HasWarning reports whether the status has a warning of a kind.
+func (s *Status) HasWarning(kind warning.Kind) bool {
+	for _, w := range s.Warnings {
+		if w.Kind == kind {
+			return true
+		}
+	}
+	return false
+}

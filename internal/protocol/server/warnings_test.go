@@ -131,6 +131,23 @@ func TestWarningOfADamagedDirectory(t *testing.T) {
 	wantText(t, warningtest.Expect(t, warning.DirectoryDamaged, n.Node), "identity")
 }
 
+func TestWarningOfMissingFiles(t *testing.T) {
+	t.Parallel()
+	c := alone(t)
+	c.Node.ScrubInterval = 100 * time.Millisecond // without SelfRepair, so the file stays away
+	n := startWatched(t, c)
+	n.send("PUT", "/v1/kv/k", "", "x")
+	path, moved := filepath.Join(c.Node.Dir, "identity"), filepath.Join(t.TempDir(), "moved")
+	if err := os.Rename(path, moved); err != nil {
+		t.Fatal(err)
+	}
+	wantText(t, warningtest.Expect(t, warning.FilesMissing, n.Node), "back up before any restart")
+	if err := os.Rename(moved, path); err != nil {
+		t.Fatal(err)
+	}
+	warningtest.ExpectGone(t, warning.FilesMissing, n.Node)
+}
+
 func TestWarningOfAFailingBackup(t *testing.T) {
 	t.Parallel()
 	c := alone(t)

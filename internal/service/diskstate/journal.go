@@ -8,11 +8,12 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 const (
-	segmentName = "replies-%016x"
+	segmentName = storage.JournalPrefix + "%016x"
 	frameHead   = 8 // length and checksum
 
 	// A frame is padded to whole sectors, so that a torn write cannot damage the one before it.

@@ -13,7 +13,7 @@ const AsideName = "damaged"
 
 func (d osDir) SetAside(name string) error {
 	aside := d.path(AsideName)
-	if err := os.MkdirAll(aside, 0o700); err != nil {
+	if err := os.Mkdir(aside, 0o700); err != nil && !os.IsExist(err) {
 		return err
 	}
 	if err := os.Rename(d.path(name), filepath.Join(aside, name)); err != nil {

@@ -2,7 +2,7 @@
 // durable only after Sync, and files whose content is durable only after Datasync.
 //
 // There are two implementations: OS, the real one, and Mem, which the simulator uses. Mem loses
-// what was not synced.
+// what was not synced. A running node uses the real one as an Owned, which notices deleted files.
 //
 // The simulator triggers that loss with a simulated power failure (mem.go: Crash).
 package disk

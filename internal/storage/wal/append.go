@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -17,7 +18,8 @@ const bufBytesKept = 4 << 20
 //
 // After a *disk.FullError the log is as before, and the same Append can be tried again. If it is
 // not, the next start may still find it, as after a crash. Any other error is final, because it is
-// not known what the disk holds: all later calls return it.
+// not known what the disk holds: all later calls return it. Nothing is durable in a directory that
+// was deleted (deleted.go).
 func (l *Log) Append(appends []raft.Append) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,7 +35,7 @@ func (l *Log) Append(appends []raft.Append) error {
 	if err != nil || len(buf) == headerBytes {
 		return err
 	}
-	if err := l.write(buf); err != nil {
+	if err := l.writeOrDiscard(buf); err != nil {
 		return l.fail("append to log", err)
 	}
 	for i := range appends {
@@ -103,7 +105,7 @@ func encode(dst []byte, appends []raft.Append, next *state) ([]byte, error) {
 // uses a file that was prepared for that.
 func (l *Log) write(buf []byte) error {
 	err := l.writeGroup(buf, false)
-	if disk.IsFull(err) && (l.spare > 0 || l.reserve > 0) {
+	if disk.IsFull(err) && !errors.Is(err, disk.ErrDeleted) && (l.spare > 0 || l.reserve > 0) {
 		return l.writeGroup(buf, true)
 	}
 	return err

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -72,11 +73,15 @@ func (l *Log) newSegment() *segment {
 func (l *Log) takeReady(s *segment, name string, size *int64) (*segment, disk.File, error) {
 	s.size, s.limit, s.used = *size, *size, true
 	if err := l.dir.Rename(name, s.name); err != nil {
+		if errors.Is(err, disk.ErrDeleted) {
+			*size = 0
+		}
 		return nil, nil, disk.Full(err)
 	}
 	*size = 0
 	file, err := l.dir.Open(s.name)
 	if err != nil {
+		l.unused = append(l.unused, s.name)
 		return nil, nil, err
 	}
 	return l.named(s, file)
@@ -101,6 +106,7 @@ func (l *Log) take(s *segment, file disk.File) {
 	}
 	l.segments = append(l.segments, *s)
 	l.own++
+	l.isDirDeleted = false
 	l.rolled.Store(true)
 }
 

@@ -22,6 +22,9 @@ func (l *Log) countRoom() {
 	if s := l.current(); s != nil && !s.grows {
 		room += s.limit - s.end
 	}
+	if l.isDirDeleted {
+		room += max(0, discardBytes-l.segments[len(l.segments)-1].discarded)
+	}
 	l.room.Store(room)
 }
 
@@ -70,6 +73,7 @@ func (l *Log) Prepare() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.preparing = false
+	l.isDirDeleted = errors.Is(err, disk.ErrDirDeleted)
 	l.countRoom()
 	if err != nil {
 		return fmt.Errorf("prepare segment: %w", disk.Full(err))

@@ -90,6 +90,8 @@ type Log struct {
 	found    finding // where the log ended when it was read
 	buf      []byte
 
+	isDirDeleted bool // as far as is known; see deleted.go
+
 	spare     int64 // bytes of the segment that stands ready under spareName; 0: none does
 	reserve   int64 // likewise under reserveName
 	nextSpare int64 // likewise under spareTemp: a released segment (recycle.go)
@@ -122,7 +124,8 @@ type segment struct {
 	base  raft.Index // the log has every entry after it if it begins with this segment
 	max   raft.Index // the last entry in it that still counts; 0: none
 
-	suspect bool // it was sealed because of damage, so its file is not recycled
+	suspect   bool  // it was sealed because of damage, so its file is not recycled
+	discarded int64 // bytes of the writes that it lacks; see deleted.go
 }
 
 // Bytes is the length of everything written in the segments that are kept.

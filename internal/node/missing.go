@@ -1,0 +1,168 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+// Writes to a deleted file succeed, so a node must look for its files. While any is missing, the
+// node reports that it has no space. It then refuses writes, hands its leadership over and is not
+// available, but it votes and serves reads and backups: its memory may hold the last copy.
+
+// fileCheckInterval is how often a node looks for its files. A check takes about 20 system calls.
+const fileCheckInterval = 5 * time.Second
+
+// missingFiles is the result of a check that has failed.
+type missingFiles struct {
+	cause      string
+	remedy     string
+	canRewrite bool
+	hasData    bool // only a new snapshot can replace them
+}
+
+func (m *missingFiles) reason() string {
+	return m.cause + ". This node rejects writes until its files are back"
+}
+
+func (m *missingFiles) warning() string {
+	return m.reason() + ". Its memory may hold the last copy of the data: back up before any " +
+		"restart, with the command `backup FILE`. " + m.remedy
+}
+
+// watchFiles checks the files regularly. It leaves the rewrite to scrub, which may wait for long.
+func (n *member) watchFiles() {
+	if n.owned == nil {
+		return
+	}
+	ticker := time.NewTicker(fileCheckInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-n.ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if m := n.checkFiles(); m != nil && m.canRewrite {
+			n.rewriteDue.ring()
+		}
+	}
+}
+
+// checkFiles looks for the files that a restart needs, and publishes the result. It returns nil if
+// all are there.
+func (n *member) checkFiles() *missingFiles {
+	if n.owned == nil {
+		return nil
+	}
+	n.checkingFiles <- struct{}{}
+	defer func() { <-n.checkingFiles }()
+	m := n.findMissing()
+	before := n.missing.Swap(m)
+	switch {
+	case m != nil && (before == nil || *before != *m):
+		n.config.Logger.Error("files of the data directory are missing: this node rejects writes. "+
+			"Back up before any restart", "cause", m.cause)
+	case m == nil && before != nil:
+		n.config.Logger.Info("the files of the data directory are back", "dir", n.config.Dir)
+	default:
+		return m
+	}
+	n.space.with(n.reportSpace)
+	return m
+}
+
+func (n *member) findMissing() *missingFiles {
+	id := n.identity()
+	err := n.owned.Reclaim(func(dir disk.Dir) error {
+		if n.config.HasDatabase {
+			return errProgramFiles
+		}
+		if !n.config.SelfRepair {
+			return errors.New("self-repair is off")
+		}
+		return storage.CheckReplacement(dir, id)
+	})
+	var locked *disk.LockedError
+	if err != nil && (n.owned.IsDisplaced() || errors.As(err, &locked)) {
+		return n.describeDirectory(err)
+	}
+	names, err := n.store.Missing(n.owned, id)
+	switch {
+	case err != nil:
+		return n.describeDirectory(err)
+	case len(names) == 0:
+		return nil
+	case n.hasLostProgramFiles():
+		return n.describeDirectory(errProgramFiles)
+	}
+	return n.describeFiles(names)
+}
+
+// describeDirectory describes a directory into which the node cannot rewrite its files.
+func (n *member) describeDirectory(err error) *missingFiles {
+	m := &missingFiles{
+		cause:  fmt.Sprintf("the data directory %s was emptied or replaced, and %v", n.config.Dir, err),
+		remedy: "Then put the directory back, or replace the node",
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		m.cause = fmt.Sprintf("the data directory %s was deleted or renamed", n.config.Dir)
+	}
+	if n.config.SelfRepair && !n.config.HasDatabase {
+		m.remedy = "Then put the directory back, or create an empty one in its place, into which " +
+			"the node rewrites its files"
+	}
+	return m
+}
+
+func (n *member) describeFiles(names []string) *missingFiles {
+	files := "the file " + names[0] + " was"
+	if len(names) > 1 {
+		files = fmt.Sprintf("the file %s and %d more were", names[0], len(names)-1)
+	}
+	m := &missingFiles{
+		cause:      files + " deleted or replaced in the data directory " + n.config.Dir,
+		remedy:     "The node is rewriting the files, which needs disk space, and may need a leader",
+		canRewrite: n.config.SelfRepair,
+		hasData:    slices.ContainsFunc(names, storage.HoldsData),
+	}
+	if !m.canRewrite {
+		m.remedy = "Self-repair is off, so move the files back, or replace the node"
+	}
+	return m
+}
+
+// A program with its state on disk may have its database in or near the data directory. A snapshot
+// only refers to that database, so a rewrite without it would not make the node fit for a restart.
+var errProgramFiles = errors.New("the program's database may be gone too")
+
+// listProgramFiles returns the paths in the data directory that may be the program's database.
+func (n *Node) listProgramFiles() (paths []string) {
+	if !n.config.HasDatabase {
+		return nil
+	}
+	entries, _ := os.ReadDir(n.config.Dir) // the start has just listed it
+	for _, e := range entries {
+		if !storage.IsNodeFile(e.Name()) && e.Name() != "lost+found" {
+			paths = append(paths, filepath.Join(n.config.Dir, e.Name()))
+		}
+	}
+	return paths
+}
+
+// hasLostProgramFiles reports whether all of them are gone. A database deletes some files itself.
+func (n *member) hasLostProgramFiles() bool {
+	for _, path := range n.programFiles {
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			return false
+		}
+	}
+	return len(n.programFiles) > 0
+}

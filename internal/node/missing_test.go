@@ -1,0 +1,212 @@
+package node
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/etcdraft"
+	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/raft"
+)
+
+// noticeTimeout is the time within which the manual says that a node notices deleted files.
+const noticeTimeout = 15 * time.Second
+
+// filesCluster starts nodes on real directories, each with a snapshot and small segments.
+func filesCluster(t *testing.T, size int, changes ...func(*Config)) *cluster {
+	c := newCluster(t, size)
+	var ids []uint64
+	for id, config := range c.configs {
+		config.SelfRepair = true
+		config.UnsafeNoFsync = true
+		config.SegmentBytes = 32 << 10
+		config.SnapshotCount = 10
+		config.Heartbeat = 100 * time.Millisecond
+		for _, change := range changes {
+			change(&config)
+		}
+		c.configs[id] = config
+		ids = append(ids, id)
+	}
+	c.Start(ids...)
+	time.Sleep(spareDelay)
+	writeSome(t, c.Nodes[c.Leader()])
+	return c
+}
+
+// writeSome fills more than two segments of a filesCluster.
+func writeSome(t *testing.T, n *Node) {
+	for range 25 {
+		do(t, n, "x")
+	}
+	time.Sleep(time.Millisecond)
+}
+
+func succeed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func deleteFiles(t *testing.T, dir, pattern string) {
+	paths, _ := filepath.Glob(filepath.Join(dir, pattern))
+	if len(paths) == 0 {
+		t.Fatalf("no file matches %s", pattern)
+	}
+	for _, path := range paths {
+		succeed(t, os.Remove(path))
+	}
+}
+
+func wantMissing(t *testing.T, n *Node, cause string) {
+	t.Helper()
+	s := n.status()
+	if !s.HasWarning(warning.FilesMissing) || !strings.Contains(s.Reason, cause) || !refuses(n) {
+		t.Fatalf("want writes refused for %q; got %s: %s, %v", cause, s.Health, s.Reason, s.Warnings)
+	}
+}
+
+// wantRewritten checks that all nodes take writes again, and have all data after a restart.
+func wantRewritten(t *testing.T, c *cluster) {
+	t.Helper()
+	time.Sleep(noticeTimeout)
+	var ids []uint64
+	for id, n := range c.Nodes {
+		do(t, n, "again")
+		if _, err := disk.Lock(n.config.Dir); err == nil {
+			t.Fatal("the directory is not locked")
+		}
+		ids = append(ids, id)
+	}
+	want := tapeOf(t, c.Nodes[ids[0]])
+	c.StopAll()
+	c.Start(ids...)
+	for id, n := range c.Nodes {
+		if got := tapeOf(t, n); got != want {
+			t.Errorf("node %d has %q after a restart, want %q", id, got, want)
+		}
+	}
+}
+
+func TestMissingFilesAreRewritten(t *testing.T) {
+	for _, pattern := range []string{"identity", "mark", "wal-*", "snap-*", "LOCK", "*"} {
+		t.Run(pattern, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				c := filesCluster(t, 1)
+				deleteFiles(t, c.configs[1].Dir, pattern)
+				wantRewritten(t, c)
+			})
+		})
+	}
+}
+
+func TestMissingSpareRefusesNothing(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := filesCluster(t, 1)
+		deleteFiles(t, c.configs[1].Dir, "spare*")
+		deleteFiles(t, c.configs[1].Dir, "reserve")
+		writeSome(t, c.Nodes[1])
+		wantRewritten(t, c)
+	})
+}
+
+func TestMissingFilesInAnOlderCopy(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := filesCluster(t, 1, func(c *Config) { c.TrailingBytes = 1 })
+		dir, older := c.configs[1].Dir, filepath.Join(t.TempDir(), "older")
+		succeed(t, os.CopyFS(older, os.DirFS(dir)))
+		writeSome(t, c.Nodes[1])
+		succeed(t, os.RemoveAll(dir), os.Rename(older, dir))
+		wantRewritten(t, c)
+	})
+}
+
+func TestMissingDirectoriesKeepTheLastCopy(t *testing.T) {
+	etcd := replica.EngineKind{
+		Name: "etcd",
+		New:  func(c raft.Config, d raft.Restored) replica.Engine { return etcdraft.New(c, d) },
+	}
+	for _, engine := range []replica.EngineKind{replica.Native, etcd} {
+		t.Run(engine.Name, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) { testLastCopy(t, engine) })
+		})
+	}
+}
+
+func testLastCopy(t *testing.T, engine replica.EngineKind) {
+	c := filesCluster(t, 3, func(c *Config) {
+		c.Engine = engine
+		c.ScrubInterval = 10 * time.Second
+	})
+	leader := c.Leader()
+	want := tapeOf(t, c.Nodes[leader])
+	for _, config := range c.configs {
+		succeed(t, os.RemoveAll(config.Dir))
+	}
+	large := strings.Repeat("y", 64<<10) // needs a new segment
+	if r, _ := c.Nodes[leader].Do(t.Context(), request(large)); r.Outcome == api.Applied {
+		want += " " + large
+	}
+	time.Sleep(noticeTimeout)
+	c.Stop(c.Leader()) // the others must vote
+	for id, n := range c.Nodes {
+		wantMissing(t, n, "deleted or renamed")
+		if tapeOf(t, n) != want {
+			t.Errorf("node %d does not read all writes", id)
+		}
+		full, err := n.Freeze(t.Context())
+		succeed(t, err)
+		_, err = full.State.WriteTo(io.Discard)
+		succeed(t, err)
+	}
+	for _, n := range c.Nodes {
+		succeed(t, os.Mkdir(n.config.Dir, 0o700)) // fails if the node has recreated it
+	}
+	wantRewritten(t, c)
+}
+
+func TestMissingDirectoryOfTheLeader(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := filesCluster(t, 3)
+		id := c.Leader()
+		dir, moved := c.configs[id].Dir, filepath.Join(t.TempDir(), "moved")
+		succeed(t, os.Rename(dir, moved))
+		time.Sleep(noticeTimeout)
+		wantMissing(t, c.Nodes[id], "deleted or renamed")
+		leader := c.Nodes[c.Leader()]
+		writeSome(t, leader)
+		poll.Eventually(t, "the node is not available", func() bool {
+			return leader.status().Members[id-1].Availability == api.VoterFull
+		})
+		succeed(t, os.Rename(moved, dir))
+		wantRewritten(t, c)
+	})
+}
+
+func TestMissingDirectoryLeavesOtherDataAlone(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		n := filesCluster(t, 1).Nodes[1]
+		other := n.identity()
+		other.Incarnation = strings.Repeat("0", 32)
+		succeed(t, os.RemoveAll(n.config.Dir))
+		dir, err := disk.OS(n.config.Dir)
+		succeed(t, err, storage.SaveIdentity(dir, other))
+		time.Sleep(noticeTimeout)
+		wantMissing(t, n, "has not written")
+		if names, _ := dir.List(); len(names) != 1 {
+			t.Errorf("the other directory now has %v", names)
+		}
+	})
+}

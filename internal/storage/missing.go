@@ -1,0 +1,79 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/storage/snapshot"
+	"github.com/drystone-store/drystone/internal/storage/wal"
+)
+
+// JournalPrefix begins the names of the journal of replies, which package diskstate writes.
+const JournalPrefix = "replies-"
+
+var errOtherData = errors.New("it now holds data that this node has not written")
+
+// Missing returns the names of the files that a restart needs, and that another process has deleted
+// or replaced. It reads only the identity and the mark, and leaves damage to Scrub. dir is the
+// store's directory. The error is for an identity that the node must not overwrite.
+func (s *Store) Missing(dir *disk.Owned, id Identity) ([]string, error) {
+	base, _ := s.newest()
+	names := dir.Missing(func(name string) bool {
+		return name == base.Name || HoldsData(name) && !snapshot.IsFile(name)
+	})
+	names = append(names, s.log.Outdated()...)
+	stored, err := LoadIdentity(dir)
+	if err == nil && !id.supersedes(stored) {
+		return nil, errOtherData
+	}
+	if errors.Is(err, fs.ErrNotExist) || err == nil && stored.Boot != id.Boot {
+		names = append(names, identityName)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+// supersedes reports whether stored was written by the same process as id, or by an earlier process
+// of the same incarnation.
+func (id Identity) supersedes(stored Identity) bool {
+	return stored.Incarnation == id.Incarnation && stored.Cluster == id.Cluster &&
+		stored.Boot <= id.Boot && stored.Unfinished == ""
+}
+
+// CheckReplacement returns nil if a running node may write its files into a directory that has
+// taken the place of its own: one without data, or a copy of its own.
+func CheckReplacement(dir disk.Dir, id Identity) error {
+	stored, err := LoadIdentity(dir)
+	if err == nil && !id.supersedes(stored) {
+		return errOtherData
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	names, err := dir.List()
+	if slices.ContainsFunc(names, HoldsData) {
+		return errOtherData
+	}
+	return err
+}
+
+// HoldsData reports whether a file is a snapshot, or a segment of the log or of the journal.
+func HoldsData(name string) bool {
+	return wal.IsSegment(name) || snapshot.IsFile(name) || strings.HasPrefix(name, JournalPrefix)
+}
+
+// IsNodeFile reports whether a node, and not its program, writes a name in the data directory.
+func IsNodeFile(name string) bool {
+	others := []string{
+		disk.LockName, identityName, ServiceName, DatabaseFaultName, RepairName, AsideName,
+		"backup-folder", "before-recovery", "restored-state", "restored-log",
+	}
+	return HoldsData(name) || wal.IsFile(name) ||
+		slices.Contains(others, strings.TrimSuffix(name, ".tmp"))
+}
+
+// Reconcile adapts the log to files that were deleted or added. See wal.Log.Reconcile.
+func (s *Store) Reconcile() error { return s.log.Reconcile() }
