@@ -11,8 +11,8 @@ import (
 // for all that wait when it begins: its index may be too old for those that come later. When nobody
 // reads there is one now and then, to know how old the state is (age.go).
 //
-// A round repeats its ReadIndex request after RetryMs, but the answer may only be slow. So an answer
-// to any pending request serves the reads that began before that request was sent.
+// A round repeats its ReadIndex request after RetryMs, but the answer may only be slow. So an
+// answer to any pending request serves the reads that began before that request was sent.
 type reads struct {
 	waiting []reader
 	round   struct {

@@ -5,8 +5,8 @@ import (
 )
 
 // boundedWaste is the property that a follower costs little while it makes no progress. Its leader
-// may send it each entry and each commit index once. Beyond that, the leader may repeat two windows,
-// and for each heartbeat reply two AppendEntries with the bytes of one.
+// may send it each entry and each commit index once. Beyond that, the leader may repeat two
+// windows, and for each heartbeat reply two AppendEntries with the bytes of one.
 //
 // A lost, duplicated or reordered message justifies further repeats, so it restarts the count.
 const boundedWaste = "Bounded Waste"
