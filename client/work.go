@@ -25,6 +25,9 @@ var ErrStopWorker = errors.New("the worker cannot continue")
 
 // ErrReturnJob is for a function of Work that fails through no fault of its job. If it returns an
 // error that wraps ErrReturnJob, the job is returned uncounted and without backoff.
+//
+// The job is then the next one again. If its cause lasts, the worker spins on it and starves the
+// other jobs. So for a rate limit or an outage, return RetryAfter(d, ErrReturnJob).
 var ErrReturnJob = errors.New("the job is returned uncounted")
 
 // WorkOptions are the options of Work. Zero selects a field's default.

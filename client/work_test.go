@@ -25,7 +25,7 @@ func TestJobs(t *testing.T) {
 		"Delayed":       testDelayed, "Priority": testPriority, "Failures": testFailures,
 		"LostLeaseInBatch": testLostLeaseInBatch, "Shutdown": testShutdown, "LongPoll": testLongPoll,
 		"Timeouts": testTimeouts, "Causes": testCauses, "QueuePages": testQueuePages,
-		"Pause":       testPause,
+		"Pause": testPause, "Snooze": testSnooze,
 		"DeadBlocked": testDeadBlocked, "GiveUpTooLate": testGiveUpTooLate, "RequeueAll": testRequeueAll,
 		"LostReplies": testLostReplies, "WrongType": testWrongType, "Lock": testLock,
 	} {
@@ -318,5 +318,25 @@ func testLock(t jobCase) {
 	if cause, err := context.Cause(l.Context()), l.Unlock(); !errors.Is(cause, client.ErrLockLost) ||
 		err != client.ErrLockLost {
 		t.Error(cause, err)
+	}
+}
+
+// A job that waits out a rate limit uses no delivery, and lets the next job run.
+func testSnooze(t jobCase) {
+	t.push(t.name, "limited", "next")
+	var ran []string
+	err := t.c.Work(t.ctx, []string{t.name}, func(_ context.Context, job *client.Job) error {
+		ran = append(ran, string(job.Value))
+		if len(ran) > 1 {
+			return client.ErrStopWorker
+		}
+		return client.RetryAfter(time.Hour, client.ErrReturnJob)
+	}, client.WorkOptions{MaxDeliveries: 1})
+	if !errors.Is(err, client.ErrStopWorker) || !slices.Equal(ran, []string{"limited", "next"}) {
+		t.Error(ran, err)
+	}
+	page, err := t.c.ListDelayed(t.ctx, t.name, client.ListDelayedOptions{})
+	if d := page.Items; len(d) != 1 || d[0].Deliveries != 0 || d[0].DueIn < 50*time.Minute {
+		t.Error(page, err)
 	}
 }

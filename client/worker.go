@@ -295,6 +295,9 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 		case acked.Load():
 			w.report(fmt.Errorf("%v: %w: %w", result, errAcked, err))
 		case errors.Is(err, ErrReturnJob):
+			if retry, ok := errors.AsType[*retryError](err); ok {
+				result.delay = retry.delay
+			}
 		case ctx.Err() == nil || p != nil:
 			if err == context.Canceled {
 				err = cmp.Or(context.Cause(held), err)

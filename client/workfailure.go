@@ -26,7 +26,8 @@ func GiveUp(err error) error {
 }
 
 // RetryAfter wraps an error of a function of Work, so that the job is retried after d instead of
-// its backoff. The delivery counts towards MaxDeliveries. The job fails even if err is nil.
+// its backoff. The delivery counts towards MaxDeliveries, unless err wraps ErrReturnJob. The job
+// fails even if err is nil.
 func RetryAfter(d time.Duration, err error) error {
 	if err == nil {
 		err = errors.New("the worker asked for a retry")

@@ -36,7 +36,7 @@ type jobResult struct {
 
 	// Of jobFailed, as in NackOptions:
 	cause string
-	delay time.Duration
+	delay time.Duration // also of jobReturned
 	dead  bool
 }
 
@@ -151,6 +151,7 @@ func resultsCall(batch []jobResult) call {
 			steps[i].Error, steps[i].DelayMs, steps[i].Dead = r.cause, milliseconds(r.delay), r.dead
 		case jobReturned:
 			steps[i].Count = new(false)
+			steps[i].DelayMs = milliseconds(r.delay)
 		}
 	}
 	return postJSON("/v1/txn", map[string][]step{"then": steps})

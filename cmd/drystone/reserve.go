@@ -174,10 +174,11 @@ func newNackCommand(g *cli.Globals) *cobra.Command {
 		"return the job after this time (default the --backoff of reserve, or at once)")
 	cli.ZeroMeansDefault(c.Flags(), "delay")
 	c.Flags().BoolVar(&o.Uncounted, "uncounted", false,
-		"return the job at once, and do not count this delivery")
+		"do not count this delivery; the job returns after --delay, or at once")
 	c.Flags().StringVar(&o.Error, "error", "", "record this `TEXT` as the cause, cut to 1 KiB")
 	c.Flags().BoolVar(&o.Dead, "dead", false, "move the job to the dead letters at once")
-	c.MarkFlagsMutuallyExclusive("delay", "uncounted", "dead")
+	c.MarkFlagsMutuallyExclusive("delay", "dead")
+	c.MarkFlagsMutuallyExclusive("uncounted", "dead")
 	return c
 }
 
