@@ -2,37 +2,36 @@ package client
 
 import (
 	"io"
+	"math"
+	"net"
 	"sync/atomic"
 	"time"
 )
 
 // activity records the signs that an attempt is slow, and not stuck: bytes that move, and answers
-// to probes. The attempt's goroutines write it, and the retry loop reads it. The methods that write
-// do nothing if the activity is nil.
+// to probes. The attempt's goroutines write it, and the retry loop reads it.
 type activity struct {
-	began time.Time
-	last  atomic.Int64 // the time.Duration from began to the latest sign
+	began       time.Time
+	last        atomic.Int64 // the time.Duration from began to the latest sign
+	connected   atomic.Int64 // the time.Duration from began until net/http had a connection
+	connections atomic.Int32 // on which the request may have been sent
+	socket      atomic.Pointer[net.Conn]
+	unread      atomic.Int64 // bytes of the request, and then of the response
 
-	responding atomic.Bool     // a node has begun a successful response
-	onResponse chan<- struct{} // wakes the retry loop then; may be nil
-
-	// These are valid once the attempt has ended.
-	connected atomic.Int64  // the time.Duration from began until net/http had a connection
-	header    time.Duration // from began until the header of a successful response
+	onResponse chan<- struct{} // wakes the retry loop; may be nil
+	responding atomic.Bool     // a node has begun a successful response, and these are valid:
+	header     time.Duration   // from began until its header
+	length     int64           // of its body
 }
 
 // touch records a sign of life.
-func (a *activity) touch() {
-	if a != nil {
-		a.last.Store(int64(time.Since(a.began)))
-	}
-}
+func (a *activity) touch() { a.last.Store(int64(time.Since(a.began))) }
 
-// gotConnection records that the request has a connection.
-func (a *activity) gotConnection() {
-	if a != nil {
-		a.connected.Store(int64(time.Since(a.began)))
-	}
+// gotConnection records that net/http has a connection for the request.
+func (a *activity) gotConnection(socket net.Conn) {
+	a.connected.Store(int64(time.Since(a.began)))
+	a.connections.Add(1)
+	a.socket.Store(&socket)
 }
 
 // responseTime returns the time from having a connection to the header of a successful response.
@@ -45,13 +44,16 @@ func (a *activity) transferTime() time.Duration {
 	return max(0, time.Duration(a.last.Load())-a.header)
 }
 
-// beginResponse records that the header of a successful response has arrived.
-func (a *activity) beginResponse() {
-	if a == nil {
-		return
+// beginResponse records that the header of a successful response has arrived. A body of unknown
+// length, which is negative, counts as endless.
+func (a *activity) beginResponse(length int64) {
+	if length < 0 {
+		length = math.MaxInt64
 	}
-	a.touch()
 	a.header = time.Since(a.began)
+	a.length = length
+	a.last.Store(int64(a.header))
+	a.unread.Store(length)
 	a.responding.Store(true)
 	select {
 	case a.onResponse <- struct{}{}:
@@ -59,9 +61,24 @@ func (a *activity) beginResponse() {
 	}
 }
 
-// track returns a reader that records a sign of life whenever r yields bytes.
-func (a *activity) track(r io.Reader) io.Reader { return trackedReader{r, a} }
+// moved records that n bytes of a body were read.
+func (a *activity) moved(n int) {
+	if n > 0 {
+		a.unread.Add(-int64(n))
+		a.touch()
+	}
+}
 
+// bytesLeft returns how much of the current transfer has not reached its receiver. The socket's
+// buffer can hold several seconds of an upload.
+func (a *activity) bytesLeft() int64 {
+	if socket := a.socket.Load(); socket != nil && !a.responding.Load() {
+		return a.unread.Load() + unacknowledgedBytes(*socket)
+	}
+	return a.unread.Load()
+}
+
+// trackedReader records the progress of a body.
 type trackedReader struct {
 	source   io.Reader
 	activity *activity
@@ -69,8 +86,6 @@ type trackedReader struct {
 
 func (r trackedReader) Read(p []byte) (int, error) {
 	n, err := r.source.Read(p)
-	if n > 0 {
-		r.activity.touch()
-	}
+	r.activity.moved(n)
 	return n, err
 }

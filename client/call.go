@@ -19,7 +19,6 @@ type call struct {
 	contentType string
 	headers     map[string]string // of this operation alone
 	endpoint    string            // ask only this one, and return at once if it is silent; "" for any
-	via         *endpoint         // of the current attempt; nil if it is not one of the pool
 	waits       bool              // the node is asked to wait: one attempt may take all the time
 	alone       bool              // a node can answer it without a majority
 	byName      bool              // of a Caller: some nodes may not have it yet, and it may wait
@@ -28,12 +27,6 @@ type call struct {
 	streams     bool              // the caller reads the response from reply.stream, after the call
 	longPoll    longPoll
 	readOptions ReadOptions // also in query
-
-	// caller is the context whose end closes the connection of a plain request; see plain.go.
-	caller context.Context
-	// Of the current attempt:
-	activity  *activity     // may be nil
-	roundTrip time.Duration // to its node, by which the node's timeout is shorter
 
 	transfer *time.Duration // receives the time that the reply's body took to arrive; may be nil
 
@@ -49,6 +42,7 @@ type call struct {
 	seq        uint64 // in the session
 	again      bool   // an earlier call has sent it, and its outcome is unknown
 	idempotent bool   // it can be repeated without an identity: the second time changes nothing
+	isFence    bool
 	id         string // names it in errors when it has no key
 	// If an attempt may have taken effect: until when the cluster knows its key. Zero if there was no
 	// such attempt, or the time is not known.

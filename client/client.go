@@ -53,6 +53,12 @@ type Options struct {
 	// which needs less CPU time. That pool speaks HTTP/1.1, and has the proxy, dialer and TLS settings
 	// of http.DefaultTransport. Set a Transport for HTTP/2 or package httptrace. With a Transport that
 	// has its own dialer, that dialer chooses among the addresses of a DNS name.
+	//
+	// To leave a node that hangs, the client needs a new connection. So a RoundTripper that wraps a
+	// transport must pass on CloseIdleConnections. HTTP/2 needs pings (SendPingTimeout in
+	// http.HTTP2Config), or all attempts share one dead connection. MaxConnsPerHost can block a hedge
+	// behind the attempt that hangs. If the transport does not call the hooks of package httptrace,
+	// more of its errors leave the outcome of a write unknown.
 	HTTP *http.Client
 	// KeepReplies leaves large replies in the cluster's deduplication table until the next write or
 	// FreeReplies, so that a program that fails to deliver a result can fetch it again by retrying
@@ -73,9 +79,12 @@ type Client struct {
 	http    *http.Client
 	local   LocalNode // may be nil
 	doubts  doubts
+	strays  strays
+	hedges  hedgeBudget
 	guards  chan struct{} // a semaphore for the watches of held locks
 
-	keepReplies bool
+	keepReplies   bool
+	responseLimit time.Duration // for which http waits for a response
 
 	refresher atomic.Pointer[refresher] // nil before the first call, and after Close
 	// lookup returns the addresses of a name. If it is nil, names are left to the HTTP client.
@@ -109,6 +118,7 @@ func New(o Options) (*Client, error) {
 		}
 	}
 	c.http = newHTTP(o.HTTP)
+	c.responseLimit = responseLimit(c.http)
 	c.lookup = lookupFor(o.HTTP)
 	c.guards = make(chan struct{}, guardLimit(c.http))
 	if o.TLS != nil {

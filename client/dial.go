@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
 	"net/http"
+	"time"
 )
 
 // A kept connection may break unnoticed, and another process may listen at the address by then. So
@@ -66,4 +68,13 @@ func newHTTP(given *http.Client) *http.Client {
 	}
 	h.Transport = t
 	return h
+}
+
+// responseLimit returns the time after which an HTTP client gives up on a response by itself.
+func responseLimit(h *http.Client) time.Duration {
+	limit := cmp.Or(h.Timeout, unlimited)
+	if t, ok := h.Transport.(*http.Transport); ok {
+		limit = min(limit, cmp.Or(t.ResponseHeaderTimeout, unlimited))
+	}
+	return limit
 }

@@ -28,9 +28,9 @@ func (c *Client) meet(ctx context.Context, e *endpoint, timeout time.Duration) *
 func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duration) (
 	*Status, *Error,
 ) {
-	k := call{method: http.MethodGet, path: "/v1/status", via: e}
-	k.activity = &activity{began: time.Now()}
-	r, err := c.exchange(mayDial(ctx), k, e.url, timeout)
+	k := &call{method: http.MethodGet, path: "/v1/status"}
+	a := newAttempt(k, e.url, e, attemptPlan{timeout: timeout})
+	r, err := c.exchange(mayDial(ctx), a)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duratio
 	if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 && s.Name == "" || s.Health == "" {
 		return nil, stranger(e.url, r.status)
 	}
-	c.pool.measured(e, k.activity.responseTime())
+	c.pool.measured(e, a.responseTime())
 	return &s, c.pool.learn(e, &s)
 }
 

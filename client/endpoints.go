@@ -138,12 +138,11 @@ func (p *pool) conditions(e *endpoint) (endpoints int, retention, roundTrip time
 	return len(p.all), p.retention, e.roundTrip
 }
 
-// hasJustAnswered reports whether an endpoint has answered so recently that its last connection
-// very likely works.
-func (p *pool) hasJustAnswered(e *endpoint) bool {
+// answeredAt returns the time of an endpoint's last answer, or zero if it has never answered.
+func (p *pool) answeredAt(e *endpoint) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Since(e.lastAnswer) < time.Second
+	return e.lastAnswer
 }
 
 // rotation is the order in which one call asks the endpoints. Each is asked once in a round.

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"strconv"
-	"sync/atomic"
 	"time"
 )
 
@@ -23,98 +22,81 @@ const bytesType = "application/octet-stream"
 // maxProblemBytes bounds the body of an error.
 const maxProblemBytes = 1 << 20
 
-// exchange sends a request and takes its reply, within a time.
-func (c *Client) exchange(ctx context.Context, k call, endpoint string, share time.Duration) (
-	reply, *Error,
-) {
-	if c.isLocal(&k) {
-		return c.exchangeLocal(ctx, &k, endpoint, share)
+// exchange sends the request of an attempt, unless sendQuickly has, and takes its reply.
+func (c *Client) exchange(ctx context.Context, a *attempt) (reply, *Error) {
+	k := a.call
+	switch {
+	case c.isLocal(k):
+		return c.exchangeLocal(ctx, k, a.url, time.Until(a.deadline()))
+	case a.sent != nil:
+		a.sent.rebind(ctx, a.deadline())
+	case ctx.Err() != nil || a.timeout <= 0:
+		return reply{}, unreached(a.url, false, cmp.Or(ctx.Err(), context.DeadlineExceeded))
+	case !c.sendPlain(ctx, a, a.deadline()):
+		return c.exchangeHTTP(ctx, a)
 	}
-	if ctx.Err() != nil || share <= 0 {
-		return reply{}, unreached(endpoint, false, cmp.Or(ctx.Err(), context.DeadlineExceeded))
-	}
-	conn, request := c.preparePlain(&k, endpoint, share)
-	if conn == nil {
-		return c.exchangeHTTP(ctx, &k, endpoint, share, 0)
-	}
-	end := time.Now().Add(share)
-	return c.finishPlain(ctx, &k, conn.sendPlain(k.caller, request, end), endpoint, end)
-}
-
-// sendQuickly is the start of an attempt on the caller's goroutine, which is all that nearly every
-// call needs. It reports whether a has its result. Otherwise it returns the body of the response
-// that has not arrived completely, or nil if the request needs net/http and was not sent.
-func (c *Client) sendQuickly(k *call, a *attempt) (sent *responseBody, answered bool) {
-	if a.timeout <= 0 {
-		return nil, false
-	}
-	conn, request := c.preparePlain(k, a.endpoint.url, a.wait+a.timeout)
-	if conn == nil {
-		return nil, false
-	}
-	until := a.began.Add(a.wait + min(a.timeout, a.silence/2))
-	sent = conn.sendPlain(k.caller, request, until)
-	if h, ok := sent.takeBuffered(); ok {
-		a.reply, a.err = h.complete(a.endpoint.url, http.StatusOK)
-		return nil, true
-	}
-	return sent, false
-}
-
-// finishPlain is the rest of exchange, for a plain request that was sent.
-func (c *Client) finishPlain(
-	ctx context.Context, k *call, sent *responseBody, endpoint string, end time.Time,
-) (reply, *Error) {
-	sent.rebind(k.caller, end)
-	r, err, broken := sent.receivePlain(endpoint, k.activity)
+	r, err, broken := a.receivePlain()
 	if broken && (k.method == http.MethodGet || k.key != "") { // as in transport.RoundTrip
-		return c.exchangeHTTP(ctx, k, endpoint, time.Until(end), 1)
+		return c.exchangeHTTP(ctx, a)
 	}
-	if _, ok := ctx.Deadline(); err != nil && ok && timeLeft(ctx) <= 0 {
+	if err != nil && hasEnded(ctx) {
 		<-ctx.Done() // the socket may have noticed the end of the call first
 	}
 	return r, err
 }
 
-// exchangeHTTP is exchange through net/http, for a request of which some copies were sent already.
-func (c *Client) exchangeHTTP(
-	ctx context.Context, k *call, endpoint string, share time.Duration, copies int32,
-) (r reply, err *Error) {
-	// If there was no connection yet, TLS handshake included, the request was not sent. After that it
-	// may have been sent, whatever the error says.
-	var connections atomic.Int32
-	connections.Store(copies)
+// sendQuickly is the start of an attempt on the caller's goroutine, which is all that nearly every
+// call needs. It reports whether a has its result. Otherwise exchange must do the rest.
+func (c *Client) sendQuickly(ctx context.Context, a *attempt) bool {
+	if a.timeout <= 0 || !c.sendPlain(ctx, a, earliest(a.deadline(), a.probeAt())) {
+		return false
+	}
+	isPlain, fault := a.readPlain() // receivePlain gets a lasting error again
+	if fault != nil || !isPlain && !isWholeResponse(a.sent.buffered()) {
+		return false
+	}
+	a.reply, a.err, _ = a.receivePlain()
+	return true
+}
+
+// exchangeHTTP is exchange through net/http.
+func (c *Client) exchangeHTTP(ctx context.Context, a *attempt) (r reply, err *Error) {
+	k, endpoint := a.call, a.url
+	body := &upload{attempt: a}
+	body.isTraced.Store(tracesConnections(c.httpFor(a.endpoint).Transport))
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(httptrace.GotConnInfo) {
-			connections.Add(1)
-			k.activity.gotConnection()
+		GetConn: func(string) { body.isTraced.Store(true) },
+		GotConn: func(got httptrace.GotConnInfo) {
+			body.isTraced.Store(true)
+			a.gotConnection(got.Conn)
 		},
 	})
 	defer func() {
 		// net/http repeats a request with an Idempotency-Key by itself if a kept connection breaks. The
 		// answer is then about the last copy only.
-		if err != nil && k.key != "" && connections.Load() > 1 {
+		if err != nil && k.key != "" && a.connections.Load() > 1 {
 			err.resent = true
 		}
 	}()
-	ctx, cancel := context.WithTimeout(ctx, share)
+	ctx, cancel := context.WithDeadline(ctx, a.deadline())
 	defer cancel()
-	target := endpoint + k.target()
-	req, fault := http.NewRequestWithContext(ctx, k.method, target, bytes.NewReader(k.body))
+	req, fault := http.NewRequestWithContext(ctx, k.method, endpoint+k.target(), bytes.NewReader(nil))
 	if fault != nil {
 		return reply{}, unreached(endpoint, false, fault)
 	}
-	if k.isLarge() {
-		req.Body = io.NopCloser(k.activity.track(req.Body))
-	}
-	c.head(req, k, share)
-	resp, fault := c.roundTrip(req, k)
+	body.attach(req)
+	c.setHeader(a, func(name, value string) { req.Header[name] = []string{value} })
+	resp, fault := c.roundTrip(req, a)
 	if fault != nil {
-		sent := connections.Load() > 0
+		// If there was no connection yet, TLS handshake included, the request was not sent. After that
+		// it may have been sent, whatever the error says.
+		body.close(fault)
+		sent := a.connections.Load() > 0
 		err := unreached(endpoint, sent, fault)
 		err.unmet = !sent && errors.Is(fault, errNotMet)
 		return reply{}, err
 	}
+	defer body.close(nil)
 	if stream, ok := resp.Body.(*responseStream); ok && resp.StatusCode == http.StatusOK &&
 		resp.Header.Get("Drystone-Index") != "" {
 		stream.detach()
@@ -122,10 +104,10 @@ func (c *Client) exchangeHTTP(
 		r.Endpoint, r.status = endpoint, resp.StatusCode
 		return r, nil
 	}
-	return readReply(endpoint, resp, k.activity)
+	return readReply(endpoint, resp, &a.activity)
 }
 
-// readReply reads and closes the body of a response. a may be nil.
+// readReply reads and closes the body of a response.
 func readReply(endpoint string, resp *http.Response, a *activity) (reply, *Error) {
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
@@ -139,8 +121,8 @@ func readReply(endpoint string, resp *http.Response, a *activity) (reply, *Error
 	if resp.Header.Get("Drystone-Index") == "" {
 		return reply{}, stranger(endpoint, resp.StatusCode)
 	}
-	a.beginResponse()
-	body, fault := io.ReadAll(a.track(resp.Body))
+	a.beginResponse(resp.ContentLength)
+	body, fault := io.ReadAll(trackedReader{resp.Body, a})
 	if fault != nil {
 		return reply{}, unreached(endpoint, true, fault)
 	}
@@ -158,12 +140,9 @@ func (r *reply) complete(endpoint string, status int) (reply, *Error) {
 	return *r, nil
 }
 
-func (c *Client) head(req *http.Request, k *call, share time.Duration) {
-	c.setHeader(k, share, func(name, value string) { req.Header[name] = []string{value} })
-}
-
 // setHeader calls set for each header field of a request.
-func (c *Client) setHeader(k *call, share time.Duration, set func(name, value string)) {
+func (c *Client) setHeader(a *attempt, set func(name, value string)) {
+	k := a.call
 	for name, value := range k.headers {
 		set(name, value)
 	}
@@ -181,7 +160,11 @@ func (c *Client) setHeader(k *call, share time.Duration, set func(name, value st
 	if c.token != "" {
 		set("Authorization", "Bearer "+c.token)
 	}
-	timeout := nodeTimeout(share - k.longPoll.now - k.roundTrip)
+	left := time.Until(a.deadline())
+	if c.responseLimit > a.wait+a.roundTrip { // a later refusal would arrive as a timeout
+		left = min(left, c.responseLimit)
+	}
+	timeout := nodeTimeout(left - a.wait - a.roundTrip)
 	set("Drystone-Timeout", strconv.FormatInt(timeout.Milliseconds(), 10)+"ms")
 }
 

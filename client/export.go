@@ -121,13 +121,13 @@ func (s *responseStream) Close() error {
 }
 
 // roundTrip sends a request. If the call streams, the body of the response is a *responseStream.
-func (c *Client) roundTrip(r *http.Request, k *call) (*http.Response, error) {
-	if !k.streams {
-		return c.httpFor(k.via).Do(r)
+func (c *Client) roundTrip(r *http.Request, a *attempt) (*http.Response, error) {
+	if !a.call.streams {
+		return c.httpFor(a.endpoint).Do(r)
 	}
 	ctx, abort := context.WithCancel(context.WithoutCancel(r.Context()))
 	detach := context.AfterFunc(r.Context(), abort)
-	response, err := c.httpFor(k.via).Do(r.WithContext(ctx))
+	response, err := c.httpFor(a.endpoint).Do(r.WithContext(ctx))
 	if err != nil {
 		return nil, cmp.Or(r.Context().Err(), err)
 	}

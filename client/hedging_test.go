@@ -33,6 +33,7 @@ type trial struct {
 	timeout  time.Duration
 	bodySize int
 	isWarm   bool // the client has a connection to the first node
+	forgets  bool // the program frees the reply after the call
 
 	took time.Duration
 	err  *Error
@@ -92,6 +93,9 @@ func (tr *trial) run(t *testing.T) {
 		began := time.Now()
 		_, tr.err = c.do(context.Background(), k)
 		tr.took = time.Since(began)
+		if tr.forgets && k.key != "" {
+			c.Forget(context.Background(), k.key)
+		}
 		time.Sleep(2 * tr.timeout)
 	})
 	kind := callKinds[tr.kind]
@@ -175,8 +179,9 @@ func TestHedgingAmongFaults(t *testing.T) {
 	forSeeds(t, func(t *testing.T, r *rand.Rand) {
 		tr := drawTrial(r, r.Float64()*1.2)
 		for i := range tr.behaviors {
-			tr.behaviors[i] = behavior(r.IntN(int(refuses) + 1))
+			tr.behaviors[i] = behavior(r.IntN(int(appliesLate) + 1))
 		}
+		tr.forgets = r.IntN(2) == 0
 		tr.run(t)
 	})
 }

@@ -66,7 +66,12 @@ func (n *importNode) interrupt(text string, o client.ImportOptions, batch int) (
 	ctx, cancel := context.WithCancel(n.t.Context())
 	defer cancel()
 	n.after = func(sent *http.Request) error {
-		if r, batch = sent, batch-1; batch == 0 {
+		batch--
+		if batch == 0 {
+			body, _ := sent.GetBody() // readable only during the call
+			content, _ := io.ReadAll(body)
+			r = sent.Clone(n.t.Context())
+			r.Body = io.NopCloser(strings.NewReader(string(content)))
 			cancel()
 		}
 		return ctx.Err()
@@ -246,11 +251,10 @@ func TestImportResumesAfterEachBatch(t *testing.T) {
 		for batch := 1; batch <= 3; batch++ {
 			e := longStack(fmt.Sprint(mode, batch))
 			o := client.ImportOptions{Mode: mode, ReceiptDir: t.TempDir()}
-			late := n.interrupt(e.line(), o, batch).Clone(t.Context())
+			late := n.interrupt(e.line(), o, batch)
 			if r := n.mustImport(e.line(), o); r.Resumed != (batch < 3) || r.AlreadyDone == r.Resumed {
 				t.Errorf("%s: %+v", e.Name, r)
 			}
-			late.Body, _ = late.GetBody()
 			response, err := n.transport.RoundTrip(late)
 			must(err)
 			if body, _ := io.ReadAll(response.Body); !strings.Contains(string(body), `"finished":true`) {

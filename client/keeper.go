@@ -51,7 +51,7 @@ func (k *keeper) timeSuspended() time.Duration {
 
 // renewBy retries one renewal until a deadline.
 func (k *keeper) renewBy(ctx context.Context, deadline time.Time) error {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
+	ctx, cancel := context.WithDeadline(withFreeHedge(ctx), deadline)
 	defer cancel()
 	return retry(ctx, nil, func(WriteOptions) error {
 		// A duplicate renewal is harmless. A new idempotency key lets the TTL count from this call.

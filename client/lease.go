@@ -115,7 +115,7 @@ type NackOptions struct {
 	WriteOptions
 	// Delay is how long the item is delayed, at most ten years. Zero means the lease's backoff.
 	Delay time.Duration
-	// Uncounted returns the item at once, and does not count this delivery. It excludes a Delay.
+	// Uncounted does not count this delivery. The item returns after Delay, or else at once.
 	Uncounted bool
 	// Error is why the delivery failed. It is cut to MaxErrorBytes, and dropped at the quota.
 	Error string
@@ -149,7 +149,7 @@ func (c *Client) NackWith(
 func (c *Client) Extend(
 	ctx context.Context, stack string, lease uint64, later time.Duration, o WriteOptions,
 ) (Meta, error) {
-	return c.aboutLease(ctx, stack, "/extend", lease, later, o)
+	return c.aboutLease(withFreeHedge(ctx), stack, "/extend", lease, later, o)
 }
 
 func (c *Client) aboutLease(

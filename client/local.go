@@ -62,11 +62,14 @@ func (c *Client) limit(caller context.Context, progress *attempts, timeout time.
 	return progress.limit(caller, timeout)
 }
 
-// maxLocalShare limits an attempt at a node in this process, however distant the deadline. The
+// maxAttempt limits an attempt at a node in this process, however distant the deadline. The
 // cluster refuses a write after the timeout of its attempt, so an abandoned write cannot be applied
 // after the idempotency key of its retry has expired.
-func (c *Client) maxLocalShare(k *call) time.Duration {
-	if k.waits {
+func (c *Client) maxAttempt(k *call) time.Duration {
+	switch {
+	case c.local == nil:
+		return unlimited
+	case k.waits:
 		return waitPart
 	}
 	return c.timeout

@@ -117,22 +117,42 @@ func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Loc
 		ttl: o.TTL, lost: ErrLockLost, sent: continuousNow(),
 		renew: func(ctx context.Context, w WriteOptions) error { return l.ifHeld(ctx, renewal, w) },
 	}
+	unresolved := "" // the request ID of a put that may still be applied
 	err := retryWithin(ctx, o.TTL, o.OnError, func(ctx context.Context, w WriteOptions) error {
 		r, err := c.Put(ctx, name, []byte(l.Value), PutOptions{w, Condition{Missing: true}, o.TTL})
 		l.endpoint = r.Endpoint
 		l.Token, _ = strconv.ParseUint(strings.TrimPrefix(r.Revision, "r"), 10, 64)
+		unresolved = ""
+		if e, ok := errors.AsType[*Error](err); ok && e.Outcome == OutcomeUnknown {
+			unresolved = e.RequestID
+		}
 		return err
 	})
-	mayExist := err == nil || errors.Is(err, ErrUnknown)
-	if err == nil {
+	wasCreated := err == nil
+	if wasCreated {
 		err = l.keeper.confirm(ctx, o.OnError)
 	}
-	if mayExist && isTransient(err) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-		defer cancel()
-		_ = l.release(ctx) // otherwise the key expires
+	if unresolved != "" || wasCreated && isTransient(err) {
+		l.withdraw(ctx, unresolved)
 	}
 	return l, err
+}
+
+// withdraw frees a lock that no caller gets. It first fences the put with the request ID
+// unresolved, unless that is empty, because the put could arrive after the release. If the cluster
+// does not answer, the key expires.
+func (l *Lock) withdraw(ctx context.Context, unresolved string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	if unresolved != "" {
+		fencing, cancel := context.WithTimeout(ctx, cleanupTimeout*3/4)
+		defer cancel()
+		fate, err := l.client.Fence(fencing, unresolved)
+		if err == nil && fate.Outcome == OutcomeFenced {
+			return
+		}
+	}
+	_ = l.release(withFreeHedge(ctx))
 }
 
 // ifHeld executes a step if the key still has this holder's value, or returns ErrLockLost.

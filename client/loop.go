@@ -5,12 +5,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // The retry loop of a call has three parts:
 //
-//   - This file and schedule.go choose when the next attempt begins, and at which endpoint.
+//   - This file, schedule.go and hedging.go choose when the next attempt begins, and where.
 //   - attempt.go and exchange.go have what one attempt does, and plan.go its time limits.
 //   - results.go applies an attempt's result to the call, as decision.go decides.
 
@@ -25,7 +26,8 @@ const (
 // goroutine.
 type retryLoop struct {
 	client   *Client
-	call     call
+	call     *call
+	caller   context.Context
 	ctx      context.Context // ends with the call's time
 	cancel   context.CancelFunc
 	progress attempts
@@ -41,12 +43,14 @@ type retryLoop struct {
 	results    chan *attempt
 	responding chan struct{} // see activity.onResponse
 	goroutines sync.WaitGroup
+	panicked   atomic.Pointer[any] // the first panic of those goroutines
 
 	slowestRefusal time.Duration // see refusalTime
+	hedges         int32         // that have ended, and count against the budget
 
 	stopped    bool      // no further attempt begins
 	awaitUntil time.Time // once stopped, until when open attempts may still answer
-	answer     *attempt  // has succeeded; may be nil
+	decisive   *attempt  // has succeeded, or has brought a final error; may be nil
 	final      *Error    // has ended the call; nil if the call has succeeded, or its time is up
 }
 
@@ -57,16 +61,18 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		return early.reply, nil
 	}
 	k.longPoll.begin()
-	k.caller = ctx
 	l := &retryLoop{
-		client: c, call: k, progress: attempts{began: early.began, doubt: k.again},
+		client: c, call: new(k), caller: ctx, progress: attempts{began: early.began, doubt: k.again},
 		rotation: rotation{pool: &c.pool, alone: k.alone}, backoff: firstPause,
 	}
 	l.ctx, l.cancel = c.limit(ctx, &l.progress, c.timeout+k.longPoll.wait-time.Since(early.began))
 	defer l.close()
 	switch {
 	case early.endpoint != nil:
-		a := &attempt{endpoint: l.rotation.try(early.endpoint), sends: true, err: early.err}
+		e := l.rotation.try(early.endpoint)
+		a := newAttempt(l.call, e.url, e, attemptPlan{timeout: c.timeout, isInline: true})
+		a.sends = true
+		a.err = early.err
 		a.began = early.began
 		l.handle(a)
 	case l.ctx.Err() != nil:
@@ -76,34 +82,39 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	case k.forgotten(): // an earlier call's key
 		l.progress.note(l.ctx, &Error{Code: codeOutcomeUnknown, Title: "Unknown outcome",
 			Outcome: OutcomeUnknown, Detail: "An earlier attempt may have taken effect."})
-		l.end(l.progress.cause, time.Time{})
+		l.stop(l.progress.cause)
 	case k.endpoint != "":
-		return c.ask(l.ctx, k, &l.progress)
+		return c.ask(l.ctx, l.call, &l.progress)
 	}
 	l.run()
 	l.drain()
+	l.chargeHedges()
 	return l.result()
 }
 
 // run begins attempts and handles their results, until the call has an answer or can get none.
 func (l *retryLoop) run() {
-	for l.answer == nil && l.ctx.Err() == nil {
+	for !l.hasSucceeded() && l.ctx.Err() == nil && l.panicked.Load() == nil {
 		now := time.Now()
+		superviseAt := l.supervise(now)
 		next := l.nextAttemptAt()
+		receiving := slices.IndexFunc(l.open, (*attempt).isReceiving)
 		switch {
-		case l.stopped && slices.ContainsFunc(l.open, (*attempt).isReceiving):
-			l.await(l.allSilentAt()) // the call has succeeded, whatever another node has answered
+		case l.stopped && receiving >= 0: // the call has succeeded, whatever another node has answered
+			l.await(l.open[receiving].silentAt())
 		case l.stopped && (l.openRequests() == 0 || !now.Before(l.awaitUntil)):
 			return
 		case l.stopped:
 			l.await(l.awaitUntil)
 		case now.Before(next):
-			l.await(next)
+			l.await(earliest(next, superviseAt))
 		default:
 			l.advance()
 		}
 	}
 }
+
+func (l *retryLoop) hasSucceeded() bool { return l.decisive != nil && l.decisive.err == nil }
 
 // await waits until something happens to an open attempt, or at most until a time.
 func (l *retryLoop) await(until time.Time) {
@@ -122,7 +133,8 @@ func (l *retryLoop) await(until time.Time) {
 // keepOnlyResponses cancels the other attempts while one receives a successful response. Their
 // responses would only take the link from it.
 func (l *retryLoop) keepOnlyResponses() {
-	if !slices.ContainsFunc(l.open, (*attempt).isReceiving) {
+	isPromising := func(a *attempt) bool { return a.isReceiving() && !a.isOverdue }
+	if !slices.ContainsFunc(l.open, isPromising) {
 		return
 	}
 	for _, a := range l.open {
@@ -132,25 +144,40 @@ func (l *retryLoop) keepOnlyResponses() {
 	}
 }
 
-// background runs the rest of an attempt on a goroutine. The loop receives the attempt when do has
-// returned.
-func (l *retryLoop) background(a *attempt, do func(context.Context)) {
+// start runs the rest of an attempt, on a goroutine unless it is inline. The loop handles the
+// attempt when do has returned.
+func (l *retryLoop) start(a *attempt, do func(context.Context)) {
+	if a.isInline {
+		do(l.ctx)
+		l.handle(a)
+		return
+	}
 	if l.results == nil {
 		l.results = make(chan *attempt)
 		l.responding = make(chan struct{}, 1)
 	}
-	ctx, cancel := context.WithCancel(l.ctx)
-	a.cancel = cancel
+	a.ctx, a.cancel = context.WithCancel(l.ctx)
 	a.onResponse = l.responding
 	l.open = append(l.open, a)
-	if a.probes {
-		l.goroutines.Go(func() { l.client.probe(ctx, a) })
-	}
 	l.goroutines.Go(func() {
-		do(ctx)
-		cancel()
+		l.catchPanic(func() { do(a.ctx) })
+		a.cancel()
 		l.results <- a
 	})
+}
+
+// spawn runs a probe or a lookup on a goroutine.
+func (l *retryLoop) spawn(do func()) { l.goroutines.Go(func() { l.catchPanic(do) }) }
+
+// catchPanic keeps a panic of the program's transport for the caller's goroutine, which may recover
+// from it.
+func (l *retryLoop) catchPanic(do func()) {
+	defer func() {
+		if value := recover(); value != nil {
+			l.panicked.CompareAndSwap(nil, new(value))
+		}
+	}()
+	do()
 }
 
 // drain cancels the open attempts, and handles their results. A request that was sent leaves the
@@ -169,16 +196,20 @@ func (l *retryLoop) drain() {
 	}
 }
 
-// close ends the lookups and probes that are left.
+// close ends the lookups and probes that are left, and passes on a panic.
 func (l *retryLoop) close() {
 	l.cancel()
 	l.goroutines.Wait()
+	if value := l.panicked.Load(); value != nil {
+		panic(*value)
+	}
 }
 
 // ask asks the one endpoint that a call is for. A node that answers, but not yet, is asked again.
-func (c *Client) ask(ctx context.Context, k call, progress *attempts) (reply, *Error) {
+func (c *Client) ask(ctx context.Context, k *call, progress *attempts) (reply, *Error) {
 	for backoff := firstPause; ; backoff = min(2*backoff, lastPause) {
-		r, err := c.exchange(mayDial(ctx), k, k.endpoint, timeLeft(ctx))
+		a := newAttempt(k, k.endpoint, nil, attemptPlan{timeout: timeLeft(ctx)})
+		r, err := c.exchange(mayDial(ctx), a)
 		if err == nil {
 			return r, nil
 		}
@@ -186,13 +217,13 @@ func (c *Client) ask(ctx context.Context, k call, progress *attempts) (reply, *E
 		progress.note(ctx, err)
 		switch {
 		case hasEnded(ctx) && !err.final():
-			return reply{}, progress.giveUp(ctx, k)
+			return reply{}, progress.giveUp(ctx, *k)
 		case err.Status == 0 || err.Refused || !err.mayPass():
-			return reply{}, progress.verdict(k, err)
+			return reply{}, progress.verdict(*k, err)
 		}
 		rest(ctx, err.retryAfter, backoff)
 		if timeLeft(ctx) < shortestAttempt {
-			return reply{}, progress.giveUp(ctx, k)
+			return reply{}, progress.giveUp(ctx, *k)
 		}
 	}
 }

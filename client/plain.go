@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -23,10 +22,11 @@ const maxPlainBytes = 1 << 20
 
 // preparePlain returns an idle connection and the bytes of a request, or nil if the call needs
 // net/http.
-func (c *Client) preparePlain(k *call, endpoint string, share time.Duration) (*conn, []byte) {
-	h := c.httpFor(k.via)
+func (c *Client) preparePlain(a *attempt) (*conn, []byte) {
+	k, endpoint := a.call, a.url
+	h := c.httpFor(a.endpoint)
 	t, own := h.Transport.(*transport)
-	if !own || h.Jar != nil || h.Timeout != 0 || k.caller == nil || k.streams || k.isLarge() {
+	if !own || h.Jar != nil || h.Timeout != 0 || k.streams || k.isLarge() {
 		return nil, nil
 	}
 	server := originOf(endpoint)
@@ -46,15 +46,15 @@ func (c *Client) preparePlain(k *call, endpoint string, share time.Duration) (*c
 	valid = valid && bytes.Count(b, []byte(" ")) == 2
 	line("Host: ", server.host)
 	line("User-Agent: Go-http-client/1.1")
-	if len(k.body) > 0 || k.method != http.MethodGet && k.method != http.MethodDelete {
-		line("Content-Length: ", strconv.Itoa(len(k.body)))
+	if len(a.body) > 0 || k.method != http.MethodGet && k.method != http.MethodDelete {
+		line("Content-Length: ", strconv.Itoa(len(a.body)))
 	}
-	c.setHeader(k, share, func(name, value string) { line(name, ": ", value) })
+	c.setHeader(a, func(name, value string) { line(name, ": ", value) })
 	if line(); !valid || len(b) > largeBodyBytes {
 		t.putIdle(conn)
 		return nil, nil
 	}
-	return conn, append(b, k.body...)
+	return conn, append(b, a.body...)
 }
 
 func isPrintable(s string) bool {
@@ -66,64 +66,83 @@ func isPrintable(s string) bool {
 	return true
 }
 
-// sendPlain sends a request from preparePlain, and returns the body of its response. The response
-// is read even if sending fails, because it may give the reason.
-func (c *conn) sendPlain(caller context.Context, request []byte, deadline time.Time) *responseBody {
-	b := c.hold(caller, deadline)
-	_, fault := c.stream.Write(request)
-	b.reusable = fault == nil
-	return b
-}
-
-// peekPlain waits for the first bytes of a response, and parses them without consuming any.
-func (b *responseBody) peekPlain() (_ plainHead, ok bool, fault error) {
-	in := b.conn.in
-	_, fault = in.Peek(1)
-	buffered, _ := in.Peek(in.Buffered())
-	h, ok := parsePlainHead(buffered)
-	return h, ok, fault
-}
-
-// takeBuffered waits for the first bytes of a response. If they are a whole plain response, it
-// returns that and releases the connection. Otherwise it consumes nothing.
-func (b *responseBody) takeBuffered() (_ plainHead, ok bool) {
-	in := b.conn.in
-	h, ok, _ := b.peekPlain() // receivePlain gets a lasting error again
-	if !ok || in.Buffered() < h.length+h.bodyLength {
-		return h, false
+// sendPlain sends the request of an attempt, or reports false if it needs net/http. The response is
+// read even if sending fails, because it may give the reason.
+func (c *Client) sendPlain(ctx context.Context, a *attempt, deadline time.Time) bool {
+	conn, request := c.preparePlain(a)
+	if conn == nil {
+		return false
 	}
-	in.Discard(h.length)
-	h.body = make([]byte, h.bodyLength)
-	in.Read(h.body)
-	b.release(true)
-	return h, true
+	a.connections.Add(1)
+	a.sent = conn.hold(ctx, deadline)
+	_, fault := conn.stream.Write(request)
+	a.sent.reusable = fault == nil
+	return true
+}
+
+// buffered returns the bytes that have arrived, without consuming them.
+func (b *responseBody) buffered() []byte {
+	arrived, _ := b.conn.in.Peek(b.conn.in.Buffered())
+	return arrived
+}
+
+// readPlain reads a plain response into a.reply, and consumes nothing of any other response. After
+// a timeout, another call continues where it has stopped.
+func (a *attempt) readPlain() (isPlain bool, fault error) {
+	in := a.sent.conn.in
+	if !a.responding.Load() {
+		_, fault = in.Peek(1)
+		h, ok := parsePlainHead(a.sent.buffered())
+		if !ok {
+			return false, fault
+		}
+		in.Discard(h.length)
+		a.reply = h.reply
+		a.reply.body = make([]byte, h.bodyLength)
+		a.beginResponse(int64(h.bodyLength))
+	}
+	for a.unread.Load() > 0 {
+		if fault != nil {
+			return true, fault
+		}
+		var n int
+		n, fault = in.Read(a.reply.body[a.length-a.unread.Load():])
+		a.moved(n)
+	}
+	return true, nil
 }
 
 // receivePlain returns the reply to a request of sendPlain. broken reports that the connection
-// broke before the first byte of a response. a may be nil.
-func (b *responseBody) receivePlain(endpoint string, a *activity) (_ reply, _ *Error, broken bool) {
-	c := b.conn
-	h, ok, fault := b.peekPlain()
-	if ok {
-		a.beginResponse()
-		c.in.Discard(h.length)
-		h.body = make([]byte, h.bodyLength)
-		if _, fault = io.ReadFull(a.track(c.in), h.body); fault == nil {
-			b.release(true)
-			r, err := h.complete(endpoint, http.StatusOK)
-			return r, err, false
-		}
-	} else if fault == nil {
-		response, fault := b.receive(nil)
-		if fault != nil {
-			return reply{}, unreached(endpoint, true, fault), false
-		}
-		r, err := readReply(endpoint, response, a)
+// broke before the first byte of a response.
+func (a *attempt) receivePlain() (r reply, err *Error, broken bool) {
+	b := a.sent
+	isPlain, fault := a.readPlain()
+	if fault != nil {
+		broken = b.conn.received == 0 && b.ctx.Err() == nil && !errors.Is(fault, os.ErrDeadlineExceeded)
+		b.release(false)
+		return reply{}, unreached(a.url, true, cmp.Or(b.ctx.Err(), fault)), broken
+	}
+	if isPlain {
+		b.release(true)
+		r, err = a.reply.complete(a.url, http.StatusOK)
 		return r, err, false
 	}
-	b.release(false)
-	broken = c.received == 0 && b.ctx.Err() == nil && !errors.Is(fault, os.ErrDeadlineExceeded)
-	return reply{}, unreached(endpoint, true, cmp.Or(b.ctx.Err(), fault)), broken
+	response, fault := b.receive(nil)
+	if fault != nil {
+		return reply{}, unreached(a.url, true, fault), false
+	}
+	r, err = readReply(a.url, response, &a.activity)
+	return r, err, false
+}
+
+// isWholeResponse reports whether a final response has arrived completely, so that net/http can
+// read it without blocking.
+func isWholeResponse(arrived []byte) bool {
+	head, body, hasHead := bytes.Cut(arrived, []byte("\r\n\r\n"))
+	_, field, _ := bytes.Cut(head, []byte("\r\nContent-Length: "))
+	digits, _, _ := bytes.Cut(field, []byte("\r\n"))
+	length, err := strconv.Atoi(string(digits))
+	return hasHead && err == nil && length == len(body) && !bytes.HasPrefix(head, []byte("HTTP/1.1 1"))
 }
 
 // plainHead is the status line and header of a response.

@@ -33,16 +33,17 @@ func (p plainCase) exchange(t *testing.T, n *node, plain bool) (reply, *Error, [
 	n.mu.Lock()
 	n.steps, n.seen = p.steps, nil
 	n.mu.Unlock()
-	if plain {
-		p.call.caller = t.Context()
+	if !plain {
+		c.http.Timeout = time.Hour // which only net/http implements
 	}
-	conn, _ := c.preparePlain(&p.call, n.URL, time.Hour)
+	a := newAttempt(&p.call, n.URL+"/base", nil, attemptPlan{timeout: time.Hour})
+	conn, _ := c.preparePlain(a)
 	if (conn != nil) != (plain && !p.unusual) {
 		t.Errorf("the request is plain: %v", conn != nil)
 	} else if conn != nil {
 		conn.transport.putIdle(conn)
 	}
-	r, err := c.exchange(mayDial(t.Context()), p.call, n.URL+"/base", time.Hour)
+	r, err := c.exchange(mayDial(t.Context()), a)
 	return r, err, n.requests()
 }
 
@@ -106,7 +107,8 @@ func TestPlainEndsWithoutResponse(t *testing.T) {
 		})
 		c, _ := New(Options{Endpoints: []string{n.URL}})
 		c.meet(ctx, c.pool.all[0], time.Minute)
-		_, err := c.exchange(ctx, call{method: "POST", path: "/", key: "k", caller: ctx}, n.URL, share)
+		k := &call{method: "POST", path: "/", key: "k"}
+		_, err := c.exchange(ctx, newAttempt(k, n.URL, nil, attemptPlan{timeout: share}))
 		if err == nil || err.Outcome != OutcomeUnknown || !strings.Contains(err.Detail, detail) {
 			t.Errorf("got %#v, want %q", err, detail)
 		}

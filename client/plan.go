@@ -2,28 +2,40 @@ package client
 
 import "time"
 
-// An attempt that shows no sign of life for its share of the call's time is silent, and the call
-// moves on to the next endpoint. The node may only be slow, so what becomes of the silent attempt
-// depends on the call:
+// These are the time limits of a call, with figures for a timeout of 10 s and three endpoints. All
+// count from the end of any wait that the call has asked for.
 //
-//   - A read, or a write with an identity, is hedged as in gRPC. The silent attempt stays open
-//     beside the next one, and the first answer counts.
-//   - Any other call that may be retried is exclusive. Its silent attempt is cancelled once another
-//     node is ready for it.
+// An attempt is silent if it shows no sign of life for its share of the remaining time: 3.3 s for
+// the first one, and 2.2 s for the second. The call then turns to the next endpoint. The node may
+// only be slow, so what becomes of the silent attempt depends on the call:
+//
+//   - A read, a write with an identity, and a fence are hedged. The attempt stays open for all
+//     10 s, and the first answer counts. Signs of life put the hedge off until 6 s at most, unless
+//     the transfer will finish by 10 s at the rate of the last 2 s. That is checked again at 8 s.
+//   - Any other call that may be retried is exclusive. Its attempt is cancelled once another node
+//     is ready for it, and times out after 6 s unless it is large.
 //   - A call that may not be retried, or that waits at its node without a limit, is never silent.
 //
-// A second copy of a large request competes with the first for the link, and a cancelled attempt
-// loses its progress. So the node of such an attempt is probed, and an answer is a sign of life.
+// Bytes that move are a sign of life. So is the answer to a probe, which begins after 1.7 s if
+// another attempt would be costly: for a large or exclusive call, or if the budget for hedges is
+// empty. In the last case, only a silent node is left.
 
 // attemptPlan has the time limits of an attempt.
 type attemptPlan struct {
-	wait    time.Duration // for which the request asks the node to block
-	timeout time.Duration // after the wait, until the attempt fails
-	silence time.Duration // after the wait or a sign of life, until the attempt is silent
-	probes  bool
+	wait      time.Duration // for which the request asks the node to block
+	timeout   time.Duration // after the wait, until the attempt fails
+	silence   time.Duration // after the wait or a sign of life, until the attempt is silent
+	roundTrip time.Duration // to the node, whose timeout is shorter by as much
 
-	roundTrip time.Duration // see call.roundTrip
+	checkAt    time.Time     // see retryLoop.checkTransfer
+	checkEvery time.Duration // 0: the attempt is never overdue
+
+	awaitsRefusal bool // cancelling it would turn the node's refusal into an unknown outcome
+	isInline      bool // it runs on the caller's goroutine, and no other attempt beside it
 }
+
+// unlimited is a duration that no call reaches.
+const unlimited = 100 * 365 * 24 * time.Hour
 
 const (
 	// shortestShare is the least time for one endpoint before the next one is asked, unless half of
@@ -50,19 +62,20 @@ func (k *call) mayHedge() bool {
 	if k.byName {
 		return false
 	}
-	return !k.write || !k.idempotent && (k.key != "" || k.session != nil)
+	return !k.write || k.isFence || !k.idempotent && (k.key != "" || k.session != nil)
 }
 
 func (k *call) isLarge() bool { return len(k.body) > largeBodyBytes }
 
-// needsProbes reports whether the call leaves only a node that does not answer a probe.
-func (k *call) needsProbes() bool { return k.isLarge() || !k.mayHedge() }
+// isCostlyToResend reports whether a second copy competes with the first for the link, or cancels
+// it.
+func (k *call) isCostlyToResend() bool { return k.isLarge() || !k.mayHedge() }
 
 // planConnect returns the time limits for connecting to an endpoint.
 func (c *Client) planConnect(e *endpoint, left time.Duration) attemptPlan {
 	share := fairShare(min(left, c.timeout), c.pool.size())
 	if c.local != nil {
-		return attemptPlan{timeout: share, silence: share}
+		return attemptPlan{timeout: share, silence: share, isInline: true}
 	}
 	if c.pool.hasUntriedSibling(e) {
 		share = min(share, shortestShare)
@@ -70,62 +83,61 @@ func (c *Client) planConnect(e *endpoint, left time.Duration) attemptPlan {
 	return attemptPlan{timeout: left, silence: share}
 }
 
-// planRequest returns the time limits for sending k, which is the attempt's copy of the call. It
-// sets the wait in k's body.
-func (l *retryLoop) planRequest(k *call) (p attemptPlan) {
-	c, left := l.client, timeLeft(l.ctx)
-	if c.local != nil {
-		left = min(left, c.maxLocalShare(k))
-	}
+// planRequest returns the time limits for sending the request to an endpoint now.
+func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
+	c, k := l.client, l.call
+	p := attemptPlan{silence: unlimited, isInline: c.local != nil}
+	left := min(timeLeft(l.ctx), c.maxAttempt(k))
 	if !k.known.IsZero() {
 		left = min(left, time.Until(k.known))
 	}
-	if k.longPoll.wait > 0 {
-		if l.openRequests() == 0 { // an open request has used up the wait
-			k.longPoll.attempt(left, c.timeout)
-		}
-		p.wait = k.longPoll.now
-		k.body = k.longPoll.content(p.wait)
+	if k.longPoll.wait > 0 && l.openRequests() == 0 { // an open request has used up the wait
+		p.wait = k.longPoll.waitFor(left, c.timeout)
 		left -= p.wait
 	}
-	endpoints, retention, roundTrip := c.pool.conditions(k.via)
+	endpoints, retention, roundTrip := c.pool.conditions(e)
 	share := fairShare(left, endpoints)
+	silence := share
+	if k.isCostlyToResend() {
+		silence = max(share, probeRoundTrips*roundTrip)
+	}
 	p.timeout = left
 	switch {
 	case k.waits || !k.repeatable():
-		p.silence = 2 * left // never
-	case c.local != nil:
+	case p.isInline: // a node in this process does not hang by itself
 		p.timeout = share
-		p.silence = 2 * left
-	case !k.needsProbes():
-		p.silence = share
-	default:
-		p.probes = true
-		p.silence = max(share, probeRoundTrips*roundTrip)
-		if !k.isLarge() {
-			// The node may answer probes while this connection is dead. The attempt gets over half of the
-			// time, and the rest is for the next one.
-			p.timeout = max(share, left/5*3, min(left, l.minAttempt()))
-		}
+	case k.mayHedge():
+		p.silence = silence
+		afterWait := l.deadline().Sub(l.progress.began) - k.longPoll.wait
+		overdue := max(share, left-max(left, afterWait)/5*2)
+		p.checkEvery = max(overdue/3, time.Millisecond)
+		p.checkAt = time.Now().Add(p.wait + overdue - p.checkEvery)
+	case k.isLarge():
+		p.silence = silence
+	default: // the node may answer probes while this connection is dead
+		p.silence = silence
+		p.timeout = max(share, left/5*3, min(left, l.minAttempt()))
+		p.awaitsRefusal = k.write
 	}
 	// If another attempt may be applied, this one must time out before the cluster forgets the key.
 	if k.key != "" && retention > p.wait+p.silence {
 		p.timeout = min(p.timeout, retention-p.wait)
 	}
 	p.roundTrip = min(roundTrip, p.timeout/2)
-	k.roundTrip = p.roundTrip
 	return p
 }
 
 // refusalTime returns how long another attempt may need to be refused as a was. It leaves out the
 // time for which the node held the request on purpose, because a shorter timeout shortens that.
-func refusalTime(k *call, a *attempt) time.Duration {
+func refusalTime(a *attempt) time.Duration {
 	took := time.Since(a.began)
 	held := a.wait + nodeTimeout(a.timeout-a.roundTrip)
 	switch code := a.err.Code; {
+	case a.isInline:
+		return 0
 	case took >= held:
 		return took - held
-	case k.isLarge():
+	case a.call.isLarge():
 		return took
 	case a.wait > 0, code == codeNoLeader, code == codeNotReady, code == codeDraining:
 		return 0

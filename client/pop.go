@@ -100,16 +100,15 @@ func (k call) waiting(wait time.Duration, body func(time.Duration) []byte) call 
 type longPoll struct {
 	wait    time.Duration              // 0: it does not
 	end     time.Time                  // of the wait
-	now     time.Duration              // what is left of it in this attempt
 	content func(time.Duration) []byte // the body that asks for so much
 }
 
 // begin starts the wait.
 func (p *longPoll) begin() { p.end = time.Now().Add(p.wait) }
 
-// attempt divides the time that is left between the wait and the answer.
-func (p *longPoll) attempt(left, timeout time.Duration) {
-	p.now = max(0, min(time.Until(p.end), waitWithin(left, timeout))).Truncate(time.Millisecond)
+// waitFor returns the wait of an attempt, which leaves a part of the remaining time to the answer.
+func (p *longPoll) waitFor(left, timeout time.Duration) time.Duration {
+	return max(0, min(time.Until(p.end), waitWithin(left, timeout))).Truncate(time.Millisecond)
 }
 
 // waitWithin is how much of the time that is left the wait may take. The answer needs the rest.

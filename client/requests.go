@@ -48,13 +48,22 @@ func (c *Client) Request(ctx context.Context, id string) (fate Fate, err error) 
 // Fence makes the outcome of a write final. If the write was applied, Fence returns its result.
 // Otherwise the cluster records that the write must never be executed.
 func (c *Client) Fence(ctx context.Context, id string) (fate Fate, err error) {
-	fate.Meta, err = c.onRequest(ctx, http.MethodPost, id, "/fence", &fate)
+	fate.Meta, err = c.onRequest(withFreeHedge(ctx), http.MethodPost, id, fenceAction, &fate)
 	return fate, err
 }
 
 // Forget removes a write's reply from the cluster's deduplication table. A retry with the same
 // idempotency key is then executed as a new write.
+//
+// A finished call may have left an unanswered copy of the write at a node, which the cluster would
+// execute again. Forget first waits until such a copy has timed out, which takes up to that call's
+// wait and timeout, in addition to Options.Timeout. It fails with ErrNotApplied if ctx ends before
+// that, or if the node with the copy hangs. Copies of another process or Client, and those of calls
+// that are still running, are not covered.
 func (c *Client) Forget(ctx context.Context, id string) error {
+	if err := c.outwaitStrays(ctx, id); err != nil {
+		return err
+	}
 	_, err := c.onRequest(ctx, http.MethodDelete, id, "", nil)
 	return err
 }
@@ -73,11 +82,14 @@ func (c *Client) Settle(ctx context.Context, id string) (Fate, error) {
 	return c.Fence(ctx, id)
 }
 
+const fenceAction = "/fence"
+
 func (c *Client) onRequest(ctx context.Context, method, id, action string, out any) (Meta, error) {
 	if err := checkID(id); err != nil {
 		return Meta{}, err
 	}
 	k := call{method: method, path: requestPath(id) + action, write: true, idempotent: true, id: id}
+	k.isFence = action == fenceAction
 	return c.send(ctx, k, out)
 }
 

@@ -21,20 +21,27 @@ func (l *retryLoop) handle(a *attempt) {
 	if !a.sends {
 		l.notBefore = time.Time{}
 	}
+	if a.isCharged && (a.err == nil || a.err.Code != CodeUnreachable) {
+		l.hedges++
+	}
+	l.client.strays.add(a)
+	if a.err != nil && l.caller.Err() != nil {
+		<-l.ctx.Done() // the connection may have noticed the cancellation first
+	}
 	switch {
-	case l.answer != nil:
+	case l.hasSucceeded():
 		if a.reply.stream != nil {
 			a.reply.stream.Close()
 		}
-	case a.replaced:
+	case a.replaced, l.panicked.Load() != nil:
 	case a.err == nil && a.sends:
 		l.client.pool.succeeded(a.endpoint, time.Since(a.began))
-		l.answer = a
+		l.decisive = a
 		if l.call.transfer != nil {
 			*l.call.transfer = a.transferTime()
 		}
 	case a.err == nil:
-		if !time.Now().Before(l.allSilentAt()) {
+		if !time.Now().Before(l.leaveAllAt()) {
 			l.connected = a
 		}
 	case a.err.unmet && !a.mayDial:
@@ -53,7 +60,7 @@ func (l *retryLoop) record(a *attempt) {
 	}
 	c.pool.attribute(err, a.endpoint)
 	ctx := l.ctx
-	if a.isSilent { // it had failed before the end of the call cut it short
+	if a.isLeft { // it had failed before the end of the call cut it short
 		ctx = context.Background()
 	}
 	l.progress.note(ctx, err)
@@ -63,10 +70,10 @@ func (l *retryLoop) record(a *attempt) {
 	if l.progress.doubt {
 		l.call.doubted(a.began, c.Retention())
 	}
-	if a.sends && err.Status != 0 && c.local == nil {
-		l.slowestRefusal = max(l.slowestRefusal, refusalTime(&l.call, a))
+	if a.sends && err.Status != 0 {
+		l.slowestRefusal = max(l.slowestRefusal, refusalTime(a))
 	}
-	if err.Status == 0 && !a.isSilent && time.Since(a.began) >= a.wait+longSilence {
+	if err.Status == 0 && !a.isLeft && time.Since(a.began) >= a.wait+longSilence {
 		c.dropIdleConnections(a.endpoint)
 	}
 }
@@ -77,15 +84,15 @@ func (l *retryLoop) handleFailure(a *attempt) {
 	switch {
 	case err.Refused:
 		c.pool.succeeded(a.endpoint, time.Since(a.began))
-		l.endAfter(a)
+		l.stopAfter(a)
 		return
 	case err.final(): // a node's decision counts, even if the call has ended meanwhile
 	case c.localHasStopped():
 		closed := *l.progress.cause
 		closed.Closed = true
-		l.end(&closed, time.Time{})
+		l.stop(&closed)
 		return
-	case err.Status == 0 && (a.abandoned || a.isSilent && l.ctx.Err() != nil):
+	case err.Status == 0 && (a.abandoned || a.isLeft && l.ctx.Err() != nil):
 		return
 	case l.ctx.Err() != nil:
 		if err.Status == 0 && time.Since(a.began) >= longSilence {
@@ -94,14 +101,14 @@ func (l *retryLoop) handleFailure(a *attempt) {
 		return
 	}
 	awaitsUpgrade := err.Code == codeNeedsUpgrade && c.awaitsUpgrade(&l.progress)
-	switch decide(&l.call, err, awaitsUpgrade) {
+	switch decide(l.call, err, awaitsUpgrade) {
 	case keepWaiting:
 		err.retryAfter = 0
 		l.keepWaiting()
 	case dropEndpoint:
 		l.rotation.drop(a.endpoint)
 	case endCall:
-		l.endAfter(a)
+		l.stopAfter(a)
 	}
 	l.rotation.failed(a.endpoint, err)
 }
@@ -109,30 +116,31 @@ func (l *retryLoop) handleFailure(a *attempt) {
 // keepWaiting lets an operation that has blocked go on at once, for as long as its caller waits.
 // Each attempt may leave an entry in the log, so the node is now asked to wait for long.
 func (l *retryLoop) keepWaiting() {
-	c, k := l.client, &l.call
+	c, k := l.client, l.call
 	hadWaited := k.waits
 	k.waits = true
 	l.backoff = firstPause
-	if _, limited := k.caller.Deadline(); limited {
+	if _, limited := l.caller.Deadline(); limited {
 		for _, a := range l.open {
 			a.abandon()
 		}
 		l.cancel()
-		l.ctx, l.cancel = c.limit(k.caller, &l.progress, max(c.timeout, waitPart))
+		l.ctx, l.cancel = c.limit(l.caller, &l.progress, max(c.timeout, waitPart))
 	}
 	// The node has answered a little early. One more write would go to the log in that moment.
 	if hadWaited && k.write && timeLeft(l.ctx) < 3*shortestAttempt {
-		l.end(nil, time.Time{})
+		l.stop(nil)
 	}
 }
 
-// endAfter ends the call with the error of an attempt. A write counts as not applied only if all
+// stopAfter ends the call with the error of an attempt. A write counts as not applied only if all
 // its attempts are refused, so an open attempt may last twice as long as this one, counted from
 // its own start.
-func (l *retryLoop) endAfter(a *attempt) {
-	if holdsForAllAttempts(&l.call, a.err) {
+func (l *retryLoop) stopAfter(a *attempt) {
+	l.decisive = cmp.Or(l.decisive, a)
+	if holdsForAllAttempts(l.call, a.err) {
 		l.final = a.err
-		l.end(a.err, time.Time{})
+		l.stop(a.err)
 		return
 	}
 	var until time.Time
@@ -141,12 +149,14 @@ func (l *retryLoop) endAfter(a *attempt) {
 			until = open.began.Add(2 * time.Since(a.began))
 		}
 	}
-	l.end(a.err, until)
+	l.stopAndAwait(a.err, until)
 }
 
-// end begins no further attempt, and lets the open requests answer until a time. Unless one of them
-// succeeds, the call fails with the first err that is not nil, or else because its time is up.
-func (l *retryLoop) end(err *Error, awaitUntil time.Time) {
+// stop fails the call with err, or because its time is up if err is nil. An earlier error stays.
+func (l *retryLoop) stop(err *Error) { l.stopAndAwait(err, time.Time{}) }
+
+// stopAndAwait is like stop, but an open request may still succeed until a time.
+func (l *retryLoop) stopAndAwait(err *Error, awaitUntil time.Time) {
 	l.stopped = true
 	l.awaitUntil = awaitUntil
 	l.final = cmp.Or(l.final, err)
@@ -155,10 +165,10 @@ func (l *retryLoop) end(err *Error, awaitUntil time.Time) {
 // result returns the result of the call, after all attempts have ended.
 func (l *retryLoop) result() (reply, *Error) {
 	switch {
-	case l.answer != nil:
-		return l.answer.reply, nil
+	case l.hasSucceeded():
+		return l.decisive.reply, nil
 	case l.final != nil:
-		return reply{}, l.progress.verdict(l.call, l.final)
+		return reply{}, l.progress.verdict(*l.call, l.final)
 	case l.progress.cause == nil && l.allBusy != nil:
 		l.progress.note(l.ctx, l.allBusy)
 	case l.progress.cause == nil: // the time ended between connecting and sending
@@ -166,5 +176,5 @@ func (l *retryLoop) result() (reply, *Error) {
 		e.Detail = "The call ended before the request could be sent."
 		l.progress.note(l.ctx, e)
 	}
-	return reply{}, l.progress.giveUp(l.ctx, l.call)
+	return reply{}, l.progress.giveUp(l.ctx, *l.call)
 }

@@ -19,11 +19,11 @@ func (l *retryLoop) openRequests() (n int) {
 	return n
 }
 
-// allSilentAt returns the time at which all open requests are silent.
-func (l *retryLoop) allSilentAt() (at time.Time) {
+// leaveAllAt returns the time at which all open requests are silent or overdue.
+func (l *retryLoop) leaveAllAt() (at time.Time) {
 	for _, a := range l.open {
-		if a.sends && a.silentAt().After(at) {
-			at = a.silentAt()
+		if a.sends {
+			at = latest(at, a.leaveAt())
 		}
 	}
 	return at
@@ -34,7 +34,7 @@ func (l *retryLoop) nextAttemptAt() time.Time {
 	if n := l.openRequests(); n > 0 && n >= l.client.pool.size()+spareHedges {
 		return l.deadline()
 	}
-	at := l.allSilentAt()
+	at := l.leaveAllAt()
 	if l.connected == nil && l.reconnect == nil && l.notBefore.After(at) {
 		return l.notBefore
 	}
@@ -46,12 +46,12 @@ func (l *retryLoop) deadline() time.Time {
 	return deadline
 }
 
-// advance takes the next step of a call whose open attempts, if it has any, are all silent.
+// advance takes the next step of a call whose open attempts, if any, are all silent or overdue.
 func (l *retryLoop) advance() {
-	l.markSilent()
+	l.markLeft()
 	switch {
 	case !l.hasTimeForAttempt():
-		l.end(nil, l.deadline())
+		l.stopAndAwait(nil, l.deadline())
 	case l.connected != nil && l.openRequests() > 0 && !l.call.mayHedge():
 		for _, a := range l.open {
 			a.abandon()
@@ -70,13 +70,13 @@ func (l *retryLoop) advance() {
 	}
 }
 
-// markSilent makes other calls avoid the endpoints of attempts that have fallen silent.
-func (l *retryLoop) markSilent() {
+// markLeft makes other calls avoid the endpoints of attempts that are silent or overdue.
+func (l *retryLoop) markLeft() {
 	for _, a := range l.open {
-		if a.isSilent || time.Now().Before(a.silentAt()) {
+		if a.isLeft || hasEnded(l.ctx) || time.Now().Before(a.leaveAt()) {
 			continue
 		}
-		a.isSilent = true
+		a.isLeft = true
 		l.rotation.failed(a.endpoint, unreached(a.endpoint.url, a.sends, context.DeadlineExceeded))
 		l.client.dropIdleConnections(a.endpoint)
 		if a.sends {
@@ -125,12 +125,12 @@ func (l *retryLoop) mustConnect(e *endpoint) bool {
 	switch {
 	case !pool.isMember(e):
 		return true
-	case l.call.needsProbes() && l.openRequests() > 0:
+	case l.openRequests() > 0 && l.needsProbes():
 		// If the link is only congested, the earlier probe of the silent node is answered first.
 		return true
 	}
-	// A large request is not sent again while its node answers probes, so its connection must work.
-	return l.call.isLarge() && l.client.local == nil && !pool.hasJustAnswered(e)
+	// A large request is hedged late while its node answers probes, so its connection must work.
+	return l.call.isLarge() && time.Since(pool.answeredAt(e)) >= time.Second
 }
 
 // endRound backs off after all endpoints were tried. wait is as rotation.next returns it.
@@ -139,14 +139,14 @@ func (l *retryLoop) endRound(wait time.Duration) {
 		return
 	}
 	if wait < 0 {
-		l.end(l.progress.cause, l.deadline())
+		l.stopAndAwait(l.progress.cause, l.deadline())
 		return
 	}
 	if l.progress.cause == nil && len(l.open) == 0 {
 		l.allBusy = allBusy(wait)
 	}
 	if wait >= timeLeft(l.ctx) { // by its own Retry-After, no node takes the call in time
-		l.end(nil, l.deadline())
+		l.stopAndAwait(nil, l.deadline())
 		return
 	}
 	l.notBefore = time.Now().Add(wait + jitter(l.backoff))
@@ -156,62 +156,36 @@ func (l *retryLoop) endRound(wait time.Duration) {
 
 // connect begins an attempt that connects to an endpoint. mayDial is passed on to the request.
 func (l *retryLoop) connect(e *endpoint, mayDial bool) {
-	c, k := l.client, l.call
-	a := &attempt{endpoint: e, mayDial: mayDial, attemptPlan: c.planConnect(e, timeLeft(l.ctx))}
-	a.began = time.Now()
+	c := l.client
+	a := newAttempt(l.call, e.url, e, c.planConnect(e, timeLeft(l.ctx)))
+	a.mayDial = mayDial
 	l.notBefore = a.silentAt()
-	if c.local != nil {
-		c.connect(l.ctx, &k, a, nil)
-		l.handle(a)
-		return
-	}
 	var lookup chan bool
 	if e.name != "" && !c.pool.wasMet(e) {
 		// The lookup may outlast the attempt, and then finds the address for a later one.
 		lookup = make(chan bool, 1)
 		ctx := l.ctx
-		l.goroutines.Go(func() { lookup <- c.resolve(ctx, e, a.timeout) })
+		l.spawn(func() { lookup <- c.resolve(ctx, e, a.timeout) })
 	}
-	l.background(a, func(ctx context.Context) { c.connect(ctx, &k, a, lookup) })
+	l.start(a, func(ctx context.Context) { c.connect(ctx, a, lookup) })
 }
 
 // send begins an attempt that sends the request to an endpoint.
 func (l *retryLoop) send(e *endpoint, dials bool) {
-	c, k := l.client, l.call
-	a := &attempt{endpoint: e, sends: true, mayDial: dials}
-	k.via = e
-	k.activity = &a.activity
-	a.attemptPlan = l.planRequest(&k)
-	a.began = time.Now()
-	var sent *responseBody
-	if len(l.open) == 0 && c.local == nil {
-		var answered bool
-		if sent, answered = c.sendQuickly(&k, a); answered {
-			l.handle(a)
-			return
-		}
-	}
-	l.exchange(a, k, sent)
-}
-
-// exchange runs an attempt that sends k. If sent is not nil, the request is on that connection.
-func (l *retryLoop) exchange(a *attempt, k call, sent *responseBody) {
 	c := l.client
-	do := func(ctx context.Context) {
-		k.caller = ctx
-		if a.mayDial {
-			ctx = mayDial(ctx)
-		}
-		if sent != nil {
-			a.reply, a.err = c.finishPlain(ctx, &k, sent, a.endpoint.url, a.end())
-		} else {
-			a.reply, a.err = c.exchange(ctx, k, a.endpoint.url, time.Until(a.end()))
-		}
-	}
-	if c.local != nil { // a node in this process does not hang by itself
-		do(l.ctx)
+	a := newAttempt(l.call, e.url, e, l.planRequest(e))
+	a.sends = true
+	a.mayDial = dials
+	a.isHedge = l.openRequests() > 0
+	a.isCharged = a.isHedge && !l.hasFreeHedge()
+	if len(l.open) == 0 && !a.isInline && c.sendQuickly(l.caller, a) {
 		l.handle(a)
 		return
 	}
-	l.background(a, do)
+	l.start(a, func(ctx context.Context) {
+		if a.mayDial {
+			ctx = mayDial(ctx)
+		}
+		a.reply, a.err = c.exchange(ctx, a)
+	})
 }

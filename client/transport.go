@@ -192,6 +192,9 @@ func (t *transport) closeIdleTo(o origin) {
 // a load balancer has forgotten that connection, it has forgotten the others too. An http.Transport
 // can only close its connections to all endpoints.
 func (c *Client) dropIdleConnections(e *endpoint) {
+	if c.pool.answeredAt(e).IsZero() {
+		return // it has none, and an http.Transport would close the one that is being opened
+	}
 	h := c.httpFor(e)
 	if t, own := h.Transport.(*transport); own {
 		t.closeIdleTo(originOf(e.url))

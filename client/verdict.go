@@ -13,12 +13,12 @@ import (
 
 // attempts has the results of the attempts of a call so far.
 type attempts struct {
-	began   time.Time
-	end     time.Time // at which the client itself gives up
-	cause   *Error    // the most urgent of failures
-	doubt   bool      // an attempt may have taken effect
-	name    string    // the name that the node gave to that attempt
-	reasons []string  // why endpoints gave no answer, each once
+	began    time.Time
+	deadline time.Time // at which the client itself gives up
+	cause    *Error    // the most urgent of failures
+	doubt    bool      // an attempt may have taken effect
+	name     string    // the name that the node gave to that attempt
+	reasons  []string  // why endpoints gave no answer, each once
 
 	failures     failures
 	wasReceiving bool // the end of the call has cut a successful response short
@@ -30,8 +30,8 @@ type attempts struct {
 func (a *attempts) limit(caller context.Context, after time.Duration) (
 	context.Context, context.CancelFunc,
 ) {
-	a.end = time.Now().Add(after)
-	return context.WithDeadline(caller, a.end)
+	a.deadline = time.Now().Add(after)
+	return context.WithDeadline(caller, a.deadline)
 }
 
 // mostReasons is how many reasons an error lists at most.
@@ -177,7 +177,7 @@ func (a *attempts) giveUp(ctx context.Context, k call) *Error {
 	v := a.verdict(k, a.cause)
 	v.cause = cmp.Or(ctx.Err(), context.DeadlineExceeded)
 	v.cutShort = a.wasReceiving
-	if deadline, _ := ctx.Deadline(); k.byName && deadline.Equal(a.end) {
+	if deadline, _ := ctx.Deadline(); k.byName && deadline.Equal(a.deadline) {
 		v.cause = nil // the caller's context goes on
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {

@@ -209,7 +209,8 @@ func (w *watch) receive(
 	if err != nil {
 		return unreached(endpoint, false, err)
 	}
-	w.client.head(r, &call{}, w.client.timeout)
+	a := newAttempt(&call{}, endpoint, nil, attemptPlan{timeout: w.client.timeout})
+	w.client.setHeader(a, r.Header.Set)
 	if w.last != "" {
 		r.Header.Set("Last-Event-ID", w.last)
 	}

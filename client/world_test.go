@@ -20,6 +20,9 @@ const (
 	freezes               // answers nothing, not even its status
 	losesReplies          // applies a write, and never answers it
 	refuses               // answers every call with no_space
+	cannotCommit          // answers its status, and every call with a timeout
+	trickles              // applies a write, and sends the response too slowly for any timeout
+	appliesLate           // answers only its status, and applies a write just before its timeout
 )
 
 // world is a cluster behind one link, in virtual time. It carries real HTTP over pipes.
@@ -154,6 +157,15 @@ func (w *world) serve(node int, out http.ResponseWriter, r *http.Request) {
 		says(200, fmt.Sprintf(`{"cluster_id":"c","node_id":%d,"health":"ok"}`, node+1))(out, r)
 		return
 	}
+	if r.Method == http.MethodGet && r.URL.Path != "/v1/call" && r.URL.Path != "/v1/status" {
+		// A lock watches and reads its key.
+		hangs(out, r)
+		return
+	}
+	if id, ok := strings.CutPrefix(r.URL.Path, "/v1/requests/"); ok {
+		w.resolve(id, behavior)(out, r)
+		return
+	}
 	timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
 	deadline := time.Now().Add(timeout)
 	if r.URL.Path != "/v1/status" {
@@ -182,12 +194,22 @@ func (w *world) receive() (end func()) {
 
 // execute returns a node's answer to a call. A write is applied even if its node times out.
 func (w *world) execute(r *http.Request, behavior behavior, deadline time.Time) step {
-	if behavior == freezes {
+	key, _ := ParseKey(r.Header.Get("Idempotency-Key"))
+	switch behavior {
+	case freezes:
+		return hangs
+	case cannotCommit:
+		sleep(r.Context(), time.Until(deadline))
+		return fails(504, codeOutcomeUnknown, OutcomeUnknown)
+	case appliesLate:
+		if r.Method != http.MethodGet {
+			time.AfterFunc(time.Until(deadline), func() { w.apply(key) })
+		}
 		return hangs
 	}
 	timesOut := time.Until(deadline) < w.delay
 	if behavior != refuses && r.Method != http.MethodGet {
-		w.apply(r.Header.Get("Idempotency-Key"))
+		w.apply(key)
 	}
 	sleep(r.Context(), min(w.delay, time.Until(deadline)))
 	switch {
@@ -197,9 +219,40 @@ func (w *world) execute(r *http.Request, behavior behavior, deadline time.Time) 
 		return fails(504, codeOutcomeUnknown, OutcomeUnknown)
 	case behavior == refuses:
 		return fails(503, "no_space", OutcomeNotApplied)
+	case behavior == trickles:
+		return trickle
+	case r.URL.Path != "/v1/call": // a step of a lock
+		return says(200, `{"revision":"r1","succeeded":true}`)
 	}
 	body := `"` + strings.Repeat("x", w.valueSize) + `"`
 	return says(200, body, "Content-Length", fmt.Sprint(len(body)))
+}
+
+func trickle(out http.ResponseWriter, r *http.Request) bool {
+	says(200, `"`, "Content-Length", "500000")(out, r)
+	for r.Context().Err() == nil {
+		io.WriteString(out, "x")
+		out.(http.Flusher).Flush()
+		sleep(r.Context(), 100*time.Millisecond)
+	}
+	return true
+}
+
+// resolve returns a node's answer to Fence or Forget.
+func (w *world) resolve(id string, behavior behavior) step {
+	if behavior != serves {
+		return hangs
+	}
+	id, isFence := strings.CutSuffix(id, "/fence")
+	key, _ := ParseKey(id)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	outcome := OutcomeFenced
+	if w.keys[key] {
+		outcome = OutcomeApplied
+	}
+	w.keys[key] = isFence
+	return says(200, fmt.Sprintf(`{"outcome":%q}`, outcome))
 }
 
 func (w *world) apply(key string) {

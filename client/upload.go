@@ -1,0 +1,101 @@
+package client
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+)
+
+// upload lends the body of a request to a transport, which may go on reading after RoundTrip has
+// returned. The bytes belong to the caller, who may change them once the call has ended. So the
+// transport gets a copy of a small body, and loses its access to a large one.
+type upload struct {
+	attempt  *attempt
+	body     []byte
+	isTraced atomic.Bool // the transport reports its connections, through package httptrace
+
+	mu       sync.Mutex
+	isClosed bool
+	copies   int32 // how often the transport has begun to read the body
+}
+
+// attach sets the body of a request.
+func (u *upload) attach(r *http.Request) {
+	a := u.attempt
+	u.body = a.body
+	if len(u.body) == 0 {
+		return
+	}
+	if !a.call.isLarge() {
+		u.body = bytes.Clone(u.body)
+	}
+	r.ContentLength = int64(len(u.body))
+	r.GetBody = func() (io.ReadCloser, error) {
+		if u.isTraced.Load() && !a.call.isLarge() { // net/http sends it in one packet with the header
+			return io.NopCloser(bytes.NewReader(u.body)), nil
+		}
+		return io.NopCloser(&uploadReader{upload: u}), nil
+	}
+	r.Body, _ = r.GetBody()
+}
+
+// close ends the upload. If the transport does not report its connections, close counts those that
+// it may have used. fault is its error, or nil.
+func (u *upload) close(fault error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	a := u.attempt
+	u.isClosed = a.call.isLarge() || fault != nil // a body that is still unread must stay unsent
+	if u.isTraced.Load() || !a.call.write {
+		return
+	}
+	op, _ := errors.AsType[*net.OpError](fault)
+	hasNoConnection := op != nil && op.Op == "dial" || hopeless(fault)
+	switch {
+	case errors.Is(fault, http.ErrServerClosed): // by a node in this process, before the request
+	case hasNoConnection && a.call.key == "": // with a key, it may have had an earlier connection
+	case len(u.body) == 0:
+		a.connections.Add(1)
+	default:
+		a.connections.Add(u.copies)
+	}
+}
+
+// uploadReader reads one copy of an upload.
+type uploadReader struct {
+	*upload
+	offset int
+}
+
+func (r *uploadReader) Read(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.offset == len(r.body):
+		return 0, io.EOF
+	case r.isClosed:
+		return 0, http.ErrBodyReadAfterClose
+	case r.offset == 0:
+		r.copies++
+	}
+	n := copy(p, r.body[r.offset:])
+	r.offset += n
+	if a := r.attempt; !a.responding.Load() {
+		a.unread.Store(int64(len(r.body) - r.offset))
+		a.touch()
+	}
+	return n, nil
+}
+
+// tracesConnections reports whether a transport is known to call the hooks of package httptrace.
+func tracesConnections(t http.RoundTripper) bool {
+	switch t.(type) {
+	case *transport, *http.Transport:
+		return true
+	}
+	return false
+}
