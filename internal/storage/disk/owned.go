@@ -53,10 +53,7 @@ func retryInterrupted(call func() error) error {
 
 // Own locks the directory at path, which must exist. See Lock.
 func Own(path string) (*Owned, error) {
-	path, err := filepath.Abs(path) // the program may change its working directory
-	if err != nil {
-		return nil, fmt.Errorf("open data directory: %w", err)
-	}
+	path = makeAbsolute(path) // the program may change its working directory
 	unlock, err := Lock(path)
 	if err != nil {
 		return nil, err
@@ -74,6 +71,20 @@ func Own(path string) (*Owned, error) {
 		d.record(name, d.find(name))
 	}
 	return d, nil
+}
+
+// makeAbsolute returns an absolute path to the same directory, or path itself if this user cannot
+// reach it from the root. filepath.Abs would resolve ".." against $PWD, which may name a link.
+func makeAbsolute(path string) string {
+	working, err := unix.Getwd()
+	if err != nil || filepath.IsAbs(path) {
+		return path
+	}
+	absolute := filepath.Join(working, path)
+	if _, err := os.Stat(absolute); err != nil {
+		return path
+	}
+	return absolute
 }
 
 // Close unlocks the directory.
