@@ -217,3 +217,11 @@ func TestAvailabilityDuringARestore(t *testing.T) {
 		c.wantAvailability(3, api.VoterAvailable)
 	})
 }
+
+func TestAvailabilityOfAFullLeader(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 1).startLedByFirst()
+		c.setSpace(api.SpaceLow, 1)
+		c.wantAvailability(1, api.VoterFull)
+	})
+}

@@ -210,3 +210,49 @@ func TestMissingDirectoryLeavesOtherDataAlone(t *testing.T) {
 		}
 	})
 }
+
+func TestMissingForeignFilesRefuseNothing(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := filesCluster(t, 1)
+		dir := c.configs[1].Dir
+		c.StopAll()
+		for _, name := range []string{"replies-old.txt", "replies-1", "replies-0000000000000001.bak"} {
+			succeed(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+		}
+		c.Start(1)
+		deleteFiles(t, dir, "replies-*")
+		wantRewritten(t, c)
+	})
+}
+
+// Neither a later start of this node, nor a log without an identity, is a copy to overwrite.
+func TestMissingDirectoryLeavesSimilarDataAlone(t *testing.T) {
+	for name, change := range map[string]func(disk.Dir, storage.Identity) error{
+		"later start": func(dir disk.Dir, id storage.Identity) error {
+			id.Boot++
+			return storage.SaveIdentity(dir, id)
+		},
+		"no identity": func(dir disk.Dir, _ storage.Identity) error { return dir.Remove("identity") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				n := filesCluster(t, 1).Nodes[1]
+				other := t.TempDir()
+				dir, err := disk.OS(other)
+				succeed(t, err, os.CopyFS(other, os.DirFS(n.config.Dir)), change(dir, n.identity()))
+				succeed(t, os.RemoveAll(n.config.Dir), os.Rename(other, n.config.Dir))
+				time.Sleep(noticeTimeout)
+				wantMissing(t, n, "has not written")
+			})
+		})
+	}
+}
+
+func TestMissingFilesWithoutSelfRepair(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		n := filesCluster(t, 1, func(c *Config) { c.SelfRepair = false }).Nodes[1]
+		deleteFiles(t, n.config.Dir, "identity")
+		time.Sleep(noticeTimeout)
+		wantMissing(t, n, "the file identity")
+	})
+}

@@ -62,7 +62,14 @@ func CheckReplacement(dir disk.Dir, id Identity) error {
 
 // HoldsData reports whether a file is a snapshot, or a segment of the log or of the journal.
 func HoldsData(name string) bool {
-	return wal.IsSegment(name) || snapshot.IsFile(name) || strings.HasPrefix(name, JournalPrefix)
+	return wal.IsSegment(name) || snapshot.IsFile(name) || isJournalSegment(name)
+}
+
+// isJournalSegment checks the whole name. A program's own file may have the same prefix, and the
+// node could never rewrite that file.
+func isJournalSegment(name string) bool {
+	number, hasPrefix := strings.CutPrefix(name, JournalPrefix)
+	return hasPrefix && len(number) == 16 && strings.Trim(number, "0123456789abcdef") == ""
 }
 
 // IsNodeFile reports whether a node, and not its program, writes a name in the data directory.
