@@ -33,7 +33,7 @@ func keyedWrite(bytes int) call {
 	}
 }
 
-// inWorld runs a test with a client that has a connection to the first node, and the default timeout.
+// inWorld runs a test with a client that is connected to the first node. Its timeout is 10 s.
 func inWorld(t *testing.T, w *world, test func(*testing.T, *Client)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := w.start(t, DefaultTimeout)

@@ -70,8 +70,8 @@ func (s *strays) find(key string) (found []*stray, evictedUntil time.Time) {
 	return found, s.evictedUntil
 }
 
-// expiry returns the time after which the cluster refuses a stray, whose node was just asked. A node
-// that was frozen reads its requests only afterwards, and their timeouts count from then.
+// expiry returns the time after which the cluster refuses a stray, whose node was just asked. A
+// node that was frozen reads its requests only afterwards, and their timeouts count from then.
 func (s *strays) expiry(x *stray, took time.Duration, isSilent bool) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
