@@ -15,6 +15,14 @@ func isRedisCommand(encoded []byte) bool {
 	return len(encoded) > 0 && encoded[0]&execution.RedisBit != 0
 }
 
+// withoutGuard implements statemachine.Deduplication.WithoutGuard.
+func withoutGuard(command []byte) []byte {
+	if isRedisCommand(command) {
+		return dispatch.WithoutGuard(command)
+	}
+	return native.WithoutWorker(command)
+}
+
 // setOf returns the operations of the protocol to which an encoded command or query belongs.
 func setOf(encoded []byte) *execution.Set {
 	if isRedisCommand(encoded) {

@@ -139,6 +139,31 @@ func (r *Record) Optional(isSet func() bool, fields func()) {
 	}
 }
 
+// ExtensionMark begins an Extension. It is a zero that is not in its shortest form, so no valid
+// varint begins with it.
+const ExtensionMark = "\x80\x00"
+
+// Extension is fields that a later release has added: ExtensionMark and the fields, or nothing
+// unless isSet. Unlike Optional, it can precede any varint, as well as end an encoding.
+func (r *Record) Extension(isSet func() bool, fields func()) {
+	if !r.reads {
+		if isSet() {
+			r.to = append(r.to, ExtensionMark...)
+			fields()
+		}
+		return
+	}
+	next := r.from
+	if next.Len() < 2 || next.Byte() != ExtensionMark[0] || next.Byte() != ExtensionMark[1] {
+		return
+	}
+	r.from = next
+	fields()
+	if !isSet() {
+		r.from.Fail(ErrMalformed) // equal records have equal encodings
+	}
+}
+
 // List is a varint count and as many records. Read back, an empty one is nil.
 func List[T any, P interface {
 	*T

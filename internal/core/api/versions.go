@@ -10,7 +10,7 @@ package api
 // notes. Each list of encodings below has those that no encoder describes, in the notation of
 // package codec. To catch accidental changes, test/goldenlog replays a recorded log of each
 // released version from 5 on.
-const ClusterVersion = 9
+const ClusterVersion = 10
 
 // ReleasedVersion is the highest cluster version that a release has. It and all lower versions are
 // frozen. While it equals ClusterVersion, a cluster can return to the latest release at any time,
@@ -239,4 +239,20 @@ const (
 	HolderAgesSince      = 9 // the list of members says for how long the leader has known each
 	ReachCallsSince      = 9 // a leader asks who reaches whom before it stops
 	RoutesSince          = 9 // a member tells where it reaches the other members
+)
+
+// Version 10, of the next release.
+//
+// It changes these encodings and effects:
+//
+//   - push, cancel, reserve, the list of dead letters, a page of rows, a job and a lease: each may
+//     have a codec.Record.Extension.
+//   - the store's content: version 9, with kept names and the counts of jobs.
+//   - imports: an item may have a unique name, and a stack kept names.
+//   - fingerprints: leave out the worker of a reserve.
+const (
+	CancelRetrySince = 10 // the ID from a push cancels a job that is delayed for a retry
+	JobCountsSince   = 10 // a stack counts its acknowledged jobs and its failures
+	UniqueSince      = 10 // unique jobs and kept names; dead letters can be listed newest first
+	WorkersSince     = 10 // a lease records its worker and its start
 )

@@ -38,6 +38,11 @@ type Reply struct {
 	Delayed uint64 // the delayed items that a stack has, a push has added, or a cancel has removed
 	FirstID uint64 // of those that a push has added; the others have the next numbers
 
+	Unique    string            // the unique name of the job that was reserved
+	Error     string            // the last error of the job that was looked up
+	State     keyspace.JobState // of that job
+	Duplicate bool              // a push has added nothing, because Job holds the unique name
+
 	Left        uint64 // dead letters that remain after a requeue has reached its limit
 	DeadBlocked bool   // a nack has returned an item that should have become a dead letter
 
@@ -131,6 +136,7 @@ const (
 	TooManyMembers // see Execution.ChargeWork
 	Refused        // a Redis request has reached a limit, and was undone whole
 	LeaseAcked     // like LeaseLost, and it is known that an ack has ended the lease
+	NoSuchJob      // no job has the unique name
 
 	nextCode
 )
@@ -155,6 +161,9 @@ const (
 	hasTaken
 	hasLeft
 	isDeadBlocked
+	hasUnique
+	hasState // State and Error
+	isDuplicate
 )
 
 // has says which optional fields a reply has.
@@ -172,6 +181,9 @@ func (r *Reply) has() uint64 {
 		mark(isDeadBlocked, r.DeadBlocked) |
 		mark(hasDelayed, r.Delayed|r.FirstID > 0) |
 		mark(hasJob, r.Job > 0) |
+		mark(hasUnique, r.Unique != "") |
+		mark(hasState, r.State != 0) |
+		mark(isDuplicate, r.Duplicate) |
 		mark(isPaused, r.Paused) |
 		mark(hasTaken, r.Taken != nil) |
 		mark(hasPage, r.Page != nil) |
@@ -273,6 +285,12 @@ func (r *Reply) Append(dst []byte) []byte {
 	if fields&hasJob != 0 {
 		dst = binary.AppendUvarint(dst, r.Job)
 	}
+	if fields&hasUnique != 0 {
+		dst = codec.AppendString(dst, r.Unique)
+	}
+	if fields&hasState != 0 {
+		dst = codec.AppendString(append(dst, byte(r.State)), r.Error)
+	}
 	if fields&hasPage != 0 {
 		dst = codec.Encode(dst, r.Page)
 	} else if fields&hasTxn != 0 {
@@ -290,6 +308,7 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	fields := d.Uvarint()
 	r.Created, r.Paused = fields&isCreated != 0, fields&isPaused != 0
 	r.DeadBlocked = fields&isDeadBlocked != 0
+	r.Duplicate = fields&isDuplicate != 0
 	number, text := d.Uvarint(), ""
 	if fields&hasValues != 0 {
 		r.Values = d.Values()
@@ -333,6 +352,13 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	if fields&hasJob != 0 {
 		r.Job = d.Uvarint()
 	}
+	if fields&hasUnique != 0 {
+		r.Unique = d.String()
+	}
+	if fields&hasState != 0 {
+		r.State = keyspace.JobState(d.Byte())
+		r.Error = d.String()
+	}
 	var err error
 	if fields&hasPage != 0 {
 		r.Page = &Page{}
@@ -348,7 +374,7 @@ func DecodeReply(encoded []byte) (Reply, error) {
 		d.Fail(err)
 	}
 	// Equal replies have equal encodings.
-	if fields != r.has() || r.Kind >= RedisBit || r.Code >= nextCode {
+	if fields != r.has() || r.Kind >= RedisBit || r.Code >= nextCode || r.State > keyspace.JobRemoved {
 		d.Fail(codec.ErrMalformed)
 	}
 	if err := d.End(); err != nil {
@@ -369,9 +395,9 @@ func (r *Reply) ResultBytes() (sum int) {
 		sum += len(info.Key)
 	}
 	for _, row := range r.Rows() {
-		sum += len(row.Name) + len(row.Value) + len(row.Error)
+		sum += len(row.Name) + len(row.Value) + len(row.Error) + len(row.Unique) + len(row.Worker)
 	}
-	return sum + r.Taken.Bytes()
+	return sum + len(r.Unique) + len(r.Error) + r.Taken.Bytes()
 }
 
 // Cost is what it takes to build a reply, without the steps of a transaction.

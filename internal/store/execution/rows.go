@@ -20,15 +20,21 @@ type Row struct {
 	Deliveries     uint64 // of an item
 	Delayed        uint64 // of a stack; Page encodes it
 
-	// The other fields are of cluster version api.QueuesSince.
+	// The next fields are of cluster version api.QueuesSince.
 	Job      uint64 // see keyspace.Job
 	Error    string
 	FailedAt uint64
 
 	Database          uint64 // of a queue
-	Since             uint64 // see keyspace.Editor.WaitingSince
+	Since             uint64 // see keyspace.Editor.WaitingSince; of a lease, its start or 0
 	Paused, RedisOnly bool
 	IsGroup           bool // the queue is the consumer group Value of the stream Name
+
+	// The remaining fields are of cluster version api.UniqueSince.
+	HasCounts    bool // the queue counts its jobs
+	Done, Failed uint64
+	Unique       string // of a job
+	Worker       string // of a lease
 }
 
 // AgeMs returns the age of a queue at a log time. It is 0 if no item waits.
@@ -52,6 +58,16 @@ func (w *Row) recordExtension(r *codec.Record) {
 	r.Bool(&w.Paused)
 	r.Bool(&w.RedisOnly)
 	r.Bool(&w.IsGroup)
+}
+
+func (w *Row) recordJobFields(r *codec.Record) {
+	r.String(&w.Unique)
+	r.String(&w.Worker)
+	r.Bool(&w.HasCounts)
+	if w.HasCounts {
+		r.Uvarint(&w.Done)
+		r.Uvarint(&w.Failed)
+	}
 }
 
 // Record is its encoding.
@@ -88,11 +104,25 @@ func (p *Page) Record(r *codec.Record) {
 		r.Tail(delayed...)
 		return
 	}
+	r.Extension(p.hasJobFields, func() {
+		for i := range p.Rows {
+			p.Rows[i].recordJobFields(r)
+		}
+	})
 	r.Optional(func() bool { return slices.ContainsFunc(p.Rows, Row.hasExtension) }, func() {
 		for i := range p.Rows {
 			p.Rows[i].recordExtension(r)
 		}
 	})
+}
+
+func (p *Page) hasJobFields() bool {
+	for i := range p.Rows {
+		if w := &p.Rows[i]; w.HasCounts || w.Unique != "" || w.Worker != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // TxnReply is what a transaction came to.

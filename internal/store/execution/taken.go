@@ -49,4 +49,4 @@ func (j *TakenJob) Record(r *codec.Record) {
 }
 
 // Bytes returns about the memory of the job, which is more than its encoding.
-func (j *TakenJob) Bytes() int { return 2*keyspace.TouchCost + len(j.Error) }
+func (j *TakenJob) Bytes() int { return 2*keyspace.TouchCost + len(j.Error) + len(j.Unique) }

@@ -14,7 +14,7 @@ import (
 const MaxErrorBytes = 1024
 
 // Job is what an item carries once it has been delayed or reserved, from cluster version
-// api.QueuesSince on.
+// api.QueuesSince on. An item with a unique name has it from its push.
 type Job struct {
 	// ID is that of the item's first delay or lease, in whose row it is 0: see Editor.JobID.
 	ID    uint64
@@ -23,10 +23,17 @@ type Job struct {
 	// These are set when it becomes a dead letter.
 	FailedAt uint64 // Unix time, ms
 	Attempts uint64 // its deliveries until then
+
+	Unique string // its unique name, or ""; see stackunique.go
+	Keeps  bool   // it was pushed with a time to keep its name, so it holds the name while reserved
 }
 
 // Record is its encoding.
 func (j *Job) Record(r *codec.Record) {
+	r.Extension(func() bool { return j.Unique != "" }, func() {
+		r.String(&j.Unique)
+		r.Bool(&j.Keeps)
+	})
 	r.Uvarint(&j.ID)
 	r.String(&j.Error)
 	r.Uvarint(&j.FailedAt)

@@ -11,6 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
+// MaxWorkerBytes bounds the label of a worker.
+const MaxWorkerBytes = 128
+
 // Lease is an item that was given out, and returns unless it is acknowledged in time. Its ID is the
 // op that gave it out.
 type Lease struct {

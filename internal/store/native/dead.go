@@ -11,15 +11,27 @@ import (
 )
 
 // ListDead lists the dead letters of a stack, the oldest first.
-type ListDead ListLeases
+type ListDead struct {
+	Stack  string
+	After  string // a Reply.Next, or ""
+	Limit  uint64
+	Newest bool // reverses the order
+}
 
 func (ListDead) query() {}
 
 // Record is its encoding.
-func (q *ListDead) Record(r *codec.Record) { (*ListLeases)(q).Record(r) }
+func (q *ListDead) Record(r *codec.Record) {
+	r.String(&q.Stack)
+	r.String(&q.After)
+	r.Uvarint(&q.Limit)
+	r.Extension(func() bool { return q.Newest }, func() { r.Bool(&q.Newest) })
+}
 
 // Fields returns the inputs that callers set.
-func (q *ListDead) Fields() []operation.Field { return (*ListDelayed)(q).Fields() }
+func (q *ListDead) Fields() []operation.Field {
+	return []operation.Field{NameField(&q.Stack), fieldCursor(&q.After), fieldLimit(&q.Limit, 1000)}
+}
 
 const deadCursorFormat = "at%d.%d.%d.%d"
 

@@ -22,8 +22,7 @@ func (q *ListDelayed) Record(r *codec.Record) { (*ListLeases)(q).Record(r) }
 func (q *ListDelayed) Fields() []operation.Field {
 	return []operation.Field{
 		NameField(&q.Stack),
-		{Name: "after", In: operation.Query, Value: &q.After,
-			About: "To get the next page, pass the \"next\" field of the previous response."},
+		fieldCursor(&q.After),
 		fieldLimit(&q.Limit, 1000),
 	}
 }
@@ -68,9 +67,10 @@ func listDelayed(x *Execution, _ *statemachine.Context, q ListDelayed) Reply {
 
 // Cancel deletes a delayed item. Reply.Delayed is 1 if it was still delayed.
 type Cancel struct {
-	Stack string
-	ID    uint64
-	Job   uint64 // in place of ID; the item may also be dead
+	Stack  string
+	ID     uint64
+	Job    uint64 // in place of ID; the item may also be dead
+	Unique string // in place of both; a kept name is freed too
 }
 
 func (Cancel) command() {}
@@ -79,6 +79,7 @@ func (Cancel) command() {}
 func (c *Cancel) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Uvarint(&c.ID)
+	r.Extension(func() bool { return c.Unique != "" }, func() { r.String(&c.Unique) })
 	r.Tail(&c.Job)
 }
 

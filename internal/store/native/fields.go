@@ -25,6 +25,11 @@ func fieldWait() operation.Field {
 		"request's timeout."}
 }
 
+func fieldCursor(at *string) operation.Field {
+	return operation.Field{Name: "after", In: operation.Query, Value: at,
+		About: "To get the next page, pass the \"next\" field of the previous response."}
+}
+
 func fieldLimit(at *uint64, most uint64) operation.Field {
 	return operation.Field{Name: "limit", In: operation.Query, Value: at, Least: 1, Most: most,
 		About: "The maximum number of results."}

@@ -58,6 +58,7 @@ const (
 	kindListDelayed
 	kindListQueues
 	kindListDead
+	kindGetJob
 )
 
 // Operations declares the operations of HTTP. ARCHITECTURE.md explains how to add one.
@@ -224,6 +225,13 @@ var Operations = operation.NewSet(
 		Doc200:     "One page of the values of NAME.dead, oldest first.",
 		Reply:      []string{"dead", "next"},
 		MinVersion: api.QueuesSince,
+	}),
+	operation.Read(kindGetJob, getJob, GetJob{}, operation.Description{
+		Name: "job", Route: "GET /v1/stacks/{name}/job", Type: "stack",
+		Summary:    "Look up a job by its unique name",
+		Doc200:     "The job's ID and state.",
+		Reply:      []string{"job", "deliveries"},
+		MinVersion: api.UniqueSince,
 	}),
 	operation.Write(byte(KindPause), pause, Pause{}, operation.Description{
 		Name: "pause", Route: "POST /v1/stacks/{name}/pause", Type: "stack",

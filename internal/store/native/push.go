@@ -22,9 +22,14 @@ type Push struct {
 	// Either field delays the values. The reply then has their number and the first value's ID.
 	DelayMs uint64 // a duration, measured in log time
 	At      uint64 // a wall-clock time, in Unix milliseconds
+
+	Unique string // the name of the only value; if the name is taken, the push adds nothing
+	KeepMs uint64 // how long the name stays taken after the value is due
 }
 
 func (Push) command() {}
+
+func (c *Push) isUnique() bool { return c.Unique != "" || c.KeepMs > 0 }
 
 // Record encodes or decodes the command.
 func (c *Push) Record(r *codec.Record) {
@@ -32,6 +37,10 @@ func (c *Push) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.End))
 	r.Bool(&c.MustExist)
 	r.Values(&c.Values)
+	r.Extension(c.isUnique, func() {
+		r.String(&c.Unique)
+		r.Uvarint(&c.KeepMs)
+	})
 	r.Tail(&c.DelayMs, &c.At)
 }
 

@@ -16,6 +16,7 @@ type Reserve struct {
 	LeaseMs       uint64 // at least 1
 	MaxDeliveries uint64 // an item that was given out so often is dead; 0: none ever is
 	Backoff       keyspace.Backoff
+	Worker        string // a label for operators; it must be empty before api.WorkersSince
 }
 
 func (Reserve) command() {}
@@ -26,6 +27,7 @@ func (c *Reserve) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.End))
 	r.Uvarint(&c.LeaseMs)
 	r.Uvarint(&c.MaxDeliveries)
+	r.Extension(func() bool { return c.Worker != "" }, func() { r.String(&c.Worker) })
 	c.Backoff.Record(r)
 }
 

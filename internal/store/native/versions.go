@@ -9,10 +9,11 @@ import (
 // VersionOf returns the cluster version before which an argument must stay out of the log, or 0 if
 // that is below api.JobsSince. It does not look into a transaction.
 func VersionOf(a operation.Argument) uint64 {
-	var jobs, queues bool
+	var jobs, queues, unique bool
 	switch c := a.(type) {
 	case *Push:
 		jobs = c.DelayMs > 0 || c.At > 0
+		unique = c.isUnique()
 	case *Nack:
 		jobs, queues = c.DelayMs > 0 || c.Uncounted, c.Dead || c.Error != ""
 	case *Reserve:
@@ -21,12 +22,20 @@ func VersionOf(a operation.Argument) uint64 {
 		jobs = true
 	case *Cancel:
 		jobs, queues = true, c.Job > 0
+		unique = c.Unique != ""
 	case *Requeue:
 		queues = c.Job > 0
-	case *ListQueues, *ListDead, *Pause, *Resume:
+	case *GetJob:
+		unique = true
+	case *ListDead:
+		queues = true
+		unique = c.Newest
+	case *ListQueues, *Pause, *Resume:
 		queues = true
 	}
 	switch {
+	case unique:
+		return api.UniqueSince
 	case queues:
 		return api.QueuesSince
 	case jobs:

@@ -56,6 +56,10 @@ type Rules struct {
 	DeadLetterReplies bool // requeue and nack report the dead letters that they did not move
 	PutsBackPops      bool // an undelivered item is put back, unless its key was deleted since
 	PutsBackDetails   bool // an undelivered item gets back its job and its key's deadline
+	UniqueJobs        bool // a job can have a unique name, which its stack can keep
+	JobCounts         bool // a stack counts its acknowledged jobs and its failures
+	LeaseWorkers      bool // a lease records its worker and its start
+	CancelsRetries    bool // the ID from a push cancels a job that is delayed for a retry
 
 	// Redis commands.
 	SetsItemInPlace      bool // LSET replaces an item without moving its neighbours

@@ -48,6 +48,10 @@ func build(version uint64) Rules {
 		DeadLetterReplies: version >= api.DeadRepliesSince,
 		PutsBackPops:      version >= api.ReturnsSince,
 		PutsBackDetails:   version >= api.ReturnDetailsSince,
+		UniqueJobs:        version >= api.UniqueSince,
+		JobCounts:         version >= api.JobCountsSince,
+		LeaseWorkers:      version >= api.WorkersSince,
+		CancelsRetries:    version >= api.CancelRetrySince,
 
 		SetsItemInPlace:      version >= api.IncrementalSince,
 		CountsWithoutScan:    version >= api.IncrementalSince,
