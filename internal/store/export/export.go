@@ -33,7 +33,11 @@ type Filter struct {
 	Database *int
 
 	AbsoluteTimes bool // add expires_at and at
-	Details       bool // add failures, pauses, and the counts of streams without groups
+	Details       bool // add failures, pauses, unique names, and the counts of streams without groups
+}
+
+func (f *Filter) selects(name string) bool {
+	return strings.HasPrefix(name, f.Prefix) && (f.Name == "" || name == f.Name)
 }
 
 // types has the types in the order of their lines.
@@ -116,7 +120,7 @@ func (x *exporter) writeDatabase(f *Filter) {
 			continue
 		}
 		for o = range x.data.From(t.of, max(f.Prefix, f.Name)) {
-			if x.failed || !strings.HasPrefix(o.Name, f.Prefix) || f.Name != "" && o.Name != f.Name {
+			if x.failed || !f.selects(o.Name) {
 				break
 			}
 			if x.data.Expired(o.Expires) {
@@ -155,11 +159,20 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 	}
 	x.beginList(items)
 	for item, deliveries := range x.data.WithReserved(o.List) {
-		if !x.add(element{deliveries: deliveries, failure: x.failureOf(item.Job)}, item.Value) {
+		e := element{deliveries: deliveries, failure: x.failureOf(item.Job), unique: x.nameOf(item.Job)}
+		if !x.add(e, item.Value) {
 			return
 		}
 	}
-	if x.writeListLine(); o.List.Delayed() == 0 {
+	x.writeListLine()
+	x.writeDelayedItems(o)
+	if x.details {
+		x.writeKeptNames(o)
+	}
+}
+
+func (x *exporter) writeDelayedItems(o *keyspace.Object) {
+	if o.List.Delayed() == 0 {
 		return
 	}
 	x.beginList(delayed)
@@ -169,6 +182,7 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 		after[item.Clock] = item.Schedule
 		left := min(max(1, at-int64(x.data.Now)), keyspace.MaxDelayMs)
 		e := element{deliveries: item.Deliveries(), delayMs: uint64(left), end: item.End()}
+		e.unique = x.nameOf(item.Job)
 		if e.at, e.failure = x.wallTime(at), x.failureOf(item.Job); !x.add(e, string(item.Value)) {
 			return
 		}

@@ -44,6 +44,7 @@ type element struct {
 	at                  int64 // Unix ms, or 0
 	end                 keyspace.End
 	failure             failure
+	unique              uniqueName
 	idleMs              uint64
 	deleted             bool // the entry is pending, and no longer in its stream
 }
@@ -79,7 +80,7 @@ func (w *lineWriter) beginList(l *list) {
 
 // add adds an element with its strings. It returns false once the output has failed.
 func (w *lineWriter) add(e element, strings ...string) bool {
-	size := len(e.failure.text)
+	size := len(e.failure.text) + len(e.unique.name)
 	for _, s := range strings {
 		size += len(s) + len(`"",`)
 	}
@@ -109,6 +110,9 @@ func (w *lineWriter) writeListLine() {
 	}
 	if w.list == items && slices.ContainsFunc(w.elements, element.hasFailed) {
 		w.writeArray("failures", (*lineWriter).writeFailure)
+	}
+	if w.list == items && slices.ContainsFunc(w.elements, element.isUnique) {
+		w.writeArray("unique", (*lineWriter).writeUnique)
 	}
 	w.endLine()
 }
@@ -180,6 +184,10 @@ func (w *lineWriter) writeDelayed(e *element) {
 	if e.hasFailed() {
 		w.raw(`,"failure":`)
 		w.writeFailure(e)
+	}
+	if e.isUnique() {
+		w.raw(`,"unique":`)
+		w.writeUnique(e)
 	}
 	w.raw("}")
 }

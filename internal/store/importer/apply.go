@@ -198,7 +198,9 @@ func (p *part) storeItems(x *execution.Execution, ctx *statemachine.Context, nam
 		x.SetPaused(l, true)
 	}
 	for member, value := range p.elements {
-		if i, _ := readItem(member); i.at > 0 {
+		if i, _ := readItem(member); i.isKept {
+			x.ImportKept(l, i.job.Unique, i.keptName(ctx))
+		} else if i.at > 0 {
 			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.WallClock, i.at, i.job)
 		} else if i.delayMs > 0 {
 			x.ImportDelayed(ctx, l, value, i.deliveries, i.end, keyspace.LogClock, x.Now+i.delayMs, i.job)

@@ -80,4 +80,11 @@
 //     database (1), stream, group (bytes each) and three counts (v each); the three counts of other
 //     groups; whether it is incomplete (bool); a list of database and stack; and the count of other
 //     stacks.
+//
+// Cluster version 10 adds these to the member of a stack's element. Each uses up one op:
+//
+//   - a unique job: the end has the bit 0x40. After the failure and before the Unix time follow the
+//     name (bytes), and whether the job holds it while reserved (bool).
+//   - a kept name: the same with the end 0x60, no failure and an empty value. The bool is whether
+//     its job is done. The delay and the Unix time give its expiry. An existing name stays.
 package importer

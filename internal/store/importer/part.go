@@ -5,6 +5,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/redis"
@@ -22,6 +23,8 @@ const (
 	transientMark, pausedMark, groupMark = 1, 2, 3
 	backlogMark                          = 4    // see backlog.go
 	failureFollows                       = 0x80 // in the byte of an item's end
+	nameFollows                          = 0x40 // likewise
+	keptNameEnd                          = 0x60 // in place of that byte: the element is a kept name
 )
 
 // part is an object, or some of its elements. Package client has the encoder, and doc.go the
@@ -85,6 +88,9 @@ type item struct {
 	at                  uint64       // Unix ms; if not 0, it takes the place of a delay
 	failed              bool         // job is encoded
 	job                 keyspace.Job // without an ID
+
+	// The element may be a kept name instead. job has the name, and the delay is the time left.
+	isKept, isDone bool
 }
 
 func readItem(member []byte) (i item, valid bool) {
@@ -97,6 +103,9 @@ func readItem(member []byte) (i item, valid bool) {
 		i.end &^= failureFollows
 		i.job = keyspace.Job{Error: d.String(), FailedAt: d.Uvarint(), Attempts: d.Uvarint()}
 	}
+	if i.end&nameFollows != 0 && !i.readName(&d) {
+		return i, false
+	}
 	if d.Len() > 0 {
 		if i.at = d.Uvarint(); i.at == 0 || i.delayMs == 0 {
 			return i, false
@@ -104,6 +113,29 @@ func readItem(member []byte) (i item, valid bool) {
 	}
 	return i, d.End() == nil && i.end.Valid() && len(i.job.Error) <= keyspace.MaxErrorBytes &&
 		max(i.deliveries, i.delayMs, i.at, i.job.FailedAt, i.job.Attempts) <= maxNumber
+}
+
+// readName reads the unique name of a job, or a kept name, and reports whether it is valid.
+func (i *item) readName(d *codec.Decoder) bool {
+	i.job.Unique = d.String()
+	i.isKept = i.end == keptNameEnd && !i.failed && i.delayMs > 0
+	if i.isKept {
+		i.isDone = d.Bool()
+		i.end = keyspace.Top
+	} else {
+		i.job.Keeps = d.Bool()
+		i.end &^= nameFollows
+	}
+	return keyspace.ValidUnique(i.job.Unique)
+}
+
+// keptName returns the kept name that the element is.
+func (i *item) keptName(ctx *statemachine.Context) keyspace.KeptName {
+	leftMs := i.delayMs
+	if i.at > 0 {
+		leftMs = i.at - min(i.at, ctx.Now)
+	}
+	return keyspace.KeptName{Until: ctx.LogTime + leftMs, Done: i.isDone, Deliveries: i.deliveries}
 }
 
 // Validate returns the number of elements, and BadRequest or TooLarge unless the batch is valid
@@ -155,7 +187,8 @@ func (p *part) measure(member, value []byte, r *rules.Rules) (longest int, valid
 	case keyspace.Stack:
 		i, valid := readItem(member)
 		return len(value), valid && (i.delayMs == 0 || p.database == 0) &&
-			(i.at == 0 || r.ImportDueTimes) && (!i.failed || r.JobDetails)
+			(i.at == 0 || r.ImportDueTimes) && (!i.failed || r.JobDetails) &&
+			(i.job.Unique == "" || r.UniqueJobs) && (!i.isKept || len(value) == 0)
 	case keyspace.Hash:
 		return len(member), true
 	case keyspace.Set:

@@ -29,12 +29,13 @@
 //   - Recording when items were pushed (stackage.go: beginRun), and computing a queue's age
 //     (stackoldest.go: WaitingSince).
 //   - Finding a dead job by its ID (stackdead.go: TakeDead).
+//   - Finding a job by its unique name (stackunique.go: FindJob).
 //
 // # Snapshot format
 //
 // A snapshot of the keyspace has these parts, in the notation of package codec:
 //
-//   - magic: `drystone store ` and the version, 1 to 8.
+//   - magic: `drystone store ` and the version, 1 to 9.
 //   - changed, version 2: the op of the last change of a key (v).
 //   - deletions, version 4: a list of: bucket, op (v each). From cluster version 6 on, row 65,537
 //     has the op of the last flush, each of the next 4,096 pairs the hash of a deleted name and its
@@ -83,6 +84,14 @@
 //     8). In that case a list of groups follows the entries: name, last ID (bytes), entries read
 //     (v); a list of consumers: name (bytes), log time (v); a list of pending entries: ID (bytes),
 //     the consumer's rank, log time, deliveries (v). Negative numbers are in two's complement.
+//   - extensions (codec.Record.Extension), version 9: before a job's ID: its unique name (bytes),
+//     and whether it holds that while reserved (bool). After a lease's value: the log time of its
+//     start (v), its worker (bytes).
+//   - kept names, by stack, version 9: 12, the stack (bytes), a list of: name (bytes), and a
+//     `bytes` of the log time of its end (v), whether its job is done (bool), that job's deliveries
+//     and ID (v each), whether it was imported (bool).
+//   - counts of jobs, by stack, version 9: 13, the stack (bytes), a `bytes` of: done, failed (8
+//     each, big-endian).
 //   - each database other than 0 that has ever had a name, in order, version 7: 20, its number (1),
 //     its list of deletions, and its records as above.
 //   - scripts, least recently used first, version 7: 21, a rising number (v), the SHA-1 in

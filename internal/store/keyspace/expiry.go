@@ -41,6 +41,7 @@ func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 // Due returns the log time at which Expire has work next, or 0 if it never has.
 func (d *Databases) Due() uint64 {
 	at, _ := d.firstExpiry()
+	at = earlier(at, firstTime(&d.byNumber[0].stacks.keptTimers.Packed))
 	return earlier(at, d.byNumber[0].stacks.nextDelivery())
 }
 
@@ -94,7 +95,8 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 }
 
 // Expire deletes objects whose time is over, and ends such leases, in the order of their deadlines.
-// Each takes an op. Delayed items come last. What passes the bounds is left to later entries.
+// Each takes an op. Delayed items and kept names come last. What passes the bounds is left to
+// later entries.
 func (e *Editor) Expire(ctx *statemachine.Context) {
 	e.Begin(ctx)
 	if !e.Rules.BoundedExpiry {
@@ -107,6 +109,7 @@ func (e *Editor) Expire(ctx *statemachine.Context) {
 	}
 	e.Select(0)
 	e.deliverDue(ctx)
+	e.expireKeptNames()
 }
 
 // CountDeadline notes that the command has set a deadline.

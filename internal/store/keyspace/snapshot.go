@@ -24,7 +24,8 @@ const (
 	delayedFormat = 6 // delayed items; the calendar in the head
 	dictsFormat   = 7 // hashes, sets, sorted sets and streams; databases; scripts; imports
 	usesFormat    = 8 // the uses of scripts; the small reserve; the jobs, ages and marks of stacks
-	newestFormat  = 8
+	uniqueFormat  = 9 // unique and kept names; the counts of jobs; the workers of leases
+	newestFormat  = 9
 )
 
 // databaseTag follows the records of database 0 for each other database that is not pristine, with

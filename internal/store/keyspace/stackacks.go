@@ -25,7 +25,11 @@ func (k *Keyspace) ackRow(stack string, id uint64) (row, value, bit uint64) {
 
 // Ack deletes a lease that exists, with its item.
 func (e *Editor) Ack(stack string, id uint64) {
-	e.removeLease(numbered(stack, id))
+	job, deliveries := e.removeLease(numbered(stack, id))
+	e.addCounts(stack, JobCounts{Done: 1})
+	if job.Keeps {
+		e.markDone(stack, job, deliveries)
+	}
 	if e.Rules.RecordsAcks {
 		row, value, bit := e.ackRow(stack, id)
 		e.setDeletion(row, value|bit)

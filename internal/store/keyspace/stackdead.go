@@ -54,6 +54,9 @@ type Cursor struct {
 // FirstCursor lies below all items.
 var FirstCursor = Cursor{Gap: math.MinInt64}
 
+// LastCursor lies above all items.
+var LastCursor = Cursor{Gap: math.MaxInt64}
+
 const dequePart = 2
 
 // DeadAfter yields the items of a dead-letter stack above a cursor, from the bottom up. Only those
@@ -71,6 +74,29 @@ func (l *List) DeadAfter(c Cursor) iter.Seq2[Cursor, Item] {
 				more = yield(Cursor{Gap: position, Part: dequePart},
 					Item{Value: l.inDeque(int(position - l.lo()))})
 				position++
+			}
+		}
+	}
+}
+
+// DeadBefore is like DeadAfter, for the items below a cursor, from the top down.
+func (l *List) DeadBefore(c Cursor) iter.Seq2[Cursor, Item] {
+	return func(yield func(Cursor, Item) bool) {
+		rank := btree.Rank(&l.returns, slot{c.Gap, Bottom - End(c.Part), c.Place, c.Tie}.key()) - 1
+		position := max(l.lo(), min(c.Gap, l.hi())) - 1
+		for more := true; more; {
+			key, r, found := btree.At(&l.returns, rank)
+			switch {
+			case found && slotOf(key).gap > position:
+				at := slotOf(key)
+				more = yield(Cursor{at.gap, uint8(Bottom - at.end), at.place, at.tie}, r.item(key))
+				rank--
+			case position >= l.lo():
+				more = yield(Cursor{Gap: position, Part: dequePart},
+					Item{Value: l.inDeque(int(position - l.lo()))})
+				position--
+			default:
+				return
 			}
 		}
 	}

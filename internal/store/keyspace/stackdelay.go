@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
@@ -78,6 +79,7 @@ type delays struct {
 	rows     [clocks]persistent.Packed // by Schedule
 	byID     persistent.Packed         // the Clock and the Schedule.At of each row
 	byJob    persistent.Packed         // Job.ID and ID as a key, for each row whose Job.ID is not 0
+	names    *nameIndex
 	payload  uint64
 	overhead uint64
 	sum      uint64 // of the hashes of the rows
@@ -89,18 +91,24 @@ func (d *delays) fork() *delays {
 	}
 	fork := new(*d)
 	fork.byID, fork.byJob = d.byID.Fork(), d.byJob.Fork()
+	fork.names = d.names.fork()
 	for clock := range clocks {
 		fork.rows[clock] = d.rows[clock].Fork()
 	}
 	return fork
 }
 
-// count takes an item into the sums and byJob, or with -1 out of them.
+// count takes an item into the sums, byJob and names, or with -1 out of them.
 func (d *delays) count(item *Delayed, row []byte, times int) {
 	seed := statemachine.Mix(statemachine.Mix(stackSeed+uint64(item.Clock), item.At), item.ID)
 	d.sum += uint64(times) * statemachine.HashBytes(seed, row)
 	d.payload += uint64(times * (len(item.Value) + itemBytes))
-	d.overhead += uint64(times * (delayedBytes + len(item.Job.Error)))
+	d.overhead += uint64(times * (delayedBytes + len(item.Job.Error) + len(item.Job.Unique)))
+	if item.Job.Unique != "" {
+		job := item.Job
+		job.ID = cmp.Or(job.ID, item.ID)
+		d.names = d.names.count(job, binary.AppendUvarint(nil, item.ID), times)
+	}
 	if item.Job.ID > 0 {
 		d.overhead += uint64(times * delayedBytes)
 		setOrDelete(&d.byJob, idKey(item.Job.ID)+idKey(item.ID), nil, times)

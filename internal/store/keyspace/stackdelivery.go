@@ -26,14 +26,18 @@ func (l *List) timers() (t timers) {
 
 // moveTimers updates the rows of a stack in stacks.timers.
 func (c *stacks) moveTimers(name string, from, to timers) {
-	key := func(at uint64) string { return string(binary.BigEndian.AppendUint64(nil, at)) + name }
 	for clock := range clocks {
-		if from[clock] != to[clock] && from[clock] > 0 {
-			c.timers[clock].Delete(key(from[clock]))
-		}
-		if from[clock] != to[clock] && to[clock] > 0 {
-			c.timers[clock].Set(key(to[clock]), nil)
-		}
+		moveTimer(&c.timers[clock], name, from[clock], to[clock])
+	}
+}
+
+// moveTimer changes the time of a stack's row. A time of 0 has no row.
+func moveTimer(rows *undoRows, name string, from, to uint64) {
+	if from != to && from > 0 {
+		rows.Delete(idKey(from) + name)
+	}
+	if from != to && to > 0 {
+		rows.Set(idKey(to)+name, nil)
 	}
 }
 

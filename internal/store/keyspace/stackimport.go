@@ -3,7 +3,7 @@ package keyspace
 import "github.com/drystone-store/drystone/internal/core/statemachine"
 
 // ImportItem puts a copy of an item below all others of a list that Change has returned. A dead
-// letter, or an item that has failed, gets a job ID from NewID.
+// letter, or an item that has failed or has a unique name, gets a job ID from NewID.
 func (e *Editor) ImportItem(l *List, value []byte, deliveries uint64, job Job) {
 	isDead := l.isDead() && !l.Transient() && e.Database() == 0
 	if e.Rules.JobDetails && (isDead || job != Job{}) {
@@ -32,4 +32,15 @@ func (e *Editor) ImportDelayed(
 		history{deliveries, end, l.gapAt(end)}, deliveries > 0,
 	}
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })
+}
+
+// ImportKept adds a kept name to a list that Change has returned, unless the list has that name or
+// its time is over. It gets a job ID from NewID.
+func (e *Editor) ImportKept(l *List, name string, kept KeptName) {
+	if _, found := e.keptName(l, name); found || kept.Until <= e.Now {
+		return
+	}
+	kept.job = e.NewID()
+	kept.imported = true
+	e.keep(l, name, kept)
 }

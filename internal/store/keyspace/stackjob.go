@@ -40,6 +40,9 @@ func (j *Job) Record(r *codec.Record) {
 	r.Uvarint(&j.Attempts)
 }
 
+// WithoutFailure returns the job as a requeue leaves it.
+func (j *Job) WithoutFailure() Job { return Job{ID: j.ID, Unique: j.Unique, Keeps: j.Keeps} }
+
 // recordWith encodes or decodes an End. Its highest bit marks that the job follows, so a row
 // without a job is the same as in earlier versions.
 func (j *Job) recordWith(r *codec.Record, end *End) {
@@ -79,6 +82,7 @@ func (d *details) Record(r *codec.Record) {
 type jobs struct {
 	rows  persistent.Packed // a jobRow for each such item of the deque, by position
 	slots persistent.Packed // for each such item in a slot, its job's ID and the slot as a key
+	names *nameIndex
 	bytes uint64
 
 	// See stackoldest.go.
@@ -104,7 +108,9 @@ func (j *jobs) fork() *jobs {
 	if j == nil {
 		return nil
 	}
-	fork := &jobs{j.rows.Fork(), j.slots.Fork(), j.bytes, j.arrivals, slices.Clone(j.rowsByRun)}
+	fork := &jobs{
+		j.rows.Fork(), j.slots.Fork(), j.names.fork(), j.bytes, j.arrivals, slices.Clone(j.rowsByRun),
+	}
 	fork.arrivals.buckets = slices.Clone(j.arrivals.buckets)
 	return fork
 }
@@ -151,11 +157,14 @@ func (l *List) jobAt(position uint64) (jobRow, bool) {
 
 // countJob adds the row of a position, or with -1 removes it.
 func (l *List) countJob(position uint64, row jobRow, times int) {
-	key, encoded := idKey(position), codec.Encode(nil, &row)
+	key, encoded := idKey(position), codec.Encode(make([]byte, 0, 48), &row)
 	l.sum += uint64(times) * statemachine.HashBytes(statemachine.Mix(^l.seed(), position), encoded)
 	l.editJobs(times*(len(key)+len(encoded)+rowBytes), func(j *jobs) {
 		setOrDelete(&j.rows, key, encoded, times)
 		j.arrivals.count(row.since, times)
+		if row.Unique != "" {
+			j.names = j.names.count(row.Job, binary.AppendVarint(nil, int64(position)), times)
+		}
 		if times > 0 {
 			l.addRowToRun(int64(position))
 		} else {

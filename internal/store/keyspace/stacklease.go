@@ -25,6 +25,9 @@ type Lease struct {
 	Value         []byte
 	Backoff       Backoff
 	Job           Job
+
+	Started uint64 // log time, ms; 0 if that was before api.WorkersSince
+	Worker  []byte // at most MaxWorkerBytes
 }
 
 // Record encodes or decodes the row of a lease.
@@ -35,6 +38,10 @@ func (l *Lease) Record(r *codec.Record) {
 	l.Job.recordWith(r, &l.end)
 	r.Varint(&l.place)
 	r.Bytes(&l.Value)
+	r.Extension(func() bool { return l.Started > 0 }, func() {
+		r.Uvarint(&l.Started)
+		r.Bytes(&l.Worker)
+	})
 	l.Backoff.Record(r)
 }
 
@@ -104,7 +111,8 @@ func (k *Keyspace) ReturnedItems(stack string, limit int) int {
 }
 
 // Reserve gives out the item at an end of a list that Change has returned, and that is not empty.
-// The stack must have no lease with this ID yet. lease has Ends, MaxDeliveries and Backoff.
+// The stack must have no lease with this ID yet. lease has Ends, MaxDeliveries, Backoff and
+// Worker. At the quota the worker is dropped.
 func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 	place := int64(l.outermost(end))
 	item := e.Take(l, end)
@@ -113,6 +121,12 @@ func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
 	}
 	lease.Deliveries, lease.Value = item.deliveries+1, []byte(item.Value)
 	lease.end, lease.place, lease.Job = end, place, item.Job
+	if e.Rules.LeaseWorkers {
+		lease.Started = max(1, e.Now)
+	}
+	if e.Effect.added.recorded {
+		lease.Worker = nil
+	}
 	e.setLease(numbered(l.name, id), &lease)
 	if dead := l.name + DeadSuffix; lease.isLast() && ValidName(dead) && !e.Taken(dead) {
 		e.Effect.mayCreateDead = true
@@ -154,6 +168,9 @@ func (e *Editor) fail(stack string, id uint64, f Failure) (deadBlocked bool) {
 	if e.Rules.JobDetails && (!f.Uncounted || f.Error != "") {
 		l.Job.Error = strings.Clone(f.Error)
 	}
+	if !f.Uncounted {
+		e.addCounts(stack, JobCounts{Failed: 1})
+	}
 	isDead := e.returnItem(name, l, min(f.DelayMs, MaxDelayMs))
 	return l.isLast() && !isDead
 }
@@ -174,27 +191,36 @@ func (e *Editor) endLease(name string) {
 func (e *Editor) setLease(name string, l *Lease) {
 	row := codec.Encode(e.row[:0], l)
 	if old, found := e.stacks.leases.Get(name); found {
-		e.countLease(name, old, -1)
+		replaced, _ := splitLease(old)
+		e.countLease(name, old, &replaced, -1)
 	}
 	e.stacks.leases.Set(name, row)
-	e.countLease(name, row, 1)
+	e.countLease(name, row, l, 1)
 	e.keepRow(row)
 }
 
-func (e *Editor) removeLease(name string) {
+// removeLease deletes a lease that exists, and returns its job and its deliveries.
+func (e *Editor) removeLease(name string) (job Job, deliveries uint64) {
 	row, _ := e.stacks.leases.Get(name)
-	e.countLease(name, row, -1)
+	l, _ := splitLease(row)
+	e.countLease(name, row, &l, -1)
 	e.stacks.leases.Delete(name)
+	return l.Job, l.Deliveries
 }
 
 // countLease takes a lease into the sums, the deadlines and its stack's count, or with -1 out of
 // them. Its item has the same payload as in a list.
-func (e *Editor) countLease(name string, row []byte, times int) {
+func (e *Editor) countLease(name string, row []byte, l *Lease, times int) {
 	c := &e.stacks
-	l, _ := splitLease(row)
 	e.countRow(&c.base, &c.leases, name, row, len(l.Value)+itemBytes, times)
 	e.schedule(leaseRow, name, l.Ends, times)
-	stack, _, _ := splitNumbered(name)
+	stack, id, _ := splitNumbered(name)
+	if l.Started > 0 {
+		c.extended += times
+	}
+	if l.Job.Unique != "" {
+		c.countLeaseName(stack, id, l.Job, times)
+	}
 	recordKey(c.undo, &c.reserved, stack, 0)
 	if count := e.Reserved(stack) + uint64(times); count > 0 {
 		btree.Set(&c.reserved.Map, stack, count)

@@ -145,6 +145,9 @@ func (l *List) hash() uint64 {
 	if l.delays != nil {
 		h = statemachine.Mix(h, l.delays.sum)
 	}
+	if l.kept != nil {
+		h = statemachine.Mix(h, l.kept.sum)
+	}
 	if h += l.since + uint64(l.marks&^transientMark); l.above != nil {
 		h += l.above.hash
 	}

@@ -127,9 +127,12 @@ func (l *List) countReturned(key string, item returnedItem, times int) {
 	h := statemachine.Mix(statemachine.HashString(l.seed(), key), item.deliveries)
 	if d := item.details; d != nil {
 		h = statemachine.HashBytes(h, codec.Encode(nil, d))
-		l.editJobs(times*(slotDetailsBytes+len(d.Error)), func(j *jobs) {
+		l.editJobs(times*(slotDetailsBytes+len(d.Error)+len(d.Unique)), func(j *jobs) {
 			setOrDelete(&j.slots, idKey(d.ID)+key, nil, times)
 			j.arrivals.count(d.since, times)
+			if d.Unique != "" {
+				j.names = j.names.count(d.Job, []byte(key), times)
+			}
 		})
 	}
 	l.sum += uint64(times) * statemachine.HashString(h, item.value)

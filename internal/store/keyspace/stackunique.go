@@ -1,6 +1,15 @@
 package keyspace
 
-import "unicode/utf8"
+import (
+	"cmp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// A unique name is a part of its Job, and goes wherever the job goes. The indexes that find a job
+// by its name are in stacknames.go, and the names that outlast their jobs in stackkept.go.
 
 // Limits of a unique name, and of the time for which a stack keeps it.
 const (
@@ -29,4 +38,123 @@ const (
 // String returns the state's name in the API.
 func (s JobState) String() string {
 	return [...]string{"", "reserved", "waiting", "delayed", "done", "dead", "removed"}[s]
+}
+
+// JobStatus describes a job that was found by its unique name.
+type JobStatus struct {
+	Job
+	State      JobState
+	Deliveries uint64
+}
+
+// FindJob returns the job that a lookup of a unique name reports. The stack need not exist.
+func (e *Editor) FindJob(stack, name string) (JobStatus, bool) {
+	var kept JobStatus
+	if l, exists := e.Stack(stack); exists {
+		if job, found := e.reservedJob(stack, name); found {
+			return job, true
+		}
+		if job, found := l.queuedJob(name); found {
+			return job, true
+		}
+		if k, found := e.keptName(l, name); found {
+			kept = k.status()
+		}
+	}
+	if dead, exists := e.Stack(stack + DeadSuffix); exists && kept.State != JobDone {
+		if job, found := dead.waitingJob(name); found {
+			return JobStatus{job.Job, JobDead, job.Attempts}, true
+		}
+	}
+	return kept, kept.State != 0
+}
+
+// NameHolder returns the ID of the job that makes a push of a unique name a duplicate.
+func (e *Editor) NameHolder(l *List, name string) (id uint64, found bool) {
+	if job, found := e.reservedJob(l.name, name); found && job.Keeps {
+		return job.ID, true
+	}
+	if job, found := l.queuedJob(name); found {
+		return job.ID, true
+	}
+	kept, found := e.keptName(l, name)
+	return kept.job, found
+}
+
+// queuedJob returns a waiting job of a name, or else a delayed one.
+func (l *List) queuedJob(name string) (JobStatus, bool) {
+	if job, found := l.waitingJob(name); found {
+		return job, true
+	}
+	d, found := l.delayedJob(name)
+	return JobStatus{d.Job, JobDelayed, d.deliveries}, found
+}
+
+// UniquePush is the push of a job with a unique name.
+type UniquePush struct {
+	Name   string
+	Value  []byte
+	End    End
+	Clock  Clock
+	At     uint64 // as for PushLater; 0: the job is not delayed
+	KeepMs uint64
+}
+
+// PushUnique adds a job whose name has no NameHolder, and returns its ID. Do not use l afterwards.
+func (e *Editor) PushUnique(ctx *statemachine.Context, l *List, p UniquePush) (id uint64) {
+	id = e.NewID()
+	l = e.own(l)
+	job := Job{Unique: strings.Clone(p.Name), Keeps: p.KeepMs > 0}
+	e.Cost += len(p.Name) + nameCost
+	if p.At > 0 {
+		e.stacks.setCalendar(ctx)
+		item := &Delayed{p.Clock, Schedule{p.At, id}, p.Value, job, history{end: p.End}, false}
+		e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })
+	} else {
+		job.ID = id
+		e.Put(e.Change(l), p.End, string(p.Value), job)
+		e.Offer(l.name, 1)
+	}
+	if job.Keeps {
+		due := cmp.Or(p.At, e.Now)
+		if p.Clock == WallClock {
+			due = e.Now + excess(p.At, e.unixMs)
+		}
+		e.keep(l, p.Name, KeptName{Until: due + p.KeepMs, job: id})
+	}
+	return id
+}
+
+// CancelUnique deletes a delayed job of a name, and reports whether there was one. It frees the
+// name if that is kept for this job.
+func (e *Editor) CancelUnique(l *List, name string) bool {
+	d, found := l.delayedJob(name)
+	if !found {
+		return false
+	}
+	l = e.own(l)
+	e.Cancel(l, d.ID)
+	if kept, found := e.keptName(l, name); found && kept.belongsTo(d.Job) {
+		e.stacks.editKept(l, func() { l.kept.count(name, kept, -1) })
+	}
+	return true
+}
+
+// UniqueNames returns the number of a stack's unique jobs plus that of its kept names.
+func (k *Keyspace) UniqueNames(l *List) int {
+	count := l.WaitingNames()
+	if l.delays != nil {
+		count += l.delays.names.len()
+	}
+	if l.kept != nil {
+		count += l.kept.byName.Len()
+	}
+	if k.stacks.leaseNames.Len() > 0 {
+		for _, lease := range k.Leases(l.name, 0) {
+			if lease.Job.Unique != "" {
+				count++
+			}
+		}
+	}
+	return count
 }

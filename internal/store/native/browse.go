@@ -16,7 +16,7 @@ import (
 func page(x *Execution, rows iter.Seq[execution.Row], limit uint64) Reply {
 	p := &execution.Page{LogTime: x.Now}
 	next := list(x, rows, limit, func(row execution.Row, others int) bool {
-		fits := x.Fits(len(row.Name)+len(row.Value), others)
+		fits := x.Fits(len(row.Name)+len(row.Value)+len(row.Unique)+len(row.Worker), others)
 		if fits {
 			p.Rows = append(p.Rows, row)
 		}

@@ -42,6 +42,9 @@ func FormatDeadCursor(c keyspace.Cursor) string {
 
 // Cursor parses After, and reports whether it is empty or comes from FormatDeadCursor.
 func (q *ListDead) Cursor() (c keyspace.Cursor, ok bool) {
+	if q.After == "" && q.Newest {
+		return keyspace.LastCursor, true
+	}
 	if q.After == "" {
 		return keyspace.FirstCursor, true
 	}
@@ -51,7 +54,7 @@ func (q *ListDead) Cursor() (c keyspace.Cursor, ok bool) {
 
 func listDead(x *Execution, _ *statemachine.Context, q ListDead) Reply {
 	last, ok := q.Cursor()
-	if !ok || !keyspace.ValidName(q.Stack) {
+	if !ok || !keyspace.ValidName(q.Stack) || q.Newest && !x.Rules.UniqueJobs {
 		return Reply{Code: execution.BadRequest}
 	}
 	p := &execution.Page{LogTime: x.Now}
@@ -62,13 +65,18 @@ func listDead(x *Execution, _ *statemachine.Context, q ListDead) Reply {
 		}
 		return Reply{Page: p}
 	}
-	for at, item := range dead.DeadAfter(last) {
-		if len(p.Rows) == listed(q.Limit) || !x.Fits(len(item.Value)+len(item.Error), len(p.Rows)) {
+	items := dead.DeadAfter(last)
+	if q.Newest {
+		items = dead.DeadBefore(last)
+	}
+	for at, item := range items {
+		size := len(item.Value) + len(item.Error) + len(item.Unique)
+		if len(p.Rows) == listed(q.Limit) || !x.Fits(size, len(p.Rows)) {
 			return Reply{Page: p, Next: FormatDeadCursor(last)}
 		}
 		last, p.Rows = at, append(p.Rows, execution.Row{
 			Value: []byte(item.Value), Deliveries: item.Attempts,
-			Number: item.ID, Error: item.Error, FailedAt: item.FailedAt,
+			Number: item.ID, Error: item.Error, FailedAt: item.FailedAt, Unique: item.Unique,
 		})
 	}
 	return Reply{Page: p}
@@ -106,7 +114,7 @@ func requeueJob(x *Execution, stack string, job uint64) (r Reply) {
 		if k == nil {
 			k = x.CreateStack(stack)
 		}
-		x.Put(x.Change(k), keyspace.Top, item.Value, keyspace.Job{ID: job})
+		x.Put(x.Change(k), keyspace.Top, item.Value, item.WithoutFailure())
 		x.Offer(stack, 1)
 		r.Moved, x.Effect.Took = 1, true
 	} else if k != nil && x.DeliverNow(k, k.DelayOfJob(job)) {

@@ -54,12 +54,13 @@ func listDelayed(x *Execution, _ *statemachine.Context, q ListDelayed) Reply {
 		if !found {
 			return Reply{Page: p}
 		}
-		if len(p.Rows) == listed(q.Limit) || !x.Fits(len(item.Value)+len(item.Job.Error), len(p.Rows)) {
+		size := len(item.Value) + len(item.Job.Error) + len(item.Job.Unique)
+		if len(p.Rows) == listed(q.Limit) || !x.Fits(size, len(p.Rows)) {
 			return Reply{Page: p, Next: FormatCursor(cursor)}
 		}
 		p.Rows = append(p.Rows, execution.Row{
 			Number: item.ID, Value: item.Value, Deliveries: item.Deliveries(), Expires: uint64(max(0, at)),
-			Job: x.JobID(item.Job, item.ID), Error: item.Job.Error,
+			Job: x.JobID(item.Job, item.ID), Error: item.Job.Error, Unique: item.Job.Unique,
 		})
 		cursor[item.Clock] = item.Schedule
 	}
@@ -94,10 +95,16 @@ func (c *Cancel) Fields() []operation.Field {
 }
 
 func cancel(x *Execution, _ *statemachine.Context, c Cancel) Reply {
+	if c.Unique != "" {
+		return cancelUnique(x, c)
+	}
 	if c.Job > 0 {
 		return cancelJob(x, c.Stack, c.Job)
 	}
 	o, code := find(x, c.Stack, keyspace.Stack, execution.NoSuchStack)
+	if code == execution.OK && x.Rules.CancelsRetries && !o.List.HasDelayed(c.ID) {
+		c.ID = o.List.DelayOfJob(c.ID) // the delay of a retry has the ID of its lease
+	}
 	if code == execution.OK && x.Cancel(o.List, c.ID) {
 		return Reply{Delayed: 1}
 	}

@@ -66,7 +66,7 @@ func (c *Push) Fields() []operation.Field {
 
 // push adds all values or none: it validates the whole command before it changes the stack.
 func push(x *Execution, ctx *statemachine.Context, c Push) Reply {
-	if !keyspace.ValidName(c.Stack) || !c.End.Valid() {
+	if !keyspace.ValidName(c.Stack) || !c.End.Valid() || c.isUnique() && !c.validUnique(x) {
 		return Reply{Code: execution.BadRequest}
 	}
 	if len(c.Values) > x.Rules.MaxPushValues {
@@ -82,6 +82,11 @@ func push(x *Execution, ctx *statemachine.Context, c Push) Reply {
 			return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
 		}
 		stack = x.CreateStack(c.Stack)
+	}
+	if c.isUnique() {
+		r := pushUnique(x, ctx, &c, stack)
+		r.Created = !found
+		return r
 	}
 	stack = x.MarkNative(stack) // the stack no longer counts as used only through Redis
 

@@ -83,7 +83,9 @@ func queueOf(x *Execution, stack, prefix string) (name string, isListed bool) {
 func queueRow(x *Execution, name string) execution.Row {
 	row := execution.Row{Name: name, Reserved: x.Reserved(name)}
 	row.Database = uint64(x.Database())
+	var counts keyspace.JobCounts
 	if l, found := x.Stack(name); found {
+		counts = x.JobCounts(name)
 		if row.Size, row.Delayed, row.Paused = l.Size(), l.Delayed(), l.Paused(); row.Size > 0 {
 			row.Since = x.WaitingSince(l)
 		}
@@ -91,6 +93,11 @@ func queueRow(x *Execution, name string) execution.Row {
 	}
 	if dead, found := x.Stack(name + keyspace.DeadSuffix); found && row.Database == 0 {
 		row.Dead, row.RedisOnly = dead.Size(), false
+	}
+	if x.Rules.JobCounts && !row.RedisOnly {
+		row.HasCounts = true
+		row.Done = counts.Done
+		row.Failed = counts.Failed
 	}
 	return row
 }

@@ -51,6 +51,7 @@ func listLeases(x *Execution, _ *statemachine.Context, q ListLeases) Reply {
 			return yield(execution.Row{
 				Name: strconv.FormatUint(id, 10), Number: id, Value: lease.Value,
 				Deliveries: lease.Deliveries, Expires: lease.Ends, Job: x.JobID(lease.Job, id),
+				Unique: lease.Job.Unique, Worker: string(lease.Worker), Since: lease.Started,
 			})
 		})
 	}, q.Limit)
@@ -102,9 +103,9 @@ func requeue(x *Execution, _ *statemachine.Context, c Requeue) (r Reply) {
 	for ; r.Moved < min(c.Count, MaxValues) && dead.Size() > 0 &&
 		x.CopiedBytes < execution.MaxReplyBytes; r.Moved++ {
 		item := x.Take(dead, keyspace.Bottom)
-		x.Put(k, keyspace.Top, item.Value, keyspace.Job{ID: item.ID})
-		x.CopiedBytes += len(item.Value)
-		x.Cost += keyspace.TouchCost + len(item.Value)
+		x.Put(k, keyspace.Top, item.Value, item.WithoutFailure())
+		x.CopiedBytes += len(item.Value) + len(item.Unique)
+		x.Cost += keyspace.TouchCost + len(item.Value) + len(item.Unique)
 	}
 	if x.Rules.DeadLetterReplies && (r.Moved == MaxValues || r.Moved < c.Count) {
 		r.Left = dead.Size()

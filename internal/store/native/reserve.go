@@ -71,7 +71,7 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	_, again := x.Lease(c.Stack, ctx.Op) // by the same transaction, and a lease's ID is its op
 	again = again || found && k.HasDelayed(ctx.Op)
 	switch {
-	case !c.valid(), again:
+	case !c.valid(), again, c.Worker != "" && !x.Rules.LeaseWorkers:
 		return Reply{Code: execution.BadRequest}
 	case !found:
 		return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
@@ -86,7 +86,7 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	lease := c.lease(x, k, id)
 	return Reply{
 		Size: k.Size(), Values: [][]byte{lease.Value}, Lease: id, Deliveries: lease.Deliveries,
-		Job: x.JobID(lease.Job, id),
+		Job: x.JobID(lease.Job, id), Unique: lease.Job.Unique,
 	}
 }
 
@@ -95,6 +95,6 @@ func (c *Reserve) lease(x *Execution, k *keyspace.List, id uint64) keyspace.Leas
 	x.Effect.Took = true
 	return x.Reserve(k, c.End, id, keyspace.Lease{
 		Ends: x.Now + min(c.LeaseMs, keyspace.LongestTTL), MaxDeliveries: c.MaxDeliveries,
-		Backoff: c.Backoff,
+		Backoff: c.Backoff, Worker: []byte(CutWorker(c.Worker)),
 	})
 }

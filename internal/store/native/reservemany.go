@@ -66,7 +66,7 @@ func canReserveMany(x *Execution, c ReserveMany) bool {
 }
 
 func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
-	if !c.valid() {
+	if !c.valid() || c.Each.Worker != "" && !x.Rules.LeaseWorkers {
 		return Reply{Code: execution.BadRequest}
 	}
 	for _, name := range c.Stacks {
@@ -78,7 +78,7 @@ func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
 	for _, name := range c.Stacks {
 		for k, found := x.Stack(name); found && k.Size() > 0 && !k.Paused(); {
 			if n := len(p.Rows); uint64(n) == min(c.Count, MaxReserved) ||
-				!x.Fits(len(name)+len(k.At(c.Each.End)), n) {
+				!x.Fits(len(name)+len(k.At(c.Each.End))+len(k.UniqueAt(c.Each.End)), n) {
 				return Reply{Page: p}
 			}
 			k = x.Change(x.MarkNative(k))
@@ -86,7 +86,7 @@ func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
 			lease := c.Each.lease(x, k, id)
 			p.Rows = append(p.Rows, execution.Row{
 				Name: name, Number: id, Value: lease.Value, Deliveries: lease.Deliveries,
-				Job: x.JobID(lease.Job, id),
+				Job: x.JobID(lease.Job, id), Unique: lease.Job.Unique,
 			})
 			// The reply's cost covers the leases, which have the same names and values. Counted twice, a
 			// usual batch would exceed api.SmallReply, and go through the log a second time.

@@ -28,11 +28,55 @@ func (q *GetJob) Fields() []operation.Field {
 }
 
 func getJob(x *Execution, _ *statemachine.Context, q GetJob) Reply {
-	if !keyspace.ValidName(q.Stack) || !keyspace.ValidUnique(q.Unique) {
+	if !keyspace.ValidName(q.Stack) || !acceptsUnique(x, q.Unique) {
 		return Reply{Code: execution.BadRequest}
 	}
 	if _, found := x.Stack(q.Stack); !found && x.Taken(q.Stack) {
 		return Reply{Code: execution.WrongType}
 	}
-	return Reply{Code: execution.NoSuchJob}
+	job, found := x.FindJob(q.Stack, q.Unique)
+	if !found {
+		return Reply{Code: execution.NoSuchJob}
+	}
+	return Reply{Job: job.ID, State: job.State, Deliveries: job.Deliveries, Error: job.Error}
+}
+
+// acceptsUnique reports whether a command or query may have this unique name.
+func acceptsUnique(x *Execution, name string) bool {
+	return x.Rules.UniqueJobs && keyspace.ValidUnique(name)
+}
+
+func (c *Push) validUnique(x *Execution) bool {
+	return acceptsUnique(x, c.Unique) && len(c.Values) == 1 && c.KeepMs <= keyspace.MaxKeepMs
+}
+
+// pushUnique adds the job of a valid push to its stack, unless the name is taken.
+func pushUnique(x *Execution, ctx *statemachine.Context, c *Push, stack *keyspace.List) Reply {
+	r := Reply{Size: stack.Size()}
+	r.Job, r.Duplicate = x.NameHolder(stack, c.Unique)
+	if r.Duplicate {
+		return r
+	}
+	clock, due := c.dueTime(ctx)
+	r.Job = x.PushUnique(ctx, x.MarkNative(stack), keyspace.UniquePush{
+		Name: c.Unique, Value: c.Values[0], End: c.End, Clock: clock, At: due, KeepMs: c.KeepMs,
+	})
+	if due > 0 {
+		r.Delayed = 1
+		r.FirstID = r.Job
+	} else {
+		r.Size++
+	}
+	return r
+}
+
+func cancelUnique(x *Execution, c Cancel) Reply {
+	if !acceptsUnique(x, c.Unique) || c.ID > 0 || c.Job > 0 {
+		return Reply{Code: execution.BadRequest}
+	}
+	o, code := find(x, c.Stack, keyspace.Stack, execution.NoSuchStack)
+	if code == execution.OK && x.CancelUnique(o.List, c.Unique) {
+		return Reply{Delayed: 1}
+	}
+	return Reply{Code: code}
 }

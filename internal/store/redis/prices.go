@@ -90,10 +90,11 @@ func ChargeRemoval(x *Execution, o *keyspace.Object) bool {
 }
 
 // chargeDeliveries charges for the delivery records of items that are taken from a list. An item
-// may have such a record if it was delivered before.
+// may have such a record if it was delivered before. A unique name counts as another record.
 func chargeDeliveries(x *Execution, k *keyspace.List, items uint64) bool {
 	returned := k.Slots() + k.JobRows() + x.ReturnedItems(k.Name(), int(items))
-	return x.ChargeWork(execution.Steps, min(returned, int(items))*deliverySteps)
+	records := min(returned, int(items)) + min(k.WaitingNames(), int(items))
+	return x.ChargeWork(execution.Steps, records*deliverySteps)
 }
 
 // chargeNewRuns charges for adding count runs to the list k, which may be nil. A list records the

@@ -156,6 +156,7 @@ func (p *Popped) restoreJobs(x *Execution) bool {
 			job, jobs = jobs[last], jobs[:last]
 		}
 		job.Error = strings.Clone(job.Error)
+		job.Unique = strings.Clone(job.Unique)
 		x.Unpop(k, p.End, string(value), job.Job, job.Deliveries)
 		x.Cost += job.Bytes() + len(value)
 	}

@@ -1,0 +1,98 @@
+package export
+
+import (
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+// uniqueName is the name of a job, or a kept name. It is valid UTF-8, and never in base64.
+type uniqueName struct {
+	name  string
+	keeps bool // of a job
+	done  bool // of a kept name
+}
+
+var keptNames = &list{"kept", (*lineWriter).writeKept}
+
+func (e element) isUnique() bool { return e.unique.name != "" }
+
+// CountUniqueNames counts the unique jobs and the kept names of the stacks that a filter selects.
+// An export has them only with Filter.Details.
+func (m Moment) CountUniqueNames(f Filter) (count int) {
+	if f.Type != "" && f.Type != "stack" {
+		return 0
+	}
+	var data keyspace.Editor
+	data.Replace(m.Data, false)
+	data.Now = m.LogTime
+	for database := range operation.Databases {
+		if f.Database != nil && *f.Database != database {
+			continue
+		}
+		data.Select(database)
+		for o := range data.From(keyspace.Stack, max(f.Prefix, f.Name)) {
+			if !f.selects(o.Name) {
+				break
+			}
+			if !data.Expired(o.Expires) {
+				count += data.UniqueNames(o.List)
+			}
+		}
+	}
+	return count
+}
+
+// nameOf returns the name of a job, if the export has names.
+func (x *exporter) nameOf(j keyspace.Job) uniqueName {
+	if !x.details {
+		return uniqueName{}
+	}
+	return uniqueName{name: j.Unique, keeps: j.Keeps}
+}
+
+func (x *exporter) writeKeptNames(o *keyspace.Object) {
+	x.beginList(keptNames)
+	for name, kept := range x.data.KeptNames(o.List) {
+		e := element{
+			unique:     uniqueName{name: name, done: kept.Done},
+			deliveries: kept.Deliveries,
+			delayMs:    min(kept.Until-x.data.Now, maxNumber),
+			at:         x.wallTime(int64(min(kept.Until, maxNumber))),
+		}
+		if !x.add(e) {
+			return
+		}
+	}
+	if len(x.elements) > 0 {
+		x.writeListLine()
+	}
+}
+
+func (w *lineWriter) writeUnique(e *element) {
+	if !e.isUnique() {
+		w.raw("null")
+		return
+	}
+	w.beginName(e)
+	if e.unique.keeps {
+		w.raw(`,"keep":true`)
+	}
+	w.raw("}")
+}
+
+func (w *lineWriter) writeKept(e *element) {
+	w.beginName(e)
+	w.writeUnlessZero("ttl_ms", e.delayMs)
+	w.writeTime("expires_at", e.at)
+	if e.unique.done {
+		w.raw(`,"done":true`)
+	}
+	w.writeUnlessZero("deliveries", e.deliveries)
+	w.raw("}")
+}
+
+func (w *lineWriter) beginName(e *element) {
+	w.raw(`{"name":"`)
+	w.writeEscaped(e.unique.name)
+	w.raw(`"`)
+}

@@ -1,0 +1,75 @@
+package keyspace
+
+import (
+	"encoding/binary"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// JobCounts counts how the leases of a stack have ended. The counts are a row beside the List, so
+// a stack without workers pays nothing for them, and an ack need not change the list.
+type JobCounts struct{ Done, Failed uint64 }
+
+// The row has a fixed size, so only the first count adds to the size of the data.
+const countsBytes = 16
+
+func splitCounts(row []byte) JobCounts {
+	return JobCounts{binary.BigEndian.Uint64(row), binary.BigEndian.Uint64(row[8:])}
+}
+
+// JobCounts returns the counts of a stack.
+func (k *Keyspace) JobCounts(stack string) JobCounts {
+	if k.stacks.counts.Len() > 0 {
+		if row, found := k.stacks.counts.Get(stack); found {
+			return splitCounts(row)
+		}
+	}
+	return JobCounts{}
+}
+
+func (e *Editor) addCounts(stack string, n JobCounts) {
+	if e.Rules.JobCounts {
+		old := e.JobCounts(stack)
+		e.stacks.replaceCounts(stack, old, JobCounts{old.Done + n.Done, old.Failed + n.Failed})
+	}
+}
+
+// replaceCounts changes the row of a stack. Counts of zero have no row.
+func (c *stacks) replaceCounts(stack string, from, to JobCounts) {
+	if from == to {
+		return
+	}
+	c.sumCounts(stack, from, -1)
+	c.sumCounts(stack, to, 1)
+	if to == (JobCounts{}) {
+		c.counts.Delete(stack)
+		return
+	}
+	row := binary.BigEndian.AppendUint64(make([]byte, 0, countsBytes), to.Done)
+	c.counts.Set(stack, binary.BigEndian.AppendUint64(row, to.Failed))
+}
+
+// sumCounts takes a row into the sums, or with -1 out of them. It is all overhead and has no cost,
+// so that it never fails an ack or a nack.
+func (c *stacks) sumCounts(stack string, n JobCounts, times int) {
+	if n == (JobCounts{}) {
+		return
+	}
+	bytes := uint64(times * (len(stack) + countsBytes + rowBytes))
+	c.bytes += bytes
+	c.overhead += bytes
+	seed := statemachine.HashString(c.counts.seed, stack)
+	c.hash += uint64(times) * statemachine.Mix(statemachine.Mix(seed, n.Done), n.Failed)
+}
+
+func writeCounts(k *Keyspace, w *codec.Writer, _ byte) { k.stacks.counts.write(w, countsRow) }
+
+func readCounts(e *Editor, r *codec.Reader, stack string, _ byte) {
+	row := r.Bytes()
+	if _, found := e.stacks.byName.Get(stack); !found || len(row) != countsBytes {
+		r.Fail(errContradiction)
+		return
+	}
+	e.stacks.replaceCounts(stack, JobCounts{}, splitCounts(row))
+}

@@ -1,0 +1,231 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"iter"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// Kept names are a part of their List, like delayed items, so they are deleted and renamed with it
+// in constant time. Outside of it there is only a timer for the name that expires first.
+
+const (
+	keptNameBytes  = 64  // the payload of a kept name, besides the name in two keys
+	keptNamesBytes = 512 // the overhead of a stack that has any, besides the name in its timer
+
+	keptSeed = 0x6b657074 // "kept"
+)
+
+// KeptName is a unique name that stays taken for a time, whatever becomes of its job.
+type KeptName struct {
+	Until      uint64 // log time, ms
+	Done       bool   // the job was acknowledged
+	Deliveries uint64 // of the job, if it is done
+
+	job      uint64
+	imported bool // job is not the ID of its job, because an import gives out new IDs
+}
+
+// Record encodes or decodes the row.
+func (k *KeptName) Record(r *codec.Record) {
+	r.Uvarint(&k.Until)
+	r.Bool(&k.Done)
+	r.Uvarint(&k.Deliveries)
+	r.Uvarint(&k.job)
+	r.Bool(&k.imported)
+}
+
+func splitKept(row []byte) (k KeptName) {
+	_ = codec.Decode(row, &k) // it was encoded here
+	return k
+}
+
+// belongsTo reports whether the name is kept for this job of that name.
+func (k *KeptName) belongsTo(job Job) bool {
+	return job.ID == k.job || k.imported && !k.Done && job.Keeps
+}
+
+func (k *KeptName) status() JobStatus {
+	if k.Done {
+		return JobStatus{Job{ID: k.job}, JobDone, k.Deliveries}
+	}
+	return JobStatus{Job: Job{ID: k.job}, State: JobRemoved}
+}
+
+// keptNames holds the kept names of one list.
+type keptNames struct {
+	byName  persistent.Packed
+	byTime  persistent.Packed // KeptName.Until in 8 bytes and the name, as a key
+	payload uint64
+	sum     uint64 // of the hashes of the rows
+}
+
+func (n *keptNames) fork() *keptNames {
+	if n == nil {
+		return nil
+	}
+	return &keptNames{n.byName.Fork(), n.byTime.Fork(), n.payload, n.sum}
+}
+
+// get returns a name even if it has expired.
+func (n *keptNames) get(name string) (KeptName, bool) {
+	if n != nil {
+		if row, found := n.byName.Get(name); found {
+			return splitKept(row), true
+		}
+	}
+	return KeptName{}, false
+}
+
+// count adds a name that is missing, or with -1 removes one.
+func (n *keptNames) count(name string, k KeptName, times int) {
+	row := codec.Encode(make([]byte, 0, 16), &k)
+	setOrDelete(&n.byName, name, row, times)
+	setOrDelete(&n.byTime, idKey(k.Until)+name, nil, times)
+	n.payload += uint64(times * (2*len(name) + keptNameBytes))
+	n.sum += uint64(times) * statemachine.HashBytes(statemachine.HashString(keptSeed, name), row)
+}
+
+func (n *keptNames) remove(name string) {
+	if old, found := n.get(name); found {
+		n.count(name, old, -1)
+	}
+}
+
+func (n *keptNames) set(name string, k KeptName) {
+	n.remove(name)
+	n.count(name, k, 1)
+}
+
+// timer returns the log time at which the first name expires, or 0.
+func (n *keptNames) timer() uint64 {
+	if n == nil {
+		return 0
+	}
+	return firstTime(&n.byTime)
+}
+
+// firstTime returns the time with which the first key of a map begins, or 0.
+func firstTime(m *persistent.Packed) uint64 {
+	if m.Len() == 0 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(m.First())
+}
+
+// editKept calls edit, which may change the kept names of a list that no fork shares, and then
+// updates the sums and the timer.
+func (c *stacks) editKept(l *List, edit func()) {
+	before := l.kept.timer()
+	c.edit(l)
+	if l.kept == nil {
+		l.expand()
+		l.kept = &keptNames{}
+	}
+	edit()
+	if l.kept.byName.Len() == 0 {
+		l.kept = nil
+	}
+	c.edited(l)
+	moveTimer(&c.keptTimers, l.name, before, l.kept.timer())
+}
+
+// keptName returns a kept name of a list, unless it has expired.
+func (e *Editor) keptName(l *List, name string) (KeptName, bool) {
+	kept, found := l.kept.get(name)
+	return kept, found && !e.Expired(kept.Until)
+}
+
+// KeptNames yields the kept names of a list that have not expired, in the order of the names.
+func (e *Editor) KeptNames(l *List) iter.Seq2[string, KeptName] {
+	return func(yield func(string, KeptName) bool) {
+		if l.kept == nil {
+			return
+		}
+		for name, row := range l.kept.byName.All() {
+			if kept := splitKept(row); !e.Expired(kept.Until) && !yield(string(name), kept) {
+				return
+			}
+		}
+	}
+}
+
+// keep adds a name to a list that no fork shares, and ends List.Transient. It also removes one
+// expired name, so that clients cannot add names faster than they are removed.
+func (e *Editor) keep(l *List, name string, kept KeptName) {
+	e.Cost += len(name) + nameCost
+	e.stacks.editKept(l, func() {
+		l.marks &= pausedMark
+		l.kept.set(name, kept)
+		e.removeExpiredNames(l.kept, 1)
+	})
+}
+
+// markDone records that a job was acknowledged, if its stack keeps the name for it.
+func (e *Editor) markDone(stack string, job Job, deliveries uint64) {
+	l, _ := e.stacks.byName.Get(stack)
+	if kept, found := e.keptName(l, job.Unique); found && kept.belongsTo(job) {
+		done := KeptName{Until: kept.Until, Done: true, Deliveries: deliveries, job: job.ID}
+		l = e.own(l)
+		e.stacks.editKept(l, func() { l.kept.set(job.Unique, done) })
+	}
+}
+
+// expireKeptNames removes up to MaxExpired names. They have this bound to themselves, so that a
+// backlog holds back no lease and no TTL. Nothing observes the removal, so it takes no op.
+func (e *Editor) expireKeptNames() {
+	timers := &e.stacks.keptTimers.Packed
+	for left := MaxExpired; left > 0 && e.Expired(firstTime(timers)); {
+		l, _ := e.stacks.byName.Get(string(timers.First()[8:]))
+		l = e.own(l)
+		e.stacks.editKept(l, func() { left -= e.removeExpiredNames(l.kept, left) })
+	}
+}
+
+func (e *Editor) removeExpiredNames(n *keptNames, limit int) (removed int) {
+	for ; removed < limit && e.Expired(n.timer()); removed++ {
+		n.remove(string(n.byTime.First()[8:]))
+	}
+	return removed
+}
+
+func writeKept(k *Keyspace, w *codec.Writer, _ byte) {
+	if k.stacks.keptTimers.Len() == 0 {
+		return
+	}
+	for stack, l := range k.stacks.byName.From("") {
+		if l.kept == nil {
+			continue
+		}
+		w.Byte(byte(keptRow))
+		w.String(stack)
+		w.Uvarint(uint64(l.kept.byName.Len()))
+		for name, row := range l.kept.byName.All() {
+			w.Bytes(name)
+			w.Bytes(row)
+		}
+	}
+}
+
+func readKept(e *Editor, r *codec.Reader, stack string, _ byte) {
+	l, found := e.stacks.byName.Get(stack)
+	if !found {
+		r.Fail(errContradiction)
+		return
+	}
+	e.stacks.editKept(l, func() {
+		for left, last := r.Uvarint(), ""; left > 0 && r.Err() == nil; left-- {
+			var kept KeptName
+			name := r.String()
+			if codec.Decode(r.Bytes(), &kept) != nil || name <= last || kept.Until == 0 {
+				r.Fail(errContradiction)
+				return
+			}
+			l.kept.count(name, kept, 1)
+			last = name
+		}
+	})
+}
