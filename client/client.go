@@ -83,8 +83,7 @@ type Client struct {
 	hedges  hedgeBudget
 	guards  chan struct{} // a semaphore for the watches of held locks
 
-	keepReplies   bool
-	responseLimit time.Duration // for which http waits for a response
+	keepReplies bool
 
 	refresher atomic.Pointer[refresher] // nil before the first call, and after Close
 	// lookup returns the addresses of a name. If it is nil, names are left to the HTTP client.
@@ -118,7 +117,6 @@ func New(o Options) (*Client, error) {
 		}
 	}
 	c.http = newHTTP(o.HTTP)
-	c.responseLimit = responseLimit(c.http)
 	c.lookup = lookupFor(o.HTTP)
 	c.guards = make(chan struct{}, guardLimit(c.http))
 	if o.TLS != nil {

@@ -70,10 +70,11 @@ func newHTTP(given *http.Client) *http.Client {
 	return h
 }
 
-// responseLimit returns the time after which an HTTP client gives up on a response by itself.
-func responseLimit(h *http.Client) time.Duration {
-	limit := cmp.Or(h.Timeout, unlimited)
-	if t, ok := h.Transport.(*http.Transport); ok {
+// responseLimit returns the time after which the HTTP client gives up on a response by itself.
+// ResponseHeaderTimeout counts from the end of the upload, so it does not limit a large request.
+func (c *Client) responseLimit(k *call) time.Duration {
+	limit := cmp.Or(c.http.Timeout, unlimited)
+	if t, ok := c.http.Transport.(*http.Transport); ok && !k.isLarge() {
 		limit = min(limit, cmp.Or(t.ResponseHeaderTimeout, unlimited))
 	}
 	return limit

@@ -164,6 +164,7 @@
 //     (keeper.go: keep).
 //   - The key of a held lock is watched over one connection, until [Lock.Unlock]
 //     (lockwatch.go: guard).
+//   - A [Client.Lock] that fails releases its key while it fences its put (lock.go: withdraw).
 //   - A timer keeps a session alive, until [Session.Close] (session.go: OpenSession).
 //   - A timer refreshes the list of members, until [Client.Close] or until the client is garbage
 //     collected (refresh.go: startRefresher).

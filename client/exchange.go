@@ -51,6 +51,11 @@ func (c *Client) sendQuickly(ctx context.Context, a *attempt) bool {
 	if a.timeout <= 0 || !c.sendPlain(ctx, a, earliest(a.deadline(), a.probeAt())) {
 		return false
 	}
+	if conn := a.sent.conn; a.wait > 0 {
+		if _, fault := conn.in.Peek(1); fault == nil { // the response has ended the wait
+			conn.socket.SetDeadline(earliest(a.deadline(), time.Now().Add(a.silence/2)))
+		}
+	}
 	isPlain, fault := a.readPlain() // receivePlain gets a lasting error again
 	if fault != nil || !isPlain && !isWholeResponse(a.sent.buffered()) {
 		return false
@@ -161,8 +166,8 @@ func (c *Client) setHeader(a *attempt, set func(name, value string)) {
 		set("Authorization", "Bearer "+c.token)
 	}
 	left := time.Until(a.deadline())
-	if c.responseLimit > a.wait+a.roundTrip { // a later refusal would arrive as a timeout
-		left = min(left, c.responseLimit)
+	if limit := c.responseLimit(k); limit > a.wait+a.roundTrip {
+		left = min(left, limit) // a later refusal would arrive as a timeout
 	}
 	timeout := nodeTimeout(left - a.wait - a.roundTrip)
 	set("Drystone-Timeout", strconv.FormatInt(timeout.Milliseconds(), 10)+"ms")

@@ -138,21 +138,23 @@ func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Loc
 	return l, err
 }
 
-// withdraw frees a lock that no caller gets. It first fences the put with the request ID
-// unresolved, unless that is empty, because the put could arrive after the release. If the cluster
-// does not answer, the key expires.
+// withdraw frees a lock that no caller gets. It fences the put with the request ID unresolved,
+// unless that is empty, because the put could arrive after the release. A first release runs beside
+// the fence, because a slow link leaves no time for one after it. If the cluster does not answer,
+// the key expires.
 func (l *Lock) withdraw(ctx context.Context, unresolved string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	var firstRelease sync.WaitGroup
+	defer firstRelease.Wait()
+	ctx, cancel := context.WithTimeout(withFreeHedge(context.WithoutCancel(ctx)), cleanupTimeout)
 	defer cancel()
 	if unresolved != "" {
-		fencing, cancel := context.WithTimeout(ctx, cleanupTimeout*3/4)
-		defer cancel()
-		fate, err := l.client.Fence(fencing, unresolved)
+		firstRelease.Go(func() { _ = l.release(ctx) })
+		fate, err := l.client.Fence(ctx, unresolved)
 		if err == nil && fate.Outcome == OutcomeFenced {
 			return
 		}
 	}
-	_ = l.release(withFreeHedge(ctx))
+	_ = l.release(ctx)
 }
 
 // ifHeld executes a step if the key still has this holder's value, or returns ErrLockLost.

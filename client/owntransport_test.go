@@ -64,6 +64,12 @@ func TestOwnTransportCannotReadTheBufferAfterTheCall(t *testing.T) {
 		if late, err := io.ReadAll(body); len(late) > 0 || err == nil {
 			t.Errorf("%d bytes were read after the call: %v", len(late), err)
 		}
+		small := keyedWrite(1)
+		c.do(t.Context(), small)
+		small.body[0] = 'x'
+		if late, _ := io.ReadAll(body); string(late) == "x" {
+			t.Error("a small buffer was read after the call")
+		}
 	})
 }
 

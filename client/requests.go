@@ -58,8 +58,8 @@ func (c *Client) Fence(ctx context.Context, id string) (fate Fate, err error) {
 // A finished call may have left an unanswered copy of the write at a node, which the cluster would
 // execute again. Forget first waits until such a copy has timed out, which takes up to that call's
 // wait and timeout, in addition to Options.Timeout. It fails with ErrNotApplied if ctx ends before
-// that, or if the node with the copy hangs. Copies of another process or Client, and those of calls
-// that are still running, are not covered.
+// that, or if the node with the copy hangs. Copies of another process or Client, of calls that are
+// still running, and of calls older than the retention are not covered.
 func (c *Client) Forget(ctx context.Context, id string) error {
 	if err := c.outwaitStrays(ctx, id); err != nil {
 		return err

@@ -129,8 +129,10 @@ func (l *retryLoop) mustConnect(e *endpoint) bool {
 		// If the link is only congested, the earlier probe of the silent node is answered first.
 		return true
 	}
-	// A large request is hedged late while its node answers probes, so its connection must work.
-	return l.call.isLarge() && time.Since(pool.answeredAt(e)) >= time.Second
+	// These requests are hedged late or never while their node answers probes, so their connection
+	// must work.
+	staysAtNode := l.call.isLarge() || !l.canAffordHedge()
+	return staysAtNode && time.Since(pool.answeredAt(e)) >= time.Second
 }
 
 // endRound backs off after all endpoints were tried. wait is as rotation.next returns it.

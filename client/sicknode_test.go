@@ -202,3 +202,15 @@ func TestForgetOutwaitsACopyAtAFrozenNode(t *testing.T) {
 		forget("k", time.Second, nil)
 	})
 }
+
+func TestHedgingChargesNoCancelledCall(t *testing.T) {
+	w := &world{rate: 1e9, behaviors: make([]behavior, 3), delay: 7 * time.Second}
+	inWorld(t, w, func(t *testing.T, c *Client) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(4*time.Second, cancel)
+		c.do(ctx, keyedWrite(0))
+		if spent := c.hedges.spent.Load(); spent != 0 {
+			t.Errorf("the call has cost %d tokens", spent)
+		}
+	})
+}

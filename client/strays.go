@@ -15,6 +15,8 @@ type stray struct {
 	endpoint  *endpoint
 	lifetime  time.Duration // from its arrival at the node
 	sentAt    time.Time
+	addedAt   time.Time
+	wasAsked  bool // Forget has asked its node before
 	mayBeHeld bool // its node has failed to answer Forget, and so may not have read it yet
 }
 
@@ -46,8 +48,9 @@ func (s *strays) add(a *attempt) {
 	}
 	lifetime := a.wait + nodeTimeout(a.timeout) + strayMargin
 	added := &stray{key: key, endpoint: a.endpoint, lifetime: lifetime, sentAt: a.began}
+	added.addedAt = time.Now()
 	if a.call.isLarge() { // its upload may have lasted until now
-		added.sentAt = time.Now()
+		added.sentAt = added.addedAt
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,12 +75,14 @@ func (s *strays) find(key string) (found []*stray, evictedUntil time.Time) {
 
 // expiry returns the time after which the cluster refuses a stray, whose node was just asked. A
 // node that was frozen reads its requests only afterwards, and their timeouts count from then.
+// Once it has answered, a slow answer means only that it is far away.
 func (s *strays) expiry(x *stray, took time.Duration, isSilent bool) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if x.mayBeHeld || took >= longSilence {
+	if x.mayBeHeld || !x.wasAsked && took >= longSilence {
 		x.sentAt = time.Now()
 	}
+	x.wasAsked = true
 	x.mayBeHeld = isSilent
 	return x.sentAt.Add(x.lifetime)
 }
@@ -92,7 +97,11 @@ func (s *strays) remove(expired []*stray) {
 func (c *Client) outwaitStrays(ctx context.Context, id string) *Error {
 	key, _ := ParseKey(id)
 	found, until := c.strays.find(key)
+	retention := c.Retention()
 	for _, x := range found {
+		if retention > 0 && time.Since(x.addedAt) > x.lifetime+retention {
+			continue // its reply has expired anyway, and its node may never return
+		}
 		askedAt := time.Now()
 		_, err := c.identify(ctx, x.endpoint, c.timeout)
 		took := time.Since(askedAt)

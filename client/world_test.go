@@ -35,6 +35,9 @@ type world struct {
 	byName    bool          // one name has the addresses of all nodes
 	ownPool   bool          // the client uses its own transport, and not that of net/http
 
+	retention     time.Duration // that the nodes report
+	headerTimeout time.Duration // of the client's transport
+
 	network pipes
 	nodes   []string // their ports
 
@@ -44,6 +47,7 @@ type world struct {
 	generation int       // connections of earlier generations are dead
 	copies     []*receivedCopy
 	executions int
+	txns       int // renewals and releases of locks, which do not count as executions
 	keys       map[string]bool
 }
 
@@ -71,6 +75,7 @@ func (w *world) start(t *testing.T, timeout time.Duration) *Client {
 		endpoints = []string{"all:1"}
 	}
 	base := &http.Transport{DialContext: w.dial, MaxIdleConnsPerHost: maxIdleConns}
+	base.ResponseHeaderTimeout = w.headerTimeout
 	c, err := New(Options{
 		Endpoints: endpoints, Fixed: true, Timeout: timeout, KeepReplies: true,
 		HTTP: &http.Client{Transport: base},
@@ -154,7 +159,8 @@ func (w *world) serve(node int, out http.ResponseWriter, r *http.Request) {
 	w.mu.Unlock()
 	if r.URL.Path == "/v1/status" && behavior != freezes {
 		sleep(r.Context(), w.latency)
-		says(200, fmt.Sprintf(`{"cluster_id":"c","node_id":%d,"health":"ok"}`, node+1))(out, r)
+		says(200, fmt.Sprintf(`{"cluster_id":"c","node_id":%d,"health":"ok",`+
+			`"settings":{"request_retention_ms":%d}}`, node+1, w.retention.Milliseconds()))(out, r)
 		return
 	}
 	if r.Method == http.MethodGet && r.URL.Path != "/v1/call" && r.URL.Path != "/v1/status" {
@@ -163,7 +169,9 @@ func (w *world) serve(node int, out http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if id, ok := strings.CutPrefix(r.URL.Path, "/v1/requests/"); ok {
-		w.resolve(id, behavior)(out, r)
+		answer := w.resolve(id, behavior)
+		sleep(r.Context(), w.latency)
+		answer(out, r)
 		return
 	}
 	timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
@@ -203,13 +211,13 @@ func (w *world) execute(r *http.Request, behavior behavior, deadline time.Time) 
 		return fails(504, codeOutcomeUnknown, OutcomeUnknown)
 	case appliesLate:
 		if r.Method != http.MethodGet {
-			time.AfterFunc(time.Until(deadline), func() { w.apply(key) })
+			time.AfterFunc(time.Until(deadline), func() { w.apply(r.URL.Path, key) })
 		}
 		return hangs
 	}
 	timesOut := time.Until(deadline) < w.delay
 	if behavior != refuses && r.Method != http.MethodGet {
-		w.apply(key)
+		w.apply(r.URL.Path, key)
 	}
 	sleep(r.Context(), min(w.delay, time.Until(deadline)))
 	switch {
@@ -255,10 +263,12 @@ func (w *world) resolve(id string, behavior behavior) step {
 	return says(200, fmt.Sprintf(`{"outcome":%q}`, outcome))
 }
 
-func (w *world) apply(key string) {
+func (w *world) apply(path, key string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if key == "" || !w.keys[key] {
+	if path == "/v1/txn" {
+		w.txns++
+	} else if key == "" || !w.keys[key] {
 		w.executions++
 	}
 	w.keys[key] = true

@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// A transport has sent a long poll twice, and only its second copy was answered.
+func TestForgetOutwaitsAResentLongPoll(t *testing.T) {
+	resends := withoutHooks(func(r *http.Request) (*http.Response, error) {
+		if r.Method == http.MethodPost {
+			second, _ := r.GetBody()
+			io.ReadAll(io.MultiReader(r.Body, second))
+		}
+		return told(200, `{}`), nil
+	})
+	for _, laterStrays := range []int{0, maxStrays} {
+		withHTTP(t, &http.Client{Transport: resends}, func(t *testing.T, c *Client) {
+			began := time.Now()
+			body := func(time.Duration) []byte { return []byte("{}") }
+			c.do(t.Context(), keyedWrite(0).waiting(time.Minute, body))
+			other := keyedWrite(1)
+			other.key = "other"
+			for range laterStrays {
+				c.do(t.Context(), other)
+			}
+			if err := c.Forget(t.Context(), "k"); err != nil || time.Since(began) < time.Minute {
+				t.Errorf("%d later strays: got %v after %v", laterStrays, err, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestLockThatFailsReleasesAPutThatBeatsItsFence(t *testing.T) {
+	var isHeld atomic.Bool
+	node := withoutHooks(func(r *http.Request) (*http.Response, error) {
+		switch {
+		case strings.HasSuffix(r.URL.Path, fenceAction):
+			time.Sleep(100 * time.Millisecond)
+			isHeld.Store(true)
+			return told(200, `{"outcome":"applied"}`), nil
+		case r.URL.Path == "/v1/txn":
+			isHeld.Store(false)
+			return told(200, `{}`), nil
+		}
+		io.ReadAll(r.Body)
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	})
+	withHTTP(t, &http.Client{Transport: node}, func(t *testing.T, c *Client) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		if _, err := c.Lock(ctx, "migrate", LockOptions{}); err == nil || isHeld.Load() {
+			t.Errorf("got %v, and the lock is held: %t", err, isHeld.Load())
+		}
+	})
+}
