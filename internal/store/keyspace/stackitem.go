@@ -44,8 +44,7 @@ func (e *Editor) Take(l *List, end End) (item Item) {
 	position := l.outermost(end)
 	item.since = l.sinceAt(end)
 	if row, found := l.jobAt(position); found {
-		e.stacks.save(l)
-		l.countJob(position, row, -1)
+		e.stacks.countJob(l, position, row, -1)
 		item.history, item.details, item.hasDetails = row.history, row.details, true
 	} else if item.history, found = e.historyAt(l, end); found {
 		e.removeReturned(numbered(l.name, position))
@@ -101,9 +100,9 @@ func (e *Editor) put(l *List, end End, item Item) {
 		if item.deliveries == 0 {
 			item.history = history{} // it is never read
 		}
-		e.stacks.save(l)
+		e.stacks.recordPushes(l, end, 1)
 		l.add(item.Value, end)
-		l.countJob(l.outermost(end), jobRow{item.history, item.details}, 1)
+		e.stacks.countJob(l, l.outermost(end), jobRow{item.history, item.details}, 1)
 	}
 	e.stacks.edited(l)
 }

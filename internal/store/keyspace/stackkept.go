@@ -80,24 +80,32 @@ func (n *keptNames) get(name string) (KeptName, bool) {
 	return KeptName{}, false
 }
 
-// count adds a name that is missing, or with -1 removes one.
-func (n *keptNames) count(name string, k KeptName, times int) {
+// countKept adds a name that is missing, or with -1 removes one.
+func (l *List) countKept(name string, k KeptName, times int) {
+	if l.kept == nil {
+		l.expand()
+		l.kept = &keptNames{}
+	}
+	n := l.kept
 	row := codec.Encode(make([]byte, 0, 16), &k)
 	setOrDelete(&n.byName, name, row, times)
 	setOrDelete(&n.byTime, idKey(k.Until)+name, nil, times)
 	n.payload += uint64(times * (2*len(name) + keptNameBytes))
 	n.sum += uint64(times) * statemachine.HashBytes(statemachine.HashString(keptSeed, name), row)
-}
-
-func (n *keptNames) remove(name string) {
-	if old, found := n.get(name); found {
-		n.count(name, old, -1)
+	if n.byName.Len() == 0 {
+		l.kept = nil
 	}
 }
 
-func (n *keptNames) set(name string, k KeptName) {
-	n.remove(name)
-	n.count(name, k, 1)
+func (c *stacks) removeKept(l *List, name string) {
+	if old, found := l.kept.get(name); found {
+		c.countKept(l, name, old, -1)
+	}
+}
+
+func (c *stacks) setKept(l *List, name string, k KeptName) {
+	c.removeKept(l, name)
+	c.countKept(l, name, k, 1)
 }
 
 // timer returns the log time at which the first name expires, or 0.
@@ -120,15 +128,8 @@ func firstTime(m *persistent.Packed) uint64 {
 // updates the sums and the timer.
 func (c *stacks) editKept(l *List, edit func()) {
 	before := l.kept.timer()
-	c.edit(l)
-	if l.kept == nil {
-		l.expand()
-		l.kept = &keptNames{}
-	}
+	c.editRecorded(l)
 	edit()
-	if l.kept.byName.Len() == 0 {
-		l.kept = nil
-	}
 	c.edited(l)
 	moveTimer(&c.keptTimers, l.name, before, l.kept.timer())
 }
@@ -157,10 +158,12 @@ func (e *Editor) KeptNames(l *List) iter.Seq2[string, KeptName] {
 // expired name, so that clients cannot add names faster than they are removed.
 func (e *Editor) keep(l *List, name string, kept KeptName) {
 	e.Cost += len(name) + nameCost
+	if l.Transient() {
+		e.setMarks(l, l.marks&pausedMark)
+	}
 	e.stacks.editKept(l, func() {
-		l.marks &= pausedMark
-		l.kept.set(name, kept)
-		e.removeExpiredNames(l.kept, 1)
+		e.stacks.setKept(l, name, kept)
+		e.removeExpiredNames(l, 1)
 	})
 }
 
@@ -170,7 +173,7 @@ func (e *Editor) markDone(stack string, job Job, deliveries uint64) {
 	if kept, found := e.keptName(l, job.Unique); found && kept.belongsTo(job) {
 		done := KeptName{Until: kept.Until, Done: true, Deliveries: deliveries, job: job.ID}
 		l = e.own(l)
-		e.stacks.editKept(l, func() { l.kept.set(job.Unique, done) })
+		e.stacks.editKept(l, func() { e.stacks.setKept(l, job.Unique, done) })
 	}
 }
 
@@ -181,13 +184,13 @@ func (e *Editor) expireKeptNames() {
 	for left := MaxExpired; left > 0 && e.Expired(firstTime(timers)); {
 		l, _ := e.stacks.byName.Get(string(timers.First()[8:]))
 		l = e.own(l)
-		e.stacks.editKept(l, func() { left -= e.removeExpiredNames(l.kept, left) })
+		e.stacks.editKept(l, func() { left -= e.removeExpiredNames(l, left) })
 	}
 }
 
-func (e *Editor) removeExpiredNames(n *keptNames, limit int) (removed int) {
-	for ; removed < limit && e.Expired(n.timer()); removed++ {
-		n.remove(string(n.byTime.First()[8:]))
+func (e *Editor) removeExpiredNames(l *List, limit int) (removed int) {
+	for ; removed < limit && e.Expired(l.kept.timer()); removed++ {
+		e.stacks.removeKept(l, string(l.kept.byTime.First()[8:]))
 	}
 	return removed
 }
@@ -224,7 +227,7 @@ func readKept(e *Editor, r *codec.Reader, stack string, _ byte) {
 				r.Fail(errContradiction)
 				return
 			}
-			l.kept.count(name, kept, 1)
+			l.countKept(name, kept, 1)
 			last = name
 		}
 	})

@@ -1,8 +1,10 @@
 package keyspace
 
-// A rollback reverts pushes, pops and changes of traits one by one. Before any other change, the
-// list is forked. If a list's epoch is not before the checkpoint, there is a record that restores
-// whatever its name stood for.
+import "slices"
+
+// A rollback reverts pushes, pops, and changes of traits, job rows and kept names one by one.
+// Before any other change, the list is forked. If a list's epoch is not before the checkpoint,
+// there is a record that restores whatever its name stood for.
 
 // save makes a rollback restore a whole list. The list keeps its address, which callers hold.
 func (c *stacks) save(l *List) {
@@ -56,6 +58,33 @@ func (c *stacks) pop(l *List, end End) string {
 	}
 	c.endRun(l)
 	return item
+}
+
+// countJob is List.countJob with a record. That has a copy of jobs.rowsByRun, because a rollback
+// may split runs whose buckets have been merged.
+func (c *stacks) countJob(l *List, position uint64, row jobRow, times int) {
+	if r := c.record(l, slotDetailsBytes+len(row.Error)+len(row.Unique), nil); r != nil {
+		var rowsByRun histogram
+		if l.jobs != nil {
+			rowsByRun = slices.Clone(l.jobs.rowsByRun)
+			c.undo.bytes += runBytes * len(rowsByRun)
+		}
+		r.revert = func(*undoRecord) {
+			l.countJob(position, row, -times)
+			if l.jobs != nil {
+				l.jobs.rowsByRun = rowsByRun
+			}
+		}
+	}
+	l.countJob(position, row, times)
+}
+
+// countKept is List.countKept with a record.
+func (c *stacks) countKept(l *List, name string, kept KeptName, times int) {
+	if r := c.record(l, keptNameBytes+len(name), nil); r != nil {
+		r.revert = func(*undoRecord) { l.countKept(name, kept, -times) }
+	}
+	l.countKept(name, kept, times)
 }
 
 // recordTraits precedes a change of List.changedAt or List.flags.

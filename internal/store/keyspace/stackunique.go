@@ -120,7 +120,7 @@ func (e *Editor) PushUnique(ctx *statemachine.Context, l *List, p UniquePush) (i
 		if p.Clock == WallClock {
 			due = e.Now + excess(p.At, e.unixMs)
 		}
-		e.keep(l, p.Name, KeptName{Until: due + p.KeepMs, job: id})
+		e.keep(l, job.Unique, KeptName{Until: due + p.KeepMs, job: id})
 	}
 	return id
 }
@@ -135,7 +135,7 @@ func (e *Editor) CancelUnique(l *List, name string) bool {
 	l = e.own(l)
 	e.Cancel(l, d.ID)
 	if kept, found := e.keptName(l, name); found && kept.belongsTo(d.Job) {
-		e.stacks.editKept(l, func() { l.kept.count(name, kept, -1) })
+		e.stacks.editKept(l, func() { e.stacks.removeKept(l, name) })
 	}
 	return true
 }
