@@ -25,6 +25,7 @@ type call struct {
 	blocks      bool              // of a Caller: the operation is known to wait
 	makesRoom   bool              // it may be what ends table_full, so it does not wait for that
 	streams     bool              // the caller reads the response from reply.stream, after the call
+	usesUnique  bool              // it needs cluster version uniqueSince
 	longPoll    longPoll
 	readOptions ReadOptions // also in query
 
@@ -203,6 +204,7 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 		k.slot.stored(c, len(r.body))
 	}
 	if err != nil {
+		explainOlderRelease(&k, err)
 		return Meta{}, err
 	}
 	if k.key != "" && r.RequestID == k.key {

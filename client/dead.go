@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 )
 
@@ -16,20 +17,21 @@ type DeadItem struct {
 	Deliveries uint64
 	Error      string // why the last delivery failed
 	FailedAt   time.Time
+	Unique     string // see Reserved.Unique
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (d *DeadItem) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Job, Deliveries        uint64
-		Value, Encoding, Error string
-		FailedAt               time.Time `json:"failed_at"`
+		Job, Deliveries                uint64
+		Value, Encoding, Error, Unique string
+		FailedAt                       time.Time `json:"failed_at"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	value, err := decoded(in.Value, in.Encoding)
-	*d = DeadItem{in.Job, value, in.Deliveries, in.Error, in.FailedAt}
+	*d = DeadItem{in.Job, value, in.Deliveries, in.Error, in.FailedAt, in.Unique}
 	return err
 }
 
@@ -38,9 +40,11 @@ type ListDeadOptions struct {
 	ReadOptions
 	After string // the previous page's Next
 	Limit uint64 // the maximum number of items, up to 1000; 0 selects the node's default
+	// Newest lists the newest dead letters first. It needs cluster version 10.
+	Newest bool
 }
 
-// DeadList is one page of dead letters, the oldest first.
+// DeadList is one page of dead letters, by default the oldest first.
 type DeadList struct {
 	Meta
 	Items []DeadItem `json:"dead"`
@@ -51,7 +55,12 @@ type DeadList struct {
 func (c *Client) ListDead(ctx context.Context, stack string, o ListDeadOptions) (DeadList, error) {
 	var out DeadList
 	query := (&ListOptions{After: o.After, Limit: o.Limit}).query()
-	meta, err := c.read(ctx, stackPath(stack)+"/dead", query, o.ReadOptions, &out)
+	k := call{method: http.MethodGet, path: stackPath(stack) + "/dead", query: query}
+	if o.Newest {
+		k.query.Set("order", "newest")
+		k.usesUnique = true
+	}
+	meta, err := c.send(ctx, o.read(k), &out)
 	out.Meta = meta
 	return out, err
 }

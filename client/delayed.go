@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"net/http"
-	"net/url"
 	"time"
 )
 
@@ -18,10 +16,20 @@ type DelayOptions struct {
 	At time.Time
 }
 
-// dueTime is the part of a push request that delays it.
-type dueTime struct {
+// jobFields is the part of a push request that delays or names its values.
+type jobFields struct {
 	DelayMs int64  `json:"delay_ms,omitempty"`
 	At      string `json:"at,omitempty"`
+	Unique  string `json:"unique,omitempty"`
+	KeepMs  int64  `json:"keep_ms,omitempty"`
+}
+
+func delayFields(delay time.Duration, at time.Time) jobFields {
+	f := jobFields{DelayMs: milliseconds(delay)}
+	if !at.IsZero() {
+		f.At = at.UTC().Format(time.RFC3339Nano)
+	}
+	return f
 }
 
 // Scheduled is the result of PushDelayed.
@@ -36,21 +44,12 @@ type Scheduled struct {
 func (c *Client) PushDelayed(ctx context.Context, stack string, values [][]byte, o DelayOptions) (
 	Scheduled, error,
 ) {
-	due := dueTime{DelayMs: milliseconds(o.Delay)}
-	if !o.At.IsZero() {
-		due.At = o.At.UTC().Format(time.RFC3339Nano)
-	}
-	if due == (dueTime{}) {
+	due := delayFields(o.Delay, o.At)
+	if due == (jobFields{}) {
 		r, err := c.Push(ctx, stack, values, o.PushOptions)
 		return Scheduled{Meta: r.Meta, Size: r.Size}, err
 	}
-	k := call{
-		method: http.MethodPost, path: stackPath(stack) + "/push", contentType: "application/json",
-		body: pushBody(values, o.End, due),
-	}
-	if o.MustExist {
-		k.query = url.Values{"create": {"false"}}
-	}
+	k := jsonPush(stack, values, o.PushOptions, due)
 	var out Scheduled
 	meta, err := c.write(ctx, k, o.WriteOptions, &out)
 	out.Meta = meta
@@ -65,21 +64,22 @@ type DelayedItem struct {
 	Deliveries uint64        // how many times the item was delivered so far
 	Job        uint64        // see Reserved.Job
 	Error      string        // why its last delivery failed
+	Unique     string        // see Reserved.Unique
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (d *DelayedItem) UnmarshalJSON(data []byte) error {
 	var in struct {
-		ID, Deliveries, Job    uint64
-		Value, Encoding, Error string
-		DueInMs                int64 `json:"due_in_ms"`
+		ID, Deliveries, Job            uint64
+		Value, Encoding, Error, Unique string
+		DueInMs                        int64 `json:"due_in_ms"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	value, err := decoded(in.Value, in.Encoding)
 	dueIn := time.Duration(in.DueInMs) * time.Millisecond
-	*d = DelayedItem{in.ID, value, dueIn, in.Deliveries, in.Job, in.Error}
+	*d = DelayedItem{in.ID, value, dueIn, in.Deliveries, in.Job, in.Error, in.Unique}
 	return err
 }
 
@@ -108,13 +108,16 @@ func (c *Client) ListDelayed(ctx context.Context, stack string, o ListDelayedOpt
 	return out, err
 }
 
-// Cancelled is the result of Cancel and CancelJob.
+// Cancelled is the result of Cancel, CancelJob and CancelUnique.
 type Cancelled struct {
 	Meta
 	Cancelled bool // false: the item is no longer delayed, and nothing was changed
 }
 
 // Cancel deletes a delayed item. An item that is no longer delayed is not an error.
+//
+// From cluster version 10 on, the ID from the push also finds the job while it is delayed for a
+// retry. So Cancelled does not prove that the job never ran.
 func (c *Client) Cancel(ctx context.Context, stack string, id uint64, o WriteOptions) (
 	Cancelled, error,
 ) {

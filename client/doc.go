@@ -23,6 +23,8 @@
 // Return [GiveUp] if a retry cannot help. The job then becomes a dead letter, which
 // [Client.ListDead] shows and [Client.RequeueJob] enqueues again.
 //
+// [Client.PushUnique] enqueues a job once under a name, and [Client.GetJob] returns its state.
+//
 // To write your own worker, lease an item with [Client.Reserve], and delete it with [Client.Ack]
 // when the work is done. [Client.Pop] takes an item without a lease, so that item is lost if the
 // program crashes before it has processed it.

@@ -20,6 +20,8 @@ var (
 	ErrNoSuchStack = errors.New("no such stack")
 	// ErrNoSuchKey means that the key does not exist, or has expired.
 	ErrNoSuchKey = errors.New("no such key")
+	// ErrNoSuchJob means that the stack has no job with the unique name, and does not keep the name.
+	ErrNoSuchJob = errors.New("no such job")
 	// ErrUndecided means that no value was proposed for the decision yet.
 	ErrUndecided = errors.New("not decided yet")
 	// ErrRevisionMismatch means that the key does not meet the Condition of a Put or Delete. Nothing
@@ -212,6 +214,8 @@ func (e *Error) Is(target error) bool {
 		return e.Code == codeNoSuchStack
 	case ErrNoSuchKey:
 		return e.Code == "no_such_key"
+	case ErrNoSuchJob:
+		return e.Code == "no_such_job"
 	case ErrUndecided:
 		return e.Code == "undecided"
 	case ErrRevisionMismatch:

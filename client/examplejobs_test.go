@@ -38,6 +38,26 @@ func ExampleClient_Work() {
 	// sending to ben
 }
 
+func ExampleClient_PushUnique() {
+	c, stop := withMails()
+	defer stop()
+	ctx := context.Background()
+
+	o := client.UniqueOptions{Keep: 24 * time.Hour} // the name stays taken after the job is done
+	for range 2 {
+		r, err := c.PushUnique(ctx, "mails", "receipt-17", []byte("order 17"), o)
+		must(err)
+		fmt.Println("duplicate:", r.Duplicate)
+	}
+	job, err := c.GetJob(ctx, "mails", "receipt-17", client.ReadOptions{})
+	must(err)
+	fmt.Println(job.State)
+	// Output:
+	// duplicate: false
+	// duplicate: true
+	// waiting
+}
+
 func ExampleGiveUp() {
 	c, stop := withMails("to nobody")
 	defer stop()

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"math"
 	"net/http"
+	"strings"
 	"time"
+	"unicode"
 )
 
 // ReserveOptions are the options of Reserve.
@@ -24,6 +26,27 @@ type ReserveOptions struct {
 	// for between half of and the whole of min(Backoff × 2^(n−1), MaxBackoff). Zero means no delay.
 	Backoff    time.Duration
 	MaxBackoff time.Duration // zero means an hour
+	// Worker labels the lease for operators: see Lease.Worker. It is cut to 128 bytes. The cluster
+	// drops it at the quota, and before version 10.
+	Worker string
+}
+
+const maxWorkerBytes = 128
+
+// headers returns the header with the worker's label. A header cannot have control characters, and
+// a label must never fail a reserve, so they are replaced.
+func (o *ReserveOptions) headers() map[string]string {
+	if o.Worker == "" {
+		return nil
+	}
+	label := strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, o.Worker)
+	label = strings.ToValidUTF8(label[:min(len(label), maxWorkerBytes)], "")
+	return map[string]string{"Drystone-Worker": strings.TrimSpace(label)}
 }
 
 // reserveBody is the request of Reserve and ReserveMany.
@@ -59,6 +82,8 @@ type Reserved struct {
 	// Job is the ID that an item gets when it is first delayed or reserved, and keeps through retries,
 	// dead letters and Requeue. It is 0 before cluster version 6.
 	Job uint64
+	// Unique is the name from PushUnique, or "". The job keeps it like its ID.
+	Unique string
 }
 
 // Reserve leases an item from a stack. Call Ack when the item is processed. If the lease expires
@@ -68,7 +93,7 @@ type Reserved struct {
 func (c *Client) Reserve(ctx context.Context, stack string, o ReserveOptions) (
 	r Reserved, err error,
 ) {
-	k := call{method: http.MethodPost, path: stackPath(stack) + "/reserve"}
+	k := call{method: http.MethodPost, path: stackPath(stack) + "/reserve", headers: o.headers()}
 	ask := func(wait time.Duration) []byte { return marshal(o.body(wait)) }
 	err = c.inParts(ctx, o.WriteOptions, o.Wait, func(part time.Duration) (bool, error) {
 		r = Reserved{}
@@ -82,15 +107,16 @@ func (c *Client) Reserve(ctx context.Context, stack string, o ReserveOptions) (
 // UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (r *Reserved) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Lease, Deliveries, Job uint64
-		Value, Encoding        string
-		Empty                  bool
+		Lease, Deliveries, Job  uint64
+		Value, Encoding, Unique string
+		Empty                   bool
 	}
 	err := json.Unmarshal(data, &in)
 	if err == nil && !in.Empty {
 		r.Value, err = decoded(in.Value, in.Encoding)
 	}
 	r.Lease, r.Deliveries, r.Empty, r.Job = in.Lease, in.Deliveries, in.Empty, in.Job
+	r.Unique = in.Unique
 	return err
 }
 
@@ -170,6 +196,11 @@ type Lease struct {
 	Deliveries uint64        // how many times the item was delivered, including this time
 	ExpiresIn  time.Duration // at the time of the read
 	Job        uint64        // see Reserved.Job
+	Unique     string        // see Reserved.Unique
+	Worker     string        // see ReserveOptions.Worker
+	// Running is the time since the reserve, which Extend does not reset. It is 0 for a lease from
+	// before cluster version 10.
+	Running time.Duration
 }
 
 // LeasesOptions are the options of Leases.
@@ -202,7 +233,10 @@ func (l *listReply) leases() (all []Lease) {
 		}
 		const maxMs = math.MaxInt64 / uint64(time.Millisecond)
 		expiresIn := time.Duration(min(r.ExpiresInMs, maxMs)) * time.Millisecond
-		all = append(all, Lease{r.Lease, []byte(r.Value), r.Deliveries, expiresIn, r.Job})
+		all = append(all, Lease{
+			ID: r.Lease, Value: []byte(r.Value), Deliveries: r.Deliveries, ExpiresIn: expiresIn, Job: r.Job,
+			Unique: r.Unique, Worker: r.Worker, Running: time.Duration(r.RunningMs) * time.Millisecond,
+		})
 	}
 	return all
 }

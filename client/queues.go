@@ -21,17 +21,21 @@ type Queue struct {
 	// its lag, Reserved its pending entries, and Oldest the age of the next entry's ID.
 	IsGroup bool
 	Group   string
+	// Done counts the acknowledged jobs of a stack, and Failed its counted failures, including expired
+	// leases. HasCounts reports whether the node has sent them.
+	Done, Failed uint64
+	HasCounts    bool
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded name.
 func (q *Queue) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Name, Encoding             string
-		DB, Waiting, Delayed, Dead uint64
-		Group                      *string
-		Reserved                   *uint64
-		OldestMs                   int64 `json:"oldest_ms"`
-		Paused                     bool
+		Name, Encoding                     string
+		DB, Waiting, Delayed, Dead, Failed uint64
+		Group                              *string
+		Reserved, Done                     *uint64
+		OldestMs                           int64 `json:"oldest_ms"`
+		Paused                             bool
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
@@ -40,6 +44,11 @@ func (q *Queue) UnmarshalJSON(data []byte) error {
 	*q = Queue{
 		Name: string(name), DB: in.DB, Waiting: in.Waiting, Delayed: in.Delayed, Dead: in.Dead,
 		Oldest: time.Duration(in.OldestMs) * time.Millisecond, Paused: in.Paused,
+	}
+	if in.Done != nil {
+		q.HasCounts = true
+		q.Done = *in.Done
+		q.Failed = in.Failed
 	}
 	if q.RedisOnly = in.Reserved == nil; !q.RedisOnly {
 		q.Reserved = *in.Reserved

@@ -144,6 +144,8 @@ type listedRow struct {
 	Name, Value, Encoding         string
 	Lease, Deliveries, Index, Job uint64
 	ExpiresInMs                   uint64 `json:"expires_in_ms"`
+	RunningMs                     uint64 `json:"running_ms"`
+	Unique, Worker                string
 }
 
 // UnmarshalJSON takes the last name as text, or in base64 when the object says so.

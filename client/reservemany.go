@@ -22,6 +22,7 @@ type ReservedItem struct {
 	Value      []byte
 	Deliveries uint64 // how many times the item was delivered, including this time
 	Job        uint64 // see Reserved.Job
+	Unique     string // see Reserved.Unique
 }
 
 // ReservedBatch is the result of ReserveMany.
@@ -43,7 +44,7 @@ func (c *Client) ReserveMany(ctx context.Context, stacks []string, count uint64,
 func (c *Client) reserveMany(
 	ctx context.Context, stacks []string, count uint64, o ReserveOptions, transfer *time.Duration,
 ) (r ReservedBatch, err error) {
-	k := call{method: http.MethodPost, path: "/v1/reserve", transfer: transfer}
+	k := call{method: http.MethodPost, path: "/v1/reserve", transfer: transfer, headers: o.headers()}
 	ask := func(wait time.Duration) []byte {
 		body := o.body(wait)
 		body.Count = max(1, count)
@@ -78,6 +79,7 @@ type reservedReply struct {
 		Value        string `json:"value"`
 		Deliveries   uint64 `json:"deliveries"`
 		Job          uint64 `json:"job"`
+		Unique       string `json:"unique"`
 		Encoding     string `json:"encoding"`
 		NameEncoding string `json:"name_encoding"`
 	} `json:"items"`
@@ -97,7 +99,7 @@ func (r *reservedReply) convert() error {
 		if err = cmp.Or(nameErr, err); err != nil {
 			return err
 		}
-		items[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries, in.Job}
+		items[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries, in.Job, in.Unique}
 	}
 	r.items = items
 	return nil

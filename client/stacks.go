@@ -44,7 +44,7 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 	if len(values) == 1 && (o.End == "" || o.End == Top) {
 		k.body, k.contentType = values[0], bytesType
 	} else {
-		k.body, k.contentType = pushBody(values, o.End, dueTime{}), "application/json"
+		k.body, k.contentType = pushBody(values, o.End, jobFields{}), "application/json"
 	}
 	var out Pushed
 	meta, err := c.write(ctx, k, o.WriteOptions, &out)
@@ -52,13 +52,25 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 	return out, err
 }
 
-func pushBody(values [][]byte, end End, due dueTime) []byte {
+// jsonPush returns the call of a push with a JSON body.
+func jsonPush(stack string, values [][]byte, o PushOptions, job jobFields) call {
+	k := call{
+		method: http.MethodPost, path: stackPath(stack) + "/push", contentType: "application/json",
+		body: pushBody(values, o.End, job),
+	}
+	if o.MustExist {
+		k.query = url.Values{"create": {"false"}}
+	}
+	return k
+}
+
+func pushBody(values [][]byte, end End, job jobFields) []byte {
 	body := struct {
 		Values   []string `json:"values"`
 		End      End      `json:"end,omitempty"`
 		Encoding string   `json:"encoding,omitempty"`
-		dueTime
-	}{Values: make([]string, len(values)), End: end, dueTime: due}
+		jobFields
+	}{Values: make([]string, len(values)), End: end, jobFields: job}
 	size, valid := 0, true
 	for i, v := range values {
 		body.Values[i] = string(v)

@@ -150,7 +150,12 @@ type Result struct {
 	Revision string
 	Won      bool
 
-	Lease, Deliveries, Job uint64 // of reserve
+	Lease, Deliveries, Job uint64 // of reserve; job and a unique push also have Job
+
+	Unique    string   // of reserve
+	Duplicate bool     // of a unique push
+	State     JobState // of job
+	Error     string   // of job
 
 	Items             []ReservedItem // of a reserve from several stacks
 	IDs               []uint64       // of a delayed push
@@ -184,6 +189,9 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Job, Moved, Left            uint64
 		DeadBlocked                 bool `json:"dead_blocked"`
 		Dead                        []DeadItem
+		Unique, Error               string
+		State                       JobState
+		Duplicate                   bool
 		Cancelled, Paused           bool
 		Delayed                     json.RawMessage
 		reservedReply
@@ -199,6 +207,7 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Items: in.items, Cancelled: in.Cancelled, Reserved: in.Reserved, Job: in.Job, Moved: in.Moved,
 		Paused: in.Paused, DeadItems: in.Dead, Queues: list.Queues, Leases: list.leases(),
 		Left: in.Left, DeadBlocked: in.DeadBlocked,
+		Unique: in.Unique, Duplicate: in.Duplicate, State: in.State, Error: in.Error,
 	}
 	switch { // three operations have a field of this name
 	case len(in.Delayed) == 0:

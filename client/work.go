@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 )
 
@@ -62,6 +63,8 @@ type WorkOptions struct {
 	// OnReady, if not nil, is called once, before the first job, when the cluster has accepted the
 	// worker's first request for jobs. That shows that the endpoints, TLS options and token work.
 	OnReady func()
+	// Worker labels the leases, as in ReserveOptions. The default is HOST:PID.
+	Worker string
 }
 
 // Job is one delivery of an item to a function of Work.
@@ -71,6 +74,7 @@ type Job struct {
 	Value      []byte
 	Lease      uint64 // the lease ID, which is a fencing token: see Reserved.Lease
 	Deliveries uint64 // how many times the job was delivered, including this time
+	Unique     string // see Reserved.Unique
 
 	keeper keeper
 }
@@ -106,6 +110,10 @@ func (c *Client) Work(
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, max(DefaultMaxBackoff, o.Backoff))
 	o.Backoff = min(max(0, cmp.Or(o.Backoff, DefaultBackoff)), o.MaxBackoff)
 	o.MaxDeliveries = max(0, cmp.Or(o.MaxDeliveries, DefaultMaxDeliveries))
+	if o.Worker == "" {
+		host, _ := os.Hostname() // without a host, the PID still helps
+		o.Worker = fmt.Sprintf("%s:%d", host, os.Getpid())
+	}
 	if o.OnError == nil {
 		o.OnError = logError
 	}

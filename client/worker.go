@@ -128,7 +128,7 @@ func (w *worker) takeJobs(ctx context.Context) error {
 	w.fetchLimit = newFetchLimit(w.Lease, w.client.timeout)
 	for !w.stopping() {
 		free := w.Concurrency - int(w.busy.Load())
-		if free == 0 {
+		if free <= 0 {
 			select {
 			case <-w.freed:
 			case <-w.taking.Done():
@@ -166,6 +166,7 @@ func (w *worker) takeJobs(ctx context.Context) error {
 
 func (w *worker) reserve(count uint64, wait time.Duration) ([]ReservedItem, error) {
 	o := ReserveOptions{Lease: w.Lease, MaxDeliveries: uint64(w.MaxDeliveries), Wait: wait}
+	o.Worker = w.Worker
 	if w.Backoff > 0 {
 		o.Backoff, o.MaxBackoff = w.Backoff, w.MaxBackoff
 	}
@@ -242,7 +243,7 @@ var errGoexit = errors.New("the function called runtime.Goexit")
 func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) {
 	j := &Job{
 		ID: item.Job, Stack: item.Stack, Value: item.Value, Lease: item.Lease,
-		Deliveries: item.Deliveries,
+		Deliveries: item.Deliveries, Unique: item.Unique,
 	}
 	if item.Job == 0 { // the function may change its value, and moveToDead needs the original
 		j.Value = bytes.Clone(item.Value)
@@ -263,10 +264,15 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 		},
 	}
 	result := newResult(item, jobReturned)
+	var failure *JobError
 	defer func() {
-		if result.outcome == jobMoved {
+		switch result.outcome {
+		case jobMoved:
+			w.report(failure)
 			w.freeSlots(1)
-		} else {
+		case jobFailed:
+			w.sendFailure(ctx, result, failure)
+		default:
 			w.results <- result
 		}
 	}()
@@ -302,7 +308,8 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 			if err == context.Canceled {
 				err = cmp.Or(context.Cause(held), err)
 			}
-			result = w.fail(ctx, item, j, err)
+			result, failure = w.fail(ctx, item, j, err)
+			failure.LeaseEnded = hasLeaseEnded(context.Cause(held))
 		}
 	}()
 	err = w.do(held, j)

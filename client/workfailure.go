@@ -54,6 +54,9 @@ type JobError struct {
 	Backoff time.Duration
 	// Blocked is why the job is retried although it should be dead, or nil. It wraps ErrDeadBlocked.
 	Blocked error
+	// LeaseEnded reports that the lease had already ended, for example because an operator gave the
+	// job up. That decided what becomes of the job, whatever Dead and Backoff are.
+	LeaseEnded bool
 }
 
 // Error returns the job's ID, stack, lease and delivery, its next attempt, and the cause.
@@ -70,6 +73,9 @@ func (e *JobError) Error() string {
 	if e.Blocked != nil {
 		next += ", because " + e.Blocked.Error()
 	}
+	if e.LeaseEnded {
+		next = "the lease had already ended, so this failure changes nothing"
+	}
 	return fmt.Sprintf("%v failed (lease %d, delivery %d; %s): %v", e.Job, e.Job.Lease,
 		e.Job.Deliveries, next, e.Err)
 }
@@ -85,9 +91,11 @@ func (o *WorkOptions) backoffAfter(deliveries uint64) time.Duration {
 	return o.MaxBackoff
 }
 
-// fail reports a failed delivery, and returns its result. A nack may have an error, or give up,
-// only from cluster version 6 on. An item with a job ID proves that the cluster has that version.
-func (w *worker) fail(ctx context.Context, item ReservedItem, j *Job, cause error) jobResult {
+// fail returns the result and the report of a failed delivery. A nack may have an error, or give
+// up, only from cluster version 6 on. An item with a job ID proves that the cluster has it.
+func (w *worker) fail(ctx context.Context, item ReservedItem, j *Job, cause error) (
+	jobResult, *JobError,
+) {
 	e := &JobError{Job: j, Err: cause, Backoff: w.backoffAfter(item.Deliveries)}
 	result := newResult(item, jobFailed)
 	if item.Job != 0 {
@@ -116,8 +124,36 @@ func (w *worker) fail(ctx context.Context, item ReservedItem, j *Job, cause erro
 			result.outcome, e.Dead, e.Backoff = jobMoved, true, 0
 		}
 	}
-	w.report(e)
-	return result
+	return result, e
+}
+
+// nackReplyTimeout is how long the report of a failure waits for the reply to its nack.
+const nackReplyTimeout = 2 * time.Second
+
+// sendFailure queues the nack of a failed job, and reports the failure after the reply. Only the
+// reply shows whether there is a next attempt: an operator may have given the job up meanwhile.
+func (w *worker) sendFailure(ctx context.Context, r jobResult, failure *JobError) {
+	w.busy.Add(1) // the slot stays in use until OnError has returned
+	defer w.freeSlots(1)
+	waiting, stopWaiting := context.WithTimeout(ctx, nackReplyTimeout)
+	defer stopWaiting()
+	r.reply = make(chan error)
+	r.abandoned = waiting.Done()
+	w.results <- r
+	var err error
+	select {
+	case err = <-r.reply:
+	case <-r.abandoned:
+	}
+	failure.LeaseEnded = failure.LeaseEnded || hasLeaseEnded(err)
+	w.report(failure)
+	w.handleReply(r, err)
+}
+
+// hasLeaseEnded reports whether the cluster has replied that a lease no longer exists.
+func hasLeaseEnded(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && (e.Is(ErrLeaseLost) || e.Is(ErrNoSuchStack))
 }
 
 // checkDead returns why a stack cannot have dead letters, or nil. Without a response it assumes

@@ -38,6 +38,10 @@ type jobResult struct {
 	cause string
 	delay time.Duration // also of jobReturned
 	dead  bool
+
+	// Of jobFailed: sendFailure receives the error of the nack from reply, until abandoned is closed.
+	reply     chan error
+	abandoned <-chan struct{}
 }
 
 func newResult(item ReservedItem, outcome jobOutcome) jobResult {
@@ -98,16 +102,30 @@ func (w *worker) sendBatch(ctx context.Context, batch []jobResult) {
 		_, err := w.client.write(ctx, k, o, nil)
 		return err
 	})
-	switch r := batch[0]; {
+	if err != nil && !isTransient(err) && len(batch) > 1 {
+		w.sendChunks(ctx, batch, (len(batch)+3)/4)
+		return
+	}
+	for _, r := range batch {
+		if r.reply != nil {
+			select {
+			case r.reply <- err:
+				continue
+			case <-r.abandoned:
+			}
+		}
+		w.handleReply(r, err)
+	}
+}
+
+// handleReply reports a result that the cluster has not accepted, or stops the worker.
+func (w *worker) handleReply(r jobResult, err error) {
+	switch {
 	case err == nil:
 	case isTransient(err):
-		for _, r := range batch {
-			w.report(fmt.Errorf("the result of %v is not confirmed, so it may run again: %w", r, err))
-		}
-	case len(batch) > 1:
-		w.sendChunks(ctx, batch, (len(batch)+3)/4)
+		w.report(fmt.Errorf("the result of %v is not confirmed, so it may run again: %w", r, err))
 	case isAcknowledged(err):
-		if r.outcome == jobFailed { // it was reported with a next attempt
+		if r.outcome == jobFailed {
 			w.report(fmt.Errorf("%v: %w", r, errAcked))
 		}
 	case !errors.Is(err, ErrLeaseLost) && !errors.Is(err, ErrNoSuchStack):
@@ -116,8 +134,8 @@ func (w *worker) sendBatch(ctx context.Context, batch []jobResult) {
 		w.report(fmt.Errorf("%v did not move to the dead letters, and may run again: %w", r,
 			ErrLeaseLost))
 	case r.outcome != jobFailed: // which has been reported
-		w.report(fmt.Errorf("%v: %w; the job may run again, unless it has acknowledged itself", r,
-			ErrLeaseLost))
+		w.report(fmt.Errorf("%v: %w; the job may run again, unless it has acknowledged itself "+
+			"or was given up", r, ErrLeaseLost))
 	}
 }
 

@@ -17,7 +17,8 @@ import (
 )
 
 func newDeadCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	var newest bool
+	c := &cobra.Command{
 		Use:   "dead STACK",
 		Short: "List the dead letters of a stack, and why each failed",
 		Long: `List the values of the dead-letter stack STACK.dead, oldest first. Each line has
@@ -30,7 +31,7 @@ An item that was pushed there, or failed before cluster version 6, has the ID 0.
 		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				for o := (client.ListDeadOptions{Limit: itemsPage}); ; {
+				for o := (client.ListDeadOptions{Limit: itemsPage, Newest: newest}); ; {
 					page, err := cl.ListDead(ctx, args[0], o)
 					for i := 0; i < len(page.Items) && err == nil; i++ {
 						err = printDead(c, g.JSON, &page.Items[i])
@@ -42,6 +43,8 @@ An item that was pushed there, or failed before cluster version 6, has the ID 0.
 			})
 		},
 	}
+	c.Flags().BoolVar(&newest, "newest", false, "list the newest dead letters first")
+	return c
 }
 
 func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
@@ -63,7 +66,8 @@ func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
 		Deliveries uint64  `json:"deliveries"`
 		Error      string  `json:"error"`
 		FailedAt   *string `json:"failed_at"`
-	}{d.Job, texts[0], encoding, d.Deliveries, d.Error, exact})
+		Unique     string  `json:"unique,omitempty"`
+	}{d.Job, texts[0], encoding, d.Deliveries, d.Error, exact, d.Unique})
 }
 
 // errorCell formats a job's error as one field of a line, also in a pipe.

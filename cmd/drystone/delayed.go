@@ -70,7 +70,8 @@ func printDelayed(c *cobra.Command, asJSON bool, d *client.DelayedItem) error {
 		Deliveries uint64 `json:"deliveries"`
 		Job        uint64 `json:"job,omitempty"`
 		Error      string `json:"error,omitempty"`
-	}{d.ID, texts[0], encoding, d.DueIn.Milliseconds(), d.Deliveries, d.Job, d.Error})
+		Unique     string `json:"unique,omitempty"`
+	}{d.ID, texts[0], encoding, d.DueIn.Milliseconds(), d.Deliveries, d.Job, d.Error, d.Unique})
 }
 
 func formatIDs(ids []uint64) (lines [][]byte) {
@@ -82,21 +83,33 @@ func formatIDs(ids []uint64) (lines [][]byte) {
 
 func newCancelCommand(g *cli.Globals) *cobra.Command {
 	var job uint64
+	var unique string
 	c := &cobra.Command{
 		Use:   "cancel STACK [ID]",
 		Short: "Delete a delayed job or a dead letter",
 		Long: `Delete a delayed value, by the ID that push or delayed printed. With --job in
-place of that ID, delete a dead or delayed job. The exit status is 4 if there is
-no such job.`,
+place of that ID, delete a dead or delayed job. With --unique, delete the
+delayed job of that name, and free the name. The exit status is 4 if there is no
+such job.
+
+The ID from push also finds a job that is delayed for a retry, so success does
+not prove that the job never ran.`,
 		Example: `  drystone cancel jobs 12
-  drystone cancel jobs --job 7`,
+  drystone cancel jobs --job 7
+  drystone cancel mails --unique reminder-17`,
 		Args: func(c *cobra.Command, args []string) error {
 			if c.Flags().Changed("job") {
 				return cmp.Or(cli.ExactArgs("STACK")(c, args), checkJobFlag(c, job))
 			}
+			if c.Flags().Changed("unique") {
+				return cli.ExactArgs("STACK")(c, args)
+			}
 			return cli.ExactArgs("STACK", "ID")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) (err error) {
+			if c.Flags().Changed("unique") {
+				return cancelUnique(c, g, args[0], unique)
+			}
 			id, noun, cancel, missing := job, "job", (*client.Client).CancelJob, noSuchJob(args[0], job)
 			if job == 0 {
 				if id, err = strconv.ParseUint(args[1], 10, 64); err != nil {
@@ -114,21 +127,46 @@ no such job.`,
 				if err != nil {
 					return err
 				}
-				if w := g.RecordWrite(c, r.Meta); g.JSON {
-					err = cli.PrintJSON(c.OutOrStdout(), struct {
-						Cancelled bool `json:"cancelled"`
-						cli.WriteMeta
-					}{r.Cancelled, w})
-				} else if r.Cancelled {
-					c.PrintErrf("%s %d of stack %q was cancelled\n", noun, id, args[0])
-				}
-				if err == nil && !r.Cancelled {
-					return missing
-				}
-				return err
+				return printCancelled(c, g, r, fmt.Sprintf("%s %d of stack %q", noun, id, args[0]), missing)
 			})
 		},
 	}
 	c.Flags().Uint64Var(&job, "job", 0, "delete the dead or delayed job with this `ID`")
+	c.Flags().StringVar(&unique, "unique", "", "delete the delayed job with this `NAME`, and free the name")
+	c.MarkFlagsMutuallyExclusive("job", "unique")
 	return c
+}
+
+func cancelUnique(c *cobra.Command, g *cli.Globals, stack, name string) error {
+	if err := checkUniqueName("--unique", name); err != nil {
+		return err
+	}
+	return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+		r, err := cl.CancelUnique(ctx, stack, name, g.Write())
+		if err != nil {
+			return err
+		}
+		missing := cli.NotFound(fmt.Sprintf("stack %q has no delayed job %q: it may be waiting, "+
+			"running or finished", stack, name))
+		return printCancelled(c, g, r, fmt.Sprintf("job %q of stack %q", name, stack), missing)
+	})
+}
+
+// printCancelled prints the result of a cancel. It returns missing if nothing was deleted.
+func printCancelled(
+	c *cobra.Command, g *cli.Globals, r client.Cancelled, subject string, missing error,
+) (err error) {
+	w := g.RecordWrite(c, r.Meta)
+	if g.JSON {
+		err = cli.PrintJSON(c.OutOrStdout(), struct {
+			Cancelled bool `json:"cancelled"`
+			cli.WriteMeta
+		}{r.Cancelled, w})
+	} else if r.Cancelled {
+		c.PrintErrln(subject, "was cancelled")
+	}
+	if err == nil && !r.Cancelled {
+		return missing
+	}
+	return err
 }

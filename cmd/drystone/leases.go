@@ -17,7 +17,7 @@ func newLeasesCommand(g *cli.Globals) *cobra.Command {
 		Short: "List the reserved jobs of a stack",
 		Long: `List the reserved jobs of a stack, oldest first. Each line has the lease ID,
 the number of deliveries, the time until the lease expires, and the value,
-separated by tabs.`,
+separated by tabs. --json adds the unique name, the worker and the running time.`,
 		Example: "  drystone leases jobs",
 		Args:    cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -56,7 +56,13 @@ func printListedLease(c *cobra.Command, g *cli.Globals, l *client.Lease) error {
 		Deliveries  uint64 `json:"deliveries"`
 		ExpiresInMs int64  `json:"expires_in_ms"`
 		Job         uint64 `json:"job,omitempty"`
-	}{l.ID, texts[0], encoding, l.Deliveries, l.ExpiresIn.Milliseconds(), l.Job})
+		Unique      string `json:"unique,omitempty"`
+		Worker      string `json:"worker,omitempty"`
+		RunningMs   int64  `json:"running_ms,omitempty"`
+	}{
+		l.ID, texts[0], encoding, l.Deliveries, l.ExpiresIn.Milliseconds(), l.Job, l.Unique, l.Worker,
+		l.Running.Milliseconds(),
+	})
 }
 
 // withDetailsFlag adds --details to a command whose plain output must stay the same for scripts.

@@ -28,7 +28,7 @@ func countNames(c *cobra.Command, args []string) int {
 	switch {
 	case strings.Contains(c.Use, " -- "):
 		return c.ArgsLenAtDash()
-	case strings.HasSuffix(c.Use, "STACK..."):
+	case strings.HasSuffix(c.Use, "STACK..."), c.Name() == "job":
 		return len(args)
 	}
 	return 1
@@ -54,7 +54,7 @@ func addQuotedFlag(c *cobra.Command) {
 		for i := 0; takesName && i < countNames(c, args) && err == nil; i++ {
 			args[i], err = unquoteName(args[i])
 		}
-		for _, flag := range []string{"prefix", "after"} {
+		for _, flag := range []string{"prefix", "after", "unique"} {
 			if f := c.Flags().Lookup(flag); f != nil && f.Changed && err == nil {
 				var name string
 				if name, err = unquoteName(f.Value.String()); err == nil {

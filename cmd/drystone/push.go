@@ -13,8 +13,8 @@ import (
 func newPushCommand(g *cli.Globals) *cobra.Command {
 	var bottom, mustExist, lines bool
 	var end delimiter
-	var o client.DelayOptions
-	var at string
+	var o client.UniqueOptions
+	var at, unique string
 	c := &cobra.Command{
 		Use:   "push STACK VALUE...",
 		Short: "Push items onto a stack",
@@ -29,12 +29,18 @@ separated by NUL bytes and are pushed unchanged.
 
 With --delay or --at, the items are invisible until they are due, and their IDs
 for "drystone cancel" are printed instead of the size. With a delay of 0, or a
-time that has passed, they are pushed at once, and 0 is printed, which is no ID.`,
+time that has passed, they are pushed at once, and 0 is printed, which is no ID.
+
+With --unique, one VALUE is pushed unless a job of that name is waiting or
+delayed. With --keep, the name also stays taken while the job runs, and for the
+delay plus that time from the push. A duplicate is a success, with a note on
+standard error. "drystone job" prints the state of the job.`,
 		Example: `  drystone push jobs one two
   printf 'any bytes' | drystone push jobs -
   ls | drystone push files --lines
   drystone push --key order-17 jobs once
-  drystone push mails "to anna" --delay 10m`,
+  drystone push mails "to anna" --delay 10m
+  drystone push mails "order 17" --unique receipt-17 --keep 24h`,
 		Args: func(c *cobra.Command, args []string) error {
 			if lines || end.null {
 				if len(args) > 1 {
@@ -55,6 +61,9 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 			if err := checkNotNegative(c, "delay"); err != nil {
 				return err
 			}
+			if err := checkUniqueFlags(c, unique, &o); err != nil {
+				return err
+			}
 			if c.Flags().Changed("at") {
 				var err error
 				if o.At, err = cli.ParseTime("at", at, ""); err != nil {
@@ -69,27 +78,36 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 			if err != nil {
 				return err
 			}
+			if unique != "" && len(values) != 1 {
+				return cli.Usagef("--unique names exactly one value, and %d were given: push each "+
+					"with a name of its own", len(values))
+			}
 			o.WriteOptions, o.MustExist = g.Write(), mustExist
 			if bottom {
 				o.End = client.Bottom
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				r, err := cl.PushDelayed(ctx, args[0], values, o)
+				r, err := push(ctx, cl, args[0], unique, values, o)
 				if err != nil {
 					return err
 				}
 				w := g.RecordWrite(c, r.Meta)
+				if r.Duplicate {
+					reportDuplicate(c, args[0], unique, r.Job)
+				}
 				if g.JSON {
 					return cli.PrintJSON(c.OutOrStdout(), struct {
-						Size    uint64   `json:"size"`
-						Delayed []uint64 `json:"delayed,omitempty"`
+						Size      uint64   `json:"size"`
+						Delayed   []uint64 `json:"delayed,omitempty"`
+						Job       uint64   `json:"job,omitempty"`
+						Duplicate bool     `json:"duplicate,omitempty"`
 						cli.WriteMeta
-					}{r.Size, r.IDs, w})
+					}{r.Size, r.IDs, r.Job, r.Duplicate, w})
 				}
 				if len(r.IDs) > 0 {
 					return cli.PrintValues(c.OutOrStdout(), formatIDs(r.IDs))
 				}
-				if c.Flags().Changed("at") && len(values) > 0 {
+				if c.Flags().Changed("at") && len(values) > 0 && !r.Duplicate {
 					c.PrintErrln("warning: the time of --at has passed, so the values were pushed at once")
 				}
 				if c.Flags().Changed("at") || c.Flags().Changed("delay") {
@@ -107,6 +125,22 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 	c.Flags().DurationVar(&o.Delay, "delay", 0,
 		"deliver the items after this time, such as 10m or 2d")
 	c.Flags().StringVar(&at, "at", "", "deliver the items at `TIME`, such as 2030-01-31T09:00Z; it needs a zone")
+	c.Flags().StringVar(&unique, "unique", "", "add nothing if a job with this `NAME` is waiting or delayed")
+	c.Flags().DurationVar(&o.Keep, "keep", 0,
+		"keep the name of --unique taken for this long, even after the job is done")
 	c.MarkFlagsMutuallyExclusive("delay", "at")
 	return c
+}
+
+// push pushes a unique job, or plain values if unique is empty.
+func push(
+	ctx context.Context, cl *client.Client, stack, unique string, values [][]byte,
+	o client.UniqueOptions,
+) (client.PushedUnique, error) {
+	if unique != "" {
+		return cl.PushUnique(ctx, stack, unique, values[0], o)
+	}
+	delay := client.DelayOptions{PushOptions: o.PushOptions, Delay: o.Delay, At: o.At}
+	r, err := cl.PushDelayed(ctx, stack, values, delay)
+	return client.PushedUnique{Meta: r.Meta, Size: r.Size, IDs: r.IDs}, err
 }

@@ -21,6 +21,7 @@ func newQueuesCommand(g *cli.Globals) *cobra.Command {
 		Short: "List stacks and consumer groups with their counts and ages",
 		Long: `List the stacks of all databases. DEAD is the size of NAME.dead. OLDEST is the
 wait of the oldest waiting job. The line of a paused stack ends with "paused".
+--json adds the counts of done jobs and failed deliveries.
 
 A list that only Redis commands have used has "-" for RESERVED, DELAYED and
 DEAD: its job library stores those jobs elsewhere.
@@ -90,9 +91,15 @@ func printQueueJSON(c *cobra.Command, q client.Queue) error {
 		Dead     *uint64 `json:"dead,omitempty"`
 		OldestMs int64   `json:"oldest_ms"`
 		Paused   bool    `json:"paused"`
+		Done     *uint64 `json:"done,omitempty"`
+		Failed   *uint64 `json:"failed,omitempty"`
 	}{DB: q.DB, Waiting: q.Waiting, OldestMs: q.Oldest.Milliseconds(), Paused: q.Paused}
 	if row.Name, row.Encoding = jsonName(q.Name); !q.RedisOnly {
 		row.Reserved, row.Delayed, row.Dead = &q.Reserved, &q.Delayed, &q.Dead
+	}
+	if q.HasCounts {
+		row.Done = &q.Done
+		row.Failed = &q.Failed
 	}
 	if q.IsGroup {
 		row.Group, row.Delayed, row.Dead = &q.Group, nil, nil

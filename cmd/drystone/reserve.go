@@ -113,8 +113,9 @@ func printReserved(c *cobra.Command, g *cli.Globals, stack string, r client.Rese
 			Deliveries uint64 `json:"deliveries"`
 			Empty      bool   `json:"empty"`
 			Job        uint64 `json:"job,omitempty"`
+			Unique     string `json:"unique,omitempty"`
 			cli.WriteMeta
-		}{r.Lease, texts[0], encoding, r.Deliveries, r.Empty, r.Job, w})
+		}{r.Lease, texts[0], encoding, r.Deliveries, r.Empty, r.Job, r.Unique, w})
 	case r.Empty:
 		return nil
 	}

@@ -50,12 +50,15 @@ func printBatchJSON(c *cobra.Command, items []client.ReservedItem, w cli.WriteMe
 		Encoding     string `json:"encoding,omitempty"`
 		Deliveries   uint64 `json:"deliveries"`
 		Job          uint64 `json:"job,omitempty"`
+		Unique       string `json:"unique,omitempty"`
 	}
 	rows := make([]row, len(items))
 	for i, item := range items {
 		name, nameEncoding := jsonName(item.Stack)
 		texts, encoding := cli.JSONStrings([][]byte{item.Value})
-		rows[i] = row{name, nameEncoding, item.Lease, texts[0], encoding, item.Deliveries, item.Job}
+		rows[i] = row{
+			name, nameEncoding, item.Lease, texts[0], encoding, item.Deliveries, item.Job, item.Unique,
+		}
 	}
 	return cli.PrintJSON(c.OutOrStdout(), struct {
 		Items []row `json:"items"`

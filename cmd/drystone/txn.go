@@ -78,8 +78,8 @@ For bytes that are not UTF-8, write a step's values in base64 with
 type txnSteps struct{ Then, Else []txnStep }
 
 type txnStep struct {
-	Do, Stack    string
-	NameEncoding string `json:"name_encoding"`
+	Do, Stack, Unique string
+	NameEncoding      string `json:"name_encoding"`
 }
 
 // readTxn reads a transaction, and checks that it is valid JSON. The cluster validates the rest.
@@ -117,6 +117,9 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	if r.Lease > 0 {
 		printLease(c, s.Stack, r.Lease, r.Deliveries, r.Job)
 	}
+	if r.Duplicate {
+		reportDuplicate(c, s.Stack, s.Unique, r.Job)
+	}
 	if r.Left > 0 {
 		printDeadLeft(c, s.Stack, r.Left)
 	}
@@ -141,6 +144,10 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	switch {
 	case s.Do == "pause" || s.Do == "resume":
 		reportPause(c, s.Stack, s.Do == "pause")
+	case r.State != "":
+		return printJob(c, false, client.JobStatus{
+			Job: r.Job, State: r.State, Deliveries: r.Deliveries, Error: r.Error,
+		})
 	case len(r.IDs) > 0:
 		lines = formatIDs(r.IDs)
 	case has.Cancelled != nil:

@@ -31,8 +31,8 @@ func newWorkCommand(g *cli.Globals) *cobra.Command {
 is served only when the earlier ones are empty.
 
 The job's value is on the command's standard input. Its environment has
-DRYSTONE_JOB_ID, DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE and
-DRYSTONE_JOB_DELIVERIES. Exit status 0 acknowledges the job; any other returns it
+DRYSTONE_JOB_ID, DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE, DRYSTONE_JOB_DELIVERIES
+and DRYSTONE_JOB_UNIQUE. Exit status 0 acknowledges the job; any other returns it
 with backoff, and is recorded as its error.
 
 If the command cannot be started, or the reader of the output is gone, the worker
@@ -119,6 +119,7 @@ then pass --endpoints to "drystone ack".`,
 		"stop a command after this time, and fail its job (default no limit)")
 	f.DurationVar(&o.DrainTimeout, "drain-timeout", 0,
 		"stop the running commands this long after SIGTERM or Ctrl-C (default no limit)")
+	f.StringVar(&o.Worker, "worker", "", "show this `LABEL` with the running jobs (default HOST:PID)")
 	addGraceFlag(c, &r.grace)
 	f.BoolVar(&r.recordStderr, "record-stderr", false,
 		"add the end of the command's standard error to a failed job's error")

@@ -56,6 +56,8 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 		Env: append([]string{
 			"DRYSTONE_JOB_ID=" + id,
 			"DRYSTONE_JOB_STACK=" + j.Stack,
+			// A variable cannot hold NUL. The command would not start, and that would end every worker.
+			"DRYSTONE_JOB_UNIQUE=" + strings.ReplaceAll(j.Unique, "\x00", "\uFFFD"),
 			lease,
 			fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
 		}, r.env.Variables()...),

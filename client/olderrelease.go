@@ -1,0 +1,64 @@
+package client
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// uniqueSince is the cluster version that has unique jobs.
+const uniqueSince = 10
+
+// explainOlderRelease turns the error of a node that lacks unique jobs into needs_upgrade, which an
+// upgraded node of its cluster returns. The node's own advice is to send the body as a raw value,
+// which would push a plain job. An unknown outcome has another code, and stays.
+func explainOlderRelease(k *call, e *Error) {
+	if e.Refused || e.Outcome != OutcomeNotApplied || !lacksUniqueJobs(k, e) {
+		return
+	}
+	e.Code = codeNeedsUpgrade
+	e.Title = "Operation not supported by all nodes"
+	e.Status = http.StatusServiceUnavailable
+	e.Detail = "The request needs cluster version 10, and " + e.Endpoint + " runs an older release."
+	e.Next = "Upgrade all nodes, and then retry."
+}
+
+func lacksUniqueJobs(k *call, e *Error) bool {
+	switch e.Code {
+	case codeNotFound:
+		return k.usesUnique
+	case "bad_parameter":
+		return k.usesUnique && strings.Contains(e.Detail, `parameter "order"`)
+	case "unknown_field":
+		return k.usesUnique || k.path == "/v1/txn" && refusesUniqueStep(k.body, e.Detail)
+	}
+	return false
+}
+
+// uniqueStepFields has the step fields of uniqueSince, with the operations that take each.
+var uniqueStepFields = map[string][]string{
+	"unique": {"push", "cancel", "job"}, "keep_ms": {"push"}, "order": {"dead"},
+}
+
+// refusesUniqueStep reports whether the detail of unknown_field names one of uniqueStepFields,
+// although the transaction has that field only where it belongs.
+func refusesUniqueStep(txn []byte, detail string) bool {
+	_, field, _ := strings.Cut(detail, `field "`)
+	field, _, _ = strings.Cut(field, `"`)
+	var t Txn
+	if uniqueStepFields[field] == nil || json.Unmarshal(txn, &t) != nil {
+		return false
+	}
+	found := false
+	for _, step := range slices.Concat(t.If, t.Then, t.Else) {
+		if _, has := step[field]; !has {
+			continue
+		}
+		if do, _ := step["do"].(string); !slices.Contains(uniqueStepFields[field], do) {
+			return false
+		}
+		found = true
+	}
+	return found
+}

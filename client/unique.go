@@ -1,0 +1,124 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// MaxUniqueBytes is the longest name of a unique job.
+const MaxUniqueBytes = 256
+
+// UniqueOptions are the options of PushUnique.
+type UniqueOptions struct {
+	PushOptions
+	Delay time.Duration // see DelayOptions
+	At    time.Time     // see DelayOptions
+	// Keep also takes the name while its job is reserved, and for the delay plus Keep from the push,
+	// whatever becomes of the job. It is at most ten years. A duplicate does not prolong it.
+	Keep time.Duration
+}
+
+// PushedUnique is the result of PushUnique.
+type PushedUnique struct {
+	Meta
+	Job       uint64   `json:"job"`       // the ID of the new job, or of the job that has the name
+	Duplicate bool     `json:"duplicate"` // the name was taken, and nothing was added
+	Size      uint64   `json:"size"`      // the number of items, without the delayed ones
+	IDs       []uint64 `json:"delayed"`   // as in Scheduled
+}
+
+// PushUnique pushes a job with a name of 1 to MaxUniqueBytes of UTF-8, unless a job of that name is
+// waiting or delayed in the stack, or an earlier push keeps the name. A duplicate is not an error,
+// and the first value and time stay.
+//
+// Before cluster version 10 it adds nothing, and returns ErrNeedsUpgrade.
+func (c *Client) PushUnique(
+	ctx context.Context, stack, name string, value []byte, o UniqueOptions,
+) (PushedUnique, error) {
+	if err := checkUniqueName(name); err != nil {
+		return PushedUnique{}, err
+	}
+	// Every release refuses a JSON field that it lacks. So whichever node an attempt reaches, it
+	// cannot push the value without its name.
+	fields := delayFields(o.Delay, o.At)
+	fields.Unique = name
+	fields.KeepMs = milliseconds(o.Keep)
+	k := jsonPush(stack, [][]byte{value}, o.PushOptions, fields)
+	k.usesUnique = true
+	var out PushedUnique
+	meta, err := c.write(ctx, k, o.WriteOptions, &out)
+	out.Meta = meta
+	return out, err
+}
+
+// checkUniqueName refuses an invalid name before it is encoded. JSON would omit an empty name, and
+// would replace the bytes that are not UTF-8, so that different names became equal.
+func checkUniqueName(name string) error {
+	if name != "" && len(name) <= MaxUniqueBytes && !notUTF8(name) {
+		return nil
+	}
+	return &Error{
+		Code: codeBadRequest, Title: "Invalid request", Outcome: OutcomeNotApplied, RetrySafe: true,
+		Detail: fmt.Sprintf("The unique name %.60q is invalid: it must be 1 to %d bytes of UTF-8.",
+			name, MaxUniqueBytes),
+		Next: "Use another name, such as a digest in hexadecimal.",
+	}
+}
+
+// JobState is the state of a unique job.
+type JobState string
+
+// The states of a unique job. Of several jobs with one name, GetJob reports the first in this
+// order.
+const (
+	JobReserved JobState = "reserved"
+	JobWaiting  JobState = "waiting"
+	JobDelayed  JobState = "delayed"
+	JobDone     JobState = "done" // the job of a kept name was acknowledged
+	JobDead     JobState = "dead"
+	JobRemoved  JobState = "removed" // the name is kept, and its job has left in another way
+)
+
+// JobStatus is the result of GetJob.
+type JobStatus struct {
+	Meta
+	Job        uint64   `json:"job"` // see Reserved.Job
+	State      JobState `json:"state"`
+	Deliveries uint64   `json:"deliveries"`
+	Error      string   `json:"error"` // why its last delivery failed
+}
+
+// GetJob returns the state of the job with a unique name, or ErrNoSuchJob. Without
+// UniqueOptions.Keep, a finished job leaves no trace.
+func (c *Client) GetJob(ctx context.Context, stack, name string, o ReadOptions) (JobStatus, error) {
+	if err := checkUniqueName(name); err != nil {
+		return JobStatus{}, err
+	}
+	k := call{
+		method: http.MethodGet, path: stackPath(stack) + "/job", query: url.Values{"unique": {name}},
+		usesUnique: true,
+	}
+	var out JobStatus
+	meta, err := c.send(ctx, o.read(k), &out)
+	out.Meta = meta
+	return out, err
+}
+
+// CancelUnique deletes a delayed job by its unique name, and frees the name, even a kept one. If no
+// such job is delayed, Cancelled is false, and nothing changes.
+func (c *Client) CancelUnique(ctx context.Context, stack, name string, o WriteOptions) (
+	Cancelled, error,
+) {
+	if err := checkUniqueName(name); err != nil {
+		return Cancelled{}, err
+	}
+	k := postJSON(stackPath(stack)+"/cancel", Fields{"unique": name})
+	k.usesUnique = true
+	var out Cancelled
+	meta, err := c.write(ctx, k, o, &out)
+	out.Meta = meta
+	return out, err
+}

@@ -1,0 +1,84 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+func testInvalidUniqueNames(t jobCase) {
+	for _, name := range []string{"", "\xff", strings.Repeat("n", client.MaxUniqueBytes+1)} {
+		_, pushErr := t.c.PushUnique(t.ctx, t.name, name, nil, client.UniqueOptions{})
+		_, txnErr := t.c.Txn(t.ctx, client.Txn{Then: []client.Fields{
+			{"do": "push", "stack": t.name, "value": "v", "unique": name},
+		}}, client.WriteOptions{})
+		if !errors.Is(pushErr, client.ErrNotApplied) || !errors.Is(txnErr, client.ErrNotApplied) {
+			t.Errorf("%q: %v; in a transaction: %v", name, pushErr, txnErr)
+		}
+	}
+	if _, err := t.c.Size(t.ctx, t.name, client.ReadOptions{}); !errors.Is(err, client.ErrNoSuchStack) {
+		t.Error(err)
+	}
+}
+
+// A unique name stays text beside a stack's name and a value in base64.
+func testUniqueSteps(t jobCase) {
+	stack := t.name + "\xff"
+	push := client.Fields{
+		"do": "push", "stack": stack, "value": "\xfe", "unique": "é", "keep_ms": time.Hour,
+	}
+	r, err := t.c.Txn(t.ctx, client.Txn{Then: []client.Fields{
+		push, {"do": "reserve", "stack": stack}, push, {"do": "job", "stack": stack, "unique": "é"},
+	}}, client.WriteOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := r.Results
+	if s[0].Duplicate || s[1].Unique != "é" || !s[2].Duplicate || s[3].State != client.JobReserved ||
+		s[3].Job != s[0].Job {
+		t.Errorf("%+v", s)
+	}
+	if _, err := t.c.GetJob(t.ctx, stack, "e", client.ReadOptions{}); !errors.Is(err, client.ErrNoSuchJob) {
+		t.Error(err)
+	}
+}
+
+func testWorkerLabel(t jobCase) {
+	host, _ := os.Hostname()
+	for label, want := range map[string]string{
+		"":                      fmt.Sprintf("%s:%d", host, os.Getpid()),
+		"a\nb\xff":              "a\uFFFDb\uFFFD",
+		strings.Repeat("€", 50): strings.Repeat("€", 42),
+	} {
+		t.push(t.name, "v")
+		t.work(client.WorkOptions{Worker: label}, func(ctx context.Context, _ *client.Job) error {
+			r, err := t.c.Leases(ctx, t.name, client.LeasesOptions{})
+			if err != nil || len(r.Leases) != 1 || r.Leases[0].Worker != want {
+				t.Errorf("%q: %+v, %v", label, r.Leases, err)
+			}
+			return nil
+		})
+	}
+}
+
+// A job that an operator has given up has no next attempt, whether a renewal or its nack finds out.
+func testGivenUpByOperator(t jobCase) {
+	for _, lease := range []time.Duration{time.Hour, 4 * time.Second} {
+		t.push(t.name, "v")
+		reported := t.work(client.WorkOptions{Lease: lease}, func(ctx context.Context, j *client.Job) error {
+			t.ok(t.c.NackWith(t.ctx, j.Stack, j.Lease, client.NackOptions{Dead: true}))
+			if lease < time.Hour {
+				<-ctx.Done()
+			}
+			return errors.New("interrupted")
+		})
+		if len(reported) != 1 || strings.Contains(reported[0].Error(), "next attempt") {
+			t.Error(reported)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command/cli"
+)
+
+func newJobCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "job STACK NAME",
+		Short: "Print the state of a unique job",
+		Long: `Print the job that was pushed with --unique NAME. The line has the job ID, the
+state, the number of deliveries, and the last error, separated by tabs.
+
+The state is reserved, waiting, delayed or dead. While --keep holds the name, it
+may also be done, or removed if the job has left in another way, such as a pop.
+
+The exit status is 4 if there is no such job. Without --keep, a finished job
+leaves no trace.`,
+		Example: "  drystone job mails receipt-17",
+		Args:    cli.ExactArgs("STACK", "NAME"),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := checkUniqueName("NAME", args[1]); err != nil {
+				return err
+			}
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				j, err := cl.GetJob(ctx, args[0], args[1], client.ReadOptions{})
+				if err != nil {
+					return err
+				}
+				return printJob(c, g.JSON, j)
+			})
+		},
+	}
+}
+
+func printJob(c *cobra.Command, asJSON bool, j client.JobStatus) error {
+	if !asJSON {
+		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%s\t%d\t%s\n", j.Job, j.State, j.Deliveries,
+			errorCell(j.Error))
+		return err
+	}
+	return cli.PrintJSON(c.OutOrStdout(), struct {
+		Job        uint64          `json:"job"`
+		State      client.JobState `json:"state"`
+		Deliveries uint64          `json:"deliveries"`
+		Error      string          `json:"error"`
+	}{j.Job, j.State, j.Deliveries, j.Error})
+}
+
+// checkUniqueName validates the name of a unique job, which a flag or an argument has given.
+func checkUniqueName(source, name string) error {
+	switch {
+	case name == "":
+		return cli.Usagef("%s is empty: a unique name has 1 to %d bytes", source, client.MaxUniqueBytes)
+	case len(name) > client.MaxUniqueBytes:
+		return cli.Usagef("%s is too long: it has %d bytes, and a unique name has at most %d", source,
+			len(name), client.MaxUniqueBytes)
+	case !utf8.ValidString(name):
+		return cli.Usagef("invalid %s %q: must be valid UTF-8", source, name)
+	}
+	return nil
+}
+
+// checkUniqueFlags validates --unique and --keep of a push. An empty name, as from an unset
+// variable, must not become a plain push.
+func checkUniqueFlags(c *cobra.Command, name string, o *client.UniqueOptions) error {
+	hasName := c.Flags().Changed("unique")
+	hasKeep := c.Flags().Changed("keep")
+	switch {
+	case hasKeep && !hasName:
+		return cli.Usagef("--keep needs --unique, which gives the name to keep")
+	case hasKeep && o.Keep <= 0:
+		return cli.Usagef("invalid --keep %v: must be greater than 0", o.Keep)
+	case hasName:
+		return checkUniqueName("--unique", name)
+	}
+	return nil
+}
+
+func reportDuplicate(c *cobra.Command, stack, name string, job uint64) {
+	c.PrintErrf("duplicate: job %d of stack %q has the name %q, so nothing was added\n", job, stack,
+		name)
+}
