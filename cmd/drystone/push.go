@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -103,6 +104,9 @@ standard error. "drystone job" prints the state of the job.`,
 						Duplicate bool     `json:"duplicate,omitempty"`
 						cli.WriteMeta
 					}{r.Size, r.IDs, r.Job, r.Duplicate, w})
+				}
+				if r.Duplicate && (o.Delay > 0 || time.Until(o.At) > 0) {
+					r.IDs = []uint64{r.Job} // cancel takes it too
 				}
 				if len(r.IDs) > 0 {
 					return cli.PrintValues(c.OutOrStdout(), formatIDs(r.IDs))

@@ -75,10 +75,10 @@ func (c *Call) newAttempt() *node.Attempt {
 	a.AwaitsResult = c.AwaitsResult
 	a.LateResult = c.protocol.LateResult
 	a.PutsBack = c.protocol.PutsBack
-	if op.ReturnsValues && !c.ShortReply && c.gateway.hasVersion(api.MaxReplySince) {
+	if op.ReturnsValues && !c.ShortReply && c.gateway.HasVersion(api.MaxReplySince) {
 		a.Request.MaxReply = api.SmallReply // this also makes the request a trial
 	} else if op.MayRunLong && c.gateway.clusterVersion.Load() >= api.RefusalsSince {
-		// Use the cached version, because hasVersion reloads it while an upgrade is on hold.
+		// Use the cached version, because HasVersion reloads it while an upgrade is on hold.
 		a.Request.BeginTrial()
 	}
 	return a

@@ -56,7 +56,7 @@ func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Se
 // unguarded returns the call's write as deduplication compares it; see statemachine.Traits.
 func (c *Call) unguarded() api.Request {
 	r, strip := c.request(), c.Operation.WithoutGuard
-	if strip != nil && c.gateway.hasVersion(api.GuardsSince) {
+	if strip != nil && c.gateway.HasVersion(api.GuardsSince) {
 		if bare := strip(r.Command); bare != nil {
 			r.Command = bare
 		}
@@ -84,7 +84,7 @@ func (c *Call) knownID() string {
 
 // RetriesByID reports whether the request ID of a write without identity can serve as the
 // idempotency key of its retry.
-func (g *Gateway) RetriesByID() bool { return g.hasVersion(api.RetryByIDSince) }
+func (g *Gateway) RetriesByID() bool { return g.HasVersion(api.RetryByIDSince) }
 
 // localPrefix is the prefix of the IDs of requests that never reached the log. Their outcome cannot
 // be looked up.

@@ -49,7 +49,7 @@ func (c *Call) scopeOf(ctx context.Context, id api.RequestID) (string, *Error) {
 	switch {
 	case p.Name == "":
 		return "", nil
-	case id.Node != 0 && !c.gateway.hasVersion(api.OwnersSince):
+	case id.Node != 0 && !c.gateway.HasVersion(api.OwnersSince):
 		// The log does not record who owns such an ID yet, and older members cannot decode its scope.
 		if p.Role == operation.Admin {
 			return "", nil
@@ -132,7 +132,7 @@ func (c *Call) fenceUnscoped(ctx context.Context, id api.RequestID) (api.FateSta
 func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 	id := api.Identity{Key: c.identity.Key}
 	if id.Key == "" || c.identity.Scope == "" || c.Operation.Read ||
-		c.gateway.hasVersion(api.OwnersSince) {
+		c.gateway.HasVersion(api.OwnersSince) {
 		return nil
 	}
 	if state, e := c.peek(ctx, id.RequestID()); e != nil || state != api.FateApplied {

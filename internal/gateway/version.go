@@ -44,7 +44,7 @@ func (c *Call) RequireVersion(ctx context.Context, version uint64, feature strin
 	if c.gateway.clusterVersion.Load() >= version {
 		return nil
 	}
-	if e := c.catchUpTo(ctx, version); e != nil || c.gateway.hasVersion(version) {
+	if e := c.catchUpTo(ctx, version); e != nil || c.gateway.HasVersion(version) {
 		return e
 	}
 	s, _ := c.gateway.LocalStatus()
@@ -58,7 +58,7 @@ func (c *Call) RequireVersion(ctx context.Context, version uint64, feature strin
 // catchUpTo brings this node up to date with a linearizable read, unless it has the version. A node
 // that lags must not report that the cluster lacks it.
 func (c *Call) catchUpTo(ctx context.Context, version uint64) *Error {
-	if c.gateway.hasVersion(version) {
+	if c.gateway.HasVersion(version) {
 		return nil
 	}
 	o := api.ReadOptions{Kind: api.DuplicateQuery} // finds nothing, in any state machine
@@ -103,7 +103,7 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	case s.LeaderID == 0: // this node may not have seen the latest version yet
 		return c.Refusal(api.CodeNoLeader)
 	}
-	if e := c.catchUpTo(ctx, version); e != nil || g.hasVersion(version) {
+	if e := c.catchUpTo(ctx, version); e != nil || g.HasVersion(version) {
 		return e
 	}
 	feature := "The command"
@@ -123,8 +123,8 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 		"supports it.", feature)
 }
 
-// hasVersion reports whether the cluster has reached a version, without waiting for it.
-func (g *Gateway) hasVersion(version uint64) bool {
+// HasVersion reports whether the cluster has reached a version, without waiting for it.
+func (g *Gateway) HasVersion(version uint64) bool {
 	if g.clusterVersion.Load() < version {
 		g.LocalStatus()
 	}

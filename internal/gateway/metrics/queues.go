@@ -21,11 +21,18 @@ type Queue struct {
 
 	OldestMs uint64
 	HasAge   bool
+
+	Done, Failed uint64
+	HasCounts    bool
 }
 
 type queueDescs struct{ items, oldest *prometheus.Desc }
 
 var stackDescs, groupDescs = newQueueDescs("queue", "db"), newQueueDescs("queue", "db", "group")
+
+var jobsDesc = prometheus.NewDesc(prefix+"queue_jobs_total",
+	"The acknowledged jobs (done) and the failed deliveries (failed) of a queue.",
+	[]string{"queue", "db", "result"}, nil)
 
 func newQueueDescs(labels ...string) queueDescs {
 	return queueDescs{
@@ -57,6 +64,14 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 		if !q.RedisOnly && !q.IsGroup {
 			gauge(descs.items, float64(q.Delayed), "delayed")
 			gauge(descs.items, float64(q.Dead), "dead")
+		}
+		counter := func(n uint64, result string) {
+			out <- prometheus.MustNewConstMetric(jobsDesc, prometheus.CounterValue, float64(n),
+				append(labels, result)...)
+		}
+		if q.HasCounts {
+			counter(q.Done, "done")
+			counter(q.Failed, "failed")
 		}
 		if q.HasAge {
 			gauge(descs.oldest, float64(q.OldestMs)/1000)

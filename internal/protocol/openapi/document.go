@@ -48,6 +48,7 @@ type Parameter struct {
 	Ref         string  `json:"$ref,omitempty"`
 	Name        string  `json:"name,omitempty"`
 	In          string  `json:"in,omitempty"`
+	Required    bool    `json:"required,omitempty"`
 	Description string  `json:"description,omitempty"`
 	Schema      any     `json:"schema,omitempty"` // a Schema or a json.RawMessage
 	Content     Content `json:"content,omitempty"`

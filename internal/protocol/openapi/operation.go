@@ -14,6 +14,7 @@ type Signature struct {
 	Path       []Parameter  // the parameters in the path
 	Query      []Parameter  // the query parameters specific to this operation
 	Conditions []Parameter  // the headers that make a request conditional
+	Labels     []Parameter  // the headers that only describe the caller
 	Body       *RequestBody // nil if the operation takes no body
 
 	Result  any               // schema of a JSON result: a Schema or json.RawMessage
@@ -48,7 +49,8 @@ func (d *Document) AddOperation(op *operation.Description, s Signature) {
 		common = ParameterRefs(readParameters...)
 	}
 	entry := Operation{
-		ID: op.Name, Summary: op.Summary, Parameters: slices.Concat(s.Query, s.Conditions, common),
+		ID: op.Name, Summary: op.Summary,
+		Parameters:  slices.Concat(s.Query, s.Conditions, s.Labels, common),
 		RequestBody: s.Body, Responses: successResponses(op, s),
 	}
 	maps.Copy(entry.Responses, errorResponses(op, s))

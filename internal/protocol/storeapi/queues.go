@@ -20,6 +20,7 @@ func DecodeQueues(reply []byte, logTime uint64) (queues []metrics.Queue) {
 			Name: row.Name, Database: row.Database, RedisOnly: row.RedisOnly,
 			Group: string(row.Value), IsGroup: row.IsGroup,
 			Waiting: row.Size, Reserved: row.Reserved, Delayed: row.Delayed, Dead: row.Dead,
+			HasCounts: row.HasCounts, Done: row.Done, Failed: row.Failed,
 			OldestMs: row.AgeMs(max(logTime, r.Page.LogTime)),
 		})
 	}

@@ -104,6 +104,7 @@ var namedErrors = map[execution.Code]struct {
 }{
 	execution.NoSuchStack: {codeNoSuchStack, "There is no stack %[2]s."},
 	execution.NoSuchKey:   {codeNoSuchKey, "There is no key %[2]s."},
+	execution.NoSuchJob:   {codeNoSuchJob, "The stack %[2]s has no job with this unique name."},
 	execution.Undecided:   {codeUndecided, "No value has been decided for %[2]s."},
 	execution.WrongType:   {codeWrongType, "The name %[2]s exists, but is not a %[1]s."},
 	execution.RevisionMismatch: {codeRevisionMismatch,

@@ -14,6 +14,7 @@ const (
 	codeOverflow         api.Code = "overflow"
 	codeCompacted        api.Code = "compacted"
 	codeNoSuchStack      api.Code = "no_such_stack"
+	codeNoSuchJob        api.Code = "no_such_job"
 	codeWrongType        api.Code = "wrong_type"
 	codeLeaseLost        api.Code = "lease_lost"
 	codeResultsTooLarge  api.Code = "results_too_large"
@@ -74,6 +75,14 @@ var errorTable = gateway.Table{{
 	Cause:    "The stack was never created, or was deleted. An empty stack still exists.",
 	Effect:   gateway.FinalResult,
 	Next:     "Create it with `PUT /v1/stacks/{name}`, or push to it.",
+}, {
+	Code: codeNoSuchJob, Statuses: []int{404},
+	Outcomes: []gateway.Outcome{gateway.NotApplied, gateway.Applied},
+	Title:    "No such job",
+	Cause: "No job with this unique name was pushed onto the stack, or the job has left it and its " +
+		"name is not kept.",
+	Effect: gateway.FinalResult,
+	Next:   "Check the name. To look a job up after it has finished, push it with keep_ms.",
 }, {
 	Code: codeWrongType, Statuses: []int{409},
 	Outcomes: []gateway.Outcome{gateway.Applied, gateway.NotApplied},

@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// This file reads the fields that delay an item: operation.Delay and operation.Time.
+// This file reads the fields of jobs, above all operation.Delay and operation.Time.
 
 func isDelay(f operation.Field) bool {
 	switch f.Value.(type) {
@@ -49,8 +49,12 @@ func checkJobFields(a operation.Argument, delays int) *gateway.Error {
 			return invalid(badCursor, words.Quote(c.After))
 		}
 	case *native.Cancel:
-		if (c.ID == 0) == (c.Job == 0) {
-			return invalid("The request must have exactly one of the fields id and job.")
+		return checkCancel(c)
+	case *native.Push:
+		return checkUniquePush(c)
+	case *native.GetJob:
+		if c.Unique == "" {
+			return invalid("unique is missing; it must be the name of the job.")
 		}
 	case *native.Nack:
 		if c.Error = native.CutError(c.Error); c.Dead && (c.DelayMs > 0 || c.Uncounted) {
@@ -85,23 +89,48 @@ func parseDelay(f operation.Field, text string) *gateway.Error {
 	return nil
 }
 
-func timeField(f operation.Field) webjson.Field {
+// parseJobField sets a field of a job from its text. It ignores the fields of other types.
+func parseJobField(f operation.Field, text string) *gateway.Error {
+	switch v := f.Value.(type) {
+	case *operation.Delay, *operation.Time:
+		return parseDelay(f, text)
+	case *native.UniqueName:
+		return parseUnique(v, text)
+	case *native.Keep:
+		return parseKeep(v, text)
+	case *native.NewestFirst:
+		order := words.Keyword(text)
+		if order != "oldest" && order != "newest" {
+			return invalid("%s is %s; it must be oldest or newest.", f.Name, words.Quote(text))
+		}
+		*v = order == "newest"
+	}
+	return nil
+}
+
+// jobTextField returns the parser of a JSON string for parseJobField.
+func jobTextField(f operation.Field) webjson.Field {
 	return webjson.Field{Name: f.Name, Read: func(r *webjson.Reader) *gateway.Error {
 		var text string
 		if e := webjson.String(f.Name, &text).Read(r); e != nil {
 			return e
 		}
-		return parseDelay(f, text)
+		return parseJobField(f, text)
 	}}
 }
 
-// readDelayParameters fills in the delay fields that come from query parameters.
-func (q *parsedRequest) readDelayParameters(p *web.Parameters) bool {
+// readJobParameters fills in the fields of a job that come from query parameters.
+func (q *parsedRequest) readJobParameters(p *web.Parameters) bool {
 	for i := range q.fields {
-		if f := &q.fields[i]; f.In == operation.Query && p.Has(f.Name) && isDelay(*f) {
-			if q.delays++; !q.Check(parseDelay(*f, p.Text(f.Name))) {
-				return false
-			}
+		f := &q.fields[i]
+		if f.In != operation.Query || !p.Has(f.Name) {
+			continue
+		}
+		if isDelay(*f) {
+			q.delays++
+		}
+		if !q.Check(parseJobField(*f, p.Text(f.Name))) {
+			return false
 		}
 	}
 	return true
@@ -112,7 +141,10 @@ func (q *parsedRequest) checkJobs() bool {
 	e := checkJobFields(q.argument, q.delays)
 	if version := max(q.stepsVersion, native.VersionOf(q.argument)); e == nil && version > 0 {
 		what := "A request with delayed items, backoff, an uncounted nack or a reserve of many items"
-		if version == api.QueuesSince {
+		switch version {
+		case api.UniqueSince:
+			what = "A request with a unique name, or for the newest dead letters,"
+		case api.QueuesSince:
 			what = "A request with a job's ID or error, a pause, or the list of queues or dead letters"
 		}
 		e = q.Call.RequireVersion(q.Request().Context(), version, what)

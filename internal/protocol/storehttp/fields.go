@@ -109,8 +109,10 @@ func jsonField(f operation.Field, values *[][]byte, waitMs *uint64) webjson.Fiel
 		return webjson.Uint(f.Name, v, f.Least)
 	case *operation.Delay:
 		return boundedField(f, (*uint64)(v))
-	case *operation.Time:
-		return timeField(f)
+	case *operation.Time, *native.UniqueName, *native.NewestFirst:
+		return jobTextField(f)
+	case *native.Keep:
+		return keepField(f, v)
 	case *[]string:
 		return namesField(f, v)
 	case *int64:

@@ -3,8 +3,10 @@ package storehttp_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -33,5 +35,23 @@ func TestJobsNeedClusterVersion5(t *testing.T) {
 	refused("POST", "/v1/txn", `{"then":[{"do":"delayed","stack":"q"}]}`)
 	if a := f.Curl("/v1/stacks/q/push?delay=0", "1"); a.Status != 200 {
 		t.Errorf("a push without a delay gets %s", a.Body)
+	}
+}
+
+func TestUniqueJobsNeedClusterVersion10(t *testing.T) {
+	t.Parallel()
+	f := apitest.StartWith(t, gateway.Config{VersionTimeout: time.Millisecond})
+	f.Service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.UniqueSince - 1 })
+	for _, r := range [][3]string{
+		{"POST", "/v1/stacks/q/push", `{"values":["1"],"unique":"a"}`},
+		{"POST", "/v1/stacks/q/push?unique=a", `{"values":["1"]}`},
+		{"POST", "/v1/stacks/q/cancel", `{"unique":"a"}`},
+		{"GET", "/v1/stacks/q/job?unique=a"},
+		{"GET", "/v1/stacks/q/dead?order=newest"},
+		{"POST", "/v1/txn", `{"else":[{"do":"push","stack":"q","value":"1","unique":"a"}]}`},
+		{"POST", "/v1/txn", `{"then":[{"do":"job","stack":"q","unique":"a"}]}`},
+		{"POST", "/v1/txn", `{"then":[{"do":"dead","stack":"q","order":"newest"}]}`},
+	} {
+		f.JSON(r[0], r[1], r[2]).WantProblem(t, 503, "needs_upgrade", "not_applied")
 	}
 }

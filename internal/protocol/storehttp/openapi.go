@@ -49,6 +49,7 @@ func signature(o *execution.Operation) openapi.Signature {
 		if f.In == operation.Query {
 			s.Query = append(s.Query, openapi.Parameter{
 				Name: f.Name, In: "query", Description: f.About, Schema: fieldSchema(f),
+				Required: isLookedUp(o, f),
 			})
 		}
 	}
@@ -64,6 +65,12 @@ func signature(o *execution.Operation) openapi.Signature {
 	if takesName(o) && !o.AutoCreates {
 		s.Problems["404"] = openapi.ResponseRef(notFoundResponses[o.Type])
 	}
+	if o.Name == "job" {
+		s.Problems["404"] = openapi.ResponseRef("NoSuchJob")
+	}
+	if workerOf(o.New()) != nil || isTransaction(o) {
+		s.Labels = openapi.ParameterRefs("Worker")
+	}
 	switch {
 	case !o.Read:
 		s.Body = requestBody(fields)
@@ -76,6 +83,11 @@ func signature(o *execution.Operation) openapi.Signature {
 		s.Problems["413"] = openapi.ResponseRef("TransactionTooLarge")
 	}
 	return s
+}
+
+// isLookedUp reports whether a field is the unique name that a read requires.
+func isLookedUp(o *execution.Operation, f operation.Field) bool {
+	return o.Read && f.Name == "unique"
 }
 
 // notFoundResponses names the 404 response for each type of object.

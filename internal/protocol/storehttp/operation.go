@@ -145,13 +145,16 @@ func (q *parsedRequest) readArgument() bool {
 	if q.operation.Read {
 		p, ok := q.ReadParameters(q.parameters...)
 		q.Call.Options.Timed = q.showsExpiry
-		return ok && readQuery(&p, q.fields)
+		return ok && readQuery(&p, q.fields) && q.readJobParameters(&p)
 	}
 	if !q.BeginWrite() {
 		return false
 	}
+	if worker := workerOf(q.argument); worker != nil {
+		*worker = q.workerLabel()
+	}
 	p, ok := q.Parameters(q.parameters...)
-	return ok && readQuery(&p, q.fields) && q.readDelayParameters(&p) && q.readPrecondition() &&
+	return ok && readQuery(&p, q.fields) && q.readJobParameters(&p) && q.readPrecondition() &&
 		q.readBody()
 }
 

@@ -26,7 +26,12 @@ func appendQueues(dst []byte, a *response) []byte {
 			dst = webjson.AppendNumber(dst, `,"dead":`, row.Dead)
 		}
 		dst = webjson.AppendNumber(dst, `,"oldest_ms":`, row.AgeMs(max(a.logTime, a.reply.Page.LogTime)))
-		if dst = strconv.AppendBool(append(dst, `,"paused":`...), row.Paused); inBase64 {
+		dst = strconv.AppendBool(append(dst, `,"paused":`...), row.Paused)
+		if row.HasCounts {
+			dst = webjson.AppendNumber(dst, `,"done":`, row.Done)
+			dst = webjson.AppendNumber(dst, `,"failed":`, row.Failed)
+		}
+		if inBase64 {
 			dst = append(dst, webjson.Base64Field...)
 		}
 		dst = append(dst, '}')
@@ -38,12 +43,14 @@ func formatDead(dst []byte, row *execution.Row, _ *response) []byte {
 	dst = webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries)
 	dst = append(webjson.AppendString(append(dst, `,"error":`...), row.Error), `,"failed_at":`...)
 	if row.FailedAt == 0 {
-		return append(dst, "null"...)
+		dst = append(dst, "null"...)
+	} else {
+		dst = time.UnixMilli(int64(row.FailedAt)).UTC().AppendFormat(dst, `"2006-01-02T15:04:05.000Z"`)
 	}
-	return time.UnixMilli(int64(row.FailedAt)).UTC().AppendFormat(dst, `"2006-01-02T15:04:05.000Z"`)
+	return appendUnique(dst, row)
 }
 
-// appendJob appends the ID and the error of an item's job, as far as it has them.
+// appendJob appends the ID, the error and the name of an item's job, as far as it has them.
 func appendJob(dst []byte, row *execution.Row) []byte {
 	if row.Job > 0 {
 		dst = webjson.AppendNumber(dst, `,"job":`, row.Job)
@@ -51,5 +58,12 @@ func appendJob(dst []byte, row *execution.Row) []byte {
 	if row.Error != "" {
 		dst = webjson.AppendString(append(dst, `,"error":`...), row.Error)
 	}
-	return dst
+	return appendUnique(dst, row)
+}
+
+func appendUnique(dst []byte, row *execution.Row) []byte {
+	if row.Unique == "" {
+		return dst
+	}
+	return webjson.AppendString(append(dst, `,"unique":`...), row.Unique)
 }

@@ -104,6 +104,18 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"job": func(dst []byte, a *response) []byte {
 		return strconv.AppendUint(dst, a.reply.Job, 10)
 	},
+	"duplicate": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.Duplicate)
+	},
+	"unique": func(dst []byte, a *response) []byte {
+		return webjson.AppendString(dst, a.reply.Unique)
+	},
+	"state": func(dst []byte, a *response) []byte {
+		return webjson.AppendString(dst, a.reply.State.String())
+	},
+	"error": func(dst []byte, a *response) []byte {
+		return webjson.AppendString(dst, a.reply.Error)
+	},
 	"paused": func(dst []byte, a *response) []byte {
 		return strconv.AppendBool(dst, a.reply.Paused)
 	},
@@ -159,6 +171,10 @@ func isOmitted(field string, r *execution.Reply) bool {
 		return r.Delayed == 0
 	case "job":
 		return r.Job == 0
+	case "duplicate":
+		return !r.Duplicate
+	case "unique":
+		return r.Unique == ""
 	case "left":
 		return r.Left == 0
 	case "dead_blocked":

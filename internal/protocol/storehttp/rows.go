@@ -35,7 +35,15 @@ func appendRows(dst []byte, a *response, first string, format rowFormat) []byte 
 
 func formatLease(dst []byte, row *execution.Row, a *response) []byte {
 	dst = webjson.AppendNumber(dst, `,"deliveries":`, row.Deliveries)
-	return appendJob(appendExpiry(dst, row, a), row)
+	dst = appendJob(appendExpiry(dst, row, a), row)
+	if row.Worker != "" {
+		dst = webjson.AppendString(append(dst, `,"worker":`...), row.Worker)
+	}
+	if row.Since > 0 {
+		now := max(a.logTime, a.reply.Page.LogTime, row.Since) // see timeLeft
+		dst = webjson.AppendNumber(dst, `,"running_ms":`, now-row.Since)
+	}
+	return dst
 }
 
 // appendItems appends the items of a ReserveMany. Name and value are encoded separately, as in a

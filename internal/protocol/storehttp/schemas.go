@@ -45,12 +45,16 @@ func fieldSchema(f operation.Field) openapi.Schema {
 		if *v >= f.Least {
 			s.Default = *v
 		}
-	case *operation.Delay:
+	case *operation.Delay, *native.Keep:
 		if s = stringSchema; f.In == operation.Body {
 			s = openapi.Schema{Type: "integer", Minimum: &f.Least, Maximum: f.Most}
 		}
 	case *operation.Time:
 		s = stringSchema
+	case *native.UniqueName:
+		s = openapi.SchemaRef("Unique")
+	case *native.NewestFirst:
+		s = openapi.Schema{Enum: []string{"oldest", "newest"}, Default: "oldest"}
 	case *[]string:
 		s = openapi.Schema{Type: "array", MinItems: 1, MaxItems: f.Most, Items: &stringSchema}
 	case *int64:
@@ -196,6 +200,12 @@ var replySchemas = map[string]struct {
 	"paused":       {schema: booleanSchema},
 	"ifPaused":     {schema: booleanSchema, name: "paused"},
 	"cancelled":    {schema: booleanSchema},
+	"unique":       {schema: openapi.SchemaRef("Unique")},
+	"state":        {schema: openapi.SchemaRef("JobState")},
+	"error":        {schema: stringSchema},
+	"duplicate": {schema: openapi.Schema{
+		Type: "boolean", Description: "The unique name was taken, so nothing was added.",
+	}},
 	"left": {schema: openapi.Schema{
 		Type: "integer", Description: "The dead letters that remain, if the request reached its limit.",
 	}},
@@ -265,7 +275,7 @@ func stepSchema(o *execution.Operation) openapi.Schema {
 			f.Name = nameField(o)
 		}
 		_, isValue := f.Value.(*[]byte)
-		if isValue || isNameList(f) || f.In == operation.Path || f.Missing() {
+		if isValue || isNameList(f) || f.In == operation.Path || f.Missing() || isLookedUp(o, f) {
 			object.Required = append(object.Required, f.Name)
 		}
 		f.In = operation.Body

@@ -61,8 +61,14 @@ func stepVerb(o *execution.Operation) string {
 func stepFields(a operation.Argument) []operation.Field {
 	return slices.DeleteFunc(a.Fields(), func(f operation.Field) bool {
 		_, waits := f.Value.(operation.Wait)
-		return waits || f.In == operation.Header || f.In == operation.Query && isDelay(f)
+		return waits || f.In == operation.Header || isForRawBody(a, f)
 	})
+}
+
+// isForRawBody reports whether a field is a parameter that repeats a field of the JSON body.
+func isForRawBody(a operation.Argument, f operation.Field) bool {
+	_, isPush := a.(*native.Push)
+	return isPush && f.In == operation.Query && (isDelay(f) || f.Name == "unique" || f.Name == "keep")
 }
 
 // stepForm parses the steps of one operation. It takes many allocations to build, so consecutive

@@ -23,7 +23,8 @@ func (q *parsedRequest) readTxn(txn *native.Txn) bool {
 		return q.Fail(gateway.NewError(gateway.CodeEmptyBody, "The request body is empty; it must "+
 			"contain the transaction.").Advise("Send the transaction as JSON: " + q.Curl("--json @FILE")))
 	}
-	var then, otherwise stepReader
+	then := stepReader{worker: q.workerLabel()}
+	otherwise := then
 	ok = ok && q.ParseJSON(body, []webjson.Field{
 		listField("if", &txn.If, readCondition), listField("then", &txn.Then, then.read),
 		listField("else", &txn.Else, otherwise.read),
@@ -57,6 +58,8 @@ func listField[T any](
 
 // stepReader reads the list of steps in a transaction's "then" or "else".
 type stepReader struct {
+	worker string // the label of the steps that reserve
+
 	// Of all steps so far:
 	values        int    // that they store or reserve
 	version       uint64 // see native.VersionOf
@@ -149,6 +152,9 @@ func (sr *stepReader) read(r *webjson.Reader, s *native.Step) *gateway.Error {
 	e = cmp.Or(checkNumbers(declared), decodeNameLists(declared, encoding), checkJobFields(a, delays))
 	if e != nil {
 		return e
+	}
+	if worker := workerOf(a); worker != nil {
+		*worker = sr.worker
 	}
 	sr.version = max(sr.version, native.VersionOf(a))
 	sr.returnsValues = sr.returnsValues || o.Read || o.ReturnsValues

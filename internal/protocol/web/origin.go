@@ -48,7 +48,7 @@ func (x *Exchange) allowOrigin(origin []string) bool {
 	}
 	h.Set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE")
 	h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Drystone-Timeout, "+
-		"Idempotency-Key, If-Match, If-None-Match, Last-Event-ID")
+		"Drystone-Worker, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID")
 	h.Set("Access-Control-Max-Age", "600")
 	x.SendStatus(http.StatusNoContent)
 	return false

@@ -30,7 +30,11 @@ func (q *ListDead) Record(r *codec.Record) {
 
 // Fields returns the inputs that callers set.
 func (q *ListDead) Fields() []operation.Field {
-	return []operation.Field{NameField(&q.Stack), fieldCursor(&q.After), fieldLimit(&q.Limit, 1000)}
+	return []operation.Field{
+		NameField(&q.Stack), fieldCursor(&q.After), fieldLimit(&q.Limit, 1000),
+		{Name: "order", In: operation.Query, Value: (*NewestFirst)(&q.Newest),
+			About: "Which dead letters come first."},
+	}
 }
 
 const deadCursorFormat = "at%d.%d.%d.%d"

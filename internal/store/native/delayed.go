@@ -91,6 +91,8 @@ func (c *Cancel) Fields() []operation.Field {
 		{Name: "id", Value: &c.ID, Least: 1, Optional: true,
 			About: "The ID that push returned, or that delayed lists."},
 		fieldJob(&c.Job, "In place of id: the job ID of a delayed or dead value."),
+		{Name: "unique", Value: (*UniqueName)(&c.Unique),
+			About: "In place of id: the unique name of a delayed job. The name becomes free."},
 	}
 }
 

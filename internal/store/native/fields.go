@@ -9,6 +9,16 @@ import (
 
 var ends = []string{"top", "bottom"}
 
+// The store's own types of operation.Field.Value.
+type (
+	// UniqueName is the name of a unique job. It is always text, and cannot be given as empty.
+	UniqueName string
+	// Keep is how many milliseconds a unique name is kept. In a query string it has a unit, as in 24h.
+	Keep uint64
+	// NewestFirst is the order of a list. Callers write it as oldest or newest.
+	NewestFirst bool
+)
+
 // NameField returns the field for the name in an operation's path.
 func NameField(at *string) operation.Field {
 	return operation.Field{Name: "name", In: operation.Path, Value: at}

@@ -96,8 +96,8 @@ var Operations = operation.NewSet(
 	operation.Write(byte(KindPush), push, Push{}, operation.Description{
 		Name: "push", Route: "POST /v1/stacks/{name}/push", Type: "stack",
 		Summary: "Push values; the last value becomes the top",
-		Doc200:  "The stack's new size, and the IDs of the values if they are delayed.",
-		Reply:   []string{"size", "index", "delayedIDs"},
+		Doc200:  "The stack's new size, the IDs of delayed values, and the ID of a unique job.",
+		Reply:   []string{"size", "index", "delayedIDs", "job", "duplicate"},
 	}),
 	operation.WriteWhen(byte(KindPop), canPop, pop, Pop{Count: 1},
 		operation.Description{
@@ -139,7 +139,7 @@ var Operations = operation.NewSet(
 			Summary: "Lease an item, by default the top (newest) one; it returns unless acknowledged",
 			Doc200: "The value and its lease ID, or null for both if the stack is empty. Later leases " +
 				"have higher IDs.",
-			Reply:      []string{"lease", "value", "deliveries", "empty", "job"},
+			Reply:      []string{"lease", "value", "deliveries", "empty", "job", "unique"},
 			Frees:      true,
 			MinVersion: api.KeysSince,
 		}),
@@ -222,7 +222,7 @@ var Operations = operation.NewSet(
 	operation.Read(kindListDead, listDead, ListDead{Limit: 100}, operation.Description{
 		Name: "dead", Route: "GET /v1/stacks/{name}/dead", Type: "stack",
 		Summary:    "List the dead letters of a stack, with the cause of each",
-		Doc200:     "One page of the values of NAME.dead, oldest first.",
+		Doc200:     "One page of the values of NAME.dead, by default oldest first.",
 		Reply:      []string{"dead", "next"},
 		MinVersion: api.QueuesSince,
 	}),
@@ -230,7 +230,7 @@ var Operations = operation.NewSet(
 		Name: "job", Route: "GET /v1/stacks/{name}/job", Type: "stack",
 		Summary:    "Look up a job by its unique name",
 		Doc200:     "The job's ID and state.",
-		Reply:      []string{"job", "deliveries"},
+		Reply:      []string{"job", "state", "deliveries", "error"},
 		MinVersion: api.UniqueSince,
 	}),
 	operation.Write(byte(KindPause), pause, Pause{}, operation.Description{

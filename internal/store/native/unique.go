@@ -23,7 +23,8 @@ func (q *GetJob) Record(r *codec.Record) {
 func (q *GetJob) Fields() []operation.Field {
 	return []operation.Field{
 		NameField(&q.Stack),
-		{Name: "unique", In: operation.Query, Value: &q.Unique, About: "The job's unique name."},
+		{Name: "unique", In: operation.Query, Value: (*UniqueName)(&q.Unique),
+			About: "The job's unique name."},
 	}
 }
 

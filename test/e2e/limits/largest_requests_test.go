@@ -87,7 +87,11 @@ func largestField(
 		return "[" + repeated(value, native.MaxValues+more) + "]", native.MaxValues
 	case *[]string:
 		return "[" + repeated(`"`+largeName(o.Type)+`"`, int(f.Most)+more) + "]", int(f.Most)
-	case *operation.Delay:
+	case *native.UniqueName:
+		if f.In == operation.Query && (o.Read || past) { // in a write, it allows only one item
+			return strings.Repeat("x", keyspace.MaxUniqueBytes+more), keyspace.MaxUniqueBytes
+		}
+	case *operation.Delay, *native.Keep:
 		if past && f.In == operation.Body { // otherwise the other requests would find no items
 			return fmt.Sprint(f.Most + 1), int(f.Most)
 		}
@@ -110,7 +114,7 @@ func largestField(
 		const large = execution.MaxReplyBytes / maxValueBytes
 		return "[" + repeated(fmt.Sprintf(`{"do":"get","key":%q}`, largeName("key")), large) + "," +
 			repeated(`{"do":"size","stack":"ordinary"}`, native.MaxSteps-large+more) + "]", native.MaxSteps
-	case *bool: // no cost
+	case *bool, *native.NewestFirst: // no cost
 	case *int64, *operation.Duration, *operation.Time, *operation.Not, operation.Choice: // no cost
 	default:
 		if f.In != operation.Header {
