@@ -89,6 +89,9 @@ type Meta struct {
 	RequestID string // writes only: the request ID, for Client.Request
 	Replayed  bool   // the request was a duplicate, and this is the stored reply
 	Endpoint  string // the endpoint that responded
+	// UniqueNames is set only by Export. It counts the names of unique jobs and the kept names in the
+	// exported stacks. Without ExportOptions.Details, the export omits them.
+	UniqueNames uint64 `json:",omitempty"`
 
 	status int
 	hasOp  bool // the node has sent Op, which may be 0

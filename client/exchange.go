@@ -211,6 +211,8 @@ func (r *reply) setField(name, value string) bool {
 		r.StaleMs = number()
 	case "Drystone-Term":
 		r.Term = number()
+	case "Drystone-Unique-Names":
+		r.UniqueNames = number()
 	case "Etag":
 		r.tag = value
 	case "Idempotency-Replayed":

@@ -22,7 +22,8 @@ type ExportOptions struct {
 	// not start them again. Release 0.4 can neither write nor import such an export.
 	AbsoluteTimes bool
 	// Details adds the errors of items, the time and deliveries of dead letters, pauses, and the
-	// counts of streams without groups. Importing them needs cluster version 6.
+	// counts of streams without groups. Importing them needs cluster version 6. It also adds the
+	// names of unique jobs and the kept names, which need version 10.
 	Details bool
 }
 

@@ -172,7 +172,7 @@ func (c *Client) Import(ctx context.Context, r io.Reader, o ImportOptions) (Impo
 	input, err := readImport(&importReader{run: run, from: r}, importLimits{
 		maxValueBytes: run.last.MaxValueBytes, prefix: run.last.TokenPrefix,
 		relativeTimes: o.RelativeTimes, noDetails: run.last.ClusterVersion < importDetailsSince,
-		hashMargin: run.last.hashMargin(),
+		hashMargin: run.last.hashMargin(), noUnique: run.last.ClusterVersion < uniqueSince,
 	})
 	if err != nil {
 		return ImportResult{}, importError(err)

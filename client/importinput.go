@@ -24,6 +24,7 @@ type importLimits struct {
 	prefix        []byte
 	relativeTimes bool
 	noDetails     bool // the cluster version is below importDetailsSince
+	noUnique      bool // the cluster version is below uniqueSince
 }
 
 // importStages orders the types, so that a worker finds the data of each job ID that it takes. The

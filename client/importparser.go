@@ -42,7 +42,8 @@ var importTypes = [...]struct {
 		(*importParser).parseStream,
 	},
 	typeStack: {
-		"stack", withTTLFields("items", "deliveries", "delayed", "transient", "failures", "paused"),
+		"stack", withTTLFields("items", "deliveries", "delayed", "transient", "failures", "paused",
+			"unique", "kept"),
 		(*importParser).parseStack,
 	},
 }

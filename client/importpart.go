@@ -37,7 +37,7 @@ type importPart struct {
 	// Absolute times are in Unix ms, or 0. They are kept apart from the content, so that they change
 	// neither the input's ID nor where a line is cut.
 	expiresAt uint64
-	dueAt     []byte // a number for each delayed item
+	dueAt     []byte // a number for each delayed item and kept name
 
 	backlogBits uint64 // in head, with markBacklog
 }

@@ -10,7 +10,11 @@ const (
 	importDetailsSince = 6
 
 	maxImportedErrorBytes = 1024
-	failureFollows        = 0x80 // in the byte of an item's end
+
+	// These are bits in the byte of an item's end.
+	failureFollows = 0x80
+	uniqueFollows  = 0x40
+	isKeptName     = 0x20 // the element is not an item
 )
 
 func (p *importParser) parseStack(f jsonFields) {
@@ -24,17 +28,22 @@ func (p *importParser) parseStack(f jsonFields) {
 		}
 	}
 	items, delayed := f.get("items"), f.get("delayed")
-	if items == nil && delayed != nil {
+	kept := f.get("kept")
+	if items == nil && (delayed != nil || kept != nil) {
 		items = rawJSON("[]")
 	}
 	all := p.array("items", items)
 	deliveries, failures := p.column(f, "deliveries", "number", all),
 		p.column(f, "failures", "object or null", all)
+	names := p.column(f, "unique", "object or null", all)
 	for item := range all.all {
-		p.addItem(item, deliveries.next(), failures.next(), 0, false)
+		p.addItem(item, deliveries.next(), failures.next(), names.next(), 0, false)
 	}
 	if delayed != nil {
 		p.parseDelayed(delayed)
+	}
+	if kept != nil {
+		p.parseKept(kept)
 	}
 }
 
@@ -58,7 +67,7 @@ func (p *importParser) parseDelayed(delayed rawJSON) {
 	var d jsonFields
 	for item := range p.array("delayed", delayed).all {
 		d = p.object(d[:0], "each of delayed", item)
-		p.only(d, "delayed item", "value", "delay_ms", "at", "end", "deliveries", "failure")
+		p.only(d, "delayed item", "value", "delay_ms", "at", "end", "deliveries", "failure", "unique")
 		if d.get("delay_ms") == nil && d.get("at") == nil {
 			p.mismatch("delay_ms", nil, "a positive integer")
 		} else if p.part.database != 0 {
@@ -66,22 +75,67 @@ func (p *importParser) parseDelayed(delayed rawJSON) {
 		}
 		delayMs := p.number("delay_ms", d.get("delay_ms"), 1, maxNumber)
 		bottom := p.choice("end", d.get("end"), "top", "bottom")
-		p.addItem(d.get("value"), d.get("deliveries"), d.get("failure"), max(delayMs, 1), bottom)
+		p.addItem(d.get("value"), d.get("deliveries"), d.get("failure"), d.get("unique"),
+			max(delayMs, 1), bottom)
 		p.part.dueAt = binary.AppendUvarint(p.part.dueAt, p.absoluteTime("at", d.get("at"), delayMs))
 	}
 }
 
-func (p *importParser) addItem(value, deliveries, failure rawJSON, delayMs uint64, bottom bool) {
+func (p *importParser) addItem(
+	value, deliveries, failure, unique rawJSON, delayMs uint64, bottom bool,
+) {
 	var member []byte
 	failed := failure != nil && !failure.is('n')
-	if n := p.number("deliveries", deliveries, 0, maxNumber); n > 0 || delayMs > 0 || failed {
+	named := unique != nil && !unique.is('n')
+	if n := p.number("deliveries", deliveries, 0, maxNumber); n > 0 || delayMs > 0 || failed || named {
 		member = appendBool(binary.AppendUvarint(binary.AppendUvarint(nil, n), delayMs), bottom)
 	}
+	end := len(member) - 1
 	if failed {
-		member[len(member)-1] |= failureFollows
+		member[end] |= failureFollows
 		member = p.appendFailure(member, failure)
 	}
+	if named {
+		member[end] |= uniqueFollows
+		f := p.object(nil, "unique", unique)
+		p.only(f, "unique name", "name", "keep")
+		member = p.appendUnique(member, f, "keep")
+	}
 	p.add(member, p.value("an item's value", value))
+}
+
+// parseKept adds the kept names of a stack. Each is encoded like a delayed item without a value.
+func (p *importParser) parseKept(kept rawJSON) {
+	var f jsonFields
+	for name := range p.array("kept", kept).all {
+		f = p.object(f[:0], "each of kept", name)
+		p.only(f, "kept name", "name", "ttl_ms", "expires_at", "done", "deliveries")
+		if f.get("ttl_ms") == nil && f.get("expires_at") == nil {
+			p.mismatch("ttl_ms", nil, "a positive integer")
+		} else if p.part.database != 0 {
+			p.failf("only database 0 can have kept names")
+		}
+		ttlMs := p.number("ttl_ms", f.get("ttl_ms"), 1, maxNumber)
+		expiresAt := p.absoluteTime("expires_at", f.get("expires_at"), ttlMs)
+		member := binary.AppendUvarint(nil, p.number("deliveries", f.get("deliveries"), 0, maxNumber))
+		member = binary.AppendUvarint(member, max(ttlMs, 1))
+		member = append(member, uniqueFollows|isKeptName)
+		p.add(p.appendUnique(member, f, "done"), nil)
+		p.part.dueAt = binary.AppendUvarint(p.part.dueAt, expiresAt)
+	}
+}
+
+// appendUnique appends the field name of an object, and its boolean field flag.
+func (p *importParser) appendUnique(dst []byte, f jsonFields, flag string) []byte {
+	if p.limits.noUnique {
+		p.failf("unique names need cluster version %d: finish the cluster's upgrade, or export "+
+			"without --details", uniqueSince)
+	}
+	name := p.plainText("a unique name", f.get("name"))
+	if len(name) == 0 || len(name) > MaxUniqueBytes {
+		p.failf("a unique name has %d bytes; it must have 1 to %d", len(name), MaxUniqueBytes)
+	}
+	return appendBool(appendBytes(dst, name), p.choice(flag, f.get(flag), "false", "true"))
 }
 
 func (p *importParser) appendFailure(dst []byte, failure rawJSON) []byte {

@@ -34,6 +34,7 @@ data directory of a stopped node. It needs no server and is not changed, but all
 loaded into memory. --before leaves out that write or time, and everything after it;
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
 For an undo, add --details, which keeps the pauses of stacks and the errors of jobs.
+Only --details keeps the names of unique jobs; an export that omits any prints a warning.
 
 --format resp prints commands that build the same data in an empty Redis 7.0 or Valkey. Redis has
 no delayed items, so if there are any, it needs --delayed now or --delayed skip.
@@ -84,11 +85,21 @@ type exportFunc func(io.Writer, export.Filter) error
 // withExport opens the SOURCE in args, or else the running cluster, and calls do.
 func withExport(
 	c *cobra.Command, args []string, g *cli.Globals, do func(exportFunc) error,
-) error {
+) (err error) {
+	hasDetails, _ := c.Flags().GetBool("details")
+	uniqueNames := 0
+	defer func() {
+		if err == nil && !hasDetails && uniqueNames > 0 {
+			c.PrintErrf("warning: the export omits %s, so those jobs can be pushed again after an import\n"+
+				"  To keep the names, export JSON lines with --details.\n",
+				words.Plural(uniqueNames, "unique name"))
+		}
+	}()
 	if len(args) == 0 {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 			return do(func(w io.Writer, filter export.Filter) error {
-				_, err := cl.Export(ctx, w, client.ExportOptions(filter))
+				meta, err := cl.Export(ctx, w, client.ExportOptions(filter))
+				uniqueNames = int(meta.UniqueNames)
 				return err
 			})
 		})
@@ -104,10 +115,10 @@ func withExport(
 	}
 	var counts export.DetailCounts
 	err = do(func(w io.Writer, filter export.Filter) (err error) {
+		uniqueNames = view.(export.Moment).CountUniqueNames(filter)
 		counts, err = view.(export.Moment).WriteAndCount(w, filter)
 		return err
 	})
-	hasDetails, _ := c.Flags().GetBool("details")
 	if err == nil && !hasDetails && c.Flags().Changed("before") {
 		c.PrintErr(formatOmittedDetails(counts))
 	}

@@ -38,6 +38,9 @@ func serveExport(x *web.Exchange) {
 	x.SetNumber("Drystone-Index", result.Index)
 	x.SetNumber("Drystone-Term", result.Term)
 	x.SetNumber("Drystone-Op", result.Op)
+	if names := moment.CountUniqueNames(filter); names > 0 {
+		x.SetNumber("Drystone-Unique-Names", uint64(names))
+	}
 	content := x.Gateway().Spool(&exportContent{moment, filter, x.Gateway()})
 	result.View = nil // so that the spool can free it
 	x.SendDownload(exportDownload, func(w io.Writer) error {
