@@ -303,7 +303,9 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			}
 			ctx.Op = ops
 			drawer := redisDrawer(rt, &ctx)
-			encoded := native.EncodeCommand(nil, aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt)))
+			command := aboutLease(rt, m.Stack(ctx.Index, "a"), drawCommand(rt))
+			random := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "unique"), ctx.Op))
+			encoded := native.EncodeCommand(nil, withUniqueFields(random, ctx.Version, command))
 			encoded = forVersion(ctx.Version, encoded)
 			if ctx.Version >= api.RedisSince && drawer.Below(4) < redisShare {
 				encoded = drawer.Draw(false)
@@ -387,7 +389,7 @@ func compareContent(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *mo
 			same(native.Items{Stack: name})
 			same(native.ListDelayed{Stack: name})
 			same(native.ListDead{Stack: name})
-			count += bytesOfJobs(x) + min(len(x.Delayed), 1)*(768+2*len(name))
+			count += bytesOfJobs(x) + bytesOfNames(name, x) + min(len(x.Delayed), 1)*(768+2*len(name))
 			for _, d := range x.Delayed {
 				count += len(d.Value) + 64
 			}

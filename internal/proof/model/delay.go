@@ -81,7 +81,7 @@ func (s *Stack) listDelayed(ctx *Context, q native.ListDelayed) execution.Reply 
 		cursor[d.Clock] = d.Schedule
 		p.Rows = append(p.Rows, execution.Row{
 			Number: d.ID, Value: d.Value, Deliveries: d.Deliveries, Expires: d.dueAt(calendarOf(ctx)) - 1,
-			Job: d.jobID(ctx, d.ID), Error: d.Job.Error,
+			Job: d.jobID(ctx, d.ID), Error: d.Job.Error, Unique: d.Job.Unique,
 		})
 	}
 	return execution.Reply{Page: p}

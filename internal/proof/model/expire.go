@@ -11,10 +11,13 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Due is the log time at which a key expires or a lease or delay ends next; 0: none does.
+// Due is the log time at which a key, lease, delay or kept name ends next; 0: none does.
 func (s *Store) Due() uint64 {
 	all := s.dueAnywhere()
 	for _, stack := range named[*Stack](s, math.MaxUint64, native.ListStacks{}) {
+		for _, k := range stack.Kept {
+			all = append(all, dueIn{due: due{at: k.Until}})
+		}
 		for _, d := range stack.Delayed {
 			all = append(all, dueIn{due: due{at: d.dueAt(s.calendar)}})
 		}
@@ -52,6 +55,7 @@ func (s *Store) Expire(inputs *statemachine.Context) statemachine.Outcome {
 			s.In(d.database).change(ctx, d.name, nil)
 		}
 	}
+	s.expireNames(ctx) // first, because deliver takes an op if anything is still due
 	s.deliver(ctx)
 	return statemachine.Outcome{ExtraOps: ctx.Op - inputs.Op}
 }

@@ -110,7 +110,8 @@ func (s *Stack) delayOf(job uint64) uint64 {
 
 // requeued returns a dead letter as it begins to wait again.
 func (i Item) requeued(ctx *Context) Item {
-	return Item{Value: i.Value}.arriving(ctx, i.Job.ID)
+	job := keyspace.Job{Unique: i.Job.Unique, Keeps: i.Job.Keeps}
+	return Item{Value: i.Value, Job: job}.arriving(ctx, i.Job.ID)
 }
 
 func (s *Store) requeueJob(ctx *Context, name string, job uint64) execution.Reply {
@@ -146,28 +147,50 @@ func (s *Store) cancelJob(ctx *Context, name string, job uint64) execution.Reply
 func (s *Store) listDead(ctx *Context, q native.ListDead) execution.Reply {
 	last, ok := q.Cursor()
 	dead := s.Stack(ctx.Index, q.Stack+".dead")
-	if !ok {
+	if !ok || q.Newest && ctx.Version < api.UniqueSince {
 		return refuse(execution.BadRequest)
 	} else if code := s.findQueue(ctx.Index, q.Stack); dead == nil && code != execution.OK {
 		return refuse(code)
 	}
 	dead = dead.clone()
-	p, position := &execution.Page{LogTime: ctx.LogTime}, dead.Bottom
-	for _, item := range dead.Items {
-		at, job := keyspace.Cursor{Gap: position, Part: 2}, keyspace.Job{}
-		if position += item.positions(); item.InSlot {
-			at.Part, at.Place, at.Tie, job = uint8(keyspace.Bottom-item.End), item.Place, item.Tie, item.Job
+	cursors := dead.cursors()
+	items, direction := slices.All(dead.Items), 1
+	if q.Newest {
+		items, direction = slices.Backward(dead.Items), -1
+	}
+	p := &execution.Page{LogTime: ctx.LogTime}
+	for i, item := range items {
+		at, job := cursors[i], keyspace.Job{}
+		if item.InSlot {
+			job = item.Job
 		}
-		if cmp.Or(cmp.Compare(at.Gap, last.Gap), cmp.Compare(at.Part, last.Part),
-			cmp.Compare(at.Place, last.Place), cmp.Compare(at.Tie, last.Tie)) <= 0 {
+		order := cmp.Or(cmp.Compare(at.Gap, last.Gap), cmp.Compare(at.Part, last.Part),
+			cmp.Compare(at.Place, last.Place), cmp.Compare(at.Tie, last.Tie))
+		if q.After != "" && order != direction {
 			continue
 		} else if uint64(len(p.Rows)) == limit(native.ListStacks{Limit: q.Limit}) {
 			return execution.Reply{Page: p, Next: native.FormatDeadCursor(last)}
 		}
-		last, p.Rows = at, append(p.Rows, execution.Row{
+		last = at
+		p.Rows = append(p.Rows, execution.Row{
 			Value: item.Value, Number: job.ID, Deliveries: job.Attempts,
-			Error: job.Error, FailedAt: job.FailedAt,
+			Error: job.Error, FailedAt: job.FailedAt, Unique: job.Unique,
 		})
 	}
 	return execution.Reply{Page: p}
+}
+
+// cursors returns the cursor of each item in a list of dead letters.
+func (s *Stack) cursors() (all []keyspace.Cursor) {
+	position := s.Bottom
+	for _, item := range s.Items {
+		at := keyspace.Cursor{Gap: position, Part: 2}
+		if item.InSlot {
+			at.Part = uint8(keyspace.Bottom - item.End)
+			at.Place, at.Tie = item.Place, item.Tie
+		}
+		all = append(all, at)
+		position += item.positions()
+	}
+	return all
 }

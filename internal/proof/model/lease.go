@@ -18,6 +18,8 @@ type Lease struct {
 	Ends    uint64 // log time
 	Most    uint64 // deliveries; 0: there is no limit
 	Backoff keyspace.Backoff
+	Worker  string
+	Began   uint64 // log time; 0 before api.WorkersSince
 }
 
 func (s *Stack) reserve(c native.Reserve, ctx *Context) (*Stack, execution.Reply) {
@@ -46,6 +48,7 @@ func (s *Store) reserveMany(ctx *Context, c native.ReserveMany) execution.Reply 
 			stack, r = stack.reserveAs(ctx.newID(), c.Each, ctx)
 			p.Rows = append(p.Rows, execution.Row{
 				Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries, Job: r.Job,
+				Unique: r.Unique,
 			})
 			s.update(ctx, name, stack)
 		}
@@ -66,12 +69,16 @@ func (s *Stack) reserveAs(
 	if l.returned() && ctx.Version >= api.BoundedSince {
 		place = l.Place
 	}
+	if ctx.Version >= api.WorkersSince {
+		l.Worker = cutWorker(c.Worker)
+		l.Began = max(1, ctx.LogTime)
+	}
 	l.Deliveries++
 	l.End, l.Place = c.End, place
 	now.lease(l)
 	return now, execution.Reply{
 		Size: now.Size(), Values: [][]byte{l.Value}, Lease: l.Number, Deliveries: l.Deliveries,
-		Job: l.jobID(ctx, id),
+		Job: l.jobID(ctx, id), Unique: l.Job.Unique,
 	}
 }
 
@@ -139,6 +146,9 @@ func (s *Store) giveBack(ctx *Context, c native.Nack) (deadBlocked bool) {
 		others, isStack := there.(*Stack)
 		if ctx.Version >= api.QueuesSince && (c.Dead || !c.Uncounted || c.Error != "") {
 			l.Job.Error = c.Error
+		}
+		if ctx.Version >= api.JobCountsSince && (c.Dead || !c.Uncounted) {
+			now.Failed++
 		}
 		if c.Dead {
 			l.Most = 1

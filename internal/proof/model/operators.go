@@ -78,6 +78,7 @@ func (s *Stack) listLeases(ctx *Context, q native.ListLeases) execution.Reply {
 			rows = append(rows, execution.Row{
 				Name: strconv.FormatUint(l.Number, 10), Number: l.Number, Value: l.Value,
 				Deliveries: l.Deliveries, Expires: l.Ends, Job: l.jobID(ctx, l.Number),
+				Unique: l.Job.Unique, Worker: l.Worker, Since: l.Began,
 			})
 		}
 	}

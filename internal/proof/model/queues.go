@@ -95,5 +95,9 @@ func (s *Store) queueRow(ctx *Context, database int, name string) execution.Row 
 	} else {
 		row.RedisOnly = k.Transient && !k.Native && row.Reserved+row.Delayed == 0
 	}
+	if ctx.Version >= api.JobCountsSince && !row.RedisOnly {
+		row.HasCounts = true
+		row.Done, row.Failed = k.Done, k.Failed
+	}
 	return row
 }

@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -16,6 +17,9 @@ type Stack struct {
 	Bottom  int64   // the position of the first item, which never changes while it lies there
 	Leases  []Lease // by their numbers
 	Delayed []Delayed
+
+	Kept         map[string]KeptName
+	Done, Failed uint64
 
 	Expires   uint64 // log time; 0: never
 	Transient bool   // the Redis protocol has created it
@@ -67,6 +71,9 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 		now.Transient = false
 		return now, execution.Reply{Size: s.Size()}
 	case native.Push:
+		if c.Unique != "" || c.KeepMs > 0 {
+			return s.pushUnique(c, ctx)
+		}
 		if len(c.Values) > native.MaxValues && ctx.Version >= api.BoundedSince {
 			return s, execution.Reply{Code: execution.TooManyValues}
 		}
@@ -75,6 +82,10 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 			now.markNative(ctx)
 		}
 		return now, r
+	case native.Cancel:
+		if c.Unique != "" {
+			return s.cancelUnique(c, ctx)
+		}
 	case native.ListDelayed:
 		return s, s.listDelayed(ctx, c)
 	case native.ListLeases:
@@ -117,9 +128,13 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 	case native.Reserve:
 		return s.reserve(c, ctx)
 	case native.Cancel:
-		return s.cancel(c.ID)
+		now, r := s.cancel(c.ID)
+		if r.Delayed == 0 && c.ID > 0 && ctx.Version >= api.CancelRetrySince {
+			return s.cancel(s.delayOf(c.ID))
+		}
+		return now, r
 	case native.Ack:
-		return s.settle(c, func(*Stack, Lease) {})
+		return s.settle(c, func(now *Stack, l Lease) { now.finish(ctx, l) })
 	case native.Extend:
 		return s.settle(c.Ack, func(now *Stack, l Lease) {
 			l.Ends = ctx.LogTime + min(c.LeaseMs, 1<<62)
@@ -161,6 +176,7 @@ func (s *Stack) clone() *Stack {
 	now := *s
 	now.Items, now.Leases = slices.Clone(s.Items), slices.Clone(s.Leases)
 	now.Delayed = slices.Clone(s.Delayed)
+	now.Kept = maps.Clone(s.Kept)
 	return &now
 }
 

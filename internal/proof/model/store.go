@@ -26,7 +26,8 @@ type Store struct {
 
 	acked logmodel.Past[string, bool] // by ackKey; no history is long enough to forget one
 
-	// AtQuota makes a nack drop its error. The caller sets it, because the model has no size.
+	// AtQuota makes a nack drop its error, and a reserve its worker. The caller sets it,
+	// because the model has no size.
 	AtQuota bool
 
 	calendar uint64 // see calendarOf; as of the last write or expiry
@@ -61,7 +62,8 @@ func (s *Store) update(ctx *Context, name string, now Thing) {
 	b, isStack := now.(*Stack)
 	switch {
 	case now == was:
-	case wasStack && isStack && a.Size() == b.Size() && (a.Transient == b.Transient || b.Paused):
+	case wasStack && isStack && a.Size() == b.Size() &&
+		(a.Transient == b.Transient || b.Paused || len(b.Kept) > 0):
 		s.things.Set(ctx.Index, name, now)
 	default:
 		s.change(ctx, name, now)
@@ -97,6 +99,9 @@ func (s *Store) Apply(inputs *statemachine.Context, command []byte) statemachine
 	if ctx.EntryFull && hasScripts(command) {
 		return statemachine.Outcome{Refusal: statemachine.OutOfSteps}
 	}
+	if s.AtQuota {
+		command = withoutWorkers(o, command)
+	}
 	reply := s.write(ctx, o, command)
 	outcome := statemachine.Outcome{ExtraOps: ctx.extraOps, Steps: ctx.steps}
 	if a, err := o.Decode(command); err == nil {
@@ -131,7 +136,7 @@ func (s *Store) write(
 		case native.ReserveMany:
 			return s.reserveMany(ctx, c)
 		case native.Cancel:
-			if c.Job > 0 {
+			if c.Job > 0 && c.Unique == "" {
 				return s.cancelJob(ctx, c.Stack, c.Job)
 			}
 		case native.Requeue:
@@ -203,6 +208,8 @@ func (s *Store) do(ctx *Context, o *execution.Operation, encoded []byte) (
 		return "", nil, s.listQueues(ctx, q)
 	case native.ListDead:
 		return "", nil, s.listDead(ctx, q)
+	case native.GetJob:
+		return "", nil, s.getJob(ctx, q)
 	case native.Browse:
 		return "", nil, s.browse(ctx, q)
 	}
@@ -290,8 +297,12 @@ func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string,
 	}
 }
 
-// WithoutGuard returns an Exec without its watched names or an Eval without its text, or nil.
+// WithoutGuard returns an Exec without its watched names, an Eval without its text, a reserve
+// without its worker, or nil.
 func (s *Store) WithoutGuard(command []byte) []byte {
+	if bare := withoutWorkers(store.WriteOf(command), command); len(bare) < len(command) {
+		return bare
+	}
 	a, err := store.WriteOf(command).Decode(command)
 	if eval, ok := a.(*scripting.Eval); ok && err == nil && eval.HasText {
 		eval.HasText, eval.Text = false, nil

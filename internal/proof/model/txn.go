@@ -22,7 +22,7 @@ func (s *Store) txn(ctx *Context, c native.Txn) execution.Reply {
 	for i, step := range c.Steps(reply.Held) {
 		o := native.Operations.Named(step.Do)
 		r := s.write(ctx, o, step.Encoded)
-		sum += len(bytes.Join(r.Values, nil))
+		sum += len(bytes.Join(r.Values, nil)) + len(r.Unique) + len(r.Error)
 		for _, info := range r.Stacks {
 			sum += len(info.Name)
 		}
@@ -30,7 +30,7 @@ func (s *Store) txn(ctx *Context, c native.Txn) execution.Reply {
 			sum += len(info.Key)
 		}
 		for _, row := range r.Rows() {
-			sum += len(row.Name) + len(row.Value) + len(row.Error)
+			sum += len(row.Name) + len(row.Value) + len(row.Error) + len(row.Unique) + len(row.Worker)
 		}
 		if sum > execution.MaxReplyBytes && ctx.Version >= api.BoundedSince {
 			r.Code = execution.ResultsTooLarge

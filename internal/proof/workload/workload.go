@@ -95,6 +95,24 @@ const (
 	AgeListed     Mark = "queue age listed"  // of over a second
 	AgesBegun     Mark = "ages from upgrade" // items waited when version 5 ended
 
+	Duplicate       Mark = "duplicate push"
+	DuplicateOfDone Mark = "duplicate of done" // only the kept name was left
+	PushedDuringRun Mark = "pushed during run" // a reserved job did not hold its name
+	NameKept        Mark = "name kept"
+	NameExpired     Mark = "kept name expired"
+	NameCancelled   Mark = "cancelled by name"
+	RetryCancelled  Mark = "retry cancelled" // by the ID of the job's first delay or lease
+	FoundReserved   Mark = "found reserved"  // by its unique name, like the next five
+	FoundWaiting    Mark = "found waiting"
+	FoundDelayed    Mark = "found delayed"
+	FoundDone       Mark = "found done"
+	FoundDead       Mark = "found dead"
+	FoundRemoved    Mark = "found removed"
+	FoundNone       Mark = "found no job"
+	WorkerListed    Mark = "worker listed"
+	CountsListed    Mark = "job counts listed" // both done and failed jobs
+	CountsBegun     Mark = "job counts begun"  // jobs were reserved or delayed when version 9 ended
+
 	GroupRead      Mark = "group read"    // a consumer got entries
 	GroupAwaited   Mark = "group awaited" // by a read that may block
 	GroupGone      Mark = "group gone"    // such a read found it deleted
@@ -108,5 +126,8 @@ var Marks = []Mark{
 	LeaseLost, Returned, Delayed, BackedOff, Cancelled, ReservedMany,
 	NoScript, ScriptFailed, ScriptUndone, LongScript,
 	GivenUp, JobRequeued, JobCancelled, JobKept, PausedReserve, DeadListed, AgeListed, AgesBegun,
+	Duplicate, DuplicateOfDone, PushedDuringRun, NameKept, NameExpired, NameCancelled, RetryCancelled,
+	FoundReserved, FoundWaiting, FoundDelayed, FoundDone, FoundDead, FoundRemoved, FoundNone,
+	WorkerListed, CountsListed, CountsBegun,
 	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,
 }

@@ -88,9 +88,15 @@ func (t things) dropUnobserved() {
 			}
 			for i := range s.Leases {
 				drop(&s.Leases[i].Item, "")
+				if s.Leases[i].Began != 0 {
+					s.Leases[i].Began = 0
+				}
 			}
 			for i := range s.Delayed {
 				drop(&s.Delayed[i].Item, s.Delayed[i].Job.Error)
+			}
+			if s.Done+s.Failed > 0 {
+				s.Done, s.Failed = 0, 0
 			}
 			if s.Native {
 				s.Native = false

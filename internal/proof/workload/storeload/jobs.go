@@ -42,12 +42,20 @@ func (s *Store) markJob(command, reply []byte) {
 	}
 	a, _ := native.Operations.Write(command).Decode(command)
 	switch c := a.(type) {
+	case *native.Push:
+		s.markPush(c, r)
 	case *native.Nack:
 		s.reachIf(c.Dead, workload.GivenUp)
 	case *native.Requeue:
 		s.reachIf(c.Job > 0 && r.Moved > 0, workload.JobRequeued)
 	case *native.Cancel:
 		s.reachIf(c.Job > 0 && r.Delayed > 0, workload.JobCancelled)
+		s.reachIf(c.Unique != "" && r.Delayed > 0, workload.NameCancelled)
+		if k := s.Model.Stack(s.log.Index-1, c.Stack); k != nil && c.Job == 0 && r.Delayed > 0 {
+			for _, d := range k.Delayed {
+				s.reachIf(c.ID > 0 && d.Job.ID == c.ID && d.ID != c.ID, workload.RetryCancelled)
+			}
+		}
 	case *native.Reserve:
 		k := s.Model.Stack(s.log.Index, c.Stack)
 		s.reachIf(r.Lease == 0 && k.Reservable() < k.Size(), workload.PausedReserve)
@@ -57,14 +65,24 @@ func (s *Store) markJob(command, reply []byte) {
 
 func (s *Store) markRows(reply []byte) {
 	r, _ := execution.DecodeReply(reply) // the model has encoded it
+	s.reachIf(r.State != 0, stateMarks[r.State])
+	s.reachIf(r.Code == execution.NoSuchJob, workload.FoundNone)
 	for _, row := range r.Rows() {
+		s.reachIf(row.Worker != "", workload.WorkerListed)
+		s.reachIf(row.Done > 0 && row.Failed > 0, workload.CountsListed)
 		s.reachIf(row.FailedAt > 0 && row.Error != "", workload.DeadListed)
-		s.reachIf(row.Since > 0 && row.AgeMs(r.Page.LogTime) > 1000, workload.AgeListed)
+		s.reachIf(row.Size > 0 && row.Since > 0 && row.AgeMs(r.Page.LogTime) > 1000, workload.AgeListed)
 	}
 }
 
 func (s *Store) markUpgrade() {
 	s.reachIf(s.version == api.QueuesSince-1 && s.log.Version > s.version &&
 		s.Model.Stack(s.log.Index-1, s.Names[0]).Size() > 0, workload.AgesBegun)
+	if s.version == api.JobCountsSince-1 && s.log.Version > s.version {
+		for _, name := range s.Names {
+			k := s.Model.Stack(s.index, name)
+			s.reachIf(k != nil && len(k.Leases)+len(k.Delayed) > 0, workload.CountsBegun)
+		}
+	}
 	s.version = s.log.Version
 }

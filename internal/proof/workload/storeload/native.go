@@ -1,6 +1,7 @@
 package storeload
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,8 +19,8 @@ import (
 // not here comes on top, with newShare.
 var shares = map[string]int{
 	"createStack": 2, "deleteStack": 1, "push": 42, "pop": 55,
-	"reserve": 10, "nack": 10, "pause": 2, "resume": 5,
-	"top": 88, "items": 12, "describeStack": 0, "size": 0, "listStacks": 2,
+	"reserve": 10, "ack": 12, "nack": 10, "pause": 2, "resume": 5,
+	"top": 88, "items": 12, "describeStack": 0, "size": 0, "listStacks": 2, "job": 40,
 }
 
 const newShare = 5
@@ -117,6 +118,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 			*v = operation.Not(s.Below(10) == 0 && (jobs || o.Name != "nack"))
 		}
 	}
+	s.drawUniqueFields(a)
 	return o.Encode(nil, a)
 }
 
@@ -131,7 +133,8 @@ func (s *Store) number(o *execution.Operation, field, name string) uint64 {
 		return s.drawJob(name)
 	case field == "id":
 		if k := s.Model.Stack(s.log.Index, name); k != nil && len(k.Delayed) > 0 {
-			return pick(s, k.Delayed...).ID
+			d := pick(s, k.Delayed...)
+			return pick(s, d.ID, cmp.Or(d.Job.ID, d.ID))
 		}
 	case field == "lease":
 		if k := s.Model.Stack(s.log.Index, name); k != nil && len(k.Leases) > 0 {

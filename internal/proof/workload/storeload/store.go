@@ -24,6 +24,7 @@ type Store struct {
 	log   *logmodel.Log
 
 	version uint64 // of the cluster, at the last call of Observe
+	index   uint64 // of the log, likewise
 }
 
 // New returns the workload of one run.
@@ -116,6 +117,14 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 				}
 			}
 		}
+		for _, name := range s.Names {
+			for _, unique := range uniqueNames {
+				q := native.GetJob{Stack: name, Unique: unique}
+				if s.log.Version >= api.UniqueSince && !yield(fmt.Sprintf("%#v", q), native.EncodeQuery(nil, q)) {
+					return
+				}
+			}
+		}
 		for _, o := range native.Operations.All {
 			for _, name := range s.Names {
 				isKnown := o.MinVersion < api.QueuesSince || o.MinVersion <= s.log.Version
@@ -132,6 +141,7 @@ func (s *Store) Observe(command []byte, result *api.Result) {
 	s.markJob(command, result.Reply)
 	s.markGroup(command, result.Reply)
 	s.markUpgrade()
+	s.markExpiredNames()
 	if isLuaScript(command) {
 		s.markLuaScript(command, result)
 	}

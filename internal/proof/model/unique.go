@@ -1,0 +1,184 @@
+package model
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// KeptName is a unique name that stays taken, whatever becomes of its job. The model has no index
+// of the other names: it finds them by scanning the jobs.
+type KeptName struct {
+	Job        uint64
+	Until      uint64 // log time
+	Done       bool
+	Deliveries uint64 // of a job that is done
+}
+
+func acceptsUnique(ctx *Context, name string) bool {
+	return ctx.Version >= api.UniqueSince && name != "" && len(name) <= 256 && utf8.ValidString(name)
+}
+
+// jobsNamed returns the jobs that have a name and a state, by their IDs. Among reserved jobs, those
+// that hold the name come first. s may be nil.
+func (s *Stack) jobsNamed(name string, state keyspace.JobState) (all []Item) {
+	switch s := s.clone(); state {
+	case keyspace.JobWaiting:
+		all = s.Items
+	case keyspace.JobReserved:
+		for _, l := range s.Leases {
+			all = append(all, l.Item)
+		}
+	case keyspace.JobDelayed:
+		for _, d := range s.Delayed {
+			d.Job.ID = cmp.Or(d.Job.ID, d.ID)
+			all = append(all, d.Item)
+		}
+	}
+	rank := func(i Item) int {
+		if state == keyspace.JobReserved && i.Job.Keeps {
+			return 0
+		}
+		return 1
+	}
+	all = slices.DeleteFunc(all, func(i Item) bool { return i.Job.Unique != name })
+	slices.SortFunc(all, func(a, b Item) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Job.ID, b.Job.ID))
+	})
+	return all
+}
+
+// liveStates are the states of a job that is still in its stack, in the order of a lookup.
+var liveStates = []keyspace.JobState{keyspace.JobReserved, keyspace.JobWaiting, keyspace.JobDelayed}
+
+// keptName returns the zero KeptName unless the name is kept now. s may be nil.
+func (s *Stack) keptName(ctx *Context, name string) KeptName {
+	if s == nil || s.Kept[name].Until <= ctx.LogTime {
+		return KeptName{}
+	}
+	return s.Kept[name]
+}
+
+// holderOf returns the ID of the job that makes a push of a name a duplicate, or 0.
+func (s *Stack) holderOf(ctx *Context, name string) uint64 {
+	for _, state := range liveStates {
+		for _, item := range s.jobsNamed(name, state) {
+			if state != keyspace.JobReserved || item.Job.Keeps {
+				return item.Job.ID
+			}
+		}
+	}
+	return s.keptName(ctx, name).Job
+}
+
+func (s *Stack) pushUnique(c native.Push, ctx *Context) (*Stack, execution.Reply) {
+	if !acceptsUnique(ctx, c.Unique) || len(c.Values) != 1 || c.KeepMs > keyspace.MaxKeepMs {
+		return s, refuse(execution.BadRequest)
+	}
+	if _, r := s.push(c, ctx); r.Code != execution.OK {
+		return s, r
+	}
+	if holder := s.holderOf(ctx, c.Unique); holder > 0 {
+		return s, execution.Reply{Duplicate: true, Job: holder, Size: s.Size()}
+	}
+	now, r := s.pushLater(c, ctx)
+	job := keyspace.Job{Unique: c.Unique, Keeps: c.KeepMs > 0}
+	due := ctx.LogTime
+	if r.Delayed > 0 {
+		d := &now.Delayed[len(now.Delayed)-1]
+		d.Job = job
+		r.Job = d.ID
+		due = d.At
+		if d.Clock == keyspace.WallClock {
+			due = ctx.LogTime + d.At - ctx.Now
+		}
+	} else {
+		r.Job = ctx.newID()
+		now = s.clone()
+		now.add(c.Stack, Item{Value: c.Values[0], Job: job}.arriving(ctx, r.Job), c.End)
+	}
+	if job.Keeps {
+		if now.Kept == nil {
+			now.Kept = map[string]KeptName{}
+		}
+		now.Kept[c.Unique] = KeptName{Job: r.Job, Until: due + c.KeepMs}
+		now.Transient = false
+	}
+	now.markNative(ctx)
+	return now, r
+}
+
+// finish records that the job of a lease was acknowledged.
+func (s *Stack) finish(ctx *Context, l Lease) {
+	if ctx.Version >= api.JobCountsSince {
+		s.Done++
+	}
+	if k := s.keptName(ctx, l.Job.Unique); k.Job > 0 && k.Job == l.Job.ID {
+		k.Done = true
+		k.Deliveries = l.Deliveries
+		s.Kept[l.Job.Unique] = k
+	}
+}
+
+func (s *Stack) cancelUnique(c native.Cancel, ctx *Context) (*Stack, execution.Reply) {
+	jobs := s.jobsNamed(c.Unique, keyspace.JobDelayed)
+	switch {
+	case !acceptsUnique(ctx, c.Unique) || c.ID > 0 || c.Job > 0:
+		return s, refuse(execution.BadRequest)
+	case s == nil:
+		return nil, refuse(execution.NoSuchStack)
+	case len(jobs) == 0:
+		return s, execution.Reply{}
+	}
+	now, r := s.cancel(s.delayOf(jobs[0].Job.ID))
+	if now.Kept[c.Unique].Job == jobs[0].Job.ID {
+		delete(now.Kept, c.Unique)
+	}
+	return now, r
+}
+
+func (s *Store) getJob(ctx *Context, q native.GetJob) execution.Reply {
+	if !acceptsUnique(ctx, q.Unique) {
+		return refuse(execution.BadRequest)
+	} else if s.findQueue(ctx.Index, q.Stack) == execution.WrongType {
+		return refuse(execution.WrongType)
+	}
+	report := func(state keyspace.JobState, job keyspace.Job, deliveries uint64) execution.Reply {
+		return execution.Reply{State: state, Job: job.ID, Error: job.Error, Deliveries: deliveries}
+	}
+	stack := s.Stack(ctx.Index, q.Stack)
+	for _, state := range liveStates {
+		if jobs := stack.jobsNamed(q.Unique, state); len(jobs) > 0 {
+			return report(state, jobs[0].Job, jobs[0].Deliveries)
+		}
+	}
+	k := stack.keptName(ctx, q.Unique)
+	dead := s.Stack(ctx.Index, q.Stack+".dead").jobsNamed(q.Unique, keyspace.JobWaiting)
+	switch {
+	case k.Done:
+		return report(keyspace.JobDone, keyspace.Job{ID: k.Job}, k.Deliveries)
+	case len(dead) > 0:
+		return report(keyspace.JobDead, dead[0].Job, dead[0].Job.Attempts)
+	case k.Job > 0:
+		return report(keyspace.JobRemoved, keyspace.Job{ID: k.Job}, 0)
+	}
+	return refuse(execution.NoSuchJob)
+}
+
+// expireNames frees the kept names whose time is over. That takes no op.
+func (s *Store) expireNames(ctx *Context) {
+	for name, stack := range named[*Stack](s, ctx.Index, native.ListStacks{}) {
+		now := *stack
+		now.Kept = maps.Clone(stack.Kept)
+		maps.DeleteFunc(now.Kept, func(_ string, k KeptName) bool { return k.Until <= ctx.LogTime })
+		if len(now.Kept) < len(stack.Kept) {
+			s.update(ctx, name, &now)
+		}
+	}
+}
