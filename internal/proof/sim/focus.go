@@ -79,6 +79,26 @@ func (p *plan) focusOnFullDisks(r *random) {
 	p.settings.MaxValueBytes, p.valueMax, p.reads = 4096, 4000, 400_000
 	p.timeoutMs, p.waits = []uint64{1000}, 0
 	p.setClients(16, 60)
+	if p.delaysEntries {
+		p.exposeWaste()
+	}
+}
+
+// exposeWaste gives stuck and full followers new leaders, and entries that fit into no probe. The
+// network is fast and reliable, so that nothing excuses a repeat.
+func (p *plan) exposeWaste() {
+	p.every = faultRates{faultFull: 6 * second, faultHang: 20 * second, faultTransfer: second}
+	p.snapEntries = 100_000
+	p.reads = 50_000
+	p.loss = 0
+	p.duplicate = 0
+	p.replay = 0
+	p.reorder = false
+	p.delayMin = 200
+	p.delayMean = 200
+	p.raft.MaxAppendBytes = 1
+	p.raft.MaxInflight = 64
+	p.raft.TrailingBytes = 1 << 20
 }
 
 // focusOnRetries makes outcomes unknown, so that originals, retries and fences race to the log.
