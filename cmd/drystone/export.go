@@ -90,9 +90,8 @@ func withExport(
 	uniqueNames := 0
 	defer func() {
 		if err == nil && !hasDetails && uniqueNames > 0 {
-			c.PrintErrf("warning: the export omits %s, so those jobs can be pushed again after an import\n"+
-				"  To keep the names, export JSON lines with --details.\n",
-				words.Plural(uniqueNames, "unique name"))
+			c.PrintErrln("warning: the export omits the unique names of jobs, so an import would not prevent " +
+				"their duplicates\n  To keep the names, export JSON lines with --details.")
 		}
 	}()
 	if len(args) == 0 {

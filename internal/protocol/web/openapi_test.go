@@ -23,6 +23,7 @@ import (
 // something on it and something reserved, full-key a number, and full-decision was decided. Of an
 // operation of the store that is not here a request without a body is one.
 var samples = map[string][]string{
+	"job":         {"GET /v1/stacks/full/job?unique=a"},
 	"createStack": {"PUT /v1/stacks/new", "PUT /v1/stacks/full"},
 	"push": {
 		`POST /v1/stacks/full/push?create=false {"values":["1"]}`,
@@ -110,7 +111,7 @@ type day struct {
 	only    string // the one that can; "": all others do
 }
 
-const reads = "queues dead " +
+const reads = "queues dead job " +
 	"listStacks describeStack top size items listKeys getKey getDecision watch " +
 	"leases delayed listDecisions browse listObjects readObject export checkImport " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
@@ -166,6 +167,7 @@ func TestEveryOperation(t *testing.T) {
 			f.Call("PUT", "/v1/stacks/full", nil, "Idempotency-Key", "used")
 			f.JSON("PUT", "/v1/faults/replies/used", faultReply("a"))
 			openSession(f)
+			f.Curl("/v1/stacks/full/push?unique=a&keep=1h", "x")
 			for _, sample := range samples[o.ID] {
 				for _, d := range days {
 					if slices.Contains(strings.Fields(d.never), o.ID) ||

@@ -153,6 +153,7 @@ func TestPermissionMatrixOfTransactions(t *testing.T) {
 	arguments := map[string]string{
 		"push": `,"values":["1"]`, "putKey": `,"value":"1"`, "decide": `,"value":"1"`,
 		"ack": `,"lease":1`, "nack": `,"lease":1`, "extend": `,"lease":1`, "cancel": `,"id":1`,
+		"job": `,"unique":"a"`,
 	}
 	bodies := []string{
 		`{"if":[{"key":"full","exists":true}]}`, `{"if":[{"stack":"full","size":0}]}`,

@@ -14,6 +14,7 @@ var keyScenes = []scene{
 	{"no_such_key_in_the_log", fine, func(f *apitest.Server) apitest.Reply {
 		return f.Call("DELETE", "/v1/kv/color", nil)
 	}},
+	{"no_such_job", fine, get("/v1/stacks/mails/job?unique=receipt-17")},
 	{"undecided", fine, get("/v1/decide/leader")},
 	{"revision_mismatch", fine, func(f *apitest.Server) apitest.Reply {
 		return f.Call("PUT", "/v1/kv/color", []byte("red"), "If-Match", `"r7"`)
