@@ -19,6 +19,8 @@ type conn struct {
 	dialerBoot        uint32     // of the process that dialled
 	open              bool       // that process knows that the dialer accepts it, too
 	hasEntries        bool       // it stands for a control connection and an entry connection
+
+	isOfFounder bool // its acceptor had no cluster when it judged the hello
 }
 
 // contact is what package transport has of a peer.
@@ -122,6 +124,7 @@ func (h *server) onHello(c *conn, answer func(wire.HelloReply)) {
 		return
 	}
 	c.to, c.listener, c.boot = h, h.record, h.boot
+	c.isOfFounder = h.identity.Cluster == ""
 	answer(h.judge(&c.hello))
 }
 
@@ -225,7 +228,9 @@ func (h *server) meets(p *contact, side **conn, c *conn, hello wire.Hello) {
 		h.fail(oldDirectory, "connects to n%d, although the data directory of one of them is an older "+
 			"copy", p.id)
 	}
-	h.world.check.met(h, hello.Incarnation)
+	if !c.isOfFounder || side == &p.out {
+		h.world.check.met(h, hello.Incarnation)
+	}
 	h.world.checkLists(c)
 	*side, p.hello = c, hello
 	if p.out == nil { // it lives: dial now
@@ -233,6 +238,9 @@ func (h *server) meets(p *contact, side **conn, c *conn, hello wire.Hello) {
 	}
 	hello.To = uint64(h.id)
 	h.judged(p, wire.HelloOK, func(m *membership.Membership) { m.Met(h.clock(), hello) })
+	if *side == c { // a founder that has formed its cluster during the handshake must have hung up
+		h.world.check.met(h, hello.Incarnation)
+	}
 }
 
 // onRefused is told when a peer does not take this node.
