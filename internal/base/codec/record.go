@@ -29,6 +29,21 @@ func Decode(b []byte, fields interface{ Record(*Record) }) error {
 	return r.from.End()
 }
 
+// Encode and Decode move the Record and the fields to the heap. A hot path avoids that by passing
+// the result of RecordTo or RecordFrom to its Record method itself.
+
+// RecordTo returns a Record that appends to dst. Encoded returns the result.
+func RecordTo(dst []byte) Record { return Record{to: dst} }
+
+// Encoded returns the bytes of a Record from RecordTo.
+func (r *Record) Encoded() []byte { return r.to }
+
+// RecordFrom returns a Record that reads b. Call End after the last field.
+func RecordFrom(b []byte) Record { return Record{reads: true, from: NewDecoder(b)} }
+
+// End returns an error unless a Record from RecordFrom has read valid fields, and all its bytes.
+func (r *Record) End() error { return r.from.End() }
+
 // Byte is one byte.
 func (r *Record) Byte(b *byte) {
 	if r.reads {

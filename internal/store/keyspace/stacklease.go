@@ -49,8 +49,9 @@ func (l *Lease) isLast() bool { return l.MaxDeliveries > 0 && l.Deliveries >= l.
 
 // splitLease reads a row, which the value is a part of.
 func splitLease(row []byte) (l Lease, err error) {
-	err = codec.Decode(row, &l)
-	return l, err
+	r := codec.RecordFrom(row)
+	l.Record(&r)
+	return l, r.End()
 }
 
 // Lease returns a lease of a stack, even if its time is over.
@@ -189,7 +190,9 @@ func (e *Editor) endLease(name string) {
 }
 
 func (e *Editor) setLease(name string, l *Lease) {
-	row := codec.Encode(e.row[:0], l)
+	r := codec.RecordTo(e.row[:0])
+	l.Record(&r)
+	row := r.Encoded()
 	if old, found := e.stacks.leases.Get(name); found {
 		replaced, _ := splitLease(old)
 		e.countLease(name, old, &replaced, -1)

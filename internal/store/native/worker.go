@@ -22,25 +22,33 @@ func WithoutWorker(command []byte) []byte {
 	if !mayHaveWorker(command) { // every node calls this for nearly every write
 		return nil
 	}
-	o := Operations.Write(command)
-	a, err := o.Decode(command)
-	if err != nil {
-		return nil
+	if kindOf(command) == KindTxn {
+		return txnWithoutWorkers(command)
 	}
-	switch c := a.(type) {
-	case *Reserve:
-		c.Worker = ""
-	case *ReserveMany:
+	from := codec.RecordFrom(command[1:])
+	to := codec.RecordTo(append(make([]byte, 0, len(command)), command[0]))
+	var c ReserveMany
+	if kindOf(command) == KindReserve {
+		c.Each.Record(&from)
 		c.Each.Worker = ""
-	case *Txn:
-		dropWorkers(c.Then)
-		dropWorkers(c.Else)
+		c.Each.Record(&to)
+	} else {
+		c.Record(&from)
+		c.Each.Worker = ""
+		c.Record(&to)
 	}
-	bare := o.Encode(make([]byte, 0, len(command)), a)
-	if len(bare) == len(command) {
+	if from.End() != nil || len(to.Encoded()) == len(command) {
 		return nil
 	}
-	return bare
+	return to.Encoded()
+}
+
+func txnWithoutWorkers(command []byte) []byte {
+	var c Txn
+	if codec.Decode(command[1:], &c) != nil || dropWorkers(c.Then)+dropWorkers(c.Else) == 0 {
+		return nil
+	}
+	return EncodeCommand(nil, c)
 }
 
 func mayHaveWorker(command []byte) bool {
@@ -56,7 +64,7 @@ func kindOf(command []byte) execution.Kind {
 	return execution.Kind(command[0])
 }
 
-func dropWorkers(steps []Step) {
+func dropWorkers(steps []Step) (dropped int) {
 	for i, step := range steps {
 		o := Operations.Named(step.Do)
 		if o == nil || o.Read || kindOf(step.Encoded) == KindTxn {
@@ -64,8 +72,10 @@ func dropWorkers(steps []Step) {
 		}
 		if bare := WithoutWorker(step.Encoded); bare != nil {
 			steps[i].Encoded = bare
+			dropped++
 		}
 	}
+	return dropped
 }
 
 // WithoutWorker refers to Operations, so naming it there would be an initialization cycle.
