@@ -21,7 +21,8 @@ func testInvalidUniqueNames(t jobCase) {
 			t.Errorf("%q: %v; in a transaction: %v", name, pushErr, txnErr)
 		}
 	}
-	if _, err := t.c.Size(t.ctx, t.name, client.ReadOptions{}); !errors.Is(err, client.ErrNoSuchStack) {
+	_, err := t.c.Size(t.ctx, t.name, client.ReadOptions{})
+	if !errors.Is(err, client.ErrNoSuchStack) {
 		t.Error(err)
 	}
 }
@@ -43,7 +44,8 @@ func testUniqueSteps(t jobCase) {
 		s[3].Job != s[0].Job {
 		t.Errorf("%+v", s)
 	}
-	if _, err := t.c.GetJob(t.ctx, stack, "e", client.ReadOptions{}); !errors.Is(err, client.ErrNoSuchJob) {
+	_, err = t.c.GetJob(t.ctx, stack, "e", client.ReadOptions{})
+	if !errors.Is(err, client.ErrNoSuchJob) {
 		t.Error(err)
 	}
 }
@@ -70,7 +72,8 @@ func testWorkerLabel(t jobCase) {
 func testGivenUpByOperator(t jobCase) {
 	for _, lease := range []time.Duration{time.Hour, 4 * time.Second} {
 		t.push(t.name, "v")
-		reported := t.work(client.WorkOptions{Lease: lease}, func(ctx context.Context, j *client.Job) error {
+		o := client.WorkOptions{Lease: lease}
+		reported := t.work(o, func(ctx context.Context, j *client.Job) error {
 			t.ok(t.c.NackWith(t.ctx, j.Stack, j.Lease, client.NackOptions{Dead: true}))
 			if lease < time.Hour {
 				<-ctx.Done()

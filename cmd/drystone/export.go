@@ -90,8 +90,8 @@ func withExport(
 	uniqueNames := 0
 	defer func() {
 		if err == nil && !hasDetails && uniqueNames > 0 {
-			c.PrintErrln("warning: the export omits the unique names of jobs, so an import would not prevent " +
-				"their duplicates\n  To keep the names, export JSON lines with --details.")
+			c.PrintErrln("warning: the export omits the unique names of jobs, so an import would not " +
+				"prevent their duplicates\n  To keep the names, export JSON lines with --details.")
 		}
 	}()
 	if len(args) == 0 {

@@ -100,6 +100,28 @@ func FuzzDelay(f *testing.F) {
 	})
 }
 
+func FuzzUnique(f *testing.F) {
+	for _, seed := range []string{"", "a", "\xff", "1ns", "-1s", "99999h", "Newest"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var name native.UniqueName
+		if accepted := parseUnique(&name, text) == nil; accepted != keyspace.ValidUnique(text) {
+			t.Errorf("%q as a name: accepted is %t", text, accepted)
+		}
+		var keep native.Keep
+		if parseKeep(&keep, text) == nil && (keep == 0 || keep > keyspace.MaxKeepMs) {
+			t.Errorf("%q keeps a name for %d ms", text, keep)
+		}
+		var list native.ListDead
+		for _, field := range list.Fields() {
+			if parseJobField(field, text) != nil && list.Newest {
+				t.Errorf("%q is refused, and changes the order", text)
+			}
+		}
+	})
+}
+
 func FuzzNames(f *testing.F) {
 	for _, seed := range []string{"", "/w==", "not base64"} {
 		f.Add(seed)
