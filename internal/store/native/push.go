@@ -64,7 +64,7 @@ func (c *Push) Fields() []operation.Field {
 		{Name: "unique", Value: (*UniqueName)(&c.Unique), About: "A name for the only value. If a job " +
 			"of this name is waiting or delayed, or the name is kept, nothing is added."},
 		{Name: "keep_ms", Value: (*Keep)(&c.KeepMs), Least: 1, Most: keyspace.MaxKeepMs,
-			About: "Keep the name while its job is reserved, and for the delay plus this many milliseconds."},
+			About: "Keep the name while its job is reserved, and for the delay plus this time."},
 		{Name: "unique", In: operation.Query, Value: (*UniqueName)(&c.Unique),
 			About: "Like the field unique, for a raw body."},
 		{Name: "keep", In: operation.Query, Value: (*Keep)(&c.KeepMs),
