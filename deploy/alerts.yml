@@ -167,6 +167,20 @@ groups:
           summary: "An item of {{ $labels.queue }} in database {{ $labels.db }} has waited for over 10 minutes"
           runbook_url: docs/operate/monitoring.md#drystonequeueold
 
+      # Needs serve --queue-metrics. A node that restarts replays its log from lower counts, which
+      # increase() would take for a reset. So this compares the highest counts among the nodes.
+      - alert: DrystoneJobsFailing
+        expr: >-
+          max by (job, db, queue) (drystone_queue_jobs_total{result="failed"})
+          - min_over_time(max by (job, db, queue) (drystone_queue_jobs_total{result="failed"})[10m:1m])
+          > clamp_min(max by (job, db, queue) (drystone_queue_jobs_total{result="done"})
+          - min_over_time(max by (job, db, queue) (drystone_queue_jobs_total{result="done"})[10m:1m]), 0)
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Most jobs of {{ $labels.queue }} fail"
+          runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+
       # Names the queue if --queue-metrics covers it, and otherwise goes by the cluster's total.
       # A new queue may have dead letters in its first sample.
       - alert: DrystoneDeadLettersRising

@@ -396,3 +396,41 @@ tests:
               summary: "new has new dead letters"
               runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
       - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}
+
+  - name: from minute 20 to 40, most jobs of a busy queue fail, and all jobs of a new queue
+    interval: 1m
+    input_series:
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="mails",result="done"}', values: 0+1000x19 20000+9x19 20180+1000x20}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="mails",result="failed"}', values: 0x19 0+11x19 220x20}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="new",result="done"}', values: _x20 0x40}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="new",result="failed"}', values: _x20 1+1x19 20x20}
+    alert_rule_test:
+      - {alertname: DrystoneJobsFailing, eval_time: 20m, exp_alerts: []}
+      - alertname: DrystoneJobsFailing
+        eval_time: 34m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: drystone, db: "0", queue: mails}
+            exp_annotations:
+              summary: "Most jobs of mails fail"
+              runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+          - exp_labels: {severity: warning, job: drystone, db: "0", queue: new}
+            exp_annotations:
+              summary: "Most jobs of new fail"
+              runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+      - {alertname: DrystoneJobsFailing, eval_time: 55m, exp_alerts: []}
+
+  - name: failures are old or a minority, while node b replays its log and a stack is recreated
+    interval: 1m
+    input_series:
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="mails",result="done"}', values: 100+6x40}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="mails",result="failed"}', values: 9000+4x40}
+      - {series: 'drystone_queue_jobs_total{instance="b",job="drystone",db="0",queue="mails",result="done"}', values: 100+6x19 50 226+6x19}
+      - {series: 'drystone_queue_jobs_total{instance="b",job="drystone",db="0",queue="mails",result="failed"}', values: 9000+4x19 8000 9084+4x19}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="idle",result="done"}', values: 0x40}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="idle",result="failed"}', values: 70x40}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="recreated",result="done"}', values: 500x19 0+5x20}
+      - {series: 'drystone_queue_jobs_total{instance="a",job="drystone",db="0",queue="recreated",result="failed"}', values: 9x19 0x20}
+    alert_rule_test:
+      - {alertname: DrystoneJobsFailing, eval_time: 15m, exp_alerts: []}
+      - {alertname: DrystoneJobsFailing, eval_time: 25m, exp_alerts: []}
+      - {alertname: DrystoneJobsFailing, eval_time: 35m, exp_alerts: []}
