@@ -126,6 +126,8 @@ func TestDeadLetters(t *testing.T) {
 	p.press("tr:nth-child(2)", "mail")
 	p.says("from-celery")
 	p.says("A list of 3 jobs")
+	p.says("This is only one Redis list.")
+	p.says("Its own dashboard has the whole picture.")
 	if value[bool](p, `/Dead|Delayed|Pause/.test(document.querySelector(".detail").innerText)`) {
 		t.Error("the card of a Redis list has counts or a pause that its library does not use")
 	}
@@ -163,7 +165,7 @@ func TestDeadLetters(t *testing.T) {
 	p.press(".jobs li:nth-child(2)", "Delete")
 	p.press("#question", "Delete the job")
 	p.says("Dead 2")
-	p.press(".jobs", "Retry")
+	p.press(".jobs li:last-child", "Retry")
 	p.press("#question", "Run the job")
 	p.says(fmt.Sprintf("Job %d is waiting now.", first))
 	p.wait("only the third job", `/^invoice-1042/.test(document.querySelector(".jobs").innerText)`)

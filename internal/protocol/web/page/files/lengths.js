@@ -5,9 +5,9 @@ import { localTime, number } from "./text.js";
 /** @typedef {import("./queuerows.js").Queue} Queue */
 /** @typedef {{at:number, waiting:number}} Sample */
 
-const maxQueues = 1000;
+export const maxQueues = 1000;
 const maxSteps = 300; // of one history; its step doubles when it has more
-const gapMs = 90_000; // a hidden tab's timers may run only once a minute
+export const gapMs = 90_000; // a hidden tab's timers may run only once a minute
 
 /** The peak of each step, and the last sample. The queue that had items least recently is first. @type {Map<string, {queue:Queue, since:number, stepMs:number, peaks:Sample[], last:Sample}>} */
 const histories = new Map();

@@ -1,12 +1,12 @@
 // The card of one queue: its age and length, its jobs, and the actions on all of them.
 import { failure } from "./api.js";
 import { html } from "./html.js";
-import { Dead, Delayed, Items, Leases } from "./jobs.js";
+import { Dead, Delayed, FindJob, Items, Leases } from "./jobs.js";
 import { LengthChart } from "./lengths.js";
 import { Detail, loaded, may, Pages, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { ObjectContent } from "./objects.js";
-import { hasQueueDetails, loadQueue } from "./queuerows.js";
+import { hasQueueDetails, hasUniqueJobs, loadQueue } from "./queuerows.js";
 import { number, plural, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -15,19 +15,29 @@ import { number, plural, shown, timeSpan } from "./text.js";
 
 const maxRequeued = 10_000; // by one request, which also stops at 16 MiB
 
+export const libraryNote = "A library such as BullMQ, asynq or Celery keeps further ready, running and failed jobs under other names, "
+  + "which are not counted here. Its own dashboard has the whole picture.";
+
 /** @type {[Part, string][]} */
 const parts = [["waiting", "Waiting"], ["reserved", "Reserved"], ["delayed", "Delayed"], ["dead", "Dead"]];
 
 /** @param {{app:App, db:number, name:string, close:()=>void}} p */
 export function StackCard({ app, db, name, close }) {
   const { reply, row, exists } = loadQueue(app, { db, name });
+  const redisOnly = row.dead === undefined && hasQueueDetails(app);
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>${loaded(reply, () => html`
+    ${redisOnly && html`<p><b>${exists ? "This is only one Redis list." : "This list is empty, or was deleted."}</b> ${libraryNote}</p>`}
     <p class="none">${row.paused && html`<b class="paused">Paused: drystone’s own workers get no jobs, but Redis clients still pop them. </b>`}
-      ${row.waiting === 0 ? "No job is waiting." : row.oldest_ms !== undefined && `The oldest job has waited ${timeSpan(row.oldest_ms)}.`}</p>
+      ${row.waiting === 0 ? `No job is waiting${redisOnly ? " in this list" : ""}.` : row.oldest_ms !== undefined && `The oldest job has waited ${timeSpan(row.oldest_ms)}.`}</p>
+    ${row.done !== undefined && html`<p class="none results">${results("Done", row.done, row.doneRate)}
+      <span class=${row.failedRate ? "why" : ""}>${results("Failed", row.failed || 0, row.failedRate)}</span></p>`}
     <${LengthChart} queue=${row} />
-    ${row.dead !== undefined || !hasQueueDetails(app) ? html`<${Parts} app=${app} row=${row} close=${close} />`
+    ${!redisOnly ? html`<${Parts} app=${app} row=${row} close=${close} />`
       : exists && html`<${ObjectContent} app=${app} db=${db} name=${name} units=${["job", "jobs"]} close=${close} />`}`)}<//>`;
 }
+
+/** @type {(title:string, total:number, rate?:number)=>string} */
+const results = (title, total, rate) => `${title}: ${rate === undefined ? "…" : number(rate)} a minute, ${number(total)} in all. `;
 
 /** @param {{app:App, db:number, name:string, group:string, row?:Queue, close:()=>void}} p */
 export function GroupCard({ app, db, name, group, row, close }) {
@@ -42,12 +52,13 @@ export function GroupCard({ app, db, name, group, row, close }) {
 function Parts({ app, row, close }) {
   const { name } = row;
   const first = row.dead && !row.waiting ? "dead" : "waiting";
-  if (app.memory.stack?.name !== name) app.memory.stack = { name, part: first, offset: 0, pages: new Pages() };
-  /** @type {{part:Part, offset:number, pages:Pages}} */
+  if (app.memory.stack?.name !== name) app.memory.stack = { name, part: first, offset: 0, pages: new Pages(), unique: "" };
+  /** @type {{part:Part, offset:number, pages:Pages, unique:string}} */
   const m = app.memory.stack;
   const choose = (/** @type {Part} */ part) => () => { Object.assign(m, { part, offset: 0, last: undefined, pages: new Pages() }); app.draw(); };
   const Jobs = { waiting: null, reserved: Leases, delayed: Delayed, dead: hasQueueDetails(app) ? Dead : null }[m.part];
-  return html`<div class="choice">${parts.map(([part, title]) => html`<button type="button" key=${part}
+  return html`${hasUniqueJobs(app) && html`<${FindJob} app=${app} name=${name} search=${m} />`}
+    <div class="choice">${parts.map(([part, title]) => html`<button type="button" key=${part}
       aria-pressed=${part === m.part} onClick=${choose(part)}>${title} <small>${row[part] === undefined ? "–" : number(row[part] || 0)}</small></button>`)}</div>
     ${may(app, "write") && html`<${Actions} app=${app} row=${row} onDead=${m.part === "dead"} close=${close} />`}
     ${!row[m.part] ? html`<p class="none">There are none.</p>`

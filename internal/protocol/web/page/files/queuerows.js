@@ -1,22 +1,25 @@
-// Loads the counts of queues, and records their lengths.
+// Loads the counts of queues, and records their lengths and rates.
 import { recordLength, recordMissing } from "./lengths.js";
 import { load, Pages, rowsOf } from "./listing.js";
 import { Live } from "./live.js";
 import { encodeName, nameOf, pathOf } from "./names.js";
+import { sampleRates } from "./rates.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./api.js").Reply} Reply */
 /** @typedef {{db:number, name:string, group?:string}} QueueName */
 
 /**
- * A row of v1/queues. A figure that the cluster does not have is missing.
- * @typedef {QueueName & {waiting:number, reserved?:number, delayed?:number, dead?:number, oldest_ms?:number, paused?:boolean}} Queue
+ * A row of v1/queues, with its rates. A figure that the cluster does not have is missing.
+ * @typedef {QueueName & {waiting:number, reserved?:number, delayed?:number, dead?:number, oldest_ms?:number, paused?:boolean,
+ *   done?:number, failed?:number, doneRate?:number, failedRate?:number}} Queue
  */
 
 /** @typedef {Exclude<keyof Queue, "paused"|"group">} Column */
 
 export const refreshMs = 2000;
 const queuesSince = 6; // the cluster version
+const uniqueJobsSince = 10;
 const queuesShown = 200; // at a time
 
 /** The state of the view Queues. @type {(app:App)=>{pages:Pages, chosen:QueueName|null, column:Column, descending:boolean}} */
@@ -25,11 +28,17 @@ export const queuesState = (app) => (app.memory.queues ||= { pages: new Pages(),
 /** @type {(a:QueueName, b:QueueName|null)=>boolean} */
 export const sameQueue = (a, b) => a.db === b?.db && a.name === b.name && a.group === b.group;
 
-/** Reports whether the cluster has ages, job IDs, errors and pauses. It notices the end of an upgrade. @param {App} app */
-export function hasQueueDetails(app) {
+/** Reports whether the cluster has a version. It notices the end of an upgrade. @type {(app:App, version:number)=>boolean} */
+function hasVersion(app, version) {
   const status = app.source instanceof Live ? app.source.status : null;
-  return status?.cluster_version >= queuesSince || load(app, "version", "v1/status", 5 * refreshMs)?.body.cluster_version >= queuesSince;
+  return status?.cluster_version >= version || load(app, "version", "v1/status", 5 * refreshMs)?.body.cluster_version >= version;
 }
+
+/** Reports whether the cluster has ages, job IDs, errors and pauses. @param {App} app */
+export const hasQueueDetails = (app) => hasVersion(app, queuesSince);
+
+/** Reports whether the cluster has unique jobs, counts of jobs, and dead letters in reverse order. @param {App} app */
+export const hasUniqueJobs = (app) => hasVersion(app, uniqueJobsSince);
 
 /**
  * Converts the stacks of v1/browse. That route cannot tell an idle queue from a list whose library
@@ -53,6 +62,7 @@ function loadRows(app, slot, path) {
     for (const row of body.decoded) {
       row.group &&= nameOf(row.group, row.encoding);
       recordLength(row, reply.received);
+      Object.assign(row, sampleRates(row, reply.received));
     }
   }
   return { reply, rows: body.decoded };

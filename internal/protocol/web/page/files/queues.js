@@ -2,7 +2,7 @@
 import { html } from "./html.js";
 import { queueKey } from "./lengths.js";
 import { loaded, Open, Pager, Search } from "./listing.js";
-import { GroupCard, StackCard } from "./queuecard.js";
+import { GroupCard, libraryNote, StackCard } from "./queuecard.js";
 import { hasQueueDetails, loadQueues, queuesState, sameQueue } from "./queuerows.js";
 import { number, shown, timeSpan } from "./text.js";
 
@@ -11,10 +11,14 @@ import { number, shown, timeSpan } from "./text.js";
 /** @typedef {import("./queuerows.js").Queue} Queue */
 
 /** @type {[Column, string][]} */
-const columns = [["name", "queue"], ["db", "db"], ["waiting", "waiting"], ["reserved", "reserved"], ["delayed", "delayed"], ["dead", "dead"], ["oldest_ms", "oldest"]];
+const columns = [["name", "queue"], ["db", "db"], ["waiting", "waiting"], ["reserved", "reserved"], ["delayed", "delayed"], ["dead", "dead"],
+  ["doneRate", "done/min"], ["failedRate", "failed/min"], ["oldest_ms", "oldest"]];
 
 /** @param {number|undefined} n */
 const count = (n) => (n === undefined ? "–" : number(n));
+
+/** A rate is known from the second sample on. @type {(row:Queue, n?:number)=>string} */
+const rate = (row, n) => (row.done !== undefined && n === undefined ? "…" : count(n));
 
 /** @param {{app:App}} p */
 export function Queues({ app }) {
@@ -22,7 +26,7 @@ export function Queues({ app }) {
   const { reply, rows } = loadQueues(app);
   const note = !hasQueueDetails(app)
     ? "Ages, errors, pauses and the queues of other databases need cluster version 6. Until then, the view Data has those databases, and a dash means no jobs, or that a Redis library keeps them elsewhere."
-    : rows.some((row) => row.dead === undefined) && "A dash in place of a count: a Redis library keeps those jobs under its own names, which the view Data lists.";
+    : rows.some((row) => row.dead === undefined) && `A row with dashes for its counts is used only by Redis clients. ${libraryNote}`;
   const none = `There are no queues${m.pages.prefix && " with this prefix"}`;
   return html`<section class="card overview" aria-label="Queues">
       <div class="buttons tools"><h2>Queues</h2><${Search} app=${app} pages=${m.pages} /></div>
@@ -57,5 +61,7 @@ function Table({ app, rows }) {
         ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}</td>
       ${[row.db, row.waiting, row.reserved, row.delayed].map((n) => html`<td class="figure">${count(n)}</td>`)}
       <td class=${`figure ${row.dead ? "why" : ""}`}>${count(row.dead)}</td>
+      <td class="figure">${rate(row, row.doneRate)}</td>
+      <td class=${`figure ${row.failedRate ? "why" : ""}`}>${rate(row, row.failedRate)}</td>
       <td class="figure">${row.waiting > 0 && row.oldest_ms !== undefined ? timeSpan(row.oldest_ms) : "–"}</td></tr>`)}</tbody></table>`;
 }
