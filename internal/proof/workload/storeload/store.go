@@ -119,8 +119,8 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 		}
 		for _, name := range s.Names {
 			for _, unique := range uniqueNames {
-				q := native.GetJob{Stack: name, Unique: unique}
-				if s.log.Version >= api.UniqueSince && !yield(fmt.Sprintf("%#v", q), native.EncodeQuery(nil, q)) {
+				q := native.EncodeQuery(nil, native.GetJob{Stack: name, Unique: unique})
+				if s.log.Version >= api.UniqueSince && !yield(fmt.Sprintf("job %q of %s", unique, name), q) {
 					return
 				}
 			}
