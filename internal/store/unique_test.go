@@ -170,6 +170,19 @@ func TestJobCounts(t *testing.T) {
 	want("del q, push", 0, 0)
 }
 
+func TestCancelFindsARetryOnlyAfterTheUpgrade(t *testing.T) {
+	s := newUniqueStore(t)
+	s.ctx.Version = api.CancelRetrySince - 1
+	id := s.write(overHTTP(native.Push{Stack: "q", Values: values("v"), DelayMs: 1})).FirstID
+	s.play("2 ms, reserve, retry")
+	cancel := overHTTP(native.Cancel{Stack: "q", ID: id})
+	before := s.write(cancel).Delayed
+	s.ctx.Version++
+	if after := s.write(cancel).Delayed; before != 0 || after != 1 {
+		t.Errorf("cancel deletes %d jobs before the upgrade, and %d after it", before, after)
+	}
+}
+
 func TestUniqueJobsDrainAtTheQuota(t *testing.T) {
 	s := newUniqueStore(t)
 	s.play("keep")
@@ -200,7 +213,8 @@ func TestWorkerIsNoPartOfTheFingerprint(t *testing.T) {
 	commands := func(worker string) [][]byte {
 		one := native.Reserve{Stack: "\x80\x00", Worker: worker, Backoff: keyspace.Backoff{MaxMs: 128}}
 		many := native.ReserveMany{Each: one}
-		return [][]byte{overHTTP(one), overHTTP(many), txnOf(uniquePush("n", 0), one, many)}
+		inElse := overHTTP(native.Txn{Else: []native.Step{{Do: "reserve", Encoded: overHTTP(one)}}})
+		return [][]byte{overHTTP(one), overHTTP(many), txnOf(uniquePush("n", 0), one, many), inElse}
 	}
 	strip := newUniqueStore(t).Traits().Deduplication.WithoutGuard
 	for i, bare := range commands("") {
@@ -239,9 +253,33 @@ func TestUniqueImportAndExport(t *testing.T) {
 			t.Errorf("only the second export must have %s:\n%s%s", want, &plain, &detailed)
 		}
 	}
+	if before, _, _ := strings.Cut(detailed.String(), `"kept"`); strings.Contains(before, `"unique"`) {
+		t.Errorf("a job precedes its kept name:\n%s", &detailed)
+	}
 	s.play("lpop q, reserve, ack")
 	if names, state := m.CountUniqueNames(export.Filter{}), s.stateOf("n"); names != 4 ||
 		state != "done" {
 		t.Errorf("the export has %d names, and the acknowledged job is %q", names, state)
+	}
+}
+
+// An undo merges a lost job into a stack that still keeps its name.
+func TestUniqueMergedJobOwnsItsKeptName(t *testing.T) {
+	for story, want := range map[string]string{
+		"6 ms, reserve, ack":        "done",
+		"6 ms, reserve, ack, 94 ms": "", // the merge does not prolong the name
+		"cancel":                    "",
+	} {
+		s := newUniqueStore(t)
+		s.play("keep, lpop q")
+		b := importItem(1, 0, 0)
+		keptName := importPart(keyspace.Stack, false, 0, "\x00\x7f\x60\x01n\x00", "")
+		delayedJob := importPart(keyspace.Stack, true, 0, "\x00\x05\x40\x01n\x01", "v")
+		b.Parts = append(keptName, delayedJob...)
+		s.wantPosition(b, 2)
+		s.play(story)
+		if state := s.stateOf("n"); state != want {
+			t.Errorf("%s: the job is %q, want %q", story, state, want)
+		}
 	}
 }

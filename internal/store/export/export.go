@@ -157,6 +157,10 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 			x.head.extra += `,"paused":true`
 		}
 	}
+	if x.details {
+		// Workers may run during an import, and an ack marks only a name that is already there.
+		x.writeKeptNames(o)
+	}
 	x.beginList(items)
 	for item, deliveries := range x.data.WithReserved(o.List) {
 		e := element{deliveries: deliveries, failure: x.failureOf(item.Job), unique: x.nameOf(item.Job)}
@@ -166,9 +170,6 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 	}
 	x.writeListLine()
 	x.writeDelayedItems(o)
-	if x.details {
-		x.writeKeptNames(o)
-	}
 }
 
 func (x *exporter) writeDelayedItems(o *keyspace.Object) {

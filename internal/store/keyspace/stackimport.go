@@ -34,13 +34,18 @@ func (e *Editor) ImportDelayed(
 	e.stacks.editDelays(l, func() { e.addDelayed(l.delays, item) })
 }
 
-// ImportKept adds a kept name to a list that Change has returned, unless the list has that name or
-// its time is over. It gets a job ID from NewID.
+// ImportKept adds a kept name to a list that Change has returned, unless its time is over. It gets
+// a job ID from NewID. An existing name keeps its time and state, but now also belongs to the
+// imported job, which has a new ID.
 func (e *Editor) ImportKept(l *List, name string, kept KeptName) {
-	if _, found := e.keptName(l, name); found || kept.Until <= e.Now {
+	if kept.Until <= e.Now {
 		return
 	}
-	kept.job = e.NewID()
+	if existing, found := e.keptName(l, name); found {
+		kept = existing
+	} else {
+		kept.job = e.NewID()
+	}
 	kept.imported = true
 	e.keep(l, name, kept)
 }
