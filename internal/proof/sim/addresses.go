@@ -92,6 +92,12 @@ func (w *world) mayOutdateSecondDNS() {
 		return
 	}
 	second := w.hosts[(w.moving.stale[0].index+1)%len(w.hosts)]
+	isThirdMember := func(h *server) bool {
+		return h != w.moving.stale[0] && h != second && h.core != nil
+	}
+	if !slices.ContainsFunc(w.machinesOf(w.check.latest()), isThirdMember) {
+		return
+	}
 	w.reach(markTwoStale)
 	second.crash(lifeKilled)
 	second.outdateDNS()
