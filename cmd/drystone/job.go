@@ -24,7 +24,7 @@ may also be done, or removed if the job has left in another way, such as a pop.
 The exit status is 4 if there is no such job. Without --keep, a finished job
 leaves no trace.`,
 		Example: "  drystone job mails receipt-17",
-		Args:    cli.ExactArgs("STACK", "NAME"),
+		Args:    cli.NounArgs("STACK", "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := checkUniqueName("NAME", args[1]); err != nil {
 				return err

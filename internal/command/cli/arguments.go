@@ -33,6 +33,18 @@ func ExactArgs(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// NounArgs is like ExactArgs, for a command whose name may be mistaken for a group, as in
+// `job ack jobs 1`. Its error then suggests the command that was meant.
+func NounArgs(names ...string) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
+		err := ExactArgs(names...)(c, args)
+		if f, failed := err.(*Failure); failed && len(args) > len(names) {
+			f.Text += didYouMean(suggestTopLevel(c, args[0]))
+		}
+		return err
+	}
+}
+
 // Parent turns c into a parent command, which fails with a usage error unless it is given a
 // subcommand.
 func Parent(c *cobra.Command) *cobra.Command {
