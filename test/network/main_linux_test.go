@@ -76,6 +76,7 @@ func startCluster(t *testing.T, binary, rate string) *cluster {
 			"--dir", t.TempDir(), "--http", m.at(httpPort), "--resp", m.at(respPort), "--insecure-bind",
 			"--resp-wait", "90s", "--max-value-bytes", "8MiB", "--max-data-bytes", "1GiB",
 		}
+		t.Cleanup(m.kill) // before its directory is removed, whose files it would rewrite
 		m.start()
 	}
 	c.awaitLeader()
