@@ -9,8 +9,10 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/protocol/server"
@@ -40,12 +42,21 @@ func oneNode() (address string, stop func()) {
 	})
 	must(err)
 	<-s.Loaded()
+	for !hasLatestVersion(s.Node()) { // an earlier request would be told to retry after a second
+		time.Sleep(time.Millisecond)
+	}
 	return address, func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		s.Close(ctx)
 		os.RemoveAll(dir)
 	}
+}
+
+func hasLatestVersion(n *node.Node) bool {
+	status, err := n.Status(context.Background(), 0)
+	must(err)
+	return status.ClusterVersion == api.ClusterVersion
 }
 
 func must(err error) {

@@ -35,6 +35,24 @@ func RetryAfter(d time.Duration, err error) error {
 	return &retryError{error: err, delay: min(max(d, time.Millisecond), maxDelay)}
 }
 
+// IsGiveUp reports whether err comes from GiveUp, so that Work would move its job to the dead
+// letters at once. It is for tests of a job's function.
+func IsGiveUp(err error) bool {
+	r, ok := errors.AsType[*retryError](err)
+	return ok && r.dead && !errors.Is(err, ErrReturnJob) && !errors.Is(err, ErrStopWorker)
+}
+
+// RetryDelay returns the delay after which Work would retry a job that failed with err, if err
+// comes from RetryAfter. The delay is between 1 ms and ten years. It is for tests of a job's
+// function. The delivery is uncounted if errors.Is(err, ErrReturnJob).
+func RetryDelay(err error) (delay time.Duration, ok bool) {
+	r, ok := errors.AsType[*retryError](err)
+	if !ok || r.dead || errors.Is(err, ErrStopWorker) {
+		return 0, false
+	}
+	return r.delay, true
+}
+
 // retryError is an error that overrides the worker's retry policy.
 type retryError struct {
 	error

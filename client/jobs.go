@@ -1,0 +1,137 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+)
+
+// Jobs is a queue whose jobs have the Go type T. It is safe for concurrent use.
+//
+// A job is stored as the plain JSON of its value, so curl and programs in other languages can share
+// the queue. The rules of package encoding/json apply: only exported fields are stored, unknown
+// fields are ignored, and missing fields are zero.
+type Jobs[T any] struct {
+	client *Client
+	stack  string
+}
+
+// NewJobs returns the queue of jobs in a stack. It sends no request; the first job creates the
+// stack. Use one stack for each type of job.
+func NewJobs[T any](c *Client, stack string) *Jobs[T] {
+	return &Jobs[T]{client: c, stack: stack}
+}
+
+// Stack returns the name of the queue's stack, for calls such as Client.ListDead and Client.Pause.
+func (q *Jobs[T]) Stack() string { return q.stack }
+
+// EnqueueOptions are the options of Jobs.Enqueue. The zero value enqueues a job that is due at
+// once.
+type EnqueueOptions struct {
+	WriteOptions
+	// Delay or At, but not both, postpone the job by at most ten years. With a negative Delay, or a
+	// time that has passed, the job is due at once.
+	Delay time.Duration
+	At    time.Time
+	// Unique names the job, in at most MaxUniqueBytes of UTF-8. While a job of that name is waiting or
+	// delayed, Enqueue adds nothing. Jobs.Get and Jobs.Cancel find a job by this name.
+	Unique string
+	// Keep also takes the name while its job runs, and until Keep after the job is due, whatever
+	// becomes of the job. It requires Unique, and is at most ten years.
+	Keep time.Duration
+}
+
+// Enqueued is the result of Jobs.Enqueue.
+type Enqueued struct {
+	Meta
+	// Job is the job's ID, as in Job.ID and for Client.CancelJob. For a duplicate, it is the ID of the
+	// job that has the name. It is 0 for a job without a name that is due at once.
+	Job uint64
+	// Duplicate reports that the name was taken, so nothing was added. The first value and time stay.
+	Duplicate bool
+}
+
+// Enqueue adds one job. A duplicate of a unique job is not an error.
+//
+// It returns ErrNotApplied if the value cannot be encoded as JSON, or if the options are invalid. A
+// unique job needs cluster version 10, and is ErrNeedsUpgrade before. After ErrUnknown, the job may
+// have been enqueued; a job with Unique and Keep is safe to enqueue again.
+func (q *Jobs[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enqueued, error) {
+	if o.Keep != 0 && o.Unique == "" {
+		return Enqueued{}, invalidOptions("Keep requires a name in Unique, which is empty.")
+	}
+	encoded, err := encodeJob(value)
+	if err != nil {
+		return Enqueued{}, err
+	}
+	push := PushOptions{WriteOptions: o.WriteOptions}
+	delay := max(0, o.Delay)
+	if o.Unique != "" {
+		unique := UniqueOptions{PushOptions: push, Delay: delay, At: o.At, Keep: o.Keep}
+		r, err := q.client.PushUnique(ctx, q.stack, o.Unique, encoded, unique)
+		return Enqueued{Meta: r.Meta, Job: r.Job, Duplicate: r.Duplicate}, err
+	}
+	due := DelayOptions{PushOptions: push, Delay: delay, At: o.At}
+	r, err := q.client.PushDelayed(ctx, q.stack, [][]byte{encoded}, due)
+	enqueued := Enqueued{Meta: r.Meta}
+	if len(r.IDs) > 0 {
+		enqueued.Job = r.IDs[0]
+	}
+	return enqueued, err
+}
+
+// encodeJob returns the JSON of a job's value.
+func encodeJob[T any](value T) ([]byte, error) {
+	var encoded bytes.Buffer
+	encoder := json.NewEncoder(&encoded)
+	encoder.SetEscapeHTML(false) // the dashboard and the commands show the value as it is stored
+	// Through a pointer, the encoder also finds the methods that have a pointer receiver.
+	if err := encoder.Encode(&value); err != nil {
+		e := invalidOptions(fmt.Sprintf("A job of type %v cannot be encoded as JSON: %v.",
+			reflect.TypeFor[T](), err))
+		e.Next = "Change the job's type or value."
+		return nil, e
+	}
+	return bytes.TrimSuffix(encoded.Bytes(), []byte("\n")), nil
+}
+
+// Work calls do for each job, oldest first, with the decoded value. It is Client.Work for this
+// queue, and has the same options, retries and errors. It returns when ctx ends, or as o specifies.
+//
+// A job that does not decode into T becomes a dead letter with the reason, and do is not called.
+func (q *Jobs[T]) Work(
+	ctx context.Context, do func(ctx context.Context, value T, job *Job) error, o WorkOptions,
+) error {
+	if do == nil {
+		return invalidOptions("Work needs a function.")
+	}
+	return q.client.Work(ctx, []string{q.stack}, func(ctx context.Context, job *Job) error {
+		var value T
+		if err := json.Unmarshal(job.Value, &value); err != nil {
+			return GiveUp(fmt.Errorf("the job is not valid JSON for the Go type %v: %w",
+				reflect.TypeFor[T](), err))
+		}
+		return do(ctx, value, job)
+	}, o)
+}
+
+// Get returns the state of the job with a unique name. It returns ErrNoSuchJob if there is none,
+// also before the queue's first job. Without EnqueueOptions.Keep, a finished job leaves no trace.
+func (q *Jobs[T]) Get(ctx context.Context, unique string) (JobStatus, error) {
+	return q.client.GetJob(ctx, q.stack, unique, ReadOptions{})
+}
+
+// Cancel deletes the job with a unique name while it is delayed, until its time or for a retry, and
+// frees the name. It returns false, and changes nothing, if no such job is delayed: a job that is
+// waiting, running or finished cannot be cancelled.
+func (q *Jobs[T]) Cancel(ctx context.Context, unique string) (cancelled bool, err error) {
+	r, err := q.client.CancelUnique(ctx, q.stack, unique, WriteOptions{})
+	if errors.Is(err, ErrNoSuchStack) {
+		return false, nil
+	}
+	return r.Cancelled, err
+}
