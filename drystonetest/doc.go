@@ -9,5 +9,6 @@
 // [CheckLoop] does the work of Check for a program's own loop over [drystone.Log.Committed].
 //
 // For your own tests, [NewMachine] returns one copy of the state with a fake clock, and [Start]
-// runs a real cluster in the test's process.
+// runs a real cluster in the test's process. To test a program that uses the built-in store, see
+// package storetest below this one.
 package drystonetest

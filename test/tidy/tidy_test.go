@@ -43,7 +43,7 @@ var ranks = map[string]int{
 }
 
 // public are the packages that other programs, and so the examples, may import.
-var public = []string{".", "client", "drystonetest", "raft"}
+var public = []string{".", "client", "drystonetest", "drystonetest/storetest", "raft"}
 
 // pure folders and packages are deterministic: equal inputs give equal outputs.
 var pure = []string{"raft", "base/codec", "base/persistent", "base/resp", "core/api",

@@ -28,6 +28,7 @@ const (
 type calendar struct {
 	start uint64 // of log time, as of the entry applied last, in ms since 1970; 0: not known
 	zero  int64  // of this node's clock
+	skip  int64  // ms that SkipTime has added to this node's clock
 	known bool
 	dated bool          // things may be due by it: see statemachine.Expiry.UsesWallClock
 	skew  api.ClockSkew // as the current leader has measured it
@@ -95,7 +96,7 @@ func (p *clockPoll) computeMajority(m raft.Members) {
 
 // SetCalendar sets this node's wall-clock time, in ms since 1970; 0: it has none.
 func (r *Replica) SetCalendar(shown uint64) {
-	zero := int64(shown) - int64(r.now)
+	zero := int64(shown) + r.calendar.skip - int64(r.now)
 	if r.lead != nil && zero != r.calendar.zero {
 		r.lead.clocks.current = false
 	}

@@ -1,0 +1,32 @@
+package replica
+
+// skipMarginMs covers the rounding of deadlines. A delay or a wall-clock time is rounded up, and
+// both clocks are rounded down, so a delay of an hour may end a few ms after a skip of an hour.
+const skipMarginMs = 5
+
+// Skip records a call of SkipTime, for HasFollowed.
+type Skip struct {
+	logTime   uint64 // in ms, after the skip
+	lastIndex uint64 // of the last entry that was stamped before the skip
+}
+
+// SkipTime moves the log time and the wall clock forward, for tests that do not wait for a delay.
+// The monotonic clock stays, so no request or election times out. It returns false, without effect,
+// unless this node leads a cluster of one: the clocks of other members would not follow.
+func (r *Replica) SkipTime(ms uint64) (Skip, bool) {
+	status := r.Status()
+	if !r.leads() || len(status.Members.All()) > 1 {
+		return Skip{}, false
+	}
+	r.clock.stamp += ms
+	r.calendar.skip += int64(ms)
+	r.calendar.zero += int64(ms)
+	r.lead.clocks.current = false
+	return Skip{logTime: r.clock.read(r.now), lastIndex: uint64(status.LastIndex)}, true
+}
+
+// HasFollowed reports whether the applied state has no deadline left that a skip has passed. Expiry
+// is spread over entries, so that can take many of them.
+func (r *Replica) HasFollowed(s Skip) bool {
+	return r.applied >= s.lastIndex && (r.due == 0 || r.due > s.logTime+skipMarginMs)
+}

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/replica"
+)
+
+// conditionPoll is how often awaitInLoop checks its condition.
+const conditionPoll = 200 * time.Microsecond
+
+var errNotRunning = errors.New("the node is not running")
+
+// SkipTime moves the clocks of a cluster of one node forward by d, rounded up to a millisecond. It
+// returns when the delays, TTLs and leases that ended meanwhile have been applied. It is for tests.
+// In a larger cluster it has no effect, and returns the error of ctx.
+func (n *Node) SkipTime(ctx context.Context, d time.Duration) error {
+	m := n.joined()
+	if m == nil {
+		return errNotRunning
+	}
+	skipMs := ms(d)
+	if d%time.Millisecond != 0 {
+		skipMs++
+	}
+	var skip replica.Skip
+	err := m.awaitInLoop(ctx, func() (skipped bool) {
+		skip, skipped = m.replica.SkipTime(skipMs)
+		return skipped
+	})
+	if err != nil {
+		return err
+	}
+	return m.awaitInLoop(ctx, func() bool { return m.replica.HasFollowed(skip) })
+}
+
+// awaitInLoop has the loop call a function until it returns true. It returns an error if ctx or the
+// loop ends first.
+func (n *member) awaitInLoop(ctx context.Context, condition func() bool) error {
+	results := make(chan bool, 1)
+	for ctx.Err() == nil {
+		n.call(func() { results <- condition() })
+		select {
+		case holds := <-results:
+			if holds {
+				return nil
+			}
+		case <-n.ended:
+			return errNotRunning
+		}
+		time.Sleep(conditionPoll)
+	}
+	return ctx.Err()
+}
