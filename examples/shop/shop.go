@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+const day = 24 * time.Hour
+
+// Order is the job of a receipt, and of a reminder.
+type Order struct {
+	ID    string `json:"id"`
+	Email string `json:"email"`
+}
+
+// Mailer sends a mail. A job can run twice, so its provider should deduplicate by subject.
+type Mailer func(ctx context.Context, to, subject string) error
+
+// ErrRateLimited is the error of a Mailer that has used up its quota for this minute.
+var ErrRateLimited = errors.New("too many mails")
+
+// Shop has one queue for each kind of job.
+type Shop struct {
+	receipts, reminders *client.Jobs[Order]
+	reports             *client.Jobs[time.Time]
+	mailer              Mailer
+}
+
+// NewShop returns a shop. Any number of hosts can have one on the same cluster.
+func NewShop(c *client.Client, mailer Mailer) *Shop {
+	return &Shop{
+		receipts:  client.NewJobs[Order](c, "receipts"),
+		reminders: client.NewJobs[Order](c, "reminders"),
+		reports:   client.NewJobs[time.Time](c, "reports"),
+		mailer:    mailer,
+	}
+}
+
+// Place reminds the customer of an order after a day, unless it is paid by then.
+func (s *Shop) Place(ctx context.Context, o Order) error {
+	_, err := s.reminders.Enqueue(ctx, o, client.EnqueueOptions{Unique: o.ID, Delay: day})
+	return err
+}
+
+// Pay sends one receipt, however often the payment is reported in 30 days, and cancels the
+// reminder.
+func (s *Shop) Pay(ctx context.Context, o Order) error {
+	once := client.EnqueueOptions{Unique: o.ID, Keep: 30 * day}
+	if _, err := s.receipts.Enqueue(ctx, o, once); err != nil {
+		return err
+	}
+	_, err := s.reminders.Cancel(ctx, o.ID)
+	return err
+}
+
+// ScheduleReport enqueues the report of the first midnight after a time, in UTC. Its date is its
+// name, so it is enqueued once, however many hosts call this.
+func (s *Shop) ScheduleReport(ctx context.Context, after time.Time) error {
+	next := after.UTC().Truncate(day).Add(day)
+	o := client.EnqueueOptions{At: next, Unique: next.Format(time.DateOnly), Keep: 7 * day}
+	_, err := s.reports.Enqueue(ctx, next, o)
+	return err
+}
+
+// Work runs the jobs until ctx ends. It then gives the running jobs 20 seconds to finish.
+func (s *Shop) Work(ctx context.Context) error {
+	workers, stopping := errgroup.WithContext(ctx)
+	o := client.WorkOptions{Concurrency: 4, Drain: stopping.Done(), DrainTimeout: 20 * time.Second}
+	ctx = context.WithoutCancel(ctx)
+	workers.Go(func() error { return s.receipts.Work(ctx, s.sendReceipt, o) })
+	workers.Go(func() error { return s.reminders.Work(ctx, s.sendReminder, o) })
+	workers.Go(func() error { return s.reports.Work(ctx, s.sendReport, o) })
+	return workers.Wait()
+}
+
+func (s *Shop) sendReceipt(ctx context.Context, o Order, _ *client.Job) error {
+	return s.send(ctx, o.Email, "Your receipt for order "+o.ID)
+}
+
+func (s *Shop) sendReminder(ctx context.Context, o Order, _ *client.Job) error {
+	return s.send(ctx, o.Email, "Please pay order "+o.ID)
+}
+
+// sendReport schedules the next report first, so that a report that fails does not end the series.
+func (s *Shop) sendReport(ctx context.Context, due time.Time, _ *client.Job) error {
+	if err := s.ScheduleReport(ctx, due); err != nil {
+		return err
+	}
+	return s.send(ctx, "owner@example.com", "Report of "+due.Format(time.DateOnly))
+}
+
+// send returns an error that tells the worker whether to retry, and when.
+func (s *Shop) send(ctx context.Context, to, subject string) error {
+	if to == "" {
+		return client.GiveUp(fmt.Errorf("%q has no recipient", subject))
+	}
+	err := s.mailer(ctx, to, subject)
+	if errors.Is(err, ErrRateLimited) {
+		return client.RetryAfter(time.Minute, client.ErrReturnJob) // does not use up an attempt
+	}
+	return err
+}

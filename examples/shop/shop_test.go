@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/drystonetest/storetest"
+)
+
+var order = Order{ID: "17", Email: "anna@example.com"}
+
+const receipt = "Your receipt for order 17"
+
+// outbox records the subjects of the mails, after it has refused so many at its rate limit.
+type outbox struct {
+	mu       sync.Mutex
+	refusals int
+	subjects []string
+}
+
+func (o *outbox) send(_ context.Context, _, subject string) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.refusals > 0 {
+		o.refusals--
+		return ErrRateLimited
+	}
+	o.subjects = append(o.subjects, subject)
+	return nil
+}
+
+// want waits for the jobs that are due, and compares all mails so far.
+func (o *outbox) want(t *testing.T, store *storetest.Store, subjects ...string) {
+	t.Helper()
+	store.WaitIdle()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !slices.Equal(o.subjects, subjects) {
+		t.Fatalf("sent %q, want %q", o.subjects, subjects)
+	}
+}
+
+// startHost runs a shop's workers until the test ends.
+func startHost(t *testing.T, store *storetest.Store, mailer Mailer) *Shop {
+	shop := NewShop(store.Client(), mailer)
+	stopped := make(chan error)
+	go func() { stopped <- shop.Work(t.Context()) }()
+	t.Cleanup(func() { check(t, <-stopped) })
+	return shop
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestReceiptIsSentOnce(t *testing.T) {
+	t.Parallel()
+	store, mails := storetest.New(t), &outbox{}
+	shop := startHost(t, store, mails.send)
+	for range 3 {
+		check(t, shop.Pay(t.Context(), order))
+		mails.want(t, store, receipt)
+		store.Advance(day)
+	}
+}
+
+func TestReminderComesAfterADay(t *testing.T) {
+	t.Parallel()
+	store, mails := storetest.New(t), &outbox{}
+	check(t, startHost(t, store, mails.send).Place(t.Context(), order))
+	store.Advance(23 * time.Hour)
+	mails.want(t, store)
+	store.Advance(time.Hour)
+	mails.want(t, store, "Please pay order 17")
+}
+
+func TestPaymentCancelsTheReminder(t *testing.T) {
+	t.Parallel()
+	store, mails := storetest.New(t), &outbox{}
+	shop := startHost(t, store, mails.send)
+	check(t, shop.Place(t.Context(), order))
+	check(t, shop.Pay(t.Context(), order))
+	mails.want(t, store, receipt)
+	store.Advance(2 * day)
+	mails.want(t, store, receipt)
+}
+
+func TestReportIsSentOnceANightByThreeHosts(t *testing.T) {
+	t.Parallel()
+	store, mails := storetest.New(t), &outbox{}
+	noon := store.Now().UTC().Truncate(day).Add(36 * time.Hour)
+	store.Advance(noon.Sub(store.Now()))
+	for range 3 {
+		check(t, startHost(t, store, mails.send).ScheduleReport(t.Context(), store.Now()))
+	}
+	var reports []string
+	for range 7 {
+		store.Advance(day)
+		reports = append(reports, "Report of "+store.Now().UTC().Format(time.DateOnly))
+		mails.want(t, store, reports...)
+	}
+}
+
+func TestRateLimitUsesUpNoAttempts(t *testing.T) {
+	t.Parallel()
+	const minutes = 2 * client.DefaultMaxDeliveries
+	store, mails := storetest.New(t), &outbox{refusals: minutes}
+	check(t, startHost(t, store, mails.send).Pay(t.Context(), order))
+	for range minutes {
+		mails.want(t, store)
+		store.Advance(time.Minute)
+	}
+	mails.want(t, store, receipt)
+}
+
+func TestStopLetsTheRunningJobFinish(t *testing.T) {
+	t.Parallel()
+	store := storetest.New(t)
+	ctx, terminate := context.WithCancel(t.Context())
+	defer terminate()
+	shop := NewShop(store.Client(), func(ctx context.Context, _, _ string) error {
+		terminate()
+		return ctx.Err()
+	})
+	check(t, shop.Pay(ctx, order))
+	check(t, shop.Work(ctx))
+	if job, err := shop.receipts.Get(t.Context(), order.ID); job.State != client.JobDone {
+		t.Errorf("the receipt is %q, %v; want done", job.State, err)
+	}
+}
+
+// A job's function needs no store.
+func TestOrderWithoutEmailIsGivenUp(t *testing.T) {
+	err := new(Shop).sendReceipt(t.Context(), Order{ID: "17"}, &client.Job{})
+	if !client.IsGiveUp(err) {
+		t.Errorf("got %v, want GiveUp", err)
+	}
+}
