@@ -8,26 +8,28 @@
 //
 // # Jobs
 //
-// A job is an item on a stack, which is a named list of values. [Client.Push] enqueues a job, and
-// [Client.PushDelayed] enqueues it for later. [Client.Work] is a whole worker: it calls your
-// function for each [Job], oldest first, and retries failed jobs with backoff.
+// [NewJobs] returns a queue whose jobs are one Go type. [Jobs.Enqueue] adds a job, optionally with
+// a delay and a unique name. [Jobs.Work] is a whole worker: it calls your function for each job,
+// oldest first, and retries failed jobs with backoff.
 //
-//	_, err = c.Push(ctx, "mails", [][]byte{[]byte("to anna")}, client.PushOptions{})
+//	type Mail struct{ To string }
+//
+//	mails := client.NewJobs[Mail](c, "mails")
+//	_, err = mails.Enqueue(ctx, Mail{To: "anna"}, client.EnqueueOptions{Unique: "welcome-anna"})
 //	…
-//	err = c.Work(ctx, []string{"mails"}, func(ctx context.Context, job *client.Job) error {
-//		return send(ctx, job.Value)
+//	err = mails.Work(ctx, func(ctx context.Context, m Mail, job *client.Job) error {
+//		return send(ctx, m.To)
 //	}, client.WorkOptions{})
 //
+// [Jobs.Get] returns the state of a unique job, and [Jobs.Cancel] deletes it while it is delayed.
+//
 // The worker holds a lease on each job, and renews it while the function runs. If the program
-// crashes, the lease expires and the job returns to its stack, so a job can run more than once.
-// Return [GiveUp] if a retry cannot help. The job then becomes a dead letter, which
-// [Client.ListDead] shows and [Client.RequeueJob] enqueues again.
+// crashes, the lease expires and the job returns to its queue, so a job can run more than once.
+// Return [RetryAfter] to choose the time of the retry, or [GiveUp] if a retry cannot help. The job
+// then becomes a dead letter, which [Client.ListDead] shows and [Client.RequeueJob] enqueues again.
 //
-// [Client.PushUnique] enqueues a job once under a name, and [Client.GetJob] returns its state.
-//
-// To write your own worker, lease an item with [Client.Reserve], and delete it with [Client.Ack]
-// when the work is done. [Client.Pop] takes an item without a lease, so that item is lost if the
-// program crashes before it has processed it.
+// For tests, package drystonetest/storetest runs the real store in the test's process, with a clock
+// that the test moves.
 //
 // # Locks
 //
@@ -39,6 +41,31 @@
 //	…
 //	defer lock.Unlock()
 //	err = migrate(lock.Context(), lock.Token)
+//
+// # Errors
+//
+// A call that fails returns an [*Error] with the outcome of the request. Test it with [errors.Is]:
+//
+//   - [ErrNotApplied]: the request had no effect, and will have none later. Either it was never
+//     sent, or a node rejected it. A failed read always has this outcome.
+//   - [ErrUnknown]: the write may have taken effect, or may do so later. It was sent, and the call
+//     ended before a response arrived.
+//   - neither: the request was executed, and its result is this error, for example
+//     [ErrNoSuchStack].
+//
+// All errors of the package are of type [*Error], except those of [New] and some of [Client.Work]
+// and [Client.Lock]. An Error has a code, which docs/reference/errors.md and `drystone explain`
+// describe, the cause, advice, and the request ID. An empty stack is not an error.
+//
+// # Stacks
+//
+// A queue is a stack, which is a named list of values. For jobs that are not JSON, use
+// [Client.Push], [Client.PushDelayed], [Client.PushUnique] and [Client.Work], which also takes jobs
+// from several stacks by priority.
+//
+// To write your own worker, lease an item with [Client.Reserve], and delete it with [Client.Ack]
+// when the work is done. [Client.Pop] takes an item without a lease, so that item is lost if the
+// program crashes before it has processed it.
 //
 // # Keys, decisions and transactions
 //
@@ -65,21 +92,6 @@
 //     that the client has not acknowledged.
 //   - None, [WriteOptions.NoKey]. The cluster stores nothing, and the client retries only if the
 //     write was certainly not applied.
-//
-// # Outcomes
-//
-// A call that fails returns an [*Error] with the outcome of the request. Test it with [errors.Is]:
-//
-//   - [ErrNotApplied]: the request had no effect, and will have none later. Either it was never
-//     sent, or a node rejected it. A failed read always has this outcome.
-//   - [ErrUnknown]: the write may have taken effect, or may do so later. It was sent, and the call
-//     ended before a response arrived.
-//   - neither: the request was executed, and its result is this error, for example
-//     [ErrNoSuchStack].
-//
-// All errors of the package are of type [*Error], except those of [New] and some of [Client.Work]
-// and [Client.Lock]. An Error has a code, which docs/reference/errors.md and `drystone explain`
-// describe, the cause, advice, and the request ID. An empty stack is not an error.
 //
 // # Resolving an unknown outcome
 //

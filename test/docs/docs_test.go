@@ -129,6 +129,8 @@ func spared(typed string, base int) string {
 		return "test -x drystone\n"
 	case strings.HasPrefix(typed, "go get github.com/drystone-store/drystone"):
 		return "cp ~/examples/counter/go.mod ~/examples/counter/go.sum .\n" // they lead to this tree
+	case typed == "go mod tidy\n": // the files that "go get" has copied are complete
+		return "true\n"
 	case strings.HasPrefix(typed, "unset DRYSTONE_ENDPOINTS"): // the default has the usual ports
 		return typed + "export DRYSTONE_ENDPOINTS=" + devEndpoints(base) + "\n"
 	case clusters.MatchString(typed) && strings.Contains(typed, " dev"):

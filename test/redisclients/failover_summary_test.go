@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -31,7 +32,7 @@ func (s *leaseSplit) add(library jobLibrary, more jobTotals) {
 	sum.exits += more.exits
 }
 
-// printLeaseSummary prints the README's figures for each system and event that has run.
+// printLeaseSummary prints the sums of the README's columns for each system and event that has run.
 func printLeaseSummary(w io.Writer, finished [][3]*jobTrial) {
 	fmt.Fprintln(w, "\nlost / ran twice / workers exited, summed over the runs:")
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -81,24 +82,25 @@ func TestLeaseSummary(t *testing.T) {
 
 // The README's table has the sums of the figures that failover.md records for each library.
 func TestLeaseSummaryOfReadme(t *testing.T) {
-	readme := readTable(t, "README.md", "event")[1:]
-	for column, system := range []string{"drystone", "Redis"} {
+	readme := readTable(t, "README.md", "system")[1:]
+	for i, system := range []string{"drystone", "Redis"} {
 		rows := slices.DeleteFunc(readTable(t, "docs/internals/failover.md", system),
 			func(row []string) bool { return strings.Contains(row[0], "--resp-wait") })
-		for i, row := range rows[1:] {
-			var s leaseSplit
+		var s leaseSplit
+		jobs := 0
+		for _, row := range rows[1:] {
+			jobs += must(strconv.Atoi(strings.ReplaceAll(row[1], ",", "")))
 			for _, library := range listLibraries {
 				var c jobTotals
 				cell := row[slices.Index(rows[0], library.name)]
 				must(fmt.Sscanf(cell, "%d / %d / %d", &c.lost, &c.ranTwice, &c.exits))
 				s.add(library, c)
 			}
-			jobs := strings.Split(readme[i][5], " / ")
-			got := []string{readme[i][1+column], readme[i][3+column], jobs[column]}
-			want := []string{s.leased.String(), s.popped.String(), row[1]}
-			if !slices.Equal(got, want) {
-				t.Errorf("%s, %s: the README has %q, want %q", system, row[0], got, want)
-			}
+		}
+		allJobs := fmt.Sprintf("%d,%03d", jobs/1000, jobs%1000)
+		want := []string{system, allJobs, s.leased.String(), s.popped.String()}
+		if !slices.Equal(readme[i], want) {
+			t.Errorf("the README has %q, want %q", readme[i], want)
 		}
 	}
 }
