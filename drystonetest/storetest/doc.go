@@ -21,8 +21,8 @@
 // the store: time.Now and the timers of your program are unchanged. If the program computes times
 // for its jobs, let it read the clock through a function, and pass [Store.Now] in tests.
 //
-// Advance also ends the lease of a job that is still running, so that job is delivered again. Call
-// [Store.WaitIdle] first, unless you are testing a worker that hangs.
+// Advance also ends leases, and waits only briefly for the jobs that are running. If your jobs take
+// long, call [Store.WaitIdle] first.
 //
 // The store uses real sockets, so it cannot run in a bubble of testing/synctest.
 package storetest

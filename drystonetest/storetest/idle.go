@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -8,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// queuesPerPage is the largest page that the store returns.
-const queuesPerPage = 1000
+// maxPageRows is the largest page of a list that the store returns.
+const maxPageRows = 1000
 
 // WaitIdle waits until the workers have finished the jobs that are due: until none of the stacks
 // has a waiting or reserved job. Without arguments, it waits for all stacks. It does not wait for
@@ -22,7 +23,7 @@ func (s *Store) WaitIdle(stacks ...string) {
 	s.t.Helper()
 	deadline := time.Now().Add(s.idleTimeout)
 	for {
-		queues, err := s.listQueues()
+		queues, _, err := s.listQueues(context.Background())
 		if err != nil {
 			s.t.Fatalf("storetest: WaitIdle cannot read the queues: %v", err)
 		}
@@ -43,15 +44,17 @@ func (s *Store) WaitIdle(stacks ...string) {
 
 func hasWork(q client.Queue) bool { return q.Reserved > 0 || q.Waiting > 0 && !q.Paused }
 
-// listQueues returns all queues. Each page shows one moment, so a job that enqueues its successor
-// in another stack of the page is never missed in both.
-func (s *Store) listQueues() (queues []client.Queue, err error) {
-	o := client.ListOptions{Limit: queuesPerPage}
+// listQueues returns all queues, and the log index that the first page reflects. Each page shows
+// one moment, so a job that enqueues its successor in another stack of the page is never missed in
+// both.
+func (s *Store) listQueues(ctx context.Context) (queues []client.Queue, index uint64, err error) {
+	o := client.ListOptions{Limit: maxPageRows}
 	for {
-		page, err := s.client.ListQueues(context.Background(), o)
+		page, err := s.client.ListQueues(ctx, o)
 		queues = append(queues, page.Queues...)
+		index = cmp.Or(index, page.Index)
 		if err != nil || page.Next == "" {
-			return queues, err
+			return queues, index, err
 		}
 		o.After = page.Next
 	}

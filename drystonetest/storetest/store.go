@@ -22,7 +22,7 @@ import (
 const (
 	// waitTimeout is how long New, Advance and WaitIdle wait before they fail the test.
 	waitTimeout = 30 * time.Second
-	// pollInterval is how often New and WaitIdle check the store.
+	// pollInterval is how often New, Advance and WaitIdle check the store.
 	pollInterval = time.Millisecond
 	// stallTimeout keeps the node leading while a busy machine or a debugger holds its process.
 	stallTimeout = 24 * time.Hour
@@ -33,12 +33,13 @@ const (
 // Store is a drystone store in the test's process. It is safe for concurrent use, but Advance and
 // WaitIdle may call t.Fatal, so only the test's own goroutine should call these two.
 type Store struct {
-	t           testing.TB
-	server      *server.Server
-	client      *client.Client
-	redisAddr   string
-	advanced    atomic.Int64 // the sum of all calls of Advance, as a time.Duration
-	idleTimeout time.Duration
+	t         testing.TB
+	server    *server.Server
+	client    *client.Client
+	redisAddr string
+	advanced  atomic.Int64 // the sum of all calls of Advance, as a time.Duration
+
+	idleTimeout, jobGrace time.Duration // are fields for this package's tests
 }
 
 // New starts an empty store with the default settings, and returns when it takes writes. The store
@@ -62,7 +63,10 @@ func New(t testing.TB) *Store {
 	if err != nil {
 		t.Fatalf("storetest: cannot start the store: %v", err)
 	}
-	s := &Store{t: t, server: started, redisAddr: redis.Addr().String(), idleTimeout: waitTimeout}
+	s := &Store{
+		t: t, server: started, redisAddr: redis.Addr().String(),
+		idleTimeout: waitTimeout, jobGrace: jobGrace,
+	}
 	t.Cleanup(s.stop)
 	s.client, err = client.New(client.Options{Endpoints: []string{s.HTTPAddr()}, Fixed: true})
 	if err != nil {
@@ -122,28 +126,3 @@ func (s *Store) HTTPAddr() string { return s.server.Address() }
 
 // RedisAddr returns the host:port at which the store speaks the Redis protocol.
 func (s *Store) RedisAddr() string { return s.redisAddr }
-
-// Now returns the time on the store's clock: the real time, plus all that Advance has added.
-func (s *Store) Now() time.Time {
-	return time.Now().Add(time.Duration(s.advanced.Load()))
-}
-
-// Advance moves the store's clock forward by d, in one jump. When it returns, the delayed jobs that
-// fell due are waiting or with a worker, and the keys, locks, kept names and leases that expired
-// are gone. A job whose lease expired begins its backoff at the new time. Advance does not wait for
-// workers; WaitIdle does.
-//
-// The timeouts of requests, such as that of a blocking pop, go by real time. A negative d fails the
-// test.
-func (s *Store) Advance(d time.Duration) {
-	s.t.Helper()
-	if d < 0 {
-		s.t.Fatalf("storetest: Advance(%v): the store's clock cannot go back", d)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
-	defer cancel()
-	s.advanced.Add(int64(d)) // first, so that a job that falls due sees the new time in Now
-	if err := s.server.Node().SkipTime(ctx, d); err != nil {
-		s.t.Fatalf("storetest: Advance(%v) did not finish: %v", d, err)
-	}
-}

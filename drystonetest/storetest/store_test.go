@@ -146,6 +146,7 @@ func TestAdvanceEndsTheLeaseOfARunningJob(t *testing.T) {
 	})
 	enqueue(t, jobs, client.EnqueueOptions{Unique: "a", Keep: day})
 	<-running
+	s.jobGrace = 0
 	s.Advance(client.DefaultLease)
 	s.Advance(client.DefaultBackoff)
 	s.WaitIdle()
@@ -173,6 +174,47 @@ func TestAdvanceUnderAWorkerRunsEachJobOnce(t *testing.T) {
 		}
 		s.Advance(day)
 	}
+}
+
+// A job that one jump makes due is reserved at about the time of the next jump.
+func TestAdvanceLetsRunningJobsFinish(t *testing.T) {
+	t.Parallel()
+	s := New(t)
+	s.jobGrace = waitTimeout
+	jobs := client.NewJobs[int](s.Client(), "jobs")
+	startWorker(t, jobs, func(*client.Job) error { return nil })
+	const rounds = 100
+	for round := range rounds {
+		enqueue(t, jobs, client.EnqueueOptions{Delay: time.Duration(round%3) * time.Millisecond})
+		for range 3 {
+			s.Advance(day)
+		}
+	}
+	s.WaitIdle()
+	list, err := s.Client().ListQueues(t.Context(), client.ListOptions{})
+	check(t, err)
+	if q := list.Queues[0]; q.Done != rounds || q.Failed != 0 {
+		t.Errorf("%d jobs are done, and %d leases have expired; want %d and 0", q.Done, q.Failed, rounds)
+	}
+}
+
+// With this grace, the test fails if Advance waits.
+func TestAdvanceDoesNotWaitForOtherLeases(t *testing.T) {
+	t.Parallel()
+	s := New(t)
+	s.jobGrace = day
+	jobs := client.NewJobs[int](s.Client(), "jobs")
+	for name, o := range map[string]client.ReserveOptions{
+		"unlabelled": {Lease: time.Minute},
+		"outlasts":   {Lease: time.Hour, Worker: "worker"},
+	} {
+		enqueue(t, jobs, client.EnqueueOptions{Unique: name})
+		_, err := s.Client().Reserve(t.Context(), "jobs", o)
+		check(t, err)
+	}
+	s.Advance(time.Minute)
+	wantState(t, jobs, "unlabelled", client.JobWaiting)
+	wantState(t, jobs, "outlasts", client.JobReserved)
 }
 
 func TestRedisPortFollowsTheClock(t *testing.T) {

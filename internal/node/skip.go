@@ -16,24 +16,35 @@ var errNotRunning = errors.New("the node is not running")
 // SkipTime moves the clocks of a cluster of one node forward by d, rounded up to a millisecond. It
 // returns when the delays, TTLs and leases that ended meanwhile have been applied. It is for tests.
 // In a larger cluster it has no effect, and returns the error of ctx.
-func (n *Node) SkipTime(ctx context.Context, d time.Duration) error {
+//
+// The loop calls approve right before the skip, with the log's last index, and no entry comes in
+// between. If approve returns false, so does SkipTime, without effect.
+func (n *Node) SkipTime(ctx context.Context, d time.Duration, approve func(lastIndex uint64) bool) (
+	skipped bool, err error,
+) {
 	m := n.joined()
 	if m == nil {
-		return errNotRunning
+		return false, errNotRunning
 	}
 	skipMs := ms(d)
 	if d%time.Millisecond != 0 {
 		skipMs++
 	}
 	var skip replica.Skip
-	err := m.awaitInLoop(ctx, func() (skipped bool) {
-		skip, skipped = m.replica.SkipTime(skipMs)
-		return skipped
+	err = m.awaitInLoop(ctx, func() bool {
+		if !m.replica.MaySkipTime() {
+			return false
+		}
+		skipped = approve(uint64(m.replica.Status().LastIndex))
+		if skipped {
+			skip = m.replica.SkipTime(skipMs)
+		}
+		return true
 	})
-	if err != nil {
-		return err
+	if err != nil || !skipped {
+		return false, err
 	}
-	return m.awaitInLoop(ctx, func() bool { return m.replica.HasFollowed(skip) })
+	return true, m.awaitInLoop(ctx, func() bool { return m.replica.HasFollowed(skip) })
 }
 
 // awaitInLoop has the loop call a function until it returns true. It returns an error if ctx or the

@@ -10,19 +10,19 @@ type Skip struct {
 	lastIndex uint64 // of the last entry that was stamped before the skip
 }
 
+// MaySkipTime reports whether this node leads a cluster of one. The clocks of other members would
+// not follow a skip.
+func (r *Replica) MaySkipTime() bool { return r.leads() && len(r.Status().Members.All()) == 1 }
+
 // SkipTime moves the log time and the wall clock forward, for tests that do not wait for a delay.
-// The monotonic clock stays, so no request or election times out. It returns false, without effect,
-// unless this node leads a cluster of one: the clocks of other members would not follow.
-func (r *Replica) SkipTime(ms uint64) (Skip, bool) {
-	status := r.Status()
-	if !r.leads() || len(status.Members.All()) > 1 {
-		return Skip{}, false
-	}
+// The monotonic clock stays, so no request or election times out. It requires MaySkipTime.
+func (r *Replica) SkipTime(ms uint64) Skip {
+	assert(r.MaySkipTime(), "only the leader of a cluster of one skips time")
 	r.clock.stamp += ms
 	r.calendar.skip += int64(ms)
 	r.calendar.zero += int64(ms)
 	r.lead.clocks.current = false
-	return Skip{logTime: r.clock.read(r.now), lastIndex: uint64(status.LastIndex)}, true
+	return Skip{logTime: r.clock.read(r.now), lastIndex: uint64(r.Status().LastIndex)}
 }
 
 // HasFollowed reports whether the applied state has no deadline left that a skip has passed. Expiry
