@@ -83,11 +83,16 @@ func (s *Shop) sendReceipt(ctx context.Context, o Order, _ *client.Job) error {
 	return s.send(ctx, o.Email, "Your receipt for order "+o.ID)
 }
 
+// sendReminder checks for a payment, because Cancel misses a job that is already due.
 func (s *Shop) sendReminder(ctx context.Context, o Order, _ *client.Job) error {
+	if _, err := s.receipts.Get(ctx, o.ID); !errors.Is(err, client.ErrNoSuchJob) {
+		return err // nil if the order has a receipt
+	}
 	return s.send(ctx, o.Email, "Please pay order "+o.ID)
 }
 
 // sendReport schedules the next report first, so that a report that fails does not end the series.
+// It counts from due, so the reports that an outage has missed are made up for.
 func (s *Shop) sendReport(ctx context.Context, due time.Time, _ *client.Job) error {
 	if err := s.ScheduleReport(ctx, due); err != nil {
 		return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"testing"
@@ -88,7 +89,19 @@ func TestPaymentCancelsTheReminder(t *testing.T) {
 	check(t, shop.Place(t.Context(), order))
 	check(t, shop.Pay(t.Context(), order))
 	mails.want(t, store, receipt)
+	if job, err := shop.reminders.Get(t.Context(), order.ID); !errors.Is(err, client.ErrNoSuchJob) {
+		t.Errorf("the reminder is %q, %v; want none", job.State, err)
+	}
+}
+
+func TestPaymentStopsAReminderThatIsDue(t *testing.T) {
+	t.Parallel()
+	store, mails := storetest.New(t), &outbox{}
+	withoutWorkers := NewShop(store.Client(), nil)
+	check(t, withoutWorkers.Place(t.Context(), order))
 	store.Advance(2 * day)
+	check(t, withoutWorkers.Pay(t.Context(), order))
+	startHost(t, store, mails.send)
 	mails.want(t, store, receipt)
 }
 
@@ -96,7 +109,7 @@ func TestReportIsSentOnceANightByThreeHosts(t *testing.T) {
 	t.Parallel()
 	store, mails := storetest.New(t), &outbox{}
 	noon := store.Now().UTC().Truncate(day).Add(36 * time.Hour)
-	store.Advance(noon.Sub(store.Now()))
+	store.Advance(noon.Sub(store.Now())) // so that no real midnight passes during the test
 	for range 3 {
 		check(t, startHost(t, store, mails.send).ScheduleReport(t.Context(), store.Now()))
 	}
