@@ -28,7 +28,7 @@ type Signature struct {
 // the name of a component in the handwritten openapi.json.
 var (
 	readParameters  = []string{"Consistency", "MaxStale", "MinIndex", "Timeout"}
-	writeParameters = []string{"IdempotencyKey", "Session", "Seq", "Ack", "Timeout"}
+	writeParameters = []string{"IdempotencyKey", "SessionHeader", "Seq", "Ack", "Timeout"}
 
 	commonProblems = map[string]string{
 		"400": "BadRequest", "403": "Forbidden", "429": "Busy", "500": "Fault", "503": "Unavailable",

@@ -99,12 +99,12 @@ var notFoundResponses = map[string]string{
 func responseHeaders(o *execution.Operation) map[string]openapi.Header {
 	headers := map[string]openapi.Header{}
 	set := func(header, component string) { headers[header] = openapi.HeaderRef(component) }
-	set("Drystone-Index", "Index")
+	set("Drystone-Index", "IndexHeader")
 	if o.Read {
 		set("Drystone-Term", "Term")
 		set("Drystone-Stale-Ms", "StaleMs")
 	} else {
-		set("Drystone-Request-Id", "RequestId")
+		set("Drystone-Request-Id", "RequestIdHeader")
 		set("Idempotency-Replayed", "Replayed")
 	}
 	if o.Waits {
@@ -121,7 +121,7 @@ func responseHeaders(o *execution.Operation) map[string]openapi.Header {
 	}
 	// A deleted key has no revision.
 	if o.Type == "key" && takesName(o) && !o.Frees && !execution.IsRedis(o) {
-		set("ETag", "Revision")
+		set("ETag", "RevisionHeader")
 	}
 	return headers
 }

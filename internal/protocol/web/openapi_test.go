@@ -358,3 +358,18 @@ func TestDocumentIsWhole(t *testing.T) {
 		}
 	}
 }
+
+// Some generators, such as oapi-codegen, name a type after each component, whatever its kind.
+func TestComponentNamesAreUnique(t *testing.T) {
+	components, _ := apitest.StoreDocument().Resolve("/components")
+	kindOf := map[string]string{}
+	for kind, named := range components.(map[string]any) {
+		for name := range named.(map[string]any) {
+			folded := strings.ToLower(name)
+			if other, isTaken := kindOf[folded]; isTaken {
+				t.Errorf("%s is a name in both %s and %s", name, other, kind)
+			}
+			kindOf[folded] = kind
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"bytes"
 	"encoding/json"
 	"go/ast"
 	"go/parser"
@@ -206,6 +207,16 @@ var corrected = []string{
 	"/paths//sSize/post/deprecated", "/paths//sId/post/deprecated",
 }
 
+// renamed has the present names of the first release's components that shared a name with another.
+// A schema is never renamed, because programs use the types that are generated from it.
+var renamed = []struct{ kind, then, now string }{
+	{"parameters", "Session", "SessionHeader"},
+	{"headers", "Index", "IndexHeader"},
+	{"headers", "RequestId", "RequestIdHeader"},
+	{"requestBodies", "Line", "LineBody"},
+	{"responses", "Members", "MemberList"},
+}
+
 // TestReleasedRoutes compares the first release's openapi.json with the one that a node serves:
 // routes, parameters, fields, statuses and codes. Tags count too, because generated clients name
 // their classes after them.
@@ -230,7 +241,16 @@ func TestReleasedRoutes(t *testing.T) {
 		}
 		return d
 	}
+	for _, r := range renamed {
+		prefix := "#/components/" + r.kind + "/"
+		then = bytes.ReplaceAll(then, []byte(prefix+r.then+`"`), []byte(prefix+r.now+`"`))
+	}
 	released := document(then)
+	for _, r := range renamed {
+		components := resolve(released, "#/components/"+r.kind)
+		components[r.now] = components[r.then]
+		delete(components, r.then)
+	}
 	lacks(t, released, "", released, document(now))
 }
 
