@@ -2,6 +2,7 @@ package storehttp
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,9 +78,8 @@ func fieldSchema(f operation.Field) openapi.Schema {
 	case *operation.Duration:
 		return openapi.Schema{Type: "string", MinLength: 1}
 	case operation.Choice:
-		if s = openapi.SchemaRef(v.Schema); *v.At > 0 {
-			s.Default = v.Of[*v.At]
-		}
+		s = openapi.SchemaRef(v.Schema)
+		s.Default = v.Of[*v.At] // operations that share the schema have different defaults
 		return s
 	case *[][]byte:
 		return openapi.Schema{Type: "array", MinItems: 1, Items: &stringSchema}
@@ -279,7 +279,7 @@ func stepSchema(o *execution.Operation) openapi.Schema {
 			object.Required = append(object.Required, f.Name)
 		}
 		f.In = operation.Body
-		object.Properties.Set(f.Name, fieldSchema(f))
+		object.Properties.Set(f.Name, describeDefault(fieldSchema(f)))
 		if f.Name == "values" {
 			object.Properties.Set("value", openapi.Schema{
 				Type: "string", Description: "A single value. Cannot be combined with values.",
@@ -289,4 +289,15 @@ func stepSchema(o *execution.Operation) openapi.Schema {
 	object.Properties.Set("encoding", encodingField)
 	object.Properties.Set(nameEncoding, nameEncodingField)
 	return object
+}
+
+// describeDefault moves a property's default into its description. A property of a named schema
+// needs that: openapi-typescript assumes that such a schema may describe a reply, and so makes each
+// property with a default mandatory.
+func describeDefault(s openapi.Schema) openapi.Schema {
+	if s.Default != nil {
+		s.Description = strings.TrimSpace(fmt.Sprintf("%s The default is %v.", s.Description, s.Default))
+		s.Default = nil
+	}
+	return s
 }

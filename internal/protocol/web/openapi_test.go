@@ -373,3 +373,33 @@ func TestComponentNamesAreUnique(t *testing.T) {
 		}
 	}
 }
+
+// openapi-typescript makes a property of a named schema mandatory if the property has a default.
+func TestNamedSchemasHaveNoDefaults(t *testing.T) {
+	var check func(at string, value any)
+	check = func(at string, value any) {
+		switch value := value.(type) {
+		case map[string]any:
+			if _, has := value["default"]; has && strings.Contains(at, "/properties/") {
+				t.Errorf("%s has a default: state it in the description", at)
+			}
+			for name, member := range value {
+				check(at+"/"+name, member)
+			}
+		case []any:
+			for i, item := range value {
+				check(fmt.Sprint(at, "/", i), item)
+			}
+		}
+	}
+	d := apitest.StoreDocument()
+	schemas, at := d.Resolve("/components/schemas")
+	check(at, schemas)
+
+	for step, want := range map[string]string{"ReserveStep": "top", "ReserveManyStep": "bottom"} {
+		got, _ := d.Resolve("/components/schemas/" + step + "/properties/end/description")
+		if got != "The default is "+want+"." {
+			t.Errorf("the field end of %s has the description %q", step, got)
+		}
+	}
+}

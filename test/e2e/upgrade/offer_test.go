@@ -199,6 +199,8 @@ func TestReleasedCommands(t *testing.T) {
 var corrected = []string{
 	// An empty value was treated like a missing one.
 	`/components/schemas/End/enum/""`,
+	// Each field that uses End has its own default, and that of POST /v1/reserve is the bottom.
+	"/components/schemas/End/default",
 	// Health checks accept any Host header, so they never get this error.
 	"/paths//livez/get/responses/403", "/paths//readyz/get/responses/403",
 	// The plain-text routes are supported for good.
