@@ -114,3 +114,38 @@ func TestJSONErrors(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// A null gets advice that fits it, whatever type was expected in its place.
+func TestJSONNull(t *testing.T) {
+	const (
+		inField = "Invalid JSON at byte 6: a is null. Give it a value, or omit the field."
+		inArray = "Invalid JSON at byte 7: an element of the array is null. " +
+			"Give it a value, or remove it."
+	)
+	check := func(f Field, body, want string) {
+		t.Helper()
+		if e := ReadObject([]byte(body), f); e == nil || e.Detail != want {
+			t.Errorf("%s: got %v, want %s", body, e, want)
+		}
+	}
+	object := func(r *Reader) *gateway.Error { return r.Object() }
+	arrays := []Field{
+		Strings("a", new([][]byte), 9), Uints("a", new([]uint64), 9),
+		{"a", func(r *Reader) *gateway.Error { return r.Skip(9) }},
+		{"a", func(r *Reader) *gateway.Error {
+			return r.Array("objects", func() *gateway.Error { return object(r) })
+		}},
+	}
+	for _, f := range arrays {
+		check(f, `{"a":[null]}`, inArray)
+	}
+	for _, f := range append(arrays,
+		String("a", new(string)), SingleString("a", new([][]byte)), OneOf("a", new(string), "x"),
+		Uint("a", new(uint64), 0), Int("a", new(int64)), Fraction("a", new(float64)),
+		Bool("a", new(bool)), Not("a", new(bool)), Duration("a", new(uint64)), Field{"a", object},
+	) {
+		check(f, `{"a":null}`, inField)
+	}
+	check(String("a", new(string)), `{"a":newest}`,
+		"Invalid JSON at byte 6: expected a string in double quotes.")
+}

@@ -61,6 +61,15 @@ func (r *Reader) syntaxError(format string, args ...any) *gateway.Error {
 		fmt.Sprintf(format, args...))
 }
 
+// explainNull returns e, the error for the value at r. If that value is null, it replaces the
+// error's detail, because a parser's own advice, such as to remove quotes, does not fit a null.
+func (r *Reader) explainNull(e *gateway.Error, advice string) *gateway.Error {
+	if bytes.HasPrefix(r.data[r.pos:], []byte("null")) {
+		e.Detail = r.syntaxError("%s", advice).Detail
+	}
+	return e
+}
+
 // invalid returns the error for well-formed JSON with a value that is not allowed.
 func invalid(format string, args ...any) *gateway.Error {
 	return gateway.Errorf(gateway.CodeBadRequest, format, args...)
@@ -100,8 +109,9 @@ func (r *Reader) Object(fields ...Field) *gateway.Error {
 			return e
 		}
 		r.skipSpace()
+		value := *r
 		if e := fields[i].Read(r); e != nil {
-			return e
+			return value.explainNull(e, fields[i].Name+" is null. Give it a value, or omit the field.")
 		}
 		if done, e := r.next('}'); done || e != nil {
 			return e
@@ -133,8 +143,9 @@ func (r *Reader) Array(expected string, item func() *gateway.Error) *gateway.Err
 	}
 	for {
 		r.skipSpace()
+		element := *r
 		if e := item(); e != nil {
-			return e
+			return element.explainNull(e, "an element of the array is null. Give it a value, or remove it.")
 		}
 		if done, e := r.next(']'); done || e != nil {
 			return e

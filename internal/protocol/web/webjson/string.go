@@ -13,12 +13,7 @@ import (
 
 // string reads a string, which must be valid Unicode. The result may alias the body.
 func (r *Reader) string(expected string) ([]byte, *gateway.Error) {
-	switch r.peek() {
-	case '"':
-	case 'n':
-		return nil, r.syntaxError("expected %s in double quotes. Omit a field instead of sending null.",
-			expected)
-	default:
+	if r.peek() != '"' {
 		return nil, r.syntaxError("expected %s in double quotes.", expected)
 	}
 	r.pos++
