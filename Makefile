@@ -6,6 +6,7 @@ EXPLORETIME ?= 10m
 # Only from the command line: many environments set ARCH and VERSION for other purposes.
 DIST_ARCH = $(if $(filter command,$(origin ARCH)),$(ARCH),amd64,arm64)
 DIST_VERSION = $(if $(filter command,$(origin VERSION)),$(VERSION))
+EXAMPLES = $(dir $(wildcard examples/*/go.mod))
 STATICCHECK = $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # A target whose comment has a single # is rarely needed, and is not listed.
@@ -56,7 +57,7 @@ check: lint ## gofmt, vet, staticcheck, go mod tidy and the project's rules, wit
 lint: # check without the project's rules, which make test runs too
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . bench test/browser test/redisclients tools examples/* $(if $(TEST_NIGHTLY),bench/dragonboat); do \
+	for module in . bench test/browser test/redisclients tools $(EXAMPLES) $(if $(TEST_NIGHTLY),bench/dragonboat); do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
@@ -126,6 +127,12 @@ recordings: ## record the page's "Break a rule" again
 types: # type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/protocol/web/page
 
+PYTHON_FILES = examples/python/worker.py test/languages/testdata/testworker.py
+
+python: # lint and type-check the Python worker; needs flake8 and mypy
+	flake8 --max-line-length 100 $(PYTHON_FILES)
+	mypy --strict --cache-dir /dev/null $(PYTHON_FILES)
+
 workflows: # check the GitHub workflows, if actionlint is installed
 	@if command -v actionlint >/dev/null; then actionlint; else echo 'Left out, missing actionlint: the workflows'; fi
 
@@ -162,5 +169,5 @@ module: ## give the module a path of your own; MODULE=example.com/me/drystone
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible help build quick check lint fix golden test test-slow stress nightly race browser pictures recordings types workflows sim reach explore mutants fuzz module help-bench
+.PHONY: dist site reproducible help build quick check lint fix golden test test-slow stress nightly race browser pictures recordings types python workflows sim reach explore mutants fuzz module help-bench
 .DEFAULT_GOAL := help

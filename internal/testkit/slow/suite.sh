@@ -42,8 +42,8 @@ suite_e2e() { TEST_SLOW=1 gotest -p 2 ./test/e2e/... || result=1; }
 
 suite_framework() {
 	TEST_SLOW=1 gotest ./drystonetest ./test/framework || result=1
-	for example in examples/*/; do
-		(cd "$example" && gotest .) || result=1
+	for module in examples/*/go.mod; do
+		(cd "${module%/go.mod}" && gotest .) || result=1
 	done
 }
 
@@ -54,6 +54,7 @@ suite_commands() {
 
 suite_clients() {
 	(cd test/redisclients && TEST_SLOW=1 gotest -parallel 4 .) || result=1
+	TEST_SLOW=1 gotest ./test/languages || result=1
 	(cd bench && gotest ./...) || result=1
 }
 
@@ -87,7 +88,7 @@ suite_race() {
 suite_raceall() {
 	without='raft|drystonetest|internal/(core/(api|etcdraft|health|host|members|membership|operation|replica)'
 	without="$without|base/codec|service/exact|storage|storage/wal"
-	without="$without|proof/(seeds|sim))|test/(contract|deploy|docs|e2e.*|explore|mutants|tidy)"
+	without="$without|proof/(seeds|sim))|test/(contract|deploy|docs|e2e.*|explore|languages|mutants|tidy)"
 	race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$")
 }
 

@@ -1,0 +1,336 @@
+#!/usr/bin/env python3
+"""A complete drystone worker that uses only the standard library. Copy it, and rewrite `handle`.
+
+    python3 worker.py urgent mails
+
+The worker runs one job at a time: the oldest job of the first stack that has any. To run more jobs
+at once, start more processes. It reads these environment variables:
+
+    DRYSTONE_ENDPOINTS  the nodes, as host:port or URLs, with commas; by default the dev cluster
+    DRYSTONE_TOKEN      a token with the role write, if the cluster requires tokens
+    DRYSTONE_CA         a PEM file with the cluster's CA; with it, host:port uses HTTPS
+
+On SIGTERM or Ctrl-C, the worker finishes its job and exits with status 0. A second signal kills it,
+and the job is retried when its lease has expired. After an error that no retry can fix, such as a
+wrong token, it exits with status 1.
+"""
+
+import base64
+import http.client
+import itertools
+import json
+import logging
+import os
+import random
+import signal
+import socket
+import ssl
+import sys
+import threading
+import time
+import urllib.parse
+import uuid
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+LEASE_SECONDS = 30.0  # The job of a crashed worker is retried after this time.
+RENEWAL_SECONDS = 10.0  # Leave the rest of the lease for a failover.
+POLL_SECONDS = 1.0  # A reserve waits this long for a job, and so a stop waits this long.
+TIMEOUT_SECONDS = 3.0  # A node has this long to commit a request.
+BACKOFF_SECONDS = 1.0  # A failed job waits this long, and twice as long after each further failure.
+MAX_BACKOFF_SECONDS = 600.0
+MAX_DELIVERIES = 20  # A job that has failed this often becomes a dead letter.
+
+DEV_CLUSTER = "127.0.0.1:12380,127.0.0.1:22380,127.0.0.1:32380"
+
+log = logging.getLogger("worker")
+
+
+class LeaseLostError(Exception):
+    """The job's lease has ended, so another worker may be running the job."""
+
+
+class PermanentError(Exception):
+    """A request has failed, and a retry would fail too."""
+
+
+class TransientError(Exception):
+    """A request has failed, and may succeed later or at another node."""
+
+
+@dataclass
+class Job:
+    stack: str
+    value: bytes
+    deliveries: int  # 1 on the first attempt
+    lease: int  # Later leases have higher IDs, so the ID can serve as a fencing token.
+    leased_until: float  # The lease lasts at least until this time.monotonic().
+
+    def check_lease(self) -> None:
+        """Raise LeaseLostError if the lease may have ended."""
+        if time.monotonic() >= self.leased_until:
+            raise LeaseLostError("the lease has ended, or could not be renewed in time")
+
+
+def handle(job: Job) -> None:
+    """Do the work. If this function raises an exception, the job is retried after a backoff.
+
+    A job can run twice, so a second run must be harmless. Python cannot interrupt a function, so
+    call job.check_lease() between the steps of a long job.
+    """
+    job.check_lease()
+    print(f"{job.stack}: {job.value!r}", flush=True)
+
+
+@dataclass
+class Reply:
+    body: dict[str, Any]
+    sent_at: float  # the time.monotonic() at which the successful attempt began
+
+
+class Node:
+    """A connection to one node, which is reopened after a failure."""
+
+    def __init__(self, endpoint: str, ca: str | None) -> None:
+        if "://" not in endpoint:
+            endpoint = ("https://" if ca else "http://") + endpoint
+        url = urllib.parse.urlsplit(endpoint)
+        if url.scheme not in ("http", "https") or not url.hostname:
+            raise ValueError(f"{endpoint!r} is neither host:port nor an HTTP URL")
+        self.url = endpoint
+        self.prefix = url.path.rstrip("/")
+        # A healthy node replies within its wait and its timeout. A node that takes longer hangs.
+        timeout = POLL_SECONDS + TIMEOUT_SECONDS + 1
+        self.connection = http.client.HTTPConnection(url.netloc, timeout=timeout)
+        if url.scheme == "https":
+            tls = ssl.create_default_context(cafile=ca)
+            self.connection = http.client.HTTPSConnection(url.netloc, timeout=timeout, context=tls)
+
+    def post(self, path: str, body: dict[str, Any], headers: dict[str, str]) -> Reply:
+        """Send a request once. Raise LeaseLostError, TransientError or PermanentError."""
+        sent_at = time.monotonic()
+        try:
+            self.connection.request("POST", self.prefix + path, json.dumps(body).encode(), headers)
+            response = self.connection.getresponse()
+            content = response.read()
+        except (OSError, http.client.HTTPException) as error:
+            self.connection.close()
+            if isinstance(error, ssl.SSLCertVerificationError):
+                raise PermanentError(f"{self.url}: {error}. Check DRYSTONE_CA.") from error
+            if isinstance(error, ssl.SSLError) and error.reason == "WRONG_VERSION_NUMBER":
+                raise PermanentError(f"{self.url} does not use TLS. Use http://.") from error
+            raise TransientError(f"{self.url}: {error}") from error
+
+        status = response.status
+        reply = parse_object(content)
+        if status == 200 and reply:
+            return Reply(reply, sent_at)
+        code = reply.get("code")
+        if code:
+            message = f"{self.url}: {code}: {reply.get('detail')} {reply.get('next', '')}"
+        else:  # A proxy or another program has replied.
+            message = f"{self.url}: unexpected reply with status {status}: {content[:200]!r}"
+        if code in ("lease_lost", "no_such_stack"):  # Leases end with their stack.
+            raise LeaseLostError(reply.get("detail"))
+        # Without an idempotency key, an unknown outcome has the status 409.
+        if status in (408, 429) or status >= 500 or code == "outcome_unknown":
+            raise TransientError(message)
+        raise PermanentError(message)
+
+
+class Cluster:
+    """Sends requests to one node, and fails over to the next. One thread may use it at a time."""
+
+    def __init__(self, endpoints: list[str], token: str | None, ca: str | None) -> None:
+        self.nodes = itertools.cycle([Node(endpoint.strip(), ca) for endpoint in endpoints])
+        self.node = next(self.nodes)
+        self.headers = {
+            "Content-Type": "application/json",
+            "Drystone-Timeout": f"{to_ms(TIMEOUT_SECONDS)}ms",
+            "Drystone-Worker": f"{socket.gethostname()}:{os.getpid()}",  # for the dashboard
+        }
+        if token:
+            self.headers["Authorization"] = f"Bearer {token.strip()}"
+
+    def post(
+        self, path: str, body: dict[str, Any], *, keyed: bool, give_up: Callable[[], bool]
+    ) -> Reply | None:
+        """Retry a request until it succeeds, or return None once give_up() is true after a failure.
+
+        If keyed is true, all attempts share an idempotency key, so the request is executed once.
+        """
+        headers = dict(self.headers)
+        if keyed:
+            headers["Idempotency-Key"] = str(uuid.uuid4())
+        backoff = 0.05
+        while True:
+            try:
+                return self.node.post(path, body, headers)
+            except TransientError as error:
+                log.warning("POST %s failed: %s", path, error)
+            self.node = next(self.nodes)
+            time.sleep(random.uniform(backoff / 2, backoff))
+            backoff = min(2 * backoff, 1.0)
+            if give_up():
+                return None
+
+
+class Worker:
+    def __init__(self, cluster: Cluster, stacks: list[str], handler: Callable[[Job], None]) -> None:
+        self.cluster = cluster
+        self.stacks = stacks
+        self.handler = handler
+        self.stopping = False
+
+    def run(self) -> None:
+        """Run jobs until self.stopping is set."""
+        while not self.stopping:
+            job = self.reserve()
+            if job is None:
+                continue
+            try:
+                if self.stopping:  # The job arrived during the last poll.
+                    self.end_lease(job, "nack", {"count": False})
+                else:
+                    self.run_job(job)
+            except LeaseLostError as error:
+                log.warning("lost lease %d of %s: %s", job.lease, job.stack, error)
+
+    def reserve(self) -> Job | None:
+        """Wait briefly for a job.
+
+        A stop does not cancel the request, because the reply may already be on its way. The request
+        has no idempotency key: the cluster would store every job in its deduplication table, and a
+        retry could return an expired lease. If a reply is lost, its job returns when the lease
+        expires, and that delivery counts.
+        """
+        request = {
+            "stacks": self.stacks,
+            "wait_ms": to_ms(POLL_SECONDS),
+            "lease_ms": to_ms(LEASE_SECONDS),
+            "backoff_ms": to_ms(BACKOFF_SECONDS),
+            "max_backoff_ms": to_ms(MAX_BACKOFF_SECONDS),
+            "max_deliveries": MAX_DELIVERIES,
+        }
+        reply = self.cluster.post(
+            "/v1/reserve", request, keyed=False, give_up=lambda: self.stopping
+        )
+        if reply is None or not reply.body["items"]:
+            return None
+        item = reply.body["items"][0]
+        is_binary = item.get("encoding") == "base64"
+        return Job(
+            stack=item["stack"],
+            value=base64.b64decode(item["value"]) if is_binary else item["value"].encode(),
+            deliveries=item["deliveries"],
+            lease=item["lease"],
+            leased_until=reply.sent_at + LEASE_SECONDS,
+        )
+
+    def run_job(self, job: Job) -> None:
+        """Run a job, and report its result to the cluster."""
+        try:
+            self.call_handler(job)
+        except LeaseLostError:
+            raise
+        except Exception as error:
+            log.exception("a job of %s failed in delivery %d", job.stack, job.deliveries)
+            # The cluster refuses text that is not valid Unicode, and stores only the first KiB.
+            reason = f"{type(error).__name__}: {error}"[:1024].encode(errors="replace").decode()
+            self.end_lease(job, "nack", {"error": reason})
+        else:
+            self.end_lease(job, "ack", {})
+
+    def call_handler(self, job: Job) -> None:
+        """Call the handler, while another thread renews the job's lease."""
+        finished = threading.Event()
+        renewer = threading.Thread(target=self.renew, args=(job, finished))
+        renewer.start()
+        try:
+            self.handler(job)
+        finally:
+            finished.set()
+            renewer.join()
+
+    def renew(self, job: Job, finished: threading.Event) -> None:
+        """Renew a lease until its job has finished. A duplicate is harmless, so it needs no key."""
+        path = stack_path(job.stack, "extend")
+        request = {"lease": job.lease, "lease_ms": to_ms(LEASE_SECONDS)}
+        while not finished.wait(RENEWAL_SECONDS):
+            try:
+                reply = self.cluster.post(path, request, keyed=False, give_up=finished.is_set)
+            except (LeaseLostError, PermanentError) as error:
+                log.warning("cannot renew lease %d of %s: %s", job.lease, job.stack, error)
+                job.leased_until = 0
+                return
+            if reply is not None:
+                job.leased_until = reply.sent_at + LEASE_SECONDS
+
+    def end_lease(self, job: Job, operation: str, fields: dict[str, Any]) -> None:
+        """Send an ack or a nack. Without its key, a retry of a success would get lease_lost."""
+
+        def give_up() -> bool:  # An outage delays a stop by no more than the lease.
+            return self.stopping and time.monotonic() >= job.leased_until
+
+        path = stack_path(job.stack, operation)
+        request = {"lease": job.lease, **fields}
+        if self.cluster.post(path, request, keyed=True, give_up=give_up) is None:
+            raise LeaseLostError(f"no node confirmed the {operation}, so the job may run again")
+
+
+def stack_path(stack: str, operation: str) -> str:
+    return f"/v1/stacks/{urllib.parse.quote(stack, safe='')}/{operation}"
+
+
+def to_ms(seconds: float) -> int:
+    return round(seconds * 1000)
+
+
+def parse_object(content: bytes) -> dict[str, Any]:
+    """Return the JSON object in content, or an empty one if content is anything else."""
+    try:
+        value = json.loads(content)
+    except ValueError:
+        return {}
+    return value if isinstance(value, dict) else {}
+
+
+def stop_on_signal(worker: Worker) -> None:
+    """Let the first SIGTERM or SIGINT stop the worker gracefully, and the second kill it."""
+
+    def stop(number: int, frame: object) -> None:
+        worker.stopping = True
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        os.write(2, b"stopping; a second signal kills the worker\n")  # logging is not reentrant
+
+    signal.signal(signal.SIGTERM, stop)
+    signal.signal(signal.SIGINT, stop)
+
+
+def main(handler: Callable[[Job], None]) -> None:
+    logging.basicConfig(format="%(asctime)s %(message)s")
+    stacks = sys.argv[1:]
+    if not stacks or stacks[0].startswith("-"):
+        sys.exit(__doc__)
+    endpoints = os.environ.get("DRYSTONE_ENDPOINTS") or DEV_CLUSTER
+    token = os.environ.get("DRYSTONE_TOKEN")
+    ca = os.environ.get("DRYSTONE_CA") or None
+    try:
+        cluster = Cluster(endpoints.split(","), token, ca)
+    except (ValueError, http.client.InvalidURL) as error:
+        sys.exit(f"DRYSTONE_ENDPOINTS is invalid: {error}")
+    except OSError as error:
+        sys.exit(f"cannot load DRYSTONE_CA from {ca}: {error}")
+
+    worker = Worker(cluster, stacks, handler)
+    stop_on_signal(worker)
+    try:
+        worker.run()
+    except PermanentError as error:
+        sys.exit(f"the worker exits, because a retry would not help: {error}")
+
+
+if __name__ == "__main__":
+    main(handle)

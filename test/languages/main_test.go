@@ -1,0 +1,28 @@
+// Package languages tests programs in other languages against real nodes: the worker in
+// examples/python, and clients that are generated from /openapi.json. The generated clients and the
+// worker's long run are nightly:
+//
+//	TEST_SLOW=1 TEST_NIGHTLY=1 go test ./test/languages -v
+package languages
+
+import (
+	"os"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+func TestMain(m *testing.M) {
+	slow.Overlap()
+	os.Exit(proc.Main(slow.Package(m)))
+}
+
+func TestSample(t *testing.T) { slow.Sample(t) }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,311 @@
+package languages
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/test/e2e"
+)
+
+// The unchanged example takes text and binary jobs in order of priority, over TLS and with a token.
+// It reports in words each mistake that a retry cannot fix.
+func TestPythonExample(t *testing.T) {
+	t.Parallel()
+	certs := proc.NewCerts(t)
+	secure := proc.StartSecure(t, proc.Options{Nodes: 1}, certs).Node(1)
+	plain := startQueue(t).node
+	c := e2e.SecureClient(t, secure, certs.TLS, certs.Token)
+	for _, job := range [][2]string{{"jobs", "é"}, {"jobs", "\xff\x00"}, {"jobs/a b?", ""}} {
+		_, err := e2e.PushValue(c, job[0], job[1], client.WriteOptions{})
+		must(t, err)
+	}
+	env := []string{"DRYSTONE_ENDPOINTS=" + secure.HTTP, "DRYSTONE_TOKEN=" + certs.Token,
+		"DRYSTONE_CA=" + filepath.Join(certs.Dir, "ca.pem")}
+	w := startExample(t, env, "jobs/a b?", "jobs")
+	w.awaitLog(`jobs/a b?: b''` + "\n" + `jobs: b'\xc3\xa9'` + "\n" + `jobs: b'\xff\x00'` + "\n")
+	w.stop()
+	w.rejectLog("lost lease")
+	queue{t, secure, c}.awaitCounts(counts{Done: 2})
+
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	wants := map[*worker]string{}
+	for mistake, want := range map[string]string{
+		"DRYSTONE_TOKEN=wrong":                     "unauthenticated: ",
+		"DRYSTONE_CA=":                             "tls_required: ",
+		"DRYSTONE_CA=missing.pem":                  "cannot load DRYSTONE_CA from missing.pem",
+		"DRYSTONE_CA=" + otherCA(t):                "Check DRYSTONE_CA",
+		"DRYSTONE_ENDPOINTS=" + plain.HTTP:         "does not use TLS",
+		"DRYSTONE_ENDPOINTS=" + other.URL:          "unexpected reply with status 404",
+		"DRYSTONE_ENDPOINTS=127.0.0.1:port":        "DRYSTONE_ENDPOINTS is invalid",
+		"DRYSTONE_ENDPOINTS=redis://" + plain.HTTP: "DRYSTONE_ENDPOINTS is invalid",
+	} {
+		wants[startExample(t, append(slices.Clone(env), mistake), "jobs")] = want
+	}
+	e2e.MustCall(t, "PUT", plain.URL()+"/v1/kv/color", "put", `{"value":"red"}`)
+	w = startExample(t, []string{"DRYSTONE_ENDPOINTS=" + plain.HTTP}, "color")
+	wants[w] = "wrong_type: " // which has the status 409, like outcome_unknown
+	for w, want := range wants {
+		w.wantExit(1)
+		w.awaitLog(want)
+		w.rejectLog("Traceback")
+	}
+}
+
+func otherCA(t *testing.T) string { return filepath.Join(proc.NewCerts(t).Dir, "ca.pem") }
+
+// A failed job is retried after a backoff, and its last failure is recorded.
+func TestPythonFailedJob(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	q.push("fail once")
+	w := startWorker(t, `{"BACKOFF_SECONDS":0.01}`, q.node.HTTP)
+	w.awaitLog(finished("fail once") + "2")
+	w.stop()
+
+	q.push("fail once")
+	startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.HTTP)
+	q.awaitCounts(counts{Done: 1, Failed: 2, Dead: 1})
+	if dead := q.node.Get("/v1/stacks/jobs/dead"); !strings.Contains(dead, "ValueError: no mailbox") {
+		t.Errorf("the dead letter lacks its error: %s", dead)
+	}
+}
+
+// The worker leaves a node that hangs, and then a node that dies during a job.
+func TestPythonFailover(t *testing.T) {
+	t.Parallel()
+	cluster := e2e.StartUpgraded(t, proc.Options{})
+	q := newQueue(t, cluster.WaitLeader())
+	followers := cluster.Followers()
+	job, finish := newLongJob(t)
+	q.push(job)
+
+	followers[0].Pause()
+	const settings = `{"TIMEOUT_SECONDS":1,"POLL_SECONDS":0.1}`
+	w := startWorker(t, settings, followers[0].HTTP, followers[1].HTTP, q.node.HTTP)
+	w.awaitLog(followers[0].URL() + ": timed out")
+	w.awaitLog(started(job))
+
+	followers[0].Resume()
+	followers[1].Kill()
+	finish()
+	w.awaitLog("failed: " + followers[1].URL())
+	q.awaitCounts(counts{Done: 1})
+}
+
+// Each kind of request loses a reply, and then gets each status that allows a retry. Only an ack or
+// a nack has an idempotency key, which its retries keep.
+func TestPythonRetries(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	statuses := []int{408, 429, 502, 409}
+	var mu sync.Mutex
+	keys := map[string][]string{} // of each attempt, by operation
+	proxy := q.startProxy(func(x exchange) {
+		mu.Lock()
+		attempt := len(keys[x.operation])
+		keys[x.operation] = append(keys[x.operation], x.key)
+		mu.Unlock()
+		switch {
+		case attempt == 0:
+			x.forward(httptest.NewRecorder())
+			panic(http.ErrAbortHandler)
+		case attempt > len(statuses):
+			x.forward(x)
+		case statuses[attempt-1] == http.StatusConflict:
+			http.Error(x, `{"code":"outcome_unknown"}`, http.StatusConflict)
+		default:
+			http.Error(x, "<html>", statuses[attempt-1])
+		}
+	})
+	keysOf := func(operation string) []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Clone(keys[operation])
+	}
+	attempts := len(statuses) + 2
+
+	job, finish := newLongJob(t)
+	q.push("reserved in vain", job, "fail once")
+	const settings = `{"RENEWAL_SECONDS":0.05,"LEASE_SECONDS":600,"BACKOFF_SECONDS":0}`
+	w := startWorker(t, settings, proxy)
+	poll.Eventually(t, "a renewal succeeds", func() bool { return len(keysOf("extend")) > attempts })
+	finish()
+	q.awaitCounts(counts{Reserved: 1, Done: 2, Failed: 1})
+	w.stop()
+	w.rejectLog("lost lease")
+	if lease := q.lease(); string(lease.Value) != "reserved in vain" || lease.Deliveries != 1 {
+		t.Errorf("the lost reply has left the lease %+v", lease)
+	}
+
+	for _, operation := range []string{"reserve", "extend"} {
+		if got := keysOf(operation); strings.Join(got, "") != "" {
+			t.Errorf("%s had the keys %q, want none", operation, got)
+		}
+	}
+	for operation, requests := range map[string]int{"ack": 2, "nack": 1} {
+		got := keysOf(operation)
+		distinct := slices.Compact(slices.Clone(got))
+		if len(got) < attempts || len(distinct) != requests || slices.Contains(got, "") {
+			t.Errorf("%s had the keys %q, want one key for each of %d requests", operation, got, requests)
+		}
+	}
+}
+
+// A job that runs for longer than its lease is delivered once.
+func TestPythonRenewal(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	job, finish := newLongJob(t)
+	q.push(job)
+	w := startWorker(t, `{"LEASE_SECONDS":3,"RENEWAL_SECONDS":0.1}`, q.node.HTTP)
+	w.awaitLog(started(job))
+	pid := fmt.Sprint(":", w.command.Process.Pid)
+	if got := q.lease().Worker; !strings.HasSuffix(got, pid) {
+		t.Errorf("the lease has the worker %q, want HOST%s", got, pid)
+	}
+	poll.Eventually(t, "the job outlasts its first lease", func() bool {
+		return q.lease().Running > 3500*time.Millisecond
+	}, poll.Every(50*time.Millisecond))
+	finish()
+	w.awaitLog(finished(job) + "1")
+	q.awaitCounts(counts{Done: 1})
+}
+
+// However a lease is lost, the worker reports it and takes the next job.
+func TestPythonLostLease(t *testing.T) {
+	t.Parallel()
+	giveUp := func(q queue) {
+		_, err := q.client.NackWith(q.t.Context(), "jobs", q.lease().ID, client.NackOptions{Dead: true})
+		must(q.t, err)
+	}
+	t.Run("a renewal is refused", func(t *testing.T) {
+		t.Parallel()
+		q := startQueue(t)
+		job, _ := newLongJob(t)
+		q.push(job, "next")
+		w := startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
+		w.awaitLog(started(job))
+		giveUp(q)
+		w.awaitLog("lost lease")
+		w.awaitLog(finished("next"))
+	})
+	t.Run("the ack is refused", func(t *testing.T) {
+		t.Parallel()
+		q := startQueue(t)
+		job, finish := newLongJob(t)
+		q.push(job, "next")
+		w := startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":300}`, q.node.HTTP)
+		w.awaitLog(started(job))
+		giveUp(q)
+		finish()
+		w.awaitLog("lost lease")
+		w.awaitLog(finished("next"))
+	})
+	t.Run("no node is reachable", func(t *testing.T) {
+		t.Parallel()
+		q := startQueue(t)
+		job, _ := newLongJob(t)
+		q.push(job)
+		w := startWorker(t, `{"LEASE_SECONDS":1,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
+		w.awaitLog(started(job))
+		q.node.Kill()
+		w.awaitLog("lost lease")
+		q.node.Restart()
+		hasRestarted := func() bool { return strings.Count(w.log(), "started ") > 1 }
+		poll.Eventually(t, "the worker takes another job", hasRestarted)
+	})
+}
+
+func TestPythonStop(t *testing.T) {
+	t.Parallel()
+	t.Run("the running job finishes", func(t *testing.T) {
+		t.Parallel()
+		q := startQueue(t)
+		job, finish := newLongJob(t)
+		q.push(job, "next")
+		w := startWorker(t, "{}", q.node.HTTP)
+		w.awaitLog(started(job))
+		w.beginStop(syscall.SIGINT)
+		finish()
+		w.wantExit(0)
+		q.awaitCounts(counts{Waiting: 1, Done: 1})
+	})
+	t.Run("a second signal kills the worker", func(t *testing.T) {
+		t.Parallel()
+		q := startQueue(t)
+		job, _ := newLongJob(t)
+		q.push(job)
+		w := startWorker(t, "{}", q.node.HTTP)
+		w.awaitLog(started(job))
+		w.beginStop(syscall.SIGTERM)
+		must(t, w.command.Process.Signal(syscall.SIGTERM))
+		w.wantExit(-1)
+		q.awaitCounts(counts{Reserved: 1})
+	})
+	t.Run("the job of the last poll returns uncounted", func(t *testing.T) {
+		t.Parallel()
+		q := startQueue(t)
+		q.push("late")
+		var pollBody atomic.Value
+		release := make(chan struct{})
+		proxy := q.startProxy(func(x exchange) {
+			if x.operation == "reserve" {
+				pollBody.Store(x.body)
+				select {
+				case <-release:
+				case <-t.Context().Done():
+				}
+			}
+			x.forward(x)
+		})
+		w := startWorker(t, `{"TIMEOUT_SECONDS":60}`, proxy)
+		poll.Eventually(t, "the worker polls", func() bool { return pollBody.Load() != nil })
+		w.beginStop(syscall.SIGTERM)
+		close(release)
+		w.wantExit(0)
+		w.rejectLog("started")
+		q.awaitCounts(counts{Waiting: 1})
+
+		var request struct {
+			WaitMs int `json:"wait_ms"`
+		}
+		must(t, json.Unmarshal(pollBody.Load().([]byte), &request))
+		if request.WaitMs == 0 || request.WaitMs > 1000 {
+			t.Errorf("a poll waits for %d ms, and a stop waits for the poll", request.WaitMs)
+		}
+	})
+	t.Run("an outage does not prevent the stop", func(t *testing.T) {
+		t.Parallel()
+		q := startQueue(t)
+		proxy := q.startProxy(func(x exchange) {
+			if x.operation == "ack" {
+				panic(http.ErrAbortHandler)
+			}
+			x.forward(x)
+		})
+		q.push("job")
+		w := startWorker(t, `{"LEASE_SECONDS":1}`, proxy)
+		w.awaitLog("ack failed")
+		w.stop()
+		w.awaitLog("the job may run again")
+
+		q.node.Kill()
+		w = startWorker(t, "{}", q.node.HTTP)
+		w.awaitLog("reserve failed")
+		w.stop()
+	})
+}
