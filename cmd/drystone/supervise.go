@@ -21,8 +21,8 @@ import (
 const (
 	childProcessesHelp = `Processes that the command leaves behind are stopped after --grace. End a script
 with "wait" if they must finish, and start a daemon with setsid. If this process
-is killed on Linux, the command's process group dies with it, but other groups
-survive: in a script, use "timeout --foreground" instead of "timeout".`
+is killed, the command's process group dies with it, but other groups survive:
+in a script, use "timeout --foreground" instead of "timeout".`
 
 	childClusterHelp = `If the command calls drystone, it reaches the same cluster, with the same token
 and TLS files. To direct those calls to a second cluster, give the first in

@@ -1,5 +1,5 @@
 // Package process runs child processes. It starts, signals and ends them, and tells how they ended.
-// On Linux no child outlives this process.
+// No child outlives this process.
 package process
 
 import (
@@ -49,13 +49,21 @@ type Process struct {
 // parent. When it has ended, ended is called with the error of exec.Cmd.Wait; it may be nil.
 func (s Starter) Start(c *exec.Cmd, ended func(error)) (*Process, error) {
 	c.SysProcAttr = attributes()
-	if err := s.Do(c.Start); err != nil {
+	release, err := startTied(func() (int, error) {
+		if err := s.Do(c.Start); err != nil {
+			return 0, err
+		}
+		return c.Process.Pid, nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	p := &Process{cmd: c, done: make(chan struct{})}
 	go func() {
 		defer close(p.done)
-		if p.err = c.Wait(); ended != nil {
+		p.err = c.Wait()
+		release()
+		if ended != nil {
 			ended(p.err)
 		}
 	}()

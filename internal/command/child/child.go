@@ -1,6 +1,6 @@
 // Package child supervises the commands of `drystone work` and `drystone lock`. Each command leads
-// a process group, which ends before the command's lease, and on Linux with this process. On Linux,
-// the other groups that its descendants form in its session end before the lease too.
+// a process group, which ends before the command's lease, and with this process. On Linux, the
+// other groups that its descendants form in its session end before the lease too.
 //
 // The first Run takes over all children of this process, which must start none in another way.
 package child

@@ -3,9 +3,13 @@
 package child
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"os/exec"
 	"syscall"
+
+	"github.com/drystone-store/drystone/internal/base/process"
 )
 
 func adoptOrphans() {}
@@ -16,15 +20,23 @@ func (g *group) track(*syscall.SysProcAttr, bool) error {
 	return nil
 }
 
-// startTied starts a command. Only Linux can end its group when this process is killed.
-func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
+// startTied starts a command whose group is killed if this process dies before it calls close. If
+// input or stderr is not nil, it replaces the standard input or error.
+func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) (err error) {
 	if stderr != nil {
 		cmd.Stderr = stderr
 	}
 	if input != nil {
 		cmd.Stdin = input
 	}
-	groupsMu.Lock()
-	defer groupsMu.Unlock()
-	return g.start(cmd)
+	g.unregister, err = process.StartWatched(func() (int, error) {
+		groupsMu.Lock()
+		defer groupsMu.Unlock()
+		err := g.start(cmd)
+		if failed, ok := errors.AsType[*fs.PathError](err); ok {
+			return 0, failed.Err // as on Linux, StartError gets the bare error number of the exec
+		}
+		return g.id, err
+	})
+	return err
 }
