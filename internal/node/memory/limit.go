@@ -17,12 +17,15 @@ import (
 // unlimited stands for a limit that does not exist, or is not known.
 const unlimited = math.MaxInt64
 
+// addressSpace is 2 GiB in a 32-bit process, which every such system gives it, and else unlimited.
+const addressSpace = math.MaxInt
+
 // goLimit is GOMEMLIMIT, or unlimited. It is read before a Guard can replace it.
 var goLimit = debug.SetMemoryLimit(-1)
 
 // Limit returns the memory of the process in bytes: the least of RAM, the limits of its control
-// group and that group's ancestors, its resource limits (ulimit -d and -v), and GOMEMLIMIT. It
-// returns 0 if none of these is known.
+// group and that group's ancestors, its resource limits (ulimit -d and -v), GOMEMLIMIT, and the
+// address space of a 32-bit process. It returns 0 if none of these is known.
 func Limit() int64 {
 	if total := currentLimits().total; total != unlimited {
 		return total
@@ -49,7 +52,7 @@ func mappedBytes() int64 {
 
 func currentLimits() limits {
 	l := limitsIn(os.DirFS("/"), mappedBytes())
-	other := min(goLimit, systemMemory())
+	other := min(goLimit, systemMemory(), addressSpace)
 	l.lower(other, other)
 	return l
 }
