@@ -97,6 +97,7 @@ func (n *member) learnSpace(use host.Use, err error) {
 	if unknown != nil {
 		free = math.MaxInt64 // the next write will tell
 	}
+	lacksInodes := disk.IsFull(err) && n.owned != nil && disk.LacksInodes(n.config.Dir)
 	n.space.with(func(s *host.DiskSpace) {
 		was, crowded, before := s.Full(), s.Crowded(), s.Left()
 		s.Learn(n.now(), use, disk.IsFull(err), free, n.store.Room())
@@ -104,6 +105,11 @@ func (n *member) learnSpace(use host.Use, err error) {
 		case !was && errors.Is(err, disk.ErrDeleted):
 			n.spare.ring()
 			n.rewriteDue.ring() // the check of the files logs the cause
+		case !was && s.Full() && lacksInodes:
+			n.spare.ring()
+			n.config.Logger.Error("the disk has no free inodes: this node keeps serving reads, but will "+
+				"reject writes when its preallocated log space runs low. Delete other files on that disk, "+
+				"however small; `df -i` shows the inodes", "dir", n.config.Dir, "cause", err)
 		case !was && s.Full():
 			n.spare.ring() // keepSpare tries again from now on
 			n.config.Logger.Error("the disk is full: this node keeps serving reads, but will reject "+

@@ -54,6 +54,8 @@ func RecoverError(dir, setting, confirm string, s recovery.Survivor, err error) 
 		return failure.New("%s: %v", dir, err).
 			WithNext("Run this command with the newer release. Nothing " +
 				"was changed.")
+	case failure.UnsuitableDir(dir, err) != nil:
+		return failure.UnsuitableDir(dir, err)
 	case disk.IsFull(disk.Full(err)):
 		return failure.New("no space left in %s", dir).
 			WithNext("A recovery needs space for a copy of the " +

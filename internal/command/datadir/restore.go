@@ -73,7 +73,7 @@ func TargetError(dir string, err error) *failure.Error {
 	if locked, ok := errors.AsType[*disk.LockedError](err); ok {
 		return failure.New("%v", locked).WithNext("Stop that process, or give another directory.")
 	}
-	return failure.New("cannot restore into %s: %s", dir, words.File(err))
+	return failure.File(dir, "cannot restore into "+dir, err)
 }
 
 // SourceError explains why a source cannot be read. Damage gets failure.StatusCorrupt.

@@ -45,7 +45,7 @@ func Detach(o Options, stdout io.Writer) error {
 	logPath := filepath.Join(dir, "dev.log")
 	log, err := os.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return failure.New("cannot open the log %s: %s", logPath, words.File(err))
+		return failure.File(dir, "cannot open the log "+logPath, err)
 	}
 	defer log.Close()
 	read, write, err := os.Pipe()

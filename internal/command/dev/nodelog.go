@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/command/logqueue"
 )
@@ -31,7 +30,7 @@ func rotateLog(path string) (*os.File, error) {
 			return f, nil
 		}
 	}
-	return nil, failure.New("cannot open the log %s: %s", path, words.File(err))
+	return nil, failure.File(filepath.Dir(path), "cannot open the log "+path, err)
 }
 
 // copyLog copies a node's output to its log file until the process exits. It also prints warnings,

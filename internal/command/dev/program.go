@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // Program describes the binary whose nodes the cluster runs: drystone, or a service built on it.
@@ -62,7 +64,7 @@ func createDir(dir string) (string, error) {
 		return "", err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", failure.New("--dir %s: %s", dir, words.File(err))
+		return "", failure.File(dir, "--dir "+dir, err)
 	}
 	return dir, nil
 }
@@ -73,10 +75,13 @@ func (p Program) lock(dir string) (unlock func(), err error) {
 	path := filepath.Join(dir, lockFile)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, failure.New("%s: %s", path, words.File(err))
+		return nil, failure.File(dir, path, err)
 	}
-	if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+	if err := disk.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		f.Close()
+		if !errors.Is(err, syscall.EWOULDBLOCK) {
+			return nil, failure.File(dir, path, err)
+		}
 		owner := "another process"
 		if l, err := ReadLayout(dir); err == nil && l != nil && l.PID != 0 {
 			owner = fmt.Sprintf("process %d", l.PID)

@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command/bind"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/datadir"
+	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/protocol/server"
@@ -29,6 +30,9 @@ func startError(p *servePlan, err error) error {
 		restored   *storage.RestoredDataError
 		cert       *server.CertificateError
 	)
+	if unsuitable := failure.UnsuitableDir(p.dir, err); unsuitable != nil {
+		return unsuitable
+	}
 	switch {
 	case errors.As(err, &unfinished):
 		return datadir.UnfinishedError(p.dir, unfinished)
@@ -61,7 +65,7 @@ func startError(p *servePlan, err error) error {
 		return cli.Errorf("no space left for %s", p.dir).
 			WithNext("Free a few MiB on that disk, or raise "+
 				"the user's quota, and start node %d again.", p.id)
-	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EROFS):
+	case errors.Is(err, syscall.EACCES):
 		return cli.Errorf("%s: %s", datadir.FileOf(err, p.dir), words.File(err)).
 			WithNext("The user who runs the node needs read and write access to the data directory %s\n"+
 				"and to every file in it.", p.dir)
@@ -118,6 +122,7 @@ func exitError(p *servePlan, err error) error {
 		damage   *wal.DamageError
 		restored *storage.RestoredDataError
 	)
+	unsuitable := failure.UnsuitableDir(p.dir, err)
 	switch {
 	case errors.As(err, &restored):
 		return restoredDataError(p, restored)
@@ -152,6 +157,8 @@ func exitError(p *servePlan, err error) error {
 			WithNext("Keep this directory.%s\n"+
 				"To rejoin the cluster without that data, run:\n%s", readHint,
 				planRecovery(p).commands())
+	case unsuitable != nil:
+		return unsuitable
 	case disk.IsFull(disk.Full(err)):
 		return cli.Errorf("no space left for %s: the node has stopped, because it cannot make "+
 			"writes durable", p.dir).WithNext("Free disk space, and start the node again.")

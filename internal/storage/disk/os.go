@@ -100,7 +100,7 @@ func syncDir(path string) error {
 		return err
 	}
 	defer f.Close()
-	if err := f.Sync(); err != nil {
+	if err := syncOpenDir(f); err != nil {
 		return fmt.Errorf("sync directory %s: %w", path, err)
 	}
 	return nil

@@ -203,7 +203,7 @@ func (d *Owned) SetAside(name string) error {
 }
 
 // Sync implements Dir.
-func (d *Owned) Sync() error { return d.current().Sync() }
+func (d *Owned) Sync() error { return syncOpenDir(d.current()) }
 
 // Missing returns the names of the files that another process has deleted, renamed or replaced, in
 // ascending order. It checks only the names that isWanted accepts.

@@ -26,7 +26,7 @@ func LockShared(path string) (unlock func(), err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); err != nil {
+	if err := Flock(f, syscall.LOCK_SH|syscall.LOCK_NB); err != nil {
 		defer f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
 			return nil, &LockedError{Path: path, PID: readPID(f)}
