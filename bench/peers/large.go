@@ -5,7 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"io/fs"
+	"os"
 	"slices"
 	"time"
 
@@ -232,7 +233,7 @@ func (l large) settle(ctx context.Context) error {
 // isSaving reports whether a node is writing a snapshot file.
 func (l large) isSaving() bool {
 	return slices.ContainsFunc(l.running(), func(n *node) bool {
-		unfinished, _ := filepath.Glob(filepath.Join(n.Dir, "snap-*.tmp")) // the pattern is valid
+		unfinished, _ := fs.Glob(os.DirFS(n.Dir), "snap-*.tmp") // the pattern is valid
 		return len(unfinished) > 0
 	})
 }

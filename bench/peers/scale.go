@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -97,9 +98,9 @@ func (l large) measureScale(ctx context.Context, kind string, count int, item []
 		return err
 	}
 	sample := load.Sample{Seconds: time.Since(began).Seconds()}
-	snapshots, _ := filepath.Glob(filepath.Join(n.Dir, "snap-*")) // the pattern is valid
+	snapshots, _ := fs.Glob(os.DirFS(n.Dir), "snap-*") // the pattern is valid
 	for _, name := range snapshots {
-		if info, err := os.Stat(name); err == nil {
+		if info, err := os.Stat(filepath.Join(n.Dir, name)); err == nil {
 			sample.Disk = max(sample.Disk, float64(info.Size())/float64(count))
 		}
 	}

@@ -12,6 +12,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,12 +38,13 @@ type hunk struct {
 
 // load reads all mutants: A1, A2, …, A12, B1.
 func load(dir string) ([]mutant, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*.txt"))
+	names, err := fs.Glob(os.DirFS(dir), "*.txt")
 	if err != nil {
 		return nil, err
 	}
 	var all []mutant
-	for _, path := range paths {
+	for _, name := range names {
+		path := filepath.Join(dir, name)
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err

@@ -28,7 +28,7 @@ func (p Program) NewClient(dir string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	locate := func() (string, func(), error) { return socketPath(dir) }
+	locate := func() (string, func(), error) { return locateSocket(dir) }
 	return &Client{Dir: dir, program: p, http: httpclient.Unix(locate, time.Minute)}, nil
 }
 

@@ -4,15 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strconv"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 	"github.com/drystone-store/drystone/internal/protocol/idempotency"
@@ -28,8 +25,6 @@ import (
 // The query ?key=K&request=R gives an action an idempotency key K, so that it is executed at most
 // once. R is a digest of the request, which detects a key that is reused for a different request.
 // An error has status 409 and a controlError as its body.
-
-const socketFile = "dev.sock"
 
 // clusterInfo is the state of the supervisor and of its child processes.
 type clusterInfo struct {
@@ -171,50 +166,4 @@ func writeError(w http.ResponseWriter, err error) {
 		body.Next = f.Next
 	}
 	writeJSON(w, http.StatusConflict, body)
-}
-
-// socketPath returns a path at which to bind or dial the control socket in dir. The kernel limits a
-// socket's path to 107 bytes. If the real path is longer, socketPath opens dir and returns a short
-// path through /proc/self/fd, which is valid until release is called.
-func socketPath(dir string) (path string, release func(), err error) {
-	const maxPath = 107
-	path = filepath.Join(dir, socketFile)
-	if len(path) <= maxPath {
-		return path, func() {}, nil
-	}
-	f, err := os.Open(dir)
-	if err != nil {
-		return "", nil, failure.New("%s: %s", dir, words.File(err))
-	}
-	return fmt.Sprintf("/proc/self/fd/%d/%s", f.Fd(), socketFile), func() { f.Close() }, nil
-}
-
-// listenControl creates the control socket. The caller holds the directory's lock.
-func listenControl(dir string) (net.Listener, error) {
-	path, release, err := socketPath(dir)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	_ = os.Remove(path) // a supervisor that was killed leaves its socket behind
-	realPath := filepath.Join(dir, socketFile)
-	l, err := net.Listen("unix", path)
-	if err != nil {
-		return nil, failure.New("cannot create the control socket %s: %s", realPath, words.Cause(err))
-	}
-	if u, ok := l.(*net.UnixListener); ok {
-		u.SetUnlinkOnClose(false)
-	}
-	return &controlListener{l, realPath}, nil
-}
-
-// controlListener removes the socket file on Close, using the file's real path. The net package
-// would use the path that was bound, which may be a /proc/self/fd path that is no longer valid.
-type controlListener struct {
-	net.Listener
-	path string
-}
-
-func (l *controlListener) Close() error {
-	return errors.Join(l.Listener.Close(), os.Remove(l.path))
 }

@@ -8,7 +8,7 @@
 //
 //	dev.json      the Layout: nodes, ports and Raft engine, which the next `dev` reuses
 //	dev.lock      locked while a supervisor is running
-//	dev.sock      the control socket
+//	dev.sock      the control socket; if it cannot be here, dev.sock.path records its folder
 //	dev.log       the output of a detached supervisor
 //	node-N/data   the data directory of node N
 //	node-N/log    the output of node N; log.1 is the output of its previous process

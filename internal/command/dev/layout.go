@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -168,10 +169,10 @@ func (l *Layout) Write(dir string) error {
 	}
 	path := filepath.Join(dir, layoutFile)
 	if err := os.WriteFile(path+".new", append(text, '\n'), 0o600); err != nil {
-		return failure.New("%s: %s", path, words.File(err))
+		return failure.File(dir, path, err)
 	}
 	if err := os.Rename(path+".new", path); err != nil {
-		return failure.New("%s: %s", path, words.File(err))
+		return failure.File(dir, path, err)
 	}
 	return nil
 }
@@ -212,13 +213,23 @@ func (l *Layout) clusterFlag() string {
 	return strings.Join(members, ",")
 }
 
+// nodeHome matches the name of a node's directory, and not that of a copy such as node-1.saved.
+var nodeHome = regexp.MustCompile(`^node-[0-9]+$`)
+
 // removeCluster removes the layout and the nodes' directories, and leaves other files alone.
 func removeCluster(dir string) error {
-	homes, err := filepath.Glob(filepath.Join(dir, "node-[0-9]*"))
+	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return err
+		return failure.File(dir, dir, err)
 	}
-	for _, path := range append(homes, filepath.Join(dir, layoutFile)) {
+	var names []string
+	for _, e := range entries {
+		if nodeHome.MatchString(e.Name()) {
+			names = append(names, e.Name())
+		}
+	}
+	for _, name := range append(names, layoutFile) {
+		path := filepath.Join(dir, name)
 		if err := os.RemoveAll(path); err != nil {
 			return failure.New("cannot remove %s: %s", path, words.File(err))
 		}

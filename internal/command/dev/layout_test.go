@@ -124,3 +124,22 @@ func FuzzLayout(f *testing.F) {
 		}
 	})
 }
+
+func TestRemoveClusterTakesItsPathLiterally(t *testing.T) {
+	for _, own := range []string{"shop[2]", "shop?", "sh*", `shop\2`, "shop[2"} {
+		root := t.TempDir()
+		remains := map[string]bool{
+			own + "/node-1": false, own + "/node-12": false, own + "/node-1.saved": true,
+			"shop2/node-1": true,
+		}
+		for path := range remains {
+			check(t, os.MkdirAll(filepath.Join(root, path), 0o700))
+		}
+		check(t, removeCluster(filepath.Join(root, own)))
+		for path, want := range remains {
+			if _, err := os.Stat(filepath.Join(root, path)); (err == nil) != want {
+				t.Errorf("after a reset of %s, %s exists: %v", own, path, err == nil)
+			}
+		}
+	}
+}

@@ -2,6 +2,7 @@ package nodeconfig
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,9 +28,13 @@ func IsDataDir(dir string) bool {
 // "" if there are none.
 func NestedDataHint(dir string) string {
 	var found []string
-	for _, pattern := range []string{"data", filepath.Join("*", "data")} {
-		all, _ := filepath.Glob(filepath.Join(dir, pattern)) // no pattern is malformed
-		found = append(found, slices.DeleteFunc(all, func(d string) bool { return !IsDataDir(d) })...)
+	for _, pattern := range []string{"data", "*/data"} {
+		names, _ := fs.Glob(os.DirFS(dir), pattern) // no pattern is malformed
+		for _, name := range names {
+			if path := filepath.Join(dir, name); IsDataDir(path) {
+				found = append(found, path)
+			}
+		}
 	}
 	if len(found) == 0 {
 		return ""

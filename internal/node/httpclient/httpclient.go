@@ -108,6 +108,15 @@ func Unix(
 	}
 }
 
+// ProbeUnix returns an error unless a connection to the Unix socket at path succeeds.
+func ProbeUnix(path string) error {
+	conn, err := net.DialTimeout("unix", path, 5*time.Second)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
 // InProcess returns a client whose requests go to a transport in this process, not to the network.
 func InProcess(transport http.RoundTripper) *http.Client {
 	return &http.Client{Transport: transport}

@@ -15,6 +15,7 @@ import (
 	"go/parser"
 	"go/printer"
 	"go/token"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -105,12 +106,12 @@ func readCommitted(commit, dir string) (declarations, error) {
 
 func readCurrent(dir string) (declarations, error) {
 	all := declarations{}
-	files, err := filepath.Glob(filepath.Join(dir, "*_test.go"))
+	files, err := fs.Glob(os.DirFS(dir), "*_test.go")
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files {
-		source, err := os.ReadFile(file)
+		source, err := os.ReadFile(filepath.Join(dir, file))
 		if err != nil {
 			return nil, err
 		}

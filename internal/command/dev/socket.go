@@ -1,0 +1,175 @@
+package dev
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/failure"
+	"github.com/drystone-store/drystone/internal/node/httpclient"
+)
+
+// The control socket is dev.sock in the cluster's directory, where the commands of release 0.8 look
+// for it. But a shared folder or a Windows drive under WSL cannot hold a socket, and without /proc
+// a socket's path must be short. The socket is then in a private temporary folder. The cluster's
+// directory records that folder's path, and the folder has a link back to the directory.
+const (
+	socketFile       = "dev.sock"
+	socketRecordFile = "dev.sock.path"
+	clusterLink      = "cluster"
+)
+
+// maxSocketPath is the kernel's limit in bytes: 107 on Linux, and 103 on macOS.
+const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
+
+// locateSocket returns a path at which to dial the control socket of the cluster in dir. The path
+// is valid until release is called.
+func locateSocket(dir string) (path string, release func(), err error) {
+	info, err := os.Lstat(filepath.Join(dir, socketFile))
+	if err != nil || info.Mode().Type() != os.ModeSocket {
+		if folder, ok := recordedFolder(dir); ok {
+			return socketPath(folder)
+		}
+	}
+	return socketPath(dir)
+}
+
+// socketPath returns a path at which to bind or dial the socket in a folder. If the real path is
+// too long, socketPath opens the folder and returns a short path through /proc/self/fd, which is
+// valid until release is called.
+func socketPath(folder string) (path string, release func(), err error) {
+	path = filepath.Join(folder, socketFile)
+	if len(path) <= maxSocketPath {
+		return path, func() {}, nil
+	}
+	f, err := os.Open(folder)
+	if err != nil {
+		return "", nil, err
+	}
+	return fmt.Sprintf("/proc/self/fd/%d/%s", f.Fd(), socketFile), func() { f.Close() }, nil
+}
+
+// recordedFolder returns the temporary folder that dir records, if it belongs to this cluster. The
+// record may have been copied with the directory, or another user may have taken the folder's name
+// since a reboot.
+func recordedFolder(dir string) (folder string, ok bool) {
+	record, err := os.ReadFile(filepath.Join(dir, socketRecordFile))
+	if err != nil {
+		return "", false
+	}
+	folder = string(record)
+	info, err := os.Lstat(folder)
+	if err != nil || !info.IsDir() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
+		return "", false
+	}
+	linked, linkErr := os.Stat(filepath.Join(folder, clusterLink))
+	own, ownErr := os.Stat(dir)
+	return folder, linkErr == nil && ownErr == nil && os.SameFile(linked, own)
+}
+
+// listenControl creates the control socket. The caller holds the directory's lock.
+func listenControl(dir string) (net.Listener, error) {
+	removeSocket(dir) // a supervisor that was killed leaves its socket behind
+	l, errInDir := listenIn(dir)
+	if errInDir == nil {
+		return &controlListener{Listener: l, dir: dir}, nil
+	}
+	var err error
+	for _, parent := range []string{os.TempDir(), "/tmp"} { // TMPDIR may be on the same drive
+		if l, err = listenBelow(parent, dir); err == nil {
+			break
+		}
+	}
+	if err != nil {
+		if unsuitable := failure.UnsuitableDir(dir, errInDir); unsuitable != nil {
+			return nil, unsuitable
+		}
+		return nil, failure.New("cannot create the control socket in %s (%s), nor in /tmp (%s)", dir,
+			words.Cause(errInDir), words.Cause(err)).
+			WithNext("Set TMPDIR to a writable directory on a local disk, with a short path.")
+	}
+	return &controlListener{Listener: l, dir: dir}, nil
+}
+
+// listenIn creates the socket in a folder. It also connects to the socket, because some shared
+// folders create one that does not work.
+func listenIn(folder string) (net.Listener, error) {
+	path, release, err := socketPath(folder)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	if err == nil {
+		l.SetUnlinkOnClose(false) // a path through /proc is no longer valid then
+		if err = httpclient.ProbeUnix(path); err == nil {
+			return l, nil
+		}
+		l.Close()
+	}
+	_ = os.Remove(path) // a failed bind may leave a regular file
+	return nil, err
+}
+
+// listenBelow creates the socket in a new folder of mode 0700 below parent, and records that folder
+// in the cluster's directory.
+func listenBelow(parent, dir string) (net.Listener, error) {
+	parent, err := filepath.Abs(parent)
+	if err != nil {
+		return nil, err
+	}
+	folder, err := os.MkdirTemp(parent, "drystone-dev-")
+	if err != nil {
+		return nil, err
+	}
+	l, err := listenIn(folder)
+	if err != nil {
+		removeFolder(folder)
+		return nil, err
+	}
+	err = errors.Join(os.Symlink(dir, filepath.Join(folder, clusterLink)),
+		os.WriteFile(filepath.Join(dir, socketRecordFile), []byte(folder), 0o600))
+	if err != nil {
+		l.Close()
+		removeFolder(folder)
+		return nil, err
+	}
+	return l, nil
+}
+
+// removeSocket removes the control socket of the cluster in dir, wherever it is. What it fails to
+// remove does no harm: nobody listens there.
+func removeSocket(dir string) {
+	if folder, ok := recordedFolder(dir); ok {
+		removeFolder(folder)
+	}
+	_ = os.Remove(filepath.Join(dir, socketRecordFile))
+	_ = os.Remove(filepath.Join(dir, socketFile))
+}
+
+// removeFolder removes a socket's temporary folder, unless it has other files.
+func removeFolder(folder string) {
+	_ = os.Remove(filepath.Join(folder, socketFile))
+	_ = os.Remove(filepath.Join(folder, clusterLink))
+	_ = os.Remove(folder)
+}
+
+// controlListener removes the socket on Close.
+type controlListener struct {
+	net.Listener
+	dir string
+
+	closeOnce sync.Once
+}
+
+// Close is called by the supervisor, and again by the HTTP server. That second call can come after
+// the directory's lock is released, and must not remove the socket of the next supervisor.
+func (l *controlListener) Close() error {
+	l.closeOnce.Do(func() { removeSocket(l.dir) })
+	return l.Listener.Close()
+}
