@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -136,8 +137,12 @@ func gone(t *testing.T, pids []int) {
 // zombie reports whether a process has ended and its parent has not yet read the exit status.
 func zombie(pid int) bool {
 	text, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	if err != nil { // macOS has no /proc
+		state, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output()
+		return strings.HasPrefix(strings.TrimSpace(string(state)), "Z")
+	}
 	_, rest, _ := strings.Cut(string(text), ") ")
-	return err == nil && strings.HasPrefix(rest, "Z")
+	return strings.HasPrefix(rest, "Z")
 }
 
 // A dev cluster starts within a second. A node is killed, and the others go on; it is started

@@ -54,7 +54,12 @@ func to(t *testing.T, stdout *os.File, args ...string) (stderr string, status in
 func TestAnswerThatCannotBePrinted(t *testing.T) {
 	t.Parallel()
 	node := fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3")
+	cause := "no space left on device"
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+	if errors.Is(err, os.ErrNotExist) { // as on macOS; a file that is open for reading fails too
+		cause = "bad file descriptor"
+		full, err = os.Open(os.DevNull)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +77,7 @@ func TestAnswerThatCannotBePrinted(t *testing.T) {
 		errs, status := to(t, full, append([]string{"--endpoints", node},
 			strings.Fields(line)...)...)
 		if status != cli.ExitFailed ||
-			errs != "drystone: cannot write to standard output: no space left on device\n" {
+			errs != "drystone: cannot write to standard output: "+cause+"\n" {
 			t.Errorf("%s: exit status %d: %s", line, status, errs)
 		}
 	}
