@@ -1,6 +1,7 @@
 package generals
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node"
@@ -25,7 +25,9 @@ import (
 // camp is where the generals are.
 type camp struct {
 	options Options
+	network *network
 	dir     string
+	peers   [Count]net.Listener
 	nodes   [Count]*server.Server
 	lines   []*proxy.Line
 	story   *story
@@ -47,20 +49,21 @@ func (o *Options) heartbeat() time.Duration {
 
 // pitch starts the nodes, with messengers between them. Strike the camp after an error, too.
 func pitch(ctx context.Context, o Options) (c *camp, err error) {
-	c = &camp{options: o}
+	c = &camp{options: o, network: cmp.Or(o.network, loopback)}
 	c.story = &story{to: o.Story, json: o.JSON, trace: o.Trace || o.JSON, began: time.Now()}
 	c.ctx, c.stop = context.WithCancel(ctx)
 	if c.dir, err = os.MkdirTemp("", "generals-"); err != nil {
 		return c, fmt.Errorf("cannot create the nodes' data directory in %s: %s", os.TempDir(),
 			words.Cause(err))
 	}
-	free, err := ports.Free(Count)
-	if err != nil {
-		return c, fmt.Errorf("cannot find free ports for the nodes: %s", words.Cause(err))
+	for i := range c.peers {
+		if c.peers[i], err = c.network.listen(); err != nil {
+			return c, fmt.Errorf("cannot find free ports for the nodes: %s", words.Cause(err))
+		}
 	}
 	for i := range c.nodes {
 		var refused *net.OpError
-		switch err := c.start(i, free); {
+		switch err := c.start(i); {
 		case errors.As(err, &refused) && refused.Addr != nil:
 			return c, fmt.Errorf("general %d cannot listen on %s: %s", i+1, refused.Addr, words.Cause(err))
 		case err != nil:
@@ -71,13 +74,13 @@ func pitch(ctx context.Context, o Options) (c *camp, err error) {
 }
 
 // start starts a general's node, and his lines to the ports of the others.
-func (c *camp) start(i int, peers []int) error {
+func (c *camp) start(i int) error {
 	o := &c.options
 	cluster := map[uint64]string{}
-	for j, port := range peers {
-		address := ports.Loopback(port)
+	for j, peer := range c.peers {
+		address := peer.Addr().String()
 		if i != j {
-			line, err := proxy.Listen(address, true)
+			line, err := c.network.openLine(address)
 			if err != nil {
 				return err
 			}
@@ -97,7 +100,7 @@ func (c *camp) start(i int, peers []int) error {
 		},
 		Node: node.Config{
 			ID: uint64(i + 1), Dir: filepath.Join(c.dir, fmt.Sprint(i+1)), Cluster: cluster,
-			PeerListen: ports.Loopback(peers[i]), Logger: slog.New(slog.DiscardHandler),
+			PeerListener: c.peers[i], Dial: c.network.dial, Logger: slog.New(slog.DiscardHandler),
 			Machine:   func() statemachine.Machine { return store.New() },
 			Heartbeat: o.heartbeat(), Election: o.patience(), Trace: c.story.decides,
 		},
@@ -140,6 +143,8 @@ func (c *camp) strike() {
 	for i, n := range c.nodes {
 		if n != nil {
 			c.capture(i)
+		} else if c.peers[i] != nil {
+			c.peers[i].Close()
 		}
 	}
 	_ = os.RemoveAll(c.dir) // it is below the system's directory for such files

@@ -37,6 +37,8 @@ type Options struct {
 	Story    io.Writer     // nil: it is not told
 	JSON     bool          // each line of the story is an object
 	Trace    bool          // print Raft's trace lines in place of plain sentences; JSON always does
+
+	network *network // nil: TCP on loopback
 }
 
 // ErrInterrupted says that the context ended before the story did.

@@ -36,11 +36,11 @@ func TestOneHour(t *testing.T) {
 		{"none is left", 0, [Count]bool{true, true, true}, 0},
 		{"no messenger arrives", 1, [Count]bool{}, 0},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
+		runInBubble(t, c.name, func(t *testing.T) {
 			var story reader
 			o := Options{
 				Loss: c.loss, Delay: 5 * time.Millisecond, Captured: c.captured, Hours: hours, Story: &story,
+				network: pipes(),
 			}
 			all, err := Run(t.Context(), o)
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/node/proxy"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
@@ -36,11 +37,11 @@ func (r *reader) endsWith(t *testing.T, want string) {
 
 // Messengers are caught for longer than a general without hope would ask. These have hope: they go
 // on, the story says so, and all learn the hour once messengers arrive again.
-func TestAsksOn(t *testing.T) {
-	slow.Long(t)
-	t.Parallel()
+func TestAsksOn(t *testing.T) { localcluster.InBubble(t, testAsksOn) }
+
+func testAsksOn(t *testing.T) {
 	story := &reader{}
-	c, err := pitch(t.Context(), Options{Hours: hours, Story: story})
+	c, err := pitch(t.Context(), Options{Hours: hours, Story: story, network: pipes()})
 	defer c.strike()
 	if err != nil {
 		t.Fatal(err)
@@ -93,8 +94,7 @@ func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	for _, at := range []string{"A general attacks", "is captured", "proposes", "still waits for a " +
 		"proposed"} {
-		t.Run(at, func(t *testing.T) {
-			t.Parallel()
+		runInBubble(t, at, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			story := &reader{on: func(line string) {
@@ -102,7 +102,8 @@ func TestInterrupted(t *testing.T) {
 					cancel()
 				}
 			}}
-			_, err := Run(ctx, Options{Captured: [Count]bool{true, true}, Hours: hours, Story: story})
+			o := Options{Captured: [Count]bool{true, true}, Hours: hours, Story: story, network: pipes()}
+			_, err := Run(ctx, o)
 			if !errors.Is(err, ErrInterrupted) {
 				t.Errorf("the error is %v", err)
 			}

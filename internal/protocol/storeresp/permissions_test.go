@@ -126,7 +126,7 @@ func TestPrefixMatrix(t *testing.T) {
 	root, listener := n.logInTo("root", 0), n.logInTo("root", 0)
 	listener.run("CLIENT SETNAME secret; SUBSCRIBE secret; PSUBSCRIBE secret?", "+OK; …; …")
 	calls := callsOf(root.do("COMMAND").Elements)
-	for database := range operation.Databases {
+	for database := range slow.Rounds(2, int(operation.Databases)) {
 		root.run(fmt.Sprint("SELECT ", database), "+OK",
 			"SET secret 1; LPUSH secretl 1; HSET secreth 1 1; SADD secrets 1", "+OK; :1; :1; :1",
 			"ZADD secretz 1 1; XADD secretx 1 1 1", `:1; "1-0"`,
