@@ -3,6 +3,7 @@ GO ?= go
 SEEDS ?= 1000
 FUZZTIME ?= 10s
 EXPLORETIME ?= 10m
+TEST_TIMEOUT ?= 60m
 # Only from the command line: many environments set ARCH and VERSION for other purposes.
 DIST_ARCH = $(if $(filter command,$(origin ARCH)),$(ARCH),amd64,arm64)
 DIST_VERSION = $(if $(filter command,$(origin VERSION)),$(VERSION))
@@ -88,25 +89,36 @@ TIMES ?= 20
 stress: ## new and changed tests, TIMES=20 on busy cores; BASE=HEAD~3, or ALL=1 for all clusters
 	@BASE='$(BASE)' TIMES=$(TIMES) $(SUITE) $(if $(ALL),stressall,stress)
 
-nightly: ## all that a release must pass, with SEEDS=1000 and the mutants
-	TEST_NIGHTLY=1 $(MAKE) -k check test test-slow test-hosts test-kubernetes test-network sim mutants
-	$(GO) run ./cmd/drystone sim --seeds $(SEEDS) --engine etcd
-	$(MAKE) stress ALL=1 TIMES=3
+nightly: ## the nightly parts of .ci/run, which installs what they need
+	.ci/run nightly
+
+weekly: ## the mutants, the stress test, the model checker and all race tests
+	.ci/run weekly
+
+portable: ## vet for macOS, build client and raft for Windows, and test the memory of 32 bits
+	GOOS=darwin GOARCH=arm64 $(GO) vet ./...
+	GOOS=windows GOARCH=amd64 $(GO) build ./client ./raft
+	GOARCH=386 $(GO) test -count=1 ./internal/node/memory
+
+vulnerabilities: ## govulncheck, which needs the internet
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+
+.PHONY: weekly portable vulnerabilities new-seeds
 
 # It needs root, debootstrap, systemd-container, podman and crun.
 test-hosts: ## the package under systemd, and the image in podman; ONLY=Systemd
-	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -v -run '$(ONLY)' ./test/hosts
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout $(TEST_TIMEOUT) -v -run '$(ONLY)' ./test/hosts
 
 # test/kubernetes/cluster.sh says what it needs.
 test-kubernetes: ## the manual's procedures on a real Kubernetes; ONLY=Upgrade
 	bash test/kubernetes/cluster.sh --check
 	$(MAKE) image ENGINE=
-	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout 60m -parallel 5 -v -run '$(ONLY)' \
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout $(TEST_TIMEOUT) -parallel 5 -v -run '$(ONLY)' \
 	  -exec 'bash cluster.sh' ./test/kubernetes
 
 # It needs root, iproute2 and a quiet machine.
 test-network: ## narrow and broken links, shaped by the kernel; ONLY=Failover
-	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 TEST_OWN_NETWORK=1 $(GO) test -count=1 -vet=off -timeout 60m -v \
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 TEST_OWN_NETWORK=1 $(GO) test -count=1 -vet=off -timeout $(TEST_TIMEOUT) -v \
 	  -run '$(ONLY)' -exec 'unshare --net' ./test/network
 
 .PHONY: test-hosts test-kubernetes test-network
@@ -139,6 +151,15 @@ workflows: # check the GitHub workflows, if actionlint is installed
 sim: ## SEEDS=1000 simulated clusters
 	$(GO) run ./cmd/drystone sim --seeds $(SEEDS)
 
+# Each day has a million seeds of its own, which begin with its date.
+FIRST_SEED ?= $(shell date -u +%Y%m%d)000000
+SIM_ENGINE ?= native
+SIM_TIME ?= 40m
+
+new-seeds: ## today's seeds, for SIM_TIME=40m; SIM_ENGINE=etcd
+	@echo "To repeat a failure, check out $$(git rev-parse HEAD), and run the command that follows it."
+	$(GO) run ./cmd/drystone sim --engine $(SIM_ENGINE) --seed $(FIRST_SEED) --for $(SIM_TIME) --no-shrink
+
 reach: # simulated clusters, up to SEEDS=1000, until every kind of fault and state has occurred
 	$(GO) test -count=1 -timeout 0 -v ./internal/proof/sim -run TestSeeds -seeds.most $(SEEDS)
 
@@ -151,15 +172,8 @@ explore: ## all histories of small clusters; EXPLORETIME=10m for each bound
 mutants: ## plant bugs, and show which test finds each; MUTANTS='-only A1,B1'
 	$(GO) run ./test/mutants -write $(MUTANTS)
 
-# A run may end with "context deadline exceeded" and no input (go.dev/issue/75804, fixed in Go 1.27):
-# what a run has found fails again when the corpus is tested.
-fuzz: ## every decoder, FUZZTIME=10s each
-	@for pkg in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
-	    echo "$$pkg $$f"; \
-	    $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 2s $$pkg || \
-	      $(GO) test -count=1 -run "^$$f$$" $$pkg || exit 1; \
-	  done; done
+fuzz: ## every decoder, FUZZTIME=10s each; ONLY=./raft
+	@GO='$(GO)' sh internal/testkit/slow/fuzz.sh $(FUZZTIME) $(ONLY)
 
 include bench/Makefile
 

@@ -10,8 +10,11 @@ permissions:
   contents: read
 
 jobs:
-  nightly:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [full-lint, full-unit, full-e2e, full-framework, full-commands, full-clients, full-browser, full-race, hosts, network, portable, seeds, etcd-seeds, fuzz]
     uses: ./.github/workflows/part.yml
     with:
-      part: nightly
-      minutes: 300
+      part: ${{ matrix.part }}

@@ -9,7 +9,11 @@ on:
         required: true
       minutes:
         type: number
-        default: 30
+        default: 59
+      # It is well below the job's limit, so that a test that hangs prints its goroutines.
+      test-timeout:
+        type: string
+        default: 30m
 
 permissions:
   contents: read
@@ -30,11 +34,22 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
-          cache-dependency-path: "**/go.sum"
+          go-version: 1.26.x
+          check-latest: true
+          cache: false
+      # Each part builds other packages. drystone-tests has the binaries of older releases.
+      - uses: actions/cache@v4
+        with:
+          key: ${{ inputs.part }}-${{ hashFiles('**/go.sum') }}
+          restore-keys: ${{ inputs.part }}-
+          path: |
+            ~/.cache/go-build
+            ~/.cache/drystone-tests
+            ~/go/pkg/mod
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - run: .ci/run "$PART"
         env:
           PART: ${{ inputs.part }}
+          TEST_TIMEOUT: ${{ inputs.test-timeout }}

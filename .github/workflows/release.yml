@@ -8,12 +8,23 @@ permissions:
   contents: read
 
 jobs:
+  # This job fails at once if the tag does not match the release notes.
+  notes:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - run: .ci/release-notes "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
   ci:
+    needs: notes
     uses: ./.github/workflows/ci.yml
   nightly:
+    needs: notes
     uses: ./.github/workflows/nightly.yml
+  weekly:
+    needs: notes
+    uses: ./.github/workflows/weekly.yml
   release:
-    needs: [ci, nightly]
+    needs: [ci, nightly, weekly]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -23,7 +34,8 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
           cache: false
       - run: make dist VERSION="${GITHUB_REF_NAME#v}"
       - name: Publish the files, with the first section of the release notes
@@ -31,6 +43,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           PRERELEASE: ${{ contains(github.ref_name, '-') }}
         run: |
-          awk '/^## / { section++; next } section == 1' CHANGELOG.md >"$RUNNER_TEMP/notes.md"
+          .ci/release-notes "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
+            >"$RUNNER_TEMP/notes.md"
           gh release create "$GITHUB_REF_NAME" dist/* --verify-tag \
             --prerelease="$PRERELEASE" --notes-file "$RUNNER_TEMP/notes.md"

@@ -22,7 +22,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - run: make site
       - uses: actions/upload-pages-artifact@v4
         with:

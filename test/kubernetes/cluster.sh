@@ -20,10 +20,10 @@ check() {
 	((EUID == 0)) || lacks root
 	[[ -d /sys/fs/cgroup/memory ]] || lacks "cgroup v1, the only kind with which it was tried"
 	for program in etcd coredns helm kubectl kubelet kube-{apiserver,controller-manager,scheduler,proxy}; do
-		command -v "$program" >/dev/null || lacks "$program from conda-forge, which .ci/run nightly installs"
+		command -v "$program" >/dev/null || lacks "$program from conda-forge, which .ci/run kubernetes installs"
 	done
 	for program in containerd ctr runc conntrack iptables ip gcc openssl unshare; do
-		command -v $program >/dev/null || lacks "$program from Debian, which .ci/run nightly installs"
+		command -v $program >/dev/null || lacks "$program from Debian, which .ci/run kubernetes installs"
 	done
 	export CNI_PLUGINS=${CNI_PLUGINS:-/usr/lib/cni}
 	[[ -x $CNI_PLUGINS/bridge ]] || lacks "containernetworking-plugins in $CNI_PLUGINS, or CNI_PLUGINS"

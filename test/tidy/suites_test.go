@@ -49,9 +49,34 @@ func TestWorkflowRunsEveryPart(t *testing.T) {
 		}
 		return strings.ReplaceAll(match[1], ",", "")
 	}
-	local := list(".ci/run", `all=\((.*)\)`)
-	hosted := list(".github/workflows/ci.yml", `part: \[(.*)\]`)
-	if local != hosted {
-		t.Errorf(".ci/run has the parts %s, but the workflow has %s", local, hosted)
+	workflows := map[string]string{"change": "ci", "nightly": "nightly", "weekly": "weekly"}
+	for group, workflow := range workflows {
+		local := list(".ci/run", group+`=\((.*)\)`)
+		hosted := list(".github/workflows/"+workflow+".yml", `part: \[(.*)\]`)
+		if local != hosted {
+			t.Errorf(".ci/run has the parts %s, but the workflow %s has %s", local, workflow, hosted)
+		}
+	}
+}
+
+// TestWorkflowsUseTheGoOfTheModule checks that GitHub installs the latest patch of the module's Go.
+func TestWorkflowsUseTheGoOfTheModule(t *testing.T) {
+	module := strings.Join(readLines(t, filepath.Join(root, "go.mod")), "\n")
+	want := "go-version: " + regexp.MustCompile(`(?m)^go (1\.\d+)`).FindStringSubmatch(module)[1] + ".x"
+	paths, _ := filepath.Glob(root + "/.github/workflows/*.yml")
+	checked := 0
+	for _, path := range paths {
+		for i, line := range readLines(t, path) {
+			if !strings.Contains(line, "go-version") {
+				continue
+			}
+			checked++
+			if strings.TrimSpace(line) != want {
+				t.Errorf("%s:%d: want %q", path, i+1, want)
+			}
+		}
+	}
+	if checked == 0 {
+		t.Error("no workflow installs Go: the pattern no longer matches")
 	}
 }

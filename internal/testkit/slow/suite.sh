@@ -19,7 +19,7 @@ trap 'exit 130' INT TERM
 # linker.
 gotest() {
 	GOGC=400 "$temp/report" "$temp" \
-		$GO test -json -exec "$temp/report -exec" -count=1 -vet=off -p 4 -timeout 60m "$@"
+		$GO test -json -exec "$temp/report -exec" -count=1 -vet=off -p 4 -timeout "${TEST_TIMEOUT:-60m}" "$@"
 }
 
 # note records a reason, and what is left out for it.

@@ -1,0 +1,50 @@
+#!/bin/sh
+# Runs each fuzz test of the module for a time, such as 10s. It goes on after a failure, and prints
+# the failing input, so that the log of a job is enough to repeat it. The Makefile calls it from the
+# root of the repository. Further arguments are the directories of packages; the default is all.
+set -u
+GO=${GO:-go}
+duration=${1:?usage: fuzz.sh DURATION [DIRECTORY...]}
+shift
+temp=$(mktemp -d) || exit 1
+trap 'rm -rf "$temp"' EXIT
+trap 'exit 130' INT TERM
+cache=$($GO env GOCACHE)/fuzz
+
+# fuzz runs one fuzz test in the current directory. A run may end with "context deadline exceeded"
+# and no input (go.dev/issue/75804, fixed in Go 1.27), which is not a failure.
+fuzz() {
+	"$temp/test" -test.run '^$' -test.fuzz "^$1\$" -test.fuzztime "$duration" \
+		-test.fuzzminimizetime 2s -test.fuzzcachedir "$cache/$($GO list)" >"$temp/output" 2>&1 && return
+	input=$(sed -n 's/^ *Failing input written to //p' "$temp/output")
+	[ -z "$input" ] && grep -qx ' *context deadline exceeded' "$temp/output" && return
+	cat "$temp/output"
+	if [ -n "$input" ]; then
+		echo "To repeat it, save these lines as $dir/$input, and run: go test $dir -run $1"
+		cat "$input"
+	fi
+	return 1
+}
+
+[ $# -gt 0 ] || set -- $($GO list -f '{{.ImportPath}}' ./... | sed "s|^$($GO list -m)|.|")
+count=0
+failed=
+for dir in "$@"; do
+	grep -qs '^func Fuzz' "$dir"/*_test.go || continue
+	# One binary serves all fuzz tests of its package.
+	if ! $GO test -c -vet=off -ldflags=-w -fuzz . -o "$temp/test" "$dir"; then
+		failed="$failed $dir"
+		continue
+	fi
+	for name in $(cd "$dir" && "$temp/test" -test.list '^Fuzz' | grep '^Fuzz'); do
+		result=ok
+		if ! (cd "$dir" && fuzz "$name"); then
+			result=FAILED
+			failed="$failed $dir:$name"
+		fi
+		count=$((count + 1))
+		echo "$result $dir $name $(grep -o 'execs: [0-9]*' "$temp/output" | tail -n 1)"
+	done
+done
+echo "$count fuzz tests ran for $duration each. Failed:${failed:- none}"
+[ -z "$failed" ] && [ $count -gt 0 ]
