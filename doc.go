@@ -21,6 +21,9 @@
 // [Write]. A write that is retried with the same idempotency key is executed once. The service
 // stays available while any minority of the nodes is down.
 //
+// The package is for Linux, and also compiles for macOS. It does not compile for Windows, and there
+// will be no port: use WSL 2. Packages client and raft compile for Windows.
+//
 // # Overview
 //
 // [New] returns an [App]. [Write], [Read], [WriteWhen] and [ReadWhen] declare its operations, which
