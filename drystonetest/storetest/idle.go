@@ -21,25 +21,47 @@ const maxPageRows = 1000
 // of a Redis library, which keeps them outside its lists.
 func (s *Store) WaitIdle(stacks ...string) {
 	s.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout)
+	defer cancel()
 	deadline := time.Now().Add(s.idleTimeout)
-	for {
-		queues, _, err := s.listQueues(context.Background())
+	var before []client.Queue
+	for isFirst := true; ; isFirst = false {
+		queues, err := s.listDueQueues(ctx, stacks)
 		if err != nil {
 			s.t.Fatalf("storetest: WaitIdle cannot read the queues: %v", err)
 		}
-		busy := slices.IndexFunc(queues, func(q client.Queue) bool {
-			return hasWork(q) && (len(stacks) == 0 || slices.Contains(stacks, q.Name))
-		})
-		if busy < 0 {
+		busy := slices.IndexFunc(queues, hasWork)
+		// A job that ran during the first read may have enqueued one that is due in a millisecond.
+		if busy < 0 && !isFirst && slices.EqualFunc(queues, before, hasSameCounts) {
 			return
 		}
-		if time.Now().After(deadline) {
+		if busy >= 0 && time.Now().After(deadline) {
 			s.t.Fatalf("storetest: after %v, stack %q still has %d waiting and %d running jobs; start "+
 				"a worker for it, or pass WaitIdle only the stacks that have one",
 				s.idleTimeout, queues[busy].Name, queues[busy].Waiting, queues[busy].Reserved)
 		}
-		time.Sleep(pollInterval)
+		if busy >= 0 {
+			time.Sleep(pollInterval)
+		}
+		before = queues
 	}
+}
+
+// listDueQueues returns the queues of some stacks, or of all. It first waits for the jobs that are
+// due now: the store rounds a time up, so a job for Store.Now is delayed for a moment.
+func (s *Store) listDueQueues(ctx context.Context, stacks []string) ([]client.Queue, error) {
+	if _, err := s.server.Node().SkipTime(ctx, 0, func(uint64) bool { return true }); err != nil {
+		return nil, err
+	}
+	queues, _, err := s.listQueues(ctx)
+	return slices.DeleteFunc(queues, func(q client.Queue) bool {
+		return len(stacks) > 0 && !slices.Contains(stacks, q.Name)
+	}), err
+}
+
+func hasSameCounts(a, b client.Queue) bool {
+	a.Oldest = b.Oldest
+	return a == b
 }
 
 func hasWork(q client.Queue) bool { return q.Reserved > 0 || q.Waiting > 0 && !q.Paused }

@@ -296,6 +296,41 @@ func TestAdvanceBackwardsFails(t *testing.T) {
 	}
 }
 
+// The store rounds the time up, so each job of this chain is delayed for a moment.
+func TestWaitIdleWaitsForJobsThatAreDueNow(t *testing.T) {
+	t.Parallel()
+	s := New(t)
+	jobs := client.NewJobs[int](s.Client(), "jobs")
+	const rounds, chain = 20, 3
+	var runs atomic.Int64
+	startWorker(t, jobs, func(*client.Job) (err error) {
+		if runs.Add(1)%chain != 0 {
+			_, err = jobs.Enqueue(t.Context(), 1, client.EnqueueOptions{At: s.Now()})
+		}
+		return err
+	})
+	for round := range int64(rounds) {
+		enqueue(t, jobs, client.EnqueueOptions{At: s.Now()})
+		s.WaitIdle()
+		if got, want := runs.Load(), (round+1)*chain; got != want {
+			t.Fatalf("%d runs, want %d", got, want)
+		}
+	}
+}
+
+func TestWaitIdleWaitsForARunningJob(t *testing.T) {
+	t.Parallel()
+	s := New(t)
+	s.idleTimeout = 0
+	enqueue(t, client.NewJobs[int](s.Client(), "jobs"), client.EnqueueOptions{})
+	_, err := s.Client().Reserve(t.Context(), "jobs", client.ReserveOptions{Lease: day})
+	check(t, err)
+	const want = "0 waiting and 1 running jobs"
+	if got := failureOf(s, func() { s.WaitIdle() }); !strings.Contains(got, want) {
+		t.Errorf("the failure is %q, want %q", got, want)
+	}
+}
+
 func TestWaitIdleNamesTheStackWithoutAWorker(t *testing.T) {
 	t.Parallel()
 	s := New(t)
