@@ -32,7 +32,7 @@ func beParent(release bool) {
 	} else if release {
 		releaseGroup()
 	}
-	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	_ = syscall.Kill(-os.Getpid(), syscall.SIGKILL) // the whole group, as a shell kills a job
 	select {}
 }
 
@@ -54,6 +54,7 @@ func TestWatchdog(t *testing.T) {
 		parent := exec.Command(os.Args[0], "-test.run=^TestWatchdog$")
 		parent.Env = append(os.Environ(), parentVariable+"="+mode)
 		parent.Stdin, parent.Stdout = input, printed
+		parent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		if how := Ending(parent.Run()); how != "signal: killed" {
 			t.Fatalf("the parent ended with %s", how)
 		}

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +14,11 @@ import (
 // notRunningError returns the error for a directory without a supervisor. It only names the
 // clusters that run elsewhere, because a kill must not reach a cluster that the user did not mean.
 func (p Program) notRunningError(dir string) error {
+	if pid := p.findSupervisorWithoutSocket(dir); pid != 0 {
+		return failure.New("a dev cluster is running in %s, but its control socket is gone: the "+
+			"directory was moved, or the temporary files were cleaned up", dir).
+			WithNext("Stop it with `kill %d`, and start it again. Its data is kept.", pid)
+	}
 	f := failure.New("no dev cluster is running in %s", dir)
 	var flags []string
 	for _, other := range runningDirs() {
@@ -29,6 +35,23 @@ func (p Program) notRunningError(dir string) error {
 	}
 	return f.WithNext("Others are running. To control one of them, use its directory:\n  %s",
 		strings.Join(flags, "\n  "))
+}
+
+// findSupervisorWithoutSocket returns the process ID of a supervisor that runs in dir, and has lost
+// the temporary folder of its socket. It returns 0 if there is none.
+func (p Program) findSupervisorWithoutSocket(dir string) int {
+	if _, err := os.Stat(filepath.Join(dir, socketRecordFile)); err != nil {
+		return 0
+	}
+	if unlock, err := p.lock(dir); err == nil {
+		unlock()
+		return 0
+	}
+	layout, err := ReadLayout(dir)
+	if err != nil || layout == nil {
+		return 0
+	}
+	return layout.PID
 }
 
 // runningDirs returns the directories whose lock file a supervisor of this program has open.

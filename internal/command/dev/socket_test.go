@@ -112,3 +112,33 @@ func TestSocketOfACopiedDirectory(t *testing.T) {
 		t.Error("the copy has removed the original's socket")
 	}
 }
+
+// The HTTP server closes the listener again, perhaps after the next supervisor has started.
+func TestSocketSurvivesALateCloseOfItsPredecessor(t *testing.T) {
+	dir := shortTempDir(t)
+	first := mustListen(t, dir)
+	first.Close()
+	mustListen(t, dir)
+	first.Close()
+	if !isReachable(dir) {
+		t.Error("the second Close has removed the new socket")
+	}
+}
+
+func TestSocketThatIsCleanedUpIsReported(t *testing.T) {
+	var p Program
+	dir := dirWithoutSockets(t)
+	unlock, err := p.lock(dir)
+	check(t, err)
+	mustListen(t, dir)
+	check(t, (&Layout{PID: 4711}).Write(dir))
+	folder, _ := recordedFolder(dir)
+	removeFolder(folder)
+	if err := p.notRunningError(dir); !strings.Contains(err.Error(), "control socket is gone") {
+		t.Errorf("while the supervisor runs: %v", err)
+	}
+	unlock()
+	if err := p.notRunningError(dir); !strings.Contains(err.Error(), "no dev cluster is running") {
+		t.Errorf("after its end: %v", err)
+	}
+}
