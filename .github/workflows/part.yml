@@ -32,7 +32,8 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-go@v6
+      - id: go
+        uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
           check-latest: true
@@ -40,8 +41,8 @@ jobs:
       # Each part builds other packages. drystone-tests has the binaries of older releases.
       - uses: actions/cache@v4
         with:
-          key: ${{ inputs.part }}-${{ hashFiles('**/go.sum') }}
-          restore-keys: ${{ inputs.part }}-
+          key: ${{ inputs.part }}/${{ steps.go.outputs.go-version }}/${{ hashFiles('**/go.sum') }}
+          restore-keys: ${{ inputs.part }}/
           path: |
             ~/.cache/go-build
             ~/.cache/drystone-tests

@@ -127,7 +127,7 @@ suite_stressall() {
 		packages=$($GO list -C $module -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
 			grep -E ' .*(testkit/(localcluster|pipenet|proc)|protocol/server|drystone/drystonetest)\b' |
 			cut -d ' ' -f 1 | grep -vE '/test/(hosts|kubernetes|network)$')
-		(cd $module && TEST_SLOW=1 gotest -p 3 -count="$TIMES" -timeout 0 $packages) || result=1
+		(cd $module && TEST_SLOW=1 gotest -p 3 -count="$TIMES" -timeout "${TEST_TIMEOUT:-0}" $packages) || result=1
 	done
 }
 
