@@ -155,3 +155,51 @@ func TestFollowerBackpressure(t *testing.T) {
 	h.Handle(0, &Events{})
 	expect("both have caught up", true)
 }
+
+// After a refusal, the leader finds the last matching entry, and sends its whole window again.
+func TestDelayingFollowerRefusesNothing(t *testing.T) {
+	h := follower(t)
+	h.Handle(0, &Events{SnapshotBehind: true})
+	s := h.replica.Status()
+	for name, test := range map[string]struct {
+		index raft.Index
+		term  raft.Term
+		takes bool
+	}{
+		"a committed entry":   {2, 3, true},
+		"the last entry":      {5, 3, true},
+		"beyond the log":      {6, 3, false},
+		"a conflicting entry": {5, 4, false},
+	} {
+		empty := raft.AppendEntries{PrevLogIndex: test.index, PrevLogTerm: test.term}
+		if h.mayStep(&s, &raft.Message{From: 2, To: 1, Term: 4, Body: empty}) != test.takes {
+			t.Errorf("an empty message after %s: want %v", name, test.takes)
+		}
+	}
+}
+
+// A node that replays its log sends no reports, so the leader cannot spare its full disk.
+func TestFullFollowerDelaysEntriesUntilItReports(t *testing.T) {
+	h := follower(t)
+	takesProbe := func() bool {
+		s := h.replica.Status()
+		probe := raft.AppendEntries{PrevLogIndex: 6, PrevLogTerm: 3}
+		return h.mayStep(&s, &raft.Message{From: 2, To: 1, Term: 3, Body: probe})
+	}
+	h.Ready(0)
+	if !takesProbe() {
+		t.Error("a replay alone delays entries")
+	}
+	h.Handle(0, &Events{Space: api.SpaceNone})
+	if takesProbe() {
+		t.Error("a full node answers a probe during its replay")
+	}
+	var done Applied
+	for i := range uint64(4) {
+		done.Entries = append(done.Entries, statemachine.EntryDone{Index: i + 1, Term: 3})
+	}
+	h.Handle(0, &Events{Space: api.SpaceNone, Applied: []Applied{done}})
+	if !takesProbe() {
+		t.Error("a full node ignores a probe after its replay")
+	}
+}

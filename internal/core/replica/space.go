@@ -157,6 +157,16 @@ func (r *Replica) sparing(send []raft.Message) []raft.Message {
 	})
 }
 
+// IsFullUnreported reports whether this node's disk is full while it withholds its reports, as
+// during a replay. The leader then cannot spare it.
+func (r *Replica) IsFullUnreported() bool {
+	if r.space.own != api.SpaceNone {
+		return false
+	}
+	r.observe()
+	return r.withholdsReports()
+}
+
 func (r *Replica) spaceOf(id raft.NodeID) api.Space {
 	if id == r.config.ID {
 		return r.space.own
