@@ -67,7 +67,7 @@ func TestWorkflowsUseTheGoOfTheModule(t *testing.T) {
 	checked := 0
 	for _, path := range paths {
 		for i, line := range readLines(t, path) {
-			if !strings.Contains(line, "go-version") {
+			if !strings.HasPrefix(strings.TrimSpace(line), "go-version") {
 				continue
 			}
 			checked++
