@@ -44,6 +44,9 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 		switch {
 		case !h.hasRoomFor(b.Entries), leadsToEntries(before, &b) && h.mustDelayEntries(before):
 			return false
+		// A leader that cannot spare a full disk would send its whole window after each refusal.
+		case !surelyMatches(before, &b) && h.replica.IsFullUnreported():
+			return false
 		// A former leader's entry may have lost to one of an earlier term (Figure 8).
 		case m.Term >= before.Hard.CurrentTerm && forked(before, b.Entries):
 			h.err = ErrForked
@@ -73,10 +76,13 @@ func (h *Host) mayStep(before *raft.Status, m *raft.Message) bool {
 // leadsToEntries reports whether a message has entries, or asks about one that the log may lack.
 // The refusal of the latter would make the leader send its whole window again.
 func leadsToEntries(s *raft.Status, a *raft.AppendEntries) bool {
+	return len(a.Entries) > 0 || !surelyMatches(s, a)
+}
+
+// surelyMatches reports whether the log is known to have the entry before those of a message.
+func surelyMatches(s *raft.Status, a *raft.AppendEntries) bool {
 	// §5.3: two logs with entries of the same term agree up to the earlier of these entries.
-	matches := a.PrevLogIndex <= s.Commit ||
-		a.PrevLogIndex <= s.LastIndex && a.PrevLogTerm == s.LastTerm
-	return len(a.Entries) > 0 || !matches
+	return a.PrevLogIndex <= s.Commit || a.PrevLogIndex <= s.LastIndex && a.PrevLogTerm == s.LastTerm
 }
 
 // isReply reports whether a message can count towards a majority.
@@ -117,13 +123,9 @@ func (h *Host) hasRoomFor(entries []raft.Entry) bool {
 }
 
 // mustDelayEntries reports whether a follower must drop new entries for now. The log is in memory
-// until it is applied and in a snapshot, and the majority may be faster at both. A full disk that
-// the leader does not know of would get the whole window after each refusal. None of these depends
-// on further entries, so this ends by itself.
+// until it is applied and in a snapshot, and the majority may be faster at both. Neither depends on
+// further entries, so this ends by itself.
 func (h *Host) mustDelayEntries(s *raft.Status) bool {
-	if h.replica.IsFullUnreported() {
-		return true
-	}
 	limit := shares.UnappliedLog.Of(h.config.MemoryBytes)
 	return h.snapshotBehind || limit > 0 && h.unapplied.bytesUpTo(s.Commit) > limit
 }

@@ -170,6 +170,7 @@ func TestDelayingFollowerRefusesNothing(t *testing.T) {
 		"the last entry":      {5, 3, true},
 		"beyond the log":      {6, 3, false},
 		"a conflicting entry": {5, 4, false},
+		"an older entry":      {5, 2, false},
 	} {
 		empty := raft.AppendEntries{PrevLogIndex: test.index, PrevLogTerm: test.term}
 		if h.mayStep(&s, &raft.Message{From: 2, To: 1, Term: 4, Body: empty}) != test.takes {
@@ -179,7 +180,7 @@ func TestDelayingFollowerRefusesNothing(t *testing.T) {
 }
 
 // A node that replays its log sends no reports, so the leader cannot spare its full disk.
-func TestFullFollowerDelaysEntriesUntilItReports(t *testing.T) {
+func TestFullFollowerRefusesNothingUntilItReports(t *testing.T) {
 	h := follower(t)
 	takesProbe := func() bool {
 		s := h.replica.Status()
@@ -187,12 +188,18 @@ func TestFullFollowerDelaysEntriesUntilItReports(t *testing.T) {
 		return h.mayStep(&s, &raft.Message{From: 2, To: 1, Term: 3, Body: probe})
 	}
 	h.Ready(0)
+	h.Handle(0, &Events{Space: api.SpaceLow})
 	if !takesProbe() {
-		t.Error("a replay alone delays entries")
+		t.Error("a node with some space ignores a probe during its replay")
 	}
 	h.Handle(0, &Events{Space: api.SpaceNone})
 	if takesProbe() {
 		t.Error("a full node answers a probe during its replay")
+	}
+	first := entry(6, 4, "")
+	first.PrevLogIndex, first.PrevLogTerm = 5, 3
+	if !h.mayStep(new(h.replica.Status()), &raft.Message{From: 2, To: 1, Term: 4, Body: first}) {
+		t.Error("a full node drops a new leader's first entry during its replay")
 	}
 	var done Applied
 	for i := range uint64(4) {
