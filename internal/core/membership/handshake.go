@@ -90,8 +90,7 @@ func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
 	case c.Roster.Vacant(h.Node):
 		return refuse(wire.HelloVacant, "the ID %d is vacant in cluster %s: this node will now send a "+
 			"join request", h.Node, cluster)
-	case isMember && !c.IsVoter(raft.NodeID(h.Node)) &&
-		members.Supersedes(h.Incarnation, held.Incarnation):
+	case isMember && !c.IsVoter(raft.NodeID(h.Node)) && mayBeRestartOf(held, h):
 		return refuse(wire.HelloVacant, "an earlier start of node %d was admitted to cluster %s: this "+
 			"start must send its own join request", h.Node, cluster)
 	case isMember && hasHolder:
@@ -102,6 +101,14 @@ func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
 	}
 	return refuse(wire.HelloNotMember, "node %d is not a member of cluster %s: start it with "+
 		"--join to add it", h.Node, cluster)
+}
+
+// mayBeRestartOf reports whether a peer without a cluster may be a later start of the process that
+// was admitted. A start usually has a later incarnation. But a node that pledged one as a founder
+// before it joined presents that earlier one again, until it has stored its grant.
+func mayBeRestartOf(admitted members.Entry, h wire.Hello) bool {
+	return members.Supersedes(h.Incarnation, admitted.Incarnation) ||
+		!admitted.Confirmed && members.Supersedes(admitted.Incarnation, h.Incarnation)
 }
 
 // refuseWiped refuses a member whose directory was emptied. If too few voters are left to replace

@@ -107,3 +107,27 @@ func TestIncarnationOfAMemberCannotJoinAgain(t *testing.T) {
 		t.Errorf("the member itself, which asks after a torn write: %+v", verdict)
 	}
 }
+
+// A wiped node pledges its incarnation as a founder, and is then admitted under a later one. If it
+// crashes before it has stored the grant, it starts with the pledged incarnation again.
+func TestIncarnationOfAPledgeMayJoinAgain(t *testing.T) {
+	m, first := formed(t)
+	first.Voters = []raft.NodeID{1, 3}
+	first.Learners = []raft.NodeID{2}
+	follow(m, 2, members.ConfigurationOf(first))
+	admitted := who("b")
+	for name, c := range map[string]struct {
+		incarnation string
+		want        wire.HelloCode
+	}{
+		"the pledge":        {admitted[:31] + "a", wire.HelloVacant},
+		"a later start":     {admitted[:31] + "c", wire.HelloVacant},
+		"another directory": {who("a"), wire.HelloWiped},
+	} {
+		h := hello(2, "b")
+		h.Incarnation = c.incarnation
+		if got := m.Check(3, h); got.Code != c.want {
+			t.Errorf("%s: %+v, want %q", name, got, c.want)
+		}
+	}
+}
