@@ -130,4 +130,8 @@ func TestIncarnationOfAPledgeMayJoinAgain(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", name, got, c.want)
 		}
 	}
+	confirmed := members.Entry{Node: 2, Incarnation: admitted, Confirmed: true}
+	if mayBeRestartOf(confirmed, wire.Hello{Incarnation: admitted[:31] + "a"}) {
+		t.Error("a pledge may take the place of a member that has stored its grant")
+	}
 }
