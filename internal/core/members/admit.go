@@ -13,6 +13,9 @@ const maxVacant = 64
 
 // invite reserves an ID for the next incarnation that asks to join under it.
 func invite(q api.AdminRequest, c *Configuration) (*Configuration, *Refusal) {
+	if q.Node == 0 { // the request was meant for a waiting node, and has not become its join
+		return nil, Refuse(api.CodeBadCommand, "a reservation needs a node ID of at least 1")
+	}
 	if IsMember(c.Members, q.Node) {
 		return nil, Refuse(api.CodeMemberExists, "node %d is already a member", q.Node)
 	}
@@ -66,8 +69,9 @@ func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Ref
 //
 // The leader may lack the confirmation of a member that has been down since the leader's process
 // started. A copy can then take the place of a founder, if it was made after that founder had met
-// another, and before cluster version 8 also of a non-voter. A leader of release 0.6 dismisses no
-// predecessor, so a node that has crashed during its join then needs `member replace`.
+// another, of a learner that is not promoted yet, and before cluster version 8 also of a non-voter.
+// A leader of release 0.6 dismisses no predecessor, so a node that has crashed during its join then
+// needs `member replace`.
 func predecessor(q api.AdminRequest, c *Configuration, f *Facts) (held Entry, found bool) {
 	held, _ = c.Roster.Holder(q.Node)
 	if q.Node == 0 {
