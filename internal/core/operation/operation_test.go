@@ -120,10 +120,13 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(set.Encode(nil, up{By: 300}))
 	f.Add(set.Encode(nil, down{Name: "x"}))
+	f.Add(set.Encode(operation.AppendDatabase(nil, 3), up{By: 1}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		o := set.Write(b)
 		a, err := o.Decode(b)
-		if err == nil && !bytes.Equal(set.Encode(nil, o.Value(a)), b) {
+		_, command := operation.SplitDatabase(b)
+		// The set would choose by the argument's type, which a write shares with two reads.
+		if err == nil && !bytes.Equal(o.Encode(nil, a), command) {
 			t.Errorf("%x is read as %+v", b, a)
 		}
 	})
