@@ -52,7 +52,8 @@ func FuzzCommand(f *testing.F) {
 		command = bytes.Clone(command)
 		ctx := &statemachine.Context{Op: 2, Members: []uint64{1}}
 		x, y := a.Apply(ctx, command).Reply, b.Apply(ctx, command).Reply
-		if !bytes.Equal(x, y) || len(x) == 0 {
+		isReport := kindOf(command) == kindHash || kindOf(command) == kindPanic // these get no reply
+		if !bytes.Equal(x, y) || len(x) == 0 && !isReport {
 			t.Fatalf("%q and %q", x, y)
 		}
 		var saved bytes.Buffer
