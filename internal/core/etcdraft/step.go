@@ -83,7 +83,9 @@ func (e *Engine) welcome(m raft.Message) bool {
 		if e.at.hard.CurrentTerm != m.Term {
 			return true
 		}
-		return b.MatchIndex <= e.log.lastIndex() && (b.Success || !e.contradictsMatch(m.From, b))
+		// The peer refuses an entry that it has acknowledged. The refusal is late, or its disk has lost
+		// the entry. etcd would send the entry again at once, for ever.
+		return b.MatchIndex <= e.log.lastIndex() && (b.Success || b.PrevLogIndex > e.matched(m.From))
 	case raft.SnapshotReply:
 		return b.MatchIndex <= e.log.lastIndex() || e.at.hard.CurrentTerm != m.Term
 	case raft.TimeoutNow:
@@ -92,14 +94,6 @@ func (e *Engine) welcome(m raft.Message) bool {
 		return e.at.role != raft.Leader && m.Term == e.at.hard.CurrentTerm && e.prepareToStand()
 	}
 	return true
-}
-
-// contradictsMatch reports whether a refusal denies an entry that its sender has acknowledged, by
-// its own index or by its hint. The refusal is then late, or the disk has lost the entry. etcd
-// would send its whole window again at once, for each such refusal.
-func (e *Engine) contradictsMatch(from raft.NodeID, refusal raft.AppendReply) bool {
-	matched := e.matched(from)
-	return refusal.PrevLogIndex <= matched || refusal.HintIndex < matched
 }
 
 // withCommitTerm says which entry a heartbeat takes its receiver to have.
