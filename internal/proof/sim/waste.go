@@ -118,7 +118,7 @@ func isReplyToLeader(m *raft.Message) bool {
 func (c *conn) checkWaste(m *raft.Message) {
 	h, w := c.from, c.from.world
 	a, isAppend := m.Body.(raft.AppendEntries)
-	if !isAppend || w.plan.reorder && !w.healing {
+	if !isAppend || w.mayBeReordered() {
 		return
 	}
 	x := h.wasteFor(m.To, m.Term)
@@ -135,6 +135,12 @@ func (c *conn) checkWaste(m *raft.Message) {
 		h.fail(boundedWaste, "has repeated %d messages and %d bytes beyond the allowance for "+
 			"heartbeats, while n%d has stayed at entry %d", x.messages, x.bytes, m.To, x.acknowledged)
 	}
+}
+
+// mayBeReordered reports whether a leader may be getting replies to reordered messages. Those that
+// were in flight when the faults ended are refused only afterwards.
+func (w *world) mayBeReordered() bool {
+	return w.plan.reorder && (!w.healing || w.now-w.healed < second)
 }
 
 func (x *waste) count(a *raft.AppendEntries) {
