@@ -80,8 +80,7 @@ func (r *Replica) nextEntryAt() uint64 {
 		return never
 	}
 	last := &flights[len(flights)-1]
-	mayOverlap := r.status.Durable >= last.index && !r.isOverdue(flights[0].proposedAt) &&
-		!r.gathersRequests()
+	mayOverlap := r.status.Durable >= last.index && !r.isOverdue(flights[0].proposedAt)
 	return r.pace.nextAt(len(flights), last.proposedAt, mayOverlap)
 }
 
@@ -199,7 +198,6 @@ func (r *Replica) takeOwn() {
 // wait for more requests (linger.go) allow it.
 func (r *Replica) propose() {
 	l := r.lead
-	l.linger.countEarlier(r.origin.unsent.len())
 	if !r.leads() || r.now < r.nextEntryAt() || l.stalled || r.missingRequests() > 0 {
 		return
 	}
@@ -283,7 +281,7 @@ func (r *Replica) propose() {
 		r.markSent(b, requests)
 	}
 	l.flights = append(l.flights, f)
-	r.endLinger(requests)
+	r.endLinger()
 }
 
 // admitted is the log time at which a batch was encoded, as far as this leader can tell.

@@ -11,8 +11,8 @@ import "cmp"
 //
 // The next round of linearizable reads waits likewise, on any node.
 //
-// A lone client never waits for others, nor do independent clients (gathering.go). Followers learn
-// of an isolated write at once.
+// A lone client never waits for others, nor does any client while the cluster is only waiting
+// (pace.go). Followers learn of an isolated write at once.
 
 const (
 	lingerMs = 2
@@ -32,21 +32,11 @@ func (r *Replica) beginLinger(committed int) {
 	r.lead.linger.begin(r.now, committed+r.origin.unsent.len())
 }
 
-// endLinger is called when an entry has been proposed, with so many of this node's requests.
-func (r *Replica) endLinger(proposed int) {
+// endLinger is called when an entry has been proposed.
+func (r *Replica) endLinger() {
 	l := &r.lead.linger
 	l.busy = len(r.lead.flights) > 1 || l.until != 0 && r.now < l.until+lingerMs
-	l.end(r.now, proposed+r.origin.unsent.len(), r.pace.writesEagerly())
-}
-
-// gathersRequests reports whether the requests in progress should come together in one entry.
-func (r *Replica) gathersRequests() bool {
-	l := r.lead
-	requests := r.origin.unsent.len()
-	for i := range l.flights {
-		requests += l.flights[i].requests
-	}
-	return len(l.queue) == 0 && l.linger.isWorthwhile(r.now, requests, r.pace.writesEagerly())
+	l.end()
 }
 
 func (r *Replica) lingers() bool {

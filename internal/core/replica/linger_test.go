@@ -48,7 +48,7 @@ func (w *world) commitDelay(leader *node) uint64 {
 }
 
 func TestLingerGathersClients(t *testing.T) {
-	w, l := quiet(t, defaults(3, 1))
+	w, l := zones(t, 8)
 	const clients, rounds = 30, 50
 	before := w.proposals()
 	w.loopClients(l, clients, clients*rounds)
@@ -81,12 +81,13 @@ func TestLingerNeverDelaysALoneClient(t *testing.T) {
 }
 
 func TestLingerEndsIfClientsStayAway(t *testing.T) {
-	w, l := quiet(t, defaults(3, 1))
+	const syncMs = 8
+	w, l := zones(t, syncMs)
 	w.loopClients(l, 30, 300)
 	o := w.submit(l, 1000)
 	w.until(1000, "a reply", o.done)
-	if limit := lingerMs + 2*w.o.netMax; o.ret-o.inv > limit {
-		t.Errorf("the write took %d ms, more than %d", o.ret-o.inv, limit)
+	if want := lingerMs + syncMs + 2*w.o.netMax; o.ret-o.inv != want {
+		t.Errorf("the write took %d ms, want %d", o.ret-o.inv, want)
 	}
 }
 
@@ -118,6 +119,7 @@ func TestLingerNeverDelaysAFollowersClient(t *testing.T) {
 
 func TestLingerGathersReads(t *testing.T) {
 	w, l := quiet(t, defaults(3, 1))
+	l.replica.pace.reads.current = 0 // as on a fast network, where the CPUs are the limit
 	read := func(count int) (last *op) {
 		for range count {
 			last = w.read(l, api.ReadOptions{}, 1000)

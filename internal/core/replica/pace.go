@@ -7,8 +7,7 @@ package replica
 // does not if a slow disk takes most of a commit (writesEagerly).
 //
 // The next entry then leaves once the leader's own disk has the last one. An earlier entry would
-// only queue at the disks. Entries do not overlap while the leader gathers callers that return
-// after each reply (linger.go), because one shared entry serves those callers sooner.
+// only queue at the disks.
 //
 // On a slow network, entries always overlap. Its round trip is that of the rounds of reads
 // (reads.go), which wait for no disk.

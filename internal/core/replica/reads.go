@@ -109,9 +109,8 @@ func (r *Replica) lastReadID() uint64 { return r.config.Boot<<32 + r.reads.count
 // askReads begins a round for what waits, or begins it anew after a no or a change of leader.
 func (r *Replica) askReads() {
 	q := &r.reads
-	q.gathering.countEarlier(len(q.waiting))
 	if len(q.round.readers) == 0 && len(q.waiting) > 0 && r.missingReads() == 0 {
-		q.gathering.end(r.now, len(q.waiting), r.pace.reads.isOnlyWaiting())
+		q.gathering.end()
 		q.round.readers, q.waiting = q.waiting, q.round.readers[:0]
 		q.round.id = 0 // of one for nobody, which is older than they are
 	}
