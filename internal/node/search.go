@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/membership"
+	"github.com/drystone-store/drystone/internal/core/search"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/raft"
@@ -42,7 +43,7 @@ func (n *Node) routes() (routes string) {
 }
 
 // inquire asks a hint who is there, after the inquiry's delay.
-func (n *Node) inquire(q membership.Inquiry) {
+func (n *Node) inquire(q search.Inquiry) {
 	select {
 	case <-time.After(time.Duration(q.AfterMs) * time.Millisecond):
 	case <-n.ending:

@@ -5,30 +5,19 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/search"
 	"github.com/drystone-store/drystone/raft"
 )
 
-// A node dials a member at its route, if a search has found one (search.go). Otherwise it uses the
-// address that the member advertises, or else the one on record. A route lasts as long as the
-// process, and never enters the log.
-
-// location is where a peer is, apart from what it advertises.
-type location struct {
-	route       string // an address at which it has answered, or that the grant gave
-	missedRoute bool   // the last dial has missed it at the route, so the next one goes elsewhere
-	source      string // the host from which it has called last, with the port that it advertises
-	reached     string // where the last dial has connected to it; "" after a miss
-	told        string // where another member reaches it, while this node does not
-	awaits      string // a hint whose answer comes before any dial: see preferListed
-}
-
-// locate returns the address at which to dial a node, or "" if it is not to be dialed.
-func (m *Membership) locate(node uint64) string {
+// locate returns the address at which to dial a node, or "" if it is not to be dialed. That is the
+// route that a search has found, or else the address that the node advertises, or else the one on
+// record.
+func (m *Membership) locate(node uint64, found search.Route) string {
 	c, config := m.contact(node), m.configuration()
 	held, _ := config.Roster.Holder(node)
 	recorded := m.recordedAddress(held)
-	route, advertised := c.route, c.hello.Peer
-	if c.missedRoute {
+	route, advertised := found.Address, c.hello.Peer
+	if found.WasMissed {
 		route = ""
 	}
 	if config.Superseded(node, c.hello.Incarnation) {
@@ -37,7 +26,7 @@ func (m *Membership) locate(node uint64) string {
 	switch {
 	case m.bootstrap != nil:
 		return m.config.Cluster[node]
-	case c.awaits != "":
+	case found.Awaited != "":
 		return ""
 
 	// A leader must reach a learner that it has just admitted, so the configuration in force counts.
@@ -53,7 +42,8 @@ func (m *Membership) locate(node uint64) string {
 		vacancy := config.Roster.Newest(node)
 		return cmp.Or(route, vacancy.Peer, held.Peer, m.config.Cluster[node], recorded)
 	}
-	return c.route // a new member dials the addresses of its grant until its log lists the members
+	// A new member dials the addresses of its grant until its log lists the members.
+	return found.Address
 }
 
 // configuration returns the latest configuration that this node knows.
@@ -101,7 +91,7 @@ func (m *Membership) updateDials() {
 		if node == m.identity.Node {
 			continue
 		}
-		if address := m.locate(node); address != "" {
+		if address := m.locate(node, m.search.Route(node)); address != "" {
 			m.effects.Dial[raft.NodeID(node)] = address
 		}
 	}
@@ -114,8 +104,8 @@ func (m *Membership) preferListed() {
 	for _, founder := range m.identity.Peers {
 		listed := m.config.Cluster[founder.Node]
 		if founder.Node != m.identity.Node && listed != "" && listed != founder.Peer {
-			m.contact(founder.Node).awaits = listed
-			m.inquire(listed)
+			inquiries := m.search.Prefer(m.contact(founder.Node).node, listed, m.searchFacts())
+			m.effects.Inquire = append(m.effects.Inquire, inquiries...)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func inquired(m *Membership) (addresses []string) {
 
 func wantAt(t *testing.T, m *Membership, node uint64, want, when string) {
 	t.Helper()
-	if got := m.locate(node); got != want {
+	if got := m.locate(node, m.search.Route(node)); got != want {
 		t.Errorf("%s, node %d is dialed at %q, want %q", when, node, got, want)
 	}
 }

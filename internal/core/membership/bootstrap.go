@@ -79,7 +79,7 @@ func (m *Membership) onFormed() {
 	m.foundedNew = id.Origin.IsZero()
 	for _, founder := range id.Peers {
 		if founder.Node != id.Node {
-			m.contact(founder.Node).route = m.config.Cluster[founder.Node]
+			m.search.SetRoute(m.contact(founder.Node).node, m.config.Cluster[founder.Node])
 		}
 	}
 	m.log(health.Info, "the cluster has formed", "cluster", id.Cluster)

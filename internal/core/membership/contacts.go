@@ -14,8 +14,7 @@ import (
 
 // contact is what this node knows of a peer from handshakes. None of it is replicated.
 type contact struct {
-	node uint64
-	location
+	node      uint64
 	hello     wire.Hello // of the last handshake that both sides accepted
 	http      string     // its HTTP address, from a refused handshake since then
 	heardMs   uint64     // when its last message arrived
@@ -54,12 +53,10 @@ func (m *Membership) Met(now uint64, h wire.Hello) {
 	h = keepCorrection(h, c.hello)
 	changed := !c.connected || c.hello.Peer != h.Peer
 	if c.hello.Peer != "" && c.hello.Peer != h.Peer { // it has moved
-		c.location = location{}
+		m.search.Forget(h.Node)
 	}
 	// No call of Lost follows a hang-up, so a peer that is not trusted must not count as connected.
-	*c = contact{
-		node: h.Node, location: c.location, hello: h, heardMs: now, connected: trusted, trusted: trusted,
-	}
+	*c = contact{node: h.Node, hello: h, heardMs: now, connected: trusted, trusted: trusted}
 	if !trusted { // it learns the reason at its next handshake
 		m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(h.Node))
 		return

@@ -34,9 +34,8 @@
 // # Where to look
 //
 //   - All checks of a handshake, in their order (handshake.go: Check).
-//   - Where a member can be reached (addresses.go: locate), and the search for one that has moved
-//     (search.go: Missed).
-//   - Which entry of --cluster a member advertises after a move (ownaddress.go: correctOwnAddress).
+//   - Where a member can be reached (addresses.go: locate). Package search finds one that has
+//     moved, and the entry of --cluster that this node advertises after a move of its own.
 //   - Founders that discover each other, and agree on their list (founding.go: Propose).
 //   - Why two nodes with one ID form no second cluster (lineup.go: agreeOnLineup).
 //   - Keeping copies of a directory apart (incarnation.go).

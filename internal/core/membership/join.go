@@ -144,9 +144,10 @@ func (m *Membership) acceptGrant(r *wire.HelloReply) (refusal string) {
 	if err != nil {
 		return fmt.Sprintf("node %d sent an invalid response: %v", r.Hello.Node, err)
 	}
+	// Any order will do: each peer has a route of its own.
 	for node, address := range g.Addresses {
 		if address != "" && node != id.Node {
-			m.contact(node).route = address
+			m.search.SetRoute(m.contact(node).node, address)
 		}
 	}
 	m.save(id)

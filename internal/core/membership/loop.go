@@ -113,10 +113,11 @@ func (m *Membership) onReconfigured() {
 			m.inForce.Superseded(c.node, c.hello.Incarnation)
 		if c.trusted && isOut { // it learns the reason at its next handshake
 			*c = contact{node: c.node}
+			m.search.Forget(c.node)
 			m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))
 		}
 		if hasAdmission && !c.connected && !members.IsMember(m.inForce.Members, c.node) {
-			c.location = location{}
+			m.search.Forget(c.node)
 		}
 	}
 	m.updateDials()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/search"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/raft"
@@ -22,7 +23,7 @@ type Membership struct {
 	saving   *storage.Identity // the identity of Effects.Save, until Saved
 	contacts []*contact        // ascending by node ID
 
-	hints        hints
+	search       *search.Search
 	foreignCalls foreignCalls
 
 	// At most one of these is set. A member whose log is open has none.
@@ -67,7 +68,7 @@ type Effects struct {
 	Log     []LogLine
 	HangUp  []raft.NodeID          // close the connections with these peers
 	Dial    map[raft.NodeID]string // keep connections to these peers, and to no others; nil: no change
-	Inquire []Inquiry              // ask each, then call Inquired
+	Inquire []search.Inquiry       // ask each, then call Inquired
 	Step    *Step                  // of a start or a repair
 	Save    *storage.Identity      // make it durable, then call Saved
 	Open    bool                   // read the log, and take part
@@ -89,7 +90,7 @@ func New(opened storage.Startup, c Config) *Membership {
 	m := &Membership{
 		config: c, identity: id, stored: id.Incarnation, repair: opened.Repair, left: id.Removed != "",
 		applied: members.ConfigurationOf(members.First(id)), rules: members.RulesOf(0),
-		outages: health.OutageLog{ElectionMs: c.ElectionMs}, hints: make(hints),
+		outages: health.OutageLog{ElectionMs: c.ElectionMs}, search: search.New(),
 	}
 	m.checkOwnAddress()
 	mustJoin := len(c.Join) > 0 || c.Hello.Features&wire.FeatureWaiting != 0

@@ -1,17 +1,12 @@
 package membership
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/health"
+	"github.com/drystone-store/drystone/internal/core/search"
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
-
-// A member that listens on all interfaces cannot tell from its flags which entry of --cluster leads
-// to it. It begins with the entry that it had, or the one at its position. If the members have
-// moved in another order, that entry is wrong. So a member searches for itself as it does for its
-// peers, and advertises the entry at which it answers. The leader then records that entry.
 
 // AddressSource says where the address that a node advertises comes from.
 type AddressSource uint8
@@ -38,24 +33,16 @@ func (m *Membership) isOwnHello(h wire.Hello) bool {
 
 // correctOwnAddress is called after an inquiry of an address has ended.
 func (m *Membership) correctOwnAddress(asked string) {
-	own, self := m.config.Hello.Peer, m.identity.Node
-	atOwn := m.hints[own]
-	isChecked := m.config.AddressSource != AddressStated && !m.left
-	if !isChecked || !atOwn.wasAnswered || atOwn.member == self {
+	if m.config.AddressSource == AddressStated || m.left {
 		return
 	}
-	// Silence at the recorded entry proves nothing, because the DNS may be stale.
-	isInDoubt := atOwn.member != 0 || m.config.AddressSource == AddressGuessed
-	leadsHere := func(entry string) bool { return m.hints[entry].member == self }
-	found := slices.IndexFunc(m.config.Hints, leadsHere)
-	switch {
-	case isInDoubt && found >= 0:
-		m.advertise(m.config.Hints[found])
-	case asked == own && (isInDoubt || found >= 0):
-		m.inquire(own)
-		for _, entry := range m.config.Hints {
-			m.inquire(entry)
-		}
+	corrected, inquiries := m.search.CheckOwn(search.Own{
+		Address: m.config.Hello.Peer, IsGuessed: m.config.AddressSource == AddressGuessed,
+		Entries: m.config.Hints,
+	}, asked, m.searchFacts())
+	m.effects.Inquire = append(m.effects.Inquire, inquiries...)
+	if corrected != "" {
+		m.advertise(corrected)
 	}
 }
 

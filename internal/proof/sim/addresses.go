@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/membership"
+	"github.com/drystone-store/drystone/internal/core/search"
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
@@ -204,7 +205,7 @@ func (h *server) checkDial(p *contact) {
 }
 
 // inquire asks an address who is there, as transport.Transport.WhoIs does.
-func (h *server) inquire(q membership.Inquiry) {
+func (h *server) inquire(q search.Inquiry) {
 	w, boot, waits := h.world, h.boot, true
 	answered := func(hello wire.Hello) {
 		if waits && h.boot == boot {

@@ -1,0 +1,55 @@
+package search
+
+import "maps"
+
+const (
+	// backoffMs is the delay between two inquiries of one address.
+	backoffMs = 250
+	// maxHints is the number of hints above which the useless ones are dropped. A peer may dial from
+	// ever new addresses.
+	maxHints = 512
+)
+
+// Inquiry is an order to ask an address which node listens there, after a delay.
+type Inquiry struct {
+	Address string
+	AfterMs uint64
+}
+
+// hint is the state of the inquiries of one address.
+type hint struct {
+	isOpen   bool   // an inquiry has not ended yet
+	wasAsked bool   // an inquiry has ended, with or without an answer
+	member   uint64 // the Answer.Member of the last inquiry
+}
+
+// Inquire returns an inquiry for each address that is not empty and has no open one. The node must
+// call Answered for each.
+func (s *Search) Inquire(f Facts, addresses ...string) (inquiries []Inquiry) {
+	for _, address := range addresses {
+		h := s.hints[address]
+		if address == "" || h.isOpen {
+			continue
+		}
+		if len(s.hints) > maxHints {
+			maps.DeleteFunc(s.hints, func(_ string, h hint) bool { return !h.isOpen && h.member == 0 })
+		}
+		inquiries = append(inquiries, Inquiry{Address: address, AfterMs: s.delayMs(h, f)})
+		h.isOpen = true
+		s.hints[address] = h
+	}
+	return inquiries
+}
+
+// delayMs returns the delay of the next inquiry of a hint. The members that have been found share
+// one inquiry in each backoff, so that a search costs as little in a large cluster as in a small
+// one. With four peers, each of those members is asked once a second.
+func (s *Search) delayMs(h hint, f Facts) uint64 {
+	switch {
+	case !h.wasAsked:
+		return 0
+	case h.member != 0 && (h.member == f.Self || s.reachedAt(h.member, f) != ""):
+		return backoffMs * uint64(len(f.Peers))
+	}
+	return backoffMs
+}

@@ -1,0 +1,154 @@
+package search
+
+import "slices"
+
+// Search holds what a node has found out about the addresses of the members.
+type Search struct {
+	locations map[uint64]*location // by node ID
+	hints     map[string]hint      // by address
+}
+
+// location is what is known about a peer's address, apart from the one that it advertises.
+type location struct {
+	route    Route
+	source   string // the host from which it last dialed this node, with the port that it advertises
+	dialed   string // where the last dial has connected to it; "" after a miss
+	reported string // where another member reaches it, while this node does not
+}
+
+// Route is where the search would have a peer dialed.
+type Route struct {
+	Address   string // at which the peer has answered, or that SetRoute gave; "": there is none
+	WasMissed bool   // the last dial has failed at Address, so the next one should go elsewhere
+	Awaited   string // no dial should begin until the inquiry of this address has ended
+}
+
+// Facts is what a node knows from outside the search, at the time of a call.
+type Facts struct {
+	Self  uint64 // the node's own ID
+	Peers []Peer // all other nodes that it knows of, in ascending order
+}
+
+// Peer is another node.
+type Peer struct {
+	Node        uint64
+	IsConnected bool // both sides have accepted a handshake, and no connection has broken since
+}
+
+// Result is what the node must do after an event.
+type Result struct {
+	Redial    bool // a Route may have changed
+	Inquiries []Inquiry
+
+	// Replaced is the former route to the peer that has answered, if the answer has set its route.
+	Replaced *Route
+}
+
+// New returns a search that has found nothing yet.
+func New() *Search {
+	return &Search{locations: map[uint64]*location{}, hints: map[string]hint{}}
+}
+
+// location returns the location of a peer, which it creates if there is none.
+func (s *Search) location(node uint64) *location {
+	if s.locations[node] == nil {
+		s.locations[node] = &location{}
+	}
+	return s.locations[node]
+}
+
+// Route returns the route to a peer.
+func (s *Search) Route(node uint64) Route { return s.location(node).route }
+
+// SetRoute takes a peer's address from a source that needs no inquiry, such as the grant of a join.
+func (s *Search) SetRoute(node uint64, address string) { s.location(node).route.Address = address }
+
+// Prefer holds back the dials to a peer until an inquiry has shown whether it is at an address.
+func (s *Search) Prefer(node uint64, address string, f Facts) []Inquiry {
+	s.location(node).route.Awaited = address
+	return s.Inquire(f, address)
+}
+
+// Forget drops all that is known about a peer, which has left or advertises another address.
+func (s *Search) Forget(node uint64) { delete(s.locations, node) }
+
+// CalledFrom takes the address at which a peer that has just dialed this node may be listening.
+func (s *Search) CalledFrom(node uint64, address string) { s.location(node).source = address }
+
+// Reached takes the address at which a dial has connected to a peer.
+func (s *Search) Reached(node uint64, address string) {
+	l := s.location(node)
+	l.dialed = address
+	l.reported = ""
+}
+
+// reachedAt returns the address at which this node's own dial is connected to a peer, or "".
+func (s *Search) reachedAt(node uint64, f Facts) string {
+	if !slices.Contains(f.Peers, Peer{Node: node, IsConnected: true}) {
+		return ""
+	}
+	return s.location(node).dialed
+}
+
+// Miss is a dial that has not led to a connection.
+type Miss struct {
+	Node    uint64
+	Address string
+
+	NeedsNoSearch bool     // the peer has answered and refused, or this node is no member yet
+	MetStranger   bool     // another node has answered
+	Given         []string // the hints from this node's flags and configuration
+}
+
+// Missed takes a failed dial, and begins or continues the search for that peer.
+func (s *Search) Missed(m Miss, f Facts) Result {
+	l := s.location(m.Node)
+	l.dialed = ""
+	if m.NeedsNoSearch {
+		return Result{}
+	}
+	route := &l.route
+	route.WasMissed = m.Address == route.Address
+	if route.WasMissed && m.MetStranger {
+		route.Address = ""
+	}
+	hints := append(slices.Clone(m.Given), l.source, l.reported)
+	for _, peer := range f.Peers {
+		hints = append(hints, s.reachedAt(peer.Node, f))
+	}
+	// The dials themselves try these two addresses.
+	isDialed := func(hint string) bool { return hint == m.Address || hint == route.Address }
+	hints = slices.DeleteFunc(hints, isDialed)
+	return Result{Redial: route.Address != "" || route.WasMissed, Inquiries: s.Inquire(f, hints...)}
+}
+
+// Answer is the end of an inquiry.
+type Answer struct {
+	Address string
+	Member  uint64 // the member that has answered, which may be this node; 0: a stranger, or nobody
+	Routes  string // the result of Search.EncodeRoutes at that member
+}
+
+// Answered takes the end of an inquiry. If a peer that this node does not reach has answered, its
+// address becomes the route to it.
+func (s *Search) Answered(a Answer, f Facts) (r Result) {
+	s.hints[a.Address] = hint{wasAsked: true, member: a.Member}
+	for _, peer := range f.Peers {
+		if route := &s.location(peer.Node).route; route.Awaited == a.Address {
+			route.Awaited = ""
+			r.Redial = true
+		}
+	}
+	if a.Member == 0 || a.Member == f.Self {
+		return r
+	}
+	if s.reachedAt(a.Member, f) == "" {
+		route := &s.location(a.Member).route
+		r.Redial = true
+		r.Replaced = new(*route)
+		route.Address = a.Address
+		route.WasMissed = false
+	}
+	s.takeRoutes(a.Routes, f)
+	return r
+}
