@@ -101,3 +101,13 @@ func exprOf(n ast.Node) ast.Expr {
 	}
 	return nil
 }
+
+func lastName(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	}
+	return ""
+}

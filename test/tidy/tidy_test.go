@@ -45,19 +45,10 @@ var ranks = map[string]int{
 // public are the packages that other programs, and so the examples, may import.
 var public = []string{".", "client", "drystonetest", "drystonetest/storetest", "raft"}
 
-// pure folders and packages are deterministic: equal inputs give equal outputs.
-var pure = []string{"raft", "base/codec", "base/persistent", "base/resp", "core/api",
-	"core/etcdraft", "core/health", "core/host", "core/members", "core/membership", "core/operation",
-	"core/replica", "core/statemachine", "store", "test/explore", "proof/logmodel",
-	"proof/model", "proof/workload"}
-
-var impureImports = []string{"time", "os", "net", "sync", "sync/atomic", "context", "log",
-	"log/slog", "math/rand", "crypto/rand", "runtime", "unsafe"}
-
 // stdlibOnly folders and packages import nothing from outside but golang.org/x/sys.
 var stdlibOnly = []string{"raft", "client", "base", "storage", "store", "service", "node",
 	"protocol", "core/api", "core/health", "core/host", "core/members", "core/membership",
-	"core/operation", "core/replica", "core/statemachine",
+	"core/operation", "core/replica", "core/search", "core/statemachine",
 	"core/wire", "gateway/auth", "gateway/budget", "test/explore",
 	"proof/logmodel", "proof/model"}
 
@@ -108,17 +99,13 @@ func sources(t *testing.T) (all []source) {
 		if d.IsDir() || !strings.HasSuffix(name, ".go") {
 			return nil
 		}
-		file, err := parser.ParseFile(fset, path, nil, parser.ParseComments)
-		if err != nil {
-			return err
-		}
 		rel, err := filepath.Rel(root, path)
 		if err != nil {
 			return err
 		}
 		all = append(all, source{
 			path: rel, room: strings.TrimPrefix(filepath.ToSlash(filepath.Dir(rel)), "internal/"),
-			test: strings.HasSuffix(name, "_test.go"), file: file, lines: readLines(t, path),
+			test: strings.HasSuffix(name, "_test.go"), file: parseFile(t, path), lines: readLines(t, path),
 		})
 		return nil
 	})
@@ -130,6 +117,15 @@ func sources(t *testing.T) (all []source) {
 	}
 	parsed = all
 	return all
+}
+
+func parseFile(t *testing.T, path string) *ast.File {
+	t.Helper()
+	file, err := parser.ParseFile(fset, path, nil, parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
 }
 
 func readLines(t *testing.T, path string) (lines []string) {
@@ -180,85 +176,6 @@ func TestLayers(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestPurity(t *testing.T) {
-	for _, s := range sources(t) {
-		if s.test || !within(s.room, pure) {
-			continue
-		}
-		for _, path := range imports(s) {
-			if slices.Contains(impureImports, path) {
-				t.Errorf("%s imports %s: %s is deterministic", s.path, path, s.room)
-			}
-		}
-		maps := mapNames(s)
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			at := func() token.Position { return fset.Position(n.Pos()) }
-			switch n := n.(type) {
-			case *ast.GoStmt:
-				t.Errorf("%s: go statement: %s starts no goroutine", at(), s.room)
-			case *ast.SelectStmt, *ast.ChanType, *ast.SendStmt:
-				t.Errorf("%s: channel: %s uses no goroutines", at(), s.room)
-			case *ast.RangeStmt:
-				if name := lastName(n.X); slices.Contains(maps, name) {
-					t.Errorf("%s: range over the map %s: its order differs from run to run; use "+
-						"slices.Sorted(maps.Keys(…))", at(), name)
-				}
-			case *ast.BasicLit:
-				if n.Kind == token.STRING && strings.Contains(n.Value, "%p") {
-					t.Errorf("%s: %%p prints an address, which differs from run to run", at())
-				}
-			}
-			return true
-		})
-	}
-}
-
-// mapNames are the fields and variables of a file that are declared with a map type.
-func mapNames(s source) (names []string) {
-	add := func(typ ast.Expr, ids ...*ast.Ident) {
-		if _, ok := typ.(*ast.MapType); ok {
-			for _, id := range ids {
-				names = append(names, id.Name)
-			}
-		}
-	}
-	ast.Inspect(s.file, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.Field:
-			add(n.Type, n.Names...)
-		case *ast.ValueSpec:
-			add(n.Type, n.Names...)
-		case *ast.AssignStmt:
-			for i, r := range n.Rhs {
-				id, isName := n.Lhs[min(i, len(n.Lhs)-1)].(*ast.Ident)
-				if !isName {
-					continue
-				}
-				switch r := r.(type) {
-				case *ast.CompositeLit:
-					add(r.Type, id)
-				case *ast.CallExpr:
-					if f, ok := r.Fun.(*ast.Ident); ok && f.Name == "make" {
-						add(r.Args[0], id)
-					}
-				}
-			}
-		}
-		return true
-	})
-	return names
-}
-
-func lastName(e ast.Expr) string {
-	switch e := e.(type) {
-	case *ast.Ident:
-		return e.Name
-	case *ast.SelectorExpr:
-		return e.Sel.Name
-	}
-	return ""
 }
 
 func TestFiles(t *testing.T) {

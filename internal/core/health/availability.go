@@ -113,6 +113,7 @@ func (t *Tracker) ObserveRows(now, commit uint64, rows []api.MemberStatus) Avail
 
 // Unavailable returns the voters that are not available, in ascending order.
 func (a Availabilities) Unavailable() (ids []raft.NodeID) {
+	// Any order will do: the result is sorted.
 	for id, availability := range a {
 		if availability != api.VoterAvailable {
 			ids = append(ids, id)

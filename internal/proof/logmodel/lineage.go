@@ -16,6 +16,7 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 			l.end(id)
 		}
 		l.keepOnlyOriginals()
+		// Any order will do: the values are constants.
 		for of := range l.nodes {
 			l.nodes.Set(l.Index, of, node{gone: true})
 			l.boots.Set(l.Index, of.node, 0)

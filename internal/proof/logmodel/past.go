@@ -37,11 +37,13 @@ func (p Past[K, V]) At(index uint64, key K) (value V) {
 // Checkpoint returns a function that undoes all later changes.
 func (p Past[K, V]) Checkpoint() (restore func()) {
 	before, last := maps.Clone(p), make(map[K]change[V], len(p))
+	// Any order will do: each key is copied on its own.
 	for key, all := range p {
 		last[key] = all[len(all)-1]
 	}
 	return func() {
 		clear(p)
+		// Any order will do: each key is copied on its own.
 		for key, all := range before {
 			p[key], all[len(all)-1] = all, last[key]
 		}
@@ -51,6 +53,7 @@ func (p Past[K, V]) Checkpoint() (restore func()) {
 // Clone returns a copy that later changes do not affect.
 func (p Past[K, V]) Clone() Past[K, V] {
 	all := maps.Clone(p)
+	// Any order will do: each key is copied on its own.
 	for key, changes := range all {
 		all[key] = slices.Clone(changes)
 	}

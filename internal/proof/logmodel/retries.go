@@ -119,6 +119,7 @@ func (l *Log) evictKept() {
 }
 
 func (l *Log) expireMarks() {
+	// Any order will do: each mark expires on its own.
 	for of := range l.marks {
 		if m := l.marks.At(l.Index, of); m.serial != 0 && l.due(m.storedAt) {
 			l.marks.Set(l.Index, of, mark{})

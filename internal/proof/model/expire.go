@@ -15,6 +15,7 @@ import (
 func (s *Store) Due() uint64 {
 	all := s.dueAnywhere()
 	for _, stack := range named[*Stack](s, math.MaxUint64, native.ListStacks{}) {
+		// Any order will do: only the earliest time counts.
 		for _, k := range stack.Kept {
 			all = append(all, dueIn{due: due{at: k.Until}})
 		}

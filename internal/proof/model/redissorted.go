@@ -176,6 +176,7 @@ func (r redisRules) combineScored(c redis.CombineScored) execution.Reply {
 	slices.SortStableFunc(sources, func(a, b map[string]float64) int { return len(a) - len(b) })
 	scores, result := map[string][]float64{}, &Dict{Type: keyspace.SortedSet}
 	for _, source := range sources {
+		// Any order will do: a member's scores keep the order of the sources.
 		for member, score := range source {
 			scores[member] = append(scores[member], score)
 		}

@@ -91,10 +91,12 @@ func (r redisRules) doToScripts(argument any) (reply execution.Reply) {
 			found := oneIf(stored.At(r.ctx.Index, string(digest)))
 			reply.Values = append(reply.Values, fmt.Append(nil, found))
 		}
+		// Any order will do: the loop only counts.
 		for digest := range stored {
 			reply.Size += oneIf(stored.At(r.ctx.Index, digest))
 		}
 	case scripting.FlushScripts:
+		// Any order will do: all get the same value.
 		for digest := range stored {
 			stored.Set(r.ctx.Index, digest, false)
 		}

@@ -96,6 +96,8 @@ func (s *State) takeCensus() *census {
 	for _, i := range s.changed {
 		c.visit(s.globals.entries[i].value.ref)
 	}
+	// Any order will do: the bytes and steps are sums over all reachable objects, and a run that
+	// exceeds its steps ends with none left.
 	for ref := range s.identities {
 		c.visit(ref)
 	}

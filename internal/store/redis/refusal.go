@@ -165,7 +165,8 @@ var Limits = []Limit{
 // messages that begin with one of the constant error strings.
 func LimitOfErrorText(text string) Limit {
 	begins := func(e ReplyError) bool { return strings.HasPrefix(text, string(e)) }
-	for e, limit := range limitsOfErrors { // the order is irrelevant: no error is a prefix of another
+	// Any order will do: no error is a prefix of another.
+	for e, limit := range limitsOfErrors {
 		if begins(e) {
 			return limit
 		}

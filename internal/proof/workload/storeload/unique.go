@@ -94,6 +94,7 @@ func (s *Store) markPush(c *native.Push, r execution.Reply) {
 func (s *Store) markExpiredNames() {
 	for _, name := range s.Names {
 		if k := s.Model.Stack(s.index, name); k != nil {
+			// Any order will do: all names reach the same mark.
 			for _, kept := range k.Kept {
 				s.reachIf(kept.Until <= s.log.Context().LogTime, workload.NameExpired)
 			}
