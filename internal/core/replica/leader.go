@@ -21,7 +21,10 @@ type leadership struct {
 	// arrives until the next may leave goes into it: group commit that adapts by itself.
 	flights []flight
 	stalled bool // the engine takes no proposals: until the next tick
-	linger  linger
+
+	delay       batchDelay // of the next entry
+	isBusy      bool       // the last entry closely followed the one before it
+	peerAskedAt uint64     // when a follower last forwarded a write or asked for a read index
 
 	last     raft.Index // the newest entry of this leadership
 	raised   uint64     // the cluster version that one of its entries raises to; 0: none does
@@ -57,11 +60,11 @@ func (r *Replica) onCommit(commit raft.Index) {
 	count, requests := 0, 0
 	for ; count < len(l.flights) && l.flights[count].index <= commit; count++ {
 		requests += l.flights[count].requests
-		r.sample(&r.pace.writes, l.flights[count].proposedAt)
+		r.sample(&r.pace.commit, l.flights[count].proposedAt)
 	}
 	if count > 0 {
 		l.flights = slices.Delete(l.flights, 0, count)
-		r.beginLinger(requests)
+		l.delay = newBatchDelay(r.now, requests+r.origin.unsent.len())
 	}
 }
 
@@ -80,8 +83,8 @@ func (r *Replica) nextEntryAt() uint64 {
 		return never
 	}
 	last := &flights[len(flights)-1]
-	mayOverlap := r.status.Durable >= last.index && !r.isOverdue(flights[0].proposedAt)
-	return r.pace.nextAt(len(flights), last.proposedAt, mayOverlap)
+	keepsUp := r.status.Durable >= last.index && !r.isOverdue(flights[0].proposedAt)
+	return r.pace.nextAt(len(flights), last.proposedAt, keepsUp)
 }
 
 // peer is what a node has reported to its leader. Without a report, it has enough space.
@@ -164,7 +167,7 @@ func (r *Replica) onForward(from raft.NodeID, m api.Forward) {
 	case r.lead.queueBytes+len(m.Batch) > r.config.MaxInflightBytes && len(r.lead.queue) > 0:
 		r.refuse(id, api.CodeOverload)
 	default:
-		r.lead.linger.peerAskedAt = r.now
+		r.lead.peerAskedAt = r.now
 		r.lead.take(held{
 			batchID: id, encoded: slices.Clone(m.Batch), takenAt: r.now,
 			elapsedMs: uint64(max(0, elapsed)),
@@ -194,8 +197,8 @@ func (r *Replica) takeOwn() {
 	}
 }
 
-// propose packs everything that waits into one entry, once the entries in flight (pace.go) and the
-// wait for more requests (linger.go) allow it.
+// propose packs everything that waits into one entry, once the entries in flight (pipeline.go) and
+// the batching delay (batchdelay.go) allow it.
 func (r *Replica) propose() {
 	l := r.lead
 	if !r.leads() || r.now < r.nextEntryAt() || l.stalled || r.missingRequests() > 0 {
@@ -281,7 +284,7 @@ func (r *Replica) propose() {
 		r.markSent(b, requests)
 	}
 	l.flights = append(l.flights, f)
-	r.endLinger()
+	r.endBatchDelay()
 }
 
 // admitted is the log time at which a batch was encoded, as far as this leader can tell.

@@ -9,7 +9,7 @@ import (
 )
 
 // unpacedBatches is how many batches may be in flight without pacing. More batches may follow at
-// intervals (pace.go). New requests wait for the next batch.
+// intervals (pipeline.go). New requests wait for the next batch.
 const unpacedBatches = 4
 
 // origin is the stream of the writes that this node has accepted from its clients. The state
@@ -101,8 +101,8 @@ func (r *Replica) nextBatchAt() uint64 {
 	if len(batches) < unpacedBatches {
 		return 0
 	}
-	mayOverlap := !r.isOverdue(batches[0].encodedAt)
-	return r.pace.nextAt(1+len(batches)-unpacedBatches, batches[len(batches)-1].encodedAt, mayOverlap)
+	keepsUp := !r.isOverdue(batches[0].encodedAt)
+	return r.pace.nextAt(1+len(batches)-unpacedBatches, batches[len(batches)-1].encodedAt, keepsUp)
 }
 
 // proposeSettings queues the cluster's initial settings ahead of all other requests of the first
@@ -285,7 +285,7 @@ func (r *Replica) onBatchDone(d statemachine.BatchDone) {
 		assert(d.Number == o.inFlight[0].number, "batches applied out of order")
 		assert(len(d.Results) == len(o.inFlight[0].waiters), "a batch with another's results")
 		if r.lead == nil {
-			r.sample(&r.pace.writes, o.inFlight[0].encodedAt)
+			r.sample(&r.pace.commit, o.inFlight[0].encodedAt)
 		}
 		r.finish(d.Results)
 	case statemachine.BatchRepeated:

@@ -62,7 +62,7 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 		return
 	}
 	if from != r.config.ID {
-		l.linger.peerAskedAt = r.now
+		l.peerAskedAt = r.now
 		p := l.peers[from]
 		l.restamp = l.restamp || p.boot != id>>32
 		p.boot, p.space, p.lagMs, p.reportedAt = id>>32, m.Space, m.LagMs, r.now
@@ -105,7 +105,7 @@ func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 		// An entry may have been committed since the round began, and be in neither index.
 		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex())
 		if !l.round.isRepeated {
-			r.sample(&r.pace.reads, l.round.askedAt)
+			r.sample(&r.pace.roundTrip, l.round.askedAt)
 		}
 		l.round = readRound{}
 		for _, a := range asks {

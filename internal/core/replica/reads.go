@@ -20,8 +20,8 @@ type reads struct {
 		id      uint64 // of its newest request; 0: not asked yet, or the answer was no
 		askedAt uint64
 	}
-	pending   []pendingAsk // on this route, oldest first
-	gathering gathering    // of the readers for the next round
+	pending []pendingAsk // on this route, oldest first
+	delay   batchDelay   // of the next round
 
 	refused bool     // the leader said no: wait for another, or for RetryMs
 	granted []reader // need is known: they wait for that to be applied
@@ -110,7 +110,7 @@ func (r *Replica) lastReadID() uint64 { return r.config.Boot<<32 + r.reads.count
 func (r *Replica) askReads() {
 	q := &r.reads
 	if len(q.round.readers) == 0 && len(q.waiting) > 0 && r.missingReads() == 0 {
-		q.gathering.end()
+		q.delay = batchDelay{}
 		q.round.readers, q.waiting = q.waiting, q.round.readers[:0]
 		q.round.id = 0 // of one for nobody, which is older than they are
 	}
@@ -173,7 +173,7 @@ func (r *Replica) onReadAnswer(m api.ReadAnswer) {
 		return
 	}
 	if isNewest && r.lead == nil {
-		r.sample(&r.pace.reads, q.round.askedAt)
+		r.sample(&r.pace.roundTrip, q.round.askedAt)
 	}
 	r.learnSpace(m.Space)
 	q.servesTo = r.now + 3*r.config.RetryMs // a round begins every RetryMs
@@ -202,7 +202,7 @@ func (r *Replica) grantReads(m *api.ReadAnswer) {
 		return true
 	})
 	if count > 0 && len(q.round.readers) == 0 {
-		q.gathering.begin(r.now, count+len(q.waiting))
+		q.delay = newBatchDelay(r.now, count+len(q.waiting))
 	}
 }
 

@@ -2,18 +2,18 @@
 //
 // A request enters at any node with Submit and waits there. Each node sends its requests to the
 // leader in one stream of numbered batches (origin.go), which package statemachine applies strictly
-// in order and once. The leader packs what arrives into entries (leader.go, linger.go), of which
-// one is in flight, or several while the cluster is only waiting (pace.go). Answers come from the
-// node's own apply stream, never from the leader: the result came out, or the deadline passed
-// (deadline.go). Reads ask the leader for an index (readindex.go), and wait until it is applied
-// (reads.go). A node that is slow to apply the log avoids the leadership (lag.go). The log's wall
-// clock follows a majority (wallclock.go).
+// in order and once. The leader packs what arrives into entries (leader.go), of which one is in
+// flight, or several if the network is the limit (pipeline.go). Answers come from the node's own
+// apply stream, never from the leader: the result came out, or the deadline passed (deadline.go).
+// Reads ask the leader for an index (readindex.go), and wait until it is applied (reads.go). A node
+// that is slow to apply the log avoids the leadership (lag.go). The log's wall clock follows a
+// majority (wallclock.go).
 //
 // # Where to look
 //
 //   - Deciding whether a forwarded batch is lost or only slow (retry.go: retryBatches).
-//   - Deciding when another entry may be in flight (pace.go: nextAt).
-//   - Making an entry wait for more requests (linger.go: missingRequests).
+//   - Deciding when another entry may be in flight (pipeline.go: nextAt).
+//   - Making an entry wait for more requests (batchdelay.go: missingRequests).
 //   - Appending an entry so that a key or a lease expires (due.go: isDue).
 //   - Moving the leadership away from a slow node (handover.go: handOver), and keeping that node
 //     from campaigning (lag.go: deferCampaign).

@@ -47,7 +47,7 @@ func (w *world) commitDelay(leader *node) uint64 {
 	return w.now - began
 }
 
-func TestLingerGathersClients(t *testing.T) {
+func TestBatchDelayCollectsClients(t *testing.T) {
 	w, l := zones(t, 8)
 	const clients, rounds = 30, 50
 	before := w.proposals()
@@ -58,7 +58,7 @@ func TestLingerGathersClients(t *testing.T) {
 	w.settle()
 }
 
-func TestLingerNeverDelaysALoneClient(t *testing.T) {
+func TestBatchDelayNeverDelaysALoneClient(t *testing.T) {
 	w, l := quiet(t, defaults(3, 1))
 	heartbeats := 0
 	w.keep = func(_, _ raft.NodeID, m any) bool {
@@ -75,23 +75,23 @@ func TestLingerNeverDelaysALoneClient(t *testing.T) {
 			t.Fatalf("a write took %d ms, and a round trip %d", o.ret-o.inv, roundTrip)
 		}
 	}
-	if heartbeats > writes/2 { // one for each write and follower, without lingering
+	if heartbeats > writes/2 { // one for each write and follower, if the commit index is not deferred
 		t.Errorf("%d heartbeats for %d writes", heartbeats, writes)
 	}
 }
 
-func TestLingerEndsIfClientsStayAway(t *testing.T) {
+func TestBatchDelayEndsIfClientsStayAway(t *testing.T) {
 	const syncMs = 8
 	w, l := zones(t, syncMs)
 	w.loopClients(l, 30, 300)
 	o := w.submit(l, 1000)
 	w.until(1000, "a reply", o.done)
-	if want := lingerMs + syncMs + 2*w.o.netMax; o.ret-o.inv != want {
+	if want := maxBatchDelayMs + syncMs + 2*w.o.netMax; o.ret-o.inv != want {
 		t.Errorf("the write took %d ms, want %d", o.ret-o.inv, want)
 	}
 }
 
-func TestLingerBoundsTheDelayOfFollowers(t *testing.T) {
+func TestBatchDelayBoundsTheDelayOfFollowers(t *testing.T) {
 	for seed := range uint64(20) {
 		w, l := quiet(t, defaults(3, seed))
 		w.run(100 + seed)
@@ -100,13 +100,13 @@ func TestLingerBoundsTheDelayOfFollowers(t *testing.T) {
 			t.Errorf("seed %d: followers learn of an isolated write after %d ms", seed, delay)
 		}
 		w.loopClients(l, 1, 20)
-		if delay := w.commitDelay(l); delay > lingerMs+w.o.netMax {
+		if delay := w.commitDelay(l); delay > maxBatchDelayMs+w.o.netMax {
 			t.Errorf("seed %d: followers learn of the last of many writes after %d ms", seed, delay)
 		}
 	}
 }
 
-func TestLingerNeverDelaysAFollowersClient(t *testing.T) {
+func TestBatchDelayNeverDelaysAFollowersClient(t *testing.T) {
 	w, _ := quiet(t, defaults(3, 1))
 	w.run(100)
 	for _, o := range w.loopClients(w.follower(), 1, 50) {
@@ -117,9 +117,9 @@ func TestLingerNeverDelaysAFollowersClient(t *testing.T) {
 	}
 }
 
-func TestLingerGathersReads(t *testing.T) {
+func TestBatchDelayCollectsReads(t *testing.T) {
 	w, l := quiet(t, defaults(3, 1))
-	l.replica.pace.reads.current = 0 // as on a fast network, where the CPUs are the limit
+	l.replica.pace.roundTrip.current = 0 // as on a fast network, where the CPUs are the limit
 	read := func(count int) (last *op) {
 		for range count {
 			last = w.read(l, api.ReadOptions{}, 1000)
@@ -127,22 +127,22 @@ func TestLingerGathersReads(t *testing.T) {
 		}
 		return last
 	}
-	w.until(1000, "two rounds", read(1+minGathered).done)
-	if read(minGathered - 1); len(l.replica.reads.round.readers) > 0 {
+	w.until(1000, "two rounds", read(1+minDelayedBatch).done)
+	if read(minDelayedBatch - 1); len(l.replica.reads.round.readers) > 0 {
 		t.Error("a round began before the readers were back")
 	}
 	if w.until(1000, "a round", read(1).done); l.replica.reads.len() > 0 {
 		t.Error("the readers did not share a round")
 	}
 	o := read(1) // the others stay away
-	if w.until(1000, "a reply", o.done); o.ret-o.inv > lingerMs+2*w.o.netMax {
+	if w.until(1000, "a reply", o.done); o.ret-o.inv > maxBatchDelayMs+2*w.o.netMax {
 		t.Errorf("the read took %d ms", o.ret-o.inv)
 	}
 }
 
-// TestLingerResumesForReturningClients: on a slow disk, two groups that take turns would each need
-// twice as long as one group.
-func TestLingerResumesForReturningClients(t *testing.T) {
+// TestBatchDelayResumesForReturningClients: on a slow disk, two groups that take turns would each
+// need twice as long as one group.
+func TestBatchDelayResumesForReturningClients(t *testing.T) {
 	w, l := zones(t, 8)
 	w.randomLoad(func() *op { return w.submit(l, 5000) })
 	const clients, rounds = 30, 120
@@ -154,7 +154,7 @@ func TestLingerResumesForReturningClients(t *testing.T) {
 	}
 }
 
-func TestLingerSparesIndependentReaders(t *testing.T) {
+func TestBatchDelaySparesIndependentReaders(t *testing.T) {
 	w, l := quiet(t, defaults(3, 1))
 	ms := w.randomLoad(func() *op {
 		o := w.read(l, api.ReadOptions{}, 1000)

@@ -46,7 +46,7 @@ func (w *world) steadyWrites(n *node) (medianMs uint64, maxFlights int) {
 	return w.steadyLoad(func() *op { return w.submit(n, 5000) })
 }
 
-func TestPaceSpreadsEntriesOverASlowRound(t *testing.T) {
+func TestPipelineSpreadsEntriesOverASlowRound(t *testing.T) {
 	w, l := far(t)
 	if ms, flights := w.steadyWrites(l); ms > farRoundTripMs*11/10 || flights != maxWindow {
 		t.Errorf("the median write took %d ms, with up to %d entries in flight", ms, flights)
@@ -54,7 +54,7 @@ func TestPaceSpreadsEntriesOverASlowRound(t *testing.T) {
 	w.settle()
 }
 
-func TestPaceSpreadsAFollowersBatches(t *testing.T) {
+func TestPipelineSpreadsAFollowersBatches(t *testing.T) {
 	w, _ := far(t)
 	if ms, _ := w.steadyWrites(w.follower()); ms > 2*farRoundTripMs*11/10 {
 		t.Errorf("the median write took %d ms", ms)
@@ -62,8 +62,8 @@ func TestPaceSpreadsAFollowersBatches(t *testing.T) {
 	w.settle()
 }
 
-// TestPaceNeedsNoOtherEvent: the replica asks to be woken when the next entry or batch is due.
-func TestPaceNeedsNoOtherEvent(t *testing.T) {
+// TestPipelineNeedsNoOtherEvent: the replica asks to be woken when the next entry or batch is due.
+func TestPipelineNeedsNoOtherEvent(t *testing.T) {
 	w, l := far(t)
 	for n, unpaced := range map[*node]int{l: 1, w.follower(): unpacedBatches} {
 		for range unpaced + 1 {
@@ -100,9 +100,9 @@ func (w *world) randomLoad(start func() *op) float64 {
 	return float64(total) / float64(len(ops))
 }
 
-// TestPaceOverlapsWhileTheClusterWaits: a write waits for half a sync on average, and neither for
-// the commit before it nor for other callers.
-func TestPaceOverlapsWhileTheClusterWaits(t *testing.T) {
+// TestPipelineOverlapsNetworkBoundCommits: a write waits for half a sync on average, and neither
+// for the commit before it nor for other callers.
+func TestPipelineOverlapsNetworkBoundCommits(t *testing.T) {
 	for _, syncMs := range []uint64{2, 4} {
 		w, l := zones(t, syncMs)
 		w.spy = func() {
@@ -117,9 +117,9 @@ func TestPaceOverlapsWhileTheClusterWaits(t *testing.T) {
 	}
 }
 
-// TestPaceLingersOnSlowDisks: among independent writes, one that closely follows a commit still
-// gets into the next entry.
-func TestPaceLingersOnSlowDisks(t *testing.T) {
+// TestPipelineYieldsToTheBatchDelayOnSlowDisks: among independent writes, one that closely follows
+// a commit still gets into the next entry.
+func TestPipelineYieldsToTheBatchDelayOnSlowDisks(t *testing.T) {
 	const commitMs = 10
 	w, l := zones(t, 8)
 	for ms := range uint64(3000) {
@@ -132,24 +132,26 @@ func TestPaceLingersOnSlowDisks(t *testing.T) {
 		w.run(1)
 		next := w.submit(l, 5000)
 		w.until(100, "a reply", next.done)
-		if ms := next.ret - next.inv; ms > commitMs+lingerMs {
+		if ms := next.ret - next.inv; ms > commitMs+maxBatchDelayMs {
 			t.Fatalf("a write after a commit took %d ms", ms)
 		}
 	}
 }
 
-// TestPaceBackoffAddsNoLinger: with one entry in flight, a write takes one and a half commits.
-func TestPaceBackoffAddsNoLinger(t *testing.T) {
+// TestPipelineBackoffAddsNoBatchDelay: with one entry in flight, a write takes one and a half
+// commits.
+func TestPipelineBackoffAddsNoBatchDelay(t *testing.T) {
 	const commitMs = 4
 	w, l := zones(t, 2)
-	l.replica.pace.writes.busyUntil = never
+	l.replica.pace.commit.backoffUntil = never
 	if ms := w.randomLoad(func() *op { return w.submit(l, 5000) }); ms > 1.5*commitMs {
 		t.Errorf("the mean write took %.2f ms", ms)
 	}
 }
 
-// TestPaceHoldsWritesBehindAnOverdueEntry: their outcome would be unknown if they entered the log.
-func TestPaceHoldsWritesBehindAnOverdueEntry(t *testing.T) {
+// TestPipelineHoldsWritesBehindAnOverdueEntry: their outcome would be unknown if they entered the
+// log.
+func TestPipelineHoldsWritesBehindAnOverdueEntry(t *testing.T) {
 	w, l := zones(t, 2)
 	w.isolate(l.id, true)
 	w.submit(l, 1000)
@@ -159,8 +161,8 @@ func TestPaceHoldsWritesBehindAnOverdueEntry(t *testing.T) {
 	w.expect(later, api.NotApplied, api.CodeNoLeader)
 }
 
-// TestPaceIgnoresQueueing: messages wait for up to 40 ms, as for a busy CPU, but some do not.
-func TestPaceIgnoresQueueing(t *testing.T) {
+// TestPipelineIgnoresQueueing: messages wait for up to 40 ms, as for a busy CPU, but some do not.
+func TestPipelineIgnoresQueueing(t *testing.T) {
 	w, l := quiet(t, defaults(3, 1))
 	for range 3 {
 		w.o.netMin = 20
@@ -177,7 +179,7 @@ func TestPaceIgnoresQueueing(t *testing.T) {
 	}
 }
 
-func TestPaceReturnsToOneEntry(t *testing.T) {
+func TestPipelineReturnsToOneEntry(t *testing.T) {
 	w, l := far(t)
 	w.o.netMin, w.o.netMax = 1, 1
 	w.run(w.o.config.RetryMs + farRoundTripMs)
@@ -187,7 +189,7 @@ func TestPaceReturnsToOneEntry(t *testing.T) {
 	}
 }
 
-func TestPaceKeepsOneEntryIfSpaceIsShort(t *testing.T) {
+func TestPipelineKeepsOneEntryIfSpaceIsShort(t *testing.T) {
 	w, l := far(t)
 	l.replica.SetSpace(api.SpaceEnough + 1)
 	if _, flights := w.steadyWrites(l); flights != 1 {
@@ -195,7 +197,7 @@ func TestPaceKeepsOneEntryIfSpaceIsShort(t *testing.T) {
 	}
 }
 
-func TestPaceBoundsTheBytesInFlight(t *testing.T) {
+func TestPipelineBoundsTheBytesInFlight(t *testing.T) {
 	w, l := far(t)
 	const limit = 200
 	l.replica.config.MaxEntryBytes = limit
@@ -216,9 +218,9 @@ func TestPaceBoundsTheBytesInFlight(t *testing.T) {
 	w.settle()
 }
 
-// TestPaceRecoversFromALostBatch: the batches in flight behind a lost one are skipped and resent.
-// That must end although the load goes on.
-func TestPaceRecoversFromALostBatch(t *testing.T) {
+// TestPipelineRecoversFromALostBatch: the batches in flight behind a lost one are skipped and
+// resent. That must end although the load goes on.
+func TestPipelineRecoversFromALostBatch(t *testing.T) {
 	w, _ := far(t)
 	forwards := 0
 	w.keep = func(_, _ raft.NodeID, m any) bool {
@@ -234,9 +236,9 @@ func TestPaceRecoversFromALostBatch(t *testing.T) {
 	w.settle()
 }
 
-// TestPaceAnswersWithTheNewestEntry: a query for a request's status waits for all entries in
+// TestPipelineAnswersWithTheNewestEntry: a query for a request's status waits for all entries in
 // flight, because any of them may hold the request.
-func TestPaceAnswersWithTheNewestEntry(t *testing.T) {
+func TestPipelineAnswersWithTheNewestEntry(t *testing.T) {
 	w, l := far(t)
 	answers := 0
 	w.keep = func(_, _ raft.NodeID, m any) bool {

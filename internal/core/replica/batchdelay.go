@@ -1,0 +1,74 @@
+package replica
+
+// A client in a closed loop sends its next request right after a commit. If the next entry left at
+// once, such clients would split into groups that take turns, and each group would pay for an
+// entry. So after a commit, the next entry waits until as many requests have arrived as were in
+// progress. That is the batching delay; pipeline.go has an example. The next round of linearizable
+// reads waits likewise, on any node.
+//
+// During that time, a busy leader also defers its commit index, so that the next entry carries it
+// to the followers. They learn of an isolated write at once.
+
+const (
+	maxBatchDelayMs = 2
+	// minDelayedBatch is the fewest requests for which there is a batching delay. With fewer, a
+	// shared entry saves too little.
+	minDelayedBatch = 8
+)
+
+// batchDelay is the wait for the next requests of the clients that have just been answered.
+type batchDelay struct {
+	until    uint64 // monotonic ms; 0: there have been no replies since the last requests left
+	expected int    // the number of requests that were in progress, answered or waiting
+}
+
+func newBatchDelay(now uint64, expected int) batchDelay {
+	return batchDelay{until: now + maxBatchDelayMs, expected: expected}
+}
+
+// missing returns how many more requests to wait for, if so many have arrived.
+func (d batchDelay) missing(now uint64, arrived int) int {
+	if now >= d.until || d.expected < minDelayedBatch {
+		return 0
+	}
+	return max(0, min(d.expected, maxHeld)-arrived)
+}
+
+// endBatchDelay is called when an entry has been proposed.
+func (r *Replica) endBatchDelay() {
+	l := r.lead
+	followsCommit := l.delay.until != 0 && r.now < l.delay.until+maxBatchDelayMs
+	l.isBusy = followsCommit || len(l.flights) > 1
+	l.delay = batchDelay{}
+}
+
+// hasJustCommitted reports whether this node leads, and is within the time of a batching delay.
+func (r *Replica) hasJustCommitted() bool {
+	return r.lead != nil && r.now < r.lead.delay.until && !r.draining
+}
+
+// missingRequests returns how many more of this node's requests the next entry waits for. A batch
+// of another node ends the delay, because nothing is known about that node's clients.
+func (r *Replica) missingRequests() int {
+	if !r.hasJustCommitted() || r.pace.isNetworkBound() {
+		return 0
+	}
+	if len(r.lead.queue) > 0 || r.inflightBytes >= r.maxBatchBytes() {
+		return 0
+	}
+	return r.lead.delay.missing(r.now, r.origin.unsent.len())
+}
+
+// missingReads returns how many more reads the next round waits for.
+func (r *Replica) missingReads() int {
+	if r.pace.roundTrip.isIOBound() {
+		return 0
+	}
+	return r.reads.delay.missing(r.now, len(r.reads.waiting))
+}
+
+// defersCommit reports whether the followers can wait for the commit index. A follower with
+// clients of its own cannot.
+func (r *Replica) defersCommit() bool {
+	return r.hasJustCommitted() && r.lead.isBusy && r.now >= r.lead.peerAskedAt+r.config.TickMs
+}

@@ -1,0 +1,80 @@
+package replica
+
+// The leader packs all waiting requests into one entry (group commit). Two rules decide when that
+// entry leaves. Pipelining, in this file, lets it leave before the previous entry is committed. The
+// batching delay (batchdelay.go) holds it back after a commit, until more requests have arrived.
+// Both rest on two measurements (latency.go): the round trip to a majority, and the commit.
+//
+// The commits are network-bound if they are I/O-bound, and take at most two round trips. Otherwise
+// the CPUs or the disks are the limit.
+//
+//	                         entries in flight (the window)       batching delay
+//	network-bound            one for each ms of a commit          none
+//	the same, in a backoff   one for each 4 ms of a round trip    none
+//	CPU-bound or disk-bound  one for each 4 ms of a round trip    up to 2 ms
+//
+// The window is at least 1, and at most 8. Its entries are spread evenly over the commit or the
+// round trip; sent in a burst, they would leave later requests waiting as long as before. The first
+// row applies only once the leader's own disk has the previous entry, because another entry would
+// only queue there, and only if no entry is overdue. Until then the second row applies.
+//
+// For example, let a round trip take 2 ms, and let entry A leave at time 0 with 30 requests.
+// Another request arrives at 1 ms.
+//
+//   - If a sync takes 2 ms, a commit takes 4 ms, and is network-bound. Entry B leaves with that
+//     request at 2 ms, when the leader has synced A. It is committed at 6 ms, instead of 8 ms.
+//   - If a sync takes 8 ms, a commit takes 10 ms, and is disk-bound. The window is 1, so B waits
+//     until A is committed at 10 ms. The batching delay then holds B until the 30 clients of A have
+//     sent their next requests, or until 12 ms.
+//
+// A follower pipelines the batches that it forwards in the same way (origin.go: nextBatchAt).
+
+const (
+	// minSpacingMs is the shortest time between two entries in flight, unless the commits are
+	// network-bound. With less, another entry costs more than it saves.
+	minSpacingMs = 4
+	// maxWindow bounds the window. With it, a request waits for a sixteenth of a round trip on
+	// average.
+	maxWindow = 8
+)
+
+// pace holds a node's measurements of its route to the leader, or the leader's of its majority.
+type pace struct {
+	roundTrip latency // of a ReadIndex request, which waits for no disk
+	commit    latency // from a leader's entry to its commit, or from a follower's batch to its result
+}
+
+// isNetworkBound reports whether the commits are I/O-bound, and take at most two round trips. With
+// slower disks, an early entry saves little. And a request that follows a commit, such as a
+// worker's reserve of the job that was just pushed, would miss that entry and wait for another
+// sync.
+func (p *pace) isNetworkBound() bool {
+	return p.commit.isIOBound() && p.commit.shortest() <= 2*(p.roundTrip.shortest()+1)
+}
+
+// isInBackoff reports whether the commits were queueing within the last RetryMs. Pipelining costs
+// CPU time, so without a backoff it would resume at once, and keep the CPUs at their limit.
+func (p *pace) isInBackoff() bool { return p.commit.backoffUntil != 0 }
+
+// isOverdue reports whether an entry or batch has been in flight for twice the shortest commit. The
+// majority may be lost then. A request that stays unsent can still be reported as not applied.
+func (r *Replica) isOverdue(sentAt uint64) bool {
+	return r.now-sentAt > 2*(r.pace.commit.shortest()+1)
+}
+
+// nextAt returns when another entry or batch may leave, if so many are in flight and the last one
+// left at lastAt. It returns never if the window is full. keepsUp is false if one of them is
+// overdue, or is not yet on the leader's disk.
+func (p *pace) nextAt(inFlight int, lastAt uint64, keepsUp bool) uint64 {
+	spanMs := p.roundTrip.shortest()
+	window := spanMs / minSpacingMs
+	if keepsUp && p.isNetworkBound() && !p.isInBackoff() {
+		spanMs = p.commit.shortest() + 1
+		window = spanMs
+	}
+	window = min(window, maxWindow)
+	if uint64(inFlight) >= window {
+		return never
+	}
+	return lastAt + (spanMs+window-1)/window
+}
