@@ -54,11 +54,11 @@ lint dist: export GOGC = 400
 check: lint ## gofmt, vet, staticcheck, go mod tidy and the project's rules, without changing files
 	$(GO) test -count=1 ./test/tidy
 
-# dragonboat takes minutes to compile, so its module gets vet and staticcheck only nightly.
+# dragonboat and River take minutes to compile, so their modules get vet and staticcheck only nightly.
 lint: # check without the project's rules, which make test runs too
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . bench test/browser test/redisclients tools $(EXAMPLES) $(if $(TEST_NIGHTLY),bench/dragonboat); do \
+	for module in . bench test/browser test/redisclients tools $(EXAMPLES) $(if $(TEST_NIGHTLY),bench/dragonboat bench/river); do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet ./... && $(STATICCHECK) ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft

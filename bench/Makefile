@@ -49,6 +49,7 @@ endif
 bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 16 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node
 	$(GO) build -C bench/dragonboat -o ../out/dragonboat .
+	$(GO) build -C bench/river -o ../out/river .
 	$(BENCH) $(if $(AGAINST),-against $(OTHER)) $(PEERS)
 
 bench-zones: build bench-against bench/out/etcd bench/out/nats-server ## only the latencies in three simulated zones (Linux, root); AGAINST=COMMIT PEERS='-for 5s'

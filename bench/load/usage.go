@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -64,6 +65,17 @@ func IsWorking(pids []int) bool {
 		}
 	}
 	return false
+}
+
+// Children returns the IDs of the processes that the main thread of a process has started.
+func Children(pid int) (children []int) {
+	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid)) // it may have ended
+	for field := range strings.FieldsSeq(string(list)) {
+		if child, err := strconv.Atoi(field); err == nil {
+			children = append(children, child)
+		}
+	}
+	return children
 }
 
 // CPUTime returns the CPU time that processes have used so far.

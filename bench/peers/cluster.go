@@ -36,6 +36,10 @@ type node struct {
 	*launch.Node
 	control string // the address for RPCs
 	command []string
+
+	// isPostgres marks a server whose children do its work, and which must end by itself to free its
+	// shared memory.
+	isPostgres bool
 }
 
 var starter = process.NewStarter()
@@ -121,6 +125,9 @@ func (c *cluster) checkRunning() error {
 }
 
 func (n *node) kill() error {
+	if n.isPostgres && n.Process != nil {
+		n.stopPostgres()
+	}
 	err := n.Kill()
 	n.Process = nil
 	return err
@@ -146,6 +153,9 @@ func (c *cluster) running() []*node {
 func (c *cluster) pids() (ids []int) {
 	for _, n := range c.running() {
 		ids = append(ids, n.Process.ID())
+		if n.isPostgres {
+			ids = append(ids, load.Children(n.Process.ID())...)
+		}
 	}
 	return ids
 }

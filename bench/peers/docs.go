@@ -219,5 +219,10 @@ func formatHeadlines(byName map[string]comparison) map[string]string {
 			"In process it commits %s writes a second, %.1f times as many as the fastest peer, %s.",
 			roughly(log.value), log.ratio.value, log.peer())
 	}
+	many, lone := byName["jobs/river/64"], byName["jobs/river/1"]
+	if many.run != nil && lone.run != nil {
+		add(jobsGroup, "It runs %.1f times as many jobs as River on one PostgreSQL with 64 producers, "+
+			"and %.1f times with one.", many.ratio.value, lone.ratio.value)
+	}
 	return blocks
 }

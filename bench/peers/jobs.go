@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/client"
@@ -13,14 +11,14 @@ import (
 const jobsGroup = "jobs"
 
 // jobWorkloads are jobs/PRODUCERS. There are as many workers.
-var jobWorkloads = []string{"jobs/64", "jobs/256"}
+var jobWorkloads = []string{"jobs/1", "jobs/64", "jobs/256"}
 
 func jobRows() (all []row) {
-	for _, peer := range []string{"beanstalkd", "nats"} {
+	for _, peer := range []string{"river", "beanstalkd", "nats"} {
 		all = append(all, perCallers(row{
-			name: "jobs/" + peer + "/#", title: "whole jobs, # producers and workers", metric: throughput,
+			name: "jobs/" + peer + "/#", title: "whole jobs, # producers", metric: throughput,
 			ours: "drystone-work jobs/#", baselines: []series{series(peer + " jobs/#")},
-		}, 64, 256)...)
+		}, 1, 64, 256)...)
 	}
 	return all
 }
@@ -56,38 +54,8 @@ func offerJobs(t *trial, open openQueue) {
 	}
 }
 
-// start returns a closed loop: each producer pushes its next job when a worker has got the last.
-// So no backlog grows, and every job that counts is also reserved and acknowledged.
 func (q jobQueue) start(ctx context.Context, t *trial, callers int) (load.Turn, error) {
-	const warmUpJobs = 2 // of each producer
-	ctx, stop := context.WithCancelCause(ctx)
-	calls, handled := make([]load.Call, callers), make([]chan struct{}, callers)
-	for i := range calls {
-		job := fmt.Appendf(nil, "%-*d", load.ValueBytes, i)
-		handled[i] = make(chan struct{}, 1)
-		calls[i] = func(ctx context.Context, _ int) error {
-			if err := q.push(ctx, i, job); err != nil {
-				return err
-			}
-			select {
-			case <-handled[i]:
-				return nil
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-		}
-	}
-	t.clients.Go(func() {
-		stop(q.work(ctx, func(job []byte) {
-			producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // as formatted above
-			select {
-			case handled[producer] <- struct{}{}:
-			default:
-				stop(fmt.Errorf("a job of producer %d was delivered twice", producer))
-			}
-		}))
-	})
-	return load.InTurns(ctx, calls), load.Each(ctx, calls, warmUpJobs*callers)
+	return load.Jobs(ctx, callers, q.push, q.work, &t.clients)
 }
 
 // runWorkers repeats a step in each of some workers, until ctx ends or a step fails. It does not

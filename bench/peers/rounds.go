@@ -61,6 +61,7 @@ var contenders = append([]experiment{
 	{"valkey-lua", 3, offerRedis(openScripts).onValkey, scriptWorkloads},
 	{"drystone-lua", 3, offerRedis(openScripts).onDrystone, scriptWorkloads},
 	{"redis-lua", 1, offerRedis(openScripts).onRedis, scriptWorkloads},
+	{"river", 2, measureRiver, jobWorkloads},
 	{"beanstalkd", 1, measureBeanstalkd, jobWorkloads},
 	{"drystone-work", 3, measureDrystoneJobs, jobWorkloads},
 	{"nats", 3, measureNATS, jobWorkloads},

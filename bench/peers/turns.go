@@ -106,7 +106,7 @@ func (c *cluster) awaitIdle() time.Duration {
 			break
 		}
 	}
-	return last - first
+	return max(0, last-first) // a child process may have ended
 }
 
 // result adds to the turns the time that their leftover work would have taken on all cores.

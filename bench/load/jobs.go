@@ -1,0 +1,51 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+)
+
+// Jobs returns a closed loop: each producer pushes its next job when a worker has got the last.
+// So no backlog grows, and every job that counts is also reserved and acknowledged.
+//
+// push returns when a job is durable. work passes each job to handle, until ctx ends; it runs in a
+// goroutine of workers.
+func Jobs(
+	ctx context.Context, producers int,
+	push func(ctx context.Context, producer int, job []byte) error,
+	work func(ctx context.Context, handle func(job []byte)) error, workers *sync.WaitGroup,
+) (Turn, error) {
+	const warmUpJobs = 2 // of each producer
+	ctx, stop := context.WithCancelCause(ctx)
+	calls := make([]Call, producers)
+	handled := make([]chan struct{}, producers)
+	for i := range calls {
+		job := fmt.Appendf(nil, "%-*d", ValueBytes, i)
+		handled[i] = make(chan struct{}, 1)
+		calls[i] = func(ctx context.Context, _ int) error {
+			if err := push(ctx, i, job); err != nil {
+				return err
+			}
+			select {
+			case <-handled[i]:
+				return nil
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+	}
+	workers.Go(func() {
+		stop(work(ctx, func(job []byte) {
+			producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // as formatted above
+			select {
+			case handled[producer] <- struct{}{}:
+			default:
+				stop(fmt.Errorf("a job of producer %d was delivered twice", producer))
+			}
+		}))
+	})
+	return InTurns(ctx, calls), Each(ctx, calls, warmUpJobs*producers)
+}

@@ -1,0 +1,148 @@
+// Command river runs the producers and workers of River for the benchmark, which controls it by
+// RPC. It is a module of its own, so that the other programs build without River and pgx.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"net"
+	"net/rpc"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/riverdriver/riverpgxv5"
+	"github.com/riverqueue/river/rivermigrate"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// River's own benchmark shortens the two intervals too. With the default cooldown of 100 ms, a
+// producer in a closed loop would get ten jobs a second.
+const (
+	fetchCooldown     = time.Millisecond // the least that River allows
+	fetchPollInterval = 20 * time.Millisecond
+	slots             = 256
+	poolConnections   = 16
+)
+
+func main() {
+	if len(os.Args) != 3 {
+		log.Fatal("this program is a part of the benchmark; run: make bench-peers")
+	}
+	control, url := os.Args[1], os.Args[2]
+	node := &Node{producers: openPool(url), workers: openPool(url), stop: func() {}}
+	if err := rpc.Register(node); err != nil {
+		log.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", control)
+	if err != nil {
+		log.Fatal(err)
+	}
+	rpc.Accept(listener)
+}
+
+// openPool returns a driver with a pool of its own, which connects at its first use.
+func openPool(url string) *riverpgxv5.Driver {
+	url += fmt.Sprint("&pool_max_conns=", poolConnections)
+	pool, err := pgxpool.New(context.Background(), url)
+	if err != nil {
+		log.Fatal(err)
+	}
+	return riverpgxv5.New(pool)
+}
+
+// Node has the methods that the benchmark calls by RPC.
+type Node struct {
+	producers, workers *riverpgxv5.Driver
+
+	queues  int
+	turn    load.Turn
+	running sync.WaitGroup
+
+	mu   sync.Mutex // Stop may be called while Prepare hangs
+	stop func()
+}
+
+// job is the argument of a job.
+type job struct{ Value string }
+
+// Kind implements river.JobArgs.
+func (job) Kind() string { return "job" }
+
+// Migrate creates River's tables. It fails while the database is starting.
+func (n *Node) Migrate(struct{}, *struct{}) error {
+	migrator, err := rivermigrate.New(n.producers, nil)
+	if err == nil {
+		_, err = migrator.Migrate(context.Background(), rivermigrate.DirectionUp, nil)
+	}
+	return err
+}
+
+// Prepare starts so many producers, and the workers, on a new queue.
+func (n *Node) Prepare(producers int, _ *struct{}) error {
+	n.queues++
+	queue := fmt.Sprint("jobs", n.queues)
+	// The cooldown also limits how often an inserting client notifies the workers.
+	inserter, err := river.NewClient(n.producers, &river.Config{FetchCooldown: fetchCooldown})
+	if err != nil {
+		return err
+	}
+	push := func(ctx context.Context, _ int, value []byte) error {
+		_, err := inserter.Insert(ctx, job{string(value)}, &river.InsertOpts{Queue: queue})
+		return err
+	}
+	work := func(ctx context.Context, handle func([]byte)) error { return n.work(ctx, queue, handle) }
+	n.turn, err = load.Jobs(n.renewContext(), producers, push, work, &n.running)
+	return err
+}
+
+// renewContext returns a context that the next call of Stop cancels.
+func (n *Node) renewContext() (ctx context.Context) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	ctx, n.stop = context.WithCancel(context.Background())
+	return ctx
+}
+
+// work runs the workers of a queue until ctx ends.
+func (n *Node) work(ctx context.Context, queue string, handle func([]byte)) error {
+	workers := river.NewWorkers()
+	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[job]) error {
+		handle([]byte(j.Args.Value))
+		return nil
+	}))
+	client, err := river.NewClient(n.workers, &river.Config{
+		FetchCooldown: fetchCooldown, FetchPollInterval: fetchPollInterval, Workers: workers,
+		Queues: map[string]river.QueueConfig{queue: {MaxWorkers: slots}},
+		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
+	})
+	if err != nil {
+		return err
+	}
+	if err := client.Start(ctx); err != nil {
+		return err
+	}
+	<-client.Stopped()
+	return errors.New("the workers have stopped")
+}
+
+// Turn is the [load.Turn] of the prepared producers.
+func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
+	*sample, err = n.turn(d)
+	return err
+}
+
+// Stop stops the producers, and waits for the workers.
+func (n *Node) Stop(struct{}, *struct{}) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stop()
+	n.running.Wait()
+	return nil
+}
