@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs a drystone command, such as restore or recover, on the volumes of a pod whose cluster is
-# stopped. It needs only kubectl. docs/operate/deploy.md has the procedures.
+# stopped. It needs only kubectl. docs/operate/kubernetes.md has the procedures.
 #
 #	sh kubernetes-offline.sh drystone-0 recover /var/lib/drystone/data
 #

@@ -1,4 +1,4 @@
-# Workers for the cluster drystone, in its namespace. docs/operate/deploy.md has the steps.
+# Workers for the cluster drystone, in its namespace. docs/operate/kubernetes.md has the steps.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

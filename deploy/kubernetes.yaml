@@ -1,4 +1,4 @@
-# A cluster of three nodes, in any namespace. docs/operate/deploy.md has the steps.
+# A cluster of three nodes, in any namespace. docs/operate/kubernetes.md has the steps.
 # It needs the Secret drystone-certs with the files from "drystone cert init", and your image.
 # For the Redis port, enable the four list items that begin with "#-". For a continuous backup,
 # enable the lines that begin with "#backup".

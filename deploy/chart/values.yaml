@@ -1,4 +1,4 @@
-# docs/operate/deploy.md has the procedures.
+# docs/operate/kubernetes.md has the procedures.
 
 image: localhost/drystone:latest
 imagePullPolicy: IfNotPresent

@@ -17,7 +17,7 @@ var update = flag.Bool("update", false, "generate deploy/kubernetes.yaml and the
 
 const chart = root + "/deploy/chart"
 
-const manifestHeader = `# A cluster of three nodes, in any namespace. docs/operate/deploy.md has the steps.
+const manifestHeader = `# A cluster of three nodes, in any namespace. docs/operate/kubernetes.md has the steps.
 # It needs the Secret drystone-certs with the files from "drystone cert init", and your image.
 # For the Redis port, enable the four list items that begin with "#-". For a continuous backup,
 # enable the lines that begin with "#backup".

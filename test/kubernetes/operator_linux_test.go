@@ -141,10 +141,9 @@ func (o *operator) expectRefusal(script, cause string) {
 // manual returns the code blocks below a heading of the manual, without their prompts.
 func (o *operator) manual(heading string) (blocks []string) {
 	o.t.Helper()
-	page, err := os.ReadFile(root + "/docs/operate/deploy.md")
+	page, err := os.ReadFile(root + "/docs/operate/kubernetes.md")
 	must(o.t, err)
-	_, chapter, _ := strings.Cut(string(page), "\n## Kubernetes\n")
-	_, section, _ := strings.Cut(chapter, "\n### "+heading+"\n")
+	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
 	for _, match := range regexp.MustCompile("(?s)```(\n.*?)\n```").FindAllStringSubmatch(section, -1) {
 		blocks = append(blocks, strings.ReplaceAll(match[1], "\n$ ", "\n"))

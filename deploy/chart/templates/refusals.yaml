@@ -2,7 +2,7 @@
 {{- $name := include "drystone.name" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $replicas := int .Values.replicas }}
-{{- $manual := "Nothing was changed. See Kubernetes in docs/operate/deploy.md." }}
+{{- $manual := "Nothing was changed. See docs/operate/kubernetes.md." }}
 {{- $reuse := "Without --reuse-values, Helm forgets the values of earlier commands." }}
 
 {{- $certs := include "drystone.certs" . }}
