@@ -17,8 +17,7 @@ type leadership struct {
 	queueBytes int
 	peers      map[raft.NodeID]peer
 
-	// The entries of this leadership that are not known to be committed, oldest first. Everything that
-	// arrives until the next may leave goes into it: group commit that adapts by itself.
+	// The entries of this leadership that are not known to be committed, oldest first.
 	flights []flight
 	stalled bool // the engine takes no proposals: until the next tick
 
@@ -68,9 +67,10 @@ func (r *Replica) onCommit(commit raft.Index) {
 	}
 }
 
-// nextEntryAt returns when the entries in flight allow another one; never: after a commit. They
-// hold at most twice MaxEntryBytes, which is what a follower may have unacknowledged. If disks are
-// short of space, only one is in flight, because the log's reserve may have to take it.
+// nextEntryAt returns when the entries in flight allow another one, or never if a commit must come
+// first. With that entry they hold at most twice MaxEntryBytes, which is what a follower may have
+// unacknowledged. If disks are short of space, only one is in flight, because the log's reserve may
+// have to take it.
 func (r *Replica) nextEntryAt() uint64 {
 	flights, bytes := r.lead.flights, 0
 	if len(flights) == 0 {

@@ -5,18 +5,22 @@ package replica
 // batching delay (batchdelay.go) holds it back after a commit, until more requests have arrived.
 // Both rest on two measurements (latency.go): the round trip to a majority, and the commit.
 //
-// The commits are network-bound if they are I/O-bound, and take at most two round trips. Otherwise
-// the CPUs or the disks are the limit.
+// The commits are network-bound if the shortest one takes at least 1 ms and at most two round
+// trips, and the average one is not much longer. Otherwise the CPUs or the disks are the limit.
 //
 //	                         entries in flight (the window)       batching delay
 //	network-bound            one for each ms of a commit          none
 //	the same, in a backoff   one for each 4 ms of a round trip    none
 //	CPU-bound or disk-bound  one for each 4 ms of a round trip    up to 2 ms
 //
-// The window is at least 1, and at most 8. Its entries are spread evenly over the commit or the
-// round trip; sent in a burst, they would leave later requests waiting as long as before. The first
-// row applies only once the leader's own disk has the previous entry, because another entry would
-// only queue there, and only if no entry is overdue. Until then the second row applies.
+// One entry may always be in flight, and at most 8. They leave at even intervals: the commit or the
+// round trip of that row, divided by the window. Sent in a burst, they would leave later requests
+// waiting as long as before.
+//
+// The first row applies only once the leader's own disk has the previous entry, because another
+// entry would only queue there, and only if no entry is overdue. Until then the second row applies.
+//
+// The clock counts whole ms, so the code adds 1 ms to a shortest duration that serves as a bound.
 //
 // For example, let a round trip take 2 ms, and let entry A leave at time 0 with 30 requests.
 // Another request arrives at 1 ms.
@@ -27,7 +31,7 @@ package replica
 //     until A is committed at 10 ms. The batching delay then holds B until the 30 clients of A have
 //     sent their next requests, or until 12 ms.
 //
-// A follower pipelines the batches that it forwards in the same way (origin.go: nextBatchAt).
+// The same window paces a node's batches, beyond the first four in flight (origin.go: nextBatchAt).
 
 const (
 	// minSpacingMs is the shortest time between two entries in flight, unless the commits are

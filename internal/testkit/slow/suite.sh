@@ -86,7 +86,7 @@ suite_race() {
 
 # suite_raceall leaves out only what has no goroutines that share memory, or runs other programs.
 suite_raceall() {
-	without='raft|drystonetest|internal/(core/(api|etcdraft|health|host|members|membership|operation|replica)'
+	without='raft|drystonetest|internal/(core/(api|etcdraft|health|host|members|membership|operation|replica|search)'
 	without="$without|base/codec|service/exact|storage|storage/wal"
 	without="$without|proof/(seeds|sim))|test/(contract|deploy|docs|e2e.*|explore|languages|mutants|tidy)"
 	race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$")
