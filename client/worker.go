@@ -124,7 +124,7 @@ func (w *worker) reportRetry(err error) {
 // takeJobs reserves and starts jobs until the worker stops.
 func (w *worker) takeJobs(ctx context.Context) error {
 	var idle time.Duration // grows while there is no job
-	loaded := false        // the last reserve suggests that more jobs are waiting
+	loaded := false        // the last reserve took several jobs
 	w.fetchLimit = newFetchLimit(w.Lease, w.client.timeout)
 	for !w.stopping() {
 		free := w.Concurrency - int(w.busy.Load())
@@ -148,7 +148,7 @@ func (w *worker) takeJobs(ctx context.Context) error {
 			w.OnReady()
 			w.OnReady = nil
 		}
-		loaded = len(items) > 1 || len(items) == free
+		loaded = len(items) > 1
 		w.busy.Add(int64(len(items)))
 		for _, item := range items {
 			w.running.Go(func() { w.runJob(ctx, item, sent) })
