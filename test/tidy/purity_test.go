@@ -106,8 +106,12 @@ func findImpurities(compiled types.Importer, files []*ast.File) (found []impurit
 	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
 	_, _ = config.Check("", fset, files, info)
 	for _, file := range files {
+		var sorted ast.Node // the argument of the last orderless call
 		for n := range ast.Preorder(file) {
-			if cause := describeImpurity(n, file, info); cause != "" {
+			if isCallOf(n, orderless) {
+				sorted = n.(*ast.CallExpr).Args[0]
+			}
+			if cause := describeImpurity(n, file, info); cause != "" && n != sorted {
 				found = append(found, impurity{fset.Position(n.Pos()), cause})
 			}
 		}
@@ -117,6 +121,8 @@ func findImpurities(compiled types.Importer, files []*ast.File) (found []impurit
 
 // describeImpurity returns what is wrong with a node of a deterministic package, or "".
 func describeImpurity(n ast.Node, file *ast.File, info *types.Info) string {
+	const mapOrder = "the order of a map differs from run to run; use " +
+		"slices.Sorted(maps.Keys(…)), or give a reason above the line: // " + anyOrder + "…"
 	switch n := n.(type) {
 	case *ast.GoStmt:
 		return "a deterministic package starts no goroutine"
@@ -130,26 +136,43 @@ func describeImpurity(n ast.Node, file *ast.File, info *types.Info) string {
 		if info.TypeOf(n.X) == nil {
 			return "the type of this range is unknown; does the package compile?"
 		}
-		if hasMapOrder(n.X, info) && !allowsAnyOrder(n, file) {
-			return "the order of a map differs from run to run; use slices.Sorted(maps.Keys(…)), or " +
-				"give a reason above the loop: // " + anyOrder + "…"
+		if isMap(info.TypeOf(n.X)) && !allowsAnyOrder(n, file) {
+			return mapOrder
+		}
+	case *ast.CallExpr:
+		if isCallOf(n, mapIterators) && !allowsAnyOrder(n, file) {
+			return mapOrder
 		}
 	}
 	return ""
 }
 
-// hasMapOrder reports whether an expression is a map, or an iterator of package maps.
-func hasMapOrder(e ast.Expr, info *types.Info) bool {
-	if call, isCall := e.(*ast.CallExpr); isCall &&
-		strings.HasPrefix(types.ExprString(call.Fun), "maps.") {
+// isMap reports whether a type is a map, or a type parameter that only maps satisfy.
+func isMap(t types.Type) bool {
+	switch t := t.Underlying().(type) {
+	case *types.Map:
 		return true
+	case *types.Interface:
+		return slices.ContainsFunc(slices.Collect(t.EmbeddedTypes()), isMap)
+	case *types.Union:
+		return isMap(t.Term(0).Type())
 	}
-	_, isMap := info.TypeOf(e).Underlying().(*types.Map)
-	return isMap
+	return false
 }
 
-func allowsAnyOrder(loop *ast.RangeStmt, file *ast.File) bool {
-	line := fset.Position(loop.Pos()).Line
+var (
+	mapIterators = []string{"maps.All", "maps.Keys", "maps.Values"}
+	// orderless are the functions whose result does not depend on the order of their first argument.
+	orderless = []string{"slices.Sorted", "slices.SortedFunc", "maps.Collect"}
+)
+
+func isCallOf(n ast.Node, functions []string) bool {
+	call, isCall := n.(*ast.CallExpr)
+	return isCall && slices.Contains(functions, types.ExprString(call.Fun))
+}
+
+func allowsAnyOrder(n ast.Node, file *ast.File) bool {
+	line := fset.Position(n.Pos()).Line
 	return slices.ContainsFunc(file.Comments, func(c *ast.CommentGroup) bool {
 		return fset.Position(c.End()).Line == line-1 && strings.Contains(c.Text(), anyOrder)
 	})

@@ -142,6 +142,36 @@ func TestSearchAsksPeersWhereTheyReachAMember(t *testing.T) {
 	wantAt(t, m, 2, "ip:2", "after its answer")
 }
 
+func TestSearchForgetsARoute(t *testing.T) {
+	found := func() *Membership {
+		m := restarted(Config{})
+		m.Inquired("route:2", helloOf(m, 2, "old:2"))
+		m.Met(2, helloOf(m, 2, "old:2"))
+		wantAt(t, m, 2, "route:2", "after its answer")
+		return m
+	}
+	m := found()
+	m.Met(3, helloOf(m, 2, "new:2"))
+	wantAt(t, m, 2, "new:2", "after it has advertised another address")
+
+	m = found()
+	c := members.ConfigurationOf(members.First(m.identity))
+	c.Roster = slices.Insert(c.Roster, 2,
+		members.Entry{Node: 2, Generation: 1, Incarnation: who("b"), Peer: "successor:2"})
+	follow(m, 3, c)
+	wantAt(t, m, 2, "successor:2", "after its replacement")
+}
+
+func TestSearchReportsNoRouteToALostPeer(t *testing.T) {
+	m := restarted(Config{Hello: wire.Hello{Knows: api.ClusterVersion}})
+	m.Met(2, helloOf(m, 3, "old:3"))
+	m.Reached(3, "ip:3")
+	m.Lost(3)
+	if got := m.Routes(); got != "{}" {
+		t.Errorf("the node reports %s", got)
+	}
+}
+
 func TestOwnAddressFollowsTheAnswers(t *testing.T) {
 	for name, c := range map[string]struct {
 		source        AddressSource

@@ -140,6 +140,20 @@ func TestBatchDelayCollectsReads(t *testing.T) {
 	}
 }
 
+// TestBatchDelayOfReadsEndsWithTheirRound: it does not outlast a round that fails at once.
+func TestBatchDelayOfReadsEndsWithTheirRound(t *testing.T) {
+	w, l := quiet(t, defaults(3, 1))
+	l.replica.pace.roundTrip.current = 0
+	l.replica.reads.delay = newBatchDelay(w.now, minDelayedBatch)
+	for range minDelayedBatch {
+		w.read(l, api.ReadOptions{}, 1000)
+		l.pump()
+	}
+	if missing := l.replica.missingReads(); missing != 0 {
+		t.Errorf("the round has begun, and the next one waits for %d reads", missing)
+	}
+}
+
 // TestBatchDelayResumesForReturningClients: on a slow disk, two groups that take turns would each
 // need twice as long as one group.
 func TestBatchDelayResumesForReturningClients(t *testing.T) {

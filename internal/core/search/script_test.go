@@ -145,6 +145,7 @@ func TestHintsOfStrangersAreBounded(t *testing.T) {
 	s := New()
 	facts := Facts{Self: 1, Peers: []Peer{{Node: 2}}}
 	s.Answered(Answer{Address: "member:1", Member: 2}, facts)
+	s.Inquire(facts, "slow:1")
 	for i := range 10 * maxHints {
 		address := fmt.Sprint("stranger:", i)
 		s.Inquire(facts, address)
@@ -152,6 +153,9 @@ func TestHintsOfStrangersAreBounded(t *testing.T) {
 	}
 	if len(s.hints) > maxHints+1 || s.hints["member:1"].member != 2 {
 		t.Errorf("there are %d hints, and the member's is %+v", len(s.hints), s.hints["member:1"])
+	}
+	if s.Inquire(facts, "slow:1") != nil {
+		t.Error("an address has two open inquiries")
 	}
 }
 

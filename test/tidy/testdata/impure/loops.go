@@ -14,6 +14,8 @@ func (s *state) loops() (count int) {
 	}
 	for range slices.Sorted(maps.Keys(s.names)) {
 	}
+	for range slices.Collect(maps.Keys(s.names)) { // impure
+	}
 	for range s.list {
 	}
 	// Any order will do: the loop only counts.
@@ -22,4 +24,9 @@ func (s *state) loops() (count int) {
 	}
 	go s.all() // impure
 	return count
+}
+
+func generic[M ~map[string]bool](m M) {
+	for range m { // impure
+	}
 }
