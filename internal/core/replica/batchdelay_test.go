@@ -128,14 +128,17 @@ func TestBatchDelayCollectsReads(t *testing.T) {
 		return last
 	}
 	w.until(1000, "two rounds", read(1+minDelayedBatch).done)
-	if read(minDelayedBatch - 1); len(l.replica.reads.round.readers) > 0 {
+	read(minDelayedBatch - 1)
+	if len(l.replica.reads.round.readers) > 0 {
 		t.Error("a round began before the readers were back")
 	}
-	if w.until(1000, "a round", read(1).done); l.replica.reads.len() > 0 {
+	w.until(1000, "a round", read(1).done)
+	if l.replica.reads.len() > 0 {
 		t.Error("the readers did not share a round")
 	}
 	o := read(1) // the others stay away
-	if w.until(1000, "a reply", o.done); o.ret-o.inv > maxBatchDelayMs+2*w.o.netMax {
+	w.until(1000, "a reply", o.done)
+	if o.ret-o.inv > maxBatchDelayMs+2*w.o.netMax {
 		t.Errorf("the read took %d ms", o.ret-o.inv)
 	}
 }
