@@ -253,3 +253,29 @@ func TestPipelineAnswersWithTheNewestEntry(t *testing.T) {
 		t.Error("no follower asked")
 	}
 }
+
+// TestPipelineBacksOffAfterQueueing: it resumes only after RetryMs without slow commits.
+func TestPipelineBacksOffAfterQueueing(t *testing.T) {
+	w, l := zones(t, 2)
+	mostInFlight := func(ms uint64) (most int) {
+		for range ms {
+			w.submit(l, 5000)
+			w.run(1)
+			most = max(most, len(l.replica.lead.flights))
+		}
+		return most
+	}
+	w.o.netMin, w.o.netMax = 10, 10
+	mostInFlight(300)
+	w.o.netMin, w.o.netMax = 1, 1
+	mostInFlight(w.o.config.RetryMs)
+	if !l.replica.pace.isNetworkBound() {
+		t.Fatal("the commits are still slow")
+	}
+	if most := mostInFlight(w.o.config.RetryMs / 4); most != 1 {
+		t.Errorf("%d entries were in flight during the backoff", most)
+	}
+	if most := mostInFlight(w.o.config.RetryMs); most < 2 {
+		t.Error("the pipelining has not resumed")
+	}
+}
