@@ -91,6 +91,9 @@ func (w wiring) newCluster(t *testing.T, size int, open opener) *cluster {
 		t.Cleanup(c.killAll)
 	}
 	c.StartAll()
+	if w == onTCP {
+		c.Leader() // on a busy machine, the first election can outlast the timeout of a call
+	}
 	return c
 }
 

@@ -264,7 +264,9 @@ func TestFailedEncoderIsAWarning(t *testing.T) {
 
 func checkFailedEncoder(t *testing.T, start starter, failure, flag string) {
 	var log warningtest.Log
-	o := drystone.Options{Dir: t.TempDir(), Log: log.Logger(), Flags: strings.Fields(flag)}
+	// Many of these nodes run at once, and each fills its next segment with zeros.
+	flags := append(strings.Fields(flag), "--segment-bytes=1MiB")
+	o := drystone.Options{Dir: t.TempDir(), Log: log.Logger(), Flags: flags}
 	n, set := start(t, o)
 	set(failure)
 	if flag == "" {
