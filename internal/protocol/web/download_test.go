@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -63,7 +65,12 @@ func TestExportEnds(t *testing.T) {
 
 	f = largeExport(t, gateway.Config{})
 	f.API.SetWriteTimeout(100 * time.Millisecond)
-	for range 5 { // the last one gets the slot of a client that has stalled
+	for range 4 {
 		openStream(f, "shop", "/v1/export")
 	}
+	// TCP would also end a stalled connection, but later and with another error.
+	poll.Eventually(t, "the write to a stalled client has timed out", func() bool {
+		return strings.Contains(f.Log.String(), os.ErrDeadlineExceeded.Error())
+	})
+	openStream(f, "shop", "/v1/export") // it gets the slot of that client
 }

@@ -3,8 +3,6 @@
 package apitest
 
 import (
-	"bytes"
-	"log/slog"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -16,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 // Server serves the HTTP API of a fake node on a loopback port.
@@ -27,7 +26,7 @@ type Server struct {
 	Contract *Contract // checks every exchange against openapi.json
 	Address  string
 	Conns    *gateway.Connections
-	Log      *bytes.Buffer
+	Log      *warningtest.Log
 	Client   *http.Client
 
 	Descriptors atomic.Int64 // the process's limit, as the connection budget sees it
@@ -46,8 +45,8 @@ func Start(t *testing.T, hosts ...string) *Server {
 // StartWith is Start with a configuration for the gateway.
 func StartWith(t *testing.T, c gateway.Config, hosts ...string) *Server {
 	t.Helper()
-	f := &Server{T: t, Service: webtest.New(), Log: &bytes.Buffer{}, Peers: NewPeers()}
-	log := slog.New(slog.NewTextHandler(f.Log, nil))
+	f := &Server{T: t, Service: webtest.New(), Log: &warningtest.Log{}, Peers: NewPeers()}
+	log := f.Log.Logger()
 	c.Application, c.Version = *Application, "test"
 	f.API = webtest.NewAPIWith(f.Service, c, web.Config{
 		Hosts: hosts, Logger: log, Others: f.Peers, Process: controlProcess,
