@@ -130,10 +130,9 @@ func FuzzDecodeCommand(f *testing.F) {
 		if err == nil && !bytes.Equal(native.EncodeCommand(nil, c), encoded) {
 			t.Fatalf("%+v has another encoding", c)
 		}
-		apply := store.New().Apply(testContext, encoded).Reply
-		if r, replyErr := execution.DecodeReply(apply); replyErr != nil {
-			t.Fatal(replyErr)
-		} else if err != nil && r.Code != execution.BadRequest {
+		r := decoded(t, store.New().Apply(testContext, encoded).Reply)
+		_, err = store.WriteOf(encoded).Decode(encoded) // it may be a Redis command, or an import
+		if err != nil && r.Code != execution.BadRequest {
 			t.Fatalf("the reply is %+v", r)
 		}
 	})

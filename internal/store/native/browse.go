@@ -61,6 +61,9 @@ func (q *Browse) Fields() []operation.Field {
 
 func browse(x *Execution, _ *statemachine.Context, q Browse) Reply {
 	of := keyspace.Type(q.Of + 1)
+	if of < keyspace.Stack || of > keyspace.Decision {
+		return Reply{Code: execution.BadRequest}
+	}
 	r := page(x, func(yield func(execution.Row) bool) {
 		objects(x, of, q.ListStacks)(func(row execution.Row) bool { return yield(preview(x, of, row)) })
 	}, q.Limit)
