@@ -19,13 +19,33 @@ type streamPart struct {
 	Group    string          // if set, the entries are pending in this group
 }
 
-// batchOf returns a batch that merges the streamParts of a JSON array.
+// stackPart is a part of an imported stack.
+type stackPart struct {
+	Stack string
+	Items []namedItem
+}
+
+// namedItem is a unique job, whose value is its name, or else a kept name.
+type namedItem struct {
+	Unique, Error           string
+	Deliveries, DelayMs, At uint64
+	Keeps, IsKept, IsDone   bool
+}
+
+// batchOf returns a batch that merges the parts of a JSON array.
 func batchOf(text string) *importer.Batch {
-	var parts []streamPart
+	var parts []struct {
+		streamPart
+		stackPart
+	}
 	decodeJSON(text, &parts)
 	batch := &importer.Batch{ID: strings.Repeat("i", importer.IDBytes), Mode: importer.Merge}
 	for i, p := range parts {
-		batch.Parts = p.appendTo(batch.Parts, i > 0 && parts[i-1].Stream == p.Stream)
+		if p.Stack != "" {
+			batch.Parts = p.stackPart.appendTo(batch.Parts)
+		} else {
+			batch.Parts = p.streamPart.appendTo(batch.Parts, i > 0 && parts[i-1].Stream == p.Stream)
+		}
 	}
 	return batch
 }
@@ -57,6 +77,37 @@ func (p *streamPart) appendTo(out []byte, continues bool) []byte {
 	out = append(codec.AppendBool(out, continues), byte(keyspace.Stream), mark, 0)
 	out = append(codec.AppendBytes(out, head), byte(len(p.Entries)))
 	return codec.AppendBytes(out, elements)
+}
+
+func (p *stackPart) appendTo(out []byte) []byte {
+	var elements []byte
+	for _, item := range p.Items {
+		elements = item.appendTo(elements)
+	}
+	out = codec.AppendString(append(out, 0), p.Stack)   // in database 0
+	out = append(out, 0, byte(keyspace.Stack), 0, 0, 0) // a first part, without mark, TTL or head
+	return codec.AppendBytes(append(out, byte(len(p.Items))), elements)
+}
+
+func (i *namedItem) appendTo(out []byte) []byte {
+	const failureFollows, nameFollows, keptNameEnd = 0x80, 0x40, 0x60
+	value := i.Unique
+	member := binary.AppendUvarint(binary.AppendUvarint(nil, i.Deliveries), i.DelayMs)
+	switch {
+	case i.IsKept:
+		member = append(member, keptNameEnd)
+		value = ""
+	case i.Error != "":
+		member = codec.AppendString(append(member, nameFollows|failureFollows), i.Error)
+		member = append(member, 9, 3) // failed at 9 ms, after three deliveries
+	default:
+		member = append(member, nameFollows)
+	}
+	member = codec.AppendBool(codec.AppendString(member, i.Unique), i.Keeps || i.IsDone)
+	if i.At > 0 {
+		member = binary.AppendUvarint(member, i.At)
+	}
+	return codec.AppendString(codec.AppendBytes(out, member), value)
 }
 
 func streamID(ms uint64) []byte {

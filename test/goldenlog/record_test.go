@@ -90,6 +90,7 @@ func (r *recorder) add(e entry, mode string, encoded []byte) {
 
 func (r *recorder) addLine(line string) {
 	line, isSetup := strings.CutPrefix(line, "setup ")
+	line = strings.ReplaceAll(line, "LAST_OP", fmt.Sprint(r.op))
 	e := entry{Command: line, Setup: isSetup}
 	switch first, rest, _ := strings.Cut(line, " "); {
 	case line == "" || first == "#":

@@ -15,7 +15,7 @@ const ClusterVersion = 10
 // ReleasedVersion is the highest cluster version that a release has. It and all lower versions are
 // frozen. While it equals ClusterVersion, a cluster can return to the latest release at any time,
 // so only the first change that needs the next version raises ClusterVersion.
-const ReleasedVersion = 9
+const ReleasedVersion = 10
 
 // With --hold-upgrades, a cluster keeps the version that it has, with two exceptions.
 //
@@ -30,6 +30,7 @@ const (
 func ReleaseOf(version uint64) string {
 	return [ReleasedVersion + 1]string{
 		1: "0.1", 2: "0.2", 3: "0.2", 4: "0.3", 5: "0.4", 6: "0.5", 7: "0.6", 8: "0.7", 9: "0.8",
+		10: "0.9",
 	}[version]
 }
 
@@ -241,7 +242,7 @@ const (
 	RoutesSince          = 9 // a member tells where it reaches the other members
 )
 
-// Version 10, of the next release.
+// Version 10, of release 0.9.
 //
 // It changes these encodings and effects:
 //
