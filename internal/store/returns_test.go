@@ -63,6 +63,12 @@ func TestReturnAfterOtherCommands(t *testing.T) {
 // within the lowest limits, which are those of a full entry.
 func TestReturnInPartsDropsNothing(t *testing.T) {
 	slow.Long(t)
+	// A quick run has one version for each way to return items.
+	versions := []uint64{api.ClusterVersion}
+	for version := uint64(api.ReturnsSince - 1); version < api.ClusterVersion; version++ {
+		versions = append(versions, version)
+	}
+	versions = versions[:slow.Rounds(3, len(versions))]
 	const items = redis.MaxMembers + 1
 	members, scores := make([][]byte, items), redis.Scores(nil)
 	for i := range members {
@@ -76,7 +82,7 @@ func TestReturnInPartsDropsNothing(t *testing.T) {
 		{redis.AddScored{Name: "q", Members: members, Scores: scores},
 			redis.PopScored{Sets: [][]byte{{'q'}}, Count: items}},
 	} {
-		for version := uint64(api.ReturnsSince - 1); version <= api.ClusterVersion; version++ {
+		for _, version := range versions {
 			allSteps := []uint64{api.MinScriptSteps}
 			if version == api.ReturnsSince { // only there do the parts depend on the setting
 				allSteps = append(allSteps, api.DefaultScriptSteps)
