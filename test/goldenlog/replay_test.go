@@ -125,25 +125,34 @@ func entriesOf(version uint64) iter.Seq[*entry] {
 
 func TestReleasedEntriesKeepTheirEffect(t *testing.T) {
 	slow.Long(t)
+	for _, version := range released() {
+		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			if version == 8 {
+				slow.Nightly(t) // version 9 has the same commands and effects
+			}
+			replay(t, version)
+		})
+	}
+}
+
+func replay(t *testing.T, version uint64) {
 	// Each write begins at the same state, so a quick run may leave some out.
 	const sampleEvery = 11
 	tried := slow.Rounds(1, sampleEvery)
-	for _, version := range released() {
-		p, count, failures := newPlayer(version), 0, 0
-		for e := range entriesOf(version) {
-			count++
-			if !e.Setup && !e.Read && count%sampleEvery >= tried {
-				continue
-			}
-			if got := p.apply(e); got != e.Result {
-				t.Errorf("version %d: %s (%s):\n got %s\nwant %s", version, e.Command, e.Mode, got, e.Result)
-				if failures++; failures == 5 {
-					t.FailNow()
-				}
+	p, count, failures := newPlayer(version), 0, 0
+	for e := range entriesOf(version) {
+		count++
+		if !e.Setup && !e.Read && count%sampleEvery >= tried {
+			continue
+		}
+		if got := p.apply(e); got != e.Result {
+			t.Errorf("version %d: %s (%s):\n got %s\nwant %s", version, e.Command, e.Mode, got, e.Result)
+			if failures++; failures == 5 {
+				t.FailNow()
 			}
 		}
-		t.Logf("version %d: %d entries", version, count)
 	}
+	t.Logf("version %d: %d entries", version, count)
 }
 
 // A command that the recording never calls must be unknown to the scripts of its version.
