@@ -54,13 +54,17 @@ func (p *releasedProgram) run(name string, args ...string) {
 	}
 }
 
-// build builds the program with this tree in place of its release. It requires the same version
-// as the examples, because Go would compile the tree again for each version.
-func (p *releasedProgram) build() {
+// useTree puts this tree in place of the program's release. It requires the same version as the
+// examples, because Go would compile the tree again for each version.
+func (p *releasedProgram) useTree() {
 	tree, err := filepath.Abs("../..")
 	p.must(err)
 	const module = "github.com/drystone-store/drystone"
 	p.run("go", "mod", "edit", "-require", module+"@v0.0.0", "-replace", module+"="+tree)
+}
+
+func (p *releasedProgram) build() {
+	p.useTree()
 	p.run("go", "build", "-mod=mod", "-buildvcs=false", "-o", p.binary, ".")
 }
 
@@ -119,10 +123,20 @@ func TestReleasedServiceFounders07(t *testing.T) {
 
 // Founders of release 0.8 that have stored their lineup form a cluster only with each other.
 func TestReleasedServiceFounders08(t *testing.T) {
+	slow.Nightly(t)
 	t.Parallel()
 	p := copyReleasedProgram(t, proc.Release08, "founders")
 	p.build()
 	p.run(p.binary, "check", p.data)
+}
+
+// A test of release 0.9 on client.NewJobs and package storetest passes with this tree.
+func TestReleasedServiceJobs09(t *testing.T) {
+	t.Parallel()
+	p := &releasedProgram{t: t, source: t.TempDir()}
+	p.must(os.CopyFS(p.source, os.DirFS(filepath.Join("testdata", proc.Release09, "jobs"))))
+	p.useTree()
+	p.run("go", "test", "-mod=mod", "-vet=off", "-count=1", ".")
 }
 
 // A program on OpenDiskLog of release 0.3 builds with this tree, and continues with its databases,

@@ -15,8 +15,8 @@ const (
 	debianSuite = "bookworm"
 
 	// The release from which the tests upgrade.
-	oldCommit  = "af606132"
-	oldVersion = "0.8.0"
+	oldCommit  = "0a2101fe"
+	oldVersion = "0.9.0"
 )
 
 // cached returns a directory in the user's cache. If it does not exist yet, a bash script first

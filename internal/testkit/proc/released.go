@@ -57,8 +57,9 @@ const (
 	Release06 = "5adddb9b"
 	Release07 = "1678551c"
 	Release08 = "af606132"
+	Release09 = "0a2101fe"
 
-	latestRelease = Release08
+	latestRelease = Release09
 )
 
 var building sync.Mutex

@@ -78,6 +78,9 @@ type expected struct {
 
 	// From release 0.7 on.
 	V8 *expectedV8
+
+	// From release 0.9 on.
+	V10 *expectedV10
 }
 
 // recordedTxn is a transaction under an idempotency key, and its reply.
@@ -152,6 +155,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	if want.V8 != nil {
 		want.V8.check(t, last)
 	}
+	if want.V10 != nil {
+		want.V10.check(t, last, want.restored)
+	}
 	e2e.WaitEqual(t, c.URLs())
 }
 
@@ -201,7 +207,7 @@ func (want *expected) checkReplay(t *testing.T, release, archive, node string) {
 }
 
 // laterName matches the names that the fields for Redis and for later cluster versions describe.
-var laterName = regexp.MustCompile(`/redis/|/v[5-8]/`)
+var laterName = regexp.MustCompile(`/redis/|/v\d+/`)
 
 // httpNames returns the sorted names of the stacks or keys that were written over HTTP, without the
 // keys that expire soon.

@@ -12,6 +12,8 @@ func TestFoundingBeside07(t *testing.T) { foundBeside(t, proc.Release07) }
 
 func TestFoundingBeside08(t *testing.T) { foundBeside(t, proc.Release08) }
 
+func TestFoundingBeside09(t *testing.T) { foundBeside(t, proc.Release09) }
+
 func foundBeside(t *testing.T, release string) {
 	t.Parallel()
 	for olds := 1; olds <= 2; olds++ {

@@ -18,10 +18,11 @@ func TestRecoverReleased(t *testing.T) {
 		proc.Release03: {"native", "etcd"}, proc.Release04: {"etcd", "native"},
 		proc.Release05: {"native", "etcd"}, proc.Release06: {"etcd", "native"},
 		proc.Release07: {"native", "etcd"}, proc.Release08: {"native", "etcd"},
+		proc.Release09: {"native", "etcd"},
 	} {
 		t.Run(release, func(t *testing.T) {
-			if release == proc.Release05 || release == proc.Release07 {
-				slow.Nightly(t) // release 0.8 has the same engine and formats, and the same kinds of data
+			if release == proc.Release05 || release == proc.Release07 || release == proc.Release08 {
+				slow.Nightly(t) // release 0.6 has the same formats, and 0.9 the engine and kinds of data
 			}
 			t.Parallel()
 			dir := t.TempDir()

@@ -40,7 +40,16 @@ func wantExport(t *testing.T, dir, backup, export string, flags ...string) {
 		t.Fatal(err)
 	}
 	args := append([]string{"export", filepath.Join(dir, backup+".backup")}, flags...)
-	if e2e.WantExit(t, 0, args...) != string(want) {
+	command := exec.CommandContext(t.Context(), proc.Binary(t), args...)
+	var warnings strings.Builder
+	command.Stderr = &warnings
+	got, err := command.Output()
+	omitsNames := export == "export" && readExpected(t, dir).V10 != nil
+	if err != nil || (warnings.Len() > 0) != omitsNames ||
+		strings.Contains(warnings.String(), "omits the unique names") != omitsNames {
+		t.Errorf("%q: %v, with the warnings %q", args, err, &warnings)
+	}
+	if string(got) != string(want) {
 		t.Errorf("the export of %s.backup differs from %s.jsonl", backup, export)
 	}
 }

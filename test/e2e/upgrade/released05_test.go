@@ -23,7 +23,7 @@ import (
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
 func TestReleasedExports05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.8 have the same formats, and the same kinds of data
+	slow.Nightly(t) // the backups of release 0.9 have this format and these kinds of data too
 	exportsReleased(t, proc.Release05)
 }
 
@@ -39,7 +39,7 @@ func exportsReleased(t *testing.T, release string) {
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.8 have the same format, and the same kinds of data
+	slow.Nightly(t) // the exports of release 0.9 have these kinds of data too
 	importsReleased(t, proc.Release05)
 }
 
@@ -48,6 +48,7 @@ func importsReleased(t *testing.T, release string) {
 	dir := t.TempDir()
 	proc.ReleasedBackups(t, release, dir)
 	want := readExpected(t, dir)
+	neverExported := []string{"id", "job", "done", "failed"}
 	importAll := func(t *testing.T, file string) *proc.Node {
 		t.Parallel()
 		n := e2e.StartUpgraded(t, proc.Options{Nodes: 1, RESP: true}).Node(1)
@@ -60,14 +61,19 @@ func importsReleased(t *testing.T, release string) {
 		want.Redis.checkReads(t, n)
 		want.V5.Objects.check(t, n, "/v5/")
 		want.V6.Objects.check(t, n, "/v6/")
-		want.V6.checkQueues(t, n, true, "id", "job", "error", "failed_at", "deliveries", "paused")
+		lost := slices.Concat(neverExported,
+			[]string{"error", "failed_at", "deliveries", "paused", "unique"})
+		want.V6.checkQueues(t, n, true, lost...)
 		if want.V7 != nil {
 			want.V7.Objects.check(t, n, "/v7/")
 			want.V7.Streams.check(t, n)
-			want.V7.checkDeadLetters(t, n, "job", "error", "failed_at", "deliveries")
+			want.V7.checkDeadLetters(t, n, lost...)
 		}
 		if want.V8 != nil {
 			want.V8.checkReads(t, n)
+		}
+		if want.V10 != nil {
+			want.V10.checkReads(t, n, true, lost...)
 		}
 	})
 	t.Run("details", func(t *testing.T) {
@@ -75,7 +81,7 @@ func importsReleased(t *testing.T, release string) {
 		// These TTLs end at a date, so they shrink from day to day.
 		anyTTL := cmpopts.IgnoreFields(recordedObject{}, "TTLHours")
 		want.V6.Objects.check(t, n, "/v6/", anyTTL)
-		want.V6.checkQueues(t, n, true, "id", "job")
+		want.V6.checkQueues(t, n, true, neverExported...)
 		want.V6.checkDates(t, n, true)
 		if want.V7 != nil {
 			want.V7.Objects.check(t, n, "/v7/", anyTTL)
@@ -84,6 +90,10 @@ func importsReleased(t *testing.T, release string) {
 		}
 		if want.V8 != nil {
 			want.V8.checkReads(t, n, anyTTL)
+		}
+		if want.V10 != nil {
+			want.V10.checkReads(t, n, true, neverExported...)
+			want.V10.checkImportedNames(t, n, dir)
 		}
 	})
 }
@@ -155,32 +165,38 @@ func (want recordedStreams) check(t *testing.T, n *proc.Node) {
 	}
 }
 
-// checkQueues compares the recorded fields of each queue, except those that are lost. If leases
-// have ended, as after a restore or an import, their jobs must be waiting.
 func (want *expectedV6) checkQueues(t *testing.T, n *proc.Node, leasesEnded bool, lost ...string) {
 	for name, queue := range want.Queues {
-		if leasesEnded {
-			queue.Row = maps.Clone(queue.Row)
-			queue.Row["waiting"] = queue.Row["waiting"].(float64) + queue.Row["reserved"].(float64)
-			queue.Row["reserved"] = 0.0
-			queue.Leases = nil
-		}
-		compare := func(kind string, recorded, got []map[string]any) {
-			if !slices.EqualFunc(recorded, got, func(a, b map[string]any) bool {
-				return hasFields(b, a, lost)
-			}) {
-				t.Errorf("%s of %q: %v, and was %v", kind, name, got, recorded)
-			}
-		}
-		var got recordedQueue
-		for _, list := range []string{"/dead", "/delayed", "/leases"} {
-			read(t, e2e.Route(n, "stacks", name)+list, &got)
-		}
-		compare("the row", []map[string]any{queue.Row}, []map[string]any{queueRow(t, n, name)})
-		compare("the dead letters", queue.Dead, got.Dead)
-		compare("the delayed jobs", queue.Delayed, got.Delayed)
-		compare("the leases", queue.Leases, got.Leases)
+		queue.check(t, n, name, leasesEnded, lost)
 	}
+}
+
+// check compares the recorded fields, except those that are lost, and returns the node's lists. If
+// leases have ended, as after a restore or an import, their jobs must be waiting.
+func (queue recordedQueue) check(t *testing.T, n *proc.Node, name string, leasesEnded bool,
+	lost []string) recordedQueue {
+	if leasesEnded {
+		queue.Row = maps.Clone(queue.Row)
+		queue.Row["waiting"] = queue.Row["waiting"].(float64) + queue.Row["reserved"].(float64)
+		queue.Row["reserved"] = 0.0
+		queue.Leases = nil
+	}
+	compare := func(kind string, recorded, got []map[string]any) {
+		if !slices.EqualFunc(recorded, got, func(a, b map[string]any) bool {
+			return hasFields(b, a, lost)
+		}) {
+			t.Errorf("%s of %q: %v, and was %v", kind, name, got, recorded)
+		}
+	}
+	var got recordedQueue
+	for _, list := range []string{"/dead", "/delayed", "/leases"} {
+		read(t, e2e.Route(n, "stacks", name)+list, &got)
+	}
+	compare("the row", []map[string]any{queue.Row}, []map[string]any{queueRow(t, n, name)})
+	compare("the dead letters", queue.Dead, got.Dead)
+	compare("the delayed jobs", queue.Delayed, got.Delayed)
+	compare("the leases", queue.Leases, got.Leases)
+	return got
 }
 
 // hasFields reports whether got has each field of want that is not ignored. It may have more.
@@ -285,15 +301,17 @@ func (want *expectedV6) checkAges(t *testing.T, n *proc.Node) {
 // wantAge checks that a queue's oldest item was pushed between two log times. An age may be too
 // high by 256 ms or a twelfth.
 func wantAge(t *testing.T, n *proc.Node, stack string, pushed [2]uint64) {
-	logTime := func() uint64 { // a write brings the log time of the status up to date
-		e2e.MustCall(t, http.MethodPost, n.URL()+"/v1/txn", rand.Text(),
-			`{"then":[{"do":"put","key":"tick","value":""},{"do":"delete","key":"tick"}]}`)
-		return e2e.NodeStatus(t, n).LogTimeMs
-	}
-	minAge := logTime() - pushed[1]
+	minAge := logTime(t, n) - pushed[1]
 	age, _ := queueRow(t, n, stack)["oldest_ms"].(float64)
-	maxAge := (logTime()-pushed[0])*13/12 + 256
+	maxAge := (logTime(t, n)-pushed[0])*13/12 + 256
 	if uint64(age) < minAge || uint64(age) > maxAge {
 		t.Errorf("%q has an age of %v ms, want %d to %d", stack, age, minAge, maxAge)
 	}
+}
+
+// logTime returns the present log time. It writes, because the status has that of the last entry.
+func logTime(t *testing.T, n *proc.Node) uint64 {
+	e2e.MustCall(t, http.MethodPost, n.URL()+"/v1/txn", rand.Text(),
+		`{"then":[{"do":"put","key":"tick","value":""},{"do":"delete","key":"tick"}]}`)
+	return e2e.NodeStatus(t, n).LogTimeMs
 }

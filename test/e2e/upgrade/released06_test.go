@@ -17,12 +17,12 @@ import (
 )
 
 func TestReleasedExports06(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.8 have the same formats, and the same kinds of data
+	slow.Nightly(t) // the backups of release 0.9 have this format and these kinds of data too
 	exportsReleased(t, proc.Release06)
 }
 
 func TestReleasedImports06(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.8 have the same format, and the same kinds of data
+	slow.Nightly(t) // the exports of release 0.9 have these kinds of data too
 	importsReleased(t, proc.Release06)
 }
 
@@ -35,6 +35,7 @@ type expectedV7 struct {
 	Ages     map[string][2]uint64 // the log times before and after the push of a stack's oldest item
 	Returned []struct {
 		Stack, Value    string
+		Unique          string // from release 0.9 on
 		Job, Deliveries uint64
 		Dead            []map[string]any
 	}
@@ -67,11 +68,12 @@ func (want *expectedV7) check(t *testing.T, n *proc.Node, restored bool) {
 		reply, _ := e2e.MustCall(t, http.MethodPost, e2e.Route(n, "stacks", r.Stack)+"/reserve",
 			fmt.Sprint("returned-", i), "{}")
 		var got struct {
-			Value           string
+			Value, Unique   string
 			Job, Deliveries uint64
 		}
 		err := json.Unmarshal([]byte(reply), &got)
-		if err != nil || got.Value != r.Value || got.Job != r.Job || got.Deliveries != r.Deliveries+1 {
+		if err != nil || got.Value != r.Value || got.Job != r.Job || got.Deliveries != r.Deliveries+1 ||
+			got.Unique != r.Unique {
 			t.Errorf("after the return of %+v, reserve gets %s", r, reply)
 		}
 	}

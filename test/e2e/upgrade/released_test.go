@@ -66,18 +66,25 @@ func TestReleasedData06(t *testing.T) { opensReleased(t, proc.Release06) }
 // TestReleasedData07 is the same for release 0.7, which adds whole pages of streams, and the expiry
 // in the read of a key.
 func TestReleasedData07(t *testing.T) {
-	slow.Nightly(t) // release 0.8 has the same formats, and the same kinds of data
+	slow.Nightly(t) // other releases cover these formats and kinds of data
 	opensReleased(t, proc.Release07)
 }
 
-func TestReleasedData08(t *testing.T) { opensReleased(t, proc.Release08) }
+func TestReleasedData08(t *testing.T) {
+	slow.Nightly(t) // as for release 0.7
+	opensReleased(t, proc.Release08)
+}
+
+// TestReleasedData09 is the same for release 0.9, which adds unique jobs, the counts of queues, and
+// the workers of leases.
+func TestReleasedData09(t *testing.T) { opensReleased(t, proc.Release09) }
 
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
 			if release == proc.Release05 && engine == "etcd" ||
 				release == proc.Release06 && engine == "native" {
-				slow.Nightly(t) // release 0.8 has the same formats, and the same kinds of data
+				slow.Nightly(t) // other releases cover these formats and kinds of data
 			}
 			dir := t.TempDir()
 			proc.ReleasedData(t, release, engine, dir)
@@ -94,7 +101,7 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.8 have the same formats, and the same kinds of data
+	slow.Nightly(t) // the backups of release 0.9 have this format and these kinds of data too
 	restoresReleased(t, proc.Release05)
 }
 
@@ -108,7 +115,12 @@ func TestReleasedBackups07(t *testing.T) {
 	restoresReleased(t, proc.Release07)
 }
 
-func TestReleasedBackups08(t *testing.T) { restoresReleased(t, proc.Release08) }
+func TestReleasedBackups08(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release08)
+}
+
+func TestReleasedBackups09(t *testing.T) { restoresReleased(t, proc.Release09) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

@@ -126,6 +126,11 @@ func TestRollbackRandom08(t *testing.T) {
 	swapWithRelease(t, proc.Release08, 9)
 }
 
+func TestRollbackRandom09(t *testing.T) {
+	t.Parallel()
+	swapWithRelease(t, proc.Release09, 10)
+}
+
 // swapWithRelease founds the cluster with this build, if its hold gives the release's version.
 func swapWithRelease(t *testing.T, release string, version uint64) {
 	old := proc.ReleasedAt(t, release).Binary
