@@ -105,7 +105,7 @@ func encode(dst []byte, appends []raft.Append, next *state) ([]byte, error) {
 // uses a file that was prepared for that.
 func (l *Log) write(buf []byte) error {
 	err := l.writeGroup(buf, false)
-	if disk.IsFull(err) && !errors.Is(err, disk.ErrDeleted) && (l.spare > 0 || l.reserve > 0) {
+	if disk.IsFull(err) && !errors.Is(err, disk.ErrDeleted) && l.spare+l.reserve+l.restart > 0 {
 		return l.writeGroup(buf, true)
 	}
 	return err

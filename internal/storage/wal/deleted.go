@@ -31,6 +31,7 @@ func (l *Log) writeOrDiscard(buf []byte) error {
 	l.isDirDeleted = true
 	l.spare = 0
 	l.reserve = 0
+	l.restart = 0
 	l.countRoom()
 	return nil
 }
@@ -60,7 +61,10 @@ func (l *Log) Reconcile() error {
 	prepared := []struct {
 		name string
 		size *int64
-	}{{spareName, &l.spare}, {reserveName, &l.reserve}, {spareTemp, &l.nextSpare}}
+	}{
+		{spareName, &l.spare}, {reserveName, &l.reserve}, {restartName, &l.restart},
+		{spareTemp, &l.nextSpare},
+	}
 	for _, p := range prepared {
 		if size, err := l.sizeOf(p.name); err == nil && size != *p.size {
 			*p.size = 0

@@ -13,6 +13,7 @@ const (
 	spareTemp     = "spare.tmp"
 	reserveName   = "reserve"
 	reserveTemp   = "reserve.tmp"
+	restartName   = "reserve.next"
 )
 
 func segmentName(gen, salt uint64) string {
@@ -38,7 +39,7 @@ func IsSegment(name string) bool {
 // IsFile says whether a file with this name belongs to a log.
 func IsFile(name string) bool {
 	switch name {
-	case spareName, spareTemp, reserveName, reserveTemp, MarkName, markTemp:
+	case spareName, spareTemp, reserveName, reserveTemp, restartName, MarkName, markTemp:
 		return true
 	}
 	return strings.HasPrefix(name, segmentPrefix)

@@ -75,6 +75,40 @@ func TestStartsOnAFullDisk(t *testing.T) {
 	}
 }
 
+// The reserve is in use, and other programs take all free space while the node is down. Each start
+// must regain more than the half of the reserve that pops need, before anything is appended.
+func TestReserveSurvivesRestarts(t *testing.T) {
+	mem := disk.NewMem(1)
+	o := Options{Node: 1, SegmentBytes: 64 << 10, ReserveBytes: 2 << 20}
+	l, _ := mustOpen(t, mem.Dir(), o)
+	if err := l.Prepare(); err != nil {
+		t.Fatal(err)
+	}
+	mem.SetQuota(mem.Used())
+	var last raft.Index
+	for l.Room() >= o.ReserveBytes {
+		last++
+		mustAppend(t, l, entries(1, last, 1, "x"))
+	}
+	for start := range 8 {
+		mem.Kill()
+		mem.SetQuota(mem.Used())
+		if gave, err := GiveWay(mem.Dir()); !gave || err != nil {
+			t.Fatalf("start %d has no space for its identity: %v", start, err)
+		}
+		o.Salt++
+		l, r := mustOpen(t, mem.Dir(), o)
+		if len(r.Entries) != int(last) {
+			t.Fatalf("start %d finds %d entries of %d", start, len(r.Entries), last)
+		}
+		if err := l.Prepare(); !disk.IsFull(err) || l.Room() <= o.ReserveBytes/2 {
+			t.Fatalf("start %d has space for %d bytes: %v", start, l.Room(), err)
+		}
+		last++
+		mustAppend(t, l, entries(1, last, 1, "x"))
+	}
+}
+
 // TestSmallerSpare: a disk without space for a whole segment is not full yet.
 func TestSmallerSpare(t *testing.T) {
 	mem := disk.NewMem(1)

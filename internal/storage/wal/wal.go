@@ -21,7 +21,7 @@ const (
 // Options are the settings of an open log.
 type Options struct {
 	SegmentBytes  int64    // size of a segment; 0: SegmentBytesDefault. An Append may exceed it alone
-	ReserveBytes  int64    // kept for a full disk (reserve.go); 0: nothing
+	ReserveBytes  int64    // kept for a full disk (spare.go); 0: nothing
 	KeepFreeBytes int64    // no spare is made that would leave less of the disk free
 	Cluster       [16]byte // written into every segment, and checked; zero: not known yet
 	Node          uint64   // likewise
@@ -94,6 +94,7 @@ type Log struct {
 
 	spare     int64 // bytes of the segment that stands ready under spareName; 0: none does
 	reserve   int64 // likewise under reserveName
+	restart   int64 // likewise under restartName
 	nextSpare int64 // likewise under spareTemp: a released segment (recycle.go)
 	preparing bool
 	bytes     atomic.Uint64
