@@ -216,6 +216,10 @@ func (r *Raft) onRequestVote(m Message, ask RequestVote) {
 		r.rule(RV2, VoteGiven, m.From, Position{Index: Index(r.votedFor)}, Position{})
 	case !r.upToDate(ask.last()):
 		r.rule(RV2, LogBehind, m.From, ask.last(), mine)
+	case r.votedFor == m.From && r.disk.hard == r.hard():
+		// The reply was lost. A candidate that receives nothing must not keep restarting the timer.
+		granted = true
+		r.rule(RV2, Voted, m.From, ask.last(), mine)
 	default:
 		granted = true
 		r.rule(RV2, Voted, m.From, ask.last(), mine)

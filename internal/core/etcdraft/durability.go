@@ -75,7 +75,9 @@ func (e *Engine) takeAppend(m *pb.Message) {
 			}
 			e.send(fromMessage(r))
 		case t == pb.MsgVoteResp:
-			if !r.GetReject() {
+			// A durable vote was already sent. A candidate that receives nothing must not keep
+			// restarting the timer.
+			if !r.GetReject() && e.disk.hard != e.at.hard {
 				// Fig2/F.2: granting a vote starts the timer again. Who is asking for pre-votes itself waits
 				// for whom it has helped to win, or it would depose that one.
 				e.timer = timer{timeout: e.drawElectionTimeout()}

@@ -20,6 +20,7 @@ var elections = []claim{
 	{"old leader asks for pre-votes", 3, voters(3), oldLeaderAsksForPreVotes},
 	{"who has voted waits", 3, voters(3), whoHasVotedWaits},
 	{"asks for votes again", 3, voters(3), asksForVotesAgain},
+	{"deaf candidate", 3, voters(3), deafCandidate},
 	{"admitted", 1, voters(1), admitted},
 	{"transfer", 3, voters(3), transfer},
 	{"slow disks elect", 3, voters(3), slowDisksElect},
@@ -338,4 +339,20 @@ func transfer(c *Cluster) {
 		c.fail("n3 gave up for a dead one:%s", c.describe())
 	}
 	c.haveApplied(2, 3)
+}
+
+// Fig2/F.2: a vote restarts the timer once. A candidate that receives no replies repeats its
+// request, which must not keep the voter from campaigning.
+func deafCandidate(c *Cluster) {
+	c.part(1)
+	n := c.node(1)
+	request := raft.Message{From: 2, To: 1, Term: 1, Body: raft.RequestVote{}}
+	for range 2 * c.config.ElectionTicks {
+		c.do(n, func() { n.Engine.Step(request) })
+		c.settle()
+		c.do(n, n.Engine.Tick)
+	}
+	if s := n.Engine.Status(); s.Hard.VotedFor != 2 || s.Role != raft.PreCandidate {
+		c.fail("the voter does not campaign:%s", c.describe())
+	}
 }
