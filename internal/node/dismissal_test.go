@@ -151,6 +151,27 @@ func TestRemovalOfTheLeaderFollowsItsWait(t *testing.T) {
 	})
 }
 
+// Both requests wait for the first reports to a new leader, although every voter is healthy.
+func TestRemovalsRightAfterAHandover(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newCluster(t, 5)
+		for id, config := range c.configs {
+			config.Faults = true
+			config.Election = 3 * time.Second
+			c.configs[id] = config
+		}
+		c.startLedByFirst()
+		for _, id := range []uint64{3, 4} {
+			c.Nodes[id].Impose(t.Context(), api.Fault{ID: "far", Link: []uint64{id, 2}, DelayMs: 400})
+		}
+		c.Nodes[2].Administer(t.Context(), api.AdminRequest{Op: api.AdminTransfer, Node: 2})
+		first := c.beginRemoval(2, 1)
+		second := c.beginRemoval(2, 5)
+		wantAdminReply(t, first, "", "")
+		wantAdminReply(t, second, "", "")
+	})
+}
+
 // The relay misses the other removal and the leader's refusal, and must not send the request again.
 func TestRemovalIsOvertakenWhileItsRelayIsCutOff(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {

@@ -201,7 +201,8 @@ func (c *change) propose(h *Host) {
 	switch {
 	case refusal != nil && refusal.Transient && h.now < c.waitUntil:
 		c.obstacle = refusal
-		if c.waitsSince == nil && members.IsDismissal(c.request) {
+		// A new leader waits for the voters' first reports even in a healthy cluster.
+		if c.waitsSince == nil && members.IsDismissal(c.request) && facts.KnowsUnavailable {
 			c.waitsSince = members.ConfigurationOf(s.Members)
 		}
 		return
