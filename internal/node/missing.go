@@ -81,6 +81,13 @@ func (n *member) checkFiles() *missingFiles {
 
 func (n *member) findMissing() *missingFiles {
 	id := n.identity()
+	owner := storage.CheckOwner(n.owned, id)
+	if owner == storage.ErrOtherData {
+		n.owned.SetHasOtherData(true)
+		if !n.owned.IsDisplaced() {
+			return n.describeDirectory(owner) // and the other node's lock stays free
+		}
+	}
 	err := n.owned.Reclaim(func(dir disk.Dir) error {
 		if n.config.HasDatabase {
 			return errProgramFiles
@@ -88,16 +95,19 @@ func (n *member) findMissing() *missingFiles {
 		if !n.config.SelfRepair {
 			return errors.New("self-repair is off")
 		}
-		return storage.CheckReplacement(dir, id)
+		return storage.CheckReplacement(dir, n.owned, id)
 	})
-	var locked *disk.LockedError
-	if err != nil && (n.owned.IsDisplaced() || errors.As(err, &locked)) {
-		return n.describeDirectory(err)
-	}
-	names, err := n.store.Missing(n.owned, id)
 	switch {
-	case err != nil:
+	case err != nil && n.owned.IsDisplaced():
 		return n.describeDirectory(err)
+	case errors.As(err, new(*disk.LockedError)):
+		n.owned.SetHasOtherData(true)
+		return n.describeDirectory(err)
+	case err == nil && (owner == nil || errors.Is(owner, fs.ErrNotExist)):
+		n.owned.SetHasOtherData(false)
+	}
+	names := n.store.Missing(n.owned, id)
+	switch {
 	case len(names) == 0:
 		return nil
 	case n.hasLostProgramFiles():
@@ -115,7 +125,10 @@ func (n *member) describeDirectory(err error) *missingFiles {
 	if errors.Is(err, fs.ErrNotExist) {
 		m.cause = fmt.Sprintf("the data directory %s was deleted or renamed", n.config.Dir)
 	}
-	if n.config.SelfRepair && !n.config.HasDatabase {
+	switch {
+	case n.owned.IsDisplaced() && storage.CheckOwner(n.owned, n.identity()) == nil:
+		m.remedy = "The directory was moved or unmounted: put it back before any restart"
+	case n.config.SelfRepair && !n.config.HasDatabase:
 		m.remedy = "Then put the directory back, or create an empty one in its place, into which " +
 			"the node rewrites its files"
 	}
@@ -143,24 +156,24 @@ func (n *member) describeFiles(names []string) *missingFiles {
 // only refers to that database, so a rewrite without it would not make the node fit for a restart.
 var errProgramFiles = errors.New("the program's database may be gone too")
 
-// listProgramFiles returns the paths in the data directory that may be the program's database.
-func (n *Node) listProgramFiles() (paths []string) {
+// listProgramFiles returns the names in the data directory that may be the program's database.
+func (n *Node) listProgramFiles() (names []string) {
 	if !n.config.HasDatabase {
 		return nil
 	}
 	entries, _ := os.ReadDir(n.config.Dir) // the start has just listed it
 	for _, e := range entries {
 		if !storage.IsNodeFile(e.Name()) && e.Name() != "lost+found" {
-			paths = append(paths, filepath.Join(n.config.Dir, e.Name()))
+			names = append(names, e.Name())
 		}
 	}
-	return paths
+	return names
 }
 
 // hasLostProgramFiles reports whether all of them are gone. A database deletes some files itself.
 func (n *member) hasLostProgramFiles() bool {
-	for _, path := range n.programFiles {
-		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+	for _, name := range n.programFiles {
+		if _, err := os.Lstat(filepath.Join(n.owned.Path(), name)); !errors.Is(err, fs.ErrNotExist) {
 			return false
 		}
 	}

@@ -256,3 +256,66 @@ func TestMissingFilesWithoutSelfRepair(t *testing.T) {
 		wantMissing(t, n, "the file identity")
 	})
 }
+
+// A rename stands for a detached mount, which the next boot would put back without the later writes.
+func TestMissingDirectoryThatExistsElsewhere(t *testing.T) {
+	remedies := map[string]func(dir, moved string) error{
+		"put back": func(dir, moved string) error {
+			return errors.Join(os.Remove(dir), os.Rename(moved, dir))
+		},
+		"copied":  func(dir, moved string) error { return os.CopyFS(dir, os.DirFS(moved)) },
+		"deleted": func(_, moved string) error { return os.RemoveAll(moved) },
+	}
+	for name, remedy := range remedies {
+		t.Run(name, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				c := filesCluster(t, 1)
+				dir, moved := c.configs[1].Dir, filepath.Join(t.TempDir(), "moved")
+				succeed(t, os.Rename(dir, moved), os.Mkdir(dir, 0o700))
+				time.Sleep(noticeTimeout)
+				wantMissing(t, c.Nodes[1], "exists elsewhere")
+				advice := c.Nodes[1].member.missing.Load().warning()
+				if !strings.Contains(advice, "put it back before any restart") {
+					t.Errorf("the warning is %q", advice)
+				}
+				succeed(t, remedy(dir, moved))
+				wantRewritten(t, c)
+			})
+		})
+	}
+}
+
+// A follower still receives entries while another node runs in its emptied directory, or has run.
+func TestMissingFilesLeaveAnotherNodeAlone(t *testing.T) {
+	for _, cause := range []string{"is in use", "has not written"} {
+		t.Run(cause, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				c := filesCluster(t, 3)
+				n := c.Nodes[c.Leader()%3+1]
+				deleteFiles(t, n.config.Dir, "*")
+				dir, err := disk.OS(n.config.Dir)
+				succeed(t, err)
+				if cause == "is in use" {
+					unlock, err := disk.Lock(n.config.Dir)
+					succeed(t, err)
+					defer unlock()
+				} else {
+					other := n.identity()
+					other.Incarnation = strings.Repeat("0", 32)
+					succeed(t, storage.SaveIdentity(dir, other))
+				}
+				time.Sleep(noticeTimeout)
+				for range 4 {
+					writeSome(t, c.Nodes[c.Leader()])
+					time.Sleep(fileCheckInterval)
+				}
+				wantMissing(t, n, cause)
+				if names, _ := dir.List(); len(names) != 1 {
+					t.Errorf("the other node's directory now has %v", names)
+				}
+				deleteFiles(t, n.config.Dir, "*")
+				wantRewritten(t, c)
+			})
+		})
+	}
+}

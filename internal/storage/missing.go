@@ -14,26 +14,24 @@ import (
 // JournalPrefix begins the names of the journal of replies, which package diskstate writes.
 const JournalPrefix = "replies-"
 
-var errOtherData = errors.New("it now holds data that this node has not written")
+// ErrOtherData is the error for a directory that a running node must not overwrite.
+var ErrOtherData = errors.New("it now holds data that this node has not written")
 
 // Missing returns the names of the files that a restart needs, and that another process has deleted
 // or replaced. It reads only the identity and the mark, and leaves damage to Scrub. dir is the
-// store's directory. The error is for an identity that the node must not overwrite.
-func (s *Store) Missing(dir *disk.Owned, id Identity) ([]string, error) {
+// store's directory.
+func (s *Store) Missing(dir *disk.Owned, id Identity) []string {
 	base, _ := s.newest()
 	names := dir.Missing(func(name string) bool {
 		return name == base.Name || HoldsData(name) && !snapshot.IsFile(name)
 	})
-	names = append(names, s.log.Outdated()...)
+	names = append(names, s.log.Outdated(dir)...)
 	stored, err := LoadIdentity(dir)
-	if err == nil && !id.supersedes(stored) {
-		return nil, errOtherData
-	}
 	if errors.Is(err, fs.ErrNotExist) || err == nil && stored.Boot != id.Boot {
 		names = append(names, identityName)
 	}
 	slices.Sort(names)
-	return slices.Compact(names), nil
+	return slices.Compact(names)
 }
 
 // supersedes reports whether stored was written by the same process as id, or by an earlier process
@@ -43,19 +41,29 @@ func (id Identity) supersedes(stored Identity) bool {
 		stored.Boot <= id.Boot && stored.Unfinished == ""
 }
 
-// CheckReplacement returns nil if a running node may write its files into a directory that has
-// taken the place of its own: one without data, or a copy of its own.
-func CheckReplacement(dir disk.Dir, id Identity) error {
+// CheckOwner returns nil if a directory has the identity of a running node, and ErrOtherData if it
+// has another. Any other error is from LoadIdentity.
+func CheckOwner(dir disk.Dir, id Identity) error {
 	stored, err := LoadIdentity(dir)
 	if err == nil && !id.supersedes(stored) {
-		return errOtherData
+		return ErrOtherData
 	}
-	if !errors.Is(err, fs.ErrNotExist) {
+	return err
+}
+
+// CheckReplacement returns nil if a running node may write its files into a directory that has
+// taken the place of the original: a copy of it, or a directory without data if the original is
+// gone. An original that returned, as a mount does at the next boot, would lack the later writes.
+func CheckReplacement(dir, original disk.Dir, id Identity) error {
+	if err := CheckOwner(dir, id); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	names, err := dir.List()
 	if slices.ContainsFunc(names, HoldsData) {
-		return errOtherData
+		return ErrOtherData
+	}
+	if owner := CheckOwner(original, id); owner != ErrOtherData && !errors.Is(owner, fs.ErrNotExist) {
+		return errors.New("the original still exists elsewhere")
 	}
 	return err
 }

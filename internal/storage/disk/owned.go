@@ -4,11 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
-	"path/filepath"
-	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 )
@@ -26,21 +24,18 @@ var (
 //
 // Only one goroutine at a time may call Reclaim or Close.
 type Owned struct {
-	osDir
+	given    string      // the path as it was passed to Own
+	absolute string      // the same path from the root, as of then
+	working  fs.FileInfo // the working directory then
+
+	hasOtherData atomic.Bool
+
 	unlock func()
 	former []*os.File // stay open, because a call may still be using their descriptors
 
 	mu    sync.Mutex // is never held during I/O
 	dir   *os.File
 	files map[string]*fileID
-}
-
-type fileID struct{ device, inode uint64 }
-
-func identify(dir int, name string) (fileID, error) {
-	var s unix.Stat_t
-	err := retryInterrupted(func() error { return unix.Fstatat(dir, name, &s, 0) })
-	return fileID{uint64(s.Dev), s.Ino}, err
 }
 
 func retryInterrupted(call func() error) error {
@@ -53,15 +48,16 @@ func retryInterrupted(call func() error) error {
 
 // Own locks the directory at path, which must exist. See Lock.
 func Own(path string) (*Owned, error) {
-	path = makeAbsolute(path) // the program may change its working directory
-	unlock, err := Lock(path)
+	absolute := makeAbsolute(path)
+	unlock, err := Lock(absolute)
 	if err != nil {
 		return nil, err
 	}
-	d := &Owned{osDir: osDir(path), unlock: unlock, files: map[string]*fileID{}}
+	d := &Owned{given: path, absolute: absolute, unlock: unlock, files: map[string]*fileID{}}
+	d.working, _ = os.Stat(".") // nil matches no directory
 	names, err := d.List()
 	if err == nil {
-		d.dir, err = os.Open(path)
+		d.dir, err = os.Open(absolute)
 	}
 	if err != nil {
 		unlock()
@@ -71,20 +67,6 @@ func Own(path string) (*Owned, error) {
 		d.record(name, d.find(name))
 	}
 	return d, nil
-}
-
-// makeAbsolute returns an absolute path to the same directory, or path itself if this user cannot
-// reach it from the root. filepath.Abs would resolve ".." against $PWD, which may name a link.
-func makeAbsolute(path string) string {
-	working, err := unix.Getwd()
-	if err != nil || filepath.IsAbs(path) {
-		return path
-	}
-	absolute := filepath.Join(working, path)
-	if _, err := os.Stat(absolute); err != nil {
-		return path
-	}
-	return absolute
 }
 
 // Close unlocks the directory.
@@ -103,30 +85,11 @@ func (d *Owned) current() *os.File {
 
 func (d *Owned) descriptor() int { return int(d.current().Fd()) }
 
-// find identifies the file that has a name now. If there is none, the result matches no file.
-func (d *Owned) find(name string) *fileID {
-	id, _ := identify(d.descriptor(), name)
-	return &id
-}
+func (d *Owned) path(name string) string { return osDir(d.absolute).path(name) }
 
-// record sets the file that a name should have, or none for nil, and returns the previous one.
-func (d *Owned) record(name string, id *fileID) (previous *fileID) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	previous = d.files[name]
-	if id == nil {
-		delete(d.files, name)
-	} else {
-		d.files[name] = id
-	}
-	return previous
-}
-
-func (d *Owned) recorded(name string) *fileID {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.files[name]
-}
+// SetHasOtherData sets whether another node's data is in the directory. While it is, changes fail
+// as if the directory were deleted.
+func (d *Owned) SetHasOtherData(has bool) { d.hasOtherData.Store(has) }
 
 // pathError describes a failed call on a file. It returns nil for nil.
 func (d *Owned) pathError(op, name string, err error) error {
@@ -142,6 +105,9 @@ func (d *Owned) pathError(op, name string, err error) error {
 
 func (d *Owned) open(name string, flag int) (File, error) {
 	path := d.path(name)
+	if flag != os.O_RDONLY && d.hasOtherData.Load() {
+		return nil, d.pathError("open", name, unix.ENOENT)
+	}
 	var fd int
 	err := retryInterrupted(func() (err error) {
 		fd, err = unix.Openat(d.descriptor(), name, flag|unix.O_CLOEXEC, 0o600)
@@ -150,7 +116,15 @@ func (d *Owned) open(name string, flag int) (File, error) {
 	if err != nil {
 		return nil, d.pathError("open", name, err)
 	}
-	return &osFile{File: os.NewFile(uintptr(fd), path), readOnly: flag == os.O_RDONLY}, nil
+	file := &osFile{File: os.NewFile(uintptr(fd), path), readOnly: flag == os.O_RDONLY}
+	if file.readOnly {
+		return file, nil
+	}
+	if flag&os.O_CREATE != 0 {
+		d.record(name, d.find(name))
+	}
+	d.setWritable(name, true)
+	return writableFile{file, d, name}, nil
 }
 
 // Open implements Dir.
@@ -165,14 +139,14 @@ func (d *Owned) Create(name string) (File, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, &FullError{&fs.PathError{Op: "create", Path: d.path(name), Err: ErrDirDeleted}}
 	}
-	if err == nil {
-		d.record(name, d.find(name))
-	}
 	return file, err
 }
 
 // Rename implements Dir. Neither name is on record meanwhile, so that Missing reports neither.
 func (d *Owned) Rename(oldName, newName string) error {
+	if d.hasOtherData.Load() {
+		return d.pathError("rename", oldName, unix.ENOENT)
+	}
 	moved := d.record(oldName, nil)
 	replaced := d.record(newName, nil)
 	dir := d.descriptor()
@@ -188,108 +162,37 @@ func (d *Owned) Rename(oldName, newName string) error {
 
 // Remove implements Dir.
 func (d *Owned) Remove(name string) error {
-	d.record(name, nil)
+	own := d.record(name, nil)
+	if d.hasOtherData.Load() {
+		// The node's own files must still go: a released segment that stayed would leave a gap.
+		if found, _ := identify(d.descriptor(), name); own == nil || *own != found {
+			return d.pathError("remove", name, unix.ENOENT)
+		}
+	}
 	err := retryInterrupted(func() error { return unix.Unlinkat(d.descriptor(), name, 0) })
 	return d.pathError("remove", name, err)
 }
 
 // SetAside implements Dir.
 func (d *Owned) SetAside(name string) error {
-	if d.IsDisplaced() {
+	if d.IsDisplaced() || d.hasOtherData.Load() {
 		return d.pathError("set aside", name, unix.ENOENT)
 	}
 	d.record(name, nil)
-	return d.osDir.SetAside(name)
+	return osDir(d.Path()).SetAside(name)
 }
+
+// ClearAside implements Dir.
+func (d *Owned) ClearAside() error { return osDir(d.Path()).ClearAside() }
+
+// List implements Dir.
+func (d *Owned) List() ([]string, error) { return osDir(d.Path()).List() }
+
+// Free implements Dir.
+func (d *Owned) Free() (int64, error) { return free(d.Path()) }
+
+// Uncache implements Dir.
+func (d *Owned) Uncache(name string) { osDir(d.Path()).Uncache(name) }
 
 // Sync implements Dir.
 func (d *Owned) Sync() error { return syncOpenDir(d.current()) }
-
-// Missing returns the names of the files that another process has deleted, renamed or replaced, in
-// ascending order. It checks only the names that isWanted accepts.
-func (d *Owned) Missing(isWanted func(name string) bool) (names []string) {
-	d.mu.Lock()
-	files := maps.Clone(d.files)
-	d.mu.Unlock()
-	for name, id := range files {
-		if isWanted(name) && d.differs(name, *id) && d.recorded(name) == id {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-func (d *Owned) differs(name string, id fileID) bool {
-	found, err := identify(d.descriptor(), name)
-	return err == unix.ENOENT || err == nil && found != id
-}
-
-// IsDisplaced reports whether the path no longer leads to this directory.
-func (d *Owned) IsDisplaced() bool {
-	found, err := os.Stat(string(d.osDir))
-	if err != nil {
-		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR)
-	}
-	own, err := d.current().Stat()
-	return err == nil && !os.SameFile(own, found)
-}
-
-// Reclaim takes the lock again if its file is gone. If another directory has taken the path, and
-// accept returns nil for it, Reclaim moves there. It never creates a directory.
-func (d *Owned) Reclaim(accept func(Dir) error) error {
-	if !d.IsDisplaced() {
-		return d.relock(d.descriptor())
-	}
-	dir, err := os.Open(string(d.osDir))
-	if err != nil {
-		return err
-	}
-	err = d.checkDevice(dir)
-	if err == nil {
-		err = accept(d.osDir)
-	}
-	if err == nil {
-		err = syncAbove(string(d.osDir))
-	}
-	if err == nil {
-		err = d.relock(int(dir.Fd()))
-	}
-	if err != nil {
-		dir.Close()
-		return err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.former = append(d.former, d.dir)
-	d.dir = dir
-	return nil
-}
-
-// checkDevice refuses the mount point of a detached disk, unless this directory is deleted. The
-// next boot would mount the disk again, and the node would start with outdated files.
-func (d *Owned) checkDevice(other *os.File) error {
-	var own, found unix.Stat_t
-	err := errors.Join(unix.Fstat(d.descriptor(), &own), unix.Fstat(int(other.Fd()), &found))
-	if err == nil && own.Nlink > 0 && own.Dev != found.Dev {
-		return errors.New("its path now leads to another file system")
-	}
-	return err
-}
-
-// relock locks the directory at the path, which is open as dir, unless it has the locked file.
-func (d *Owned) relock(dir int) error {
-	found, err := identify(dir, LockName)
-	if held := d.recorded(LockName); err == nil && (held == nil || *held == found) {
-		return nil
-	}
-	unlock, err := Lock(string(d.osDir))
-	if err != nil {
-		return err
-	}
-	d.unlock()
-	d.unlock = unlock
-	found, _ = identify(dir, LockName) // if it is gone again, the next call notices
-	d.record(LockName, &found)
-	return nil
-}

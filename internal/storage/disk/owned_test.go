@@ -4,7 +4,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 )
 
 // A shell that has entered a symbolic link has the link in $PWD, but ".." is the target's parent.
@@ -47,4 +49,118 @@ func TestOwnedRelativePathBelowAClosedDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.Close()
+}
+
+func succeed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func own(t *testing.T, path string) *Owned {
+	d, err := Own(path)
+	succeed(t, err)
+	t.Cleanup(d.Close)
+	return d
+}
+
+func TestOwnedRelativePathInARenamedFolder(t *testing.T) {
+	root := t.TempDir()
+	shop := filepath.Join(root, "shop")
+	succeed(t, os.MkdirAll(filepath.Join(shop, "data"), 0o700))
+	t.Chdir(shop)
+	d := own(t, "data")
+	succeed(t, os.Rename(shop, filepath.Join(root, "store")))
+	if names, err := d.List(); d.IsDisplaced() || len(names) != 1 {
+		t.Errorf("the directory is lost, and has %v: %v", names, err)
+	}
+	succeed(t, os.CopyFS(shop, os.DirFS(".")))
+	if !d.IsDisplaced() {
+		t.Error("a restart in the former working directory would find a copy, and nothing notices")
+	}
+}
+
+func TestOwnedRefusesAnotherFileSystem(t *testing.T) {
+	path, volume := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	succeed(t, os.Symlink(volume, path))
+	d := own(t, path)
+	succeed(t, os.Remove(path), os.Symlink("/dev", path))
+	offered := errors.New("the directory was offered")
+	decline := func(Dir) error { return offered }
+	if err := d.Reclaim(decline); err == nil || err == offered {
+		t.Errorf("while the original exists: %v", err)
+	}
+	succeed(t, os.RemoveAll(volume))
+	if err := d.Reclaim(decline); err != offered {
+		t.Errorf("after the original is deleted: %v", err)
+	}
+}
+
+// A copy with the same time looks like a file to which a shared folder has given a new inode number.
+func TestOwnedFileWithANewInode(t *testing.T) {
+	for _, c := range []struct {
+		steps     []string
+		isMissing bool
+	}{
+		{[]string{"close", "copy"}, false},
+		{[]string{"close", "copy", "open"}, false},
+		{[]string{"close", "older copy"}, true},
+		{[]string{"close", "older copy", "open"}, true},
+		{[]string{"copy"}, true},
+		{[]string{"copy", "close"}, true},
+		{[]string{"close", "open", "copy"}, true},
+	} {
+		d := own(t, t.TempDir())
+		file, err := d.Create("log")
+		succeed(t, err)
+		succeed(t, file.Truncate(1))
+		for _, step := range c.steps {
+			switch step {
+			case "close":
+				err = file.Close()
+			case "open":
+				file, err = d.Open("log")
+			case "copy":
+				replaceByCopy(t, d.path("log"), 0)
+			case "older copy":
+				replaceByCopy(t, d.path("log"), time.Minute)
+			}
+			succeed(t, err)
+		}
+		missing := d.Missing(func(string) bool { return true })
+		if slices.Contains(missing, "log") != c.isMissing {
+			t.Errorf("after %q, %v are missing", c.steps, missing)
+		}
+		file.Close()
+	}
+}
+
+func replaceByCopy(t *testing.T, path string, age time.Duration) {
+	info, err := os.Stat(path)
+	succeed(t, err)
+	succeed(t, os.WriteFile(path+".copy", make([]byte, info.Size()), 0o600))
+	succeed(t, os.Chtimes(path+".copy", time.Time{}, info.ModTime().Add(-age)))
+	succeed(t, os.Rename(path+".copy", path))
+}
+
+func TestOwnedChangesNoOtherData(t *testing.T) {
+	d := own(t, t.TempDir())
+	for _, name := range []string{"segment", "spare"} {
+		file, err := d.Create(name)
+		succeed(t, err)
+		succeed(t, file.Close())
+	}
+	succeed(t, os.Remove(d.path("spare")), os.WriteFile(d.path("spare"), []byte("other"), 0o600))
+	d.SetHasOtherData(true)
+	_, opened := d.Open("spare")
+	_, created := d.Create("new")
+	changes := []error{opened, created, d.Rename("spare", "new"), d.Remove("spare"), d.SetAside("spare")}
+	if slices.Contains(changes, nil) {
+		t.Errorf("a change has succeeded: %v", changes)
+	}
+	succeed(t, d.Remove("segment"))
+	if names, _ := d.List(); !slices.Equal(names, []string{LockName, "spare"}) {
+		t.Errorf("the directory has %v", names)
+	}
 }

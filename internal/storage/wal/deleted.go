@@ -37,11 +37,12 @@ func (l *Log) writeOrDiscard(buf []byte) error {
 }
 
 // Outdated returns the names of the segments that lack discarded writes, and MarkName if the mark
-// is missing or is not the newest.
-func (l *Log) Outdated() (names []string) {
+// is missing or is not the newest. It reads the mark through dir, which must not wait for a file
+// descriptor, because Append waits meanwhile.
+func (l *Log) Outdated(dir disk.Dir) (names []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	mark, err := ReadMark(l.dir)
+	mark, err := ReadMark(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && mark != l.mark {
 		names = append(names, MarkName)
 	}
