@@ -275,3 +275,15 @@ func TestSearchLogsOnlyAnotherAddress(t *testing.T) {
 		}
 	}
 }
+
+// A new member's log does not show yet that a founder was replaced, and the founder still answers.
+func TestSearchLeavesAReplacedHolder(t *testing.T) {
+	m := restarted(Config{})
+	replaced := helloOf(m, 2, "old:2")
+	m.Inquired("old:2", replaced)
+	successor := helloOf(m, 2, "new:2")
+	successor.Incarnation = strings.Repeat("e", 32)
+	m.Met(0, successor)
+	m.Missed(2, "old:2", replaced)
+	wantAt(t, m, 2, "new:2", "after its successor has called")
+}

@@ -35,11 +35,15 @@ func (m *Membership) Routes() string {
 // Missed takes the news that a dial has not led to a connection, and begins a search for the peer.
 // answer is the hello of the node at that address, or zero if none has answered.
 func (m *Membership) Missed(id raft.NodeID, address string, answer wire.Hello) {
-	node := m.contact(uint64(id)).node
+	c := m.contact(uint64(id))
+	node := c.node
 	// A repaired directory names the cluster too while it asks to join, and another machine may have
 	// taken its ID. So only the holder in the roster is known to be where it should be.
 	held, _ := m.configuration().Roster.Holder(node)
 	isInPlace := m.belongs(answer) && answer.Incarnation == held.Incarnation
+	if c.connected && c.hello.Incarnation != answer.Incarnation {
+		isInPlace = false // the holder was replaced after the end of this node's log
+	}
 	result := m.search.Missed(search.Miss{
 		Node: node, Address: address, Given: m.givenAddresses(),
 		NeedsNoSearch: !m.isMember() || isInPlace, MetStranger: answer.Incarnation != "",
