@@ -75,6 +75,11 @@ func TestOwnedRelativePathInARenamedFolder(t *testing.T) {
 	if names, err := d.List(); d.IsDisplaced() || len(names) != 1 {
 		t.Errorf("the directory is lost, and has %v: %v", names, err)
 	}
+	t.Chdir(root)
+	if path := d.Path(); !filepath.IsAbs(path) {
+		t.Errorf("%q is sought in another working directory", path)
+	}
+	t.Chdir("store")
 	succeed(t, os.CopyFS(shop, os.DirFS(".")))
 	if !d.IsDisplaced() {
 		t.Error("a restart in the former working directory would find a copy, and nothing notices")
@@ -107,6 +112,7 @@ func TestOwnedFileWithANewInode(t *testing.T) {
 		{[]string{"close", "copy", "open"}, false},
 		{[]string{"close", "older copy"}, true},
 		{[]string{"close", "older copy", "open"}, true},
+		{[]string{"close", "cut copy"}, true},
 		{[]string{"copy"}, true},
 		{[]string{"copy", "close"}, true},
 		{[]string{"close", "open", "copy"}, true},
@@ -122,9 +128,11 @@ func TestOwnedFileWithANewInode(t *testing.T) {
 			case "open":
 				file, err = d.Open("log")
 			case "copy":
-				replaceByCopy(t, d.path("log"), 0)
+				replaceByCopy(t, d.path("log"), 1, 0)
+			case "cut copy":
+				replaceByCopy(t, d.path("log"), 0, 0)
 			case "older copy":
-				replaceByCopy(t, d.path("log"), time.Minute)
+				replaceByCopy(t, d.path("log"), 1, time.Minute)
 			}
 			succeed(t, err)
 		}
@@ -136,10 +144,10 @@ func TestOwnedFileWithANewInode(t *testing.T) {
 	}
 }
 
-func replaceByCopy(t *testing.T, path string, age time.Duration) {
+func replaceByCopy(t *testing.T, path string, size int, age time.Duration) {
 	info, err := os.Stat(path)
 	succeed(t, err)
-	succeed(t, os.WriteFile(path+".copy", make([]byte, info.Size()), 0o600))
+	succeed(t, os.WriteFile(path+".copy", make([]byte, size), 0o600))
 	succeed(t, os.Chtimes(path+".copy", time.Time{}, info.ModTime().Add(-age)))
 	succeed(t, os.Rename(path+".copy", path))
 }

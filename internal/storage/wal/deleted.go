@@ -26,6 +26,9 @@ func (l *Log) writeOrDiscard(buf []byte) error {
 		return err
 	}
 	newest := &l.segments[len(l.segments)-1]
+	if size, unknown := l.sizeOf(newest.name); size > 0 || unknown != nil {
+		return err // it lies among another node's data, where a start could still find it
+	}
 	newest.limit = newest.end
 	newest.discarded += sectorEnd(int64(len(buf)), sectorBytes)
 	l.isDirDeleted = true

@@ -79,7 +79,7 @@ func TestStartsOnAFullDisk(t *testing.T) {
 // must regain more than the half of the reserve that pops need, before anything is appended.
 func TestReserveSurvivesRestarts(t *testing.T) {
 	mem := disk.NewMem(1)
-	o := Options{Node: 1, SegmentBytes: 64 << 10, ReserveBytes: 2 << 20}
+	o := Options{Node: 1, SegmentBytes: 1 << 20, ReserveBytes: 2 << 20}
 	l, _ := mustOpen(t, mem.Dir(), o)
 	if err := l.Prepare(); err != nil {
 		t.Fatal(err)
