@@ -33,6 +33,7 @@ type world struct {
 	delay     time.Duration // of a node, for each call
 	valueSize int           // of a response
 	byName    bool          // one name has the addresses of all nodes
+	balanced  bool          // the only endpoint is a load balancer, which takes the nodes in turn
 	ownPool   bool          // the client uses its own transport, and not that of net/http
 
 	retention     time.Duration // that the nodes report
@@ -45,6 +46,7 @@ type world struct {
 	behaviors  []behavior
 	up, down   time.Time // at which the link is free again
 	generation int       // connections of earlier generations are dead
+	dials      int
 	copies     []*receivedCopy
 	executions int
 	txns       int // renewals and releases of locks, which do not count as executions
@@ -73,6 +75,9 @@ func (w *world) start(t *testing.T, timeout time.Duration) *Client {
 	}
 	if w.byName {
 		endpoints = []string{"all:1"}
+	}
+	if w.balanced {
+		endpoints = endpoints[:1]
 	}
 	base := &http.Transport{DialContext: w.dial, MaxIdleConnsPerHost: maxIdleConns}
 	base.ResponseHeaderTimeout = w.headerTimeout
@@ -109,6 +114,12 @@ func (w *world) dial(ctx context.Context, network, address string) (net.Conn, er
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+	w.mu.Lock()
+	if w.balanced {
+		i = w.dials % len(w.nodes)
+	}
+	w.dials++
+	w.mu.Unlock()
 	far, err := w.network.dial(ctx, network, w.nodes[i])
 	if err != nil {
 		return nil, err
