@@ -104,6 +104,23 @@ func TestOwnTimeoutKeepsARefusal(t *testing.T) {
 	})
 }
 
+func TestOwnTimeoutLeavesALongPollTimeToCommit(t *testing.T) {
+	const wait = 10 * time.Second
+	for _, spare := range []time.Duration{0, time.Millisecond, time.Second / 10, 2 * time.Second} {
+		var timeout time.Duration
+		node := withoutHooks(func(r *http.Request) (*http.Response, error) {
+			timeout, _ = time.ParseDuration(r.Header.Get("Drystone-Timeout"))
+			return told(200, `{}`), nil
+		})
+		withHTTP(t, &http.Client{Transport: node, Timeout: wait + spare}, func(t *testing.T, c *Client) {
+			c.Reserve(t.Context(), "jobs", ReserveOptions{Wait: wait})
+			if timeout < nodeTimeout(shortestShare) {
+				t.Errorf("with %v beyond the wait, the node has %v to commit", spare, timeout)
+			}
+		})
+	}
+}
+
 func TestCallByNameAwaitsTheRefusalOfACutOffNode(t *testing.T) {
 	h := threeNodes("no_leader", refusesAtItsTimeout)
 	h["b:1"] = met(`{"cluster_id":"c","node_id":2,"health":"ok"}`, func(*http.Request) *http.Response {
