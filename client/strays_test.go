@@ -29,11 +29,56 @@ func TestForgetOutwaitsAResentLongPoll(t *testing.T) {
 			for range laterStrays {
 				c.do(t.Context(), other)
 			}
+			if n := len(c.strays.all); n > maxStrays {
+				t.Errorf("the client stores %d copies", n)
+			}
 			if err := c.Forget(t.Context(), "k"); err != nil || time.Since(began) < time.Minute {
 				t.Errorf("%d later strays: got %v after %v", laterStrays, err, time.Since(began))
 			}
 		})
 	}
+}
+
+// breaksOnce returns an HTTP client whose first request breaks after a time, once it has been sent.
+func breaksOnce(after time.Duration) *http.Client {
+	var hasBroken atomic.Bool
+	return &http.Client{Transport: withoutHooks(func(r *http.Request) (*http.Response, error) {
+		if hasBroken.Swap(true) {
+			return told(200, `{}`), nil
+		}
+		time.Sleep(after)
+		io.ReadAll(r.Body)
+		return nil, io.ErrUnexpectedEOF
+	})}
+}
+
+// wantForgetToWait checks that Forget waits for a copy that has just reached its node.
+func wantForgetToWait(t *testing.T, c *Client) {
+	t.Helper()
+	began := time.Now()
+	if err := c.Forget(t.Context(), "k"); err != nil || time.Since(began) < DefaultTimeout {
+		t.Errorf("got %v after %v", err, time.Since(began))
+	}
+}
+
+// A fence that is applied after Forget would block the key again.
+func TestForgetOutwaitsACopyOfAFence(t *testing.T) {
+	withHTTP(t, breaksOnce(0), func(t *testing.T, c *Client) {
+		if _, err := c.Fence(t.Context(), "k"); err != nil {
+			t.Fatal(err)
+		}
+		wantForgetToWait(t, c)
+	})
+}
+
+// A proxy may pass a large write on only after its upload, and the node's timeout counts from then.
+func TestForgetOutwaitsACopyFromTheEndOfItsUpload(t *testing.T) {
+	withHTTP(t, breaksOnce(4*time.Second), func(t *testing.T, c *Client) {
+		if _, err := c.do(t.Context(), keyedWrite(largeBodyBytes+1)); err != nil {
+			t.Fatal(err)
+		}
+		wantForgetToWait(t, c)
+	})
 }
 
 func TestLockThatFailsReleasesAPutThatBeatsItsFence(t *testing.T) {
