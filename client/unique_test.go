@@ -68,20 +68,31 @@ func testWorkerLabel(t jobCase) {
 	}
 }
 
-// A job that an operator has given up has no next attempt, whether a renewal or its nack finds out.
+// An operator gives a running job up. If a renewal finds that out, the report of the failure has no
+// next attempt. If only the nack does, a second report follows.
 func testGivenUpByOperator(t jobCase) {
-	for _, lease := range []time.Duration{time.Hour, 4 * time.Second} {
+	for lease, reports := range map[time.Duration]int{4 * time.Second: 1, time.Hour: 2} {
+		isRenewed := lease < time.Hour
 		t.push(t.name, "v")
 		o := client.WorkOptions{Lease: lease}
 		reported := t.work(o, func(ctx context.Context, j *client.Job) error {
 			t.ok(t.c.NackWith(t.ctx, j.Stack, j.Lease, client.NackOptions{Dead: true}))
-			if lease < time.Hour {
+			if isRenewed {
 				<-ctx.Done()
 			}
 			return errors.New("interrupted")
 		})
-		if len(reported) != 1 || strings.Contains(reported[0].Error(), "next attempt") {
-			t.Error(reported)
+		if len(reported) != reports {
+			t.Fatal(lease, reported)
+		}
+		e, ok := errors.AsType[*client.JobError](reported[0])
+		if !ok || e.LeaseEnded != isRenewed || strings.Contains(e.Error(), "next attempt") == isRenewed {
+			t.Error(lease, reported)
+		}
+		for _, err := range reported[1:] {
+			if !errors.Is(err, client.ErrLeaseLost) || errors.As(err, &e) {
+				t.Errorf("the second report is %T: %v", err, err)
+			}
 		}
 	}
 }

@@ -59,6 +59,9 @@ type WorkOptions struct {
 	DrainTimeout time.Duration
 	// OnError gets the errors that the worker outlives, one at a time: a *JobError for each failed
 	// job, and other errors for outages and lost leases. The default prints them with package log.
+	//
+	// A failed job is nacked after OnError has returned. If only that nack finds the lease ended, a
+	// second error follows, which wraps ErrLeaseLost and is not a *JobError.
 	OnError func(error)
 	// OnReady, if not nil, is called once, before the first job, when the cluster has accepted the
 	// worker's first request for jobs. That shows that the endpoints, TLS options and token work.

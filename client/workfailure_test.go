@@ -1,0 +1,57 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// oneJob is a node with a single job.
+type oneJob struct{ results atomic.Int32 }
+
+func (n *oneJob) respond(r *http.Request) (*http.Response, error) {
+	switch r.URL.Path {
+	case "/v1/reserve":
+		return told(200, `{"items":[{"stack":"jobs","lease":7,"job":7,"deliveries":1}]}`), nil
+	case "/v1/txn":
+		n.results.Add(1)
+	}
+	return told(200, `{}`), nil
+}
+
+// fail runs a worker until the job has failed with cause. It checks that the worker reports only
+// that failure, which it passes to onFailure, and sends one result.
+func (n *oneJob) fail(t *testing.T, cause error, onFailure func(*JobError)) {
+	withHTTP(t, &http.Client{Transport: withoutHooks(n.respond)}, func(t *testing.T, c *Client) {
+		drain := make(chan struct{})
+		failures := 0
+		o := WorkOptions{Drain: drain, JobTimeout: time.Second}
+		o.OnError = func(err error) {
+			e, ok := errors.AsType[*JobError](err)
+			if !ok {
+				t.Errorf("unexpected report: %v", err)
+				return
+			}
+			failures++
+			onFailure(e)
+			close(drain)
+		}
+		err := c.Work(t.Context(), []string{"jobs"}, func(context.Context, *Job) error { return cause }, o)
+		if err != nil || failures != 1 || n.results.Load() != 1 {
+			t.Errorf("%d failures and %d results: %v", failures, n.results.Load(), err)
+		}
+	})
+}
+
+func TestWorkHoldsAFailedJobUntilOnErrorReturns(t *testing.T) {
+	var n oneJob
+	n.fail(t, errors.New("the mail server is busy"), func(e *JobError) {
+		time.Sleep(2 * DefaultLease)
+		if left := time.Until(e.Job.Expiry()); left <= 0 || n.results.Load() > 0 {
+			t.Errorf("the lease has %v left, and %d nacks were sent", left, n.results.Load())
+		}
+	})
+}
