@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -54,4 +55,23 @@ func TestWorkHoldsAFailedJobUntilOnErrorReturns(t *testing.T) {
 			t.Errorf("the lease has %v left, and %d nacks were sent", left, n.results.Load())
 		}
 	})
+}
+
+// errorWithAs has an As method that panics for a nil pointer.
+type errorWithAs struct{ error }
+
+func (e *errorWithAs) As(target any) bool { return errors.As(e.error, target) }
+
+func TestWorkSurvivesANilErrorPointer(t *testing.T) {
+	var withUnwrap *os.PathError
+	for _, cause := range []error{
+		withUnwrap, RetryAfter(time.Second, withUnwrap), (*Error)(nil), (*errorWithAs)(nil),
+		(*time.ParseError)(nil),
+	} {
+		new(oneJob).fail(t, cause, func(e *JobError) {
+			if e.Error() == "" || errors.Is(e, ErrLeaseLost) {
+				t.Errorf("%T is reported as %q", cause, e)
+			}
+		})
+	}
 }
