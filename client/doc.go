@@ -171,7 +171,7 @@
 // The call that ends a piece of background work also waits for its goroutines:
 //
 //   - A call runs its attempts on goroutines, unless the first is answered quickly
-//     (loop.go: start).
+//     (retryloop.go: start).
 //   - [Client.Work] runs each job on a goroutine, and sends their results in batches on another
 //     (worker.go: run).
 //   - A timer renews each lease or lock, until the job ends or until [Lock.Unlock]

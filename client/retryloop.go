@@ -9,11 +9,14 @@ import (
 	"time"
 )
 
-// The retry loop of a call has three parts:
+// The retry loop of a call has these parts:
 //
-//   - This file, schedule.go and hedging.go choose when the next attempt begins, and where.
-//   - attempt.go and exchange.go have what one attempt does, and plan.go its time limits.
-//   - results.go applies an attempt's result to the call, as decision.go decides.
+//   - This file, retryschedule.go and retryhedging.go choose when and where an attempt begins.
+//   - retryattempt.go has one attempt, retryplan.go its time limits, and retryactivity.go its signs
+//     of life. httpexchange.go sends its request.
+//   - retryresults.go applies an attempt's result to the call, as retrypolicy.go decides.
+//   - retryhistory.go and retrycauses.go build the call's error from the errors of its attempts.
+//   - retrykeys.go and retrycopies.go track unknown outcomes after the call has ended.
 
 // The backoff between rounds over all endpoints grows from the first to the last, each drawn from
 // its upper half so that many clients do not come at once.

@@ -22,7 +22,7 @@ const maxIdleConns = 1024
 
 // transport is an HTTP/1.1 connection pool that sends a request and reads its response on the
 // caller's goroutine. An http.Transport passes both through two more goroutines, which costs more
-// CPU time than the cluster needs for a write. Most calls bypass RoundTrip: see plain.go.
+// CPU time than the cluster needs for a write. Most calls bypass RoundTrip: see httpplain.go.
 type transport struct {
 	base *http.Transport // has the settings, and sends the requests that need a proxy
 
