@@ -15,7 +15,7 @@ import (
 // also has the members. An error says that nothing of the call was sent.
 func (c *Client) meet(ctx context.Context, e *endpoint, timeout time.Duration) *Error {
 	_, err := c.identify(ctx, e, timeout)
-	if err == nil || err.useless {
+	if err == nil || err.lacksMajority {
 		c.startRefresher()
 	}
 	if err != nil {
@@ -107,7 +107,7 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 	if (s.Health == codeNoLeader || s.Health == codeQuarantined) && len(p.all) > 1 {
 		// It would refuse the call only after its time is up. The next round asks it anyway.
 		return &Error{
-			Code: s.Health, Title: "Node unavailable", Endpoint: e.url, useless: true,
+			Code: s.Health, Title: "Node unavailable", Endpoint: e.url, lacksMajority: true,
 			Status: http.StatusServiceUnavailable,
 			Detail: fmt.Sprintf("%s is unavailable: %s.", e.url, strings.TrimSuffix(s.Reason, ".")),
 			Next:   "Retry the request.",

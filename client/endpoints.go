@@ -122,7 +122,7 @@ func (p *pool) attribute(err *Error, e *endpoint) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	err.source = e
-	err.interim = err.Code == CodeNotDrystone && e != nil && e.wasNode
+	err.isFromProxy = err.Code == CodeNotDrystone && e != nil && e.wasNode
 }
 
 func (p *pool) size() int {
@@ -233,7 +233,8 @@ func (r *rotation) failed(e *endpoint, err *Error) {
 		r.later = map[*endpoint]time.Time{}
 	}
 	r.later[e] = time.Now().Add(err.retryAfter)
-	if err.Status == http.StatusServiceUnavailable && err.Code != CodeNotDrystone && !err.useless {
+	if err.Status == http.StatusServiceUnavailable && err.Code != CodeNotDrystone &&
+		!err.lacksMajority {
 		r.unavailable = append(r.unavailable, e)
 	}
 	r.pool.failed(e, err)

@@ -161,12 +161,14 @@ type Error struct {
 	known      time.Time     // until when the cluster knows the key; zero: not told
 	retryAfter time.Duration // the node asks for so long a pause
 	resent     bool          // an earlier copy of the attempt may have arrived
-	unmet      bool          // there was no connection, and the call may not open one
-	hopeless   bool          // another attempt at this endpoint would fail in the same way
-	useless    bool          // the node says that it cannot reach a majority
-	interim    bool          // another server has answered where a node answered before
 	cutShort   bool          // a successful response was still arriving when the call ended
 	source     *endpoint     // the endpoint of the attempt; may be nil
+
+	// These decide whether and where to retry: see errorclass.go.
+	hasNoConnection    bool // and the call may not open one
+	isEndpointUnusable bool // another attempt at this endpoint would fail in the same way
+	lacksMajority      bool // by the node's own status
+	isFromProxy        bool // another server has answered where a node answered before
 }
 
 // Error returns the cause, the code, and the outcome of the request.

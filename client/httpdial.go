@@ -13,9 +13,9 @@ import (
 // the client opens a connection only to ask which node is there. A call without a connection is
 // sent after that.
 
-// errNotMet says that a call has no connection and may not open one.
-var errNotMet = errors.New("no open connection to the node: the client must reconnect and verify " +
-	"the node's cluster ID before it sends a request")
+// errNoConnection means that a call has no connection and may not open one.
+var errNoConnection = errors.New("no open connection to the node: the client must reconnect and " +
+	"verify the node's cluster ID before it sends a request")
 
 type mayDialKey struct{}
 
@@ -30,7 +30,7 @@ type dialer func(ctx context.Context, network, address string) (net.Conn, error)
 func guard(dial dialer) dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if ctx.Value(mayDialKey{}) == nil {
-			return nil, errNotMet
+			return nil, errNoConnection
 		}
 		return dial(ctx, network, address)
 	}

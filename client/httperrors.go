@@ -26,7 +26,7 @@ func errorOf(endpoint string, status int, header http.Header, body []byte) *Erro
 	if e.Code == CodeNotDrystone { // a proxy asks for the pause; the nodes may be back much earlier
 		e.retryAfter = min(e.retryAfter, lastRest)
 	}
-	e.hopeless = e.Code == codeTLSRequired // at this node; another may still take plain requests
+	e.isEndpointUnusable = e.Code == codeTLSRequired // another node may still take plain requests
 	meta := metaOf(header)
 	e.Replayed, e.Op = meta.Replayed, meta.Op
 	return e
@@ -57,7 +57,8 @@ func stranger(endpoint string, status int) *Error {
 func unreached(endpoint string, sent bool, err error) *Error {
 	e := &Error{
 		Code: CodeUnreachable, Title: "Endpoint unreachable", Outcome: OutcomeNotApplied, RetrySafe: true,
-		Endpoint: endpoint, Detail: endpoint + " " + inWords(err) + ".", hopeless: hopeless(err),
+		Endpoint: endpoint, Detail: endpoint + " " + inWords(err) + ".",
+		isEndpointUnusable: makesEndpointUnusable(err),
 		Next: "Check that the nodes are running (drystone dev status) and that the endpoints are " +
 			"correct.",
 	}
@@ -74,15 +75,6 @@ func unreached(endpoint string, sent bool, err error) *Error {
 		e.Next = "Retry the request."
 	}
 	return e
-}
-
-// hopeless says whether an error comes from a wrong address or certificate, or from a node of this
-// process that was closed, so that a repeat does not help.
-func hopeless(err error) bool {
-	var certificate *tls.CertificateVerificationError
-	var record tls.RecordHeaderError
-	return errors.As(err, &certificate) || errors.As(err, &record) || certificateAlert(err) != "" ||
-		errors.Is(err, http.ErrSchemeMismatch) || errors.Is(err, http.ErrServerClosed)
 }
 
 // certificateAlert returns the TLS alert with which a server has refused the client's certificate,
@@ -123,7 +115,8 @@ func inWords(err error) string {
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return "timed out"
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE), errors.Is(err, io.EOF),
-		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed), errors.Is(err, errNotMet):
+		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed),
+		errors.Is(err, errNoConnection):
 		return "broke the connection before it responded"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return "is unreachable: no route to the host"

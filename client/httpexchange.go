@@ -98,7 +98,7 @@ func (c *Client) exchangeHTTP(ctx context.Context, a *attempt) (r reply, err *Er
 		body.close(fault)
 		sent := a.connections.Load() > 0
 		err := unreached(endpoint, sent, fault)
-		err.unmet = !sent && errors.Is(fault, errNotMet)
+		err.hasNoConnection = !sent && errors.Is(fault, errNoConnection)
 		return reply{}, err
 	}
 	defer body.close(nil)

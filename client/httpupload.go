@@ -54,7 +54,7 @@ func (u *upload) close(fault error) {
 		return
 	}
 	op, _ := errors.AsType[*net.OpError](fault)
-	hasNoConnection := op != nil && op.Op == "dial" || hopeless(fault)
+	hasNoConnection := op != nil && op.Op == "dial" || makesEndpointUnusable(fault)
 	switch {
 	case errors.Is(fault, http.ErrServerClosed): // by a node in this process, before the request
 	case hasNoConnection && a.call.key == "": // with a key, it may have had an earlier connection

@@ -22,11 +22,11 @@ func retry(ctx context.Context, report func(error), call func(WriteOptions) erro
 		if !ok {
 			return err
 		}
-		if e.permanent() {
+		if e.outlastsOutage() {
 			return cmp.Or(e.masked, e)
 		}
 		o.Key = ""
-		if e.Outcome == OutcomeUnknown && (e.Status != http.StatusGone || e.interim) {
+		if e.Outcome == OutcomeUnknown && (e.Status != http.StatusGone || e.isFromProxy) {
 			o.Key = e.RequestID
 		}
 		if rest(ctx, 0, backoff); ctx.Err() != nil {
@@ -54,28 +54,6 @@ func retryWithin(
 		timeout = 2 * min(timeout, time.Hour)
 		return call(ctx, o)
 	})
-}
-
-// permanent reports whether a call would fail in the same way after an outage has ended.
-func (e *Error) permanent() bool {
-	last := cmp.Or(e.masked, e)
-	switch last.Code {
-	case codeNeedsUpgrade:
-		return true
-	case codeOutcomeUnknown, codeReplyForgotten, codeFenced:
-		return false
-	}
-	if e.cause != nil { // the call ran out of time, not out of endpoints
-		return false
-	}
-	return last.hopeless || last.Code == CodeOtherCluster ||
-		!last.mayPass() && last.Status != http.StatusInternalServerError
-}
-
-// isTransient reports whether err is the error of a call that may succeed later.
-func isTransient(err error) bool {
-	e, ok := errors.AsType[*Error](err)
-	return ok && !e.permanent()
 }
 
 func invalidOptions(detail string) *Error {

@@ -139,10 +139,10 @@ func (c *Client) askMembers(ctx context.Context, e *endpoint, timeout time.Durat
 	if err == nil {
 		return s.isCurrent()
 	}
-	if ctx.Err() == nil && !err.useless {
+	if ctx.Err() == nil && !err.lacksMajority {
 		c.pool.failed(e, err)
 	}
-	return err.final() && !err.hopeless
+	return err.isFinal() && !err.isEndpointUnusable
 }
 
 // isCurrent reports whether a node keeps up with a leader, so that it knows today's members.

@@ -96,7 +96,7 @@ func (c *Client) connect(ctx context.Context, a *attempt, lookup <-chan bool) {
 		return
 	}
 	a.err = c.meet(ctx, a.endpoint, time.Until(a.deadline()))
-	if a.err != nil && a.err.useless && a.call.alone {
+	if a.err != nil && a.err.lacksMajority && a.call.alone {
 		a.err = nil
 	}
 }

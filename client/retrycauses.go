@@ -50,7 +50,7 @@ func (f failure) urgency() urgency {
 		u = urgencyRefused
 	case f.err.Outcome == OutcomeUnknown:
 		u = urgencyUnanswered
-	case f.err.hopeless:
+	case f.err.isEndpointUnusable:
 		u = urgencyCertificate
 	case f.err.Code == CodeNoAnswer:
 		u = urgencySilent

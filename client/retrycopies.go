@@ -105,7 +105,8 @@ func (c *Client) outwaitStrays(ctx context.Context, id string) *Error {
 		askedAt := time.Now()
 		_, err := c.identify(ctx, x.endpoint, c.timeout)
 		took := time.Since(askedAt)
-		isSilent := err != nil && !err.useless && (took >= min(longSilence, c.timeout) || hasEnded(ctx))
+		isLate := took >= min(longSilence, c.timeout) || hasEnded(ctx)
+		isSilent := err != nil && !err.lacksMajority && isLate
 		until = latest(until, c.strays.expiry(x, took, isSilent))
 		if isSilent {
 			return strayError(ctx, id, "may be waiting at "+x.endpoint.url+", which does not respond")

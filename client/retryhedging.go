@@ -123,7 +123,7 @@ func (c *Client) probe(a *attempt) {
 			continue
 		}
 		_, err := c.identify(a.ctx, a.endpoint, time.Until(a.deadline()))
-		if err == nil || err.useless && a.awaitsRefusal {
+		if err == nil || err.lacksMajority && a.awaitsRefusal {
 			a.touch()
 		} else {
 			sleep(a.ctx, a.silence/2)

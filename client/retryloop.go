@@ -219,9 +219,9 @@ func (c *Client) ask(ctx context.Context, k *call, progress *attempts) (reply, *
 		c.pool.attribute(err, c.pool.find(k.endpoint))
 		progress.note(ctx, err)
 		switch {
-		case hasEnded(ctx) && !err.final():
+		case hasEnded(ctx) && !err.isFinal():
 			return reply{}, progress.giveUp(ctx, *k)
-		case err.Status == 0 || err.Refused || !err.mayPass():
+		case err.Status == 0 || err.Refused || !err.isRetryable():
 			return reply{}, progress.verdict(*k, err)
 		}
 		rest(ctx, err.retryAfter, backoff)

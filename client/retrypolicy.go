@@ -1,7 +1,5 @@
 package client
 
-import "net/http"
-
 // decision is what the error of one attempt means for its call.
 type decision int
 
@@ -28,9 +26,9 @@ func decide(k *call, err *Error, awaitsUpgrade bool) decision {
 		return endCall
 	case err.Code == codeTableFull && k.makesRoom:
 		return endCall
-	case err.hopeless, err.Code == CodeOtherCluster:
+	case err.isEndpointUnusable, err.Code == CodeOtherCluster:
 		return dropEndpoint
-	case err.mayPass():
+	case err.isRetryable():
 		return retryCall
 	case err.Code == CodeNotDrystone:
 		return dropEndpoint
@@ -43,23 +41,4 @@ func decide(k *call, err *Error, awaitsUpgrade bool) decision {
 func holdsForAllAttempts(k *call, err *Error) bool {
 	return !k.write || err.Refused || err.Outcome == OutcomeApplied ||
 		err.Code == codeKeyReused || err.Code == codeFenced
-}
-
-// final reports whether the error is a node's decision about the call.
-func (e *Error) final() bool {
-	return e.Refused || !passing(e.Status) && e.Code != CodeNotDrystone
-}
-
-// mayPass reports whether the same endpoint, or another one, may answer differently later.
-func (e *Error) mayPass() bool { return e.interim || passing(e.Status) }
-
-// passing reports whether a status is transient: this node, or another one, may answer differently
-// later.
-func passing(status int) bool {
-	switch status {
-	case 0, http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway,
-		http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return true
-	}
-	return false
 }

@@ -27,13 +27,13 @@ func TestDecisions(t *testing.T) {
 		"an older release":      {call: byName, err: fail(404, codeNotFound, no), want: dropEndpoint},
 		"an unknown route":      {call: keyed, err: fail(404, codeNotFound, no), want: endCall},
 		"another cluster":       {call: keyed, err: fail(0, CodeOtherCluster, no), want: dropEndpoint},
-		"a wrong certificate":   {call: keyed, err: Error{hopeless: true}, want: dropEndpoint},
+		"a wrong certificate":   {call: keyed, err: Error{isEndpointUnusable: true}, want: dropEndpoint},
 		"a proxy without nodes": {call: keyed, err: fail(502, CodeNotDrystone, unknown), want: retryCall},
 		"another server": {
 			call: keyed, err: fail(404, CodeNotDrystone, unknown), want: dropEndpoint,
 		},
 		"a proxy that reloads": {
-			call: keyed, err: Error{Status: 404, Code: CodeNotDrystone, interim: true}, want: retryCall,
+			call: keyed, err: Error{Status: 404, Code: CodeNotDrystone, isFromProxy: true}, want: retryCall,
 		},
 		"a rollout": {
 			call: keyed, err: fail(503, codeNeedsUpgrade, no), awaitsUpgrade: true, want: retryCall,

@@ -45,7 +45,7 @@ func (l *retryLoop) handle(a *attempt) {
 		if !time.Now().Before(l.leaveAllAt()) {
 			l.connected = a
 		}
-	case a.err.unmet && !a.mayDial:
+	case a.err.hasNoConnection && !a.mayDial:
 		l.reconnect = a.endpoint
 	default:
 		l.record(a)
@@ -90,7 +90,7 @@ func (l *retryLoop) handleFailure(a *attempt) {
 		c.pool.succeeded(a.endpoint, time.Since(a.began))
 		l.stopAfter(a)
 		return
-	case err.final(): // a node's decision counts, even if the call has ended meanwhile
+	case err.isFinal(): // a node's decision counts, even if the call has ended meanwhile
 	case c.localHasStopped():
 		closed := *l.progress.cause
 		closed.Closed = true

@@ -131,14 +131,14 @@ func (w *watch) follow(ctx context.Context) error {
 		switch {
 		case w.left:
 			return nil
-		case refused != nil && refused.final():
+		case refused != nil && refused.isFinal():
 			return refused
 		case refused != nil && refused.Status == http.StatusTooManyRequests:
 			c.pool.leave(refused.Endpoint, refused.retryAfter)
 		case w.last != before:
 			pause = firstPause
 			clear(foreign)
-		case refused != nil && !passing(refused.Status) &&
+		case refused != nil && !isRetryableStatus(refused.Status) &&
 			refused.Status < http.StatusInternalServerError:
 			// A node has just answered the read there, so the proxy may only be reloading.
 			if since, again := foreign[meta.Endpoint]; !again {
