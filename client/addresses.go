@@ -180,7 +180,7 @@ func (c *Client) httpFor(e *endpoint) *http.Client {
 func (p *pool) hasUntriedSibling(e *endpoint) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return e.member.IsZero() && e.pause == 0 && slices.ContainsFunc(p.all, func(o *endpoint) bool {
-		return o != e && o.url == e.url && o.pause == 0
+	return e.member.IsZero() && e.backoff == 0 && slices.ContainsFunc(p.all, func(o *endpoint) bool {
+		return o != e && o.url == e.url && o.backoff == 0
 	})
 }

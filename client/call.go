@@ -63,9 +63,9 @@ func (k *call) repeatable() bool {
 	return !k.write || k.key != "" || k.session != nil || k.idempotent
 }
 
-// doubted notes that an attempt that began at this time may have taken effect. The cluster keeps
-// its reply for the retention from then on, or longer.
-func (k *call) doubted(began time.Time, retention time.Duration) {
+// startRetryWindow notes that an attempt that began at this time may have taken effect. The cluster
+// keeps its reply for the retention from then on, or longer.
+func (k *call) startRetryWindow(began time.Time, retention time.Duration) {
 	if k.known.IsZero() && k.key != "" && !k.idempotent && retention > 0 {
 		k.known = began.Add(retention)
 	}
@@ -141,11 +141,11 @@ func (c *Client) write(ctx context.Context, k call, o WriteOptions, out any) (Me
 		return c.writeInSlot(ctx, k, out)
 	default:
 		k.key, _ = ParseKey(o.Key)
-		k.known, k.again = c.doubts.take(k.key)
+		k.known, k.again = c.unresolvedKeys.take(k.key)
 	}
 	meta, err := c.send(ctx, k, out)
 	if k.key != "" && errors.Is(err, ErrUnknown) {
-		c.doubts.keep(k.key, err)
+		c.unresolvedKeys.keep(k.key, err)
 	}
 	return meta, err
 }
@@ -224,8 +224,9 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 		if k.byName && json.Valid(r.body) {
 			return r.Meta, unfitResult(k, err)
 		}
-		e := strange(r.Endpoint, r.status, r.Endpoint+" sent a response that cannot be decoded.")
-		return r.Meta, (&attempts{}).verdict(k, e)
+		e := unexpectedResponse(r.Endpoint, r.status,
+			r.Endpoint+" sent a response that cannot be decoded.")
+		return r.Meta, (&history{}).verdict(k, e)
 	}
 	return r.Meta, nil
 }

@@ -40,7 +40,7 @@ func TestSomeNodesLackIt(t *testing.T) {
 			for _, call := range []func(context.Context, string, any, any) error{client.Write, client.Read} {
 				began := time.Now()
 				err := call(t.Context(), "book", nil, nil)
-				if took := time.Since(began); !errors.Is(err, c.want) || took > 2*upgradePatience {
+				if took := time.Since(began); !errors.Is(err, c.want) || took > 2*upgradeTimeout {
 					t.Errorf("%s: %v after %v", name, err, took)
 				}
 			}

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// meet asks an endpoint which node and cluster it is, before a call is sent to it. Another cluster
-// does not know the call's key or session, and would execute a repeated write again. The answer
-// also has the members. An error says that nothing of the call was sent.
-func (c *Client) meet(ctx context.Context, e *endpoint, timeout time.Duration) *Error {
+// verifyEndpoint asks an endpoint which node and cluster it is, before a call is sent to it.
+// Another cluster does not know the call's key or session, and would execute a repeated write
+// again. The answer also has the members. An error says that nothing of the call was sent.
+func (c *Client) verifyEndpoint(ctx context.Context, e *endpoint, timeout time.Duration) *Error {
 	_, err := c.identify(ctx, e, timeout)
 	if err == nil || err.lacksMajority {
 		c.startRefresher()
@@ -36,7 +36,7 @@ func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duratio
 	}
 	var s Status
 	if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 && s.Name == "" || s.Health == "" {
-		return nil, stranger(e.url, r.status)
+		return nil, foreignResponse(e.url, r.status)
 	}
 	c.pool.measured(e, a.responseTime())
 	return &s, c.pool.learn(e, &s)

@@ -28,16 +28,16 @@ type endpoint struct {
 	roundTrip  time.Duration // an upper bound of the time for a small request; 0: not known
 	lastAnswer time.Time
 
-	member time.Time     // when it was last known to belong to the cluster; zero: ask it first
-	rested time.Time     // ask others before this time, if there are any
-	pause  time.Duration // its last pause; 0 after a success
-	busy   time.Time     // do not ask it before this time: it has too much to do, or takes no part
+	member       time.Time     // when it was last known to belong to the cluster; zero: ask it first
+	backoffUntil time.Time     // ask others before this time, if there are any
+	backoff      time.Duration // its last backoff; 0 after a success
+	busy         time.Time     // do not ask it before this time: it is overloaded or out of service
 }
 
-// An endpoint that fails gets a pause, longer each time, while others can be asked.
+// An endpoint that fails gets a backoff, longer each time, while others can be asked.
 const (
-	firstRest = 500 * time.Millisecond
-	lastRest  = 10 * time.Second
+	minEndpointBackoff = 500 * time.Millisecond
+	maxEndpointBackoff = 10 * time.Second
 )
 
 // memberFor is how long an endpoint counts as a member of the cluster before it is asked again.
@@ -177,7 +177,7 @@ func (r *rotation) next() (e *endpoint, wait time.Duration) {
 	defer p.mu.Unlock()
 	now := time.Now()
 	first := max(0, slices.Index(p.all, p.current))
-	var resting *endpoint
+	var soonest *endpoint // whose backoff ends first
 	wait = -1
 	for i := range p.all {
 		e := p.all[(first+i)%len(p.all)]
@@ -193,14 +193,14 @@ func (r *rotation) next() (e *endpoint, wait time.Duration) {
 		}
 		switch {
 		case r.hasTried(e) || until > 0:
-		case !e.rested.After(now):
+		case !e.backoffUntil.After(now):
 			return r.try(e), 0
-		case resting == nil || e.rested.Before(resting.rested):
-			resting = e
+		case soonest == nil || e.backoffUntil.Before(soonest.backoffUntil):
+			soonest = e
 		}
 	}
-	if resting != nil && r.first == nil {
-		return r.try(resting), 0
+	if soonest != nil && r.first == nil {
+		return r.try(soonest), 0
 	}
 	return nil, wait
 }
@@ -251,12 +251,14 @@ func (p *pool) succeeded(e *endpoint, took time.Duration) {
 	e.lastAnswer = time.Now()
 	e.roundTrip = min(e.roundTrip, took)
 	p.givenFails = p.givenFails && !e.given
-	e.rested, e.busy, e.pause = time.Time{}, time.Time{}, 0
+	e.backoffUntil = time.Time{}
+	e.busy = time.Time{}
+	e.backoff = 0
 }
 
-// failed notes why an endpoint gave no result. One that gave no answer at all gets a pause, and is
-// asked which node it is before it gets another call, because another process may listen there by
-// then.
+// failed notes why an endpoint gave no result. One that gave no answer at all gets a backoff, and
+// is asked which node it is before it gets another call, because another process may listen there
+// by then.
 func (p *pool) failed(e *endpoint, err *Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -270,8 +272,8 @@ func (p *pool) failed(e *endpoint, err *Error) {
 		return
 	}
 	e.member = time.Time{}
-	e.pause = min(max(firstRest, 2*e.pause), lastRest)
-	e.rested = now.Add(e.pause/2 + rand.N(e.pause/2))
+	e.backoff = min(max(minEndpointBackoff, 2*e.backoff), maxEndpointBackoff)
+	e.backoffUntil = now.Add(e.backoff/2 + rand.N(e.backoff/2))
 }
 
 // leave notes that a watch has failed at the endpoint with a URL, which may ask for a backoff. The
@@ -286,7 +288,7 @@ func (p *pool) leave(url string, retryAfter time.Duration) {
 }
 
 // turnFrom lets the next call begin with another endpoint, after a caller has left this one because
-// it was silent for long. It gets no pause, because it may still have answered.
+// it was silent for long. It gets no backoff, because it may still have answered.
 func (p *pool) turnFrom(e *endpoint) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -309,8 +311,8 @@ func (p *pool) isMember(e *endpoint) bool {
 	return fresh
 }
 
-// wasMet reports whether an endpoint has answered as a member, and has not been silent since.
-func (p *pool) wasMet(e *endpoint) bool {
+// wasVerified reports whether an endpoint has answered as a member, and has not been silent since.
+func (p *pool) wasVerified(e *endpoint) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !e.member.IsZero()

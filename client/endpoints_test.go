@@ -305,7 +305,7 @@ func testLeavingBlamesNobody(t *testing.T) {
 	}
 	c.pool.mu.Lock()
 	e := c.pool.all[1]
-	rests := !e.rested.IsZero() || e.member.IsZero()
+	rests := !e.backoffUntil.IsZero() || e.member.IsZero()
 	c.pool.mu.Unlock()
 	if rests {
 		t.Error("the node is blamed")

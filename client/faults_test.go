@@ -189,11 +189,11 @@ func TestTimeoutAtDeadlineKeepsEarlierError(t *testing.T) {
 	deadlinePassed := lateContext{t.Context(), time.Now()}
 	const endpoint = "http://node"
 	broken := unreached(endpoint, true, io.EOF)
-	broken.Outcome = OutcomeNotApplied // as in Client.meet
-	progress := attempts{began: time.Now()}
-	progress.note(t.Context(), broken)
-	progress.note(deadlinePassed, unreached(endpoint, false, context.DeadlineExceeded))
-	e := progress.giveUp(deadlinePassed, call{})
+	broken.Outcome = OutcomeNotApplied // as in Client.verifyEndpoint
+	h := history{began: time.Now()}
+	h.note(t.Context(), broken)
+	h.note(deadlinePassed, unreached(endpoint, false, context.DeadlineExceeded))
+	e := h.giveUp(deadlinePassed, call{})
 	if e.Code != CodeNoAnswer || strings.Contains(e.Detail, "timed out") {
 		t.Errorf("the error is %v, want only the broken connection", e)
 	}

@@ -20,11 +20,11 @@ func errorOf(endpoint string, status int, header http.Header, body []byte) *Erro
 	e := &Error{}
 	if !strings.HasPrefix(header.Get("Content-Type"), "application/problem+json") ||
 		json.Unmarshal(body, e) != nil || e.Code == "" || !isOutcome(e.Outcome) {
-		e = stranger(endpoint, status)
+		e = foreignResponse(endpoint, status)
 	}
 	e.Status, e.Endpoint, e.retryAfter = status, endpoint, retryAfter(header)
 	if e.Code == CodeNotDrystone { // a proxy asks for the pause; the nodes may be back much earlier
-		e.retryAfter = min(e.retryAfter, lastRest)
+		e.retryAfter = min(e.retryAfter, maxEndpointBackoff)
 	}
 	e.isEndpointUnusable = e.Code == codeTLSRequired // another node may still take plain requests
 	meta := metaOf(header)
@@ -36,9 +36,9 @@ func isOutcome(s string) bool {
 	return s == OutcomeApplied || s == OutcomeNotApplied || s == OutcomeUnknown
 }
 
-// strange is the error for an answer that does not come from drystone. The program that answered
-// may have passed the request on to a node, so the outcome is unknown.
-func strange(endpoint string, status int, detail string) *Error {
+// unexpectedResponse returns the error for an answer that does not come from drystone. The program
+// that answered may have passed the request on to a node, so the outcome is unknown.
+func unexpectedResponse(endpoint string, status int, detail string) *Error {
 	return &Error{
 		Code: CodeNotDrystone, Title: "Not a drystone node", Status: status,
 		Outcome: OutcomeUnknown, Endpoint: endpoint, RetrySafe: true, Detail: detail,
@@ -46,11 +46,11 @@ func strange(endpoint string, status int, detail string) *Error {
 	}
 }
 
-// stranger is strange with a text for answers in another format.
-func stranger(endpoint string, status int) *Error {
-	return strange(endpoint, status, fmt.Sprintf("%s responded with %d %s, but is not a drystone "+
-		"node: another server listens there, or a proxy is in between.", endpoint, status,
-		http.StatusText(status)))
+// foreignResponse is unexpectedResponse for a response in another format.
+func foreignResponse(endpoint string, status int) *Error {
+	detail := fmt.Sprintf("%s responded with %d %s, but is not a drystone node: another server "+
+		"listens there, or a proxy is in between.", endpoint, status, http.StatusText(status))
+	return unexpectedResponse(endpoint, status, detail)
 }
 
 // unreached is the error of an endpoint that gave no answer.

@@ -124,7 +124,7 @@ func readReply(endpoint string, resp *http.Response, a *activity) (reply, *Error
 	}
 	// Other servers may answer 200 with JSON as well, of any length. Only a node sends this header.
 	if resp.Header.Get("Drystone-Index") == "" {
-		return reply{}, stranger(endpoint, resp.StatusCode)
+		return reply{}, foreignResponse(endpoint, resp.StatusCode)
 	}
 	a.beginResponse(resp.ContentLength)
 	body, fault := io.ReadAll(trackedReader{resp.Body, a})

@@ -27,7 +27,7 @@ type plainCase struct {
 func (p plainCase) exchange(t *testing.T, n *node, plain bool) (reply, *Error, []seen) {
 	c, _ := New(Options{Endpoints: []string{n.URL}, Token: "secret"})
 	defer c.Close()
-	if err := c.meet(t.Context(), c.pool.all[0], time.Minute); err != nil {
+	if err := c.verifyEndpoint(t.Context(), c.pool.all[0], time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	n.mu.Lock()
@@ -106,7 +106,7 @@ func TestPlainEndsWithoutResponse(t *testing.T) {
 			return hangs(w, r)
 		})
 		c, _ := New(Options{Endpoints: []string{n.URL}})
-		c.meet(ctx, c.pool.all[0], time.Minute)
+		c.verifyEndpoint(ctx, c.pool.all[0], time.Minute)
 		k := &call{method: "POST", path: "/", key: "k"}
 		_, err := c.exchange(ctx, newAttempt(k, n.URL, nil, attemptPlan{timeout: share}))
 		if err == nil || err.Outcome != OutcomeUnknown || !strings.Contains(err.Detail, detail) {

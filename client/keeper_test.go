@@ -70,7 +70,7 @@ func TestRetryKeepsItsKey(t *testing.T) {
 		if keys += o.Key + ","; len(keys) > 3 {
 			e = &Error{Code: "forbidden", Status: 403, Outcome: OutcomeNotApplied}
 		}
-		return (&attempts{doubt: true}).verdict(call{write: true, key: "k"}, e)
+		return (&history{mayBeApplied: true}).verdict(call{write: true, key: "k"}, e)
 	})
 	if keys != ",k,k," || !errors.Is(err, ErrForbidden) {
 		t.Error(keys, err)

@@ -40,26 +40,26 @@ func (c *Client) localHasStopped() bool {
 
 // awaitsUpgrade reports whether to retry a call that was refused with needs_upgrade. A new cluster
 // begins with an old version too, and a slow machine may take any time to raise it.
-func (c *Client) awaitsUpgrade(progress *attempts) bool {
+func (c *Client) awaitsUpgrade(h *history) bool {
 	node, isLocal := c.local.(localStatus)
 	if !isLocal {
-		return time.Since(progress.began) <= upgradePatience
+		return time.Since(h.began) <= upgradeTimeout
 	}
-	if progress.upgradeWaitBegan.IsZero() || node.IsRaisingVersion() {
-		progress.upgradeWaitBegan = time.Now()
+	if h.upgradeWaitBegan.IsZero() || node.IsRaisingVersion() {
+		h.upgradeWaitBegan = time.Now()
 	}
-	return time.Since(progress.upgradeWaitBegan) <= upgradePatience
+	return time.Since(h.upgradeWaitBegan) <= upgradeTimeout
 }
 
 // limit returns a context that ends after a timeout, or when the caller's does. At a node in this
 // process, a deadline of the caller takes the place of the timeout.
-func (c *Client) limit(caller context.Context, progress *attempts, timeout time.Duration) (
+func (c *Client) limit(caller context.Context, h *history, timeout time.Duration) (
 	context.Context, context.CancelFunc,
 ) {
 	if _, hasDeadline := caller.Deadline(); hasDeadline && c.local != nil {
 		return caller, func() {}
 	}
-	return progress.limit(caller, timeout)
+	return h.limit(caller, timeout)
 }
 
 // maxAttempt limits an attempt at a node in this process, however distant the deadline. The
@@ -172,7 +172,7 @@ func (c *Client) BeginLocal(ctx context.Context, w *LocalWrite, key string, now 
 	e, left := c.beginEarly(ctx, now)
 	parsed, valid := ParseKey(key)
 	if e == nil || key == "" && !c.local.RetriesByID() ||
-		key != "" && (!valid || c.doubts.has(parsed)) {
+		key != "" && (!valid || c.unresolvedKeys.has(parsed)) {
 		return false
 	}
 	w.Key, w.Timeout, w.endpoint = parsed, nodeTimeout(fairShare(left, 1)), e

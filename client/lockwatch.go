@@ -69,8 +69,8 @@ func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context
 // await returns nil when the key is gone, or no longer has the value own. A waiter has no value.
 // seen has the node that last had the key, and the op at which it did, if that is known.
 func (w *lockWatch) await(ctx context.Context, seen Meta, own string, report func(error)) error {
-	for backoff := firstPause; !w.listen(ctx, seen, own); backoff = min(2*backoff, lastPause) {
-		rest(ctx, 0, backoff)
+	for backoff := minBackoff; !w.listen(ctx, seen, own); backoff = min(2*backoff, maxBackoff) {
+		backOff(ctx, 0, backoff)
 		var v Value
 		err := retryWithin(ctx, w.ttl, report, func(ctx context.Context, _ WriteOptions) (err error) {
 			v, err = w.client.Get(ctx, w.name, ReadOptions{})
@@ -118,7 +118,7 @@ func (w *lockWatch) listen(ctx context.Context, seen Meta, own string) (gone boo
 	default:
 		// The backoff is for watches only: renewals and releases must still reach that node.
 		w.client.pool.leave(seen.Endpoint, 0)
-		rest(ctx, refused.retryAfter, firstPause)
+		backOff(ctx, refused.retryAfter, minBackoff)
 	}
 	return gone
 }

@@ -16,7 +16,7 @@ const cleanupTimeout = 2 * time.Second
 // nil, it gets each error that is retried.
 func retry(ctx context.Context, report func(error), call func(WriteOptions) error) error {
 	var o WriteOptions
-	for backoff := firstPause; ; backoff = min(2*backoff, lastPause) {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		err := call(o)
 		e, ok := errors.AsType[*Error](err)
 		if !ok {
@@ -29,7 +29,8 @@ func retry(ctx context.Context, report func(error), call func(WriteOptions) erro
 		if e.Outcome == OutcomeUnknown && (e.Status != http.StatusGone || e.isFromProxy) {
 			o.Key = e.RequestID
 		}
-		if rest(ctx, 0, backoff); ctx.Err() != nil {
+		backOff(ctx, 0, backoff)
+		if ctx.Err() != nil {
 			return err
 		}
 		if report != nil {

@@ -127,7 +127,7 @@ func TestCallByNameAwaitsTheRefusalOfACutOffNode(t *testing.T) {
 		return told(400, `{"code":"bad_request","outcome":"not_applied"}`)
 	})
 	inVirtualTime(t, h, Options{Endpoints: []string{"a:1"}}, func(t *testing.T, c *Client) {
-		c.meet(t.Context(), c.pool.all[0], time.Hour)
+		c.verifyEndpoint(t.Context(), c.pool.all[0], time.Hour)
 		if err := c.Write(t.Context(), "add", 1, nil); !errors.Is(err, ErrNotApplied) {
 			t.Errorf("got %v", err)
 		}

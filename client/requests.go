@@ -61,7 +61,7 @@ func (c *Client) Fence(ctx context.Context, id string) (fate Fate, err error) {
 // that, or if the node with the copy hangs. Copies of another process or Client, of calls that are
 // still running, and of calls older than the retention are not covered.
 func (c *Client) Forget(ctx context.Context, id string) error {
-	if err := c.outwaitStrays(ctx, id); err != nil {
+	if err := c.outwaitCopies(ctx, id); err != nil {
 		return err
 	}
 	_, err := c.onRequest(ctx, http.MethodDelete, id, "", nil)

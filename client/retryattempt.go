@@ -95,7 +95,7 @@ func (c *Client) connect(ctx context.Context, a *attempt, lookup <-chan bool) {
 	if a.replaced {
 		return
 	}
-	a.err = c.meet(ctx, a.endpoint, time.Until(a.deadline()))
+	a.err = c.verifyEndpoint(ctx, a.endpoint, time.Until(a.deadline()))
 	if a.err != nil && a.err.lacksMajority && a.call.alone {
 		a.err = nil
 	}

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// A stray is a copy of a write that got no final answer, such as the loser of a hedge. Only the
+// pendingCopy is a copy of a write that got no final answer, such as the loser of a hedge. Only the
 // stored reply keeps the cluster from executing it, so Forget must outwait it.
-type stray struct {
+type pendingCopy struct {
 	key       string
 	endpoint  *endpoint
 	lifetime  time.Duration // from its arrival at the node
@@ -21,20 +21,20 @@ type stray struct {
 }
 
 const (
-	maxStrays = 4096
-	// strayMargin covers a copy's way to its node, and log time that lags after an election.
-	strayMargin = time.Second
+	maxPendingCopies = 4096
+	// pendingCopyMargin covers a copy's way to its node, and log time that lags after an election.
+	pendingCopyMargin = time.Second
 )
 
-// strays has the newest strays of a client.
-type strays struct {
+// pendingCopies has the newest pending copies of a client.
+type pendingCopies struct {
 	mu           sync.Mutex
-	all          []*stray  // oldest first
-	evictedUntil time.Time // until when a stray that is no longer listed may be applied
+	all          []*pendingCopy // oldest first
+	evictedUntil time.Time      // until when a copy that is no longer listed may be applied
 }
 
 // add records the request of an attempt that has ended, if a copy of it may still be applied.
-func (s *strays) add(a *attempt) {
+func (p *pendingCopies) add(a *attempt) {
 	isUnresolved := a.connections.Load() > 1 || a.err != nil && a.err.Outcome == OutcomeUnknown
 	if !a.sends || !isUnresolved {
 		return
@@ -46,39 +46,39 @@ func (s *strays) add(a *attempt) {
 	if key == "" {
 		return
 	}
-	lifetime := a.wait + nodeTimeout(a.timeout) + strayMargin
-	added := &stray{key: key, endpoint: a.endpoint, lifetime: lifetime, sentAt: a.began}
+	lifetime := a.wait + nodeTimeout(a.timeout) + pendingCopyMargin
+	added := &pendingCopy{key: key, endpoint: a.endpoint, lifetime: lifetime, sentAt: a.began}
 	added.addedAt = time.Now()
 	if a.call.isLarge() { // its upload may have lasted until now
 		added.sentAt = added.addedAt
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.all) == maxStrays {
-		s.evictedUntil = latest(s.evictedUntil, s.all[0].sentAt.Add(s.all[0].lifetime))
-		s.all = s.all[1:]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.all) == maxPendingCopies {
+		p.evictedUntil = latest(p.evictedUntil, p.all[0].sentAt.Add(p.all[0].lifetime))
+		p.all = p.all[1:]
 	}
-	s.all = append(s.all, added)
+	p.all = append(p.all, added)
 }
 
-// find returns the strays of a key, and the time until which it may have others.
-func (s *strays) find(key string) (found []*stray, evictedUntil time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, x := range s.all {
+// find returns the copies of a key, and the time until which it may have others.
+func (p *pendingCopies) find(key string) (found []*pendingCopy, evictedUntil time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, x := range p.all {
 		if x.key == key {
 			found = append(found, x)
 		}
 	}
-	return found, s.evictedUntil
+	return found, p.evictedUntil
 }
 
-// expiry returns the time after which the cluster refuses a stray, whose node was just asked. A
+// expiry returns the time after which the cluster refuses a copy, whose node was just asked. A
 // node that was frozen reads its requests only afterwards, and their timeouts count from then.
 // Once it has answered, a slow answer means only that it is far away.
-func (s *strays) expiry(x *stray, took time.Duration, isSilent bool) time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (p *pendingCopies) expiry(x *pendingCopy, took time.Duration, isSilent bool) time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if x.mayBeHeld || !x.wasAsked && took >= longSilence {
 		x.sentAt = time.Now()
 	}
@@ -87,16 +87,16 @@ func (s *strays) expiry(x *stray, took time.Duration, isSilent bool) time.Time {
 	return x.sentAt.Add(x.lifetime)
 }
 
-func (s *strays) remove(expired []*stray) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all = slices.DeleteFunc(s.all, func(x *stray) bool { return slices.Contains(expired, x) })
+func (p *pendingCopies) remove(expired []*pendingCopy) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all = slices.DeleteFunc(p.all, func(x *pendingCopy) bool { return slices.Contains(expired, x) })
 }
 
-// outwaitStrays returns once no copy of a request that this client has sent can be applied.
-func (c *Client) outwaitStrays(ctx context.Context, id string) *Error {
+// outwaitCopies returns once no copy of a request that this client has sent can be applied.
+func (c *Client) outwaitCopies(ctx context.Context, id string) *Error {
 	key, _ := ParseKey(id)
-	found, until := c.strays.find(key)
+	found, until := c.pendingCopies.find(key)
 	retention := c.Retention()
 	for _, x := range found {
 		if retention > 0 && time.Since(x.addedAt) > x.lifetime+retention {
@@ -107,9 +107,9 @@ func (c *Client) outwaitStrays(ctx context.Context, id string) *Error {
 		took := time.Since(askedAt)
 		isLate := took >= min(longSilence, c.timeout) || hasEnded(ctx)
 		isSilent := err != nil && !err.lacksMajority && isLate
-		until = latest(until, c.strays.expiry(x, took, isSilent))
+		until = latest(until, c.pendingCopies.expiry(x, took, isSilent))
 		if isSilent {
-			return strayError(ctx, id, "may be waiting at "+x.endpoint.url+", which does not respond")
+			return pendingCopyError(ctx, id, "may be waiting at "+x.endpoint.url+", which does not respond")
 		}
 	}
 	wait := time.Until(until)
@@ -117,13 +117,14 @@ func (c *Client) outwaitStrays(ctx context.Context, id string) *Error {
 		sleep(ctx, wait)
 	}
 	if time.Now().Before(until) {
-		return strayError(ctx, id, "can be applied for another "+wait.Round(time.Millisecond).String())
+		return pendingCopyError(ctx, id,
+			"can be applied for another "+wait.Round(time.Millisecond).String())
 	}
-	c.strays.remove(found)
+	c.pendingCopies.remove(found)
 	return nil
 }
 
-func strayError(ctx context.Context, id, state string) *Error {
+func pendingCopyError(ctx context.Context, id, state string) *Error {
 	e := &Error{
 		Code: CodeNoAnswer, Title: "The write is still in flight", Outcome: OutcomeNotApplied,
 		RetrySafe: true, RequestID: id, cause: context.DeadlineExceeded,

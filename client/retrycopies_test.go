@@ -19,21 +19,21 @@ func TestForgetOutwaitsAResentLongPoll(t *testing.T) {
 		}
 		return told(200, `{}`), nil
 	})
-	for _, laterStrays := range []int{0, maxStrays} {
+	for _, laterCopies := range []int{0, maxPendingCopies} {
 		withHTTP(t, &http.Client{Transport: resends}, func(t *testing.T, c *Client) {
 			began := time.Now()
 			body := func(time.Duration) []byte { return []byte("{}") }
 			c.do(t.Context(), keyedWrite(0).waiting(time.Minute, body))
 			other := keyedWrite(1)
 			other.key = "other"
-			for range laterStrays {
+			for range laterCopies {
 				c.do(t.Context(), other)
 			}
-			if n := len(c.strays.all); n > maxStrays {
+			if n := len(c.pendingCopies.all); n > maxPendingCopies {
 				t.Errorf("the client stores %d copies", n)
 			}
 			if err := c.Forget(t.Context(), "k"); err != nil || time.Since(began) < time.Minute {
-				t.Errorf("%d later strays: got %v after %v", laterStrays, err, time.Since(began))
+				t.Errorf("%d later copies: got %v after %v", laterCopies, err, time.Since(began))
 			}
 		})
 	}

@@ -81,7 +81,7 @@ func (tr *trial) run(t *testing.T) {
 		c := tr.start(t, tr.timeout)
 		if tr.isWarm {
 			c.resolve(t.Context(), c.pool.all[0], time.Hour)
-			c.meet(t.Context(), c.pool.all[0], time.Hour)
+			c.verifyEndpoint(t.Context(), c.pool.all[0], time.Hour)
 		}
 		tr.mu.Lock()
 		tr.behaviors = behaviors

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// attempts has the results of the attempts of a call so far.
-type attempts struct {
-	began    time.Time
-	deadline time.Time // at which the client itself gives up
-	cause    *Error    // the most urgent of failures
-	doubt    bool      // an attempt may have taken effect
-	name     string    // the name that the node gave to that attempt
-	reasons  []string  // why endpoints gave no answer, each once
+// history has the results of the attempts of a call so far.
+type history struct {
+	began        time.Time
+	deadline     time.Time // at which the client itself gives up
+	cause        *Error    // the most urgent of failures
+	mayBeApplied bool      // an attempt may have taken effect
+	name         string    // the name that the node gave to that attempt
+	reasons      []string  // why endpoints gave no answer, each once
 
 	failures     failures
 	wasReceiving bool // the end of the call has cut a successful response short
@@ -27,40 +27,41 @@ type attempts struct {
 }
 
 // limit returns a context that ends after this time, or when the caller's does.
-func (a *attempts) limit(caller context.Context, after time.Duration) (
+func (h *history) limit(caller context.Context, after time.Duration) (
 	context.Context, context.CancelFunc,
 ) {
-	a.deadline = time.Now().Add(after)
-	return context.WithDeadline(caller, a.deadline)
+	h.deadline = time.Now().Add(after)
+	return context.WithDeadline(caller, h.deadline)
 }
 
-// mostReasons is how many reasons an error lists at most.
-const mostReasons = 8
+// maxReasons is how many reasons an error lists at most.
+const maxReasons = 8
 
 // note notes why an attempt failed. If the end of the call cut it short, the earlier errors say
 // more, and stay.
-func (a *attempts) note(ctx context.Context, e *Error) {
+func (h *history) note(ctx context.Context, e *Error) {
 	// A node that says that a session is gone, or that a slot was used since, cannot know whether this
 	// was the first attempt. The attempt itself had no effect.
 	gone := e.Code == codeSessionExpired || e.Code == codeReplyForgotten
 	if e.resent || e.Outcome == OutcomeUnknown && !gone {
-		a.doubt, a.name = true, e.RequestID
+		h.mayBeApplied = true
+		h.name = e.RequestID
 	}
-	if a.cause != nil && hasEnded(ctx) && e.Status == 0 {
+	if h.cause != nil && hasEnded(ctx) && e.Status == 0 {
 		return
 	}
-	if e.Code == codeNotFound && a.refused() {
+	if e.Code == codeNotFound && h.refused() {
 		return // a node with an older program lacks what another one has
 	}
-	if e.Status == 0 && len(a.reasons) < mostReasons && !slices.Contains(a.reasons, e.Detail) {
-		a.reasons = append(a.reasons, e.Detail)
+	if e.Status == 0 && len(h.reasons) < maxReasons && !slices.Contains(h.reasons, e.Detail) {
+		h.reasons = append(h.reasons, e.Detail)
 	}
-	a.failures.add(e)
-	a.cause = a.failures.mostUrgent()
+	h.failures.add(e)
+	h.cause = h.failures.mostUrgent()
 }
 
 // refused says whether a node has answered with a reason.
-func (a *attempts) refused() bool { return a.cause != nil && a.cause.Status != 0 }
+func (h *history) refused() bool { return h.cause != nil && h.cause.Status != 0 }
 
 // allBusy is the error of a call for which all nodes have asked to be left alone for longer than
 // its time.
@@ -77,7 +78,7 @@ func allBusy(wait time.Duration) *Error {
 // verdict returns the error of the whole call. "Not applied" is about one attempt: if another one
 // may have taken effect, the outcome of the call is unknown. There are two exceptions, where no
 // attempt took effect: the key was used for another command, or the request was fenced.
-func (a *attempts) verdict(k call, e *Error) *Error {
+func (h *history) verdict(k call, e *Error) *Error {
 	v := *e
 	if !k.write { // a read has no effect
 		v.Outcome, v.RetrySafe = OutcomeNotApplied, true
@@ -93,19 +94,20 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 	}
 	switch {
 	case v.Code == codeSessionExpired:
-		return a.expired(&v)
-	case v.Code == codeReplyForgotten && k.slot != nil && !a.doubt:
+		return h.expired(&v)
+	case v.Code == codeReplyForgotten && k.slot != nil && !h.mayBeApplied:
 		v.Outcome = OutcomeNotApplied // it was the first attempt
 	case v.Refused: // this is what came of the write, whichever attempt it was
-	case a.doubt && v.Outcome == OutcomeNotApplied && v.Code != codeKeyReused && v.Code != codeFenced:
+	case h.mayBeApplied && v.Outcome == OutcomeNotApplied &&
+		v.Code != codeKeyReused && v.Code != codeFenced:
 		v.Code, v.Title, v.Outcome = codeOutcomeUnknown, "Unknown outcome", OutcomeUnknown
 		v.Detail = "An earlier attempt may have taken effect. The last attempt failed: " + e.Detail
 		v.Next, v.masked = "", e
 	}
 	switch v.Outcome {
 	case OutcomeUnknown:
-		if a.doubt && k.key == "" && k.id == "" && k.session == nil {
-			v.RequestID = a.name // and not what one that was refused was called
+		if h.mayBeApplied && k.key == "" && k.id == "" && k.session == nil {
+			v.RequestID = h.name // and not what one that was refused was called
 		}
 		v.RetrySafe, v.known = k.repeatable() && !k.forgotten(), k.known
 		if !k.known.IsZero() {
@@ -113,11 +115,11 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 		}
 		switch { // a node's own words stay: it knows more
 		case k.forgotten():
-			v.Next = k.wayOut(&v)
+			v.Next = k.adviseOnUnknown(&v)
 		case v.Code == CodeNotDrystone:
-			v.Next += " " + k.wayOut(&v)
+			v.Next += " " + k.adviseOnUnknown(&v)
 		case v.Status == 0 || v.Next == "":
-			v.Next = k.wayOut(&v)
+			v.Next = k.adviseOnUnknown(&v)
 		}
 	case OutcomeNotApplied:
 		if v.Status == 0 && v.Code == CodeNoAnswer {
@@ -127,8 +129,8 @@ func (a *attempts) verdict(k call, e *Error) *Error {
 	return &v
 }
 
-// wayOut is what to do about a write whose outcome is unknown.
-func (k *call) wayOut(e *Error) string {
+// adviseOnUnknown returns what to do about a write whose outcome is unknown.
+func (k *call) adviseOnUnknown(e *Error) string {
 	switch {
 	case k.idempotent:
 		return "Retry the request: it is idempotent."
@@ -158,11 +160,11 @@ func (k *call) wayOut(e *Error) string {
 
 // expired returns the error of a write whose session is gone. It will not be executed any more.
 // Whether it was depends on the attempts before.
-func (a *attempts) expired(v *Error) *Error {
+func (h *history) expired(v *Error) *Error {
 	v.Outcome, v.RetrySafe = OutcomeNotApplied, true
 	v.Next = "Open a new session and retry the write in it."
 	fate := "This write was not applied, and never will be."
-	if a.doubt {
+	if h.mayBeApplied {
 		v.Outcome, v.RetrySafe = OutcomeUnknown, false
 		v.Next = "Check whether the write took effect before you retry it in a new session."
 		fate = "This write can no longer be executed, but an earlier attempt may have taken effect."
@@ -173,11 +175,11 @@ func (a *attempts) expired(v *Error) *Error {
 }
 
 // giveUp returns the error of a call whose time is up, or whose caller has left.
-func (a *attempts) giveUp(ctx context.Context, k call) *Error {
-	v := a.verdict(k, a.cause)
+func (h *history) giveUp(ctx context.Context, k call) *Error {
+	v := h.verdict(k, h.cause)
 	v.cause = cmp.Or(ctx.Err(), context.DeadlineExceeded)
-	v.cutShort = a.wasReceiving
-	if deadline, _ := ctx.Deadline(); k.byName && deadline.Equal(a.deadline) {
+	v.cutShort = h.wasReceiving
+	if deadline, _ := ctx.Deadline(); k.byName && deadline.Equal(h.deadline) {
 		v.cause = nil // the caller's context goes on
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -186,16 +188,16 @@ func (a *attempts) giveUp(ctx context.Context, k call) *Error {
 		v.Detail = "The call was cancelled before a response arrived."
 		return v
 	}
-	if a.failures.mayLackMajority() {
-		v.Detail += " The majority may be lost: " + strings.Join(a.reasons, " ")
+	if h.failures.mayLackMajority() {
+		v.Detail += " The majority may be lost: " + strings.Join(h.reasons, " ")
 		v.Next = "First check that the other nodes are running and reachable. " + v.Next
 	}
 	switch v.Code {
 	case CodeUnreachable:
-		v.Detail = strings.Join(a.reasons, " ")
+		v.Detail = strings.Join(h.reasons, " ")
 	case CodeNoAnswer:
 		v.Detail = fmt.Sprintf("No response within %v: %s",
-			time.Since(a.began).Round(time.Millisecond), strings.Join(a.reasons, " "))
+			time.Since(h.began).Round(time.Millisecond), strings.Join(h.reasons, " "))
 	}
 	return v
 }

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// mostDoubts bounds the keys that a client remembers.
-const mostDoubts = 1024
+// maxUnresolvedKeys bounds the keys that a client remembers.
+const maxUnresolvedKeys = 1024
 
-// doubts has the keys of writes whose outcome is unknown. If another call repeats such a write and
-// fails, the outcome stays unknown, because the first one may have been applied.
-type doubts struct {
+// unresolvedKeys has the keys of writes whose outcome is unknown. If another call repeats such a
+// write and fails, the outcome stays unknown, because the first one may have been applied.
+type unresolvedKeys struct {
 	any  atomic.Bool // keys is not empty; most writes look no further
 	mu   sync.Mutex
 	keys map[string]time.Time // until when the cluster knows the key; zero: not known
@@ -20,46 +20,46 @@ type doubts struct {
 
 // take removes a key and says whether its outcome was unknown. After its time the key counts as
 // new.
-func (d *doubts) take(key string) (known time.Time, doubt bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	known, doubt = d.keys[key]
-	delete(d.keys, key)
-	d.any.Store(len(d.keys) > 0)
+func (u *unresolvedKeys) take(key string) (known time.Time, mayBeApplied bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	known, mayBeApplied = u.keys[key]
+	delete(u.keys, key)
+	u.any.Store(len(u.keys) > 0)
 	if !known.IsZero() && time.Now().After(known) {
 		return time.Time{}, false
 	}
-	return known, doubt
+	return known, mayBeApplied
 }
 
 // has reports whether take may find a key.
-func (d *doubts) has(key string) bool {
-	if !d.any.Load() {
+func (u *unresolvedKeys) has(key string) bool {
+	if !u.any.Load() {
 		return false
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	_, found := d.keys[key]
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	_, found := u.keys[key]
 	return found
 }
 
 // keep adds a key, with the time from the error of its call.
-func (d *doubts) keep(key string, err error) {
+func (u *unresolvedKeys) keep(key string, err error) {
 	var e *Error
 	if !errors.As(err, &e) {
 		return
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.keys == nil {
-		d.keys = make(map[string]time.Time)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.keys == nil {
+		u.keys = make(map[string]time.Time)
 	}
-	for other := range d.keys { // any of them
-		if len(d.keys) < mostDoubts {
+	for other := range u.keys { // any of them
+		if len(u.keys) < maxUnresolvedKeys {
 			break
 		}
-		delete(d.keys, other)
+		delete(u.keys, other)
 	}
-	d.keys[key] = e.known
-	d.any.Store(true)
+	u.keys[key] = e.known
+	u.any.Store(true)
 }

@@ -61,27 +61,27 @@ func testDoubtOutlivesItsCall(t *testing.T) {
 
 // A write is not repeated when the cluster may soon forget its key: it might be executed again.
 func TestDoubtAtTheEndOfItsTime(t *testing.T) {
-	var d doubts
+	var d unresolvedKeys
 	soon, past := time.Now().Add(shortestAttempt/2), time.Now().Add(-time.Second)
 	later := time.Now().Add(time.Hour)
 	d.keep("later", &Error{known: later})
 	d.keep("past", &Error{known: past})
 	n := newNode(t, pushed)
 	c := newClient(t, time.Second, n.URL)
-	c.doubts.keep("soon", &Error{known: soon})
+	c.unresolvedKeys.keep("soon", &Error{known: soon})
 	if _, err := push(c, "soon"); !errors.Is(err, ErrUnknown) || len(n.requests()) != 0 {
 		t.Errorf("%v, after %d requests", err, len(n.requests()))
 	}
-	if known, doubt := d.take("later"); !doubt || known != later {
+	if known, mayBeApplied := d.take("later"); !mayBeApplied || known != later {
 		t.Error("it is forgotten")
 	}
-	if _, doubt := d.take("past"); doubt {
+	if _, mayBeApplied := d.take("past"); mayBeApplied {
 		t.Error("a key past its time is in doubt")
 	}
-	for range 2 * mostDoubts {
+	for range 2 * maxUnresolvedKeys {
 		d.keep(NewKey(), &Error{})
 	}
-	if len(d.keys) != mostDoubts {
+	if len(d.keys) != maxUnresolvedKeys {
 		t.Errorf("it remembers %d", len(d.keys))
 	}
 }

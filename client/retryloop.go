@@ -18,22 +18,22 @@ import (
 //   - retryhistory.go and retrycauses.go build the call's error from the errors of its attempts.
 //   - retrykeys.go and retrycopies.go track unknown outcomes after the call has ended.
 
-// The backoff between rounds over all endpoints grows from the first to the last, each drawn from
-// its upper half so that many clients do not come at once.
+// The backoff between rounds over all endpoints doubles from minBackoff to maxBackoff. Each is
+// drawn from its upper half so that many clients do not come at once.
 const (
-	firstPause = 10 * time.Millisecond
-	lastPause  = 500 * time.Millisecond
+	minBackoff = 10 * time.Millisecond
+	maxBackoff = 500 * time.Millisecond
 )
 
 // retryLoop is the state of a call from its first attempt to its result. It belongs to the caller's
 // goroutine.
 type retryLoop struct {
-	client   *Client
-	call     *call
-	caller   context.Context
-	ctx      context.Context // ends with the call's time
-	cancel   context.CancelFunc
-	progress attempts
+	client  *Client
+	call    *call
+	caller  context.Context
+	ctx     context.Context // ends with the call's time
+	cancel  context.CancelFunc
+	history history
 
 	rotation  rotation
 	backoff   time.Duration
@@ -65,10 +65,10 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	}
 	k.longPoll.begin()
 	l := &retryLoop{
-		client: c, call: new(k), caller: ctx, progress: attempts{began: early.began, doubt: k.again},
-		rotation: rotation{pool: &c.pool, alone: k.alone}, backoff: firstPause,
+		client: c, call: new(k), caller: ctx, history: history{began: early.began, mayBeApplied: k.again},
+		rotation: rotation{pool: &c.pool, alone: k.alone}, backoff: minBackoff,
 	}
-	l.ctx, l.cancel = c.limit(ctx, &l.progress, c.timeout+k.longPoll.wait-time.Since(early.began))
+	l.ctx, l.cancel = c.limit(ctx, &l.history, c.timeout+k.longPoll.wait-time.Since(early.began))
 	defer l.close()
 	switch {
 	case early.endpoint != nil:
@@ -81,13 +81,13 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 	case l.ctx.Err() != nil:
 		e := unreached("", false, l.ctx.Err())
 		e.Detail = "The context ended before the request could be sent."
-		l.progress.note(l.ctx, e)
+		l.history.note(l.ctx, e)
 	case k.forgotten(): // an earlier call's key
-		l.progress.note(l.ctx, &Error{Code: codeOutcomeUnknown, Title: "Unknown outcome",
+		l.history.note(l.ctx, &Error{Code: codeOutcomeUnknown, Title: "Unknown outcome",
 			Outcome: OutcomeUnknown, Detail: "An earlier attempt may have taken effect."})
-		l.stop(l.progress.cause)
+		l.stop(l.history.cause)
 	case k.endpoint != "":
-		return c.ask(l.ctx, l.call, &l.progress)
+		return c.ask(l.ctx, l.call, &l.history)
 	}
 	l.run()
 	l.drain()
@@ -209,24 +209,24 @@ func (l *retryLoop) close() {
 }
 
 // ask asks the one endpoint that a call is for. A node that answers, but not yet, is asked again.
-func (c *Client) ask(ctx context.Context, k *call, progress *attempts) (reply, *Error) {
-	for backoff := firstPause; ; backoff = min(2*backoff, lastPause) {
+func (c *Client) ask(ctx context.Context, k *call, h *history) (reply, *Error) {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		a := newAttempt(k, k.endpoint, nil, attemptPlan{timeout: timeLeft(ctx)})
 		r, err := c.exchange(mayDial(ctx), a)
 		if err == nil {
 			return r, nil
 		}
 		c.pool.attribute(err, c.pool.find(k.endpoint))
-		progress.note(ctx, err)
+		h.note(ctx, err)
 		switch {
 		case hasEnded(ctx) && !err.isFinal():
-			return reply{}, progress.giveUp(ctx, *k)
+			return reply{}, h.giveUp(ctx, *k)
 		case err.Status == 0 || err.Refused || !err.isRetryable():
-			return reply{}, progress.verdict(*k, err)
+			return reply{}, h.verdict(*k, err)
 		}
-		rest(ctx, err.retryAfter, backoff)
+		backOff(ctx, err.retryAfter, backoff)
 		if timeLeft(ctx) < shortestAttempt {
-			return reply{}, progress.giveUp(ctx, *k)
+			return reply{}, h.giveUp(ctx, *k)
 		}
 	}
 }
@@ -247,8 +247,8 @@ func hasEnded(ctx context.Context) bool {
 // jitter returns a random duration from the upper half of a backoff.
 func jitter(backoff time.Duration) time.Duration { return backoff/2 + rand.N(backoff/2) }
 
-// rest sleeps for a time, and then for a backoff with jitter.
-func rest(ctx context.Context, atLeast, backoff time.Duration) {
+// backOff sleeps for a time, and then for a backoff with jitter.
+func backOff(ctx context.Context, atLeast, backoff time.Duration) {
 	sleep(ctx, atLeast+jitter(backoff))
 }
 

@@ -108,7 +108,7 @@ func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
 		p.timeout = share
 	case k.mayHedge():
 		p.silence = silence
-		afterWait := l.deadline().Sub(l.progress.began) - k.longPoll.wait
+		afterWait := l.deadline().Sub(l.history.began) - k.longPoll.wait
 		overdue := max(share, left-max(left, afterWait)/5*2)
 		p.checkEvery = max(overdue/3, time.Millisecond)
 		p.checkAt = time.Now().Add(p.wait + overdue - p.checkEvery)

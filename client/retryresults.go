@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// upgradePatience is how long a call waits for a new release that is being rolled out. A node that
+// upgradeTimeout is how long a call waits for a new release that is being rolled out. A node that
 // is the last to get it tells the others within that time.
-const upgradePatience = 1500 * time.Millisecond
+const upgradeTimeout = 1500 * time.Millisecond
 
 // longSilence is a long time without an answer. If an attempt fails after that, its connection may
 // have died. If the caller leaves after that, the next call begins at another endpoint.
@@ -25,7 +25,7 @@ func (l *retryLoop) handle(a *attempt) {
 	if a.isCharged && (a.err == nil || a.err.Code != CodeUnreachable) {
 		l.hedges++
 	}
-	l.client.strays.add(a)
+	l.client.pendingCopies.add(a)
 	if a.err != nil && l.caller.Err() != nil {
 		<-l.ctx.Done() // the connection may have noticed the cancellation first
 	}
@@ -64,12 +64,12 @@ func (l *retryLoop) record(a *attempt) {
 	if a.isLeft { // it had failed before the end of the call cut it short
 		ctx = context.Background()
 	}
-	l.progress.note(ctx, err)
+	l.history.note(ctx, err)
 	if a.responding.Load() && hasEnded(l.ctx) {
-		l.progress.wasReceiving = true
+		l.history.wasReceiving = true
 	}
-	if l.progress.doubt {
-		l.call.doubted(a.began, c.Retention())
+	if l.history.mayBeApplied {
+		l.call.startRetryWindow(a.began, c.Retention())
 	}
 	if a.sends && err.Status != 0 {
 		l.slowestRefusal = max(l.slowestRefusal, refusalTime(a))
@@ -92,7 +92,7 @@ func (l *retryLoop) handleFailure(a *attempt) {
 		return
 	case err.isFinal(): // a node's decision counts, even if the call has ended meanwhile
 	case c.localHasStopped():
-		closed := *l.progress.cause
+		closed := *l.history.cause
 		closed.Closed = true
 		l.stop(&closed)
 		return
@@ -104,7 +104,7 @@ func (l *retryLoop) handleFailure(a *attempt) {
 		}
 		return
 	}
-	awaitsUpgrade := err.Code == codeNeedsUpgrade && c.awaitsUpgrade(&l.progress)
+	awaitsUpgrade := err.Code == codeNeedsUpgrade && c.awaitsUpgrade(&l.history)
 	switch decide(l.call, err, awaitsUpgrade) {
 	case keepWaiting:
 		err.retryAfter = 0
@@ -123,13 +123,13 @@ func (l *retryLoop) keepWaiting() {
 	c, k := l.client, l.call
 	hadWaited := k.waits
 	k.waits = true
-	l.backoff = firstPause
+	l.backoff = minBackoff
 	if _, limited := l.caller.Deadline(); limited {
 		for _, a := range l.open {
 			a.abandon()
 		}
 		l.cancel()
-		l.ctx, l.cancel = c.limit(l.caller, &l.progress, max(c.timeout, waitPart))
+		l.ctx, l.cancel = c.limit(l.caller, &l.history, max(c.timeout, waitPart))
 	}
 	// The node has answered a little early. One more write would go to the log in that moment.
 	if hadWaited && k.write && timeLeft(l.ctx) < 3*shortestAttempt {
@@ -172,13 +172,13 @@ func (l *retryLoop) result() (reply, *Error) {
 	case l.hasSucceeded():
 		return l.decisive.reply, nil
 	case l.final != nil:
-		return reply{}, l.progress.verdict(*l.call, l.final)
-	case l.progress.cause == nil && l.allBusy != nil:
-		l.progress.note(l.ctx, l.allBusy)
-	case l.progress.cause == nil: // the time ended between connecting and sending
+		return reply{}, l.history.verdict(*l.call, l.final)
+	case l.history.cause == nil && l.allBusy != nil:
+		l.history.note(l.ctx, l.allBusy)
+	case l.history.cause == nil: // the time ended between connecting and sending
 		e := unreached("", false, context.DeadlineExceeded)
 		e.Detail = "The call ended before the request could be sent."
-		l.progress.note(l.ctx, e)
+		l.history.note(l.ctx, e)
 	}
-	return reply{}, l.progress.giveUp(l.ctx, *l.call)
+	return reply{}, l.history.giveUp(l.ctx, *l.call)
 }

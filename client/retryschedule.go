@@ -80,7 +80,7 @@ func (l *retryLoop) markLeft() {
 		l.rotation.failed(a.endpoint, unreached(a.endpoint.url, a.sends, context.DeadlineExceeded))
 		l.client.dropIdleConnections(a.endpoint)
 		if a.sends {
-			l.call.doubted(a.began, l.client.Retention())
+			l.call.startRetryWindow(a.began, l.client.Retention())
 		}
 	}
 }
@@ -91,8 +91,8 @@ func (l *retryLoop) hasTimeForAttempt() bool {
 	if l.call.forgotten() {
 		return false
 	}
-	onlyBusy := l.allBusy != nil && l.progress.cause == nil && len(l.open) == 0
-	if !l.progress.refused() && !onlyBusy && l.openRequests() == 0 {
+	onlyBusy := l.allBusy != nil && l.history.cause == nil && len(l.open) == 0
+	if !l.history.refused() && !onlyBusy && l.openRequests() == 0 {
 		return true
 	}
 	return timeLeft(l.ctx) >= l.minAttempt()
@@ -100,7 +100,7 @@ func (l *retryLoop) hasTimeForAttempt() bool {
 
 // minAttempt returns the time that an attempt needs, so that a refusal stays a refusal.
 func (l *retryLoop) minAttempt() time.Duration {
-	if l.progress.doubt { // another attempt can only improve the outcome
+	if l.history.mayBeApplied { // another attempt can only improve the outcome
 		return shortestAttempt
 	}
 	return shortestAttempt + l.slowestRefusal*3/2
@@ -141,10 +141,10 @@ func (l *retryLoop) endRound(wait time.Duration) {
 		return
 	}
 	if wait < 0 {
-		l.stopAndAwait(l.progress.cause, l.deadline())
+		l.stopAndAwait(l.history.cause, l.deadline())
 		return
 	}
-	if l.progress.cause == nil && len(l.open) == 0 {
+	if l.history.cause == nil && len(l.open) == 0 {
 		l.allBusy = allBusy(wait)
 	}
 	if wait >= timeLeft(l.ctx) { // by its own Retry-After, no node takes the call in time
@@ -152,7 +152,7 @@ func (l *retryLoop) endRound(wait time.Duration) {
 		return
 	}
 	l.notBefore = time.Now().Add(wait + jitter(l.backoff))
-	l.backoff = min(2*l.backoff, lastPause)
+	l.backoff = min(2*l.backoff, maxBackoff)
 	l.rotation.again()
 }
 
@@ -163,7 +163,7 @@ func (l *retryLoop) connect(e *endpoint, mayDial bool) {
 	a.mayDial = mayDial
 	l.notBefore = a.silentAt()
 	var lookup chan bool
-	if e.name != "" && !c.pool.wasMet(e) {
+	if e.name != "" && !c.pool.wasVerified(e) {
 		// The lookup may outlast the attempt, and then finds the address for a later one.
 		lookup = make(chan bool, 1)
 		ctx := l.ctx

@@ -56,9 +56,9 @@ func (c *Client) OpenSession(ctx context.Context) (*Session, error) {
 		return nil, err
 	}
 	if out.Session == "" || out.TTLMs == 0 {
-		e := strange(meta.Endpoint, meta.status, meta.Endpoint+" sent a response without a valid "+
-			"session.")
-		return nil, (&attempts{}).verdict(call{write: true, id: meta.RequestID}, e)
+		e := unexpectedResponse(meta.Endpoint, meta.status,
+			meta.Endpoint+" sent a response without a valid session.")
+		return nil, (&history{}).verdict(call{write: true, id: meta.RequestID}, e)
 	}
 	s := &Session{
 		client: c, id: string(out.Session), ttl: time.Duration(out.TTLMs) * time.Millisecond,
@@ -153,8 +153,8 @@ func (s *Session) send(ctx context.Context, k call, out any) (Meta, error) {
 	over := s.gone || s.closed
 	s.mu.Unlock()
 	if over {
-		progress := attempts{doubt: k.again}
-		return Meta{}, progress.verdict(k, &Error{Code: codeSessionExpired, Title: "Session expired"})
+		h := history{mayBeApplied: k.again}
+		return Meta{}, h.verdict(k, &Error{Code: codeSessionExpired, Title: "Session expired"})
 	}
 	meta, err := s.client.send(ctx, k, out)
 	s.heard(err)

@@ -166,7 +166,7 @@ func testRetryAfterOfAProxy(t *testing.T) {
 	if _, err := push(c, ""); !errors.Is(err, ErrUnknown) {
 		t.Errorf("%v", err)
 	}
-	if wait := time.Until(c.pool.all[0].busy); wait > lastRest {
+	if wait := time.Until(c.pool.all[0].busy); wait > maxEndpointBackoff {
 		t.Errorf("it is not asked for %v", wait)
 	}
 }

@@ -109,7 +109,7 @@ func (c *Client) writeInSlot(ctx context.Context, k call, out any) (Meta, error)
 		var e *Error
 		switch {
 		case errors.Is(err, ErrUnknown):
-			c.doubts.keep(k.key, err)
+			c.unresolvedKeys.keep(k.key, err)
 			return meta, err
 		case errors.As(err, &e) && e.Code == codeReplyForgotten:
 			continue // a copy of this process has used the slot since; nothing was done

@@ -140,8 +140,9 @@ func (c *Client) Status(ctx context.Context, o StatusOptions) (Status, error) {
 		return out, err
 	}
 	if json.Unmarshal(r.body, &out) != nil {
-		e := strange(r.Endpoint, r.status, r.Endpoint+" sent a response that cannot be decoded.")
-		return out, (&attempts{}).verdict(k, e)
+		e := unexpectedResponse(r.Endpoint, r.status,
+			r.Endpoint+" sent a response that cannot be decoded.")
+		return out, (&history{}).verdict(k, e)
 	}
 	out.Raw = r.body
 	return out, nil

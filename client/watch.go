@@ -108,7 +108,7 @@ func (w *watch) emit(e Event) bool {
 func (w *watch) follow(ctx context.Context) error {
 	c := w.client
 	foreign := map[string]time.Time{} // since when a proxy has refused this watch at each endpoint
-	for pause := firstPause; !w.left; pause = min(2*pause, lastPause) {
+	for backoff := minBackoff; !w.left; backoff = min(2*backoff, maxBackoff) {
 		// This read finds a node that is well.
 		meta, err := untilAdmitted(ctx, func() (Meta, error) {
 			return c.read(ctx, "/v1/kv", url.Values{"limit": {"1"}}, ReadOptions{}, nil)
@@ -136,7 +136,7 @@ func (w *watch) follow(ctx context.Context) error {
 		case refused != nil && refused.Status == http.StatusTooManyRequests:
 			c.pool.leave(refused.Endpoint, refused.retryAfter)
 		case w.last != before:
-			pause = firstPause
+			backoff = minBackoff
 			clear(foreign)
 		case refused != nil && !isRetryableStatus(refused.Status) &&
 			refused.Status < http.StatusInternalServerError:
@@ -150,7 +150,7 @@ func (w *watch) follow(ctx context.Context) error {
 		case refused == nil:
 			clear(foreign)
 		}
-		rest(ctx, 0, pause)
+		backOff(ctx, 0, backoff)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (w *watch) listenElsewhere(ctx context.Context, compacted *Error) *Error {
 		}
 	}
 	if result != compacted {
-		rest(ctx, result.retryAfter, firstPause)
+		backOff(ctx, result.retryAfter, minBackoff)
 	}
 	return result
 }
@@ -186,7 +186,7 @@ func untilAdmitted[T any](ctx context.Context, read func() (T, error)) (T, error
 		if !errors.As(err, &e) || e.Status != http.StatusTooManyRequests || ctx.Err() != nil {
 			return result, err
 		}
-		rest(ctx, e.retryAfter, lastPause)
+		backOff(ctx, e.retryAfter, maxBackoff)
 	}
 }
 
@@ -240,7 +240,8 @@ func (w *watch) receive(
 			event.Type = value
 		case "data":
 			if json.Unmarshal([]byte(value), &event) != nil {
-				return strange(endpoint, reply.StatusCode, endpoint+" sent an event that cannot be decoded.")
+				return unexpectedResponse(endpoint, reply.StatusCode,
+					endpoint+" sent an event that cannot be decoded.")
 			}
 		case "":
 			if id != "" {

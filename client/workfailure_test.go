@@ -40,7 +40,8 @@ func (n *oneJob) fail(t *testing.T, cause error, onFailure func(*JobError)) {
 			onFailure(e)
 			close(drain)
 		}
-		err := c.Work(t.Context(), []string{"jobs"}, func(context.Context, *Job) error { return cause }, o)
+		do := func(context.Context, *Job) error { return cause }
+		err := c.Work(t.Context(), []string{"jobs"}, do, o)
 		if err != nil || failures != 1 || n.results.Load() != 1 {
 			t.Errorf("%d failures and %d results: %v", failures, n.results.Load(), err)
 		}
