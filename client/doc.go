@@ -126,14 +126,13 @@
 // An attempt that shows no sign of life for its share of the time, such as a third with three
 // endpoints, is followed by one at the next endpoint. For a read, or a write with an identity, the
 // first attempt stays open, and the first answer counts (hedging). So a call that needs up to half
-// of its timeout succeeds, whether the link, the disks or a lookup make it slow. A node that shows
-// signs of life delays the hedge until three fifths of the time at most, unless the transfer will
-// finish in time. A change of the members and a [Caller]'s operation are never open at two nodes.
-// After a refusal, the client begins no attempt that has too little time left to learn its outcome.
+// of its timeout succeeds, whether the link, the disks or a lookup make it slow. Signs of life
+// delay the hedge, but prevent it only if the transfer will finish in time. A change of the members
+// and a [Caller]'s operation are never open at two nodes. After a refusal, the client begins no
+// attempt that has too little time left to learn its outcome.
 //
-// Hedges have a budget, so that they do not prolong an overload. After three useless hedges, the
-// client earns one for every ten answered calls. Meanwhile a call leaves only a node that does not
-// answer a probe, and a renewal or fence still gets one hedge.
+// Hedges have a budget, so that they do not prolong an overload. While it is empty, a call leaves
+// only a node that does not answer a probe, and a renewal or fence still gets one hedge.
 //
 // A call outlives its context in one case. A proxy may keep a blocked write alive after its caller
 // has gone, and the write would take the next item. So if the context of a blocked [Client.Pop] or

@@ -9,7 +9,8 @@ import (
 
 // hedgeBudget is a token bucket that only useless hedges drain. Every copy of a write goes through
 // the log, so hedges without a budget would keep a cluster overloaded after the cause has ended.
-// The bucket is small, because a cluster has many clients.
+// The bucket is small, because a cluster has many clients: after three useless hedges, the client
+// earns one for every ten answered calls.
 type hedgeBudget struct{ spent atomic.Int32 }
 
 const (
