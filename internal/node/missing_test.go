@@ -257,7 +257,7 @@ func TestMissingFilesWithoutSelfRepair(t *testing.T) {
 	})
 }
 
-// A rename stands for a detached mount, which the next boot would put back without the later writes.
+// A rename stands for a detached mount, which the next boot would put back without later writes.
 func TestMissingDirectoryThatExistsElsewhere(t *testing.T) {
 	remedies := map[string]func(dir, moved string) error{
 		"put back": func(dir, moved string) error {

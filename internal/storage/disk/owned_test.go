@@ -102,7 +102,7 @@ func TestOwnedRefusesAnotherFileSystem(t *testing.T) {
 	}
 }
 
-// A copy with the same time looks like a file to which a shared folder has given a new inode number.
+// A copy with the same time looks like a file that a shared folder has renumbered.
 func TestOwnedFileWithANewInode(t *testing.T) {
 	for _, c := range []struct {
 		steps     []string
@@ -163,7 +163,9 @@ func TestOwnedChangesNoOtherData(t *testing.T) {
 	d.SetHasOtherData(true)
 	_, opened := d.Open("spare")
 	_, created := d.Create("new")
-	changes := []error{opened, created, d.Rename("spare", "new"), d.Remove("spare"), d.SetAside("spare")}
+	changes := []error{
+		opened, created, d.Rename("spare", "new"), d.Remove("spare"), d.SetAside("spare"),
+	}
 	if slices.Contains(changes, nil) {
 		t.Errorf("a change has succeeded: %v", changes)
 	}

@@ -24,8 +24,8 @@ func (id fileID) hasInodeOf(found fileID) bool {
 	return id.device == found.device && id.inode == found.inode
 }
 
-// matches reports whether found is the same file. Some shared folders give a closed file a new inode
-// number once it has left the kernel's cache, so such a file also matches by its size and time.
+// matches reports whether found is the same file. Some shared folders renumber a closed file
+// once it has left the kernel's cache, so such a file also matches by its size and time.
 func (id fileID) matches(found fileID) bool {
 	isUnchanged := id.size == found.size && id.modifiedNs == found.modifiedNs
 	return id.hasInodeOf(found) || !id.isWritable && isUnchanged
