@@ -1,6 +1,6 @@
 // Package client is the Go client of drystone, a replicated store for jobs and locks. It speaks
 // HTTP and uses only the standard library. [New] returns a [Client], which finds the other nodes
-// and retries calls through a failover.
+// and retries calls through a failover. [OptionsFromEnv] reads its options from the environment.
 //
 //	c, err := client.New(client.Options{Endpoints: []string{"127.0.0.1:12380"}})
 //	…
@@ -22,6 +22,8 @@
 //	}, client.WorkOptions{})
 //
 // [Jobs.Get] returns the state of a unique job, and [Jobs.Cancel] deletes it while it is delayed.
+// [Jobs.EnqueueMany] adds many jobs in few requests. [Client.Repeat] runs a periodic job, on a
+// schedule such as [Every] or [Daily].
 //
 // The worker holds a lease on each job, and renews it while the function runs. If the program
 // crashes, the lease expires and the job returns to its queue, so a job can run more than once.
@@ -53,9 +55,10 @@
 //   - neither: the request was executed, and its result is this error, for example
 //     [ErrNoSuchStack].
 //
-// All errors of the package are of type [*Error], except those of [New] and some of [Client.Work]
-// and [Client.Lock]. An Error has a code, which docs/reference/errors.md and `drystone explain`
-// describe, the cause, advice, and the request ID. An empty stack is not an error.
+// All errors of the package are of type [*Error], except those of [New] and [OptionsFromEnv], and
+// some of [Client.Work], [Client.Repeat] and [Client.Lock]. An Error has a code, which
+// docs/reference/errors.md and `drystone explain` describe, the cause, advice, and the request ID.
+// An empty stack is not an error.
 //
 // # Stacks
 //

@@ -107,6 +107,7 @@ const (
 	codeReplyForgotten = "reply_forgotten"
 	codeSessionExpired = "session_expired"
 	codeTableFull      = "table_full"
+	codeValueTooLarge  = "value_too_large"
 	codeWindowFull     = "window_full"
 	codeWrongType      = "wrong_type"
 )
@@ -134,7 +135,8 @@ type Error struct {
 	// Closed reports that the node in this process has stopped: see ErrClosed.
 	Closed bool `json:"-"`
 
-	// Step is the number of the transaction step that failed, counted from 1, or 0.
+	// Step is the number of the transaction step that failed, counted from 1, or 0. From
+	// Jobs.EnqueueMany, it is the number of the job.
 	Step int `json:"step,omitempty"`
 
 	// Acknowledged reports, with ErrLeaseLost, that an ack has ended the lease, so no other worker

@@ -28,33 +28,6 @@ func ExampleJobs_Enqueue_delayed() {
 	// Output: {"to":"anna"} is due in 1h0m0s
 }
 
-// A periodic job has its time in its name, so any number of hosts can enqueue it. Each host does so
-// when it starts, and each run enqueues the next one.
-func ExampleJobs_Enqueue_periodic() {
-	c, stop := withMails()
-	defer stop()
-	ctx := context.Background()
-	reports := client.NewJobs[time.Time](c, "reports")
-
-	schedule := func(ctx context.Context, after time.Time) (client.Enqueued, error) {
-		next := after.UTC().Truncate(time.Hour).Add(time.Hour)
-		o := client.EnqueueOptions{At: next, Unique: next.Format(time.RFC3339), Keep: 24 * time.Hour}
-		return reports.Enqueue(ctx, next, o)
-	}
-	start := time.Now()
-	for host := range 3 {
-		r, err := schedule(ctx, start)
-		must(err)
-		fmt.Println("host", host, "duplicate:", r.Duplicate)
-	}
-	// The job's function begins with schedule(ctx, value), so that a failure does not end the series.
-
-	// Output:
-	// host 0 duplicate: false
-	// host 1 duplicate: true
-	// host 2 duplicate: true
-}
-
 func ExampleJobs_Get() {
 	c, stop := withMails()
 	defer stop()
@@ -105,8 +78,7 @@ func ExampleJobs_Work_gracefulStop() {
 		fmt.Println("sent to", m.To)
 		return ctx.Err()
 	}
-	o := client.WorkOptions{Drain: stopping.Done(), DrainTimeout: 20 * time.Second}
-	must(mails.Work(context.Background(), send, o))
+	must(mails.Work(stopping, send, client.WorkOptions{StopTimeout: 20 * time.Second}))
 	// Output: sent to anna
 }
 

@@ -45,7 +45,9 @@ type EnqueueOptions struct {
 	Keep time.Duration
 }
 
-// Enqueued is the result of Jobs.Enqueue.
+const keepNeedsName = "Keep requires a name in Unique, which is empty."
+
+// Enqueued is the result of Jobs.Enqueue, and of each job of Jobs.EnqueueMany.
 type Enqueued struct {
 	Meta
 	// Job is the job's ID, as in Job.ID and for Client.CancelJob. For a duplicate, it is the ID of the
@@ -62,7 +64,7 @@ type Enqueued struct {
 // have been enqueued; a job with Unique and Keep is safe to enqueue again.
 func (q *Jobs[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enqueued, error) {
 	if o.Keep != 0 && o.Unique == "" {
-		return Enqueued{}, invalidOptions("Keep requires a name in Unique, which is empty.")
+		return Enqueued{}, invalidOptions(keepNeedsName)
 	}
 	encoded, err := encodeJob(value)
 	if err != nil {
@@ -109,14 +111,19 @@ func (q *Jobs[T]) Work(
 	if do == nil {
 		return invalidOptions("Work needs a function.")
 	}
-	return q.client.Work(ctx, []string{q.stack}, func(ctx context.Context, job *Job) error {
+	return q.client.Work(ctx, []string{q.stack}, decodeFor(do), o)
+}
+
+// decodeFor returns a function of Client.Work that decodes each job for do.
+func decodeFor[T any](do func(context.Context, T, *Job) error) func(context.Context, *Job) error {
+	return func(ctx context.Context, job *Job) error {
 		var value T
 		if err := json.Unmarshal(job.Value, &value); err != nil {
 			return GiveUp(fmt.Errorf("the job is not valid JSON for the Go type %v: %w",
 				reflect.TypeFor[T](), err))
 		}
 		return do(ctx, value, job)
-	}, o)
+	}
 }
 
 // Get returns the state of the job with a unique name. It returns ErrNoSuchJob if there is none,

@@ -30,7 +30,8 @@ type LockOptions struct {
 	TTL time.Duration
 	// Wait limits the wait for the lock. Zero means no limit, and a negative value does not wait.
 	Wait time.Duration
-	// OnError, if not nil, gets the transient errors after which the wait goes on.
+	// OnError gets the transient errors after which the wait goes on. The default logs one in ten
+	// seconds: see Options.Logger.
 	OnError func(error)
 	// OnWait, if not nil, is called once if the lock has another holder and the wait begins.
 	OnWait func()
@@ -62,6 +63,9 @@ type Lock struct {
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
 	if o.TTL = cmp.Or(o.TTL, DefaultLockTTL); o.TTL < MinTTL {
 		return nil, invalidOptions(fmt.Sprintf("TTL must be at least %v.", MinTTL))
+	}
+	if o.OnError == nil {
+		o.OnError = c.lockLogger(ctx, name)
 	}
 	waiting, trying := ctx, ctx
 	if o.Wait != 0 {

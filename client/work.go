@@ -55,10 +55,13 @@ type WorkOptions struct {
 	// when the running ones have finished.
 	Drain <-chan struct{}
 	// DrainTimeout limits that wait: it then ends the contexts of the running jobs, and those that
-	// fail are returned uncounted. The default is no limit.
+	// fail are returned uncounted. The default is no limit. It does not delay the end of ctx.
 	DrainTimeout time.Duration
+	// StopTimeout, if it is set, makes the end of Work's context drain the worker: the running jobs
+	// get this long before their contexts end. With it, signal.NotifyContext gives a graceful stop.
+	StopTimeout time.Duration
 	// OnError gets the errors that the worker outlives, one at a time: a *JobError for each failed
-	// job, and other errors for outages and lost leases. The default prints them with package log.
+	// job, and other errors for outages and lost leases. The default logs them: see Options.Logger.
 	//
 	// A failed job is nacked after OnError has returned. If only that nack finds the lease ended, a
 	// second error follows, which wraps ErrLeaseLost and is not a *JobError.
@@ -103,12 +106,23 @@ func (j *Job) String() string {
 // quarter of the lease before Job.Expiry, and the context.Cause is ErrLeaseLost.
 //
 // When ctx ends, so do the contexts of the running jobs, and those that then fail are returned
-// uncounted. To let them finish instead, use o.Drain. In both cases Work returns nil, once all
-// calls of do have returned. It outlasts failovers and outages, and returns an error only if a
-// retry cannot help, such as ErrForbidden or ErrNeedsUpgrade.
+// uncounted. To let them finish instead, set o.StopTimeout or use o.Drain. Work then returns nil,
+// once all calls of do have returned. It outlasts failovers and outages, and returns an error only
+// if a retry cannot help, such as ErrForbidden or ErrNeedsUpgrade.
 func (c *Client) Work(
 	ctx context.Context, stacks []string, do func(context.Context, *Job) error, o WorkOptions,
 ) error {
+	w, err := c.newWorker(stacks, do, o)
+	if err != nil {
+		return err
+	}
+	return w.run(ctx)
+}
+
+// newWorker checks the arguments of Work, and fills in the defaults.
+func (c *Client) newWorker(stacks []string, do func(context.Context, *Job) error, o WorkOptions) (
+	*worker, error,
+) {
 	o.Concurrency, o.Lease = cmp.Or(o.Concurrency, 1), cmp.Or(o.Lease, DefaultLease)
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, max(DefaultMaxBackoff, o.Backoff))
 	o.Backoff = min(max(0, cmp.Or(o.Backoff, DefaultBackoff)), o.MaxBackoff)
@@ -117,22 +131,20 @@ func (c *Client) Work(
 		host, _ := os.Hostname() // without a host, the PID still helps
 		o.Worker = fmt.Sprintf("%s:%d", host, os.Getpid())
 	}
-	if o.OnError == nil {
-		o.OnError = logError
-	}
 	switch {
 	case do == nil || len(stacks) == 0 || len(stacks) > MaxReserveStacks:
-		return invalidOptions(fmt.Sprintf("Work needs a function, and 1 to %d stacks.", MaxReserveStacks))
+		return nil, invalidOptions(fmt.Sprintf("Work needs a function, and 1 to %d stacks.",
+			MaxReserveStacks))
 	case o.Concurrency < 0 || o.Concurrency > MaxConcurrency:
-		return invalidOptions(fmt.Sprintf("Concurrency must be between 1 and %d.", MaxConcurrency))
+		return nil, invalidOptions(fmt.Sprintf("Concurrency must be between 1 and %d.", MaxConcurrency))
 	case o.Lease < MinTTL:
-		return invalidOptions(fmt.Sprintf("Lease must be at least %v.", MinTTL))
-	case o.MaxBackoff < 0 || o.JobTimeout < 0 || o.DrainTimeout < 0:
-		return invalidOptions("MaxBackoff, JobTimeout and DrainTimeout must not be negative.")
+		return nil, invalidOptions(fmt.Sprintf("Lease must be at least %v.", MinTTL))
+	case o.MaxBackoff < 0 || o.JobTimeout < 0 || o.DrainTimeout < 0 || o.StopTimeout < 0:
+		return nil, invalidOptions("MaxBackoff, JobTimeout, DrainTimeout and StopTimeout must not be " +
+			"negative.")
 	}
-	w := worker{
+	return &worker{
 		WorkOptions: o, client: c, stacks: stacks, do: do, freed: make(chan struct{}, 1),
 		results: make(chan jobResult, o.Concurrency),
-	}
-	return w.run(ctx)
+	}, nil
 }

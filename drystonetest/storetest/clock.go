@@ -26,8 +26,11 @@ func (s *Store) Now() time.Time {
 // second of real time to finish. After that it logs the job, which is then delivered again. It does
 // not wait for a lease without a worker's label, such as one from Client.Reserve.
 //
-// The timeouts of requests, such as that of a blocking pop, go by real time. A negative d fails the
-// test.
+// A jump by the TTL of a held lock ends that lock, without a log line. Another caller can then take
+// it before the holder's context has ended.
+//
+// WorkOptions.JobTimeout and the timeouts of requests, such as that of a blocking pop, go by real
+// time. A negative d fails the test.
 func (s *Store) Advance(d time.Duration) {
 	s.t.Helper()
 	if d < 0 {

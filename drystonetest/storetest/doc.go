@@ -21,8 +21,11 @@
 // the store: time.Now and the timers of your program are unchanged. If the program computes times
 // for its jobs, let it read the clock through a function, and pass [Store.Now] in tests.
 //
-// Advance also ends leases, and waits only briefly for the jobs that are running. If your jobs take
-// long, call [Store.WaitIdle] first.
+// [client.Client.Repeat] follows the store's clock. Once its OnReady has been called, each Advance
+// by a period and WaitIdle give one run.
+//
+// Advance also ends locks and leases, and waits only briefly for the jobs that are running. If your
+// jobs take long, call [Store.WaitIdle] first.
 //
 // The store uses real sockets, so it cannot run in a bubble of testing/synctest.
 package storetest

@@ -68,7 +68,7 @@ func New(t testing.TB) *Store {
 		idleTimeout: waitTimeout, jobGrace: jobGrace,
 	}
 	t.Cleanup(s.stop)
-	s.client, err = client.New(client.Options{Endpoints: []string{s.HTTPAddr()}, Fixed: true})
+	s.client, err = client.New(s.Options())
 	if err != nil {
 		t.Fatalf("storetest: cannot create the client: %v", err)
 	}
@@ -120,6 +120,12 @@ func (s *Store) stop() {
 // Client returns a client of the store. Every call returns the same client, which is closed when
 // the test ends.
 func (s *Store) Client() *client.Client { return s.client }
+
+// Options returns the options of Client, for a test that needs another client, as with a Logger.
+// Their Now is the store's clock, so Client.Repeat follows Advance.
+func (s *Store) Options() client.Options {
+	return client.Options{Endpoints: []string{s.HTTPAddr()}, Fixed: true, Now: s.Now}
+}
 
 // HTTPAddr returns the host:port of the store's HTTP API and dashboard.
 func (s *Store) HTTPAddr() string { return s.server.Address() }

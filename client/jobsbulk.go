@@ -1,0 +1,237 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+)
+
+const (
+	// maxBatchJobs and maxBatchBytes bound a request of EnqueueMany, unless one job is larger. Larger
+	// requests are hardly faster, and would not cross a narrow link within the timeout.
+	maxBatchJobs  = 2000
+	maxBatchBytes = 1 << 20
+
+	// A node accepts a JSON request of minRequestBytes plus jsonGrowth times max_value_bytes. A byte
+	// of a string takes at most jsonGrowth bytes in JSON.
+	minRequestBytes = 64 << 10
+	jsonGrowth      = 6
+	// stepOverhead bounds the JSON of a push without its stack, name and values.
+	stepOverhead = 200
+)
+
+// EnqueueMany adds any number of jobs, in order, and returns a result for each. options returns the
+// options of a job, whose WriteOptions must be zero. It may be nil.
+//
+// It checks and encodes all jobs before it sends any. It then sends one request at a time, each
+// with up to 2,000 jobs, or 128 unique ones. Options.Timeout applies to each request.
+//
+// After an error, it returns the results of the leading jobs that are confirmed. The error matches
+// ErrNotApplied only if no job was enqueued, and ErrUnknown if further jobs may have been. A
+// refusal halfway, as at the quota, matches neither: continue with values[len(results):]. If one
+// job is invalid or too large, Error.Step is its position in values, counted from 1.
+func (q *Jobs[T]) EnqueueMany(
+	ctx context.Context, values []T, options func(T) EnqueueOptions,
+) ([]Enqueued, error) {
+	b := bulk{client: q.client, stack: q.stack, jobs: make([]bulkJob, len(values))}
+	for i, value := range values {
+		var o EnqueueOptions
+		if options != nil {
+			o = options(value)
+		}
+		err := o.checkForBulk()
+		if err == nil {
+			b.jobs[i].value, err = encodeJob(value)
+		}
+		if e, failed := errors.AsType[*Error](err); failed {
+			return nil, b.blame(i, e)
+		}
+		b.jobs[i].jobFields = delayFields(max(0, o.Delay), o.At)
+		b.jobs[i].Unique = o.Unique
+		b.jobs[i].KeepMs = milliseconds(o.Keep)
+	}
+	return b.send(ctx)
+}
+
+// checkForBulk refuses the options that a node would refuse after it has taken the earlier jobs.
+func (o EnqueueOptions) checkForBulk() error {
+	switch {
+	case o.WriteOptions != WriteOptions{}:
+		return invalidOptions("WriteOptions must be zero, because jobs share requests. To make a retry " +
+			"safe, set Unique and Keep.")
+	case o.Delay > 0 && !o.At.IsZero():
+		return invalidOptions("Delay and At are both set; set only one.")
+	case o.Delay > maxDelay:
+		return invalidOptions("Delay must be at most ten years.")
+	case o.At.UTC().Year() < 0 || o.At.UTC().Year() > 9999:
+		return invalidOptions("At must be in the years 0 to 9999.")
+	case o.Keep < 0 || o.Keep > maxDelay:
+		return invalidOptions("Keep must be between zero and ten years.")
+	case o.Unique != "":
+		return checkUniqueName(o.Unique)
+	case o.Keep != 0:
+		return invalidOptions(keepNeedsName)
+	}
+	return nil
+}
+
+// bulk is a call of EnqueueMany.
+type bulk struct {
+	client *Client
+	stack  string
+	jobs   []bulkJob
+}
+
+type bulkJob struct {
+	jobFields
+	value []byte
+}
+
+// bulkPush has neighbouring jobs with equal options, or one unique job.
+type bulkPush struct {
+	jobFields
+	values [][]byte
+}
+
+// blame makes an error name the job with an index.
+func (b *bulk) blame(index int, e *Error) *Error {
+	e.Step = index + 1
+	e.Detail = fmt.Sprintf("Job %d of %d: %s", e.Step, len(b.jobs), e.Detail)
+	return e
+}
+
+func (b *bulk) send(ctx context.Context) ([]Enqueued, error) {
+	// Jobs that fit into one request under any settings need no read, because a request is atomic.
+	maxBytes := minRequestBytes
+	if _, bytes, count := b.nextBatch(0, maxBytes); count < len(b.jobs) || bytes > maxBytes {
+		var err error
+		if maxBytes, err = b.checkSizes(ctx); err != nil {
+			return nil, err
+		}
+	}
+	results := make([]Enqueued, 0, len(b.jobs))
+	for len(results) < len(b.jobs) {
+		pushes, _, _ := b.nextBatch(len(results), maxBytes)
+		var err error
+		if results, err = b.sendBatch(ctx, pushes, results); err != nil {
+			return results, b.explain(ctx, err, len(results))
+		}
+	}
+	return results, nil
+}
+
+// checkSizes refuses a job above the cluster's limit, and returns how large a request may be.
+func (b *bulk) checkSizes(ctx context.Context) (maxBytes int, err error) {
+	settings, _, err := b.client.Settings(ctx, ReadOptions{})
+	if err != nil {
+		return 0, err
+	}
+	limit := settings["max_value_bytes"]
+	isTooLarge := func(j bulkJob) bool { return uint64(len(j.value)) > limit }
+	if at := slices.IndexFunc(b.jobs, isTooLarge); at >= 0 {
+		return 0, b.blame(at, &Error{
+			Code: codeValueTooLarge, Title: "Value too large", Outcome: OutcomeNotApplied, RetrySafe: true,
+			Status: http.StatusRequestEntityTooLarge,
+			Detail: fmt.Sprintf("The value has %d bytes; the limit is %d.", len(b.jobs[at].value), limit),
+			Next:   "Store the data elsewhere and enqueue a reference, or raise max-value-bytes.",
+		})
+	}
+	return int(min(minRequestBytes+jsonGrowth*limit, maxBatchBytes)), nil
+}
+
+// nextBatch returns the pushes of the request that begins with the job at an index, an upper bound
+// of its size, and the number of its jobs.
+func (b *bulk) nextBatch(first, maxBytes int) (pushes []bulkPush, bytes, count int) {
+	for _, j := range b.jobs[first:min(first+maxBatchJobs, len(b.jobs))] {
+		size := 2*len(j.value) + len(`"",`) + 2 // escaped JSON, or base64 with its padding
+		needsPush := count == 0 || j.Unique != "" || j.jobFields != pushes[len(pushes)-1].jobFields
+		if needsPush {
+			size += stepOverhead + jsonGrowth*(len(b.stack)+len(j.Unique))
+		}
+		if count > 0 && bytes+size > maxBytes || needsPush && len(pushes) == maxSteps {
+			break
+		}
+		if needsPush {
+			pushes = append(pushes, bulkPush{jobFields: j.jobFields})
+		}
+		last := &pushes[len(pushes)-1]
+		last.values = append(last.values, j.value)
+		bytes += size
+		count++
+	}
+	return pushes, bytes, count
+}
+
+// sendBatch sends pushes as one transaction, and appends a result for each of their jobs.
+func (b *bulk) sendBatch(ctx context.Context, pushes []bulkPush, results []Enqueued) (
+	[]Enqueued, error,
+) {
+	var reply struct{ Results []PushedUnique }
+	meta, err := b.client.write(ctx, b.encodeBatch(pushes), WriteOptions{}, &reply)
+	if err != nil {
+		return results, err
+	}
+	if len(reply.Results) != len(pushes) {
+		return results, unexpectedResponse(meta.Endpoint, meta.status,
+			meta.Endpoint+" sent a response that lacks the results of the pushes.")
+	}
+	for i, r := range reply.Results {
+		for j := range pushes[i].values {
+			result := Enqueued{Meta: meta, Job: r.Job, Duplicate: r.Duplicate}
+			if j < len(r.IDs) {
+				result.Job = r.IDs[j]
+			}
+			results = append(results, result)
+		}
+	}
+	return results, nil
+}
+
+// encodeBatch makes a step of each push's body. Fields would encode the values twice more.
+func (b *bulk) encodeBatch(pushes []bulkPush) call {
+	head, _ := json.Marshal(Fields{"do": "push", "stack": b.stack}) // any name can be encoded
+	head[len(head)-1] = ','
+	body := []byte(`{"then":[`)
+	for i, p := range pushes {
+		if i > 0 {
+			body = append(body, ',')
+		}
+		body = append(body, head...)
+		body = append(body, pushBody(p.values, "", p.jobFields)[len("{"):]...)
+	}
+	body = append(body, "]}"...)
+	return call{method: http.MethodPost, path: "/v1/txn", contentType: "application/json", body: body}
+}
+
+// explain turns the error of a request into that of the call, which has enqueued so many jobs.
+func (b *bulk) explain(ctx context.Context, err error, enqueued int) error {
+	cause, ok := errors.AsType[*Error](err)
+	if !ok {
+		return err
+	}
+	e := *cause
+	e.Step = 0 // it counts the steps of the request
+	if e.Code == codeValueTooLarge {
+		if _, err := b.checkSizes(ctx); errors.Is(err, cause) {
+			blamed, _ := errors.AsType[*Error](err)
+			e = *blamed
+		}
+	}
+	switch {
+	case e.Outcome == OutcomeUnknown || e.Status == http.StatusOK || e.Code == codeReplyForgotten:
+		e.Outcome = OutcomeUnknown
+		e.Next = "Further jobs may have been enqueued. Those with Unique and Keep are safe to enqueue " +
+			"again; for others, first resolve the request with Client.Settle."
+	case enqueued == 0:
+		return &e
+	default:
+		e.Outcome = OutcomeApplied
+		e.Next += " Then continue after the confirmed jobs."
+	}
+	e.RetrySafe = false
+	e.Detail = fmt.Sprintf("The first %d of %d jobs are enqueued. %s", enqueued, len(b.jobs), e.Detail)
+	return &e
+}

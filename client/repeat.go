@@ -1,0 +1,153 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// A run's name is kept for minRunKeep plus keptPeriods after its time. A host whose clock is half
+	// an hour slow still pushes it then, and a test moves the store's clock by whole periods.
+	minRunKeep  = time.Hour
+	keptPeriods = 10
+
+	// seriesTick is how often a series reads its clock, which may jump, and retries a push.
+	seriesTick = time.Second
+	// seriesRefresh is how often a host pushes the next run again, in case it was deleted.
+	seriesRefresh = time.Minute
+	// pushGrace is how long after its time a run may still be pushed, and how long a push may hold up
+	// the worker.
+	pushGrace = 2 * time.Second
+)
+
+// Repeat is Work for a schedule: it calls do once for each of its times, with that time in due. Any
+// number of hosts may call it, if their clocks are within half an hour of the cluster's. Give each
+// schedule a stack of its own.
+//
+// A run is an ordinary job, with retries and dead letters, so it can run twice. Its unique name is
+// its time in UTC as time.RFC3339Nano, and its value is that time as JSON. Nothing that happens to
+// one run ends the series, or repeats another run. Only a deleted stack and a restore forget the
+// names, and so can repeat a run.
+//
+// After an outage, the run that was already enqueued comes late, and the others are skipped. That
+// run also still comes after a change of the schedule. Runs that take longer than the period queue
+// up, and may overlap on several hosts; do can skip a run whose due is too old.
+//
+// o.OnReady is called after the first attempt to enqueue. A push that fails, as at the quota, is
+// reported and retried. Repeat returns as Work does, and also when the schedule has ended and its
+// runs are finished. It returns ErrNotApplied for an invalid schedule, and ErrNeedsUpgrade before
+// cluster version 10.
+func (c *Client) Repeat(
+	ctx context.Context, stack string, s Schedule,
+	do func(ctx context.Context, due time.Time, job *Job) error, o WorkOptions,
+) error {
+	if s == nil || do == nil {
+		return invalidOptions("Repeat needs a schedule and a function.")
+	}
+	w, err := c.newWorker([]string{stack}, decodeFor(do), o)
+	if err != nil {
+		return err
+	}
+	w.series = &series{worker: w, schedule: s, runs: NewJobs[time.Time](c, stack), now: c.now}
+	return w.run(ctx)
+}
+
+// series enqueues the runs of a schedule. Every host pushes the next run by its own clock, so the
+// series depends on no run. Each run also pushes its successor, which keeps the series going when
+// the cluster's clock is ahead of the hosts' timers. The kept names make all but one a duplicate.
+type series struct {
+	worker   *worker
+	schedule Schedule
+	runs     *Jobs[time.Time]
+	now      func() time.Time
+
+	isFailing atomic.Bool // the last push has failed
+	hasEnded  atomic.Bool // the schedule has no further time
+}
+
+// begin makes the first attempt to enqueue, and returns the time of that run.
+func (s *series) begin(ctx context.Context) time.Time {
+	ctx, cancel := context.WithTimeout(ctx, pushGrace)
+	defer cancel()
+	return s.pushNext(ctx, s.now())
+}
+
+// follow keeps the next run enqueued, until ctx or the schedule ends. due is the result of begin.
+func (s *series) follow(ctx context.Context, due time.Time) {
+	for refreshed := time.Now(); !due.IsZero(); {
+		select {
+		case <-time.After(min(seriesTick, due.Sub(s.now()))):
+		case <-ctx.Done():
+			return
+		}
+		now := s.now()
+		if now.Before(due) && !s.isFailing.Load() && time.Since(refreshed) < seriesRefresh {
+			continue
+		}
+		if !now.Before(due) && now.Sub(due) < pushGrace {
+			s.push(ctx, due) // it may have been refused or deleted until just now
+			now = due        // a timer that is a little late skips no run
+		}
+		due = s.pushNext(ctx, now)
+		refreshed = time.Now()
+	}
+}
+
+// pushNext enqueues the first run after now, and returns its time, or zero if there is none.
+func (s *series) pushNext(ctx context.Context, now time.Time) time.Time {
+	due, err := nextTime(s.schedule, now)
+	switch {
+	case err != nil:
+		s.worker.stop(err)
+	case due.IsZero():
+		s.hasEnded.Store(true)
+	default:
+		s.push(ctx, due)
+	}
+	return due
+}
+
+// pushSuccessor enqueues the run after a job. For a run that is early, it counts from the run's
+// time. For one that is late or requeued, it counts from now, because older names may have expired.
+func (s *series) pushSuccessor(ctx context.Context, job *Job) {
+	var after time.Time
+	// While pushes fail, follow retries them, and the runs must not wait: they may free the quota.
+	if s.isFailing.Load() || json.Unmarshal(job.Value, &after) != nil {
+		return
+	}
+	if now := s.now(); now.After(after) {
+		after = now
+	}
+	ctx, cancel := context.WithTimeout(ctx, pushGrace)
+	defer cancel()
+	if due, _ := nextTime(s.schedule, after); !due.IsZero() { // follow handles an error
+		s.push(ctx, due)
+	}
+}
+
+// push enqueues one run. It gives up soon after the run's time, so that an outage skips the run.
+func (s *series) push(ctx context.Context, due time.Time) {
+	left := due.Add(pushGrace).Sub(s.now())
+	if left <= 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, left)
+	defer cancel()
+	period := min(max(0, s.schedule.Next(due).Sub(due)), maxDelay)
+	o := EnqueueOptions{
+		At: due, Unique: due.Format(time.RFC3339Nano),
+		Keep: min(minRunKeep+keptPeriods*period, maxDelay),
+	}
+	_, err := s.runs.Enqueue(ctx, due, o)
+	s.isFailing.Store(err != nil)
+	switch {
+	case err == nil || ctx.Err() == context.Canceled:
+	case isTransient(err):
+		s.worker.reportRetry(fmt.Errorf("cannot enqueue the run of %s: %w", o.Unique, err))
+	default:
+		s.worker.stop(err)
+	}
+}

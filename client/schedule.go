@@ -1,0 +1,109 @@
+package client
+
+import (
+	"fmt"
+	"time"
+)
+
+// Schedule gives the times of a periodic job. The schedules of github.com/robfig/cron fit, except
+// for @every: use Every instead.
+type Schedule interface {
+	// Next returns the first time that is later than after, or the zero time if there is none. The
+	// times must be the same on every host, whenever it asks. Repeat passes after in UTC, and may
+	// call Next from several goroutines.
+	Next(after time.Time) time.Time
+}
+
+// Every returns a schedule with the period d, which must be at least a second; otherwise Repeat
+// returns an error. It counts from the zero time, so all hosts agree: Every(time.Hour) is each full
+// hour in UTC, and a week begins on Monday.
+func Every(d time.Duration) Schedule {
+	if d < time.Second {
+		return invalidSchedule(fmt.Sprintf("The period of Every is %v; it must be at least 1s.", d))
+	}
+	return interval(d)
+}
+
+type interval time.Duration
+
+func (i interval) Next(after time.Time) time.Time {
+	return after.Truncate(time.Duration(i)).Add(time.Duration(i))
+}
+
+// Daily returns a schedule with exactly one time on each day of a zone. If the clocks repeat that
+// time, the first one counts. If they skip it, it moves with them, as from 2:30 to 3:30, or
+// backwards if it would leave its day.
+//
+// hour must be 0 to 23, minute 0 to 59, and zone not nil; otherwise Repeat returns an error. Avoid
+// time.Local, which may differ between hosts.
+func Daily(hour, minute int, zone *time.Location) Schedule {
+	switch {
+	case hour < 0 || hour > 23 || minute < 0 || minute > 59:
+		return invalidSchedule(fmt.Sprintf("The time of Daily is %d:%02d; it must be 0:00 to 23:59.",
+			hour, minute))
+	case zone == nil:
+		return invalidSchedule("The zone of Daily is nil; pass time.UTC, or use time.LoadLocation.")
+	}
+	return daily{hour, minute, zone}
+}
+
+type daily struct {
+	hour, minute int
+	zone         *time.Location
+}
+
+func (d daily) Next(after time.Time) time.Time {
+	year, month, day := after.In(d.zone).Date()
+	for ; ; day++ {
+		reading := time.Date(year, month, day, d.hour, d.minute, 0, 0, time.UTC)
+		if at := d.resolve(reading); at.After(after) {
+			return at.In(d.zone)
+		}
+	}
+}
+
+// resolve returns the time at which the zone's clocks have a reading, which is given as if in UTC.
+// time.Date leaves the choice open when the clocks change, and may choose another day.
+func (d daily) resolve(reading time.Time) time.Time {
+	byOldOffset := reading.Add(-d.offset(reading.AddDate(0, 0, -1)))
+	byNewOffset := reading.Add(-d.offset(reading.AddDate(0, 0, 1)))
+	for _, at := range []time.Time{byOldOffset, byNewOffset} {
+		if at.Add(d.offset(at)).Equal(reading) {
+			return at
+		}
+	}
+	if byOldOffset.In(d.zone).Day() == reading.Day() {
+		return byOldOffset
+	}
+	return byNewOffset
+}
+
+func (d daily) offset(t time.Time) time.Duration {
+	_, seconds := t.In(d.zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+// invalidSchedule holds the reason why the arguments of Every or Daily are invalid. It does not
+// advance, so Repeat refuses it also inside another schedule.
+type invalidSchedule string
+
+func (invalidSchedule) Next(after time.Time) time.Time { return after }
+
+// nextTime returns the next time of a schedule in UTC, or an error if hosts would not agree on it.
+func nextTime(s Schedule, after time.Time) (time.Time, error) {
+	if reason, isInvalid := s.(invalidSchedule); isInvalid {
+		return time.Time{}, invalidOptions(string(reason))
+	}
+	after = after.UTC()
+	next := s.Next(after).UTC()
+	switch {
+	case next.IsZero():
+	case !next.After(after):
+		return time.Time{}, invalidOptions(fmt.Sprintf("The schedule does not advance: its next time "+
+			"after %v is %v.", after, next))
+	case !s.Next(next.Add(-time.Nanosecond)).Equal(next):
+		return time.Time{}, invalidOptions("The schedule depends on when it is asked, as cron's " +
+			"@every does, so each host would enqueue its own runs. Use client.Every.")
+	}
+	return next, nil
+}
