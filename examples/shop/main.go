@@ -1,5 +1,6 @@
 // Command shop shows the background jobs of a small shop: a receipt once for each order, a reminder
-// that a payment cancels, and a nightly report. It uses the cluster of `drystone dev`.
+// that a payment cancels, and a nightly report. It uses the cluster in DRYSTONE_ENDPOINTS, or else
+// that of `drystone dev`.
 //
 //	shop work               runs the jobs, on any number of hosts, until Ctrl-C or SIGTERM
 //	shop place ID EMAIL     places an order
@@ -11,10 +12,10 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"github.com/drystone-store/drystone/client"
 )
@@ -28,7 +29,12 @@ func main() {
 func run(args []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	c, err := client.New(client.Options{})
+	options, err := client.OptionsFromEnv()
+	if err != nil {
+		return err
+	}
+	options.Logger = slog.Default()
+	c, err := client.New(options)
 	if err != nil {
 		return err
 	}
@@ -37,9 +43,6 @@ func run(args []string) error {
 
 	switch {
 	case len(args) == 1 && args[0] == "work":
-		if err := shop.ScheduleReport(ctx, time.Now()); err != nil {
-			return err
-		}
 		return shop.Work(ctx)
 	case len(args) == 3 && args[0] == "place":
 		return shop.Place(ctx, Order{ID: args[1], Email: args[2]})

@@ -28,8 +28,9 @@ var ErrRateLimited = errors.New("too many mails")
 // Shop has one queue for each kind of job.
 type Shop struct {
 	receipts, reminders *client.Jobs[Order]
-	reports             *client.Jobs[time.Time]
+	client              *client.Client
 	mailer              Mailer
+	onReady             func() // is called by each worker; may be nil
 }
 
 // NewShop returns a shop. Any number of hosts can have one on the same cluster.
@@ -37,14 +38,16 @@ func NewShop(c *client.Client, mailer Mailer) *Shop {
 	return &Shop{
 		receipts:  client.NewJobs[Order](c, "receipts"),
 		reminders: client.NewJobs[Order](c, "reminders"),
-		reports:   client.NewJobs[time.Time](c, "reports"),
+		client:    c,
 		mailer:    mailer,
 	}
 }
 
-// Place reminds the customer of an order after a day, unless it is paid by then.
-func (s *Shop) Place(ctx context.Context, o Order) error {
-	_, err := s.reminders.Enqueue(ctx, o, client.EnqueueOptions{Unique: o.ID, Delay: day})
+// Place reminds the customer of each order after a day, unless it is paid by then.
+func (s *Shop) Place(ctx context.Context, orders ...Order) error {
+	_, err := s.reminders.EnqueueMany(ctx, orders, func(o Order) client.EnqueueOptions {
+		return client.EnqueueOptions{Unique: o.ID, Delay: day}
+	})
 	return err
 }
 
@@ -59,23 +62,14 @@ func (s *Shop) Pay(ctx context.Context, o Order) error {
 	return err
 }
 
-// ScheduleReport enqueues the report of the first midnight after a time, in UTC. Its date is its
-// name, so it is enqueued once, however many hosts call this.
-func (s *Shop) ScheduleReport(ctx context.Context, after time.Time) error {
-	next := after.UTC().Truncate(day).Add(day)
-	o := client.EnqueueOptions{At: next, Unique: next.Format(time.DateOnly), Keep: 7 * day}
-	_, err := s.reports.Enqueue(ctx, next, o)
-	return err
-}
-
 // Work runs the jobs until ctx ends. It then gives the running jobs 20 seconds to finish.
 func (s *Shop) Work(ctx context.Context) error {
-	workers, stopping := errgroup.WithContext(ctx)
-	o := client.WorkOptions{Concurrency: 4, Drain: stopping.Done(), DrainTimeout: 20 * time.Second}
-	ctx = context.WithoutCancel(ctx)
+	workers, ctx := errgroup.WithContext(ctx)
+	o := client.WorkOptions{Concurrency: 4, StopTimeout: 20 * time.Second, OnReady: s.onReady}
+	midnight := client.Daily(0, 0, time.UTC)
 	workers.Go(func() error { return s.receipts.Work(ctx, s.sendReceipt, o) })
 	workers.Go(func() error { return s.reminders.Work(ctx, s.sendReminder, o) })
-	workers.Go(func() error { return s.reports.Work(ctx, s.sendReport, o) })
+	workers.Go(func() error { return s.client.Repeat(ctx, "reports", midnight, s.sendReport, o) })
 	return workers.Wait()
 }
 
@@ -91,12 +85,7 @@ func (s *Shop) sendReminder(ctx context.Context, o Order, _ *client.Job) error {
 	return s.send(ctx, o.Email, "Please pay order "+o.ID)
 }
 
-// sendReport schedules the next report first, so that a report that fails does not end the series.
-// It counts from due, so the reports that an outage has missed are made up for.
 func (s *Shop) sendReport(ctx context.Context, due time.Time, _ *client.Job) error {
-	if err := s.ScheduleReport(ctx, due); err != nil {
-		return err
-	}
 	return s.send(ctx, "owner@example.com", "Report of "+due.Format(time.DateOnly))
 }
 

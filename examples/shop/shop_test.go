@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,11 +22,16 @@ type outbox struct {
 	mu       sync.Mutex
 	refusals int
 	subjects []string
+	reports  []string // are apart, because any night brings one
 }
 
 func (o *outbox) send(_ context.Context, _, subject string) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if strings.HasPrefix(subject, "Report") {
+		o.reports = append(o.reports, subject)
+		return nil
+	}
 	if o.refusals > 0 {
 		o.refusals--
 		return ErrRateLimited
@@ -34,7 +40,7 @@ func (o *outbox) send(_ context.Context, _, subject string) error {
 	return nil
 }
 
-// want waits for the jobs that are due, and compares all mails so far.
+// want waits for the jobs that are due, and compares all mails to customers so far.
 func (o *outbox) want(t *testing.T, store *storetest.Store, subjects ...string) {
 	t.Helper()
 	store.WaitIdle()
@@ -45,12 +51,16 @@ func (o *outbox) want(t *testing.T, store *storetest.Store, subjects ...string) 
 	}
 }
 
-// startHost runs a shop's workers until the test ends.
+// startHost runs a shop's workers until the test ends. It returns when all three are ready.
 func startHost(t *testing.T, store *storetest.Store, mailer Mailer) *Shop {
 	shop := NewShop(store.Client(), mailer)
+	var ready sync.WaitGroup
+	ready.Add(3)
+	shop.onReady = ready.Done
 	stopped := make(chan error)
 	go func() { stopped <- shop.Work(t.Context()) }()
 	t.Cleanup(func() { check(t, <-stopped) })
+	ready.Wait()
 	return shop
 }
 
@@ -111,13 +121,16 @@ func TestReportIsSentOnceANightByThreeHosts(t *testing.T) {
 	noon := store.Now().UTC().Truncate(day).Add(36 * time.Hour)
 	store.Advance(noon.Sub(store.Now())) // so that no real midnight passes during the test
 	for range 3 {
-		check(t, startHost(t, store, mails.send).ScheduleReport(t.Context(), store.Now()))
+		startHost(t, store, mails.send)
 	}
 	var reports []string
 	for range 7 {
 		store.Advance(day)
 		reports = append(reports, "Report of "+store.Now().UTC().Format(time.DateOnly))
-		mails.want(t, store, reports...)
+		mails.want(t, store)
+		if !slices.Equal(mails.reports, reports) {
+			t.Fatalf("sent %q, want %q", mails.reports, reports)
+		}
 	}
 }
 
