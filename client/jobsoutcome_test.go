@@ -1,0 +1,45 @@
+package client
+
+import (
+	"errors"
+	"net/http"
+	"testing"
+)
+
+func TestEnqueueManyOutcomes(t *testing.T) {
+	full := func(*http.Request) *http.Response {
+		return told(429, `{"code":"no_space","status":429,"outcome":"not_applied","retry_safe":true}`)
+	}
+	garbled := func(*http.Request) *http.Response { return told(200, `{}`) }
+	for _, test := range []struct {
+		accepted      int // requests
+		then          func(*http.Request) *http.Response
+		code, outcome string
+	}{
+		{0, full, "no_space", OutcomeNotApplied},
+		{2, full, "no_space", OutcomeApplied},
+		{0, silent, CodeNoAnswer, OutcomeUnknown},
+		{2, silent, CodeNoAnswer, OutcomeUnknown},
+		{0, garbled, CodeNotDrystone, OutcomeUnknown},
+	} {
+		accepted := 0
+		node := met(healthyNode, func(r *http.Request) *http.Response {
+			switch {
+			case r.URL.Path == "/v1/settings":
+				return told(200, `{"max_value_bytes":1048576}`)
+			case accepted == test.accepted:
+				return test.then(r)
+			}
+			accepted++
+			return told(200, `{"results":[{}]}`)
+		})
+		inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
+			results, err := NewJobs[int](c, "jobs").EnqueueMany(t.Context(), make([]int, 9000), nil)
+			e, _ := errors.AsType[*Error](err)
+			if len(results) != 2000*test.accepted || e.Code != test.code || e.Outcome != test.outcome ||
+				e.RetrySafe != (test.outcome == OutcomeNotApplied) {
+				t.Errorf("want %s, %s; got %d results and %#v", test.code, test.outcome, len(results), e)
+			}
+		})
+	}
+}
