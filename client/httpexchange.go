@@ -167,7 +167,7 @@ func (c *Client) setHeader(a *attempt, set func(name, value string)) {
 	}
 	left := time.Until(a.deadline())
 	// A limit just above the wait of a long poll would leave the node no time to commit.
-	if limit := c.responseLimit(k); limit > a.wait+min(a.wait, shortestShare)+a.roundTrip {
+	if limit := c.responseLimit(k); limit > a.wait+min(a.wait, shortestShare/2)+a.roundTrip {
 		left = min(left, limit) // a later refusal would arrive as a timeout
 	}
 	timeout := nodeTimeout(left - a.wait - a.roundTrip)

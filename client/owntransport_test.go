@@ -106,7 +106,7 @@ func TestOwnTimeoutKeepsARefusal(t *testing.T) {
 
 func TestOwnTimeoutLeavesALongPollTimeToCommit(t *testing.T) {
 	const wait = 10 * time.Second
-	for _, spare := range []time.Duration{0, time.Millisecond, time.Second / 10, 2 * time.Second} {
+	for _, spare := range []time.Duration{0, time.Millisecond, time.Second / 10, time.Second} {
 		var timeout time.Duration
 		node := withoutHooks(func(r *http.Request) (*http.Response, error) {
 			timeout, _ = time.ParseDuration(r.Header.Get("Drystone-Timeout"))
@@ -114,7 +114,8 @@ func TestOwnTimeoutLeavesALongPollTimeToCommit(t *testing.T) {
 		})
 		withHTTP(t, &http.Client{Transport: node, Timeout: wait + spare}, func(t *testing.T, c *Client) {
 			c.Reserve(t.Context(), "jobs", ReserveOptions{Wait: wait})
-			if timeout < nodeTimeout(shortestShare) {
+			isTooLate := spare == time.Second && timeout >= spare // for a refusal to arrive
+			if timeout < 900*time.Millisecond || isTooLate {
 				t.Errorf("with %v beyond the wait, the node has %v to commit", spare, timeout)
 			}
 		})

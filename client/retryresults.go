@@ -76,8 +76,10 @@ func (l *retryLoop) record(a *attempt) {
 	}
 	// A node that is cut off holds a request, and then fails it. Behind a load balancer, only a new
 	// connection leads to another node.
-	isUnavailable := err.Status == 0 || err.Status >= http.StatusBadGateway
-	if isUnavailable && !a.isLeft && time.Since(a.began) >= a.wait+longSilence {
+	held := time.Since(a.began) - a.wait
+	isUnavailable := err.Status >= http.StatusBadGateway && err.Status <= http.StatusGatewayTimeout
+	hasFailedLate := isUnavailable && held >= min(longSilence, a.timeout/2)
+	if !a.isLeft && (hasFailedLate || err.Status == 0 && held >= longSilence) {
 		c.dropIdleConnections(a.endpoint)
 	}
 }

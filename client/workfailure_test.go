@@ -63,11 +63,16 @@ type errorWithAs struct{ error }
 
 func (e *errorWithAs) As(target any) bool { return errors.As(e.error, target) }
 
+// errorWithIs has an Is method that panics for a nil pointer, but only for one target.
+type errorWithIs struct{ error }
+
+func (e *errorWithIs) Is(target error) bool { return target == ErrReturnJob && e.error != nil }
+
 func TestWorkSurvivesANilErrorPointer(t *testing.T) {
 	var withUnwrap *os.PathError
 	for _, cause := range []error{
 		withUnwrap, RetryAfter(time.Second, withUnwrap), (*Error)(nil), (*errorWithAs)(nil),
-		(*time.ParseError)(nil),
+		(*time.ParseError)(nil), (*errorWithIs)(nil),
 	} {
 		new(oneJob).fail(t, cause, func(e *JobError) {
 			if e.Error() == "" || errors.Is(e, ErrLeaseLost) {
