@@ -66,7 +66,7 @@ func (q *Jobs[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enque
 	if o.Keep != 0 && o.Unique == "" {
 		return Enqueued{}, invalidOptions(keepNeedsName)
 	}
-	encoded, err := encodeJob(value)
+	encoded, err := new(jobEncoder[T]).encode(value)
 	if err != nil {
 		return Enqueued{}, err
 	}
@@ -86,19 +86,26 @@ func (q *Jobs[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enque
 	return enqueued, err
 }
 
-// encodeJob returns the JSON of a job's value.
-func encodeJob[T any](value T) ([]byte, error) {
-	var encoded bytes.Buffer
-	encoder := json.NewEncoder(&encoded)
+// jobEncoder encodes the values of jobs, and reuses its buffer.
+type jobEncoder[T any] struct {
+	buffer bytes.Buffer
+	value  T
+}
+
+// encode returns the JSON of a job's value.
+func (j *jobEncoder[T]) encode(value T) ([]byte, error) {
+	j.buffer.Reset()
+	j.value = value
+	encoder := json.NewEncoder(&j.buffer)
 	encoder.SetEscapeHTML(false) // the dashboard and the commands show the value as it is stored
 	// Through a pointer, the encoder also finds the methods that have a pointer receiver.
-	if err := encoder.Encode(&value); err != nil {
+	if err := encoder.Encode(&j.value); err != nil {
 		e := invalidOptions(fmt.Sprintf("A job of type %v cannot be encoded as JSON: %v.",
 			reflect.TypeFor[T](), err))
 		e.Next = "Change the job's type or value."
 		return nil, e
 	}
-	return bytes.TrimSuffix(encoded.Bytes(), []byte("\n")), nil
+	return bytes.Clone(bytes.TrimSuffix(j.buffer.Bytes(), []byte("\n"))), nil
 }
 
 // Work calls do for each job, oldest first, with the decoded value. It is Client.Work for this

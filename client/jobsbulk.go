@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"unicode/utf8"
 )
 
 const (
@@ -37,6 +38,7 @@ func (q *Jobs[T]) EnqueueMany(
 	ctx context.Context, values []T, options func(T) EnqueueOptions,
 ) ([]Enqueued, error) {
 	b := bulk{client: q.client, stack: q.stack, jobs: make([]bulkJob, len(values))}
+	var encoder jobEncoder[T]
 	for i, value := range values {
 		var o EnqueueOptions
 		if options != nil {
@@ -44,7 +46,7 @@ func (q *Jobs[T]) EnqueueMany(
 		}
 		err := o.checkForBulk()
 		if err == nil {
-			b.jobs[i].value, err = encodeJob(value)
+			b.jobs[i].value, err = encoder.encode(value)
 		}
 		if e, failed := errors.AsType[*Error](err); failed {
 			return nil, b.blame(i, e)
@@ -114,9 +116,9 @@ func (b *bulk) send(ctx context.Context) ([]Enqueued, error) {
 	}
 	results := make([]Enqueued, 0, len(b.jobs))
 	for len(results) < len(b.jobs) {
-		pushes, _, _ := b.nextBatch(len(results), maxBytes)
+		pushes, bytes, _ := b.nextBatch(len(results), maxBytes)
 		var err error
-		if results, err = b.sendBatch(ctx, pushes, results); err != nil {
+		if results, err = b.sendBatch(ctx, pushes, bytes, results); err != nil {
 			return results, b.explain(ctx, err, len(results))
 		}
 	}
@@ -166,11 +168,11 @@ func (b *bulk) nextBatch(first, maxBytes int) (pushes []bulkPush, bytes, count i
 }
 
 // sendBatch sends pushes as one transaction, and appends a result for each of their jobs.
-func (b *bulk) sendBatch(ctx context.Context, pushes []bulkPush, results []Enqueued) (
+func (b *bulk) sendBatch(ctx context.Context, pushes []bulkPush, bytes int, results []Enqueued) (
 	[]Enqueued, error,
 ) {
 	var reply struct{ Results []PushedUnique }
-	meta, err := b.client.write(ctx, b.encodeBatch(pushes), WriteOptions{}, &reply)
+	meta, err := b.client.write(ctx, b.encodeBatch(pushes, bytes), WriteOptions{}, &reply)
 	if err != nil {
 		return results, err
 	}
@@ -190,20 +192,41 @@ func (b *bulk) sendBatch(ctx context.Context, pushes []bulkPush, results []Enque
 	return results, nil
 }
 
-// encodeBatch makes a step of each push's body. Fields would encode the values twice more.
-func (b *bulk) encodeBatch(pushes []bulkPush) call {
+// encodeBatch builds a transaction of at most so many bytes. Fields would take longer to encode the
+// jobs than the cluster takes to store them.
+func (b *bulk) encodeBatch(pushes []bulkPush, bytes int) call {
 	head, _ := json.Marshal(Fields{"do": "push", "stack": b.stack}) // any name can be encoded
 	head[len(head)-1] = ','
-	body := []byte(`{"then":[`)
+	body := append(make([]byte, 0, bytes), `{"then":[`...)
 	for i, p := range pushes {
 		if i > 0 {
 			body = append(body, ',')
 		}
 		body = append(body, head...)
-		body = append(body, pushBody(p.values, "", p.jobFields)[len("{"):]...)
+		body = p.appendFields(body)
 	}
 	body = append(body, "]}"...)
 	return call{method: http.MethodPost, path: "/v1/txn", contentType: "application/json", body: body}
+}
+
+// appendFields appends the JSON of a push without its opening brace.
+func (p bulkPush) appendFields(body []byte) []byte {
+	isBinary := func(value []byte) bool { return !utf8.Valid(value) }
+	if p.jobFields != (jobFields{}) || slices.ContainsFunc(p.values, isBinary) {
+		return append(body, pushBody(p.values, "", p.jobFields)[len("{"):]...)
+	}
+	body = append(body, `"values":[`...)
+	for _, value := range p.values {
+		body = append(body, '"')
+		for _, c := range value {
+			if c == '"' || c == '\\' { // compact JSON has no control characters
+				body = append(body, '\\')
+			}
+			body = append(body, c)
+		}
+		body = append(body, `",`...)
+	}
+	return append(body[:len(body)-len(",")], "]}"...)
 }
 
 // explain turns the error of a request into that of the call, which has enqueued so many jobs.

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -136,6 +137,18 @@ func TestEnqueueManyStaysWithinALowLimit(t *testing.T) {
 		_, err := jobs.EnqueueMany(t.Context(), values, options)
 		if got := len(popAll(t, c, jobs.Stack())); err != nil || got != len(values) {
 			t.Errorf("%d jobs are enqueued: %v", got, err)
+		}
+	}
+}
+
+func TestEnqueueManyStoresWhatEnqueueStores(t *testing.T) {
+	c := clientWithMails(t)
+	jobs := client.NewJobs[json.RawMessage](c, "jobs")
+	for _, value := range []string{`"<ä>\"\\\n"`, "{\n\t\"a\": 1}", "\"\u2028\x7f\"", "\"\xff\""} {
+		_, one := jobs.Enqueue(t.Context(), []byte(value), client.EnqueueOptions{})
+		_, many := jobs.EnqueueMany(t.Context(), []json.RawMessage{[]byte(value)}, nil)
+		if got := popAll(t, c, "jobs"); len(got) != 2 || got[0] != got[1] {
+			t.Errorf("%q is stored as %q: %v, %v", value, got, one, many)
 		}
 	}
 }
