@@ -1,0 +1,190 @@
+//go:build linux
+
+package outbox
+
+import (
+	"context"
+	"database/sql"
+	"log"
+	"os"
+	"os/exec"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+// relayVariable has the URL of a database, and turns the test binary into a relay for it.
+const relayVariable = "TEST_OUTBOX_DATABASE"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(relayVariable) == "" {
+		// Only the main module has all dependencies of the node, which package proc builds.
+		if err := os.Chdir("../.."); err != nil {
+			log.Fatal(err)
+		}
+		os.Exit(proc.Main(m))
+	}
+	db, err := sql.Open("pgx", os.Getenv(relayVariable))
+	if err != nil {
+		log.Fatal(err)
+	}
+	c, err := client.New(client.Options{Endpoints: os.Args[1:]})
+	if err != nil {
+		log.Fatal(err)
+	}
+	Relay{DB: db, Client: c, Lease: 2 * time.Second}.Run(context.Background())
+}
+
+func startRelay(t *testing.T, database string, endpoints []string) (kill func()) {
+	cmd := exec.Command("/proc/self/exe", endpoints...)
+	cmd.Env = []string{relayVariable + "=" + database}
+	cmd.Stderr = t.Output()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, cmd.Start())
+	kill = sync.OnceFunc(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+	t.Cleanup(kill)
+	return kill
+}
+
+func TestKillsSmall(t *testing.T) {
+	t.Parallel()
+	testKills(t, 3, 100)
+}
+
+func TestKillsFull(t *testing.T) {
+	slow.Nightly(t)
+	testKills(t, 40, 250)
+}
+
+// slowDeletes widens the gap between an enqueue and the commit of its delete, for the kills to hit.
+// A rollback does not reset the sequence, so it shows when a relay is in that gap.
+const slowDeletes = `
+	CREATE SEQUENCE deletes;
+	CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS
+		'BEGIN PERFORM nextval(''deletes''), pg_sleep(0.05); RETURN NULL; END';
+	CREATE TRIGGER delay BEFORE DELETE ON outbox EXECUTE FUNCTION delay()`
+
+// testKills kills the relays, PostgreSQL or the leader in each round of transactions. The table
+// orders shows which transactions have committed, even if the reply to a commit was lost.
+func testKills(t *testing.T, rounds, perRound int) {
+	db := startPostgres(t)
+	_, err := db.Exec(`CREATE TABLE orders (id integer PRIMARY KEY);` + slowDeletes)
+	must(t, err)
+	cluster := proc.Start(t, proc.Options{Flags: []string{"--election", proc.DefaultElection}})
+	c, err := client.New(client.Options{Endpoints: cluster.URLs(), Timeout: proc.Timeout})
+	must(t, err)
+	defer c.Close()
+	queues := []*client.Jobs[int]{client.NewJobs[int](c, "even"), client.NewJobs[int](c, "odd")}
+	var relays [3]func()
+	for i := range relays {
+		relays[i] = startRelay(t, db.url, cluster.URLs())
+	}
+	query := func(statement string) (n int) {
+		poll.Succeeds(t, statement, func() error { return db.QueryRow(statement).Scan(&n) })
+		return n
+	}
+	// Jobs are taken in each round, so that only Keep can deduplicate a later retry.
+	enqueued := map[int]int{}
+	takeJobs := func() {
+		for _, q := range queues {
+			for _, order := range popAll[int](t, c, q.Stack()) {
+				enqueued[order]++
+			}
+		}
+	}
+
+	const writers = 5
+	var writing sync.WaitGroup
+	t.Cleanup(writing.Wait)
+	var retries atomic.Int64
+	kills := map[string]int{}
+	for round := range rounds {
+		const countDeletes = `SELECT last_value + is_called::int FROM deletes`
+		before := query(countDeletes)
+		for writer := range writers {
+			writing.Go(func() {
+				for id := round*perRound + writer; id < (round+1)*perRound; id += writers {
+					for placeOrder(t.Context(), db.DB, queues[id%2], id) != nil && t.Context().Err() == nil {
+						retries.Add(1)
+						time.Sleep(50 * time.Millisecond)
+					}
+				}
+			})
+		}
+		poll.Eventually(t, "a relay deletes rows", func() bool { return query(countDeletes) > before })
+		switch round % 3 {
+		case 0:
+			for i, kill := range relays {
+				kill()
+				kills["relay"]++
+				relays[i] = startRelay(t, db.url, cluster.URLs())
+			}
+		case 1:
+			db.kill()
+			kills["PostgreSQL"]++
+			db.start()
+		case 2:
+			cluster.WaitLeader().Restart()
+			kills["leader"]++
+		}
+		writing.Wait()
+		takeJobs()
+	}
+	poll.Eventually(t, "the outbox is empty", func() bool {
+		return query(`SELECT count(*) FROM outbox`) == 0
+	}, poll.Every(50*time.Millisecond))
+	takeJobs()
+
+	total := rounds * perRound
+	committed := query(`SELECT count(*) FROM orders`)
+	if committed != total*9/10 || len(enqueued) != committed {
+		t.Errorf("%d orders and %d distinct jobs, want %d", committed, len(enqueued), total*9/10)
+	}
+	for id := range total {
+		want := 1
+		if isRolledBack(id) {
+			want = 0
+		}
+		if enqueued[id] != want {
+			t.Errorf("the job of order %d was enqueued %d times, want %d", id, enqueued[id], want)
+		}
+	}
+	t.Logf("%d transactions (%d retries), %d committed, %d jobs; kills: %v",
+		total, retries.Load(), committed, len(enqueued), kills)
+}
+
+func isRolledBack(order int) bool { return order%10 == 0 }
+
+// placeOrder inserts an order with its job, unless an earlier attempt has committed.
+func placeOrder(ctx context.Context, db *sql.DB, q *client.Jobs[int], id int) error {
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	result, err := tx.Exec(`INSERT INTO orders VALUES ($1) ON CONFLICT DO NOTHING`, id)
+	if err != nil {
+		return err
+	}
+	if inserted, err := result.RowsAffected(); inserted == 0 {
+		return err
+	}
+	if err := Add(ctx, tx, q, id, time.Time{}); err != nil {
+		return err
+	}
+	time.Sleep(time.Duration(id%13) * time.Millisecond) // so that commits are out of order
+	if isRolledBack(id) {
+		return tx.Rollback()
+	}
+	return tx.Commit()
+}
