@@ -17,7 +17,7 @@ import (
 
 const exampleDir = "../../examples/python"
 
-// worker is a process of the Python worker. It ends with the test.
+// worker is a process of the Python worker or of Sidekiq. It ends with the test.
 type worker struct {
 	t       *testing.T
 	command *exec.Cmd
@@ -40,12 +40,22 @@ func startExample(t *testing.T, env []string, stacks ...string) *worker {
 func startPython(t *testing.T, env []string, args ...string) *worker {
 	t.Helper()
 	slow.Needs(t, "python3")
+	command := exec.Command("python3", args...)
+	command.Env = append(os.Environ(), "PYTHONPATH="+exampleDir, "PYTHONDONTWRITEBYTECODE=1",
+		"PYTHONUNBUFFERED=", "DRYSTONE_TOKEN=", "DRYSTONE_CA=")
+	command.Env = append(command.Env, env...)
+	return startProcess(t, command, args[0], exampleDir+"/worker.py")
+}
+
+// startProcess starts a worker that consists of the given scripts.
+func startProcess(t *testing.T, command *exec.Cmd, scripts ...string) *worker {
+	t.Helper()
 	w := &worker{
-		t: t, command: exec.Command("python3", args...),
+		t: t, command: command,
 		logPath: filepath.Join(t.TempDir(), "worker.log"), exited: make(chan struct{}),
 	}
 	// Go's cache of results notices a change of the scripts only if the test opens them.
-	for _, script := range []string{args[0], exampleDir + "/worker.py"} {
+	for _, script := range scripts {
 		_, err := os.ReadFile(script)
 		must(t, err)
 	}
@@ -54,9 +64,6 @@ func startPython(t *testing.T, env []string, args ...string) *worker {
 	defer log.Close()
 	w.command.Stdout = log
 	w.command.Stderr = log
-	w.command.Env = append(os.Environ(), "PYTHONPATH="+exampleDir, "PYTHONDONTWRITEBYTECODE=1",
-		"PYTHONUNBUFFERED=", "DRYSTONE_TOKEN=", "DRYSTONE_CA=")
-	w.command.Env = append(w.command.Env, env...)
 	must(t, w.command.Start())
 	go func() {
 		defer close(w.exited)

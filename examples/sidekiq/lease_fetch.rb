@@ -1,0 +1,350 @@
+# frozen_string_literal: true
+
+require "json"
+require "net/http"
+require "openssl"
+require "sidekiq"
+require "sidekiq/fetch"
+require "socket"
+
+# A Sidekiq fetcher that takes jobs under drystone's leases, so that a job survives the crash of its
+# worker or of a node. Copy this file, and add these lines to Sidekiq's initializer:
+#
+#   require_relative "lease_fetch"
+#   Sidekiq.configure_server { |config| LeaseFetch.install(config) }
+#
+# Sidekiq must use database 0 of the same cluster. The fetcher reads these environment variables:
+#
+#   DRYSTONE_ENDPOINTS  the HTTP ports as host:port or URLs, with commas; by default the dev cluster
+#   DRYSTONE_TOKEN      a token with the role write, if the cluster requires tokens
+#   DRYSTONE_CA         a PEM file with the cluster's CA; with it, host:port uses HTTPS
+class LeaseFetch < Sidekiq::BasicFetch
+  POLL_SECONDS = 1 # A reserve waits this long for a job, and so a stop waits this long.
+  TIMEOUT_SECONDS = 3 # A node has this long to commit a request.
+  RETRY_SECONDS = (0.1..0.5).freeze # the backoff after a failed request
+  REQUEUE_SECONDS = 4 # An outage delays the return of unfinished jobs, and so a stop, this long.
+  # After an expired lease, a job waits for a random, growing time. That separates a job that kills
+  # its worker from the jobs that ran beside it.
+  JOB_BACKOFF = { backoff_ms: 1000, max_backoff_ms: 600_000 }.freeze
+  UNUSED_LEASE = 2**52
+  DEV_CLUSTER = "127.0.0.1:12380,127.0.0.1:22380,127.0.0.1:32380"
+
+  # The job's lease has ended, so another worker may be running the job.
+  class LeaseLostError < StandardError; end
+  # A request has failed, and a retry would fail too.
+  class PermanentError < StandardError; end
+  # A request has failed, and may succeed later or at another node.
+  class TransientError < StandardError; end
+
+  class << self
+    attr_reader :cluster, :lease_ms, :max_deliveries
+
+    # Makes this class Sidekiq's fetcher. With a wrong configuration, Sidekiq does not start.
+    #
+    # @param lease_seconds [Numeric] the job of a crashed worker is retried after this time
+    # @param max_deliveries [Integer] a job becomes a dead letter after this many expired leases
+    def install(config, lease_seconds: 30, max_deliveries: 10)
+      unless lease_seconds >= 1 && max_deliveries >= 1
+        raise ArgumentError, "lease_seconds and max_deliveries must be at least 1"
+      end
+
+      @lease_ms = (lease_seconds * 1000).round
+      @max_deliveries = Integer(max_deliveries)
+      @cluster = Cluster.from_env
+      config.on(:startup) { start(config) } # Only then are the connection and the queues final.
+    end
+
+    def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+
+    private
+
+    def start(config)
+      check_database
+      if Sidekiq::VERSION.to_i >= 7
+        check_access(config.capsules.values.flat_map(&:queues))
+        config[:fetch_class] = self
+      else
+        check_access(config.options[:queues])
+        config.options[:fetch] = new(config.options)
+      end
+    end
+
+    # The HTTP API reserves only from database 0, so the fetcher would wait for ever.
+    def check_database
+      database = Sidekiq.redis { |redis| redis.call("CLIENT", "INFO") }[/ db=(\d+)/, 1]
+      return if database == "0"
+
+      raise PermanentError, "LeaseFetch needs database 0, but Sidekiq uses database #{database}. " \
+                            "Let its jobs finish, and then end the Redis URL with /0."
+    end
+
+    # Extends a lease that does not exist. That tests TLS and the token, and changes nothing.
+    def check_access(queues)
+      failures = 0
+      queues.uniq.each do |queue|
+        cluster.post_to_stack("queue:#{queue}", "extend", lease: UNUSED_LEASE, lease_ms: lease_ms)
+      rescue LeaseLostError
+        next
+      rescue TransientError
+        failures += 1
+        retry if failures < cluster.size
+        break # An outage must not prevent the start.
+      end
+    end
+  end
+
+  def initialize(...)
+    super
+    @mutex = Mutex.new
+    @running = {} # the latest job of each of Sidekiq's threads
+    Thread.new { loop { renew_leases } }.name = "lease renewal"
+  end
+
+  # Waits briefly for a job. It does not retry, because Sidekiq notices a stop only between calls.
+  #
+  # @return [Work, nil]
+  def retrieve_work
+    item = reserve(queues_cmd.grep(String)) # BasicFetch orders the queues, strictly or by weight.
+    return unless item
+
+    @mutex.synchronize { @running[Thread.current] = Work.new(item) }
+  rescue TransientError
+    nil
+  end
+
+  # Returns the jobs that still run at Sidekiq's shutdown timeout to their queues.
+  #
+  # @param works [Array<Work>]
+  def bulk_requeue(works, _options = nil)
+    deadline = LeaseFetch.now + REQUEUE_SECONDS
+    threads = works.to_h { |work| [work, Thread.new { work.requeue }] }
+    threads.each do |work, thread|
+      next if thread.join([deadline - LeaseFetch.now, 0].max)
+
+      thread.kill
+      Sidekiq.logger.warn("no node confirmed the nack of #{work}; its job returns when it expires")
+    end
+  end
+
+  private
+
+  def reserve(stacks)
+    if stacks.empty?
+      sleep(POLL_SECONDS)
+      return
+    end
+    request = { stacks: stacks, wait_ms: POLL_SECONDS * 1000, lease_ms: LeaseFetch.lease_ms,
+                max_deliveries: LeaseFetch.max_deliveries, **JOB_BACKOFF }
+    LeaseFetch.cluster.post("/v1/reserve", request).fetch("items").first
+  end
+
+  # A thread ends without an ack if Sidekiq cannot store a job's retry. That lease must expire.
+  def renew_leases
+    sleep(0.1)
+    works = @mutex.synchronize { @running.keep_if { |thread, _| thread.alive? }.values }
+    works.each(&:renew_if_due)
+  end
+
+  # A reserved job, with the methods of Sidekiq's unit of work.
+  class Work
+    attr_reader :queue, :job
+
+    # @param item [Hash] an item of the reply to a reserve
+    def initialize(item)
+      @queue = item.fetch("stack")
+      @lease = item.fetch("lease")
+      @job = item.fetch("value")
+      @job = @job.unpack1("m").force_encoding("UTF-8") if item["encoding"] == "base64"
+      @mutex = Mutex.new
+      @ending = false
+      @ended = false
+      schedule_renewal
+    end
+
+    def queue_name = queue.delete_prefix("queue:")
+    def acknowledge = end_lease("ack")
+    def requeue = end_lease("nack", count: false)
+    def to_s = "lease #{@lease} of #{queue.inspect}"
+    alias inspect to_s
+
+    def renew_if_due
+      return if @ended || LeaseFetch.now < @renew_at
+
+      post("extend", lease_ms: LeaseFetch.lease_ms)
+      schedule_renewal
+    rescue TransientError
+      nil # The renewal stays due.
+    rescue LeaseLostError
+      @ended = true
+      Sidekiq.logger.warn("lost #{self}, so its job may run twice") unless @ending
+    rescue StandardError => e
+      Sidekiq.logger.error("cannot renew #{self}: #{e.message}")
+      schedule_renewal
+    end
+
+    private
+
+    # A lease of 30 s is renewed after 6 s, which leaves 24 s for a failover.
+    def schedule_renewal
+      @renew_at = LeaseFetch.now + (LeaseFetch.lease_ms / 1000.0 / 5)
+    end
+
+    # Only the first call counts: a stop must not return a finished job whose ack is being retried.
+    def end_lease(operation, **fields)
+      @mutex.synchronize do
+        return if @ending || @ended
+
+        @ending = true
+      end
+      post_with_retries(operation, **fields)
+      @ended = true
+    end
+
+    # A lease ends only once, so the request needs no idempotency key. If a retry finds the lease
+    # ended, an earlier attempt has probably ended it.
+    def post_with_retries(operation, **fields)
+      retried ||= false
+      post(operation, **fields)
+    rescue TransientError
+      retried = true
+      retry
+    rescue LeaseLostError
+      Sidekiq.logger.warn("lost #{self}, so its job may run twice") unless retried
+    rescue PermanentError => e
+      Sidekiq.logger.error("cannot #{operation} #{self}, so its job will run again: #{e.message}")
+    end
+
+    def post(operation, **fields)
+      LeaseFetch.cluster.post_to_stack(queue, operation, lease: @lease, **fields)
+    end
+  end
+
+  # Sends the requests of all threads to one node, and fails over to the next.
+  class Cluster
+    def self.from_env
+      endpoints, token, ca_file = %w[ENDPOINTS TOKEN CA].map do |name|
+        value = ENV.fetch("DRYSTONE_#{name}", "").strip
+        value unless value.empty?
+      end
+      new((endpoints || DEV_CLUSTER).split(",", -1).map { Node.new(_1.strip, ca_file) }, token)
+    end
+
+    # @param nodes [Array<Node>]
+    # @param token [String, nil]
+    def initialize(nodes, token)
+      raise PermanentError, "DRYSTONE_TOKEN has several lines" if token&.match?(/[\r\n]/)
+
+      @nodes = nodes
+      @mutex = Mutex.new
+      @headers = { "Content-Type" => "application/json",
+                   "Drystone-Timeout" => "#{TIMEOUT_SECONDS}s",
+                   "Drystone-Worker" => "#{Socket.gethostname}:#{Process.pid}" }
+      @headers["Authorization"] = "Bearer #{token}" if token
+    end
+
+    def size = @nodes.size
+    def inspect = "#<#{self.class}>" # The default would put the token into logs.
+
+    def post_to_stack(stack, operation, **body)
+      name = URI.encode_www_form_component(stack).gsub("+", "%20")
+      post("/v1/stacks/#{name}/#{operation}", body)
+    end
+
+    # Sends a request once. After a TransientError, the backoff is over, and the caller may retry.
+    #
+    # @return [Hash] the reply
+    # @raise [LeaseLostError, TransientError, PermanentError]
+    def post(path, body)
+      node = @mutex.synchronize { @nodes.first }
+      node.post(path, JSON.generate(body), @headers)
+    rescue TransientError, PermanentError => e
+      node.close_idle_connections # A load balancer may then choose another node.
+      @mutex.synchronize { @nodes.rotate! if @nodes.first == node }
+      Sidekiq.logger.warn("POST #{path} failed: #{e.message}")
+      sleep(rand(RETRY_SECONDS))
+      raise
+    end
+  end
+
+  # The connections to one node. They are pooled, since Sidekiq replaces a thread whose job fails.
+  class Node
+    # @param endpoint [String] host:port or a URL
+    # @param ca_file [String, nil]
+    def initialize(endpoint, ca_file)
+      @url = URI(endpoint.include?("://") ? endpoint : "http#{'s' if ca_file}://#{endpoint}")
+      raise URI::InvalidURIError unless @url.is_a?(URI::HTTP) && !@url.host.to_s.empty?
+
+      @certificates = ca_file && OpenSSL::X509::Store.new.add_file(ca_file)
+      @mutex = Mutex.new
+      @idle = []
+    rescue URI::Error
+      raise PermanentError, "DRYSTONE_ENDPOINTS: #{endpoint.inspect} is neither host:port nor a URL"
+    rescue OpenSSL::X509::StoreError => e
+      raise PermanentError, "cannot load DRYSTONE_CA from #{ca_file}: #{e.message}"
+    end
+
+    def post(path, body, headers)
+      connection = @mutex.synchronize { @idle.pop } || new_connection
+      reply = parse(exchange(connection, @url.path.chomp("/") + path, body, headers))
+      @mutex.synchronize { @idle.push(connection) }
+      reply
+    ensure
+      connection.finish if !reply && connection&.started?
+    end
+
+    def close_idle_connections
+      @mutex.synchronize { @idle.slice!(0..) }.each(&:finish)
+    end
+
+    private
+
+    def new_connection
+      connection = Net::HTTP.new(@url.hostname, @url.port, nil)
+      connection.use_ssl = @url.scheme == "https"
+      connection.cert_store = @certificates
+      connection.keep_alive_timeout = 15
+      connection.open_timeout = TIMEOUT_SECONDS
+      connection.write_timeout = TIMEOUT_SECONDS
+      # A healthy node replies within its wait and its timeout. A node that takes longer hangs.
+      connection.read_timeout = POLL_SECONDS + TIMEOUT_SECONDS + 1
+      connection
+    end
+
+    def exchange(connection, path, body, headers)
+      connection.start unless connection.started?
+      connection.post(path, body, headers)
+    rescue StandardError => e
+      case e.message
+      when /certificate verify failed|does not match the server certificate/
+        raise PermanentError, "#{@url}: #{e.message}. Check DRYSTONE_CA."
+      when /wrong version number/
+        raise PermanentError, "#{@url} does not use TLS. Use http://."
+      end
+      raise TransientError, "#{@url}: #{e.message}"
+    end
+
+    def parse(response)
+      status = response.code.to_i
+      body = response.body.to_s
+      reply = parse_object(body)
+      return reply if status == 200 && !reply.empty?
+
+      detail = reply["code"] ? reply.values_at("code", "detail", "next").join(" ") : body[0, 200]
+      raise error_class(status, reply["code"]), "#{@url}: status #{status}: #{detail.inspect}"
+    end
+
+    def parse_object(body)
+      Hash.try_convert(JSON.parse(body)) || {}
+    rescue JSON::ParserError
+      {}
+    end
+
+    # Net::HTTP reports no error for a truncated body, which therefore arrives with status 200.
+    def error_class(status, code)
+      return LeaseLostError if %w[lease_lost no_such_stack].include?(code)
+      return TransientError if [200, 408, 429].include?(status) || status >= 500
+
+      code == "outcome_unknown" ? TransientError : PermanentError
+    end
+  end
+end
