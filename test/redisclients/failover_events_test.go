@@ -25,7 +25,9 @@ var (
 		r.replaceLeader(r.broker.kill, 2*time.Second)
 	}}
 	leaderCut = brokerEvent{"leader cut off", true, func(r *jobTrial) {
-		r.replaceLeader(r.broker.cut, 25*time.Second) // longer than --resp-wait
+		// Longer than twice --resp-wait, so that the end of the cut does not rescue a client that has
+		// returned to the old master.
+		r.replaceLeader(r.broker.cut, 45*time.Second)
 	}}
 )
 

@@ -2,6 +2,8 @@ package sentinel
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 )
@@ -46,5 +48,32 @@ func TestMasterIsNeverANonVoter(t *testing.T) {
 	s.Members[1].Responding = false
 	if got := ChooseMaster(&s, false); got != nil {
 		t.Errorf("got %+v, want no master", got)
+	}
+}
+
+// A write that began at the cut times out after --resp-wait, and its client asks for the master.
+func TestCutOffMasterIsNotNamedAfterTheWait(t *testing.T) {
+	for _, c := range []struct{ wait, namedAt time.Duration }{
+		{20 * time.Second, 18 * time.Second},
+		{2 * time.Second, 1500 * time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower(t)
+			f.node.Wait = c.wait
+			f.leader.Store(2)
+			f.Refresh()
+
+			time.Sleep(silence) // the cut has begun, and the leader has not stepped down yet
+			f.leader.Store(0)
+			f.Refresh()
+			time.Sleep(c.namedAt - silence)
+			if got := f.NamedMaster(2); got == nil || got.ID != 2 {
+				t.Errorf("after %v of %v: got %+v, want node 2", c.namedAt, c.wait, got)
+			}
+			time.Sleep(c.wait - c.namedAt)
+			if got := f.NamedMaster(2); got != nil {
+				t.Errorf("after the wait of %v: got node %d, want no master", c.wait, got.ID)
+			}
+		})
 	}
 }
