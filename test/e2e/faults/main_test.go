@@ -34,5 +34,9 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	if endpoints := os.Getenv(repeatEndpoints); endpoints != "" { // a host of TestRepeatUnderKills
+		fmt.Fprintln(os.Stderr, "Repeat returned:", repeatEverySecond(endpoints))
+		os.Exit(1)
+	}
 	e2e.Main(m)
 }

@@ -1,0 +1,230 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+// bubbleStart is the time at which a bubble of testing/synctest begins.
+var bubbleStart = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+var everyMinute = client.Every(time.Minute)
+
+func sleepToMinute(minute float64) {
+	time.Sleep(time.Until(bubbleStart.Add(time.Duration(minute * float64(time.Minute)))))
+}
+
+type scheduleFunc func(time.Time) time.Time
+
+func (f scheduleFunc) Next(after time.Time) time.Time { return f(after) }
+
+// runLog records the times of runs, in minutes since bubbleStart.
+type runLog struct {
+	mu      sync.Mutex
+	minutes []float64
+}
+
+func (l *runLog) do(_ context.Context, due time.Time, _ *client.Job) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.minutes = append(l.minutes, due.Sub(bubbleStart).Minutes())
+	return nil
+}
+
+func (l *runLog) expect(t testing.TB, minutes ...float64) {
+	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !slices.Equal(l.minutes, minutes) {
+		t.Errorf("the minutes %v ran, want %v", l.minutes, minutes)
+	}
+}
+
+func TestRepeatAfterRunNowAndRestart(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		stop := r.startHost(0, everyMinute, runs.do, client.WorkOptions{})
+		sleepToMinute(0.5)
+		r.runNow(r.delayed()[0])
+		sleepToMinute(0.6)
+		runs.expect(r, 1)
+		stop()
+		r.startHost(0, everyMinute, runs.do, client.WorkOptions{})
+		sleepToMinute(0.7)
+		const name = "2000-01-01T00:02:00Z"
+		next := r.delayed()
+		if len(next) != 1 || next[0].Unique != name || string(next[0].Value) != `"`+name+`"` {
+			r.Errorf("the delayed runs are %+v, want only %s", next, name)
+		}
+		sleepToMinute(3.5)
+		runs.expect(r, 1, 2, 3)
+	})
+}
+
+func TestRepeatWithAWrongClock(t *testing.T) {
+	for _, skew := range []time.Duration{-5 * time.Millisecond, -20 * time.Second, 20 * time.Second} {
+		t.Run(skew.String(), func(t *testing.T) {
+			withRepeatRig(t, func(r *repeatRig) {
+				var runs runLog
+				sleepToMinute(0.5)
+				r.startHost(skew, everyMinute, runs.do, client.WorkOptions{})
+				sleepToMinute(4.1)
+				runs.expect(r, 1, 2, 3, 4)
+			})
+		})
+	}
+}
+
+func TestRepeatAfterAnEvent(t *testing.T) {
+	for name, test := range map[string]struct {
+		event func(*repeatRig)
+		want  []float64
+	}{
+		"cancel": {func(r *repeatRig) { r.cancelRun(r.delayed()[0]) }, []float64{1, 3, 4, 5}},
+		"cancel by name": {func(r *repeatRig) {
+			_, err := r.admin.CancelUnique(r.Context(), runStack, r.delayed()[0].Unique,
+				client.WriteOptions{})
+			r.check(err)
+		}, []float64{1, 2, 3, 4, 5}},
+		"deleted stack": {(*repeatRig).deleteStack, []float64{1, 2, 3, 4, 5}},
+		"outage": {func(r *repeatRig) {
+			r.stopNode()
+			sleepToMinute(4.2)
+			r.startNode()
+		}, []float64{1, 2, 5}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRepeatRig(t, func(r *repeatRig) {
+				var runs runLog
+				r.startHost(0, everyMinute, runs.do, client.WorkOptions{})
+				sleepToMinute(1.5)
+				test.event(r)
+				sleepToMinute(5.5)
+				runs.expect(r, test.want...)
+			})
+		})
+	}
+}
+
+func TestRepeatAfterAChangeOfSchedule(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		stop := r.startHost(0, client.Every(3*time.Minute), runs.do, client.WorkOptions{})
+		sleepToMinute(0.5)
+		stop()
+		r.startHost(0, client.Every(2*time.Minute), runs.do, client.WorkOptions{})
+		sleepToMinute(9.5)
+		runs.expect(r, 2, 3, 4, 6, 8)
+	})
+}
+
+func TestRepeatAfterRestore(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		c := r.newClient(0)
+		ctx, cancel := context.WithTimeout(r.Context(), 3*time.Minute)
+		defer cancel()
+		result := make(chan error, 1)
+		go func() { result <- c.Repeat(ctx, runStack, everyMinute, runs.do, client.WorkOptions{}) }()
+		sleepToMinute(0.5)
+		backup := r.backUp()
+		sleepToMinute(2.1)
+		r.restore(backup)
+		err := <-result
+		if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeOtherCluster {
+			r.Fatalf("Repeat returned %v, want the code %s", err, client.CodeOtherCluster)
+		}
+		r.startHost(0, everyMinute, runs.do, client.WorkOptions{})
+		sleepToMinute(4.5)
+		runs.expect(r, 1, 2, 1, 3, 4)
+	})
+}
+
+func TestRepeatStartsAtTheQuota(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		var isReady, isReported atomic.Bool
+		free := r.fillQuota()
+		r.startHost(0, everyMinute, runs.do, client.WorkOptions{
+			OnReady: func() { isReady.Store(true) },
+			OnError: func(err error) {
+				isReported.Store(strings.Contains(err.Error(), "max_data_bytes"))
+			},
+		})
+		time.Sleep(3 * time.Second)
+		if !isReady.Load() || !isReported.Load() {
+			r.Errorf("ready: %v, quota reported: %v", isReady.Load(), isReported.Load())
+		}
+		sleepToMinute(2.5)
+		free()
+		sleepToMinute(4.5)
+		runs.expect(r, 3, 4)
+	})
+}
+
+func TestRepeatEndsAtTheZeroTimeAndPassesUTC(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		twice := scheduleFunc(func(after time.Time) time.Time {
+			if after.Location() != time.UTC {
+				r.Errorf("Next got %v", after)
+			}
+			if after.Minute() >= 2 {
+				return time.Time{}
+			}
+			return everyMinute.Next(after).In(time.FixedZone("schedule", -3600))
+		})
+		ctx, cancel := context.WithTimeout(r.Context(), 3*time.Minute)
+		defer cancel()
+		for range 2 { // the second call begins after the end
+			r.check(r.admin.Repeat(ctx, runStack, twice, runs.do, client.WorkOptions{}))
+			r.check(ctx.Err())
+			runs.expect(r, 1, 2)
+		}
+	})
+}
+
+func TestRepeatRefusesInvalidSchedules(t *testing.T) {
+	shift := func(d, unit time.Duration) scheduleFunc {
+		return func(after time.Time) time.Time { return after.Add(d).Truncate(unit) }
+	}
+	withRepeatRig(t, func(r *repeatRig) {
+		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
+		defer cancel()
+		for i, test := range []struct {
+			schedule client.Schedule
+			want     string
+		}{
+			{nil, "needs a schedule"},
+			{client.Every(999 * time.Millisecond), "at least 1s"},
+			{client.Every(-time.Hour), "at least 1s"},
+			{client.Daily(24, 0, time.UTC), "0:00 to 23:59"},
+			{client.Daily(-1, 0, time.UTC), "0:00 to 23:59"},
+			{client.Daily(0, 60, time.UTC), "0:00 to 23:59"},
+			{client.Daily(0, -1, time.UTC), "0:00 to 23:59"},
+			{client.Daily(0, 0, nil), "zone of Daily is nil"},
+			{scheduleFunc(client.Every(0).Next), "does not advance"},
+			{shift(-time.Hour, 0), "does not advance"},
+			{shift(time.Hour, 0), "@every"},
+			{shift(2*time.Second, time.Second), "@every"},
+		} {
+			o := client.WorkOptions{OnReady: func() { r.Errorf("schedule %d became ready", i) }}
+			err := r.admin.Repeat(ctx, runStack, test.schedule, new(runLog).do, o)
+			if !errors.Is(err, client.ErrNotApplied) || !strings.Contains(err.Error(), test.want) {
+				r.Errorf("schedule %d: got %v, want ErrNotApplied with %q", i, err, test.want)
+			}
+		}
+		_, err := r.admin.Size(ctx, runStack, client.ReadOptions{})
+		if !errors.Is(err, client.ErrNoSuchStack) {
+			r.Errorf("got %v, want no stack", err)
+		}
+	})
+}
