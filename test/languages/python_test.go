@@ -309,3 +309,32 @@ func TestPythonStop(t *testing.T) {
 		w.stop()
 	})
 }
+
+func TestPythonLeavesCutOffNode(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	q.push("job")
+	startWorker(t, "{}", q.startStickyBalancer()).awaitLog(finished("job"))
+}
+
+// An exception that is not an Exception, such as that of sys.exit, fails only its job.
+func TestPythonJobExits(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	q.push("exit", "cancel", "next")
+	w := startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.URL())
+	w.awaitLog(finished("next"))
+	w.awaitLog("SystemExit: 0")
+	q.awaitCounts(counts{Done: 1, Failed: 2, Dead: 2})
+}
+
+// A job's child dies of SIGTERM, and does not turn into a second worker when it exits or fails.
+func TestPythonJobForks(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	q.push("terminate children", "let children exit")
+	w := startWorker(t, "{}", q.node.URL())
+	q.awaitCounts(counts{Done: 2})
+	w.rejectLog("stopping")
+	w.stop()
+}

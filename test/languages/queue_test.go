@@ -10,6 +10,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -79,6 +80,7 @@ type exchange struct {
 	http.ResponseWriter
 	operation string // the last segment of the path, such as "reserve"
 	key       string // the idempotency key
+	remote    string // the address of the client's connection
 	body      []byte
 	forward   func(http.ResponseWriter) // sends the request to the node, and writes the node's reply
 }
@@ -96,11 +98,25 @@ func (q queue) startProxy(handle func(exchange)) string {
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		handle(exchange{
-			ResponseWriter: w, operation: path.Base(r.URL.Path), body: body,
+			ResponseWriter: w, operation: path.Base(r.URL.Path), body: body, remote: r.RemoteAddr,
 			key:     r.Header.Get("Idempotency-Key"),
 			forward: func(w http.ResponseWriter) { proxy.ServeHTTP(w, r) },
 		})
 	}))
 	q.t.Cleanup(server.Close)
 	return server.URL
+}
+
+// startStickyBalancer returns the URL of a load balancer whose first connection stays at a cut-off
+// node. Later connections reach the queue's node.
+func (q queue) startStickyBalancer() string {
+	var first atomic.Value
+	return q.startProxy(func(e exchange) {
+		first.CompareAndSwap(nil, e.remote)
+		if first.Load() == e.remote {
+			http.Error(e, `{"code":"no_leader"}`, http.StatusServiceUnavailable)
+			return
+		}
+		e.forward(e.ResponseWriter)
+	})
 }
