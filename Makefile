@@ -145,6 +145,11 @@ python: # lint and type-check the Python worker; needs flake8 and mypy
 	flake8 --max-line-length 100 $(PYTHON_FILES)
 	mypy --strict --cache-dir /dev/null $(PYTHON_FILES)
 
+RUBY_FILES = examples/sidekiq/lease_fetch.rb test/languages/testdata/sidekiq_app.rb
+
+ruby: # lint the fetcher for Sidekiq; needs rubocop
+	rubocop --cache false --config examples/sidekiq/.rubocop.yml $(RUBY_FILES)
+
 workflows: # check the GitHub workflows, if actionlint is installed
 	@if command -v actionlint >/dev/null; then actionlint; else echo 'Left out, missing actionlint: the workflows'; fi
 
@@ -183,5 +188,5 @@ module: ## give the module a path of your own; MODULE=example.com/me/drystone
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible help build quick check lint fix golden test test-slow stress nightly race browser pictures recordings types python workflows sim reach explore mutants fuzz module help-bench
+.PHONY: dist site reproducible help build quick check lint fix golden test test-slow stress nightly race browser pictures recordings types python ruby workflows sim reach explore mutants fuzz module help-bench
 .DEFAULT_GOAL := help

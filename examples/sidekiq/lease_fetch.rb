@@ -21,7 +21,7 @@ require "socket"
 class LeaseFetch < Sidekiq::BasicFetch
   POLL_SECONDS = 1 # A reserve waits this long for a job, and so a stop waits this long.
   TIMEOUT_SECONDS = 3 # A node has this long to commit a request.
-  RETRY_SECONDS = (0.1..0.5).freeze # the backoff after a failed request
+  RETRY_SECONDS = (0.1..0.5) # the backoff after a failed request
   REQUEUE_SECONDS = 4 # An outage delays the return of unfinished jobs, and so a stop, this long.
   # After an expired lease, a job waits for a random, growing time. That separates a job that kills
   # its worker from the jobs that ran beside it.
@@ -82,7 +82,7 @@ class LeaseFetch < Sidekiq::BasicFetch
     def check_access(queues)
       failures = 0
       queues.uniq.each do |queue|
-        cluster.post_to_stack("queue:#{queue}", "extend", lease: UNUSED_LEASE, lease_ms: lease_ms)
+        cluster.post_to_stack("queue:#{queue}", "extend", lease: UNUSED_LEASE, lease_ms:)
       rescue LeaseLostError
         next
       rescue TransientError
@@ -133,7 +133,7 @@ class LeaseFetch < Sidekiq::BasicFetch
       sleep(POLL_SECONDS)
       return
     end
-    request = { stacks: stacks, wait_ms: POLL_SECONDS * 1000, lease_ms: LeaseFetch.lease_ms,
+    request = { stacks:, wait_ms: POLL_SECONDS * 1000, lease_ms: LeaseFetch.lease_ms,
                 max_deliveries: LeaseFetch.max_deliveries, **JOB_BACKOFF }
     LeaseFetch.cluster.post("/v1/reserve", request).fetch("items").first
   end
@@ -168,8 +168,12 @@ class LeaseFetch < Sidekiq::BasicFetch
     alias inspect to_s
 
     def renew_if_due
-      return if @ended || LeaseFetch.now < @renew_at
+      renew unless @ended || LeaseFetch.now < @renew_at
+    end
 
+    private
+
+    def renew
       post("extend", lease_ms: LeaseFetch.lease_ms)
       schedule_renewal
     rescue TransientError
@@ -181,8 +185,6 @@ class LeaseFetch < Sidekiq::BasicFetch
       Sidekiq.logger.error("cannot renew #{self}: #{e.message}")
       schedule_renewal
     end
-
-    private
 
     # A lease of 30 s is renewed after 6 s, which leaves 24 s for a failover.
     def schedule_renewal
@@ -243,7 +245,9 @@ class LeaseFetch < Sidekiq::BasicFetch
     end
 
     def size = @nodes.size
-    def inspect = "#<#{self.class}>" # The default would put the token into logs.
+
+    # The default would put the token into logs.
+    def inspect = "#<#{self.class}>"
 
     def post_to_stack(stack, operation, **body)
       name = URI.encode_www_form_component(stack).gsub("+", "%20")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -126,4 +127,24 @@ func (a *sidekiqApp) awaitWaiting(queue string, want uint64) {
 		stack := a.stack(queue)
 		return stack.Size == want && stack.Reserved == 0 && stack.Delayed == 0
 	}, poll.Every(50*time.Millisecond), poll.Report(func() any { return a.stack(queue) }))
+}
+
+// oldestLease returns the oldest lease of the default queue.
+func (a *sidekiqApp) oldestLease() client.Lease {
+	list, err := a.client.Leases(a.t.Context(), "queue:default", client.LeasesOptions{})
+	must(a.t, err)
+	if len(list.Leases) == 0 {
+		a.t.Fatal("the queue has no lease")
+	}
+	return list.Leases[0]
+}
+
+// runRedis sends a command to a cluster without TLS, and returns the text of the reply.
+func (a *sidekiqApp) runRedis(command ...string) string {
+	conn, err := respclient.Dial(a.cluster.Node(1).RESP, proc.Timeout)
+	must(a.t, err)
+	defer conn.Close()
+	reply, err := conn.Do(command...)
+	must(a.t, err)
+	return reply.Text
 }

@@ -13,6 +13,7 @@ Sidekiq.configure_server do |config|
   config.redis = JSON.parse(ENV.fetch("TEST_REDIS"), symbolize_names: true)
   settings = JSON.parse(ENV.fetch("TEST_SETTINGS"), symbolize_names: true)
   LeaseFetch.install(config, **settings) if settings
+  config.on(:startup) { print "booted\n" }
   config.on(:quiet) { print "stopping\n" }
 end
 
@@ -24,6 +25,7 @@ class Job
     digest = Digest::SHA256.hexdigest(value)
     print "started #{digest} #{queue}\n"
     sleep(0.01) while value.start_with?("wait for ") && !File.exist?(value.split(" ", 3).last)
+    sleep(0.1) if value.start_with?("nap ")
     run(value)
     print "finished #{digest} #{queue}\n"
   end
@@ -37,7 +39,20 @@ class Job
     when "kill the worker" then Process.kill("KILL", Process.pid)
     when "fork" then Process.wait(fork { exit })
     when "enqueue" then Job.perform_async("enqueued", "default")
-    when /\Anap / then sleep(0.1)
+    when "end a child" then end_child
     end
+  end
+
+  # The child inherits Sidekiq's signal handlers, and resets one as the README advises.
+  def end_child
+    reader, writer = IO.pipe
+    child = fork do
+      trap("TERM", "SYSTEM_DEFAULT")
+      writer.puts
+      sleep(180)
+    end
+    reader.gets
+    Process.kill("TERM", child)
+    Process.wait(child)
   end
 end
