@@ -41,11 +41,11 @@ var (
 	}
 
 	fullSystems = []brokerSystem{
-		{"drystone", startWaitingBroker, allEvents, listLibraries},
+		{"drystone", startWaitingBroker, allEvents, drystoneLibraries},
 		{"redis", startRedisBroker, allEvents, listLibraries},
 		{"drystone-no-wait", func(t *testing.T) broker { return startDrystoneBroker(t) },
-			[]brokerEvent{rollingRestart}, listLibraries},
-		{"groups", startWaitingBroker, append(allEvents, remainingJobs), groupLibraries},
+			[]brokerEvent{rollingRestart}, drystoneLibraries},
+		{"groups", startGroupsBroker, append(allEvents, remainingJobs), groupLibraries},
 	}
 	smallSystems = []brokerSystem{
 		{"drystone", startWaitingBroker,

@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 const (
@@ -30,6 +34,14 @@ var groupLibraries = []jobLibrary{{
 	name: "go-redis", start: jobProgram{must(os.Executable()), goRedisProgram, 2}.start,
 	concurrency: 8, hasLeases: true, hasGroup: true, database: 2,
 }}
+
+func startGroupsBroker(t *testing.T) broker {
+	const check = "new Redis; require 'Symfony/Component/Messenger/autoload.php';"
+	if exec.Command("php", "-r", check).Run() != nil {
+		slow.Lacks(t, "packages (apt-get install php-cli php-redis php-symfony-messenger)")
+	}
+	return startWaitingBroker(t)
+}
 
 // remainingJobs is a last event, which lasts until each library has had minGroupJobs.
 var remainingJobs = brokerEvent{"only workers killed", false, func(r *jobTrial) {

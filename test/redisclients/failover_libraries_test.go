@@ -39,7 +39,8 @@ type jobLibrary struct {
 	hasLeases   bool
 	hasGroup    bool // see groupLibraries
 	database    int
-	backlog     []any // the keys that exist while a job may still run
+	backlog     []any  // the keys that exist while a job may still run
+	stack       string // if it takes jobs under drystone's leases, which no key shows
 }
 
 var jobLibraries = []jobLibrary{{
@@ -53,7 +54,7 @@ var jobLibraries = []jobLibrary{{
 	concurrency: 4, database: 1, backlog: []any{"celery", "unacked"},
 }, {
 	name: "RQ", start: jobProgram{debianPython, "failover_rq.py", 2}.start,
-	concurrency: 2, backlog: []any{"rq:queue:default"},
+	concurrency: 2, backlog: []any{"rq:queue:default", "rq:wip:default"},
 }, {
 	name: "Sidekiq", start: jobProgram{"/usr/bin/ruby", "failover_sidekiq.rb", 1}.start,
 	concurrency: 8, database: 2, backlog: []any{"queue:default", "retry"},
@@ -96,17 +97,23 @@ func (q *jobQueue) produce(ctx context.Context) {
 	}
 }
 
+// runJob is the handler of the job libraries that run in the test's process.
+func (q *jobQueue) runJob(job int) {
+	if os.Getenv("SHORT_JOBS") == "" {
+		time.Sleep(time.Duration(100+1400*math.Pow(rand.Float64(), 3)) * time.Millisecond)
+	}
+	q.record("ran", job)
+}
+
 func startAsynqJobs(r *jobTrial, q *jobQueue) {
 	access := r.broker.server(0)
 	connection := asynq.RedisFailoverClientOpt{MasterName: "drystone",
-		SentinelAddrs: r.broker.sentinels(), Password: access.token, TLSConfig: access.tls}
+		SentinelAddrs: r.broker.sentinels(), Password: access.token, TLSConfig: access.tls,
+		ReadTimeout: 30 * time.Second}
 	worker := asynq.NewServer(connection,
 		asynq.Config{Concurrency: q.concurrency, LogLevel: asynq.FatalLevel})
 	run := func(_ context.Context, task *asynq.Task) error {
-		if os.Getenv("SHORT_JOBS") == "" {
-			time.Sleep(time.Duration(100+1400*math.Pow(rand.Float64(), 3)) * time.Millisecond)
-		}
-		q.record("ran", must(strconv.Atoi(string(task.Payload()))))
+		q.runJob(must(strconv.Atoi(string(task.Payload()))))
 		return nil
 	}
 	var starting sync.WaitGroup
@@ -139,7 +146,10 @@ type jobProgram struct {
 	workers             int
 }
 
-func (p jobProgram) start(r *jobTrial, q *jobQueue) {
+func (p jobProgram) start(r *jobTrial, q *jobQueue) { p.startWith(r, q) }
+
+// startWith is start with more environment variables.
+func (p jobProgram) startWith(r *jobTrial, q *jobQueue, environment ...string) {
 	t, access := r.t, r.broker.server(0)
 	stdin, jobs, inErr := os.Pipe()
 	outcomes, stdout, outErr := os.Pipe()
@@ -159,6 +169,7 @@ func (p jobProgram) start(r *jobTrial, q *jobQueue) {
 		// Without SSL_CERT_FILE, Python parses all of the system's CAs for each connection.
 		command.Dir, command.Env = filepath.Dir(access.ca), append(os.Environ(), "TOKEN="+access.token,
 			"NODES="+strings.Join(r.broker.sentinels(), ","), "SSL_CERT_FILE="+access.ca)
+		command.Env = append(command.Env, environment...)
 		if command.Stdout, command.Stderr = stdout, log; role == "producer" {
 			command.Stdin = stdin
 		}

@@ -46,6 +46,7 @@ const redisPassword = "jobs"
 const redisServerConfig = `appendonly yes
 appendfsync always
 save ""
+min-replicas-to-write 1
 requirepass ` + redisPassword + `
 masterauth ` + redisPassword + `
 repl-diskless-sync-delay 0

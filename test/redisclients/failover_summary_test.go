@@ -2,21 +2,12 @@ package redisclients
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"text/tabwriter"
 )
-
-// jobTotals is a cell of the README's table of failovers: a sum over libraries and runs.
-type jobTotals struct{ acknowledged, lost, ranTwice, exits int }
-
-func (s jobTotals) String() string {
-	return fmt.Sprintf("%d / %d / %d", s.lost, s.ranTwice, s.exits)
-}
 
 // leaseSplit sums the libraries that hold a lease apart from those that pop without one.
 type leaseSplit struct{ leased, popped jobTotals }
@@ -26,58 +17,7 @@ func (s *leaseSplit) add(library jobLibrary, more jobTotals) {
 	if library.hasLeases {
 		sum = &s.leased
 	}
-	sum.acknowledged += more.acknowledged
-	sum.lost += more.lost
-	sum.ranTwice += more.ranTwice
-	sum.exits += more.exits
-}
-
-// printLeaseSummary prints the sums of the README's columns for each system and event that has run.
-func printLeaseSummary(w io.Writer, finished [][3]*jobTrial) {
-	fmt.Fprintln(w, "\nlost / ran twice / workers exited, summed over the runs:")
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "system\tevent\twith a lease\tof jobs\twithout a lease\tof jobs")
-	for i, runs := range finished {
-		for j, event := range fullSystems[i].events {
-			if s := sumEvent(runs[:], j); s != (leaseSplit{}) {
-				fmt.Fprintf(table, "%s\t%s\t%v\t%d\t%v\t%d\n", fullSystems[i].name, event.name,
-					s.leased, s.leased.acknowledged, s.popped, s.popped.acknowledged)
-			}
-		}
-	}
-	table.Flush()
-}
-
-func sumEvent(runs []*jobTrial, event int) (s leaseSplit) {
-	for _, r := range runs {
-		if r == nil {
-			continue
-		}
-		for _, q := range r.queues {
-			c := q.count(event)
-			s.add(q.jobLibrary, jobTotals{c.acknowledged, len(c.lost), c.ranTwice, c.exits})
-		}
-	}
-	return s
-}
-
-func TestLeaseSummary(t *testing.T) {
-	r := &jobTrial{}
-	for _, library := range listLibraries { // each loses a job and a worker in the last event
-		q := &jobQueue{jobLibrary: library}
-		for range allEvents {
-			q.beginEvent()
-		}
-		q.record("acknowledged", q.newJob())
-		q.recordExit(true)
-		r.queues = append(r.queues, q)
-	}
-	var out strings.Builder
-	printLeaseSummary(&out, [][3]*jobTrial{{r, nil, r}, {}})
-	want := "of jobs drystone " + allEvents[len(allEvents)-1].name + " 4 / 0 / 4 4 8 / 0 / 8 8"
-	if !strings.HasSuffix(strings.Join(strings.Fields(out.String()), " "), want) {
-		t.Errorf("the summary does not end with %q:%s", want, &out)
-	}
+	sum.add(more)
 }
 
 // The README's table has the sums of the figures that failover.md records for each library.

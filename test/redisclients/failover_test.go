@@ -6,10 +6,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
-	"text/tabwriter"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -30,63 +30,62 @@ func TestFailover(t *testing.T) {
 	if *fullFailover {
 		runs, systems = 3, fullSystems
 	}
-	finished := make([][3]*jobTrial, len(systems)) // by system and run
+	var results failoverResults
+	var mu sync.Mutex // guards results
 	var trials sync.WaitGroup
-	busy := make(chan struct{}, 2) // a trial that only waits for leases makes room for the next
+	busy := make(chan struct{}, busyTrials)
 	for run := range runs {
-		for i, system := range systems {
+		for _, system := range systems {
 			busy <- struct{}{}
 			trials.Go(func() {
 				idle := sync.OnceFunc(func() { <-busy })
 				defer idle()
 				t.Run(fmt.Sprint(system.name, "/", run+1), func(t *testing.T) {
-					r := &jobTrial{t: t, broker: system.start(t), events: system.events, scripts: scripts}
-					r.runEvents(system.libraries)
-					idle()
-					r.drain()
-					if finished[i][run] = r; system.name != "redis" {
-						r.checkPromises()
-					}
+					result := &trialResult{system: system.name, run: run + 1}
+					mu.Lock()
+					results = append(results, result)
+					mu.Unlock()
+					runTrial(t, system, scripts, idle, result)
 				})
 			})
 		}
 	}
-	if trials.Wait(); *fullFailover {
-		printTrials(t, finished)
-		printLeaseSummary(os.Stdout, finished)
+	trials.Wait()
+	if *fullFailover {
+		if len(results) == 0 {
+			t.Fatal("nothing has run: choose a system and a run, such as drystone/1")
+		}
+		results.print(os.Stdout)
 	}
 }
 
-// printTrials prints a row for each system, event and library, with the figures of each run.
-func printTrials(t *testing.T, finished [][3]*jobTrial) {
-	var rows string
-	for i, system := range fullSystems {
-		for j, event := range system.events {
-			for k, library := range system.libraries {
-				var cells [5]string
-				for _, r := range finished[i] {
-					if r == nil {
-						continue
-					}
-					c := r.queues[k].count(j)
-					for column, n := range []int{c.acknowledged, len(c.lost), c.ranTwice, c.exits, c.failed} {
-						cells[column] += fmt.Sprint(n, " ")
-					}
-				}
-				if cells[0] != "" {
-					rows += fmt.Sprintf("%s\t%s\t%s\t%s\n", system.name, event.name, library.name,
-						strings.Join(cells[:], "\t"))
-				}
-			}
+// busyTrials is how many trials go through their events at once. A trial that only waits for
+// leases makes room for the next.
+const busyTrials = 2
+
+// runTrial takes a system through its events, calls idle, and waits for the last jobs. It fills in
+// result even after t.Fatal or a panic, so that one failure does not void a long measurement.
+func runTrial(t *testing.T, system brokerSystem, scripts string, idle func(), result *trialResult) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			t.Errorf("panic: %v\n%s", cause, debug.Stack())
 		}
+	}()
+	r := &jobTrial{t: t, broker: system.start(t), events: system.events, scripts: scripts}
+	defer result.collect(r)
+	func() {
+		defer func() { // also after a failed event, or the waiting jobs would count as lost
+			idle()
+			t.Log(time.Now().Format(time.TimeOnly), "waiting for the last jobs")
+			r.drain()
+			result.isDrained = true
+		}()
+		r.runEvents(system.libraries)
+		result.hadAllEvents = true
+	}()
+	if system.name != "redis" {
+		r.checkPromises()
 	}
-	if rows == "" && !t.Failed() {
-		t.Fatal("nothing has run: choose a system and a run, such as drystone/1")
-	}
-	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprint(table, "system\tevent\tlibrary\tacknowledged\tlost\tran twice\tworkers exited\t"+
-		"failed enqueues\n", rows)
-	table.Flush()
 }
 
 func needFailoverPrograms(t *testing.T) {
@@ -97,10 +96,6 @@ func needFailoverPrograms(t *testing.T) {
 		{"python3-celery", debianPython, "-c", "import celery"},
 		{"python3-rq", debianPython, "-c", "import rq"},
 		{"ruby-sidekiq", "/usr/bin/sidekiq", "--version"},
-	}
-	if *fullFailover {
-		checks = append(checks, []string{"php-cli php-redis php-symfony-messenger", "php", "-r",
-			"new Redis; require 'Symfony/Component/Messenger/autoload.php';"})
 	}
 	for _, check := range checks {
 		if exec.Command(check[1], check[2:]...).Run() != nil {

@@ -15,6 +15,7 @@ type jobTrial struct {
 	events  []brokerEvent
 	scripts string // the directory
 	queues  []*jobQueue
+	begun   int // the number of events that have begun
 }
 
 // runEvents keeps the libraries busy through all events. A job belongs to the event in which it was
@@ -37,6 +38,7 @@ func (r *jobTrial) runEvents(libraries []jobLibrary) {
 				}
 			}
 		}
+		r.begun++
 		r.awaitNewJobs()
 		r.t.Log(time.Now().Format(time.TimeOnly), event.name)
 		event.run(r)
@@ -79,9 +81,9 @@ func (r *jobTrial) drain() {
 			return p.answered == p.sent
 		})
 		for empty := 0; empty < emptyChecks && (*fullFailover || len(r.missing(q)) > 0); <-tick {
-			keys, err := queryServer(r.broker.server(r.broker.leader()), q.database,
-				q.backlogQuery()...).Int()
-			if empty++; err != nil || keys > 0 {
+			hasJobs, err := r.hasBacklog(q)
+			empty++
+			if err != nil || hasJobs {
 				empty = 0
 			}
 			if time.Now().After(end) {
@@ -91,6 +93,15 @@ func (r *jobTrial) drain() {
 	}
 }
 
+// hasBacklog reports whether the broker holds a job of q that may still run.
+func (r *jobTrial) hasBacklog(q *jobQueue) (bool, error) {
+	keys, err := queryServer(r.broker.server(r.broker.leader()), q.database, q.backlogQuery()...).Int()
+	if err != nil || keys > 0 || q.stack == "" {
+		return keys > 0, err
+	}
+	return r.stackHasJobs(q.stack)
+}
+
 // missing returns the jobs that drystone must not lose, and that have not run. The small form does
 // not wait for asynq's leases, and accepts a job that the broker holds under one.
 func (r *jobTrial) missing(q *jobQueue) (jobs []int) {
@@ -98,7 +109,7 @@ func (r *jobTrial) missing(q *jobQueue) (jobs []int) {
 	if !*fullFailover && q.leased != nil {
 		leased = q.leased()
 	}
-	for i, event := range r.events {
+	for i, event := range r.events[:r.begun] {
 		if q.hasLeases || !event.dropsReplies {
 			jobs = append(jobs, q.count(i).lost...)
 		}

@@ -18,6 +18,7 @@ import (
 func useAsynq(t *testing.T, nodes []string, token string, tlsConfig *tls.Config) {
 	connection := asynq.RedisFailoverClientOpt{
 		MasterName: "drystone", SentinelAddrs: nodes, Password: token, TLSConfig: tlsConfig,
+		ReadTimeout: 30 * time.Second,
 	}
 	client := asynq.NewClient(connection)
 	defer client.Close()

@@ -19,7 +19,7 @@ app = celery.Celery(broker=url, backend=url)
 app.conf.update(
     broker_transport_options=options, result_backend_transport_options=options,
     broker_use_ssl=tls, redis_backend_use_ssl=tls,
-    redis_socket_timeout=30, task_acks_late=True,
+    redis_socket_timeout=30, task_acks_late=True, worker_deduplicate_successful_tasks=True,
 )
 
 

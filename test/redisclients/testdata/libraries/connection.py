@@ -1,8 +1,13 @@
 import os
 
 import redis
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
 
 tls = {"ssl": True, "ssl_ca_certs": "ca.pem"}
 nodes = [node.split(":") for node in os.environ["NODES"].split(",")]
 sentinel = redis.Sentinel(nodes, sentinel_kwargs={"socket_timeout": 3, **tls})
-connection = sentinel.master_for("drystone", password=os.environ["TOKEN"], **tls)
+connection = sentinel.master_for(
+    "drystone", password=os.environ["TOKEN"], **tls,
+    retry=Retry(ConstantBackoff(0.5), 60), retry_on_error=[redis.ConnectionError],
+)

@@ -9,3 +9,5 @@ redis = {
 }
 Sidekiq.configure_client { |config| config.redis = redis }
 Sidekiq.configure_server { |config| config.redis = redis }
+
+REDIS_OPTIONS = redis # for a program that needs another database

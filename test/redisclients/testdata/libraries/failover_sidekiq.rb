@@ -6,6 +6,12 @@ $stdout.sync = true
 Sidekiq.logger.level = :warn
 Redis.silence_deprecations = true
 
+if ENV["FETCHER"]
+  require ENV["FETCHER"]
+  Sidekiq.redis = REDIS_OPTIONS.merge(url: "rediss://drystone/0")
+  Sidekiq.configure_server { |config| LeaseFetch.install(config) }
+end
+
 class Job
   include Sidekiq::Worker
 

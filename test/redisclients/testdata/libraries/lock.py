@@ -1,5 +1,8 @@
-from connection import connection
+import os
 
+from connection import sentinel, tls
+
+connection = sentinel.master_for("drystone", password=os.environ["TOKEN"], **tls)
 rival = connection.lock("locks:invoice", timeout=60)
 
 
