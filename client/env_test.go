@@ -50,6 +50,13 @@ func TestOptionsFromEnvAsTyped(t *testing.T) {
 	}
 }
 
+func TestOptionsFromEnvWithTheSystemCAs(t *testing.T) {
+	setVariables(t, map[string]string{"CLIENT_CERT": savePEM(t, t.TempDir(), newPEM(t))})
+	if o, err := OptionsFromEnv(); err != nil || o.TLS == nil || o.TLS.RootCAs != nil {
+		t.Errorf("got %+v, %v", o, err)
+	}
+}
+
 func TestOptionsFromEnvNamesTheInvalidVariable(t *testing.T) {
 	valid := newPEM(t)
 	withoutKey, _, _ := strings.Cut(valid, "-----BEGIN PRIVATE")

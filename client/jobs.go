@@ -33,8 +33,8 @@ func (q *Jobs[T]) Stack() string { return q.stack }
 // once.
 type EnqueueOptions struct {
 	WriteOptions
-	// Delay or At, but not both, postpone the job by at most ten years. With a negative Delay, or a
-	// time that has passed, the job is due at once.
+	// Delay or At, but not both, postpone the job. Delay is at most ten years. With a negative Delay,
+	// or a time that has passed, the job is due at once.
 	Delay time.Duration
 	At    time.Time
 	// Unique names the job, in at most MaxUniqueBytes of UTF-8. While a job of that name is waiting or

@@ -152,3 +152,16 @@ func TestEnqueueManyStoresWhatEnqueueStores(t *testing.T) {
 		}
 	}
 }
+
+func TestEnqueueManySendsAtAndKeep(t *testing.T) {
+	c := clientWithMails(t)
+	jobs := client.NewJobs[int](c, "jobs")
+	all := []client.EnqueueOptions{{At: time.Now().Add(time.Hour)}, {Unique: "a", Keep: time.Hour}}
+	options := func(n int) client.EnqueueOptions { return all[n] }
+	for _, want := range [][]string{{"1"}, nil} {
+		_, err := jobs.EnqueueMany(t.Context(), []int{0, 1}, options)
+		if got := popAll(t, c, "jobs"); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%q are waiting, want %q: %v", got, want, err)
+		}
+	}
+}

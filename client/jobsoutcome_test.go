@@ -10,6 +10,17 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 	full := func(*http.Request) *http.Response {
 		return told(429, `{"code":"no_space","status":429,"outcome":"not_applied","retry_safe":true}`)
 	}
+	wrongType := func(*http.Request) *http.Response {
+		return told(409, `{"code":"wrong_type","status":409,"outcome":"applied","step":1}`)
+	}
+	isRetry := false
+	forgotten := func(*http.Request) *http.Response {
+		if !isRetry {
+			isRetry = true
+			return told(504, `{"code":"timeout","status":504,"outcome":"unknown"}`)
+		}
+		return told(410, `{"code":"reply_forgotten","status":410,"outcome":"applied"}`)
+	}
 	garbled := func(*http.Request) *http.Response { return told(200, `{}`) }
 	for _, test := range []struct {
 		accepted      int // requests
@@ -20,6 +31,8 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 		{2, full, "no_space", OutcomeApplied},
 		{0, silent, CodeNoAnswer, OutcomeUnknown},
 		{2, silent, CodeNoAnswer, OutcomeUnknown},
+		{2, wrongType, codeWrongType, OutcomeApplied},
+		{2, forgotten, codeReplyForgotten, OutcomeUnknown},
 		{0, garbled, CodeNotDrystone, OutcomeUnknown},
 	} {
 		accepted := 0
@@ -37,7 +50,7 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 			results, err := NewJobs[int](c, "jobs").EnqueueMany(t.Context(), make([]int, 9000), nil)
 			e, _ := errors.AsType[*Error](err)
 			if len(results) != 2000*test.accepted || e.Code != test.code || e.Outcome != test.outcome ||
-				e.RetrySafe != (test.outcome == OutcomeNotApplied) {
+				e.RetrySafe != (test.outcome == OutcomeNotApplied) || e.Step != 0 {
 				t.Errorf("want %s, %s; got %d results and %#v", test.code, test.outcome, len(results), e)
 			}
 		})
