@@ -42,8 +42,8 @@ const (
 //
 // o.OnReady is called after the first attempt to enqueue. A push that fails, as at the quota, is
 // reported and retried. Repeat returns as Work does, and also when the schedule has ended and its
-// runs are finished. It returns ErrNotApplied for an invalid schedule, and ErrNeedsUpgrade before
-// cluster version 10.
+// runs are finished. It ignores o.UntilEmpty. It returns ErrNotApplied for an invalid schedule, and
+// ErrNeedsUpgrade before cluster version 10.
 func (c *Client) Repeat(
 	ctx context.Context, stack string, s Schedule,
 	do func(ctx context.Context, due time.Time, job *Job) error, o WorkOptions,
@@ -51,6 +51,7 @@ func (c *Client) Repeat(
 	if s == nil || do == nil {
 		return invalidOptions("Repeat needs a schedule and a function.")
 	}
+	o.UntilEmpty = false // a cancelled run leaves the stack empty
 	w, err := c.newWorker([]string{stack}, decodeFor(do), o)
 	if err != nil {
 		return err
@@ -122,12 +123,11 @@ func (s *series) pushSuccessor(ctx context.Context, job *Job) {
 	if s.isFailing.Load() || json.Unmarshal(job.Value, &after) != nil {
 		return
 	}
-	if now := s.now(); now.After(after) {
-		after = now
-	}
 	ctx, cancel := context.WithTimeout(ctx, pushGrace)
 	defer cancel()
-	if due, _ := nextTime(s.schedule, after); !due.IsZero() { // follow handles an error
+	if now := s.now(); !now.Before(after) {
+		s.pushNext(ctx, now)
+	} else if due, _ := nextTime(s.schedule, after); !due.IsZero() { // a job's value ends no series
 		s.push(ctx, due)
 	}
 }

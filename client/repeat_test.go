@@ -228,3 +228,34 @@ func TestRepeatRefusesInvalidSchedules(t *testing.T) {
 		}
 	})
 }
+
+// When the clocks change by half an hour, cron gives a time that it lacks when it is asked later.
+func TestRepeatOutlivesOneOddTime(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		odd := scheduleFunc(func(after time.Time) time.Time {
+			if after.Minute() == 1 && after.Second() >= 30 {
+				after = after.Add(time.Minute)
+			}
+			return everyMinute.Next(after)
+		})
+		ctx, cancel := context.WithTimeout(r.Context(), 200*time.Second)
+		defer cancel()
+		r.check(r.admin.Repeat(ctx, runStack, odd, runs.do, client.WorkOptions{}))
+		runs.expect(r, 1, 2, 3)
+	})
+}
+
+func TestRepeatIgnoresUntilEmpty(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		ctx, cancel := context.WithTimeout(r.Context(), 70*time.Second)
+		defer cancel()
+		o := client.WorkOptions{UntilEmpty: true, OnReady: func() {
+			_, err := r.admin.DeleteStack(ctx, runStack, client.WriteOptions{})
+			r.check(err)
+		}}
+		r.check(r.admin.Repeat(ctx, runStack, everyMinute, runs.do, o))
+		runs.expect(r, 1)
+	})
+}

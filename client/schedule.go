@@ -101,9 +101,13 @@ func nextTime(s Schedule, after time.Time) (time.Time, error) {
 	case !next.After(after):
 		return time.Time{}, invalidOptions(fmt.Sprintf("The schedule does not advance: its next time "+
 			"after %v is %v.", after, next))
-	case !s.Next(next.Add(-time.Nanosecond)).Equal(next):
+	case !isFixed(s, next) && !isFixed(s, s.Next(next).UTC()):
+		// One such time proves nothing: a cron schedule can have it when the clocks change.
 		return time.Time{}, invalidOptions("The schedule depends on when it is asked, as cron's " +
 			"@every does, so each host would enqueue its own runs. Use client.Every.")
 	}
 	return next, nil
 }
+
+// isFixed reports whether a schedule also gives a time when it is asked just before it.
+func isFixed(s Schedule, t time.Time) bool { return s.Next(t.Add(-time.Nanosecond)).Equal(t) }

@@ -31,7 +31,8 @@ var ErrStopWorker = errors.New("the worker cannot continue")
 // other jobs. So for a rate limit or an outage, return RetryAfter(d, ErrReturnJob).
 var ErrReturnJob = errors.New("the job is returned uncounted")
 
-// WorkOptions are the options of Work. Zero selects a field's default.
+// WorkOptions are the options of Work. Zero selects a field's default: a Lease of 30 s, a Backoff
+// of 1 s, a MaxBackoff of 10 minutes, and 20 deliveries.
 type WorkOptions struct {
 	// Concurrency is how many jobs run at once; the default is 1. On a narrow link, the worker fills
 	// its slots with several requests, so that each job arrives well within its lease.

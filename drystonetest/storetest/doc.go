@@ -22,7 +22,8 @@
 // for its jobs, let it read the clock through a function, and pass [Store.Now] in tests.
 //
 // [client.Client.Repeat] follows the store's clock. Once its OnReady has been called, each Advance
-// by a period and WaitIdle give one run.
+// by a period and WaitIdle give one run. After a run was cancelled or deleted, Repeat needs up to a
+// second of real time to enqueue the next one.
 //
 // Advance also ends locks and leases, and waits only briefly for the jobs that are running. If your
 // jobs take long, call [Store.WaitIdle] first.
