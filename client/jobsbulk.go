@@ -244,7 +244,7 @@ func (b *bulk) explain(ctx context.Context, err error, enqueued int) error {
 		}
 	}
 	switch {
-	case e.Outcome == OutcomeUnknown || e.Status == http.StatusOK || e.Code == codeReplyForgotten:
+	case e.Outcome == OutcomeUnknown || e.Status == http.StatusOK: // or its reply is garbled
 		e.Outcome = OutcomeUnknown
 		e.Next = "Further jobs may have been enqueued. Those with Unique and Keep are safe to enqueue " +
 			"again; for others, first resolve the request with Client.Settle."

@@ -13,14 +13,6 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 	wrongType := func(*http.Request) *http.Response {
 		return told(409, `{"code":"wrong_type","status":409,"outcome":"applied","step":1}`)
 	}
-	isRetry := false
-	forgotten := func(*http.Request) *http.Response {
-		if !isRetry {
-			isRetry = true
-			return told(504, `{"code":"timeout","status":504,"outcome":"unknown"}`)
-		}
-		return told(410, `{"code":"reply_forgotten","status":410,"outcome":"applied"}`)
-	}
 	garbled := func(*http.Request) *http.Response { return told(200, `{}`) }
 	for _, test := range []struct {
 		accepted      int // requests
@@ -32,7 +24,6 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 		{0, silent, CodeNoAnswer, OutcomeUnknown},
 		{2, silent, CodeNoAnswer, OutcomeUnknown},
 		{2, wrongType, codeWrongType, OutcomeApplied},
-		{2, forgotten, codeReplyForgotten, OutcomeUnknown},
 		{0, garbled, CodeNotDrystone, OutcomeUnknown},
 	} {
 		accepted := 0
