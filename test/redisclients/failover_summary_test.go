@@ -4,45 +4,42 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
 
-// leaseSplit sums the libraries that hold a lease apart from those that pop without one.
-type leaseSplit struct{ leased, popped jobTotals }
-
-func (s *leaseSplit) add(library jobLibrary, more jobTotals) {
-	sum := &s.popped
-	if library.hasLeases {
-		sum = &s.leased
-	}
-	sum.add(more)
-}
-
 // The README's table has the sums of the figures that failover.md records for each library.
-func TestLeaseSummaryOfReadme(t *testing.T) {
-	readme := readTable(t, "README.md", "system")[1:]
-	for i, system := range []string{"drystone", "Redis"} {
-		rows := slices.DeleteFunc(readTable(t, "docs/internals/failover.md", system),
-			func(row []string) bool { return strings.Contains(row[0], "--resp-wait") })
-		var s leaseSplit
-		jobs := 0
-		for _, row := range rows[1:] {
-			jobs += must(strconv.Atoi(strings.ReplaceAll(row[1], ",", "")))
-			for _, library := range listLibraries {
-				var c jobTotals
-				cell := row[slices.Index(rows[0], library.name)]
-				must(fmt.Sscanf(cell, "%d / %d / %d", &c.lost, &c.ranTwice, &c.exits))
-				s.add(library, c)
-			}
-		}
-		allJobs := fmt.Sprintf("%d,%03d", jobs/1000, jobs%1000)
-		want := []string{system, allJobs, s.leased.String(), s.popped.String()}
+func TestTableOfReadme(t *testing.T) {
+	readme := readTable(t, "README.md", "library")[1:]
+	if len(readme) != len(drystoneLibraries) {
+		t.Fatalf("the README has %d libraries, want %d", len(readme), len(drystoneLibraries))
+	}
+	for i, library := range drystoneLibraries {
+		lost, ranTwice := sumColumn(t, "drystone", library.name)
+		lostOnRedis, ranTwiceOnRedis := sumColumn(t, "Redis", library.name)
+		want := []string{library.name, lost, lostOnRedis, ranTwice, ranTwiceOnRedis}
 		if !slices.Equal(readme[i], want) {
 			t.Errorf("the README has %q, want %q", readme[i], want)
 		}
 	}
+}
+
+// sumColumn adds up a library's column in failover.md. It returns dashes if there is none.
+func sumColumn(t *testing.T, system, library string) (lost, ranTwice string) {
+	rows := readTable(t, "docs/internals/failover.md", system)
+	column := slices.Index(rows[0], library)
+	if column < 0 {
+		return "–", "–"
+	}
+	var sum jobTotals
+	for _, row := range rows[1:] {
+		if !strings.Contains(row[0], "--resp-wait") {
+			var c jobTotals
+			must(fmt.Sscanf(row[column], "%d / %d / %d", &c.lost, &c.ranTwice, &c.exits))
+			sum.add(c)
+		}
+	}
+	return formatCount(sum.lost), formatCount(sum.ranTwice)
 }
 
 // readTable returns the header and rows of the first Markdown table that begins with a word.
