@@ -26,6 +26,7 @@ type call struct {
 	makesRoom   bool              // it may be what ends table_full, so it does not wait for that
 	streams     bool              // the caller reads the response from reply.stream, after the call
 	usesUnique  bool              // it needs cluster version uniqueSince
+	usesFree    bool              // it also needs freeSince
 	longPoll    longPoll
 	readOptions ReadOptions // also in query
 

@@ -108,10 +108,11 @@ func (c *Client) ListDelayed(ctx context.Context, stack string, o ListDelayedOpt
 	return out, err
 }
 
-// Cancelled is the result of Cancel, CancelJob and CancelUnique.
+// Cancelled is the result of Cancel, CancelJob, CancelUnique and CancelAndFree.
 type Cancelled struct {
 	Meta
-	Cancelled bool // false: the item is no longer delayed, and nothing was changed
+	Cancelled bool // false: the item is no longer delayed, and was not deleted
+	Freed     bool // of CancelAndFree: the name was kept, and no longer is
 }
 
 // Cancel deletes a delayed item. An item that is no longer delayed is not an error.

@@ -149,3 +149,16 @@ func (q *Jobs[T]) Cancel(ctx context.Context, unique string) (cancelled bool, er
 	}
 	return r.Cancelled, err
 }
+
+// CancelAndFree is like Cancel, and also ends the keeping of the name, so that a job that is done
+// or dead can be enqueued again. freed reports whether the name was kept. See
+// [Client.CancelAndFree].
+func (q *Jobs[T]) CancelAndFree(ctx context.Context, unique string) (
+	cancelled, freed bool, err error,
+) {
+	r, err := q.client.CancelAndFree(ctx, q.stack, unique, WriteOptions{})
+	if errors.Is(err, ErrNoSuchStack) {
+		return false, false, nil
+	}
+	return r.Cancelled, r.Freed, err
+}

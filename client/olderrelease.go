@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,17 +11,25 @@ import (
 // uniqueSince is the cluster version that has unique jobs.
 const uniqueSince = 10
 
-// explainOlderRelease turns the error of a node that lacks unique jobs into needs_upgrade, which an
-// upgraded node of its cluster returns. The node's own advice is to send the body as a raw value,
-// which would push a plain job. An unknown outcome has another code, and stays.
+// freeSince is the cluster version in which a cancel can free any kept name.
+const freeSince = 11
+
+// explainOlderRelease turns the error of a node that lacks unique jobs or free into needs_upgrade,
+// which an upgraded node of its cluster returns. The node's own advice is to send the body as a raw
+// value, which would push a plain job. An unknown outcome has another code, and stays.
 func explainOlderRelease(k *call, e *Error) {
 	if e.Refused || e.Outcome != OutcomeNotApplied || !lacksUniqueJobs(k, e) {
 		return
 	}
+	version := uniqueSince
+	if k.usesFree || refusedField(e.Detail) == "free" {
+		version = freeSince
+	}
 	e.Code = codeNeedsUpgrade
 	e.Title = "Operation not supported by all nodes"
 	e.Status = http.StatusServiceUnavailable
-	e.Detail = "The request needs cluster version 10, and " + e.Endpoint + " runs an older release."
+	e.Detail = fmt.Sprintf("The request needs cluster version %d, and %s runs an older release.",
+		version, e.Endpoint)
 	e.Next = "Upgrade all nodes, and then retry."
 }
 
@@ -36,16 +45,23 @@ func lacksUniqueJobs(k *call, e *Error) bool {
 	return false
 }
 
-// uniqueStepFields has the step fields of uniqueSince, with the operations that take each.
+// uniqueStepFields has the step fields of uniqueSince and freeSince, with the operations that take
+// each.
 var uniqueStepFields = map[string][]string{
-	"unique": {"push", "cancel", "job"}, "keep_ms": {"push"}, "order": {"dead"},
+	"unique": {"push", "cancel", "job"}, "keep_ms": {"push"}, "order": {"dead"}, "free": {"cancel"},
+}
+
+// refusedField returns the field that the detail of unknown_field names.
+func refusedField(detail string) string {
+	_, field, _ := strings.Cut(detail, `field "`)
+	field, _, _ = strings.Cut(field, `"`)
+	return field
 }
 
 // refusesUniqueStep reports whether the detail of unknown_field names one of uniqueStepFields,
 // although the transaction has that field only where it belongs.
 func refusesUniqueStep(txn []byte, detail string) bool {
-	_, field, _ := strings.Cut(detail, `field "`)
-	field, _, _ = strings.Cut(field, `"`)
+	field := refusedField(detail)
 	var t Txn
 	if uniqueStepFields[field] == nil || json.Unmarshal(txn, &t) != nil {
 		return false

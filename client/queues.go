@@ -25,6 +25,10 @@ type Queue struct {
 	// leases. HasCounts reports whether the node has sent them.
 	Done, Failed uint64
 	HasCounts    bool
+	// Kept is the number of the stack's kept names, which count towards the quota. HasKept reports
+	// whether the node has sent it, which needs cluster version 11.
+	Kept    uint64
+	HasKept bool
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded name.
@@ -33,7 +37,7 @@ func (q *Queue) UnmarshalJSON(data []byte) error {
 		Name, Encoding                     string
 		DB, Waiting, Delayed, Dead, Failed uint64
 		Group                              *string
-		Reserved, Done                     *uint64
+		Reserved, Done, Kept               *uint64
 		OldestMs                           int64 `json:"oldest_ms"`
 		Paused                             bool
 	}
@@ -49,6 +53,10 @@ func (q *Queue) UnmarshalJSON(data []byte) error {
 		q.HasCounts = true
 		q.Done = *in.Done
 		q.Failed = in.Failed
+	}
+	if in.Kept != nil {
+		q.HasKept = true
+		q.Kept = *in.Kept
 	}
 	if q.RedisOnly = in.Reserved == nil; !q.RedisOnly {
 		q.Reserved = *in.Reserved

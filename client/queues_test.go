@@ -49,6 +49,7 @@ func testCauses(t jobCase) {
 	}
 	s, want := txn.Results, client.Queue{Name: t.name, Reserved: 1, Delayed: 1, Dead: 1, Paused: true}
 	want.HasCounts = true
+	want.HasKept = true
 	want.Failed = 3
 	if d := s[0].DelayedItems[0]; d.Job != ids[2] || d.Error != "busy" || d.DueIn < time.Hour ||
 		s[1].Moved != 1 || s[2].Job != ids[1] || s[3].Leases[0].Job != ids[1] || !s[4].Paused ||

@@ -29,9 +29,9 @@ const (
 //
 // A run is an ordinary job, with retries and dead letters, so it can run twice. Its unique name is
 // its time in UTC as time.RFC3339Nano, and its value is that time as JSON. Nothing that happens to
-// one run ends the series, or repeats another run. Only a deleted stack and a restore forget the
-// names, and so can repeat a run. CancelJob skips a run. CancelUnique does not: it frees the name,
-// so the run is enqueued again.
+// one run ends the series, or repeats another run. Only a deleted stack, a restore and
+// CancelAndFree forget the names, and so can repeat a run. CancelJob skips a run. CancelUnique does
+// not: it frees the name, so the run is enqueued again.
 //
 // A restored cluster has a new ID, so Repeat returns an *Error with CodeOtherCluster, as Work does.
 // The series continues when Repeat is called on a new Client, as after a restart of the program.

@@ -159,7 +159,7 @@ type Result struct {
 
 	Items             []ReservedItem // of a reserve from several stacks
 	IDs               []uint64       // of a delayed push
-	Cancelled         bool           // of cancel
+	Cancelled, Freed  bool           // of cancel
 	Reserved, Delayed uint64         // of describe
 	DelayedItems      []DelayedItem  // of delayed
 	DeadItems         []DeadItem     // of dead
@@ -192,7 +192,7 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Unique, Error               string
 		State                       JobState
 		Duplicate                   bool
-		Cancelled, Paused           bool
+		Cancelled, Freed, Paused    bool
 		Delayed                     json.RawMessage
 		reservedReply
 	}
@@ -206,7 +206,7 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Deliveries: in.Deliveries, Keys: list.Keys, Stacks: list.Stacks, Next: list.next,
 		Items: in.items, Cancelled: in.Cancelled, Reserved: in.Reserved, Job: in.Job, Moved: in.Moved,
 		Paused: in.Paused, DeadItems: in.Dead, Queues: list.Queues, Leases: list.leases(),
-		Left: in.Left, DeadBlocked: in.DeadBlocked,
+		Left: in.Left, DeadBlocked: in.DeadBlocked, Freed: in.Freed,
 		Unique: in.Unique, Duplicate: in.Duplicate, State: in.State, Error: in.Error,
 	}
 	switch { // three operations have a field of this name

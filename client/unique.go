@@ -107,15 +107,39 @@ func (c *Client) GetJob(ctx context.Context, stack, name string, o ReadOptions) 
 	return out, err
 }
 
-// CancelUnique deletes a delayed job by its unique name, and frees the name, even a kept one. If no
-// such job is delayed, Cancelled is false, and nothing changes.
+// CancelUnique deletes the delayed jobs of a unique name, and frees the name, even if it is kept
+// for one of them. If no such job is delayed, Cancelled is false, and nothing changes.
+//
+// One call deletes up to 1,000 jobs or 16 MiB, and only one job before cluster version 11.
 func (c *Client) CancelUnique(ctx context.Context, stack, name string, o WriteOptions) (
+	Cancelled, error,
+) {
+	return c.cancelByName(ctx, stack, name, false, o)
+}
+
+// CancelAndFree is like CancelUnique, and also ends the keeping of the name, whatever became of its
+// job. So a job that is done, dead or was cancelled by its ID can be pushed again. A waiting job
+// still holds the name, and so does a running job that was pushed with Keep.
+//
+// Before cluster version 11 it changes nothing, and returns ErrNeedsUpgrade.
+func (c *Client) CancelAndFree(ctx context.Context, stack, name string, o WriteOptions) (
+	Cancelled, error,
+) {
+	return c.cancelByName(ctx, stack, name, true, o)
+}
+
+func (c *Client) cancelByName(ctx context.Context, stack, name string, free bool, o WriteOptions) (
 	Cancelled, error,
 ) {
 	if err := checkUniqueName(name); err != nil {
 		return Cancelled{}, err
 	}
-	k := postJSON(stackPath(stack)+"/cancel", Fields{"unique": name})
+	fields := Fields{"unique": name}
+	if free {
+		fields["free"] = true // an older node refuses the field even if it is false
+	}
+	k := postJSON(stackPath(stack)+"/cancel", fields)
+	k.usesFree = free
 	k.usesUnique = true
 	var out Cancelled
 	meta, err := c.write(ctx, k, o, &out)

@@ -50,6 +50,33 @@ func testUniqueSteps(t jobCase) {
 	}
 }
 
+func testCancelAndFree(t jobCase) {
+	jobs := client.NewJobs[int](t.c, t.name)
+	wantFree := func(name string, wantCancelled, wantFreed bool) {
+		cancelled, freed, err := jobs.CancelAndFree(t.ctx, name)
+		if cancelled != wantCancelled || freed != wantFreed || err != nil {
+			t.Errorf("%s: cancelled %t, freed %t, %v", name, cancelled, freed, err)
+		}
+	}
+	wantFree("no stack", false, false)
+	for name, delay := range map[string]time.Duration{"waiting": 0, "delayed": time.Hour, "step": 0} {
+		o := client.UniqueOptions{Delay: delay, Keep: time.Hour}
+		if _, err := t.c.PushUnique(t.ctx, t.name, name, []byte("1"), o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r, err := t.c.Txn(t.ctx, client.Txn{Then: []client.Fields{
+		{"do": "cancel", "stack": t.name, "unique": "step", "free": true},
+		{"do": "queues", "prefix": t.name},
+	}}, client.WriteOptions{})
+	if err != nil || !r.Results[0].Freed || r.Results[1].Queues[0].Kept != 2 {
+		t.Errorf("%+v, %v", r.Results, err)
+	}
+	wantFree("delayed", true, true)
+	wantFree("waiting", false, true)
+	wantFree("waiting", false, false)
+}
+
 func testWorkerLabel(t jobCase) {
 	host, _ := os.Hostname()
 	for label, want := range map[string]string{

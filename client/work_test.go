@@ -28,7 +28,8 @@ func TestJobs(t *testing.T) {
 		"Pause": testPause, "Snooze": testSnooze,
 		"DeadBlocked": testDeadBlocked, "GiveUpTooLate": testGiveUpTooLate, "RequeueAll": testRequeueAll,
 		"InvalidUniqueNames": testInvalidUniqueNames, "UniqueSteps": testUniqueSteps,
-		"WorkerLabel": testWorkerLabel, "GivenUpByOperator": testGivenUpByOperator,
+		"CancelAndFree": testCancelAndFree,
+		"WorkerLabel":   testWorkerLabel, "GivenUpByOperator": testGivenUpByOperator,
 		"LostReplies": testLostReplies, "WrongType": testWrongType, "Lock": testLock,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -84,20 +84,29 @@ func formatIDs(ids []uint64) (lines [][]byte) {
 func newCancelCommand(g *cli.Globals) *cobra.Command {
 	var job uint64
 	var unique string
+	var free bool
 	c := &cobra.Command{
 		Use:   "cancel STACK [ID]",
 		Short: "Delete a delayed job or a dead letter",
 		Long: `Delete a delayed value, by the ID that push or delayed printed. With --job in
 place of that ID, delete a dead or delayed job. With --unique, delete the
-delayed job of that name, and free the name. The exit status is 4 if there is no
-such job.
+delayed jobs of that name, and free the name. The exit status is 4 if nothing
+has changed.
+
+A name that was pushed with --keep stays taken if its job is done, dead, or
+cancelled by an ID. --unique with --free ends that. A waiting job still holds
+the name, and so does a running job that was pushed with --keep.
 
 The ID from push also finds a job that is delayed for a retry, so success does
 not prove that the job never ran.`,
 		Example: `  drystone cancel jobs 12
   drystone cancel jobs --job 7
-  drystone cancel mails --unique reminder-17`,
+  drystone cancel mails --unique reminder-17
+  drystone cancel mails --unique receipt-17 --free`,
 		Args: func(c *cobra.Command, args []string) error {
+			if free && !c.Flags().Changed("unique") {
+				return cli.Usagef("--free needs --unique, which gives the name to free")
+			}
 			if c.Flags().Changed("job") {
 				return cmp.Or(cli.ExactArgs("STACK")(c, args), checkJobFlag(c, job))
 			}
@@ -107,6 +116,9 @@ not prove that the job never ran.`,
 			return cli.ExactArgs("STACK", "ID")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) (err error) {
+			if free {
+				return cancelAndFree(c, g, args[0], unique)
+			}
 			if c.Flags().Changed("unique") {
 				return cancelUnique(c, g, args[0], unique)
 			}
@@ -132,7 +144,10 @@ not prove that the job never ran.`,
 		},
 	}
 	c.Flags().Uint64Var(&job, "job", 0, "delete the dead or delayed job with this `ID`")
-	c.Flags().StringVar(&unique, "unique", "", "delete the delayed job with this `NAME`, and free the name")
+	c.Flags().StringVar(&unique, "unique", "",
+		"delete the delayed jobs with this `NAME`, and free the name")
+	c.Flags().BoolVar(&free, "free", false,
+		"also stop keeping the name of --unique, whatever became of its job")
 	c.MarkFlagsMutuallyExclusive("job", "unique")
 	return c
 }
@@ -150,6 +165,42 @@ func cancelUnique(c *cobra.Command, g *cli.Globals, stack, name string) error {
 			"running or finished", stack, name))
 		return printCancelled(c, g, r, fmt.Sprintf("job %q of stack %q", name, stack), missing)
 	})
+}
+
+func cancelAndFree(c *cobra.Command, g *cli.Globals, stack, name string) error {
+	if err := checkUniqueName("--unique", name); err != nil {
+		return err
+	}
+	return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+		r, err := cl.CancelAndFree(ctx, stack, name, g.Write())
+		if err != nil {
+			return err
+		}
+		w := g.RecordWrite(c, r.Meta)
+		if g.JSON {
+			err = cli.PrintJSON(c.OutOrStdout(), struct {
+				Cancelled bool `json:"cancelled"`
+				Freed     bool `json:"freed"`
+				cli.WriteMeta
+			}{r.Cancelled, r.Freed, w})
+		} else {
+			if r.Cancelled {
+				c.PrintErrf("job %q of stack %q was cancelled\n", name, stack)
+			}
+			if r.Freed {
+				reportFreed(c, stack, name)
+			}
+		}
+		if err == nil && !r.Cancelled && !r.Freed {
+			return cli.NotFound(fmt.Sprintf("stack %q has no delayed job %q, and does not keep that name",
+				stack, name))
+		}
+		return err
+	})
+}
+
+func reportFreed(c *cobra.Command, stack, name string) {
+	c.PrintErrf("stack %q no longer keeps the name %q\n", stack, name)
 }
 
 // printCancelled prints the result of a cancel. It returns missing if nothing was deleted.

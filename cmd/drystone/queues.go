@@ -21,7 +21,7 @@ func newQueuesCommand(g *cli.Globals) *cobra.Command {
 		Short: "List stacks and consumer groups with their counts and ages",
 		Long: `List the stacks of all databases. DEAD is the size of NAME.dead. OLDEST is the
 wait of the oldest waiting job. The line of a paused stack ends with "paused".
---json adds the counts of done jobs and failed deliveries.
+--json adds the counts of done jobs, failed deliveries and kept names.
 
 A list that only Redis commands have used has "-" for RESERVED, DELAYED and
 DEAD: its job library stores those jobs elsewhere.
@@ -93,9 +93,13 @@ func printQueueJSON(c *cobra.Command, q client.Queue) error {
 		Paused   bool    `json:"paused"`
 		Done     *uint64 `json:"done,omitempty"`
 		Failed   *uint64 `json:"failed,omitempty"`
+		Kept     *uint64 `json:"kept,omitempty"`
 	}{DB: q.DB, Waiting: q.Waiting, OldestMs: q.Oldest.Milliseconds(), Paused: q.Paused}
 	if row.Name, row.Encoding = jsonName(q.Name); !q.RedisOnly {
 		row.Reserved, row.Delayed, row.Dead = &q.Reserved, &q.Delayed, &q.Dead
+	}
+	if q.HasKept {
+		row.Kept = &q.Kept
 	}
 	if q.HasCounts {
 		row.Done = &q.Done

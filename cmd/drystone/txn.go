@@ -120,6 +120,9 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	if r.Duplicate {
 		reportDuplicate(c, s.Stack, s.Unique, r.Job)
 	}
+	if r.Freed {
+		reportFreed(c, s.Stack, s.Unique)
+	}
 	if r.Left > 0 {
 		printDeadLeft(c, s.Stack, r.Left)
 	}

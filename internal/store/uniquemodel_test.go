@@ -48,7 +48,7 @@ func bytesOfNames(stack string, x *model.Stack) int {
 	return waiting + delayed + kept + other + indexes
 }
 
-// withUniqueFields mostly gives a command the fields of cluster version api.UniqueSince.
+// withUniqueFields mostly gives a command the fields of unique jobs.
 func withUniqueFields(r *rand.Rand, version uint64, command native.Command) native.Command {
 	if version < api.UniqueSince || r.IntN(4) == 0 {
 		return command
@@ -61,7 +61,7 @@ func withUniqueFields(r *rand.Rand, version uint64, command native.Command) nati
 		c.KeepMs = oneOf[uint64](r, 0, 0, 10, 300, 9000)
 		return c
 	case native.Cancel:
-		return oneOf(r, native.Cancel{Stack: c.Stack, Unique: name},
+		return oneOf(r, native.Cancel{Stack: c.Stack, Unique: name, Free: r.IntN(3) == 0},
 			native.Cancel{Stack: c.Stack, ID: max(c.ID, c.Job)})
 	case native.Reserve:
 		c.Worker = name
@@ -81,6 +81,9 @@ func TestUniqueJobsFollowTheModel(t *testing.T) {
 		for i := range 800 {
 			if i == 50 {
 				r.ctx.Version = api.UniqueSince
+			}
+			if i == 400 {
+				r.ctx.Version = api.FreeSince
 			}
 			r.begin(oneOf[uint64](r.Rand, 0, 10, 300), false)
 			name := oneOf(r.Rand, stacks...)

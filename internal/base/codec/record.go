@@ -179,6 +179,15 @@ func (r *Record) Extension(isSet func() bool, fields func()) {
 	}
 }
 
+// Flag is an Extension without fields: ExtensionMark if it is true, and otherwise nothing.
+func (r *Record) Flag(b *bool) {
+	r.Extension(func() bool { return *b }, func() {
+		if r.reads {
+			*b = true
+		}
+	})
+}
+
 // List is a varint count and as many records. Read back, an empty one is nil.
 func List[T any, P interface {
 	*T

@@ -10,7 +10,7 @@ package api
 // notes. Each list of encodings below has those that no encoder describes, in the notation of
 // package codec. To catch accidental changes, test/goldenlog replays a recorded log of each
 // released version from 5 on.
-const ClusterVersion = 10
+const ClusterVersion = 11
 
 // ReleasedVersion is the highest cluster version that a release has. It and all lower versions are
 // frozen. While it equals ClusterVersion, a cluster can return to the latest release at any time,
@@ -256,4 +256,17 @@ const (
 	JobCountsSince   = 10 // a stack counts its acknowledged jobs and its failures
 	UniqueSince      = 10 // unique jobs and kept names; dead letters can be listed newest first
 	WorkersSince     = 10 // a lease records its worker and its start
+)
+
+// Version 11, of the next release.
+//
+// It changes these encodings and effects:
+//
+//   - cancel: an empty codec.Record.Extension after the unique name asks to free it. The reply then
+//     has bit 21, and bit 22 if the name was kept.
+//   - a page of queues, also as a step: a further extension has the numbers of kept names.
+const (
+	CancelAllSince = 11 // a cancel by name deletes all delayed jobs of that name
+	FreeSince      = 11 // a cancel can end the keeping of a name, whatever became of its job
+	KeptCountSince = 11 // the list of queues has the number of each stack's kept names
 )

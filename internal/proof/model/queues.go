@@ -99,5 +99,9 @@ func (s *Store) queueRow(ctx *Context, database int, name string) execution.Row 
 		row.HasCounts = true
 		row.Done, row.Failed = k.Done, k.Failed
 	}
+	if ctx.Version >= api.KeptCountSince && !row.RedisOnly {
+		row.HasKept = true
+		row.Kept = uint64(len(k.Kept))
+	}
 	return row
 }

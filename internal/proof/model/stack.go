@@ -83,7 +83,7 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 		}
 		return now, r
 	case native.Cancel:
-		if c.Unique != "" {
+		if c.Unique != "" || c.Free {
 			return s.cancelUnique(c, ctx)
 		}
 	case native.ListDelayed:

@@ -136,7 +136,7 @@ func (s *Store) write(
 		case native.ReserveMany:
 			return s.reserveMany(ctx, c)
 		case native.Cancel:
-			if c.Job > 0 && c.Unique == "" {
+			if c.Job > 0 && c.Unique == "" && !c.Free {
 				return s.cancelJob(ctx, c.Stack, c.Job)
 			}
 		case native.Requeue:

@@ -126,18 +126,32 @@ func (s *Stack) finish(ctx *Context, l Lease) {
 	}
 }
 
+// cancelUnique has no bound on the bytes that it deletes.
 func (s *Stack) cancelUnique(c native.Cancel, ctx *Context) (*Stack, execution.Reply) {
 	jobs := s.jobsNamed(c.Unique, keyspace.JobDelayed)
 	switch {
-	case !acceptsUnique(ctx, c.Unique) || c.ID > 0 || c.Job > 0:
+	case !acceptsUnique(ctx, c.Unique) || c.ID > 0 || c.Job > 0,
+		c.Free && ctx.Version < api.FreeSince:
 		return s, refuse(execution.BadRequest)
 	case s == nil:
 		return nil, refuse(execution.NoSuchStack)
-	case len(jobs) == 0:
-		return s, execution.Reply{}
 	}
-	now, r := s.cancel(s.delayOf(jobs[0].Job.ID))
-	if now.Kept[c.Unique].Job == jobs[0].Job.ID {
+	maxJobs := 1
+	if ctx.Version >= api.CancelAllSince {
+		maxJobs = 1000
+	}
+	jobs = jobs[:min(len(jobs), maxJobs)]
+	now := s
+	for _, item := range jobs {
+		now, _ = now.cancel(now.delayOf(item.Job.ID))
+		if now.Kept[c.Unique].Job == item.Job.ID {
+			delete(now.Kept, c.Unique)
+		}
+	}
+	r := execution.Reply{Delayed: uint64(len(jobs)), HasFreed: c.Free}
+	if c.Free && s.keptName(ctx, c.Unique).Job > 0 {
+		r.Freed = true
+		now = now.clone()
 		delete(now.Kept, c.Unique)
 	}
 	return now, r

@@ -55,3 +55,15 @@ func TestUniqueJobsNeedClusterVersion10(t *testing.T) {
 		f.JSON(r[0], r[1], r[2]).WantProblem(t, 503, "needs_upgrade", "not_applied")
 	}
 }
+
+func TestFreeNeedsClusterVersion11(t *testing.T) {
+	t.Parallel()
+	f := apitest.StartWith(t, gateway.Config{VersionTimeout: time.Millisecond})
+	f.Service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.FreeSince - 1 })
+	for path, body := range map[string]string{
+		"/v1/stacks/q/cancel": `{"unique":"a","free":true}`,
+		"/v1/txn":             `{"else":[{"do":"cancel","stack":"q","unique":"a","free":true}]}`,
+	} {
+		f.JSON("POST", path, body).WantProblem(t, 503, "needs_upgrade", "not_applied")
+	}
+}

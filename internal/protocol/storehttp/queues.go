@@ -31,6 +31,9 @@ func appendQueues(dst []byte, a *response) []byte {
 			dst = webjson.AppendNumber(dst, `,"done":`, row.Done)
 			dst = webjson.AppendNumber(dst, `,"failed":`, row.Failed)
 		}
+		if row.HasKept {
+			dst = webjson.AppendNumber(dst, `,"kept":`, row.Kept)
+		}
 		if inBase64 {
 			dst = append(dst, webjson.Base64Field...)
 		}

@@ -126,6 +126,9 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"cancelled": func(dst []byte, a *response) []byte {
 		return strconv.AppendBool(dst, a.reply.Delayed > 0)
 	},
+	"freed": func(dst []byte, a *response) []byte {
+		return strconv.AppendBool(dst, a.reply.Freed)
+	},
 	"moved": func(dst []byte, a *response) []byte {
 		return strconv.AppendUint(dst, a.reply.Moved, 10)
 	},
@@ -173,6 +176,8 @@ func isOmitted(field string, r *execution.Reply) bool {
 		return r.Job == 0
 	case "duplicate":
 		return !r.Duplicate
+	case "freed":
+		return !r.HasFreed
 	case "unique":
 		return r.Unique == ""
 	case "left":

@@ -206,6 +206,9 @@ var replySchemas = map[string]struct {
 	"duplicate": {schema: openapi.Schema{
 		Type: "boolean", Description: "The unique name was taken, so nothing was added.",
 	}},
+	"freed": {schema: openapi.Schema{
+		Type: "boolean", Description: "Only with free: whether the name was kept until this request.",
+	}},
 	"left": {schema: openapi.Schema{
 		Type: "integer", Description: "The dead letters that remain, if the request reached its limit.",
 	}},

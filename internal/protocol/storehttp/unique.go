@@ -64,6 +64,9 @@ func checkUniquePush(c *native.Push) *gateway.Error {
 }
 
 func checkCancel(c *native.Cancel) *gateway.Error {
+	if c.Free && c.Unique == "" {
+		return invalid("free needs unique, which gives the name to free.")
+	}
 	given := min(c.ID, 1) + min(c.Job, 1)
 	if c.Unique != "" {
 		given++

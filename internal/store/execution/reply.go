@@ -42,6 +42,8 @@ type Reply struct {
 	Error     string            // the last error of the job that was looked up
 	State     keyspace.JobState // of that job
 	Duplicate bool              // a push has added nothing, because Job holds the unique name
+	HasFreed  bool              // a cancel was asked to free its name
+	Freed     bool              // that name was kept, and no longer is
 
 	Left        uint64 // dead letters that remain after a requeue has reached its limit
 	DeadBlocked bool   // a nack has returned an item that should have become a dead letter
@@ -164,6 +166,8 @@ const (
 	hasUnique
 	hasState // State and Error
 	isDuplicate
+	hasFreed
+	isFreed
 )
 
 // has says which optional fields a reply has.
@@ -184,6 +188,8 @@ func (r *Reply) has() uint64 {
 		mark(hasUnique, r.Unique != "") |
 		mark(hasState, r.State != 0) |
 		mark(isDuplicate, r.Duplicate) |
+		mark(hasFreed, r.HasFreed) |
+		mark(isFreed, r.Freed) |
 		mark(isPaused, r.Paused) |
 		mark(hasTaken, r.Taken != nil) |
 		mark(hasPage, r.Page != nil) |
@@ -309,6 +315,8 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	r.Created, r.Paused = fields&isCreated != 0, fields&isPaused != 0
 	r.DeadBlocked = fields&isDeadBlocked != 0
 	r.Duplicate = fields&isDuplicate != 0
+	r.HasFreed = fields&hasFreed != 0
+	r.Freed = fields&isFreed != 0
 	number, text := d.Uvarint(), ""
 	if fields&hasValues != 0 {
 		r.Values = d.Values()

@@ -30,11 +30,15 @@ type Row struct {
 	Paused, RedisOnly bool
 	IsGroup           bool // the queue is the consumer group Value of the stream Name
 
-	// The remaining fields are of cluster version api.UniqueSince.
+	// The next fields are of cluster version api.UniqueSince.
 	HasCounts    bool // the queue counts its jobs
 	Done, Failed uint64
 	Unique       string // of a job
 	Worker       string // of a lease
+
+	// The remaining fields are of cluster version api.KeptCountSince.
+	HasKept bool   // only with HasCounts
+	Kept    uint64 // the kept names of a queue
 }
 
 // AgeMs returns the age of a queue at a log time. It is 0 if no item waits.
@@ -67,6 +71,13 @@ func (w *Row) recordJobFields(r *codec.Record) {
 	if w.HasCounts {
 		r.Uvarint(&w.Done)
 		r.Uvarint(&w.Failed)
+	}
+}
+
+func (w *Row) recordKept(r *codec.Record) {
+	r.Bool(&w.HasKept)
+	if w.HasKept {
+		r.Uvarint(&w.Kept)
 	}
 }
 
@@ -108,6 +119,11 @@ func (p *Page) Record(r *codec.Record) {
 		for i := range p.Rows {
 			p.Rows[i].recordJobFields(r)
 		}
+		r.Extension(p.hasKept, func() {
+			for i := range p.Rows {
+				p.Rows[i].recordKept(r)
+			}
+		})
 	})
 	r.Optional(func() bool { return slices.ContainsFunc(p.Rows, Row.hasExtension) }, func() {
 		for i := range p.Rows {
@@ -123,6 +139,10 @@ func (p *Page) hasJobFields() bool {
 		}
 	}
 	return false
+}
+
+func (p *Page) hasKept() bool {
+	return slices.ContainsFunc(p.Rows, func(w Row) bool { return w.HasKept })
 }
 
 // TxnReply is what a transaction came to.

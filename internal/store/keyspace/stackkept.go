@@ -154,6 +154,26 @@ func (e *Editor) KeptNames(l *List) iter.Seq2[string, KeptName] {
 	}
 }
 
+// KeptCount returns the number of kept names, in constant time. Like the quota, it counts an
+// expired name until an entry has removed it.
+func (l *List) KeptCount() uint64 {
+	if l.kept == nil {
+		return 0
+	}
+	return uint64(l.kept.byName.Len())
+}
+
+// FreeName ends the keeping of a name, and reports whether it was kept. Do not use l afterwards.
+func (e *Editor) FreeName(l *List, name string) bool {
+	if _, found := e.keptName(l, name); !found {
+		return false
+	}
+	e.Cost += len(name) + nameCost
+	l = e.own(l)
+	e.stacks.editKept(l, func() { e.stacks.removeKept(l, name) })
+	return true
+}
+
 // keep adds a name to a list that no fork shares, and ends List.Transient. It also removes one
 // expired name, so that clients cannot add names faster than they are removed.
 func (e *Editor) keep(l *List, name string, kept KeptName) {

@@ -66,12 +66,14 @@ func listDelayed(x *Execution, _ *statemachine.Context, q ListDelayed) Reply {
 	}
 }
 
-// Cancel deletes a delayed item. Reply.Delayed is 1 if it was still delayed.
+// Cancel deletes a delayed item, or the delayed jobs of a unique name. Reply.Delayed is how many.
+// It stops at Rules.MaxCancelledJobs, or once the command has cost MaxReplyBytes.
 type Cancel struct {
 	Stack  string
 	ID     uint64
 	Job    uint64 // in place of ID; the item may also be dead
-	Unique string // in place of both; a kept name is freed too
+	Unique string // in place of both; the name is freed if it is kept for a deleted job
+	Free   bool   // also end the keeping of Unique, whatever became of its job
 }
 
 func (Cancel) command() {}
@@ -80,7 +82,10 @@ func (Cancel) command() {}
 func (c *Cancel) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Uvarint(&c.ID)
-	r.Extension(func() bool { return c.Unique != "" }, func() { r.String(&c.Unique) })
+	r.Extension(func() bool { return c.Unique != "" || c.Free }, func() {
+		r.String(&c.Unique)
+		r.Flag(&c.Free)
+	})
 	r.Tail(&c.Job)
 }
 
@@ -92,12 +97,16 @@ func (c *Cancel) Fields() []operation.Field {
 			About: "The ID that push returned, or that delayed lists."},
 		fieldJob(&c.Job, "In place of id: the job ID of a delayed or dead value."),
 		{Name: "unique", Value: (*UniqueName)(&c.Unique),
-			About: "In place of id: the unique name of a delayed job. The name becomes free."},
+			About: "In place of id: delete the delayed jobs of this unique name, up to 1,000 or 16 MiB. " +
+				"The name becomes free, unless another job holds it or has kept it."},
+		{Name: "free", Value: &c.Free,
+			About: "With unique: also end the keeping of the name, whatever became of its job. From " +
+				"cluster version 11 on."},
 	}
 }
 
 func cancel(x *Execution, _ *statemachine.Context, c Cancel) Reply {
-	if c.Unique != "" {
+	if c.Unique != "" || c.Free {
 		return cancelUnique(x, c)
 	}
 	if c.Job > 0 {

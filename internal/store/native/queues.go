@@ -84,8 +84,10 @@ func queueRow(x *Execution, name string) execution.Row {
 	row := execution.Row{Name: name, Reserved: x.Reserved(name)}
 	row.Database = uint64(x.Database())
 	var counts keyspace.JobCounts
+	var kept uint64
 	if l, found := x.Stack(name); found {
 		counts = x.JobCounts(name)
+		kept = l.KeptCount()
 		if row.Size, row.Delayed, row.Paused = l.Size(), l.Delayed(), l.Paused(); row.Size > 0 {
 			row.Since = x.WaitingSince(l)
 		}
@@ -98,6 +100,10 @@ func queueRow(x *Execution, name string) execution.Row {
 		row.HasCounts = true
 		row.Done = counts.Done
 		row.Failed = counts.Failed
+	}
+	if x.Rules.CountsKeptNames && !row.RedisOnly {
+		row.HasKept = true
+		row.Kept = kept
 	}
 	return row
 }

@@ -72,12 +72,27 @@ func pushUnique(x *Execution, ctx *statemachine.Context, c *Push, stack *keyspac
 }
 
 func cancelUnique(x *Execution, c Cancel) Reply {
-	if !acceptsUnique(x, c.Unique) || c.ID > 0 || c.Job > 0 {
+	if !acceptsUnique(x, c.Unique) || c.ID > 0 || c.Job > 0 || c.Free && !x.Rules.FreesNames {
 		return Reply{Code: execution.BadRequest}
 	}
 	o, code := find(x, c.Stack, keyspace.Stack, execution.NoSuchStack)
-	if code == execution.OK && x.CancelUnique(o.List, c.Unique) {
-		return Reply{Delayed: 1}
+	if code != execution.OK {
+		return Reply{Code: code}
 	}
-	return Reply{Code: code}
+	r := Reply{HasFreed: c.Free}
+	if c.Free {
+		r.Freed = x.FreeName(o.List, c.Unique)
+	}
+	for range x.Rules.MaxCancelledJobs {
+		stack, _ := x.Stack(c.Stack) // a change replaces a list that a snapshot shares
+		if !x.CancelUnique(stack, c.Unique) {
+			break
+		}
+		r.Delayed++
+		// Each deleted value is hashed, so the number of jobs alone does not bound the work.
+		if x.Cost >= execution.MaxReplyBytes || x.Overdrawn(0) {
+			break
+		}
+	}
+	return r
 }

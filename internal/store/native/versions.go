@@ -9,7 +9,7 @@ import (
 // VersionOf returns the cluster version before which an argument must stay out of the log, or 0 if
 // that is below api.JobsSince. It does not look into a transaction.
 func VersionOf(a operation.Argument) uint64 {
-	var jobs, queues, unique bool
+	var jobs, queues, unique, free bool
 	switch c := a.(type) {
 	case *Push:
 		jobs = c.DelayMs > 0 || c.At > 0
@@ -23,6 +23,7 @@ func VersionOf(a operation.Argument) uint64 {
 	case *Cancel:
 		jobs, queues = true, c.Job > 0
 		unique = c.Unique != ""
+		free = c.Free
 	case *Requeue:
 		queues = c.Job > 0
 	case *GetJob:
@@ -34,6 +35,8 @@ func VersionOf(a operation.Argument) uint64 {
 		queues = true
 	}
 	switch {
+	case free:
+		return api.FreeSince
 	case unique:
 		return api.UniqueSince
 	case queues:

@@ -60,6 +60,9 @@ type Rules struct {
 	JobCounts         bool // a stack counts its acknowledged jobs and its failures
 	LeaseWorkers      bool // a lease records its worker and its start
 	CancelsRetries    bool // the ID from a push cancels a job that is delayed for a retry
+	FreesNames        bool // a cancel can end the keeping of a name
+	CountsKeptNames   bool // the list of queues has the number of each stack's kept names
+	MaxCancelledJobs  int  // the delayed jobs of one name that a cancel deletes
 
 	// Redis commands.
 	SetsItemInPlace      bool // LSET replaces an item without moving its neighbours
@@ -89,6 +92,9 @@ const (
 
 	// MaxValues is the current value of Rules.MaxPushValues.
 	MaxValues = 10_000
+
+	// maxCancelledJobs is the current value of Rules.MaxCancelledJobs.
+	maxCancelledJobs = 1000
 
 	// maxDroppedIDs is low enough for the IDs to fit into execution.Headroom. So the reply to
 	// XAUTOCLAIM has space for the IDs, however large its stream entries are.

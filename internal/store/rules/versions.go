@@ -52,6 +52,9 @@ func build(version uint64) Rules {
 		JobCounts:         version >= api.JobCountsSince,
 		LeaseWorkers:      version >= api.WorkersSince,
 		CancelsRetries:    version >= api.CancelRetrySince,
+		FreesNames:        version >= api.FreeSince,
+		CountsKeptNames:   version >= api.KeptCountSince,
+		MaxCancelledJobs:  1,
 
 		SetsItemInPlace:      version >= api.IncrementalSince,
 		CountsWithoutScan:    version >= api.IncrementalSince,
@@ -79,6 +82,9 @@ func build(version uint64) Rules {
 	}
 	if version >= api.ManyKeysSince {
 		r.OperationBytes = operationBytes
+	}
+	if version >= api.CancelAllSince {
+		r.MaxCancelledJobs = maxCancelledJobs
 	}
 	return r
 }

@@ -51,6 +51,8 @@ func (s *Store) markJob(command, reply []byte) {
 	case *native.Cancel:
 		s.reachIf(c.Job > 0 && r.Delayed > 0, workload.JobCancelled)
 		s.reachIf(c.Unique != "" && r.Delayed > 0, workload.NameCancelled)
+		s.reachIf(r.Delayed > 1, workload.ManyCancelled)
+		s.reachIf(r.Freed && r.Delayed == 0, workload.NameFreed)
 		if k := s.Model.Stack(s.log.Index-1, c.Stack); k != nil && c.Job == 0 && r.Delayed > 0 {
 			for _, d := range k.Delayed {
 				s.reachIf(c.ID > 0 && d.Job.ID == c.ID && d.ID != c.ID, workload.RetryCancelled)
@@ -70,6 +72,7 @@ func (s *Store) markRows(reply []byte) {
 	for _, row := range r.Rows() {
 		s.reachIf(row.Worker != "", workload.WorkerListed)
 		s.reachIf(row.Done > 0 && row.Failed > 0, workload.CountsListed)
+		s.reachIf(row.Kept > 0, workload.KeptListed)
 		s.reachIf(row.FailedAt > 0 && row.Error != "", workload.DeadListed)
 		s.reachIf(row.Size > 0 && row.Since > 0 && row.AgeMs(r.Page.LogTime) > 1000, workload.AgeListed)
 	}
@@ -82,6 +85,12 @@ func (s *Store) markUpgrade() {
 		for _, name := range s.Names {
 			k := s.Model.Stack(s.index, name)
 			s.reachIf(k != nil && len(k.Leases)+len(k.Delayed) > 0, workload.CountsBegun)
+		}
+	}
+	if s.version == api.KeptCountSince-1 && s.log.Version > s.version {
+		for _, name := range s.Names {
+			k := s.Model.Stack(s.index, name)
+			s.reachIf(k != nil && len(k.Kept) > 0, workload.KeptUpgraded)
 		}
 	}
 	s.version = s.log.Version

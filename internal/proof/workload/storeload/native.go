@@ -75,7 +75,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 				*v = strconv.AppendInt(nil, int64(s.Below(100)), 10)
 			}
 		case *bool:
-			*v = queues && s.Below(3) == 0
+			*v = queues && f.Name != "free" && s.Below(3) == 0 // see drawUniqueFields
 		case *int64:
 			*v = int64(s.Below(9)) - 4
 		case *operation.Duration:

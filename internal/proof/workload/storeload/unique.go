@@ -16,7 +16,7 @@ import (
 // uniqueNames are few, so that pushes meet them in every state. Some are prefixes of others.
 var uniqueNames = []string{"u", "u\x00", "u1", "ü", "v", "w"}
 
-// drawUniqueFields may set the fields of cluster version api.UniqueSince.
+// drawUniqueFields may set the fields of unique jobs that the cluster version has.
 func (s *Store) drawUniqueFields(a operation.Argument) {
 	if s.log.Version < api.UniqueSince || s.StacksOnly {
 		return
@@ -31,6 +31,7 @@ func (s *Store) drawUniqueFields(a operation.Argument) {
 	case *native.Cancel:
 		if s.Below(3) == 0 {
 			*c = native.Cancel{Stack: c.Stack, Unique: s.drawUniqueName(c.Stack)}
+			c.Free = s.log.Version >= api.FreeSince && s.Below(2) == 0
 		}
 	case *native.GetJob:
 		c.Unique = s.drawUniqueName(c.Stack)
