@@ -41,7 +41,7 @@ type ImportOptions struct {
 
 	// Progress, if not nil, is called often on the caller's goroutine. In the phase "reading", done
 	// counts bytes and total is 0. In "checking", and then in "importing" or a dry run's "comparing",
-	// done rises to total.
+	// done rises to total. A merge of unique jobs also has "checking names", after "checking".
 	Progress func(phase string, done, total uint64)
 }
 
@@ -89,6 +89,14 @@ type ImportResult struct {
 	// OverQuotaBytes estimates by how much the data would exceed the quota. Only DryRun sets it.
 	OverQuotaBytes uint64 `json:"over_quota_bytes,omitempty"`
 
+	// NamesTaken counts the jobs that ImportMerge adds although their stack has a job of that unique
+	// name, or keeps the name. FirstNamesTaken has the first 10. NamesUnchecked counts the unique jobs
+	// for which that is unknown, because a read failed or another run had imported them. All three are
+	// set before the first write, so they also accompany a later error.
+	NamesTaken      uint64      `json:"names_taken,omitempty"`
+	FirstNamesTaken []ImportJob `json:"first_names_taken,omitempty"`
+	NamesUnchecked  uint64      `json:"names_unchecked,omitempty"`
+
 	Resumed bool `json:"resumed"` // another run had imported a part of the input
 	// AlreadyDone reports that a concurrent or unacknowledged run has finished the import. The counts
 	// are then 0.
@@ -133,7 +141,8 @@ func (e *ImportError) Unwrap() error { return e.Err }
 //
 // It reads and checks all of the input before the first write. An input above 4 MiB takes about its
 // own size in os.TempDir, and more memory only for its consumer groups and the IDs of their
-// pending entries. A line may have 40 MiB.
+// pending entries. A merge of over 256 unique jobs into one stack also holds 8 bytes for each name
+// in that stack. A line may have 40 MiB.
 //
 // The input may be several complete exports in a row, or lines without a header and a trailer.
 // Import accepts these variations of the format:

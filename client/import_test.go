@@ -26,6 +26,8 @@ type importNode struct {
 	transport http.Transport
 	// after is called when the node has answered such a write. An error replaces the reply.
 	after func(*http.Request) error
+	// before is called for every request. A response that it returns replaces the node's.
+	before func(*http.Request) *http.Response
 }
 
 func newImportNode(t *testing.T) *importNode {
@@ -40,6 +42,11 @@ func newImportNode(t *testing.T) *importNode {
 }
 
 func (n *importNode) RoundTrip(r *http.Request) (*http.Response, error) {
+	if n.before != nil {
+		if response := n.before(r); response != nil {
+			return response, nil
+		}
+	}
 	response, err := n.transport.RoundTrip(r)
 	if err == nil && n.after != nil && r.URL.Path == "/v1/import" {
 		if err := n.after(r); err != nil {

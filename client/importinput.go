@@ -42,6 +42,8 @@ type importInput struct {
 	stages uint8 // the bits of importStages that occur
 	byName bool  // ignore the stages, as release 0.4 did
 
+	uniqueJobs uint64
+
 	groups inputGroups
 	spool  spool
 }
@@ -59,6 +61,9 @@ func readImport(r io.Reader, limits importLimits) (*importInput, error) {
 			in.prefix = in.prefix[:len(in.prefix)-1]
 		}
 		in.groups.collect(p)
+		for range p.uniqueJobs {
+			in.uniqueJobs++
+		}
 		in.stages |= importStages[p.of]
 		encoded = p.append(encoded[:0])
 		digest.Write(encoded)

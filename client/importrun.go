@@ -95,6 +95,9 @@ func (r *importRun) do() error {
 	if err == nil {
 		err = r.eachBatch("checking", (*importPart).strip, r.check)
 	}
+	if err == nil {
+		err = r.checkNames()
+	}
 	if err == nil && r.options.DryRun {
 		err = r.forecast()
 	} else if err == nil {

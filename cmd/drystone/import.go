@@ -105,7 +105,7 @@ func runImport(g *cli.Globals, c *cobra.Command, in io.Reader, o client.ImportOp
 		return cause
 	})
 	if cause != nil {
-		return importFailure(cause, err, result.Partial, !isRegular(file), g.JSON)
+		return importFailure(cause, err, &result, !isRegular(file), g.JSON)
 	} else if err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ func (p *importProgress) stop() {
 
 // importFailure adds to an error what was imported, and how to go on.
 // explained is the error as Globals.Call returns it.
-func importFailure(err, explained error, partial, piped, asJSON bool) error {
+func importFailure(err, explained error, r *client.ImportResult, piped, asJSON bool) error {
 	f, code, line := cli.Errorf("%v", err), "bad_request", uint64(0)
 	request, isRequest := errors.AsType[*client.Error](err)
 	if input, ok := errors.AsType[*client.ImportError](err); ok {
@@ -194,7 +194,7 @@ func importFailure(err, explained error, partial, piped, asJSON bool) error {
 		code = "forbidden"
 	}
 	outcome, effect := client.OutcomeNotApplied, "Nothing was imported."
-	if partial {
+	if r.Partial {
 		f.Status, outcome = cli.ExitUnknown, client.OutcomeUnknown
 		effect = "The import is incomplete. Run it again with the same input: it resumes, and writes " +
 			"nothing twice."
@@ -202,6 +202,9 @@ func importFailure(err, explained error, partial, piped, asJSON bool) error {
 			effect += "\nA new export of a running cluster, or without --before, is NOT the same input. " +
 				"Save that\nto a file, and import it with --replace, which discards other writes to those " +
 				"names.\nThe other flags would leave a stack doubled or cut."
+		}
+		if r.NamesTaken > 0 { // the next run cannot check the jobs that this one has imported
+			effect += "\n" + strings.TrimSpace(formatNameWarnings(r))
 		}
 	}
 	if f.Next = strings.TrimSpace(effect + "\n" + f.Next); asJSON {
@@ -261,7 +264,7 @@ func formatImport(r *client.ImportResult, o *client.ImportOptions) string {
 		text += fmt.Sprintf("; see line %d", r.ConflictLine)
 	}
 	return text + "\n" + formatImportWarnings(r) + formatGroupWarnings(&r.ImportReport) +
-		formatPauseWarning(&r.ImportReport, o.Mode)
+		formatPauseWarning(&r.ImportReport, o.Mode) + formatNameWarnings(r)
 }
 
 func formatImportWarnings(r *client.ImportResult) (text string) {

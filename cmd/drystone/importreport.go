@@ -69,6 +69,27 @@ func formatPauseWarning(r *client.ImportReport, mode client.ImportMode) string {
 		formatObjects(r.Unpaused, count))
 }
 
+// formatNameWarnings describes the jobs that a merge adds although their unique names are taken.
+func formatNameWarnings(r *client.ImportResult) (text string) {
+	if r.NamesTaken > 0 {
+		text = fmt.Sprintf("warning: --merge adds %s whose unique name is taken, so the work may run "+
+			"twice:\n", words.Plural(int(r.NamesTaken), "job"))
+		for _, job := range r.FirstNamesTaken {
+			text += fmt.Sprintf("  %q in the stack %q\n", job.Unique, job.Stack)
+		}
+		if more := int(r.NamesTaken) - len(r.FirstNamesTaken); more > 0 {
+			text += fmt.Sprintf("  and %d more\n", more)
+		}
+		text += "  To drop a delayed copy, find its ID with `drystone delayed STACK`, and run\n" +
+			"  `drystone cancel STACK ID`.\n"
+	}
+	if r.NamesUnchecked > 0 {
+		text += fmt.Sprintf("note: %s could not be checked for a taken name: a read failed, or another "+
+			"run\n  had imported that part of the input\n", words.Plural(int(r.NamesUnchecked), "unique job"))
+	}
+	return text
+}
+
 // formatObjects lists the first of count objects.
 func formatObjects(first []client.ImportObject, count int) string {
 	var names []string

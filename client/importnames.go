@@ -1,0 +1,268 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"hash/maphash"
+	"io"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A merge adds a job even if its unique name is taken. This file finds such jobs before the first
+// write, after which the imported jobs would hold their names themselves.
+
+const (
+	// maxNameLookups is how many names of a stack are looked up singly. The others are compared with
+	// one export of that stack. So a few jobs need no export of a large stack, and a million jobs need
+	// no million requests.
+	maxNameLookups = 256
+
+	concurrentNameLookups = 32
+
+	// nameReadTimeout limits a lookup, and the wait for an export to begin. The first failure ends all
+	// reads, so it delays the import only once.
+	nameReadTimeout = 10 * time.Second
+)
+
+// ImportJob identifies a unique job of an import.
+type ImportJob struct {
+	Stack  string `json:"stack"`
+	Unique string `json:"unique"`
+}
+
+// uniqueJobs yields the name of each unique job in a part, and whether it was pushed with Keep.
+// It skips the other Redis databases, in which no push checks a name.
+func (p *importPart) uniqueJobs(yield func(name []byte, keeps bool) bool) {
+	if p.of != typeStack || p.database != 0 {
+		return
+	}
+	for d := partDecoder(p.elements); len(d) > 0; {
+		member := partDecoder(d.bytes())
+		d.bytes() // the value
+		if len(member) == 0 {
+			continue
+		}
+		member.number() // the deliveries
+		member.number() // the delay
+		end := member[0]
+		member = member[1:]
+		if end&uniqueFollows == 0 || end&isKeptName != 0 {
+			continue
+		}
+		if end&failureFollows != 0 {
+			member.bytes()  // the error
+			member.number() // its time
+			member.number() // its deliveries
+		}
+		name := member.bytes()
+		if !yield(name, member[0] != 0) {
+			return
+		}
+	}
+}
+
+// checkNames counts the jobs of a merge whose names are taken. It returns only an error of the
+// input: after a failed read, the remaining names count as unchecked.
+func (r *importRun) checkNames() error {
+	if r.options.Mode != ImportMerge || r.input.uniqueJobs == 0 {
+		return nil
+	}
+	c := nameCheck{run: r, seed: maphash.MakeSeed()}
+	var position uint64
+	var skipsObject bool
+	err := r.input.each(func(p *importPart) error {
+		position++
+		if !p.continues {
+			expired := p.expiresAt > 0 && p.expiresAt <= r.clock.now()
+			skipsObject = p.of != typeStack || expired || !r.mayExist(p.object())
+			c.beginStack(string(p.name), position <= r.last.Position)
+		}
+		if skipsObject {
+			return nil
+		}
+		for name, keeps := range p.uniqueJobs {
+			if position <= r.last.Position || c.failed {
+				r.result.NamesUnchecked++
+			} else {
+				c.add(name, keeps)
+			}
+		}
+		r.options.Progress("checking names", position, r.input.parts)
+		return nil
+	})
+	c.flush()
+	r.options.Progress("checking names", r.input.parts, r.input.parts)
+	if r.result.NamesTaken > 0 && !c.failed && r.isOvertaken() {
+		r.result.NamesUnchecked += r.result.NamesTaken
+		r.result.NamesTaken = 0
+		r.result.FirstNamesTaken = nil
+	}
+	return err
+}
+
+// mayExist returns false if the check of the batches has shown that a stack does not exist.
+func (r *importRun) mayExist(stack ImportObject) bool {
+	listsAll := r.last.Position == 0 && r.result.Merged == uint64(len(r.result.Changed))
+	return !listsAll || slices.Contains(r.result.Changed, stack)
+}
+
+// isOvertaken reports whether another run has imported more of this input since the last check.
+// A name may then be taken by the input's own job.
+func (r *importRun) isOvertaken() bool {
+	var reply importReply
+	if r.options.Restart || r.request(checkPath, "advance", &importBatch{}, &reply) != nil {
+		return false
+	}
+	return reply.Finished || reply.Position > r.last.Position
+}
+
+// nameCheck compares the names of an input's jobs with the cluster, one stack after another.
+type nameCheck struct {
+	run     *importRun
+	seed    maphash.Seed
+	lookups []nameLookup // not sent yet
+	failed  bool
+
+	stack string
+	jobs  int // of the stack, so far
+	// resumed is set if an earlier run has imported a part of the stack. An export begins with the
+	// kept names, so a name that is only kept may then be the input's own.
+	resumed bool
+	// These are the sorted hashes of the stack's names, once jobs exceeds maxNameLookups.
+	jobNames, keptNames []uint64
+}
+
+type nameLookup struct {
+	ImportJob
+	keeps   bool // the input's job was pushed with Keep
+	resumed bool // see nameCheck
+
+	hasJob, isKept bool
+	err            error
+}
+
+func (c *nameCheck) beginStack(name string, resumed bool) {
+	c.resumed = resumed
+	c.stack = name
+	c.jobs = 0
+	c.jobNames = nil
+	c.keptNames = nil
+}
+
+// add checks the next job of the stack, or queues its lookup.
+func (c *nameCheck) add(name []byte, keeps bool) {
+	c.jobs++
+	l := nameLookup{ImportJob: ImportJob{c.stack, string(name)}, keeps: keeps, resumed: c.resumed}
+	if c.jobs <= maxNameLookups {
+		c.lookups = append(c.lookups, l)
+		if len(c.lookups) == concurrentNameLookups {
+			c.flush()
+		}
+		return
+	}
+	if c.jobs == maxNameLookups+1 {
+		c.flush()
+		if c.failed || c.readExisting() != nil {
+			c.failed = true
+			c.run.result.NamesUnchecked++
+			return
+		}
+	}
+	hash := maphash.Bytes(c.seed, name)
+	_, l.hasJob = slices.BinarySearch(c.jobNames, hash)
+	_, l.isKept = slices.BinarySearch(c.keptNames, hash)
+	c.record(l)
+}
+
+// flush sends the queued lookups, and records their results in the input's order.
+func (c *nameCheck) flush() {
+	ctx, cancel := context.WithTimeout(c.run.ctx, nameReadTimeout)
+	defer cancel()
+	var running sync.WaitGroup
+	for i := range c.lookups {
+		running.Go(func() { c.lookups[i].send(ctx, c.run.client) })
+	}
+	running.Wait()
+	for _, l := range c.lookups {
+		c.record(l)
+	}
+	c.lookups = c.lookups[:0]
+}
+
+func (l *nameLookup) send(ctx context.Context, c *Client) {
+	job, err := c.GetJob(ctx, l.Stack, l.Unique, ReadOptions{})
+	if errors.Is(err, ErrNoSuchJob) || errors.Is(err, &Error{Code: codeWrongType}) {
+		return
+	}
+	l.err = err
+	switch job.State {
+	case JobReserved, JobWaiting, JobDelayed:
+		l.hasJob = true
+	case JobDone, JobRemoved:
+		l.isKept = true
+	case JobDead: // the reply does not show whether the name is kept, so the input's job decides
+		l.isKept = l.keeps
+	}
+}
+
+func (c *nameCheck) record(l nameLookup) {
+	sum := &c.run.result
+	switch {
+	case l.err != nil:
+		c.failed = true
+		sum.NamesUnchecked++
+	case l.hasJob, l.isKept && !l.resumed:
+		sum.NamesTaken++
+		if len(sum.FirstNamesTaken) < maxImportNames {
+			sum.FirstNamesTaken = append(sum.FirstNamesTaken, l.ImportJob)
+		}
+	case l.isKept:
+		sum.NamesUnchecked++
+	}
+}
+
+// readExisting fills jobNames and keptNames from an export of the stack.
+func (c *nameCheck) readExisting() error {
+	var exporting sync.WaitGroup
+	defer exporting.Wait()
+	ctx, cancel := context.WithCancel(c.run.ctx)
+	defer cancel()
+	timeout := time.AfterFunc(nameReadTimeout, cancel)
+	from, to := io.Pipe()
+	defer from.Close()
+	exporting.Go(func() {
+		o := ExportOptions{Name: c.stack, Type: "stack", Database: new(int), Details: true}
+		_, err := c.run.client.Export(ctx, to, o)
+		to.CloseWithError(err)
+	})
+	type named struct{ Name string }
+	for lines := json.NewDecoder(from); ; {
+		var line struct {
+			Unique, Kept []named
+			Delayed      []struct{ Unique named }
+		}
+		err := lines.Decode(&line)
+		timeout.Stop()
+		if err == io.EOF {
+			slices.Sort(c.jobNames)
+			slices.Sort(c.keptNames)
+			return nil
+		} else if err != nil {
+			return err
+		}
+		for _, job := range line.Delayed {
+			line.Unique = append(line.Unique, job.Unique)
+		}
+		for _, job := range line.Unique {
+			if job.Name != "" {
+				c.jobNames = append(c.jobNames, maphash.String(c.seed, job.Name))
+			}
+		}
+		for _, kept := range line.Kept {
+			c.keptNames = append(c.keptNames, maphash.String(c.seed, kept.Name))
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package client_test
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+// uniqueJobLines returns count jobs of the stack s, with the names job0, job1 and so on.
+func uniqueJobLines(count int) string {
+	return repeatNumbered(count,
+		`{"type":"stack","name":"s","items":["v"],"unique":[{"name":"job%d"}]}`+"\n")
+}
+
+func (n *importNode) pushUnique(name string, o client.UniqueOptions) {
+	_, err := n.PushUnique(n.t.Context(), "s", name, []byte("new"), o)
+	must(err)
+}
+
+// countNameReads counts lookups and exports, and refuses those with the path refused.
+func (n *importNode) countNameReads(refused string) *atomic.Int64 {
+	reads := new(atomic.Int64)
+	n.before = func(r *http.Request) *http.Response {
+		if strings.HasSuffix(r.URL.Path, "/job") || r.URL.Path == "/v1/export" {
+			reads.Add(1)
+		}
+		if r.URL.Path != refused {
+			return nil
+		}
+		const problem = `{"code":"forbidden","status":403,"outcome":"not_applied"}`
+		return &http.Response{
+			StatusCode: 403, Header: http.Header{"Content-Type": {"application/problem+json"}},
+			Body: io.NopCloser(strings.NewReader(problem)), ContentLength: -1, Request: r,
+		}
+	}
+	return reads
+}
+
+func TestImportNamesTaken(t *testing.T) {
+	slow.Long(t)
+	const jobs = `{"type":"stack","name":"s","items":["v","v","v","v","v","v"],` +
+		`"failures":[null,{"error":"e"},null,null,null,null],` +
+		`"unique":[null,{"name":"waiting"},{"name":"reserved"},{"name":"kept"},{"name":"dead"},` +
+		`{"name":"dead kept","keep":true}],` +
+		`"delayed":[{"value":"v","delay_ms":9e6,"unique":{"name":"delayed"}}],` +
+		`"kept":[{"name":"kept","ttl_ms":9e6}]}
+{"type":"stack","name":"s","db":1,"items":["v"],"unique":[{"name":"waiting"}]}
+{"type":"stack","name":"absent","items":["v"],"unique":[{"name":"waiting"}]}`
+	var want []client.ImportJob
+	for _, name := range []string{"waiting", "reserved", "kept", "dead kept", "delayed"} {
+		want = append(want, client.ImportJob{Stack: "s", Unique: name})
+	}
+	for name, others := range map[string]int{"lookups": 0, "both": 254, "export": 5000} {
+		t.Run(name, func(t *testing.T) {
+			n := newImportNode(t)
+			n.pushUnique("reserved", client.UniqueOptions{Keep: time.Millisecond})
+			_, err := n.Reserve(t.Context(), "s", client.ReserveOptions{Lease: time.Hour})
+			must(err)
+			n.pushUnique("waiting", client.UniqueOptions{})
+			n.pushUnique("delayed", client.UniqueOptions{Delay: time.Hour})
+			o := client.ImportOptions{Mode: client.ImportMerge}
+			n.mustImport(`
+{"type":"stack","name":"s","kept":[{"name":"kept","ttl_ms":9e6},{"name":"dead kept","ttl_ms":9e6}]}
+{"type":"stack","name":"s.dead","items":["v","v"],"unique":[{"name":"dead"},{"name":"dead kept"}]}
+`, o)
+			reads := n.countNameReads("")
+			for _, o.DryRun = range []bool{true, false} {
+				r := n.mustImport(uniqueJobLines(others)+jobs, o)
+				if r.NamesTaken != 5 || r.NamesUnchecked != 0 || !slices.Equal(r.FirstNamesTaken, want) {
+					t.Errorf("%+v", r)
+				}
+				if got := reads.Swap(0); got > 600 { // a slow read may be hedged
+					t.Errorf("%d reads", got)
+				}
+			}
+		})
+	}
+}
+
+func TestImportNamesWithoutReads(t *testing.T) {
+	n := newImportNode(t)
+	reads := n.countNameReads("")
+	merge := client.ImportOptions{Mode: client.ImportMerge}
+	n.mustImport(uniqueJobLines(1), merge) // the stack is new
+	n.mustImport(uniqueJobLines(1), client.ImportOptions{Mode: client.ImportReplace})
+	n.mustImport(uniqueJobLines(1), client.ImportOptions{Mode: client.ImportSkipExisting})
+	n.mustImport(`{"type":"stack","name":"s","items":["v"]}`, merge)
+	n.mustImport(`{"ttl_ms":1,"expires_at":"2001-01-01T00:00:00Z",`+uniqueJobLines(1)[1:], merge)
+	if got := reads.Load(); got > 0 {
+		t.Errorf("%d reads", got)
+	}
+}
+
+func TestImportNamesAfterFailedRead(t *testing.T) {
+	for path, taken := range map[string]uint64{"/v1/stacks/s/job": 0, "/v1/export": 256} {
+		t.Run(path, func(t *testing.T) {
+			n := newImportNode(t)
+			n.countNameReads(path)
+			n.mustImport(uniqueJobLines(300), client.ImportOptions{})
+			r := n.mustImport(uniqueJobLines(300), client.ImportOptions{Mode: client.ImportMerge})
+			size, err := n.Size(t.Context(), "s", client.ReadOptions{})
+			if r.NamesTaken != taken || r.NamesUnchecked != 300-taken || size != 600 {
+				t.Errorf("%+v leaves %d jobs, %v", r, size, err)
+			}
+		})
+	}
+}
+
+func TestImportNamesAfterResuming(t *testing.T) {
+	n := newImportNode(t)
+	n.pushUnique("job4199", client.UniqueOptions{})
+	o := client.ImportOptions{Mode: client.ImportMerge}
+	n.interrupt(uniqueJobLines(4200), o, 1)
+	if r := n.mustImport(uniqueJobLines(4200), o); r.NamesTaken != 1 || r.NamesUnchecked != 4096 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestImportNamesIgnoresItsOwnKeptNames(t *testing.T) {
+	n := newImportNode(t)
+	n.pushUnique("job299", client.UniqueOptions{})
+	const kept = `{"type":"stack","name":"s","kept":[{"name":"job%d","ttl_ms":9e6}]}` + "\n"
+	text := repeatNumbered(4096, kept) + uniqueJobLines(300)
+	o := client.ImportOptions{Mode: client.ImportMerge}
+	n.interrupt(text, o, 1)
+	if r := n.mustImport(text, o); r.NamesTaken != 1 || r.NamesUnchecked != 299 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestImportNamesBesideAnotherRun(t *testing.T) {
+	n := newImportNode(t)
+	n.pushUnique("other", client.UniqueOptions{})
+	text := uniqueJobLines(4200)
+	overtaken := false
+	overtake := func(phase string, _, _ uint64) {
+		if phase == "checking names" && !overtaken {
+			overtaken = true
+			n.interrupt(text, client.ImportOptions{Mode: client.ImportMerge}, 1)
+		}
+	}
+	r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge, Progress: overtake})
+	if r.NamesTaken != 0 || r.NamesUnchecked != 4096 {
+		t.Errorf("%+v", r)
+	}
+}
