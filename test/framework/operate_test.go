@@ -131,3 +131,14 @@ func TestRecoverFunctionRefuses(t *testing.T) {
 		t.Errorf("the refusals have changed the cluster from %s to %s", id, got)
 	}
 }
+
+func TestEmbeddedNodeServesNoProfiles(t *testing.T) {
+	app, _ := newAdder(new(atomic.Int64))
+	for _, h := range []http.Handler{startAlone(t, app, t.TempDir()), http.DefaultServeMux} {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/debug/pprof/heap", nil))
+		if w.Code != http.StatusNotFound {
+			t.Errorf("%T answers with %d", h, w.Code)
+		}
+	}
+}

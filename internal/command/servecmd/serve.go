@@ -211,6 +211,7 @@ func (s *running) config() server.Config {
 	c.Node.Logger = s.log
 	c.Routes = s.app.Routes
 	c.FitCollector = true
+	c.Profiles = true
 	if s.dev != "" {
 		c.Process = s.app.DevProgram().ProcessFunc(s.dev)
 	}

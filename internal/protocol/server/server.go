@@ -79,6 +79,9 @@ type Config struct {
 	// FitCollector fits Go's garbage collector to the process's memory while the server runs. Set it
 	// only if the process is nothing but this node.
 	FitCollector bool
+	// Profiles serves the profiles of the process over HTTP. Like FitCollector, it is not for a node
+	// inside another program.
+	Profiles bool
 
 	// Embedded means that the node runs inside another program. Most of the heap may then be that
 	// program's (health.Heap.Shared), and the server stops when the node is removed from its cluster.
@@ -219,8 +222,8 @@ func Start(c Config) (*Server, error) {
 		Hosts:     slices.Concat(ownAddresses, c.candidateAddresses(), c.Hosts),
 		Resources: s.resources,
 		Logger:    log, Routes: c.Routes, Faults: s.node, Process: c.Process,
-		Metrics: s.scrape,
-		Others:  s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
+		Metrics: s.scrape, Profiles: c.Profiles,
+		Others: s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
 		HasTokens: c.Tokens != "", AnyPeerAddress: c.Node.Dial != nil,
 	})
 	s.declareRequests()

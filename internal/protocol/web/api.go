@@ -45,6 +45,8 @@ type Config struct {
 	AnyPeerAddress bool
 	// TLSOnly sends requests to other nodes over TLS, whatever scheme they advertise.
 	TLSOnly bool
+	// Profiles serves the profiles of the whole process under /debug/pprof/.
+	Profiles bool
 }
 
 // Handler serves one HTTP request. It must respond through one of the Exchange's Send methods, Fail
@@ -68,6 +70,7 @@ type API struct {
 	authFailures  gateway.AuthFailures
 	plainRequests atomic.Uint64
 	collections   atomic.Int64              // see maxCollections
+	profileSlot   chan struct{}             // full while a profile is taken or sent
 	downloadedAt  atomic.Pointer[time.Time] // of the last backup that was sent completely
 }
 
@@ -106,6 +109,9 @@ func New(g *gateway.Gateway, c Config) *API {
 	a.addService()
 	if c.Routes != nil {
 		c.Routes(a)
+	}
+	if c.Profiles {
+		a.addProfiles()
 	}
 	return a
 }

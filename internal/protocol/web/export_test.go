@@ -24,6 +24,9 @@ func (a *API) AddOperation(op operation.Description) {
 // FillCollections uses up the limit on requests for all members' statuses.
 func (a *API) FillCollections() { a.collections.Add(maxCollections) }
 
+// ProfileSlot returns the channel that is full during a profile.
+func (a *API) ProfileSlot() chan struct{} { return a.profileSlot }
+
 func (a *API) Config() *Config { return &a.config }
 
 func (a *API) SetWriteTimeout(d time.Duration) { a.writeTimeout = d }

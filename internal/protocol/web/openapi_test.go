@@ -70,6 +70,7 @@ var samples = map[string][]string{
 	"status":                 {"GET /v1/status", "GET /v1/status?applied=99"},
 	"events":                 {"GET /v1/events?local=1", "GET /v1/events?past_ms=-1"},
 	"metrics":                {"GET /metrics"},
+	"profile":                {"GET /debug/pprof/none", "GET /debug/pprof/profile?seconds=61"},
 	"backup":                 {"GET /v1/backup"},
 	"export":                 {"GET /v1/export", "GET /v1/export?prefix=f&type=key&db=0"},
 	"drystone.backup":        {"GET /v1/drystone.backup"},
@@ -200,6 +201,14 @@ func TestEveryOperation(t *testing.T) {
 				startWaiters(f, t, 9)
 				sendSample(f, samples[o.ID][0], day{})
 				f.JSON("POST", "/v1/stacks/jobs/push", `{"values":["1","2","3","4","5","6","7","8","9"]}`)
+			}
+			if o.ID == "profile" {
+				const sample = "GET /debug/pprof/goroutine"
+				sendSample(f, sample, day{})
+				f.API.ProfileSlot() <- struct{}{}
+				sendSample(f, sample, day{})
+				f.API.Gateway().Drain()
+				sendSample(f, sample, day{})
 			}
 			if o.ID == "memberStatuses" {
 				f.API.FillCollections()

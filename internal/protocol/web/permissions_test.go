@@ -30,6 +30,7 @@ var promisedRoles = []struct {
 	{`\w+ /v1/(sessions|requests|objects|import).*|POST /s(Create|Push|Pop)`, operation.Writer},
 	{`GET /v1/(drystone\.)?backup`, operation.BackupAgent},
 	{`\w+ /v1/(members|leader|settings|events|faults).*`, operation.Admin},
+	{`GET /debug/pprof/.*`, operation.Admin},
 }
 
 // includedRoles lists, for each role, the roles whose routes it may call.

@@ -234,6 +234,7 @@ func TestRepairWaitsForMajority(t *testing.T) {
 	}
 	for path, want := range map[string]int{
 		"/livez": 200, "/readyz": 503, "/v1/stacks/s?consistency=stale": 503, "/v1/members": 503,
+		"/debug/pprof/goroutine": 200,
 	} {
 		if code, body, _ := e2e.Get(b.URL() + path); code != want {
 			t.Errorf("%s: %d %s", path, code, body)

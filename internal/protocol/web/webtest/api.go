@@ -21,8 +21,8 @@ func NewAPI(s *Service, operations ...*operation.Description) *web.API {
 	return NewAPIWith(s, gateway.Config{Application: app, Version: "test"}, web.Config{})
 }
 
-// NewAPIWith is like NewAPI, but takes the configuration. It adds the store's routes and
-// /v1/faults. Log output is discarded unless c.Logger is set.
+// NewAPIWith is like NewAPI, but takes the configuration. It adds the store's routes, the profiles
+// and /v1/faults. Log output is discarded unless c.Logger is set.
 func NewAPIWith(s *Service, g gateway.Config, c web.Config) *web.API {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -31,6 +31,7 @@ func NewAPIWith(s *Service, g gateway.Config, c web.Config) *web.API {
 		g.Freeze = func(context.Context) (io.WriterTo, error) { return strings.NewReader("backup"), nil }
 	}
 	c.Routes, c.Faults = storehttp.Routes, s
+	c.Profiles = true
 	a := web.New(gateway.New(s, g), c)
 	a.Gateway().MachineCreated(s.Store)
 	return a
