@@ -85,7 +85,8 @@ func formatNameWarnings(r *client.ImportResult) (text string) {
 	}
 	if r.NamesUnchecked > 0 {
 		text += fmt.Sprintf("note: %s could not be checked for a taken name: a read failed, or another "+
-			"run\n  had imported that part of the input\n", words.Plural(int(r.NamesUnchecked), "unique job"))
+			"run\n  had imported that part of the input\n",
+			words.Plural(int(r.NamesUnchecked), "unique job"))
 	}
 	return text
 }

@@ -29,7 +29,8 @@ const profilesPath = "/debug/pprof/"
 
 func getProfile(ctx context.Context, h http.Handler, name string) apitest.Reply {
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "http://localhost"+profilesPath+name, nil))
+	url := "http://localhost" + profilesPath + name
+	h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", url, nil))
 	return apitest.Reply{Status: w.Code, Header: w.Header(), Body: w.Body.String()}
 }
 

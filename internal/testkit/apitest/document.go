@@ -333,7 +333,7 @@ func (d *Document) check(r *http.Request, sent []byte, a Reply) (*Operation, str
 	if err := d.checkReply(at, a, head); err != nil {
 		return o, "", err
 	}
-	if a.Status >= 400 && !o.Legacy {
+	if a.Status >= 400 && !o.Legacy && o.ID != "profile" { // these document a line of text
 		return o, key, d.checkProblem(o.ID, a, head)
 	}
 	if a.Status < 400 {

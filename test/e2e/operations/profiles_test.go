@@ -37,7 +37,7 @@ func TestProfilesOfLoadedLeader(t *testing.T) {
 	if out, err := exec.Command("go", "tool", "-n", "pprof").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	leader := proc.Start(t, proc.Options{}).WaitLeader()
+	leader := proc.Start(t, proc.Options{Flags: []string{"--election", "2s"}}).WaitLeader()
 	term := func() uint64 {
 		return leader.WaitStatus("a status", func(api.Status) bool { return true }).Term
 	}
