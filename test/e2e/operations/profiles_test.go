@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
@@ -18,7 +19,10 @@ func TestProfilesNeedAdminButNoMajority(t *testing.T) {
 	f := newTokenFile(t, "root --role admin", "shop --role write", "copy --role backup")
 	n := proc.New(t, proc.Options{Flags: []string{"--tokens", f.path}}).Node(1)
 	n.Start()
-	n.WaitServing()
+	poll.Eventually(t, "the node listens", func() bool {
+		status, _, _ := e2e.Get(n.URL() + "/livez")
+		return status == http.StatusOK
+	})
 	for token, want := range map[string]int{"": 401, "shop": 403, "copy": 403, "root": 200} {
 		for _, name := range []string{"profile?seconds=1", "heap", "allocs", "goroutine"} {
 			r := f.request(token, http.MethodGet, n.URL()+"/debug/pprof/"+name, "")
