@@ -31,11 +31,21 @@ async function send(app, call, says) {
   app.draw();
 }
 
+/** The paths outside the demo's names that the user has agreed to write to. @type {Set<string>} */
+const confirmedPaths = new Set();
+
 /**
  * The second click of a double click repeats the request of the first, with the same key.
- * @type {(app:App, e:any, call:Call, says:string)=>void}
+ * A name that an application may be using needs a confirmation first.
+ * @type {(app:App, e:any, name:string, call:Call, says:string)=>Promise<void>}
  */
-function clicked(app, e, call, says) {
+async function clicked(app, e, name, call, says) {
+  const isDemo = !(app.source instanceof Live) || name.startsWith(`${prefixOf(app)}drystone-demo`);
+  if (!isDemo && !confirmedPaths.has(call.path)) {
+    const text = html`This will ${shown(says)} in the real cluster, and cannot be undone.`;
+    if (!(await app.confirm("Change real data", text))) return;
+    confirmedPaths.add(call.path);
+  }
   const m = memory(app);
   app.present();
   if (e.detail === 2 && m.last?.path === call.path) call = m.last;
@@ -49,7 +59,7 @@ export function request(app) {
   const n = memory(app).number + 1;
   app.present();
   if (app.source.data) {
-    const stack = `${prefixOf(app)}page`;
+    const stack = `${prefixOf(app)}drystone-demo`;
     return send(app, { method: "POST", path: pathOf("stacks", stack, "/push"), body: String(n), headers: { "Idempotency-Key": newKey() } }, `push ${n} onto ${stack}`);
   }
   return send(app, { method: "POST", path: "v1/sessions" }, "open a session");
@@ -68,14 +78,14 @@ export function Corner({ app }) {
     if (!name) return fail();
     const path = pathOf("stacks", name, `/${verb}`);
     const value = field("value");
-    if (verb === "push") clicked(app, e, { method: "POST", path, body: value }, `push ${value} onto ${name}`);
-    else clicked(app, e, { method: "POST", path }, `pop from ${name}`);
+    if (verb === "push") clicked(app, e, name, { method: "POST", path, body: value }, `push ${value} onto ${name}`);
+    else clicked(app, e, name, { method: "POST", path }, `pop from ${name}`);
   };
   const put = (/** @type {any} */ e) => {
     const name = field("key");
     if (!name) return fail();
     const value = field("content");
-    clicked(app, e, { method: "PUT", path: pathOf("kv", name), body: value }, `put ${value} at ${name}`);
+    clicked(app, e, name, { method: "PUT", path: pathOf("kv", name), body: value }, `put ${value} at ${name}`);
   };
   const keyed = html`<label class="check"><input type="checkbox" checked=${m.keyed}
     onChange=${(/** @type {any} */ e) => { m.keyed = e.target.checked; app.draw(); }} />
@@ -83,11 +93,13 @@ export function Corner({ app }) {
   return html`
     <p>Send a request to the cluster. <strong>Double-click</strong> a button to send it twice.</p>
     <div class="form">
-      <label>Stack<input id="stack" defaultValue=${`${prefixOf(app)}jobs`} maxlength="512" /></label>
+      <label>Stack<input id="stack" defaultValue=${`${prefixOf(app)}drystone-demo`}
+        maxlength="512" /></label>
       <label>Value<input id="value" defaultValue="hello" /></label>
       <span class="buttons"><button type="button" class="strong" onClick=${stack("push")}>Push</button>
         <button type="button" onClick=${stack("pop")}>Pop</button></span>
-      <label>Key<input id="key" defaultValue=${`${prefixOf(app)}color`} maxlength="512" /></label>
+      <label>Key<input id="key" defaultValue=${`${prefixOf(app)}drystone-demo-key`}
+        maxlength="512" /></label>
       <label>Value<input id="content" defaultValue="red" /></label>
       <span class="buttons"><button type="button" onClick=${put}>Put</button></span>
     </div>

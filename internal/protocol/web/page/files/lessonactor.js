@@ -85,7 +85,7 @@ export class Actor {
   push(value, timeout = "10s", node = 0) {
     const headers = { "Drystone-Timeout": timeout, "Idempotency-Key": newKey() };
     const base = (this.real && endpoints.members.get(node)) || "";
-    return this.call("POST", `${base}v1/stacks/lesson/push`, value, headers);
+    return this.call("POST", `${base}v1/stacks/drystone-lesson/push`, value, headers);
   }
 
   /** Waits for a write, and returns the index of its entry. @param {Promise<import("./api.js").Reply>} write */

@@ -85,7 +85,7 @@ export const first = {
       button: "Copy the entry", introduces: ["majority"], client: true,
       say: "The leader sends the entry to its followers, and waits until a majority has it: two of the three nodes.",
       claims: ({ memory: { index } }) => ({
-        text: "Now the entry is committed (blue), which means final, and the leader puts “pear” on its stack.", leader: 1, replied: true,
+        text: "Now the entry is committed (filled), which means final, and the leader puts “pear” on its stack.", leader: 1, replied: true,
         nodes: [{ ids: [1], entry: { index, committed: true }, top: ["pear", "apple"] }],
       }),
     },

@@ -8,10 +8,10 @@ import { exchangeAt, exchangesAt, hopMs } from "./requests.js";
 /** @typedef {import("./scene.js").Scene} Scene */
 
 /** @param {import("./events.js").Event} e */
-const isOwnRequest = (e) => /^(lesson$|attack-)/.test(e.name || "");
+const isOwnRequest = (e) => /^(drystone-lesson$|attack-)/.test(e.name || "");
 
 /** @param {import("./events.js").Entry} e */
-const isOwnEntry = (e) => /push lesson |decide attack-|KiB/.test(e.text || "");
+const isOwnEntry = (e) => /push drystone-lesson |decide attack-|KiB/.test(e.text || "");
 
 /**
  * Returns the exchanges of the clients that a lesson has placed beside nodes of the model.
@@ -39,7 +39,8 @@ export function focusScene(run, scene, previous) {
   const { log = [], commit = 0 } = previous?.leader?.state || {};
   for (const n of scene.nodes) {
     const earlier = log.filter((e) => e.index <= Math.min(commit, n.state.commit || 0));
-    n.state = { ...n.state, earlier, stack: n.state.stack?.name === "lesson" ? n.state.stack : undefined };
+    const stack = n.state.stack?.name === "drystone-lesson" ? n.state.stack : undefined;
+    n.state = { ...n.state, earlier, stack };
   }
   scene.exchanges = exchangesAt(run.source.recording, scene.at, 0, isOwnRequest);
   return scene;
@@ -81,7 +82,8 @@ export function simplifyScene(run, scene) {
     ...scene, nodes, unheard: run.real ? scene.unheard : 0,
     beats: run.shows("heartbeat") ? scene.beats : new Map(),
     flights: flights.map((f) => ({ ...f, flight: { ...f.flight, plain: true, termless } })),
-    exchanges: exchanges.map((x) => ({ ...x, text: x.text.replace(/ (lesson|attack-\w+)/, "") })),
+    exchanges: exchanges.map((x) =>
+      ({ ...x, text: x.text.replace(/ (drystone-lesson|attack-\w+)/, "") })),
   };
 }
 

@@ -41,8 +41,8 @@ export function Logs({ scene, committed, columns, chosen, pick, say, label }) {
       <small title="The last entry that the leader knows this follower to have"><b class="match">●</b> matchIndex</small>
       <small title="The next entry that the leader will send to this follower"><b class="next">▲</b> nextIndex</small>
       ${gap && html`<small><i class="key gap">3</i> not reported by this node</small>`}
-      ${shown.some(skips) && html`<small class="note"><b>…</b> entries that this step is not about</small>`}
-      ${entries.some((e) => e.text === "time") && html`<small class="note"><b>time:</b> the leader records its clock for a delayed job, lease or TTL</small>`}
+      ${shown.some(skips) && html`<small class="note skips"><b>…</b> entries that this step is not about</small>`}
+      ${entries.some((e) => e.text === "time") && html`<small class="note"><b>time:</b> not a request; the leader records its clock for a delayed job, lease or TTL</small>`}
     </p>
     <table class="grid" onClick=${explain}>
     <thead><tr><td></td>${shown.map((c, i) => html`<th scope="col">${skips(c, i) && "… "}${c.from}${c.to > c.from && `–${c.to}`}</th>`)}<td class="lag"></td></tr></thead>
