@@ -1,6 +1,7 @@
 # Prometheus alert rules for drystone, and for services on its framework.
 #
 # Each runbook_url is relative to drystone's documentation; prefix it with where you keep that.
+# Each dashboard_url is relative to a node; prefix it with your dashboard's address.
 # DrystoneNodeDown assumes that the name of the scrape job contains "drystone".
 groups:
   - name: drystone
@@ -166,6 +167,9 @@ groups:
         annotations:
           summary: "An item of {{ $labels.queue }} in database {{ $labels.db }} has waited for over 10 minutes"
           runbook_url: docs/operate/monitoring.md#drystonequeueold
+          dashboard_url: >-
+            /#queues?name={{ $labels.queue | urlquery }}&db={{ $labels.db }}
+            {{- with $labels.group }}&group={{ . | urlquery }}{{ end }}
 
       # Needs serve --queue-metrics. A node that restarts replays its log from lower counts, which
       # increase() would take for a reset. So this compares the highest counts among the nodes.
@@ -180,6 +184,7 @@ groups:
         annotations:
           summary: "Most jobs of {{ $labels.queue }} fail"
           runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+          dashboard_url: "/#queues?name={{ $labels.queue | urlquery }}&tab=delayed"
 
       # Names the queue if --queue-metrics covers it, and otherwise goes by the cluster's total.
       # A new queue may have dead letters in its first sample.
@@ -196,6 +201,8 @@ groups:
         annotations:
           summary: '{{ or $labels.queue "A queue" }} has new dead letters'
           runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+          dashboard_url: >-
+            /#queues{{ with $labels.queue }}?name={{ . | urlquery }}&tab=dead{{ end }}
 
       - alert: DrystoneWarning
         expr: drystone_warning > 0

@@ -357,6 +357,21 @@ tests:
           - exp_labels: {severity: warning, job: drystone, db: "0", queue: mails}
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
+              dashboard_url: "/#queues?name=mails&db=0"
+              runbook_url: docs/operate/monitoring.md#drystonequeueold
+
+  - name: the link to a consumer group encodes its names
+    interval: 1m
+    input_series:
+      - {series: 'drystone_queue_oldest_seconds{db="2",queue="a/b #1",group="c&d"}', values: 900x9}
+    alert_rule_test:
+      - alertname: DrystoneQueueOld
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, db: "2", queue: "a/b #1", group: "c&d"}
+            exp_annotations:
+              summary: "An item of a/b #1 in database 2 has waited for over 10 minutes"
+              dashboard_url: "/#queues?name=a%2Fb+%231&db=2&group=c%26d"
               runbook_url: docs/operate/monitoring.md#drystonequeueold
 
   # Node b restarts, then a job of mails dies, and then a job of a queue without metrics.
@@ -373,6 +388,7 @@ tests:
           - exp_labels: {severity: warning, job: drystone, queue: mails}
             exp_annotations:
               summary: "mails has new dead letters"
+              dashboard_url: "/#queues?name=mails&tab=dead"
               runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
       - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}
       - alertname: DrystoneDeadLettersRising
@@ -381,6 +397,7 @@ tests:
           - exp_labels: {severity: warning, job: drystone}
             exp_annotations:
               summary: "A queue has new dead letters"
+              dashboard_url: "/#queues"
               runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
 
   - name: a new queue has dead letters from its first sample on
@@ -394,6 +411,7 @@ tests:
           - exp_labels: {severity: warning, job: drystone, queue: new}
             exp_annotations:
               summary: "new has new dead letters"
+              dashboard_url: "/#queues?name=new&tab=dead"
               runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
       - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}
 
@@ -412,10 +430,12 @@ tests:
           - exp_labels: {severity: warning, job: drystone, db: "0", queue: mails}
             exp_annotations:
               summary: "Most jobs of mails fail"
+              dashboard_url: "/#queues?name=mails&tab=delayed"
               runbook_url: docs/operate/monitoring.md#drystonejobsfailing
           - exp_labels: {severity: warning, job: drystone, db: "0", queue: new}
             exp_annotations:
               summary: "Most jobs of new fail"
+              dashboard_url: "/#queues?name=new&tab=delayed"
               runbook_url: docs/operate/monitoring.md#drystonejobsfailing
       - {alertname: DrystoneJobsFailing, eval_time: 55m, exp_alerts: []}
 

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
 )
 
 // An operator sees a queue's rates and a running job's worker, gives that job up, and follows it by
@@ -54,5 +57,102 @@ func TestStuckJob(t *testing.T) {
 			m.sampleRates({ name: "samples", done, failed: 0 }, 1000 * s).doneRate).join())`)
 	if want := ",20,40,30,0,,30"; got != want {
 		t.Errorf("the rates are %q, want %q", got, want)
+	}
+
+	// The samples are seconds, reserved jobs and done jobs. Idle time does not count as a stall.
+	got = value[string](p, `import("./page/rates.js").then((m) => [[0, 0, 5], [30, 1, 5], [39, 1, 5],
+		[40, 1, 5], [130, 2, 5], [132, 1, 6], [150, 1, 6], [152, 0, 6]].map(([s, reserved, done]) =>
+			m.sampleRates({ name: "stalls", reserved, done, failed: 0 }, 1000 * s).stalledMs).join())`)
+	if want := ",,,10000,100000,,18000,"; got != want {
+		t.Errorf("the stalls are %q, want %q", got, want)
+	}
+}
+
+// An operator sees that a queue finishes no jobs, and takes a job through its states from Find. Its
+// name stays taken until the operator frees it.
+func TestFoundJobActions(t *testing.T) {
+	t.Parallel()
+	url := cluster(t, 1)
+	store, ctx := connect(t, url), t.Context()
+	isDuplicate := func() bool {
+		job := `{"order":17,"to":"ada@example.com","template":"receipt","total":"49.90","lang":"en"}`
+		o := client.UniqueOptions{Keep: time.Hour}
+		return must(store.PushUnique(ctx, "mail", "receipt-17", []byte(job), o))(t).Duplicate
+	}
+	reserve := func() uint64 {
+		o := client.ReserveOptions{Lease: time.Hour, Backoff: time.Hour}
+		return must(store.Reserve(ctx, "mail", o))(t).Lease
+	}
+	pushInvoices(t, store, "idle", 1)
+	pushInvoices(t, store, "mail", 100) // the job's lease will not be on the first page
+	for range 100 {
+		reserve()
+	}
+	isDuplicate()
+	p := open(t, url+"#queues?name=mail&unique=receipt-17", 1440, 800)
+	offers := func(state, buttons string) {
+		t.Helper()
+		p.refresh()
+		p.wait(state+" with the buttons "+buttons, fmt.Sprintf(
+			`String([...document.querySelectorAll(".found :is(b, button)")].map((e) => e.innerText))
+				=== %q`, strings.TrimSuffix(state+","+buttons, ",")))
+	}
+	act := func(button, confirmation string) {
+		t.Helper()
+		p.press(".found", button)
+		p.press("#question", confirmation)
+	}
+	const hasBar = `document.querySelector(".curve.%s path").getBBox().height > 0`
+	offers("waiting", "")
+	finishJobs(t, store, "mail", 3)
+	p.wait("bar of done jobs", fmt.Sprintf(hasBar, "done"))
+	if value[bool](p, fmt.Sprintf(hasBar, "failed")) {
+		t.Error("the chart has failures before any job has failed")
+	}
+	reserve()
+	offers("reserved", "Give up")
+	act("Give up", "Give up the job")
+	offers("dead", "Retry,Delete,Free the name")
+	p.wait("bar of failed jobs", fmt.Sprintf(hasBar, "failed"))
+
+	const place = `JSON.stringify(document.querySelector(".state .danger").getBoundingClientRect())`
+	p.says("Jobs are reserved, but none was done")
+	p.wait("badge on mail only", `/^idle,mail\s+none done for/.test(
+		[...document.querySelectorAll(".overview .name")].map((e) => e.innerText))`)
+	before := value[string](p, place)
+	p.press(".detail", "Dead 1")
+	p.says("Delete dead jobs")
+	if after := value[string](p, place); after != before {
+		t.Errorf("Delete queue has moved from %s to %s", before, after)
+	}
+	p.everyLook("a found job")
+
+	act("Retry", "Run the job")
+	offers("waiting", "")
+	must(store.Nack(ctx, "mail", reserve(), client.WriteOptions{}))(t)
+	offers("delayed", "Run now,Cancel")
+	p.press(".found", "Cancel")
+	p.says("the name stays taken")
+	p.picture("cancel.png", "")
+	p.press("#question", "Cancel the job")
+	offers("removed", "Free the name")
+	if !isDuplicate() {
+		t.Fatal("Cancel has freed the name")
+	}
+	p.press(".detail", "Delete queue")
+	p.says("This frees 1 kept name,")
+	p.picture("delete-queue.png", "")
+	p.press("#question", "Go back")
+	p.wait("end of the dialog", `!document.querySelector("#question")`)
+	act("Free the name", "Free the name")
+	p.says("No job has the name receipt-17.")
+	if isDuplicate() {
+		t.Error("the name is still taken")
+	}
+	p.press(".detail", "✕")
+	p.wait("count of kept names", `!document.querySelector(".detail") &&
+		document.querySelector(".overview tbody tr:last-child").cells[8].innerText === "1"`)
+	if *thorough {
+		p.everyLook("a stalled queue")
 	}
 }

@@ -162,6 +162,10 @@ func TestTimeEntriesFold(t *testing.T) {
 	if want := []string{"time ×39", `push "anna"`, "time ×60"}; !slices.Equal(got, want) {
 		t.Errorf("the log shows %q, want %q", got, want)
 	}
+	if !value[bool](p, `document.body.classList.add("learning", "in-lesson", "before-index"),
+		document.body.innerText.includes("the leader records its clock")`) {
+		t.Error("the layout of an early lesson hides the note on time entries")
+	}
 }
 
 // One line separates the sides of a partition, even if their nodes were not neighbours.

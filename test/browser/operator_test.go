@@ -108,7 +108,7 @@ func TestConcurrentEdit(t *testing.T) {
 
 	p.press(".editor", "Delete")
 	p.everyLook("a question")
-	p.press("#question", "Cancel")
+	p.press("#question", "Go back")
 	holds("green")
 	p.press(".editor", "Delete")
 	p.press("#question", "Delete the key")

@@ -12,7 +12,8 @@ import (
 // a successor. What was seen can be saved and played again.
 func TestLiveCluster(t *testing.T) {
 	t.Parallel()
-	p := open(t, cluster(t, 5), 1280, 800)
+	url := cluster(t, 5)
+	p := open(t, url, 1280, 800)
 	p.says("All 5 nodes respond")
 	p.wait("messages", "drystone.recording.flights.some(f => f.end < Infinity)")
 
@@ -21,7 +22,20 @@ func TestLiveCluster(t *testing.T) {
 		{ detail, bubbles: true }))))(document.querySelector("#panel .strong"))`) // a double click
 	p.says("Duplicate, with the stored reply: stack size 1")
 	p.press(".tabs", "State")
-	p.wait("value on the stack", `/^hello\s+jobs\s+1/.test(document.querySelector(".stacks")?.innerText)`)
+	p.wait("value on the stack",
+		`/^hello\s+drystone-demo\s+1/.test(document.querySelector(".stacks")?.innerText)`)
+
+	// Any other stack may be an application's queue. Of two pops, only the confirmed one is sent.
+	pushInvoices(t, connect(t, url), "jobs", 3)
+	p.press(".tabs", "Try it")
+	p.enter("#stack", "jobs")
+	for _, answer := range []string{"Go back", "Change real data"} {
+		p.press("#panel", "Pop")
+		p.press("#question", answer)
+		p.wait("end of the dialog", `!document.querySelector("#question")`)
+	}
+	p.wait("one pop", `document.querySelector(".sent li").innerText.includes("; 2 left")`)
+	p.picture("try-it.png", "")
 
 	p.press(".tabs", "Lessons")
 	p.press(".tour", "Leader election\nThe leader crashes, and the followers elect a new one.")

@@ -3,6 +3,7 @@ package browser
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -19,14 +20,15 @@ func (p *tab) refresh() {
 	p.run(`import("./page/listing.js").then((m) => window.drystone && m.refresh(drystone))`)
 }
 
-// queues waits until the view Queues has these rows, without their ages.
+// queues waits until the view Queues has these rows, without what depends on time: ages, rates
+// and the badge of a stalled queue.
 func (p *tab) queues(rows ...string) {
 	p.Helper()
 	p.refresh()
 	want := strings.Join(rows, ",")
 	p.wait("queues "+want, fmt.Sprintf(`[...document.querySelectorAll(".overview tbody tr")].map(
-		(r) => [...r.cells].slice(0, 6).map((e) => e.innerText).join(" ").replace(/\s+/g, " ")
-		).join() === %q`, want))
+		(r) => [...r.cells].slice(0, 6).map((e) => e.innerText).join(" ")
+			.replace(/none done for \d+ \w+/, "").replace(/\s+/g, " ")).join() === %q`, want))
 }
 
 // failJob makes a queue's oldest item a dead letter, and returns the ID of its lease.
@@ -68,6 +70,16 @@ func pushInvoices(t *testing.T, store *client.Client, queue string, count int) {
 	must(store.Push(t.Context(), queue, values, client.PushOptions{}))(t)
 }
 
+// finishJobs pushes jobs, and acknowledges them.
+func finishJobs(t *testing.T, store *client.Client, queue string, count int) {
+	t.Helper()
+	pushInvoices(t, store, queue, count)
+	for range count {
+		job := must(store.Reserve(t.Context(), queue, client.ReserveOptions{Lease: time.Hour}))(t)
+		must(store.Ack(t.Context(), queue, job.Lease, client.WriteOptions{}))(t)
+	}
+}
+
 // pictureOfQueues takes the README's first picture. It adds queues to fill the list, and deletes
 // them afterwards.
 func (p *tab) pictureOfQueues(t *testing.T, store *client.Client) {
@@ -82,10 +94,18 @@ func (p *tab) pictureOfQueues(t *testing.T, store *client.Client) {
 			must(store.Reserve(t.Context(), name, client.ReserveOptions{Lease: time.Hour}))(t)
 		}
 	}
-	for name := range sizes {
-		p.says(name)
+	for round := range 14 { // the workers of all queues but one finish jobs
+		for _, name := range append(slices.Collect(maps.Keys(sizes)), "mail") {
+			if name != "thumbnails" {
+				finishJobs(t, store, name, 2+round*round%7)
+			}
+		}
+		time.Sleep(time.Second)
 	}
-	(&tab{TB: t, ctx: p.ctx, width: 1280, height: 680}).picture("queues.webp", "")
+	p.says("none done for")
+	p.press("thead", "waiting") // the open queue comes first
+	defer p.press("thead", "waiting")
+	(&tab{TB: t, ctx: p.ctx, width: 1280, height: 720}).picture("queues.webp", "")
 	for name := range sizes {
 		must(store.DeleteStack(t.Context(), name, client.WriteOptions{}))(t)
 	}
@@ -138,6 +158,7 @@ func TestDeadLetters(t *testing.T) {
 	p.queues("orders group stock 1 0 0 – –", "orders group billing 1 1 1 – –", bull, celery, mail)
 	p.press("tr:nth-child(2)", "orders")
 	p.says("The group billing has a lag of 1, and 1 pending.")
+	p.wait("link to the group", `location.hash === "#queues?name=orders&db=1&group=billing"`)
 	p.uncut("group")
 	redis("DEL orders")
 	p.queues(bull, celery, mail)
@@ -281,14 +302,14 @@ func TestDelayedItems(t *testing.T) {
 	rows(50, "to anna")
 
 	p.press(".jobs", "Cancel")
-	p.press("#question", "Remove the job")
+	p.press("#question", "Cancel the job")
 	p.says("The job is cancelled.")
 	rows(50, "reminder")
 	p.queues("mail 0 0 0 50 0")
 
 	p.press(".jobs", "Cancel")
 	must(store.Cancel(ctx, "mail", reminders[0], client.WriteOptions{}))(t)
-	p.press("#question", "Remove the job")
+	p.press("#question", "Cancel the job")
 	p.says("Nothing was changed")
 	rows(49, "reminder")
 

@@ -186,12 +186,12 @@ func (p *tab) says(words string) {
 	p.wait(fmt.Sprintf("%q", words), fmt.Sprintf("document.body.innerText.includes(%q)", words))
 }
 
-// press clicks the first button with this text, below an element. It finds and clicks in one
-// step, since a frame in between may take the button away.
+// press clicks the first button or queue with this text, below an element. It finds and clicks in
+// one step, since a frame in between may take the button away.
 func (p *tab) press(below, text string) {
 	p.Helper()
 	button := fmt.Sprintf(`[...document.querySelectorAll(%q)].find(
-		b => b.innerText.trim() === %q && !b.disabled)`, below+" button", text)
+		b => b.innerText.trim() === %q && !b.disabled)`, below+" :is(button, a.open)", text)
 	p.wait("button "+text, "((b) => b && (b.click(), true))("+button+")")
 }
 

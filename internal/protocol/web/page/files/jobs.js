@@ -3,15 +3,17 @@ import { failure } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may, Pager, write } from "./listing.js";
 import { encodeName, pathOf } from "./names.js";
-import { hasQueueDetails, hasUniqueJobs, refreshMs } from "./queuerows.js";
+import { canFreeNames, hasQueueDetails, hasUniqueJobs, refreshMs } from "./queuerows.js";
 import { decoded, expandable, localTime, number, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
-/** @typedef {{app:App, name:string, pages:import("./listing.js").Pages}} Listing */
+/** @typedef {{app:App, name:string}} Stack */
+/** @typedef {Stack & {pages:import("./listing.js").Pages}} Listing */
 
 /**
  * A row of leases, delayed or dead. An item from before cluster version 6 may have no job ID.
- * @typedef {{value:string, encoding?:string, deliveries:number, job?:number, unique?:string, error?:string, id?:number, lease?:number}} Job
+ * A job that was found by its name has no value, lease or ID of a delay.
+ * @typedef {{value?:string, encoding?:string, deliveries:number, job?:number, unique?:string, error?:string, id?:number, lease?:number}} Job
  */
 
 const itemsShown = 20; // at a time; each may have a megabyte
@@ -44,7 +46,7 @@ export function Leases(p) {
   return jobList(p, "leases", (/** @type {Job & {expires_in_ms:number, running_ms?:number, worker?:string}} */ job) => ({
     facts: [job.running_ms !== undefined && html`<b>running for ${timeSpan(job.running_ms)}</b>`, job.worker && html`worker ${shown(job.worker)}`,
       `lease ${job.lease}`, `expires in ${timeSpan(job.expires_in_ms)}`],
-    buttons: hasQueueDetails(p.app) && html`<button type="button" class="danger" aria-label=${`Give up job ${job.job}`} onClick=${() => giveUp(p, job)}>Give up</button>`,
+    buttons: hasQueueDetails(p.app) && actions(p, job, "reserved"),
   }));
 }
 
@@ -52,8 +54,7 @@ export function Leases(p) {
 export function Delayed(p) {
   return jobList(p, "delayed", (/** @type {Job & {due_in_ms:number}} */ job, received) => ({
     facts: [job.id !== job.job && `ID ${job.id}`, html`due in ${timeSpan(job.due_in_ms)}, on ${localTime(received + job.due_in_ms)}`],
-    buttons: html`${Boolean(job.job) && html`<button type="button" aria-label=${`Run now: job ${job.job}`} onClick=${() => retry(p, job)}>Run now</button>`}
-      <button type="button" class="danger" aria-label=${`Cancel job ${job.job || job.id}`} onClick=${() => cancel(p, job)}>Cancel</button>`,
+    buttons: actions(p, job, "delayed"),
   }));
 }
 
@@ -61,24 +62,68 @@ export function Delayed(p) {
 export function Dead(p) {
   return jobList(p, "dead", (/** @type {Job & {failed_at:string|null}} */ job) => ({
     facts: [!job.job && "no job ID", job.failed_at && html`failed on ${localTime(Date.parse(job.failed_at))}`, !job.error && "no cause recorded"],
-    buttons: Boolean(job.job) && html`<button type="button" aria-label=${`Retry job ${job.job}`} onClick=${() => retry(p, job)}>Retry</button>
-      <button type="button" class="danger" aria-label=${`Delete job ${job.job}`} onClick=${() => deleteDead(p, job)}>Delete</button>`,
+    buttons: Boolean(job.job) && actions(p, job, "dead"),
   }), hasUniqueJobs(p.app) ? "&order=newest" : "");
 }
 
-/** Looks a job up by its unique name, and follows its state. @param {{app:App, name:string, search:{unique:string}}} p */
-export function FindJob({ app, name, search }) {
-  const find = (/** @type {string} */ unique) => { search.unique = unique; app.draw(); };
-  const result = () => {
-    const reply = load(app, "job", pathOf("stacks", name, `/job?unique=${encodeName(search.unique)}`), refreshMs);
-    if (reply?.status === 404) return html`<p class="none">No job has the name ${shown(search.unique)}. A finished job is found only while its name is kept.</p>`;
-    return loaded(reply, (job) => html`<p>${shown(search.unique)} ${job.state === "removed" ? "was" : "is"} <b>${job.state}</b>.</p>
-      ${job.error && errorText(job.error)}${factList(job, [])}`);
+/** Returns the buttons for a job in a state. @type {(p:Stack, job:Job, state:string)=>any[]} */
+function actions(p, job, state) {
+  /** @type {(title:string, act:(p:Stack, job:Job)=>void)=>any} */
+  const button = (title, act) => html`<button type="button" key=${title}
+    class=${act === retry ? "" : "danger"} aria-label=${`${title}: job ${job.job || job.id}`}
+    onClick=${() => act(p, job)}>${title}</button>`;
+  return {
+    reserved: [button("Give up", job.lease ? giveUp : giveUpFound)],
+    delayed: [Boolean(job.job) && button("Run now", retry), button("Cancel", cancel)],
+    dead: [button("Retry", retry), button("Delete", deleteDead)],
+  }[state] || [];
+}
+
+/**
+ * Looks a job up by its unique name, and follows its state.
+ * @param {{app:App, row:import("./queuerows.js").Queue, unique:string, find:(text:string)=>void}} p
+ */
+export function FindJob({ app, row, unique, find }) {
+  const submit = (/** @type {any} */ e) => {
+    e.preventDefault();
+    find(e.target.elements[0].value);
   };
-  return html`<div class="find"><form role="search" aria-label="Jobs" onSubmit=${(/** @type {any} */ e) => { e.preventDefault(); find(e.target.elements[0].value); }}>
-      <span class="search"><input type="search" dir="auto" aria-label="Unique name of a job" placeholder="Unique name of a job" defaultValue=${search.unique}
-        onInput=${(/** @type {any} */ e) => e.target.value || find("")} /></span><button>Find</button></form>
-    <div role="status">${search.unique && result()}</div></div>`;
+  // The field follows the URL, but a redraw must not replace what the user is typing.
+  const fill = (/** @type {HTMLInputElement|null} */ input) => {
+    if (!input || input.dataset.linked === unique) return;
+    input.dataset.linked = unique;
+    if (unique || input !== document.activeElement) input.value = unique;
+  };
+  return html`<div class="find"><form role="search" aria-label="Jobs" onSubmit=${submit}>
+      <span class="search"><input type="search" dir="auto" aria-label="Unique name of a job"
+        placeholder="Unique name of a job" ref=${fill}
+        onInput=${(/** @type {any} */ e) => e.target.value || find("")} /></span>
+      <button>Find</button></form>
+    <div role="status">${unique && html`<${Found} app=${app} row=${row} unique=${unique} />`}</div>
+  </div>`;
+}
+
+/** @param {{app:App, row:import("./queuerows.js").Queue, unique:string}} p */
+function Found({ app, row: { name, kept }, unique }) {
+  const path = pathOf("stacks", name, `/job?unique=${encodeName(unique)}`);
+  const reply = load(app, "job", path, refreshMs);
+  if (reply?.status === 404) return html`<p class="none">No job has the name ${shown(unique)}. A finished job is found only while its name is kept.</p>`;
+  return loaded(reply, (job) => {
+    const { state } = job;
+    const isKept = state === "done" || state === "removed";
+    const buttons = actions({ app, name }, { ...job, unique }, state);
+    // The reply does not show whether a dead job's name is kept.
+    if ((isKept || (state === "dead" && kept)) && canFreeNames(app)) {
+      buttons.push(html`<button type="button" class="danger"
+        onClick=${() => freeName({ app, name }, unique)}>Free the name</button>`);
+    }
+    return html`<div class="found">
+      <p>${shown(unique)} ${state === "removed" ? "was" : "is"} <b>${state}</b>.
+        ${isKept && " Its name is kept, so a new push of it adds no job."}
+        ${state === "waiting" && " A waiting job cannot be cancelled."}</p>
+      ${may(app, "write") && html`<div class="buttons">${buttons}</div>`}
+      ${job.error && errorText(job.error)}${factList(job, [])}</div>`;
+  });
 }
 
 /**
@@ -92,7 +137,7 @@ function jobList({ app, name, pages }, route, describe, query = "") {
   const reply = load(app, "jobs", pathOf("stacks", name, `/${route}?${pages.query}${query}`), refreshMs);
   const item = (/** @type {T} */ job) => {
     const { facts, buttons } = describe(job, reply?.received || 0);
-    return html`<li key=${job.lease || job.id || job.job || null}><div class="value">${expandable(job.value, job.encoding)}</div>
+    return html`<li key=${job.lease || job.id || job.job || null}><div class="value">${expandable(job.value || "", job.encoding)}</div>
       ${buttons && may(app, "write") && html`<div class="buttons">${buttons}</div>`}
       ${job.error && errorText(job.error)}
       ${factList(job, facts)}</li>`;
@@ -112,37 +157,67 @@ function factList(job, facts) {
 const errorText = (text) => html`<code class="why" tabindex="0">${text.trimEnd().replaceAll("\t", "  ").split(/\r?\n/).map((line, i) => [i > 0 && "\n", shown(line)])}</code>`;
 
 /** @param {Job} job */
-const preview = (job) => shown(decoded(job.value, job.encoding, 100));
+const preview = (job) => shown(decoded(job.value ?? job.unique ?? "", job.encoding, 100));
+
+/** Removing a job by its ID does not free its name. @param {Job} job */
+const keptNote = (job) => (job.unique
+  ? " If its name is kept, the name stays taken, and a new push of it adds no job." : "");
 
 /** @param {Job} job */
 const gone = (job) => `Nothing was changed: job ${job.job} is no longer dead or delayed.`;
 
-/** @param {Listing} p @param {Job} job */
+/** @param {Job} job */
+const ended = (job) => `Nothing was changed: this run of job ${job.job} has ended already.`;
+
+/** @param {Stack} p @param {Job} job */
 async function retry({ app, name }, job) {
   if (!(await app.confirm("Run the job", html`Job ${job.job}, ${preview(job)}, will go to the workers of ${shown(name)} now.`))) return;
   const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { job: job.job });
   app.say(failure(r) || (r.body.moved ? `Job ${job.job} is waiting now.` : gone(job)));
 }
 
-/** @param {Listing} p @param {Job} job */
+/** @param {Stack} p @param {Job} job */
 async function giveUp({ app, name }, job) {
   if (!(await app.confirm("Give up the job", html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will become a dead job, which you can retry. Its worker notices when it next renews the lease.`))) return;
   const r = await write(app, "POST", pathOf("stacks", name, "/nack"), { lease: job.lease, dead: true, error: "given up on the dashboard" });
-  if (r.status === 410) app.say(`Nothing was changed: this run of job ${job.job} has ended already.`);
+  if (r.status === 410) app.say(ended(job));
   else if (r.body.dead_blocked) app.say(`Job ${job.job} will be retried: the name for this queue’s dead jobs is too long, or belongs to another type.`);
   else app.say(failure(r) || `Job ${job.job} is dead now.`);
 }
 
-/** @param {Listing} p @param {Job} job */
+/** @param {Stack} p @param {Job} job */
 async function deleteDead({ app, name }, job) {
-  if (!(await app.confirm("Delete the job", html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will be gone for good.`))) return;
+  if (!(await app.confirm("Delete the job", html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will be gone for good.${keptNote(job)}`))) return;
   const r = await write(app, "POST", pathOf("stacks", name, "/cancel"), { job: job.job });
   app.say(failure(r) || (r.body.cancelled ? `Job ${job.job} is deleted.` : gone(job)));
 }
 
-/** @param {Listing} p @param {Job} job */
+/** @param {Stack} p @param {Job} job */
 async function cancel({ app, name }, job) {
-  if (!(await app.confirm("Remove the job", html`The delayed job ${preview(job)} of ${shown(name)} will be gone for good.`))) return;
-  const r = await write(app, "POST", pathOf("stacks", name, "/cancel"), { id: job.id });
+  if (!(await app.confirm("Cancel the job", html`The delayed job ${preview(job)} of ${shown(name)} will be gone for good.${keptNote(job)}`))) return;
+  const r = await write(app, "POST", pathOf("stacks", name, "/cancel"), { id: job.id ?? job.job });
   app.say(failure(r) || (r.body.cancelled ? "The job is cancelled." : "Nothing was changed: the job has fallen due, or was cancelled already."));
+}
+
+/** Looks up a job's lease, and gives the job up. @param {Stack} p @param {Job} job */
+async function giveUpFound({ app, name }, job) {
+  let after = "";
+  do {
+    const r = await app.source.call("GET", pathOf("stacks", name, `/leases?after=${after}`));
+    if (failure(r)) return app.say(failure(r));
+    const running = r.body.leases.find((/** @type {Job} */ other) => other.job === job.job);
+    if (running) return giveUp({ app, name }, running);
+    after = encodeName(r.body.next);
+  } while (after);
+  app.say(ended(job));
+}
+
+/** @param {Stack} p @param {string} unique */
+async function freeName({ app, name }, unique) {
+  const text = html`A job named ${shown(unique)} can then be pushed to ${shown(name)},
+    ${" "}and run again. Any delayed job of that name is cancelled.`;
+  if (!(await app.confirm("Free the name", text))) return;
+  const r = await write(app, "POST", pathOf("stacks", name, "/cancel"), { unique, free: true });
+  const outcome = r.body.freed ? "The name is no longer kept." : "The name was not kept.";
+  app.say(failure(r) || outcome + (r.body.cancelled ? " Its delayed jobs are cancelled." : ""));
 }

@@ -65,7 +65,8 @@ export function ObjectContent({ app, db, name, units, close }) {
   const m = app.memory.object;
   const turn = (/** @type {number} */ by) => () => { m.offset += by; app.draw(); };
   const remove = (/** @type {any} */ object) => async () => {
-    const hidden = db === 0 && object.type === "list" ? ", and any that are reserved or delayed" : "";
+    const hidden = db === 0 && object.type === "list"
+      ? ", any that are reserved or delayed, and its kept names" : "";
     if (!(await app.confirm(`Delete the ${types[object.type].title}`, html`${shown(name)} in database ${db} will be gone for good, with its ${amount(object)}${hidden}.`))) return;
     const r = await write(app, "DELETE", path);
     if (!failure(r)) close();

@@ -2,16 +2,22 @@
 import { failure } from "./api.js";
 import { html } from "./html.js";
 import { Dead, Delayed, FindJob, Items, Leases } from "./jobs.js";
-import { LengthChart } from "./lengths.js";
+import { LengthChart, ResultCharts } from "./lengths.js";
 import { Detail, loaded, may, Pages, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { ObjectContent } from "./objects.js";
-import { hasQueueDetails, hasUniqueJobs, loadQueue } from "./queuerows.js";
+import { hasQueueDetails, hasUniqueJobs, loadGroup, loadQueue } from "./queuerows.js";
 import { number, plural, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./queuerows.js").Queue} Queue */
 /** @typedef {"waiting"|"reserved"|"delayed"|"dead"} Part */
+/** @typedef {import("./queuelink.js").Selection} Selection */
+
+/**
+ * The view Queues keeps the selection in the URL. Without `select`, the card keeps it.
+ * @typedef {{selection?:Selection, select?:(change:Selection)=>void}} Selector
+ */
 
 const maxRequeued = 10_000; // by one request, which also stops at 16 MiB
 
@@ -21,58 +27,105 @@ export const libraryNote = "A library such as BullMQ, asynq or Celery keeps furt
 /** @type {[Part, string][]} */
 const parts = [["waiting", "Waiting"], ["reserved", "Reserved"], ["delayed", "Delayed"], ["dead", "Dead"]];
 
-/** @param {{app:App, db:number, name:string, close:()=>void}} p */
-export function StackCard({ app, db, name, close }) {
+/** @param {{app:App, db:number, name:string, close:()=>void} & Selector} p */
+export function StackCard({ app, db, name, close, selection, select }) {
   const { reply, row, exists } = loadQueue(app, { db, name });
   const redisOnly = row.dead === undefined && hasQueueDetails(app);
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>${loaded(reply, () => html`
-    ${redisOnly && html`<p><b>${exists ? "This is only one Redis list." : "This list is empty, or was deleted."}</b> ${libraryNote}</p>`}
-    <p class="none">${row.paused && html`<b class="paused">Paused: drystone’s own workers get no jobs, but Redis clients still pop them. </b>`}
-      ${row.waiting === 0 ? `No job is waiting${redisOnly ? " in this list" : ""}.` : row.oldest_ms !== undefined && `The oldest job has waited ${timeSpan(row.oldest_ms)}.`}</p>
-    ${row.done !== undefined && html`<p class="none results">${results("Done", row.done, row.doneRate)}
-      <span class=${row.failedRate ? "why" : ""}>${results("Failed", row.failed || 0, row.failedRate)}</span></p>`}
-    <${LengthChart} queue=${row} />
-    ${!redisOnly ? html`<${Parts} app=${app} row=${row} close=${close} />`
+    ${redisOnly && (exists ? html`<p><b>This is only one Redis list.</b> ${libraryNote}</p>`
+      : html`<p><b>Database ${db} has no such queue.</b> Redis deletes a list that is empty.</p>`)}
+    <div class="state"><${Summary} row=${row} redisOnly=${redisOnly} />
+      ${!redisOnly && may(app, "write")
+        && html`<${QueueActions} app=${app} row=${row} close=${close} />`}</div>
+    <div class="charts"><${LengthChart} queue=${row} /><${ResultCharts} queue=${row} /></div>
+    ${!redisOnly ? html`<${Parts} app=${app} row=${row} selection=${selection} select=${select} />`
       : exists && html`<${ObjectContent} app=${app} db=${db} name=${name} units=${["job", "jobs"]} close=${close} />`}`)}<//>`;
 }
 
-/** @type {(title:string, total:number, rate?:number)=>string} */
-const results = (title, total, rate) => `${title}: ${rate === undefined ? "…" : number(rate)} a minute, ${number(total)} in all. `;
+/** @param {{row:Queue, redisOnly:boolean}} p */
+function Summary({ row: { paused, waiting, oldest_ms, stalledMs, kept }, redisOnly }) {
+  const warnings = [
+    paused && "Paused: drystone’s own workers get no jobs, but Redis clients still pop them. ",
+    stalledMs && `Jobs are reserved, but none was done for at least ${timeSpan(stalledMs)}. `,
+  ];
+  return html`<p class="none"><b class="warning">${warnings}</b>
+    ${waiting === 0 ? `No job is waiting${redisOnly ? " in this list" : ""}.`
+      : oldest_ms !== undefined && `The oldest job has waited ${timeSpan(oldest_ms)}.`}
+    ${kept ? ` The queue uses quota for ${plural(kept, "kept name")}.` : ""}</p>`;
+}
 
 /** @param {{app:App, db:number, name:string, group:string, row?:Queue, close:()=>void}} p */
-export function GroupCard({ app, db, name, group, row, close }) {
+export function GroupCard({ app, db, name, group, row: listed, close }) {
+  const { reply, row = listed } = loadGroup(app, { db, name, group });
+  const state = !row ? "was not found"
+    : `has a lag of ${number(row.waiting)}, and ${number(row.reserved || 0)} pending`;
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
-    <p class="none">The group ${shown(group)} ${row ? `has a lag of ${number(row.waiting)}, and ${number(row.reserved || 0)} pending.` : "is not on this page of the list."}</p>
+    ${loaded(reply, () => html`<p class="none">The group ${shown(group)} ${state}.</p>`)}
     ${row && html`<${LengthChart} queue=${row} />`}
     <p class="none">The stream, which all its groups share:</p>
     <${ObjectContent} app=${app} db=${db} name=${name} close=${close} /><//>`;
 }
 
-/** @param {{app:App, row:Queue, close:()=>void}} p */
-function Parts({ app, row, close }) {
+/** @param {{app:App, row:Queue} & Selector} p */
+function Parts({ app, row, selection, select }) {
   const { name } = row;
-  const first = row.dead && !row.waiting ? "dead" : "waiting";
-  if (app.memory.stack?.name !== name) app.memory.stack = { name, part: first, offset: 0, pages: new Pages(), unique: "" };
-  /** @type {{part:Part, offset:number, pages:Pages, unique:string}} */
+  if (app.memory.stack?.name !== name) {
+    const first = row.dead && !row.waiting ? "dead" : parts.find(([part]) => row[part])?.[0];
+    app.memory.stack = { name, first: first || "waiting", selection: {} };
+  }
+  /** @type {{first:Part, selection:Selection, part:Part, offset:number, pages:Pages}} */
   const m = app.memory.stack;
-  const choose = (/** @type {Part} */ part) => () => { Object.assign(m, { part, offset: 0, last: undefined, pages: new Pages() }); app.draw(); };
+  const { tab, unique = "" } = selection || m.selection;
+  const change = select || ((/** @type {Selection} */ fields) => {
+    Object.assign(m.selection, fields);
+    app.draw();
+  });
+  const part = parts.find(([id]) => id === tab)?.[0] || m.first;
+  if (part !== m.part) Object.assign(m, { part, offset: 0, last: undefined, pages: new Pages() });
   const Jobs = { waiting: null, reserved: Leases, delayed: Delayed, dead: hasQueueDetails(app) ? Dead : null }[m.part];
-  return html`${hasUniqueJobs(app) && html`<${FindJob} app=${app} name=${name} search=${m} />`}
-    <div class="choice">${parts.map(([part, title]) => html`<button type="button" key=${part}
-      aria-pressed=${part === m.part} onClick=${choose(part)}>${title} <small>${row[part] === undefined ? "–" : number(row[part] || 0)}</small></button>`)}</div>
-    ${may(app, "write") && html`<${Actions} app=${app} row=${row} onDead=${m.part === "dead"} close=${close} />`}
+  return html`${hasUniqueJobs(app) && html`<${FindJob} app=${app} row=${row} unique=${unique}
+      find=${(/** @type {string} */ text) => change({ unique: text })} />`}
+    <div class="parts"><div class="choice">${parts.map(([id, title]) => html`<button type="button"
+        key=${id} aria-pressed=${id === part} onClick=${() => change({ tab: id })}>
+        ${title} <small>${row[id] === undefined ? "–" : number(row[id] || 0)}</small></button>`)}
+      </div>
+      ${part === "dead" && Boolean(row.dead) && may(app, "write")
+        && html`<${DeadActions} app=${app} row=${row} />`}</div>
     ${!row[m.part] ? html`<p class="none">There are none.</p>`
       : Jobs ? html`<${Jobs} app=${app} name=${name} pages=${m.pages} />`
       : html`<${Items} app=${app} name=${m.part === "dead" ? `${name}.dead` : name} position=${m} count=${row[m.part]} />`}`;
 }
 
-/** @param {{app:App, row:Queue, onDead:boolean, close:()=>void}} p */
-function Actions({ app, row: { name, waiting, reserved = 0, delayed = 0, dead = 0, paused }, onDead, close }) {
+/** These keep their place on every tab. @param {{app:App, row:Queue, close:()=>void}} p */
+function QueueActions({ app, row, close }) {
+  const { name, waiting, reserved = 0, delayed = 0, dead, kept, paused } = row;
   const togglePause = async () => {
     if (!paused && !(await app.confirm("Pause the queue", html`Workers that reserve from ${shown(name)} will get no jobs until you resume it. Pushes, pops and running jobs go on, so Redis clients such as Celery and BullMQ still take jobs.`))) return;
     const r = await write(app, "POST", pathOf("stacks", name, paused ? "/resume" : "/pause"));
     app.say(failure(r) || (paused ? "The queue is resumed." : "The queue is paused, but not for Redis clients."));
   };
+  const remove = async () => {
+    const lost = `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and `
+      + plural(delayed, "delayed job");
+    // An older cluster does not count kept names.
+    const names = kept === undefined ? "any kept names" : plural(kept, "kept name");
+    const text = html`${lost} of ${shown(name)} will be gone for good.
+      ${dead ? " Its dead jobs stay." : ""}
+      ${kept !== 0 && hasUniqueJobs(app)
+        && html` <b>This frees ${names}, so a job that has run can be pushed and run again.</b>`}`;
+    if (!(await app.confirm("Delete the queue", text))) return;
+    const r = await write(app, "DELETE", pathOf("stacks", name));
+    app.say(failure(r) || "Deleted.");
+    if (!failure(r)) close();
+  };
+  return html`<div class="buttons">
+    ${paused !== undefined && html`<button type="button" class=${paused ? "strong" : ""}
+      onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`}
+    <button type="button" class="danger" onClick=${remove}>Delete queue</button></div>`;
+}
+
+/** @param {{app:App, row:Queue}} p */
+function DeadActions({ app, row: { name, dead = 0 } }) {
   const requeue = async () => {
     if (!(await app.confirm("Retry all", html`Workers of ${shown(name)} will get ${plural(dead, "dead job")} again.`))) return;
     let moved = 0;
@@ -88,14 +141,11 @@ function Actions({ app, row: { name, waiting, reserved = 0, delayed = 0, dead = 
     app.say(`Requeued ${plural(moved, "job")}.`);
   };
   const remove = async () => {
-    const lost = onDead ? plural(dead, "dead job") : `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and ${plural(delayed, "delayed job")}`;
-    if (!(await app.confirm(onDead ? "Delete the dead jobs" : "Delete the queue", html`${lost} of ${shown(name)} will be gone for good.`))) return;
-    const r = await write(app, "DELETE", pathOf("stacks", onDead ? `${name}.dead` : name));
-    app.say(failure(r) || "Deleted.");
-    if (!failure(r) && !onDead) close();
+    const text = html`${plural(dead, "dead job")} of ${shown(name)} will be gone for good.`;
+    if (!(await app.confirm("Delete the dead jobs", text))) return;
+    app.say(failure(await write(app, "DELETE", pathOf("stacks", `${name}.dead`))) || "Deleted.");
   };
   return html`<div class="buttons">
-    ${paused !== undefined && html`<button type="button" class=${paused ? "strong" : ""} onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`}
-    ${dead > 0 && html`<button type="button" onClick=${requeue}>Retry all dead jobs</button>`}
-    ${(!onDead || dead > 0) && html`<button type="button" class="danger" onClick=${remove}>${onDead ? "Delete dead jobs" : "Delete queue"}</button>`}</div>`;
+    <button type="button" onClick=${requeue}>Retry all dead jobs</button>
+    <button type="button" class="danger" onClick=${remove}>Delete dead jobs</button></div>`;
 }

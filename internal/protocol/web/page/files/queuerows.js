@@ -12,14 +12,15 @@ import { sampleRates } from "./rates.js";
 /**
  * A row of v1/queues, with its rates. A figure that the cluster does not have is missing.
  * @typedef {QueueName & {waiting:number, reserved?:number, delayed?:number, dead?:number, oldest_ms?:number, paused?:boolean,
- *   done?:number, failed?:number, doneRate?:number, failedRate?:number}} Queue
+ *   done?:number, failed?:number, kept?:number} & import("./rates.js").Rates} Queue
  */
 
-/** @typedef {Exclude<keyof Queue, "paused"|"group">} Column */
+/** @typedef {Exclude<keyof Queue, "paused"|"group"|"recent">} Column */
 
 export const refreshMs = 2000;
 const queuesSince = 6; // the cluster version
 const uniqueJobsSince = 10;
+const freeNamesSince = 11;
 const queuesShown = 200; // at a time
 
 /** The state of the view Queues. @type {(app:App)=>{pages:Pages, chosen:QueueName|null, column:Column, descending:boolean}} */
@@ -39,6 +40,9 @@ export const hasQueueDetails = (app) => hasVersion(app, queuesSince);
 
 /** Reports whether the cluster has unique jobs, counts of jobs, and dead letters in reverse order. @param {App} app */
 export const hasUniqueJobs = (app) => hasVersion(app, uniqueJobsSince);
+
+/** Reports whether the cluster can free a kept name. @param {App} app */
+export const canFreeNames = (app) => hasVersion(app, freeNamesSince);
 
 /**
  * Converts the stacks of v1/browse. That route cannot tell an idle queue from a list whose library
@@ -90,6 +94,16 @@ export function loadQueue(app, { db, name }, slot = "queue") {
     if (dead?.status === 200) Object.assign(row, { reserved: 0, delayed: 0, dead: dead.body.size });
   }
   return { reply, row, exists: Boolean(found) };
+}
+
+/**
+ * Loads a consumer group, which need not be on the current page of the list.
+ * @type {(app:App, which:QueueName)=>{reply:Reply|null, row?:Queue}}
+ */
+export function loadGroup(app, which) {
+  const query = `after=${which.db}:&limit=${queuesShown}&prefix=${encodeName(which.name)}`;
+  const { reply, rows } = loadRows(app, "queue", `v1/queues?${query}`);
+  return { reply, row: rows.find((row) => sameQueue(row, which)) };
 }
 
 /** Records lengths while another view or tab is in front. The ring is exempt: it would show these requests. @param {App} app */

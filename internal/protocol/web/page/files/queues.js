@@ -1,8 +1,9 @@
 // The view Queues: the stacks and consumer groups of all databases, with their counts and ages.
 import { html } from "./html.js";
 import { queueKey } from "./lengths.js";
-import { loaded, Open, Pager, Search } from "./listing.js";
+import { loaded, Pager, Search } from "./listing.js";
 import { GroupCard, libraryNote, StackCard } from "./queuecard.js";
+import { linkedQueue, linkToQueue } from "./queuelink.js";
 import { hasQueueDetails, loadQueues, queuesState, sameQueue } from "./queuerows.js";
 import { number, shown, timeSpan } from "./text.js";
 
@@ -12,7 +13,7 @@ import { number, shown, timeSpan } from "./text.js";
 
 /** @type {[Column, string][]} */
 const columns = [["name", "queue"], ["db", "db"], ["waiting", "waiting"], ["reserved", "reserved"], ["delayed", "delayed"], ["dead", "dead"],
-  ["doneRate", "done/min"], ["failedRate", "failed/min"], ["oldest_ms", "oldest"]];
+  ["doneRate", "done/min"], ["failedRate", "failed/min"], ["kept", "kept"], ["oldest_ms", "oldest"]];
 
 /** @param {number|undefined} n */
 const count = (n) => (n === undefined ? "–" : number(n));
@@ -23,6 +24,13 @@ const rate = (row, n) => (row.done !== undefined && n === undefined ? "…" : co
 /** @param {{app:App}} p */
 export function Queues({ app }) {
   const m = queuesState(app);
+  const link = linkedQueue();
+  m.chosen = link;
+  if (!link) app.memory.stack = null; // the next card chooses its first tab anew
+  const select = (/** @type {import("./queuelink.js").Selection} */ change) => {
+    const current = linkedQueue(); // it may have changed since this frame
+    if (current) location.hash = linkToQueue({ ...current, ...change });
+  };
   const { reply, rows } = loadQueues(app);
   const note = !hasQueueDetails(app)
     ? "Ages, errors, pauses and the queues of other databases need cluster version 6. Until then, the view Data has those databases, and a dash means no jobs, or that a Redis library keeps them elsewhere."
@@ -38,8 +46,9 @@ export function Queues({ app }) {
         ${(note || paged) && html`<p class="none note">${paged && "Sorting applies to this page only. "}${note}</p>`}`;
       })}
     </section>
-    ${m.chosen && html`<${m.chosen.group === undefined ? StackCard : GroupCard} key=${queueKey(m.chosen)} app=${app} ...${m.chosen}
-      row=${rows.find((row) => sameQueue(row, m.chosen))} close=${() => (m.chosen = null)} />`}`;
+    ${link && html`<${link.group === undefined ? StackCard : GroupCard} key=${queueKey(link)}
+      app=${app} ...${link} row=${rows.find((row) => sameQueue(row, link))}
+      selection=${link} select=${select} close=${() => (location.hash = "#queues")} />`}`;
 }
 
 /** @param {{app:App, rows:Queue[]}} p */
@@ -56,12 +65,17 @@ function Table({ app, rows }) {
   return html`<table class="list">
     <thead><tr>${columns.map(([column, title]) => html`<th class=${column === "name" ? "" : "figure"} aria-sort=${column !== m.column ? null : m.descending ? "descending" : "ascending"}>
       <button type="button" onClick=${sortBy(column)}>${title}</button></th>`)}</tr></thead>
-    <tbody>${sorted.map((row) => html`<tr key=${queueKey(row)} class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
-      <td><div class="name"><${Open} app=${app} name=${row.name} open=${() => (m.chosen = { db: row.db, name: row.name, group: row.group })} />${row.paused && html`<span class="badge warn">paused</span>`}</div>
+    <tbody>${sorted.map((row) => html`<tr key=${queueKey(row)}
+      class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
+      <td><div class="name"><a class="open" href=${linkToQueue(row)}>${shown(row.name)}</a>
+        ${row.paused && html`<span class="badge warn">paused</span>`}
+        ${row.stalledMs && html`<span class="badge stalled" title="Jobs are reserved">
+          none done for ${timeSpan(row.stalledMs)}</span>`}</div>
         ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}</td>
       ${[row.db, row.waiting, row.reserved, row.delayed].map((n) => html`<td class="figure">${count(n)}</td>`)}
       <td class=${`figure ${row.dead ? "why" : ""}`}>${count(row.dead)}</td>
       <td class="figure">${rate(row, row.doneRate)}</td>
       <td class=${`figure ${row.failedRate ? "why" : ""}`}>${rate(row, row.failedRate)}</td>
+      <td class="figure" title="Kept names of unique jobs">${count(row.kept)}</td>
       <td class="figure">${row.waiting > 0 && row.oldest_ms !== undefined ? timeSpan(row.oldest_ms) : "–"}</td></tr>`)}</tbody></table>`;
 }

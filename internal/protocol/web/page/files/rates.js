@@ -3,8 +3,21 @@ import { gapMs, maxQueues, queueKey } from "./lengths.js";
 
 const minuteMs = 60_000;
 const minSpanMs = 1500;
+const minStalledMs = 10_000;
 
-/** The queue that was sampled least recently is first. @type {Map<string, {at:number, done:number, failed:number}[]>} */
+/**
+ * @typedef {Object} Rates
+ * @property {number} [doneRate]
+ * @property {number} [failedRate]
+ * @property {{ms:number, done:number, failed:number}} [recent] the counts behind the rates
+ * @property {number} [stalledMs] the time with reserved jobs and none done, from minStalledMs on
+ */
+
+/**
+ * The queue that was sampled least recently is first. From `busySince` on, each sample had reserved
+ * jobs, and the same count of done ones.
+ * @type {Map<string, {at:number, done:number, failed:number, busySince?:number}[]>}
+ */
 const histories = new Map();
 
 /**
@@ -12,7 +25,7 @@ const histories = new Map();
  * sample. That sample itself gives no rates.
  * @param {import("./queuerows.js").Queue} queue
  * @param {number} [at] in Unix milliseconds
- * @returns {{doneRate?:number, failedRate?:number}}
+ * @returns {Rates}
  */
 export function sampleRates(queue, at = Date.now()) {
   const { done, failed } = queue;
@@ -20,7 +33,9 @@ export function sampleRates(queue, at = Date.now()) {
   const key = queueKey(queue);
   // Higher counts belong to a deleted stack, or to a reply that overtook this one.
   const samples = (histories.get(key) || []).filter((s) => s.done <= done && s.failed <= failed && s.at <= at && at - s.at < minuteMs + gapMs);
-  samples.push({ at, done, failed });
+  const previous = samples.at(-1);
+  const busySince = (previous?.done === done ? previous.busySince : undefined) ?? at;
+  samples.push({ at, done, failed, busySince: queue.reserved ? busySince : undefined });
   while (at - samples[1]?.at >= minuteMs) samples.shift();
   histories.delete(key);
   histories.set(key, samples);
@@ -28,5 +43,7 @@ export function sampleRates(queue, at = Date.now()) {
   const [first] = samples;
   if (at - first.at < minSpanMs) return {};
   const rate = (/** @type {number} */ jobs) => jobs && Math.max(1, Math.round((jobs * minuteMs) / (at - first.at)));
-  return { doneRate: rate(done - first.done), failedRate: rate(failed - first.failed) };
+  const recent = { ms: at - first.at, done: done - first.done, failed: failed - first.failed };
+  const stalledMs = queue.reserved && at - busySince >= minStalledMs ? at - busySince : undefined;
+  return { doneRate: rate(recent.done), failedRate: rate(recent.failed), recent, stalledMs };
 }

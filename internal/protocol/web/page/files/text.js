@@ -37,7 +37,7 @@ export function decoded(text, encoding, most = 512) {
 /** A value on one line, which opens if it is long. @type {(value:string, encoding?:string)=>any} */
 export function expandable(value, encoding) {
   const text = decoded(value, encoding, 4096);
-  return text.length < 24 ? shown(text) : html`<details><summary>${shown(text.slice(0, 100).toWellFormed())}</summary>${shown(text)}</details>`;
+  return text.length < 24 ? shown(text) : html`<details><summary>${shown(text.slice(0, 300).toWellFormed())}</summary>${shown(text)}</details>`;
 }
 
 /** @param {number} n */

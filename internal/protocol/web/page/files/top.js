@@ -67,7 +67,7 @@ function goHome(app) {
 /** The same page at other nodes. @param {any} source */
 function others(source) {
   const rest = (source.status?.members || []).filter((/** @type {any} */ m) => m.id !== source.status.node_id && m.http && /^https?:/.test(pageOf(m)));
-  const links = rest.map((/** @type {any} */ m) => html` <a href=${pageOf(m)}>${name(m.id)}</a>`);
+  const links = rest.map((/** @type {any} */ m) => html` <a href=${pageOf(m) + location.hash}>${name(m.id)}</a>`);
   return links.length > 0 && html` Open it on another node:${links}`;
 }
 

@@ -24,7 +24,9 @@ export function chooseView(app) {
   if (isSite && source.kind === "file" && source.recording.events.length === 0) return "welcome";
   if (!(source instanceof Live)) return "raft";
   if (!source.status) return "";
-  return viewsOf(app).find(([id]) => location.hash === `#${id}`)?.[0] || (source.status.flags.dev || app.memory.lesson ? "raft" : "cluster");
+  const [linked] = location.hash.slice(1).split("?");
+  return viewsOf(app).find(([id]) => id === linked)?.[0]
+    || (source.status.flags.dev || app.memory.lesson ? "raft" : "cluster");
 }
 
 /** @param {{app:App}} p */
@@ -53,6 +55,6 @@ export function Question({ app }) {
   const show = (/** @type {any} */ e) => e && !e.open && !e.dataset.shown && (e.dataset.shown = "true") && e.showModal();
   return html`<dialog id="question" key=${q} ref=${show} onClose=${close} aria-labelledby="question-title">
     <h2 id="question-title">${q.action}?</h2><p>${q.text}</p>
-    <form method="dialog" class="buttons"><button autofocus>Cancel</button><button value="yes" class="danger">${q.action}</button></form>
+    <form method="dialog" class="buttons"><button autofocus>Go back</button><button value="yes" class="danger">${q.action}</button></form>
   </dialog>`;
 }
