@@ -101,7 +101,8 @@ type part struct {
 	wastes map[raft.NodeID]*waste // by follower
 
 	pendingReads pendingReads
-	hasGranted   bool // the engine's last Ready has ended a round of reads
+	hasGranted   bool          // the engine's last Ready has ended a round of reads
+	ledMembers   *raft.Members // see recordLedMembers
 }
 
 // newHost adds a machine with an empty directory, for a node of that number.

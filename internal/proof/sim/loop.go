@@ -47,6 +47,7 @@ func (h *server) loop() {
 	skippable := h.takeIdleTick(now, e)
 	e.Calendar = h.calendar()
 	e.SnapshotBehind = h.delaysEntries()
+	h.ledMembers = nil
 	h.handle(now, e)
 	h.seen.reported = h.state.Point().Index // the events held all that the applier has done
 	if slices.Contains(e.Lost, h.heard.leader) {
@@ -114,6 +115,7 @@ func (e watched) Step(m raft.Message) {
 	e.node.confirmReads(&m)
 	e.node.creditReply(&m)
 	e.Engine.Step(m)
+	e.node.recordLedMembers(&m)
 	check.stepped(e.node, &m, before)
 }
 

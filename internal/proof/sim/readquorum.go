@@ -93,6 +93,18 @@ func (h *server) checkGrants(grants []raft.ReadGrant) {
 	}
 }
 
+// recordLedMembers records the configuration with which a leader has left joint consensus in this
+// turn. A later message of the turn may depose it and roll that configuration back, so that neither
+// end of the turn shows it.
+func (h *server) recordLedMembers(m *raft.Message) {
+	if _, isReply := m.Body.(raft.AppendReply); !isReply || !h.seen.status.Members.Joint() {
+		return
+	}
+	if s := h.core.Status(); s.Role == raft.Leader && !s.Members.Joint() {
+		h.ledMembers = &s.Members
+	}
+}
+
 // checkReadAnswer checks a message that a node sends. Without a round, only a leader that is a
 // quorum together with the asker may answer. The members may have changed during the turn.
 func (h *server) checkReadAnswer(m replica.Outgoing) {
@@ -104,6 +116,9 @@ func (h *server) checkReadAnswer(m replica.Outgoing) {
 		return // a scenario goes on, to show the stale read
 	}
 	read := pendingRead{confirmed: []raft.NodeID{h.id, m.To}}
+	if h.ledMembers != nil && read.hasQuorum(*h.ledMembers) {
+		return
+	}
 	now := h.core.Status().Members
 	if !read.hasQuorum(h.seen.status.Members) && !read.hasQuorum(now) {
 		h.fail(readQuorum, "answers n%d without a round; the members are %v", m.To, now)
