@@ -113,10 +113,9 @@ const (
 	CountsListed    Mark = "job counts listed" // both done and failed jobs
 	CountsBegun     Mark = "job counts begun"  // jobs were reserved or delayed when version 9 ended
 
-	ManyCancelled Mark = "several cancelled" // jobs of one name, by one request
-	NameFreed     Mark = "kept name freed"   // although no job of that name was delayed
-	KeptListed    Mark = "kept names listed"
-	KeptUpgraded  Mark = "kept names upgraded" // names were kept when version 10 ended
+	NameFreed    Mark = "kept name freed" // although no job of that name was delayed
+	KeptListed   Mark = "kept names listed"
+	KeptUpgraded Mark = "kept names upgraded" // names were kept when version 10 ended
 
 	GroupRead      Mark = "group read"    // a consumer got entries
 	GroupAwaited   Mark = "group awaited" // by a read that may block
@@ -133,6 +132,6 @@ var Marks = []Mark{
 	GivenUp, JobRequeued, JobCancelled, JobKept, PausedReserve, DeadListed, AgeListed, AgesBegun,
 	Duplicate, DuplicateOfDone, PushedDuringRun, NameKept, NameExpired, NameCancelled, RetryCancelled,
 	FoundReserved, FoundWaiting, FoundDelayed, FoundDone, FoundDead, FoundRemoved, FoundNone,
-	WorkerListed, CountsListed, CountsBegun, ManyCancelled, NameFreed, KeptListed, KeptUpgraded,
+	WorkerListed, CountsListed, CountsBegun, NameFreed, KeptListed, KeptUpgraded,
 	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,
 }

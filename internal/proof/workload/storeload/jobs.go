@@ -51,7 +51,6 @@ func (s *Store) markJob(command, reply []byte) {
 	case *native.Cancel:
 		s.reachIf(c.Job > 0 && r.Delayed > 0, workload.JobCancelled)
 		s.reachIf(c.Unique != "" && r.Delayed > 0, workload.NameCancelled)
-		s.reachIf(r.Delayed > 1, workload.ManyCancelled)
 		s.reachIf(r.Freed && r.Delayed == 0, workload.NameFreed)
 		if k := s.Model.Stack(s.log.Index-1, c.Stack); k != nil && c.Job == 0 && r.Delayed > 0 {
 			for _, d := range k.Delayed {
