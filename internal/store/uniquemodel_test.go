@@ -98,6 +98,12 @@ func TestUniqueJobsFollowTheModel(t *testing.T) {
 				r.apply(overRedis(r.drawEdit(name, 2)))
 			case n < 14 && k != nil && len(k.Leases) > 0:
 				r.apply(overHTTP(native.Ack{Stack: name, Lease: oneOf(r.Rand, k.Leases...).Number}))
+			case n < 17 && k != nil && len(k.Leases) > 0: // two jobs of one name are cancelled
+				l := oneOf(r.Rand, k.Leases...)
+				r.apply(txnOf(
+					native.Push{Stack: name, Values: values("t"), Unique: l.Job.Unique, DelayMs: 9000},
+					native.Nack{Stack: name, Lease: l.Number, DelayMs: 9000}))
+				r.apply(overHTTP(native.Cancel{Stack: name, Unique: l.Job.Unique}))
 			default:
 				c := drawJobCommand(r.Rand, r.Store)
 				r.apply(overHTTP(withUniqueFields(r.Rand, r.ctx.Version, c)))
