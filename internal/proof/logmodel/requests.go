@@ -122,6 +122,14 @@ func (l *Log) unguarded(r *api.Request) *api.Request {
 	return &bare
 }
 
+// SameUnguarded is like SameCommand, and also ignores guards, such as the worker of a reserve.
+func (l *Log) SameUnguarded(a, b []byte) bool {
+	bare := func(command []byte) []byte {
+		return l.unguarded(&api.Request{Kind: api.MachineCommand, Command: command}).Command
+	}
+	return l.SameCommand(bare(a), bare(b))
+}
+
 // SameCommand reports whether two commands differ at most in bits that deduplication ignores.
 func (l *Log) SameCommand(a, b []byte) bool {
 	ignoredBits := l.traits.Deduplication.IgnoredBits

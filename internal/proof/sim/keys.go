@@ -99,7 +99,7 @@ func (c *clients) reuse(op *operation) bool {
 	}
 	x := &c.ops[a.op]
 	if !x.identified() || x.kind != api.MachineCommand ||
-		c.world.truth.SameCommand(x.command, op.command) ||
+		c.world.truth.SameUnguarded(x.command, op.command) ||
 		x.freed || x.shared || x.moved || x.seq > 0 && x.outcome != api.Applied ||
 		x.seq == 0 && c.promised[api.RequestID{Scope: x.scope, Key: x.key}] > 0 {
 		return false
