@@ -47,6 +47,14 @@ jobs:
             ~/.cache/go-build
             ~/.cache/drystone-tests
             ~/go/pkg/mod
+      # The cache above is saved only when its key changes. The fuzz corpus must grow each night,
+      # so each run restores the latest corpus, and saves it under a new key.
+      - if: inputs.part == 'fuzz'
+        uses: actions/cache@v4
+        with:
+          key: corpus/${{ github.run_id }}/${{ github.run_attempt }}
+          restore-keys: corpus/
+          path: ~/.cache/go-build/fuzz
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -1,7 +1,7 @@
 // Package slow has the rule for slow tests. CONTRIBUTING.md has it as a table.
 //
-// `go test ./...` passes with Go alone, in a few minutes. The tests of a slow package, which calls
-// [Package], run only if they are asked for, by TEST_SLOW or by the flag -run:
+// `go test ./...` passes with Go alone. The tests of a slow package, which calls [Package], run
+// only if they are asked for, by TEST_SLOW or by the flag -run:
 //
 //	TEST_SLOW=1 go test ./test/e2e/faults
 //	go test ./test/e2e/faults -run TestChaos
