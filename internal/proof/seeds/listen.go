@@ -24,7 +24,7 @@ type ear struct {
 // listen has the ear hear a run.
 func (e *ear) listen(o *sim.Options) { o.Trace, e.who = e, map[int]uint64{} }
 
-// Write takes lines of a trace, as docs/internals/verification.md explains them.
+// Write takes lines of a trace, as internal/proof/sim/README.md explains them.
 func (e *ear) Write(trace []byte) (int, error) {
 	for line := range bytes.Lines(trace) {
 		e.line(string(bytes.TrimSuffix(line, []byte("\n"))))

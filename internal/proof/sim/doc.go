@@ -14,8 +14,8 @@
 // is settled in it, check and configurations, live, trials, slowapply, slowlink, narrow and
 // leaving.
 //
-// docs/internals/verification.md explains how to run it, and how to read a trace. plan.go lists the
-// faults.
+// docs/internals/verification.md explains how to run it, and README.md how to read a trace.
+// plan.go lists the faults.
 //
 // # Properties of consensus
 //

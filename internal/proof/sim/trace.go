@@ -12,7 +12,7 @@ import (
 )
 
 // tracer writes one line an event, in fixed columns: the time in seconds, a letter for the machine
-// that acts, in its column, and what happened. docs/internals/verification.md explains the letters.
+// that acts, in its column, and what happened. README.md explains the letters.
 type tracer struct {
 	out   io.Writer // nil: nothing is written, nor formatted
 	world *world

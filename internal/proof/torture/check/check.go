@@ -20,6 +20,17 @@
 //     stored twice, and it keeps its score. It may be missing only if the pop got no reply, and
 //     either the client did not read to the end, or its node was killed or took the full 4 s to
 //     stop.
+//   - linearizable: There is an order of all operations in which each takes effect between its call
+//     and its response, the commands of a pipeline keep their order, and all responses are correct.
+//     An operation with an unknown outcome may take effect at any time after its call, or never.
+//     Porcupine searches for that order, which can take exponential time.
+//
+// Package model, a reference implementation of the store, defines the correct responses. Expiry
+// follows log time, which clients do not see. So the check finds a TTL, lease or delay that ends
+// early, but not one that ends late.
+//
+// The checker's own tests alter real histories, one response at a time, and require the checker to
+// reject each altered history (internal/proof/torture/torture_test.go: tamper).
 package check
 
 import (
