@@ -82,7 +82,7 @@ func writeDocs(root string, paths []string) error {
 		blocks[group] = "\n\n" + image + blocks[group]
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
-		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
+		benchBlocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
 	}
 	if err := replaceBlocks(filepath.Join(root, performancePage), blocks); err != nil {
 		return err

@@ -218,8 +218,12 @@ func TestDocs(t *testing.T) {
 			}
 			continue
 		}
-		if c.group != "nodes" && !strings.Contains(page, c.title+" | "+c.cells()[1]+" | "+cells) &&
-			!strings.Contains(page, "\n|  |  | "+cells) {
+		text := page
+		if c.group == "large" || c.group == "elections" {
+			text = read(benchPage)
+		}
+		if c.group != "nodes" && !strings.Contains(text, c.title+" | "+c.cells()[1]+" | "+cells) &&
+			!strings.Contains(text, "\n|  |  | "+cells) {
 			t.Errorf("the page lacks the row %s", c.name)
 		}
 	}
