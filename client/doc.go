@@ -170,18 +170,7 @@
 //
 // # Goroutines
 //
-// The call that ends a piece of background work also waits for its goroutines:
-//
-//   - A call runs its attempts on goroutines, unless the first is answered quickly
-//     (retryloop.go: start).
-//   - [Client.Work] runs each job on a goroutine, and sends their results in batches on another
-//     (worker.go: run).
-//   - A timer renews each lease or lock, until the job ends or until [Lock.Unlock]
-//     (keeper.go: keep).
-//   - The key of a held lock is watched over one connection, until [Lock.Unlock]
-//     (lockwatch.go: guard).
-//   - A [Client.Lock] that fails releases its key while it fences its put (lock.go: withdraw).
-//   - A timer keeps a session alive, until [Session.Close] (session.go: OpenSession).
-//   - A timer refreshes the list of members, until [Client.Close] or until the client is garbage
-//     collected (refresh.go: startRefresher).
+// [Client.Work], a held [Lock] and an open [Session] do work in the background. The call that ends
+// that work also waits for its goroutines. A timer refreshes the list of members, until
+// [Client.Close] or until the client is garbage collected.
 package client

@@ -29,7 +29,9 @@ and TLS files. To direct those calls to a second cluster, give the first in
 --endpoints and the second in DRYSTONE_ENDPOINTS. The command then inherits that
 variable, DRYSTONE_TOKEN, DRYSTONE_CA and DRYSTONE_CLIENT_CERT unchanged. The two
 count as one cluster if they share an address, or if the cluster of --endpoints
-advertises an address of each.`
+advertises an address of each. Members do not advertise a tunnel or a load
+balancer, so if you reach the cluster through one, put its address into both
+lists.`
 )
 
 // This file has what work and lock share. Package child supervises their commands.
