@@ -12,9 +12,9 @@ import (
 
 // Script runs a world, and writes down what happened to its consensus in the commands of raft's
 // golden scripts: each core is given the messages that it got, in the order in which it got them,
-// is asked what it was asked, loses what its disk lost. README.md says what is
-// left out. A run that ends well is told up to its last fault, one that breaks a property to its
-// end. Which it is, a first run tells.
+// is asked what it was asked, loses what its disk lost. README.md says what is left out. A run that
+// ends well is told up to its last fault, one that breaks a property to its end. Which it is, a
+// first run tells.
 func Script(o Options) (string, Report) {
 	o = o.withDefaults()
 	before, kind := Run(o), o.Engine
