@@ -23,6 +23,9 @@
 // messages, which TCP never does. delay, slow and cut also hit the links of clients, which is how
 // responses get lost. diskfull needs permission to mount a tmpfs, and is skipped otherwise.
 //
+// After the last fault, all TTLs, leases and delays must expire, and all nodes must reach the same
+// state hash. No node may exit unexpectedly, and no client may get an unexpected error.
+//
 // # Clients
 //
 // Three clients at a time share a few objects of each type, and use every operation on them, over
