@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"math/big"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -178,5 +180,19 @@ func TestGiveUpAndRetryAfterCanBeToldApart(t *testing.T) {
 		if isGiveUp != test.isGiveUp || delay != test.delay || isRetry != (test.delay > 0) {
 			t.Errorf("%#v: IsGiveUp is %v, and RetryDelay is %v, %v", test.err, isGiveUp, delay, isRetry)
 		}
+	}
+}
+
+// A change of the node's reply would slow every worker down, and fail no other test.
+func TestReserveHasItsUsualForm(t *testing.T) {
+	c := clientWithMails(t, `{"to":"änna"}`+"\n")
+	_, err := c.PushUnique(t.Context(), "mails", "ben", nil, client.UniqueOptions{})
+	must(err)
+	request := strings.NewReader(`{"stacks":["mails"],"count":2}`)
+	response, err := http.Post(c.Endpoints()[0]+"/v1/reserve", "application/json", request)
+	must(err)
+	defer response.Body.Close()
+	if reply, _ := io.ReadAll(response.Body); !client.IsUsualReserve(reply) {
+		t.Errorf("the worker needs package json for %s", reply)
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -19,10 +20,25 @@ var initialLead = sync.OnceValue(func() time.Duration {
 	return readClock(clockBoottime) - monotonic
 })
 
-// timeSuspended returns for how long the machine has been suspended since the first call.
+// suspensionReading is a result of timeSuspended, with the wall clock just before it.
+type suspensionReading struct {
+	unixMs    int64
+	suspended time.Duration
+}
+
+var lastSuspension atomic.Pointer[suspensionReading]
+
+// timeSuspended returns for how long the machine has been suspended since the first call. The wall
+// clock needs no system call, and a suspension moves it too, so a reading holds for its millisecond.
 func timeSuspended() time.Duration {
+	unixMs := time.Now().UnixMilli()
+	if last := lastSuspension.Load(); last != nil && last.unixMs == unixMs {
+		return last.suspended
+	}
 	initial := initialLead()
-	return max(0, readClock(clockBoottime)-readClock(clockMonotonic)-initial)
+	suspended := max(0, readClock(clockBoottime)-readClock(clockMonotonic)-initial)
+	lastSuspension.Store(&suspensionReading{unixMs, suspended})
+	return suspended
 }
 
 // readClock returns the time of a clock, or 0 if the system refuses it.

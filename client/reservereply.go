@@ -1,0 +1,90 @@
+package client
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// decodeUsual decodes the reply to a reserve if it has exactly the form that a node gives to jobs
+// of text. Otherwise it returns false, and package json must decode it. That package would take a
+// quarter of a busy worker's CPU time.
+func (r *reservedReply) decodeUsual(text []byte) bool {
+	s := replyScanner{rest: text, isValid: utf8.Valid(text)}
+	s.expect(`{"items":[`)
+	var items []ReservedItem
+	for hasMore := true; hasMore && s.isValid; hasMore = s.skip(",") {
+		var item ReservedItem
+		item.Stack = string(s.readString(`{"stack":"`))
+		item.Lease = s.readNumber(`,"lease":`)
+		item.Value = s.readString(`,"value":"`)
+		item.Deliveries = s.readNumber(`,"deliveries":`)
+		item.Job = s.readNumber(`,"job":`)
+		if !s.skip("}") {
+			item.Unique = string(s.readString(`,"unique":"`))
+			s.expect("}")
+		}
+		items = append(items, item)
+	}
+	s.expect(`],"empty":false}`)
+	s.skip("\n")
+	if !s.isValid || len(s.rest) > 0 {
+		return false
+	}
+	r.items = items
+	return true
+}
+
+// replyScanner reads JSON without white space. After anything unexpected, isValid stays false.
+type replyScanner struct {
+	rest    []byte
+	buffer  []byte
+	isValid bool
+}
+
+func (s *replyScanner) skip(prefix string) (found bool) {
+	s.rest, found = bytes.CutPrefix(s.rest, []byte(prefix))
+	return found
+}
+
+func (s *replyScanner) expect(prefix string) { s.isValid = s.isValid && s.skip(prefix) }
+
+func (s *replyScanner) readNumber(prefix string) uint64 {
+	s.expect(prefix)
+	digits := 0
+	for digits < len(s.rest) && s.rest[digits] >= '0' && s.rest[digits] <= '9' {
+		digits++
+	}
+	n, err := strconv.ParseUint(string(s.rest[:digits]), 10, 64)
+	if err != nil || digits > 1 && s.rest[0] == '0' {
+		s.isValid = false
+	}
+	s.rest = s.rest[digits:]
+	return n
+}
+
+// readString returns a copy of the string whose opening quote ends the prefix.
+func (s *replyScanner) readString(prefix string) []byte {
+	s.expect(prefix)
+	value, text := s.buffer[:0], s.rest
+	for i := 0; s.isValid && i < len(text) && text[i] >= ' '; i++ {
+		c := text[i]
+		if c == '"' {
+			s.rest = text[i+1:]
+			s.buffer = value
+			return append([]byte{}, value...)
+		}
+		if c == '\\' && i+1 < len(text) {
+			i++
+			escape := strings.IndexByte(`"\nrt`, text[i])
+			if escape < 0 {
+				break
+			}
+			c = "\"\\\n\r\t"[escape]
+		}
+		value = append(value, c)
+	}
+	s.isValid = false
+	return nil
+}
