@@ -35,25 +35,27 @@ BENCH = $(GO) build -C bench -o out/peers ./peers && bench/out/peers
 
 # Unpacks the commit AGAINST into $$tree, which lasts for one line of a recipe.
 UNPACK = tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && git archive $(AGAINST) | tar -xC "$$tree"
-OTHER = $(if $(AGAINST),bench/out/against/$(notdir $(AGAINST)))
+OTHER = $(if $(AGAINST),bench/out/against/$(or $(LABEL),$(notdir $(AGAINST))))
 
-# The binary of the commit AGAINST, and today's node program with the commit's library.
+# The binary of the commit AGAINST, and today's node program with the commit's library and client.
 bench-against:
 ifdef AGAINST
 	$(UNPACK) && $(GO) build -C "$$tree" -trimpath -o '$(CURDIR)/$(OTHER)' ./cmd/drystone && \
-	  (cd "$$tree/bench" && rm -rf library load node) && cp -R bench/library bench/load bench/node "$$tree/bench" && \
+	  (cd "$$tree/bench" && rm -rf library load node worker) && \
+	  cp -R bench/library bench/load bench/node bench/worker "$$tree/bench" && \
 	  $(GO) build -C "$$tree/bench" -trimpath -o '$(CURDIR)/$(OTHER).node' ./node
 endif
 
 .PHONY: bench-against
 
-bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 16 minutes; AGAINST=COMMIT PEERS=-help
+bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 20 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node
 	$(GO) build -C bench/dragonboat -o ../out/dragonboat .
 	$(GO) build -C bench/river -o ../out/river .
 	$(BENCH) $(if $(AGAINST),-against $(OTHER)) $(PEERS)
 
-bench-zones: build bench-against bench/out/etcd bench/out/nats-server ## only the latencies in three simulated zones (Linux, root); AGAINST=COMMIT PEERS='-for 5s'
+bench-zones: build bench-against bench/out/etcd bench/out/nats-server ## only the rows in three simulated zones (Linux, root); AGAINST=COMMIT PEERS='-for 5s'
+	$(GO) build -C bench -o out/node ./node
 	$(BENCH) -rows zones $(if $(AGAINST),-against $(OTHER)) $(PEERS)
 
 bench/out/etcd: bench/etcd/go.mod

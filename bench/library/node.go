@@ -83,23 +83,23 @@ func Run(args []string, open func(Config) (Log, error)) {
 		log.Fatal(err)
 	}
 	n := &Node{log: l, stopCallers: func() {}}
-	log.Fatal(n.Serve(args[1]))
+	log.Fatal(Serve(args[1], n))
 }
 
 // Node has the methods that the benchmark calls by RPC. The zero value has no log to write to.
 type Node struct {
-	log     Log
-	profile *os.File
+	Profiler
+	log Log
 
 	turn            load.Turn
 	commandsPerCall int
 	stopCallers     func()
 }
 
-// Serve answers RPCs at an address until the process ends.
-func (n *Node) Serve(address string) error {
+// Serve answers RPCs to the methods of node at an address, until the process ends.
+func Serve(address string, node any) error {
 	server := rpc.NewServer()
-	if err := server.Register(n); err != nil {
+	if err := server.Register(node); err != nil {
 		return err
 	}
 	listener, err := net.Listen("tcp", address)
@@ -172,16 +172,19 @@ func (n *Node) LiveBytes(_ struct{}, bytes *float64) error {
 	return nil
 }
 
+// Profiler has the RPC methods that take a CPU profile of the process.
+type Profiler struct{ file *os.File }
+
 // StartProfile begins to write a CPU profile to a file.
-func (n *Node) StartProfile(path string, _ *struct{}) (err error) {
-	if n.profile, err = os.Create(path); err != nil {
+func (p *Profiler) StartProfile(path string, _ *struct{}) (err error) {
+	if p.file, err = os.Create(path); err != nil {
 		return err
 	}
-	return pprof.StartCPUProfile(n.profile)
+	return pprof.StartCPUProfile(p.file)
 }
 
 // StopProfile completes the profile.
-func (n *Node) StopProfile(struct{}, *struct{}) error {
+func (p *Profiler) StopProfile(struct{}, *struct{}) error {
 	pprof.StopCPUProfile()
-	return n.profile.Close()
+	return p.file.Close()
 }

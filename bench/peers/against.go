@@ -12,7 +12,7 @@ import (
 
 func declareAgainstFlag(o *options) {
 	flag.StringVar(&o.against, "against", "", "comma-separated other drystone binaries, which take "+
-		"turns with ours; the rows in process use BINARY.node, a build of bench/node")
+		"turns with ours; workers and the rows in process use BINARY.node, a build of bench/node")
 }
 
 // against returns the plan with other drystone binaries as peers. Each experiment and row of
@@ -28,6 +28,22 @@ func (p plan) against(binaries []string) (plan, error) {
 		}
 		suffixes = append(suffixes, suffix)
 	}
+	return p.withBuilds(binaries, suffixes), nil
+}
+
+// withSavedBuilds returns the plan with the other builds that the rows of a saved run name. It can
+// evaluate that run, but not repeat it.
+func (p plan) withSavedBuilds(rowNames []string) plan {
+	var suffixes []string
+	for _, name := range rowNames {
+		if at := strings.Index(name, "@"); at >= 0 && !slices.Contains(suffixes, name[at:]) {
+			suffixes = append(suffixes, name[at:])
+		}
+	}
+	return p.withBuilds(make([]string, len(suffixes)), suffixes)
+}
+
+func (p plan) withBuilds(binaries, suffixes []string) plan {
 	p.experiments = withBinaries(p.experiments, binaries, suffixes)
 	p.contenders = withBinaries(p.contenders, binaries, suffixes)
 	var extended []row
@@ -44,7 +60,7 @@ func (p plan) against(binaries []string) (plan, error) {
 		}
 	}
 	p.rows = extended
-	return p, nil
+	return p
 }
 
 func withBinaries(experiments []experiment, binaries, suffixes []string) (all []experiment) {

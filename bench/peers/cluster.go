@@ -25,6 +25,7 @@ type cluster struct {
 	dir     string
 	timeout time.Duration // of await
 	nodes   []*node       // after findLeader, the leader is the first
+	worker  *node         // the program of package worker, if the workload has one
 	region  *zones.Region // nil unless the nodes are in simulated zones
 
 	wrapper     []string // a command that runs each node's command
@@ -115,7 +116,7 @@ func (c *cluster) await(ctx context.Context, what string, done func() bool) erro
 
 // checkRunning returns an error with the end of its log if a node has ended without being killed.
 func (c *cluster) checkRunning() error {
-	for _, n := range c.running() {
+	for _, n := range c.processes() {
 		if !n.Running() {
 			return fmt.Errorf("node %d has ended (%s):\n%s", n.ID, process.Ending(n.Process.Wait()),
 				strings.Join(n.LastLines(20), "\n"))
@@ -134,7 +135,7 @@ func (n *node) kill() error {
 }
 
 func (c *cluster) close() {
-	for _, n := range c.nodes {
+	for _, n := range c.processes() {
 		if err := n.kill(); err != nil {
 			fmt.Fprintln(os.Stderr, "peers: cannot kill a node:", err)
 		}
@@ -150,8 +151,16 @@ func (c *cluster) running() []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.Process == nil })
 }
 
+// processes returns the running nodes, followed by the worker program if it has started.
+func (c *cluster) processes() []*node {
+	if c.worker == nil || c.worker.Process == nil {
+		return c.running()
+	}
+	return append(c.running(), c.worker)
+}
+
 func (c *cluster) pids() (ids []int) {
-	for _, n := range c.running() {
+	for _, n := range c.processes() {
 		ids = append(ids, n.Process.ID())
 		if n.isPostgres {
 			ids = append(ids, load.Children(n.Process.ID())...)
@@ -176,15 +185,22 @@ func (n *node) call(ctx context.Context, method string, argument, reply any) err
 	return client.Call("Node."+method, argument, reply)
 }
 
-// profile runs measure. With -profile, it also takes CPU profiles of the leader and a follower.
+// profile runs measure. With -profile, it also takes CPU profiles of the leader, a follower and the
+// worker program.
 func (c *cluster) profile(ctx context.Context, name string, measure func() error) error {
 	if c.profileDir == "" {
 		return measure()
 	}
 	name = strings.NewReplacer("/", "-", " ", "-").Replace(name)
-	profiled := c.nodes[:min(2, len(c.nodes))]
-	for i, n := range profiled {
-		path := filepath.Join(c.profileDir, name+[]string{".leader", ".follower"}[i]+".prof")
+	profiled := map[string]*node{"leader": c.nodes[0]}
+	if len(c.nodes) > 1 {
+		profiled["follower"] = c.nodes[1]
+	}
+	if c.worker != nil {
+		profiled["worker"] = c.worker
+	}
+	for role, n := range profiled {
+		path := filepath.Join(c.profileDir, name+"."+role+".prof")
 		if err := n.call(ctx, "StartProfile", path, nil); err != nil {
 			return fmt.Errorf("start a profile: %w", err)
 		}

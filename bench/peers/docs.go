@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -18,6 +19,9 @@ const (
 	readme          = "README.md"
 	picturesDir     = "docs/pictures"
 )
+
+// zoneDrainBlock has the rates from the group zones, whose own block has the latencies.
+const zoneDrainBlock = "zones-drain"
 
 // charts has the file in picturesDir for each group that has a chart.
 var charts = map[string]string{
@@ -42,6 +46,10 @@ func writeDocs(root string, paths []string) error {
 			if c.isComplete() {
 				byName[c.name] = c
 			}
+			if c.isComplete() && c.isZoneDrain() { // another build is its only baseline
+				name, _, _ := strings.Cut(c.name, "@")
+				byName[name] = c
+			}
 		}
 		if r.Delays > 0 {
 			benchBlocks["delays"] = formatDelays(*r)
@@ -53,11 +61,15 @@ func writeDocs(root string, paths []string) error {
 	}
 	groups := map[string][]comparison{}
 	for _, row := range rows {
+		group := row.group
+		if row.isZoneDrain() {
+			group = zoneDrainBlock
+		}
 		if c, found := byName[row.name]; found {
-			groups[row.group] = append(groups[row.group], c)
+			groups[group] = append(groups[group], c)
 		}
 	}
-	for _, group := range defaultGroups {
+	for _, group := range append([]string{zoneDrainBlock}, defaultGroups...) {
 		if all := groups[group]; all != nil {
 			blocks[group] = formatBlock(formatRatios(all), formatCaptions(all))
 		}
@@ -90,7 +102,7 @@ func writeDocs(root string, paths []string) error {
 	if err := replaceBlocks(filepath.Join(root, benchPage), benchBlocks); err != nil {
 		return err
 	}
-	return replaceBlocks(filepath.Join(root, readme), formatHeadlines(byName))
+	return writeHeadlines(filepath.Join(root, readme), byName)
 }
 
 // formatDelays returns the rows about delayed items from a run of `make interference`.
@@ -176,11 +188,11 @@ func (r *results) caption() string {
 	if warning := r.Machine.warning(); warning != "" {
 		text += " " + warning
 	}
-	return wrap(text, "")
+	return wrap(text)
 }
 
-// wrap breaks a paragraph into indented lines of at most 100 columns.
-func wrap(text, indent string) string {
+// wrap breaks a paragraph into lines of at most 100 columns.
+func wrap(text string) string {
 	const columns = 100
 	var lines []string
 	for word := range strings.FieldsSeq(text) {
@@ -188,41 +200,47 @@ func wrap(text, indent string) string {
 		if last >= 0 && utf8.RuneCountInString(lines[last]+" "+word) <= columns {
 			lines[last] += " " + word
 		} else {
-			lines = append(lines, indent+word)
+			lines = append(lines, word)
 		}
 	}
 	return strings.Join(lines, "\n")
 }
 
-// formatHeadlines returns the README's blocks for which there are results.
-func formatHeadlines(byName map[string]comparison) map[string]string {
-	blocks := map[string]string{}
-	add := func(name, format string, figures ...any) {
-		end := "<!--_/" + name + "_-->" // takes the place of the block's end on the last line
-		blocks[name] = "\n" + strings.TrimSuffix(wrap(fmt.Sprintf(format, figures...)+end, "  "), end)
-	}
+// headlines are the rows of the README's table.
+var headlines = []struct{ row, title, peer string }{
+	{"drain/2000/0ms", "drain a backlog, 2,000 slots, empty jobs", "River"},
+	{"drain/10/5ms", "drain a backlog, 10 slots, jobs of 5 ms", "River"},
+	{bulkWorkload, "enqueue jobs in bulk", "River"},
+	{"jobs/river/64", "enqueue and run jobs, 64 producers", "River"},
+	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
+	{"push/256", "writes, 256 clients", "etcd"},
 	// At the higher rates, etcd waits for the cores that all nodes share, which would flatter us.
-	write, read := byName["zones/put/all/300"], byName["zones/get/leader/lone"]
-	if write.run != nil && read.run != nil {
-		add(zonesGroup, "In three simulated zones, the median put takes %.1f ms at 300 a second "+
-			"(etcd: %.1f ms), and a lone linearizable get %.1f ms (etcd: %.1f ms).",
-			write.value, write.theirs, read.value, read.theirs)
+	{"zones/put/all/300", "median write in three simulated zones", "etcd"},
+	{"log/256", "writes in process, 256 callers", ""}, // the fastest library
+}
+
+// writeHeadlines updates the README's table. A row without a result keeps the line with its title.
+func writeHeadlines(path string, byName map[string]comparison) error {
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
 	}
-	if push, get := byName["push/256"], byName["get/256"]; push.run != nil && get.run != nil {
-		add("headline", "With 256 clients and three durable nodes sharing %d cores, it serves %s "+
-			"pushes a second, %.1f times etcd's puts, and %s linearizable gets, %.1f times etcd's.",
-			push.run.Machine.Cores, roughly(push.value), push.ratio.value, roughly(get.value),
-			get.ratio.value)
+	t := table{{"", "drystone", "peer", "times as fast"}}
+	for _, h := range headlines {
+		line := regexp.MustCompile(`(?m)^\| (` + regexp.QuoteMeta(h.title) + ` \| .*) \|$`)
+		if c, found := byName[h.row]; found {
+			speedup := c.ratio.value
+			if c.metric.lowerIsBetter {
+				speedup = 1 / speedup
+			}
+			t = append(t, []string{
+				h.title, roughly(c.value) + c.metric.unit,
+				cmp.Or(h.peer, c.peer()) + ": " + roughly(c.theirs) + c.metric.unit,
+				fmt.Sprintf("%.1f", speedup),
+			})
+		} else if old := line.FindSubmatch(page); old != nil {
+			t = append(t, strings.Split(string(old[1]), " | "))
+		}
 	}
-	if log := byName["log/256"]; log.run != nil {
-		add(librariesGroup,
-			"In process it commits %s writes a second, %.1f times as many as the fastest peer, %s.",
-			roughly(log.value), log.ratio.value, log.peer())
-	}
-	many, lone := byName["jobs/river/64"], byName["jobs/river/1"]
-	if many.run != nil && lone.run != nil {
-		add(jobsGroup, "It runs %.1f times as many jobs as River on one PostgreSQL with 64 producers, "+
-			"and %.1f times with one.", many.ratio.value, lone.ratio.value)
-	}
-	return blocks
+	return replaceBlocks(path, map[string]string{"figures": formatBlock(t.markdown())})
 }

@@ -5,7 +5,9 @@ import (
 	"fmt"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/bench/worker"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
 const jobsGroup = "jobs"
@@ -85,23 +87,71 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 	if err := s.warm(ctx); err != nil {
 		return err
 	}
-	offerJobs(t, func(ctx context.Context, name string, callers int) (jobQueue, error) {
-		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
-			return jobQueue{}, err
+	queues := 0
+	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+		if err := s.stopWorker(); err != nil {
+			return nil, err
 		}
-		c, err := s.newClient(ctx, t.nodes[0], client.DefaultTimeout)
-		return jobQueue{
-			push: func(ctx context.Context, _ int, job []byte) error {
-				_, err := c.Push(ctx, name, [][]byte{job}, client.PushOptions{})
-				return err
-			},
-			work: func(ctx context.Context, handle func([]byte)) error {
-				return c.Work(ctx, []string{name}, func(_ context.Context, job *client.Job) error {
-					handle(job.Value)
-					return nil
-				}, client.WorkOptions{Concurrency: callers})
-			},
-		}, err
-	})
+		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
+			return nil, err
+		}
+		if isBacklog(workload) {
+			b, err := s.openBacklog(ctx)
+			return b.open(t, workload), err
+		}
+		queues++
+		name := fmt.Sprint("jobs", queues)
+		if t.region != nil {
+			return newArrivals(workload).openJobs(ctx, t, s.openQueue, name)
+		}
+		if err := s.startWorker(ctx, name); err != nil {
+			return nil, err
+		}
+		_, producers := splitWorkload(workload)
+		return s.worker.prepareTurns(ctx, producers)
+	}
 	return nil
+}
+
+// openQueue returns a queue whose client runs in this program.
+func (s *drystoneServer) openQueue(ctx context.Context, name string, slots int) (jobQueue, error) {
+	c, err := s.newClient(ctx, s.nodes[0], client.DefaultTimeout)
+	q := worker.Queue{Client: c, Name: name}
+	return jobQueue{push: q.Push, work: q.Worker(slots)}, err
+}
+
+// startWorker starts the worker program for a queue, in the leader's zone if there are zones.
+func (c *cluster) startWorker(ctx context.Context, queue string) error {
+	leader := c.nodes[0]
+	place := starter
+	if c.region != nil {
+		place = c.region.Zones[leader.ID-1].Starter
+	}
+	program, err := launch.NewNode(place, c.dir, uint64(len(c.nodes)+1))
+	if err != nil {
+		return err
+	}
+	control := program.HTTP
+	if c.region != nil {
+		c.region.Zones[leader.ID-1].Expose(control)
+	}
+	c.worker = &node{
+		Node: program, control: control,
+		command: []string{c.nodeProgram, worker.Mode, control, leader.HTTP, queue},
+	}
+	if err := c.worker.start(); err != nil {
+		return err
+	}
+	return c.await(ctx, "the worker program", func() bool {
+		return c.worker.call(ctx, "Ping", struct{}{}, nil) == nil
+	})
+}
+
+func (c *cluster) stopWorker() error {
+	if c.worker == nil {
+		return nil
+	}
+	err := c.worker.kill()
+	c.worker = nil
+	return err
 }

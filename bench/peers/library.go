@@ -30,7 +30,7 @@ func runIfNode() {
 		return
 	}
 	control, args := os.Args[2], os.Args[3:]
-	go func() { log.Fatal(new(library.Node).Serve(control)) }()
+	go func() { log.Fatal(library.Serve(control, new(library.Node))) }()
 	app := cli.App{
 		Name: "drystone", Version: "bench", Engines: cli.Engines{replica.Native},
 		Machine: func(*slog.Logger) statemachine.Machine { return store.New() },
@@ -90,8 +90,13 @@ func (name libraryName) start(ctx context.Context, t *trial) error {
 func (n *node) prepareCallers(ctx context.Context, workload string) (load.Turn, error) {
 	var w library.Workload
 	w.Operation, w.InFlight = splitWorkload(workload)
+	return n.prepareTurns(ctx, w)
+}
+
+// prepareTurns starts a load in the node's process.
+func (n *node) prepareTurns(ctx context.Context, workload any) (load.Turn, error) {
 	return func(d time.Duration) (sample load.Sample, err error) {
 		err = n.call(ctx, "Turn", d, &sample)
 		return sample, err
-	}, n.call(ctx, "Prepare", w, nil)
+	}, n.call(ctx, "Prepare", workload, nil)
 }

@@ -12,12 +12,14 @@ import (
 
 	"github.com/drystone-store/drystone/bench/library"
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/bench/worker"
 	"github.com/drystone-store/drystone/bench/zones"
 )
 
 func TestMain(m *testing.M) {
 	runIfNode()
 	zones.RunIfRelay()
+	worker.RunIfWorker(os.Args[1:])
 	if len(os.Args) > 1 && os.Args[1] == library.Mode {
 		library.Run(os.Args[1:], library.Open)
 	}
@@ -33,7 +35,7 @@ func TestRound(t *testing.T) {
 		rounds: 1, duration: 50 * time.Millisecond, shortestTurn: time.Second, progress: t.Output(),
 		dataDir: dir, profileDir: dir, resultsPath: filepath.Join(dir, "results.json"),
 	}
-	p, err := selectRows("push/64,client,failover,log/64,ordered,floor/64,jobs/nats/64")
+	p, err := selectRows("push/64,client,failover,log/64,ordered,floor/64,jobs/nats/64,drain/10/5ms")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,8 +47,8 @@ func TestRound(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := r.comparisons()
-	if len(all) != 7 {
-		t.Errorf("%d of 7 rows have results", len(all))
+	if len(all) != 8 {
+		t.Errorf("%d of 8 rows have results", len(all))
 	}
 	for _, c := range all {
 		measured := c.ours.system() == "drystone-log"
@@ -56,7 +58,7 @@ func TestRound(t *testing.T) {
 	}
 	profiles, _ := filepath.Glob(filepath.Join(dir, "*.prof"))
 	left, _ := filepath.Glob(filepath.Join(dir, "drystone-peers-*"))
-	if len(profiles) != 10 || len(left) > 0 {
+	if len(profiles) != 14 || len(left) > 0 {
 		t.Errorf("profiles: %q; data left behind: %q", profiles, left)
 	}
 }
@@ -207,12 +209,13 @@ func TestDocs(t *testing.T) {
 		must(os.WriteFile(filepath.Join(root, name), text, 0o666))
 	}
 	r, saved := madeUpResults(), filepath.Join(root, "results.json")
+	r.Samples["drystone-zones put/all/300"][0].P50 = 0.25
 	must(r.save(saved))
 	must(writeDocs(root, []string{saved}))
 	page := read(performancePage)
 	for _, c := range r.comparisons() {
 		cells := strings.Join(c.cells()[2:], " | ")
-		if c.isInZones() {
+		if c.isInZones() && !c.isZoneDrain() {
 			if !strings.Contains(page, c.title+" | drystone") {
 				t.Errorf("the page lacks the row %s", c.name)
 			}
@@ -228,7 +231,7 @@ func TestDocs(t *testing.T) {
 		}
 	}
 	if !strings.Contains(read(benchPage), "(10 + 1 × followers) µs") ||
-		!strings.Contains(read(readme), " dragonboat.<!-- /libraries") {
+		!strings.Contains(read(readme), "| 100,000/s | dragonboat: 50,000/s | 2.0 |") {
 		t.Errorf("the model or the headline is missing:\n%s", page)
 	}
 	for _, file := range charts {
@@ -248,12 +251,23 @@ func TestDocs(t *testing.T) {
 			"nats jobs/64 beside drystone-work jobs/64":          withRates(1000),
 			"drystone-100-delays expiry":                         {{Late: 51}},
 		}}
+	const drain series = "drystone-backlog-zones drain/10/5ms"
+	const released series = "drystone-backlog-zones@0.9 drain/10/5ms"
+	separate.Rows = append(separate.Rows, "zones/drain/10/5ms", "zones/drain/10/5ms@0.9")
+	separate.Samples[drain] = withRates(600)
+	separate.Samples[released.beside(drain)] = withRates(400)
 	must(separate.save(saved))
 	must(writeDocs(root, []string{saved}))
 	for name, wanted := range map[string][]string{
-		performancePage: {"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |"},
-		benchPage:       {"| 51 ms |  |"},
-		readme:          {"2.0 times etcd's", "9.0 times as many", "ms).<!-- /zones"},
+		performancePage: {
+			"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |",
+			"| 600/s | 400/s | " + string(released) + " | 1.50 |",
+		},
+		benchPage: {"| 51 ms |  |"},
+		readme: {
+			"\n| enqueue jobs in bulk | 100,000/s | River: 50,000/s | 2.0 |\n",
+			"| 0.25 ms | etcd: 1 ms | 4.0 |", "| 9,000/s | dragonboat: 1,000/s | 9.0 |",
+		},
 		filepath.Join(picturesDir, charts[peersGroup]):     {"2.0 × etcd"},
 		filepath.Join(picturesDir, charts[librariesGroup]): {"9.0 × dragonboat"},
 	} {

@@ -45,7 +45,7 @@ func readResults(path string) (r *results, _ error) {
 	if err := json.Unmarshal(data, &r); err != nil || r == nil || len(r.Samples) == 0 {
 		return nil, fmt.Errorf("%s is not a file of results from this benchmark", path)
 	}
-	r.plan = standard
+	r.plan = standard.withSavedBuilds(r.Rows)
 	return r, nil
 }
 

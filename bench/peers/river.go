@@ -36,16 +36,20 @@ func measureRiver(ctx context.Context, t *trial) error {
 		return err
 	}
 	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
-		_, producers := splitWorkload(workload)
 		t.clients.Go(func() {
 			<-ctx.Done()
 			// The workers would go on polling. If the program has ended, they do not.
 			_ = program.call(context.WithoutCancel(ctx), "Stop", struct{}{}, nil)
 		})
-		return func(d time.Duration) (sample load.Sample, err error) {
-			err = program.call(ctx, "Turn", d, &sample)
-			return sample, err
-		}, program.call(ctx, "Prepare", producers, nil)
+		if isBacklog(workload) {
+			return backlog{
+				clear:   func() error { return program.call(ctx, "Clear", struct{}{}, nil) },
+				enqueue: func(jobs int) error { return program.call(ctx, "Enqueue", jobs, nil) },
+				drain:   program.drainer(ctx),
+			}.open(t, workload), nil
+		}
+		_, producers := splitWorkload(workload)
+		return program.prepareTurns(ctx, producers)
 	}
 	return nil
 }

@@ -48,6 +48,7 @@ var contenders = append([]experiment{
 	inZones("drystone-zones", measureDrystone),
 	inZones("etcd-zones", measureEtcd),
 	inZones("drystone-work-zones", measureDrystoneJobs),
+	inZones("drystone-backlog-zones", measureDrystoneJobs),
 	inZones("nats-zones", measureNATS),
 	{"drystone", 3, measureDrystone,
 		[]string{"push/1", "get/64", "get/256", "mixed/256", "push/64", "push/256", "client/64"}},
@@ -61,9 +62,10 @@ var contenders = append([]experiment{
 	{"valkey-lua", 3, offerRedis(openScripts).onValkey, scriptWorkloads},
 	{"drystone-lua", 3, offerRedis(openScripts).onDrystone, scriptWorkloads},
 	{"redis-lua", 1, offerRedis(openScripts).onRedis, scriptWorkloads},
-	{"river", 2, measureRiver, jobWorkloads},
+	{"river", 2, measureRiver, slices.Concat(jobWorkloads, backlogWorkloads)},
 	{"beanstalkd", 1, measureBeanstalkd, jobWorkloads},
 	{"drystone-work", 3, measureDrystoneJobs, jobWorkloads},
+	{"drystone-backlog", 3, measureDrystoneJobs, backlogWorkloads},
 	{"nats", 3, measureNATS, jobWorkloads},
 	{"drystone-log", 3, drystoneLog.start, libraryWorkloads},
 	// These have clusters of their own: keys and stacks would burden the other workloads.
@@ -139,6 +141,8 @@ type trial struct {
 	open    func(ctx context.Context, workload string) (load.Turn, error)
 	clients sync.WaitGroup // has the clients that take time to disconnect
 	minTurn time.Duration
+	// beforeTurn, if not nil, prepares a turn of a length. Its time and usage are not measured.
+	beforeTurn func(length time.Duration) error
 }
 
 func (t *trial) series(workload string) series { return series(t.name + " " + workload) }

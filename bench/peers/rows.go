@@ -45,7 +45,9 @@ var (
 const peersGroup, librariesGroup = "peers", "libraries"
 
 // defaultGroups have the rows that run unless -rows names others.
-var defaultGroups = []string{zonesGroup, peersGroup, librariesGroup, jobsGroup, scriptsGroup}
+var defaultGroups = []string{
+	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, scriptsGroup,
+}
 
 var rows = slices.Concat(
 	inGroup(zonesGroup, zoneRows),
@@ -83,6 +85,7 @@ var rows = slices.Concat(
 	),
 	inGroup(librariesGroup, libraryRows),
 	inGroup(jobsGroup, jobRows()),
+	inGroup(backlogGroup, backlogRows()),
 	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput,

@@ -69,14 +69,30 @@ func (s *side) prepare(ctx context.Context) (minTurn time.Duration, err error) {
 	if s.turn, err = s.open(ctx, s.workload); err != nil {
 		return 0, err
 	}
+	if err := s.setUpTurn(s.warmUp); err != nil {
+		return 0, err
+	}
 	sample, err := s.turn(s.warmUp)
 	s.awaitIdle()
 	return max(s.minTurn, time.Duration(minCallsPerTurn*sample.P50)*time.Millisecond), err
 }
 
+// setUpTurn runs beforeTurn, and waits for the work that it leaves to the nodes.
+func (s *side) setUpTurn(length time.Duration) error {
+	if s.beforeTurn == nil {
+		return nil
+	}
+	err := s.beforeTurn(length)
+	s.awaitIdle()
+	return err
+}
+
 func alternate(order []*side, passes int, length time.Duration) (err error) {
 	for range passes {
 		for _, s := range order {
+			if err := s.setUpTurn(length); err != nil {
+				return fmt.Errorf("%s: %w", s.name, cmp.Or(s.checkRunning(), err))
+			}
 			before := load.ReadUsage(s.pids())
 			if s.sample, err = s.turn(length); err != nil {
 				return fmt.Errorf("%s: %w", s.name, cmp.Or(s.checkRunning(), err))

@@ -27,6 +27,14 @@ var zoneRows = []row{
 	newZoneRow("get/all/2000", "get at all nodes, 2,000 a second"),
 	newRow("zones/job/leader/500", "from a push until a worker has the job, 500 a second", p50,
 		"drystone-work-zones job/leader/500", "nats-zones job/leader/500"),
+	newZoneDrainRow("drain/10/0ms"),
+	newZoneDrainRow("drain/10/5ms"),
+}
+
+// newZoneDrainRow returns a row without a peer, since River's single database has no zones.
+func newZoneDrainRow(workload string) row {
+	return newRow("zones/"+workload, describeBacklog(workload)+", in zones", throughput,
+		"drystone-backlog-zones "+workload, "")
 }
 
 func newZoneRow(workload, title string) row {
@@ -41,7 +49,7 @@ func init() { http.DefaultTransport.(*http.Transport).DialContext = zones.Dial }
 func inZones(name string, run func(context.Context, *trial) error) experiment {
 	e := experiment{name: name, nodes: 3}
 	for _, r := range zoneRows {
-		if r.ours.system() == name || r.baselines[0].system() == name {
+		if r.ours.system() == name || r.baselines != nil && r.baselines[0].system() == name {
 			e.workloads = append(e.workloads, r.ours.workload())
 		}
 	}
@@ -78,6 +86,8 @@ func (c *cluster) moveToZones() (err error) {
 
 func (r row) isInZones() bool { return strings.HasPrefix(r.name, zonesGroup+"/") }
 
+func (r row) isZoneDrain() bool { return r.isInZones() && isBacklog(r.ours.workload()) }
+
 // checkZones leaves out the rows of the zones if this machine cannot simulate them. It returns an
 // error if no row remains.
 func (p *plan) checkZones(o *options) error {
@@ -96,12 +106,12 @@ func (p *plan) checkZones(o *options) error {
 	return nil
 }
 
-// zoneTable returns a line for each system in each row of the zones.
+// zoneTable returns a line for each system in each row of latencies in the zones.
 func zoneTable(all []comparison) table {
 	t := table{{"", "system", "median", "drystone's ratio to it", "p99", "CPU", "syncs"}}
 	var previous series
 	for _, c := range all {
-		if !c.isInZones() {
+		if !c.isInZones() || c.isZoneDrain() {
 			continue
 		}
 		if c.ours != previous {
@@ -136,5 +146,5 @@ func (c comparison) zoneCells(title string, s series, ratio string) []string {
 func (r *results) describeZones() string {
 	return wrap(fmt.Sprintf("The simulation adds %s ms each way between the nodes, and %s ms to each "+
 		"sync. CPU time and syncs are the totals of the three nodes for one request.",
-		formatNumber(r.Zones.Link.Seconds()*1000), formatNumber(r.Zones.Sync.Seconds()*1000)), "")
+		formatNumber(r.Zones.Link.Seconds()*1000), formatNumber(r.Zones.Sync.Seconds()*1000)))
 }

@@ -70,7 +70,7 @@ type Node struct {
 }
 
 // job is the argument of a job.
-type job struct{ Value string }
+type job load.Job
 
 // Kind implements river.JobArgs.
 func (job) Kind() string { return "job" }
@@ -110,18 +110,24 @@ func (n *Node) renewContext() (ctx context.Context) {
 	return ctx
 }
 
-// work runs the workers of a queue until ctx ends.
-func (n *Node) work(ctx context.Context, queue string, handle func([]byte)) error {
+// newWorkerConfig configures a client that passes the jobs of a queue to handle.
+func newWorkerConfig(queue string, slots int, handle func(job)) *river.Config {
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[job]) error {
-		handle([]byte(j.Args.Value))
+		handle(j.Args)
 		return nil
 	}))
-	client, err := river.NewClient(n.workers, &river.Config{
+	return &river.Config{
 		FetchCooldown: fetchCooldown, FetchPollInterval: fetchPollInterval, Workers: workers,
 		Queues: map[string]river.QueueConfig{queue: {MaxWorkers: slots}},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
-	})
+	}
+}
+
+// work runs the workers of a queue until ctx ends.
+func (n *Node) work(ctx context.Context, queue string, handle func([]byte)) error {
+	config := newWorkerConfig(queue, slots, func(j job) { handle([]byte(j.Value)) })
+	client, err := river.NewClient(n.workers, config)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,53 @@
+package load
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// Job is the argument of a job in a backlog. Every system stores it as JSON.
+type Job struct{ Value string }
+
+// NewBacklog returns a number of equal jobs.
+func NewBacklog(jobs int) []Job {
+	return slices.Repeat([]Job{{strings.Repeat("x", ValueBytes)}}, jobs)
+}
+
+// Drain describes how one worker finishes a backlog.
+type Drain struct {
+	Jobs, Slots int
+	JobTime     time.Duration // for which each job sleeps
+}
+
+// Handler runs and counts the jobs of a Drain.
+type Handler struct {
+	// Finished is closed when the last job has run. Its result is not yet confirmed.
+	Finished chan struct{}
+
+	drain   Drain
+	handled atomic.Int64
+}
+
+// NewHandler returns the handler for one drain.
+func NewHandler(d Drain) *Handler { return &Handler{Finished: make(chan struct{}), drain: d} }
+
+// Handle runs one job. It is safe for concurrent use.
+func (h *Handler) Handle() {
+	time.Sleep(h.drain.JobTime)
+	if h.handled.Add(1) == int64(h.drain.Jobs) {
+		close(h.Finished)
+	}
+}
+
+// Check returns an error unless the whole backlog has run once. It takes the number of unfinished
+// jobs that the server reports after the drain.
+func (h *Handler) Check(unfinished int) error {
+	if handled := int(h.handled.Load()); handled != h.drain.Jobs || unfinished != 0 {
+		return fmt.Errorf("%d of %d jobs have run, and the server has %d unfinished jobs",
+			handled, h.drain.Jobs, unfinished)
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/client"
+)
+
+const backlogGroup = "backlog"
+
+const (
+	// bulkWorkload enqueues bulkJobs with each call.
+	bulkWorkload = "enqueue"
+	bulkJobs     = 10_000
+
+	// A backlog fills the slots several times, or a turn would measure only its start and its end.
+	minJobsPerSlot = 5
+	minBacklog     = 20
+)
+
+// backlogWorkloads are bulkWorkload and drain/SLOTS/TIME, where TIME is the duration of a job.
+var backlogWorkloads = []string{
+	bulkWorkload,
+	"drain/1/0ms", "drain/10/0ms", "drain/100/0ms", "drain/2000/0ms",
+	"drain/1/5ms", "drain/10/5ms", "drain/100/5ms", "drain/2000/5ms",
+}
+
+func isBacklog(workload string) bool { return slices.Contains(backlogWorkloads, workload) }
+
+func backlogRows() (all []row) {
+	for _, workload := range backlogWorkloads {
+		all = append(all, newRow(workload, describeBacklog(workload), throughput,
+			"drystone-backlog "+workload, "river "+workload))
+	}
+	return all
+}
+
+func newDrain(workload string) (d load.Drain) {
+	parts := strings.Split(workload, "/")
+	d.Slots, _ = strconv.Atoi(parts[1]) // workloads are constants
+	d.JobTime, _ = time.ParseDuration(parts[2])
+	return d
+}
+
+// describeBacklog returns the title of a workload's row.
+func describeBacklog(workload string) string {
+	if workload == bulkWorkload {
+		return "enqueue, " + formatNumber(bulkJobs) + " jobs at a time"
+	}
+	d := newDrain(workload)
+	slots := "1 slot"
+	if d.Slots > 1 {
+		slots = formatNumber(float64(d.Slots)) + " slots"
+	}
+	if d.JobTime == 0 {
+		return "drain, " + slots + ", empty jobs"
+	}
+	return fmt.Sprintf("drain, %s, jobs of %d ms", slots, d.JobTime.Milliseconds())
+}
+
+// backlog is a queue of a running system that is filled in bulk.
+type backlog struct {
+	clear   func() error
+	enqueue func(jobs int) error
+	// drain returns the time from the worker's start until all results were confirmed.
+	drain func(load.Drain) (time.Duration, error)
+}
+
+// open returns the load of a workload, and sets the trial's step before each turn.
+func (b backlog) open(t *trial, workload string) load.Turn {
+	t.minTurn = time.Second
+	if workload == bulkWorkload {
+		t.beforeTurn = func(time.Duration) error { return b.clear() }
+		return sumTurns(b.enqueueFor)
+	}
+	d := newDrain(workload)
+	var last load.Sample
+	t.beforeTurn = func(length time.Duration) error {
+		d.Jobs = max(minBacklog, minJobsPerSlot*d.Slots, int(last.PerSecond*length.Seconds()))
+		if err := b.clear(); err != nil {
+			return err
+		}
+		return b.enqueue(d.Jobs)
+	}
+	return sumTurns(func(time.Duration) (load.Sample, error) {
+		elapsed, err := b.drain(d)
+		last = newRate(d.Jobs, elapsed)
+		return last, err
+	})
+}
+
+func (b backlog) enqueueFor(length time.Duration) (load.Sample, error) {
+	began := time.Now()
+	for jobs := bulkJobs; ; jobs += bulkJobs {
+		err := b.enqueue(bulkJobs)
+		if elapsed := time.Since(began); err != nil || elapsed >= length {
+			return newRate(jobs, elapsed), err
+		}
+	}
+}
+
+func newRate(count int, elapsed time.Duration) load.Sample {
+	return load.Sample{Seconds: elapsed.Seconds(), PerSecond: float64(count) / elapsed.Seconds()}
+}
+
+// drainer returns backlog.drain for a program with a worker.
+func (n *node) drainer(ctx context.Context) func(load.Drain) (time.Duration, error) {
+	return func(d load.Drain) (elapsed time.Duration, err error) {
+		err = n.call(ctx, "Drain", d, &elapsed)
+		return elapsed, err
+	}
+}
+
+// openBacklog starts a worker program. This program enqueues, since older clients lack EnqueueMany.
+// All workloads use one queue, so that the next workload clears the jobs of bulkWorkload.
+func (s *drystoneServer) openBacklog(ctx context.Context) (backlog, error) {
+	const queue = "backlog"
+	if err := s.startWorker(ctx, queue); err != nil {
+		return backlog{}, err
+	}
+	c, err := s.newClient(ctx, s.nodes[0], client.DefaultTimeout)
+	return backlog{
+		clear: func() error {
+			_, err := c.DeleteStack(ctx, queue, client.WriteOptions{})
+			if errors.Is(err, client.ErrNoSuchStack) {
+				return nil
+			}
+			return err
+		},
+		enqueue: func(jobs int) error {
+			_, err := client.NewJobs[load.Job](c, queue).EnqueueMany(ctx, load.NewBacklog(jobs), nil)
+			return err
+		},
+		drain: s.worker.drainer(ctx),
+	}, err
+}

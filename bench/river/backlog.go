@@ -1,0 +1,76 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/riverqueue/river"
+
+	"github.com/drystone-store/drystone/bench/load"
+)
+
+// Clear deletes all jobs, so that River is not slowed down by the rows of earlier turns.
+func (n *Node) Clear(struct{}, *struct{}) error {
+	return n.producers.GetExecutor().Exec(context.Background(), "TRUNCATE river_job")
+}
+
+// Enqueue inserts a number of jobs with one call.
+func (n *Node) Enqueue(jobs int, _ *struct{}) error {
+	inserter, err := river.NewClient(n.producers, &river.Config{})
+	if err != nil {
+		return err
+	}
+	params := make([]river.InsertManyParams, jobs)
+	for i, j := range load.NewBacklog(jobs) {
+		params[i].Args = job(j)
+	}
+	_, err = inserter.InsertManyFast(context.Background(), params)
+	return err
+}
+
+// Drain finishes the backlog, and returns the time until all results were committed. That time
+// leaves out the start and the stop of River's services.
+func (n *Node) Drain(d load.Drain, elapsed *time.Duration) error {
+	ctx := n.renewContext()
+	handler := load.NewHandler(d)
+	config := newWorkerConfig(river.QueueDefault, d.Slots, func(job) { handler.Handle() })
+	config.FetchPollInterval = fetchCooldown
+	config.PollOnly = true               // or each turn would close a connection of the warm pool
+	config.LeaderElectionDisabled = true // or each turn would pay for a first run of the maintenance
+	client, err := river.NewClient(n.workers, config)
+	if err != nil {
+		return err
+	}
+	completions, unsubscribe := client.SubscribeConfig(&river.SubscribeConfig{
+		ChanSize: d.Jobs, Kinds: []river.EventKind{river.EventKindJobCompleted},
+	})
+	defer unsubscribe()
+	if err := client.Start(ctx); err != nil {
+		return err
+	}
+	began := time.Now()
+	select {
+	case <-handler.Finished:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	// The stop commits the last results at once. They would otherwise wait up to 250 ms for a timer.
+	stopped := make(chan error, 1)
+	go func() { stopped <- client.Stop(ctx) }()
+	for range d.Jobs {
+		if _, ok := <-completions; !ok {
+			return errors.New("the worker has stopped before all jobs were completed")
+		}
+	}
+	*elapsed = time.Since(began)
+	if err := <-stopped; err != nil {
+		return err
+	}
+	const count = "SELECT count(*) FROM river_job WHERE state <> 'completed'"
+	var unfinished int
+	if err := n.producers.GetExecutor().QueryRow(ctx, count).Scan(&unfinished); err != nil {
+		return err
+	}
+	return handler.Check(unfinished)
+}

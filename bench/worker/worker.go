@@ -1,0 +1,100 @@
+// Package worker runs the worker of drystone's Go client in a process of its own, which the
+// benchmark controls by RPC. It uses only the client's API of 0.5, so that it can be built with the
+// client of an older commit.
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"log"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/library"
+	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/client"
+)
+
+// Mode is the first argument of a worker program. The address for RPCs, the leader's address and
+// the name of a queue follow.
+const Mode = "worker"
+
+// RunIfWorker does not return if the arguments are those of a worker program.
+func RunIfWorker(args []string) {
+	if len(args) != 4 || args[0] != Mode {
+		return
+	}
+	control, leader, queue := args[1], args[2], args[3]
+	c, err := client.New(client.Options{Endpoints: []string{leader}, Fixed: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	log.Fatal(library.Serve(control, &Node{queue: Queue{c, queue}}))
+}
+
+// Queue is a queue of drystone, with the functions that [load.Jobs] needs.
+type Queue struct {
+	Client *client.Client
+	Name   string
+}
+
+// Push returns when a producer's job is durable.
+func (q Queue) Push(ctx context.Context, _ int, job []byte) error {
+	_, err := q.Client.Push(ctx, q.Name, [][]byte{job}, client.PushOptions{})
+	return err
+}
+
+// Worker returns a function that passes each job to handle, until its context ends.
+func (q Queue) Worker(slots int) func(ctx context.Context, handle func(job []byte)) error {
+	return func(ctx context.Context, handle func([]byte)) error {
+		return q.Client.Work(ctx, []string{q.Name}, func(_ context.Context, job *client.Job) error {
+			handle(job.Value)
+			return nil
+		}, client.WorkOptions{Concurrency: slots})
+	}
+}
+
+// Node has the methods that the benchmark calls by RPC.
+type Node struct {
+	library.Profiler
+	queue Queue
+	turn  load.Turn
+}
+
+// Ping succeeds once the program has started.
+func (*Node) Ping(struct{}, *struct{}) error { return nil }
+
+// Prepare starts so many producers, and a worker with as many slots. They end with the process.
+func (n *Node) Prepare(producers int, _ *struct{}) (err error) {
+	n.turn, err = load.Jobs(context.Background(), producers, n.queue.Push, n.queue.Worker(producers),
+		new(sync.WaitGroup))
+	return err
+}
+
+// Turn is the [load.Turn] of the prepared producers.
+func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
+	*sample, err = n.turn(d)
+	return err
+}
+
+// Drain finishes the queue's backlog, and returns the time until all results were confirmed.
+func (n *Node) Drain(d load.Drain, elapsed *time.Duration) error {
+	ctx := context.Background()
+	handler := load.NewHandler(d)
+	// This decodes a job as Jobs.Work does, which the clients before 0.9 lack.
+	do := func(_ context.Context, job *client.Job) error {
+		defer handler.Handle()
+		return json.Unmarshal(job.Value, new(load.Job))
+	}
+	options := client.WorkOptions{Concurrency: d.Slots, Drain: handler.Finished}
+	began := time.Now()
+	if err := n.queue.Client.Work(ctx, []string{n.queue.Name}, do, options); err != nil {
+		return err
+	}
+	*elapsed = time.Since(began)
+	stack, _, err := n.queue.Client.GetStack(ctx, n.queue.Name, client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	return handler.Check(int(stack.Size + stack.Reserved + stack.Delayed))
+}
