@@ -10,28 +10,43 @@ import (
 
 type Receipt struct{ Order int }
 
-func sendReceipts(ctx context.Context, c *client.Client) error {
-	receipts := client.NewJobs[Receipt](c, "receipts")
-	once := client.EnqueueOptions{Unique: "order-17", Keep: 24 * time.Hour}
-	if _, err := receipts.Enqueue(ctx, Receipt{Order: 17}, once); err != nil {
-		return err
-	}
-	return receipts.Work(ctx, func(ctx context.Context, r Receipt, _ *client.Job) error {
-		return mailReceipt(ctx, r.Order) // after an error or a crash, the job is retried
-	}, client.WorkOptions{UntilEmpty: true})
-}
-
-func mailReceipt(_ context.Context, order int) error {
-	_, err := fmt.Println("receipt for order", order)
+// pay enqueues one receipt, however often the payment is reported in a day.
+func pay(ctx context.Context, c *client.Client, order int) error {
+	once := client.EnqueueOptions{Unique: fmt.Sprint("order-", order), Keep: 24 * time.Hour}
+	_, err := client.NewJobs[Receipt](c, "receipts").Enqueue(ctx, Receipt{order}, once)
 	return err
 }
 
-// The name of the job is kept for a day, so the second call mails nothing.
+// work runs on any number of hosts, until ctx ends.
+func work(ctx context.Context, c *client.Client) error {
+	send := func(ctx context.Context, r Receipt, _ *client.Job) error {
+		return mailReceipt(ctx, r.Order) // after an error or a crash, the job is retried
+	}
+	o := client.WorkOptions{Concurrency: 10, StopTimeout: 20 * time.Second}
+	return client.NewJobs[Receipt](c, "receipts").Work(ctx, send, o)
+}
+
+var mailReceipt func(ctx context.Context, order int) error
+
+// The name of the job is kept for a day, so the second payment mails nothing.
 func ExampleJobs() {
 	c, stop := withMails()
 	defer stop()
-	for range 2 {
-		must(sendReceipts(context.Background(), c))
+	ctx, terminate := context.WithCancel(context.Background())
+	defer terminate()
+	mailReceipt = func(_ context.Context, order int) error {
+		fmt.Println("receipt for order", order)
+		terminate()
+		return nil
 	}
-	// Output: receipt for order 17
+	must(pay(ctx, c, 17))
+	must(pay(ctx, c, 17))
+	must(work(ctx, c))
+
+	left, err := c.Size(context.Background(), "receipts", client.ReadOptions{})
+	must(err)
+	fmt.Println("jobs left:", left)
+	// Output:
+	// receipt for order 17
+	// jobs left: 0
 }
