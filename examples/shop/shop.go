@@ -66,10 +66,9 @@ func (s *Shop) Pay(ctx context.Context, o Order) error {
 func (s *Shop) Work(ctx context.Context) error {
 	workers, ctx := errgroup.WithContext(ctx)
 	o := client.WorkOptions{Concurrency: 4, StopTimeout: 20 * time.Second, OnReady: s.onReady}
-	midnight := client.Daily(0, 0, time.UTC)
 	workers.Go(func() error { return s.receipts.Work(ctx, s.sendReceipt, o) })
 	workers.Go(func() error { return s.reminders.Work(ctx, s.sendReminder, o) })
-	workers.Go(func() error { return s.client.Repeat(ctx, "reports", midnight, s.sendReport, o) })
+	workers.Go(func() error { return s.repeatReport(ctx, o) })
 	return workers.Wait()
 }
 
@@ -85,8 +84,11 @@ func (s *Shop) sendReminder(ctx context.Context, o Order, _ *client.Job) error {
 	return s.send(ctx, o.Email, "Please pay order "+o.ID)
 }
 
-func (s *Shop) sendReport(ctx context.Context, due time.Time, _ *client.Job) error {
-	return s.send(ctx, "owner@example.com", "Report of "+due.Format(time.DateOnly))
+func (s *Shop) repeatReport(ctx context.Context, o client.WorkOptions) error {
+	report := func(ctx context.Context, due time.Time, _ *client.Job) error {
+		return s.send(ctx, "owner@example.com", "Report of "+due.Format(time.DateOnly))
+	}
+	return s.client.Repeat(ctx, "reports", client.Daily(0, 0, time.UTC), report, o)
 }
 
 // send returns an error that tells the worker whether to retry, and when.
