@@ -146,6 +146,6 @@ func (c *Client) newWorker(stacks []string, do func(context.Context, *Job) error
 	}
 	return &worker{
 		WorkOptions: o, client: c, stacks: stacks, do: do, slots: newWorkSlots(o.Concurrency),
-		results: make(chan jobResult, o.Concurrency),
+		results: make(chan jobResult, o.Concurrency), returns: make(chan jobResult, o.Concurrency),
 	}, nil
 }

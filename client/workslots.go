@@ -10,6 +10,10 @@ import (
 // confirmed.
 const quickJob = time.Millisecond
 
+// permitTimeout is how long a job waits for the acknowledgement before it, at most a quarter of its
+// lease. It is then returned uncounted, so that another worker can run it.
+const permitTimeout = 500 * time.Millisecond
+
 // workSlots limits the jobs of a worker. A slot is passed on in two steps, so that the
 // acknowledgement of one job and the reserve of the next share a round of replication:
 //
@@ -27,41 +31,41 @@ func newWorkSlots(count int) *workSlots {
 	return &workSlots{freed: make(chan struct{}, 1), permits: make(chan struct{}, count)}
 }
 
-// takePermit waits for a permit. It returns false if either context ends first.
-func (s *workSlots) takePermit(taking, held context.Context) bool {
+// takePermit waits for a permit. It returns false if ctx ends or the timeout passes first.
+func (s *workSlots) takePermit(ctx context.Context, timeout time.Duration) bool {
 	select {
-	case s.permits <- struct{}{}: // the usual case needs no channel of a context
+	case s.permits <- struct{}{}: // the usual case needs no timer
 		return true
 	default:
 	}
 	select {
 	case s.permits <- struct{}{}:
 		return true
-	case <-taking.Done():
-	case <-held.Done():
+	case <-ctx.Done():
+	case <-time.After(timeout):
 	}
 	return false
 }
 
 // onSending is called before results are sent.
 func (s *workSlots) onSending(results ...jobResult) {
-	done := 0
+	early := 0
 	for _, r := range results {
-		if r.outcome == jobDone {
-			done++
+		if r.sharesRound {
+			early++
 		}
 		if r.quick {
 			<-s.permits
 		}
 	}
-	s.free(done)
+	s.free(early)
 }
 
 // onConfirmed is called once the cluster has replied to results, or the worker has given up.
 func (s *workSlots) onConfirmed(results ...jobResult) {
 	others := 0
 	for _, r := range results {
-		if r.outcome != jobDone {
+		if !r.sharesRound {
 			others++
 		}
 		if r.hasPermit && !r.quick {

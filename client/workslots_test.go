@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,12 +13,12 @@ import (
 	"time"
 )
 
-// slotTrial is a worker with one slot and two jobs. The result of the first job takes 5 s.
+// slotTrial is a worker with one slot and two jobs.
 type slotTrial struct {
-	takes       time.Duration // each job
-	err         error         // of each job
-	stopsAfter  time.Duration
-	losesLeases bool
+	job, result   time.Duration // that each job takes, and the result of the first
+	err           error         // of each job
+	stopsAfter    time.Duration
+	maxDeliveries int
 }
 
 // run returns when each event first happened.
@@ -44,13 +45,8 @@ func (s slotTrial) run(t *testing.T) map[string]time.Duration {
 				}
 			}
 			return nil
-		case strings.HasSuffix(r.URL.Path, "/extend"):
-			record("extend")
-			if s.losesLeases {
-				return told(409, `{"code":"lease_lost","status":409,"outcome":"applied"}`)
-			}
 		case strings.Contains(string(body), `"lease":1`):
-			time.Sleep(5 * time.Second)
+			time.Sleep(s.result)
 		case strings.Contains(string(body), `"count":false`):
 			record("return 2")
 		}
@@ -58,13 +54,13 @@ func (s slotTrial) run(t *testing.T) map[string]time.Duration {
 	})
 	inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
 		began = time.Now()
-		ctx, cancel := context.WithTimeout(t.Context(), s.stopsAfter)
+		ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(s.stopsAfter, 9*time.Second))
 		defer cancel()
 		err := c.Work(ctx, []string{"jobs"}, func(_ context.Context, j *Job) error {
 			record(fmt.Sprint("start ", j.ID))
-			time.Sleep(s.takes)
+			time.Sleep(s.job)
 			return s.err
-		}, WorkOptions{Lease: 8 * time.Second, StopTimeout: time.Minute, OnError: func(error) {}})
+		}, WorkOptions{MaxDeliveries: s.maxDeliveries, OnError: func(error) {}})
 		if err != nil {
 			t.Error(err)
 		}
@@ -76,16 +72,37 @@ func (s slotTrial) run(t *testing.T) map[string]time.Duration {
 }
 
 func TestWorkPassesASlotOnInTwoSteps(t *testing.T) {
-	const s = time.Second
+	const s, soon = time.Second, 300 * time.Millisecond
 	for trial, want := range map[slotTrial]string{
-		{takes: s, stopsAfter: 9 * s}:                        "extend:3s reserve 2:1s start 2:6s",
-		{takes: 0, stopsAfter: 9 * s}:                        "reserve 2:0s start 2:0s",
-		{takes: s, stopsAfter: 9 * s, err: errors.New("no")}: "reserve 2:6s start 2:6s",
-		{takes: s, stopsAfter: 2 * s}:                        "reserve 2:1s return 2:6s",
-		{takes: s, stopsAfter: 9 * s, losesLeases: true}:     "extend:3s reserve 2:1s return 2:6s",
+		{job: s, result: soon}:                        "reserve 2:1s start 2:1.3s",
+		{job: 0, result: soon}:                        "reserve 2:0s start 2:0s",
+		{job: s, result: soon, err: errors.New("no")}: "reserve 2:1.3s start 2:1.3s",
+		{job: s, result: soon, maxDeliveries: 1}:      "reserve 2:1.3s start 2:1.3s",
+		{job: s, result: 5 * s}:                       "reserve 2:1s return 2:1.5s",
+		{job: s, result: 5 * s, stopsAfter: s + soon}: "reserve 2:1s return 2:1.3s",
 	} {
 		if got := fmt.Sprint(trial.run(t)); got != "map["+want+"]" {
 			t.Errorf("%+v: got %s, want %s", trial, got, want)
 		}
 	}
+}
+
+// Before cluster version 6 a job has no ID, and the worker moves it to the dead letters itself.
+func TestWorkKeepsItsSlotAfterAMove(t *testing.T) {
+	node := met(healthyNode, func(*http.Request) *http.Response {
+		return told(200, `{"items":[{"stack":"jobs","lease":1}]}`)
+	})
+	inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
+		defer cancel()
+		runs := 0
+		err := c.Work(ctx, []string{"jobs"}, func(context.Context, *Job) error {
+			runs++
+			time.Sleep(time.Second)
+			return GiveUp(nil)
+		}, WorkOptions{OnError: func(error) {}})
+		if err != nil || runs != 3 {
+			t.Errorf("%d jobs have run: %v", runs, err)
+		}
+	})
 }
