@@ -33,9 +33,9 @@ type ImportJob struct {
 	Unique string `json:"unique"`
 }
 
-// uniqueJobs yields the name of each unique job in a part, and whether it was pushed with Keep.
-// It skips the other Redis databases, in which no push checks a name.
-func (p *importPart) uniqueJobs(yield func(name []byte, keeps bool) bool) {
+// uniqueJobs yields the name of each unique job in a part. It skips the other Redis databases, in
+// which no push checks a name.
+func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
 	if p.of != typeStack || p.database != 0 {
 		return
 	}
@@ -57,8 +57,7 @@ func (p *importPart) uniqueJobs(yield func(name []byte, keeps bool) bool) {
 			member.number() // its time
 			member.number() // its deliveries
 		}
-		name := member.bytes()
-		if !yield(name, member[0] != 0) {
+		if !yield(member.bytes()) {
 			return
 		}
 	}
@@ -83,11 +82,11 @@ func (r *importRun) checkNames() error {
 		if skipsObject {
 			return nil
 		}
-		for name, keeps := range p.uniqueJobs {
+		for name := range p.uniqueJobs {
 			if position <= r.last.Position || c.failed {
 				r.result.NamesUnchecked++
 			} else {
-				c.add(name, keeps)
+				c.add(name)
 			}
 		}
 		r.options.Progress("checking names", position, r.input.parts)
@@ -131,31 +130,29 @@ type nameCheck struct {
 	// resumed is set if an earlier run has imported a part of the stack. An export begins with the
 	// kept names, so a name that is only kept may then be the input's own.
 	resumed bool
-	// These are the sorted hashes of the stack's names, once jobs exceeds maxNameLookups.
+	// These are the stack of the last export, and the sorted hashes of its names.
+	exported            string
 	jobNames, keptNames []uint64
 }
 
 type nameLookup struct {
 	ImportJob
-	keeps   bool // the input's job was pushed with Keep
 	resumed bool // see nameCheck
 
-	hasJob, isKept bool
-	err            error
+	hasJob, isKept, isDead bool
+	err                    error
 }
 
 func (c *nameCheck) beginStack(name string, resumed bool) {
 	c.resumed = resumed
 	c.stack = name
 	c.jobs = 0
-	c.jobNames = nil
-	c.keptNames = nil
 }
 
 // add checks the next job of the stack, or queues its lookup.
-func (c *nameCheck) add(name []byte, keeps bool) {
+func (c *nameCheck) add(name []byte) {
 	c.jobs++
-	l := nameLookup{ImportJob: ImportJob{c.stack, string(name)}, keeps: keeps, resumed: c.resumed}
+	l := nameLookup{ImportJob: ImportJob{c.stack, string(name)}, resumed: c.resumed}
 	if c.jobs <= maxNameLookups {
 		c.lookups = append(c.lookups, l)
 		if len(c.lookups) == concurrentNameLookups {
@@ -165,13 +162,18 @@ func (c *nameCheck) add(name []byte, keeps bool) {
 	}
 	if c.jobs == maxNameLookups+1 {
 		c.flush()
-		if c.failed || c.readExisting() != nil {
-			c.failed = true
-			c.run.result.NamesUnchecked++
-			return
-		}
 	}
-	hash := maphash.Bytes(c.seed, name)
+	c.compareWithExport(l)
+}
+
+// compareWithExport records whether an export of a job's stack has its name.
+func (c *nameCheck) compareWithExport(l nameLookup) {
+	if c.failed || c.exported != l.Stack && c.readExisting(l.Stack) != nil {
+		c.failed = true
+		c.run.result.NamesUnchecked++
+		return
+	}
+	hash := maphash.String(c.seed, l.Unique)
 	_, l.hasJob = slices.BinarySearch(c.jobNames, hash)
 	_, l.isKept = slices.BinarySearch(c.keptNames, hash)
 	c.record(l)
@@ -187,7 +189,11 @@ func (c *nameCheck) flush() {
 	}
 	running.Wait()
 	for _, l := range c.lookups {
-		c.record(l)
+		if l.isDead { // only an export shows whether its name is kept
+			c.compareWithExport(l)
+		} else {
+			c.record(l)
+		}
 	}
 	c.lookups = c.lookups[:0]
 }
@@ -203,8 +209,8 @@ func (l *nameLookup) send(ctx context.Context, c *Client) {
 		l.hasJob = true
 	case JobDone, JobRemoved:
 		l.isKept = true
-	case JobDead: // the reply does not show whether the name is kept, so the input's job decides
-		l.isKept = l.keeps
+	case JobDead:
+		l.isDead = true
 	}
 }
 
@@ -224,8 +230,11 @@ func (c *nameCheck) record(l nameLookup) {
 	}
 }
 
-// readExisting fills jobNames and keptNames from an export of the stack.
-func (c *nameCheck) readExisting() error {
+// readExisting fills jobNames and keptNames from an export of a stack.
+func (c *nameCheck) readExisting(stack string) error {
+	c.exported = stack
+	c.jobNames = nil
+	c.keptNames = nil
 	var exporting sync.WaitGroup
 	defer exporting.Wait()
 	ctx, cancel := context.WithCancel(c.run.ctx)
@@ -234,7 +243,7 @@ func (c *nameCheck) readExisting() error {
 	from, to := io.Pipe()
 	defer from.Close()
 	exporting.Go(func() {
-		o := ExportOptions{Name: c.stack, Type: "stack", Database: new(int), Details: true}
+		o := ExportOptions{Name: stack, Type: "stack", Database: new(int), Details: true}
 		_, err := c.run.client.Export(ctx, to, o)
 		to.CloseWithError(err)
 	})

@@ -47,8 +47,8 @@ func TestImportNamesTaken(t *testing.T) {
 	slow.Long(t)
 	const jobs = `{"type":"stack","name":"s","items":["v","v","v","v","v","v"],` +
 		`"failures":[null,{"error":"e"},null,null,null,null],` +
-		`"unique":[null,{"name":"waiting"},{"name":"reserved"},{"name":"kept"},{"name":"dead"},` +
-		`{"name":"dead kept","keep":true}],` +
+		`"unique":[null,{"name":"waiting"},{"name":"reserved"},{"name":"kept"},` +
+		`{"name":"dead","keep":true},{"name":"dead kept"}],` +
 		`"delayed":[{"value":"v","delay_ms":9e6,"unique":{"name":"delayed"}}],` +
 		`"kept":[{"name":"kept","ttl_ms":9e6}]}
 {"type":"stack","name":"s","db":1,"items":["v"],"unique":[{"name":"waiting"}]}
@@ -148,6 +148,16 @@ func TestImportNamesBesideAnotherRun(t *testing.T) {
 	}
 	r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge, Progress: overtake})
 	if r.NamesTaken != 0 || r.NamesUnchecked != 4096 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestImportNamesOfSeveralStacks(t *testing.T) {
+	n := newImportNode(t)
+	second := strings.NewReplacer(`"name":"s"`, `"name":"t"`, "job", "task")
+	text := uniqueJobLines(300) + second.Replace(uniqueJobLines(300))
+	n.mustImport(text, client.ImportOptions{})
+	if r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge}); r.NamesTaken != 600 {
 		t.Errorf("%+v", r)
 	}
 }
