@@ -29,7 +29,7 @@ type suspensionReading struct {
 var lastSuspension atomic.Pointer[suspensionReading]
 
 // timeSuspended returns for how long the machine has been suspended since the first call. The wall
-// clock needs no system call, and a suspension moves it too, so a reading holds for its millisecond.
+// clock needs no system call, and a suspension moves it too, so a reading holds until it moves.
 func timeSuspended() time.Duration {
 	unixMs := time.Now().UnixMilli()
 	if last := lastSuspension.Load(); last != nil && last.unixMs == unixMs {
