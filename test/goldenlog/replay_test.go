@@ -147,7 +147,8 @@ func replay(t *testing.T, version uint64) {
 		}
 		if got := p.apply(e); got != e.Result {
 			t.Errorf("version %d: %s (%s):\n got %s\nwant %s", version, e.Command, e.Mode, got, e.Result)
-			if failures++; failures == 5 {
+			failures++
+			if failures == 5 {
 				t.FailNow()
 			}
 		}
