@@ -38,6 +38,9 @@ func TestCommandsSurviveEncoding(t *testing.T) {
 		cut := rapid.IntRange(0, len(encoded)-1).Draw(t, "cut")
 		atTail := bytes.Equal(encoded[:cut], withoutJobs(store.WriteOf(encoded), encoded)) ||
 			bytes.Equal(encoded[:cut], forVersion(4, encoded))
+		if c, ok := c.(native.Cancel); ok { // Free is optional too
+			atTail = atTail || bytes.Equal(encoded[:cut], overHTTP(native.Cancel{Stack: c.Stack, ID: c.ID}))
+		}
 		if _, err := native.DecodeCommand(encoded[:cut]); (err == nil) != atTail {
 			t.Fatalf("cut to %d of %d bytes its error is %v", cut, len(encoded), err)
 		}
