@@ -188,6 +188,9 @@ func (r *Record) Flag(b *bool) {
 	})
 }
 
+// maxListAhead is how many records List allocates before it has read them. The count may be wrong.
+const maxListAhead = 128
+
 // List is a varint count and as many records. Read back, an empty one is nil.
 func List[T any, P interface {
 	*T
@@ -200,10 +203,11 @@ func List[T any, P interface {
 		}
 		return
 	}
-	*list = nil
-	for left := r.from.Count(1); left > 0 && r.from.Err() == nil; left-- {
-		var one T
-		P(&one).Record(r)
-		*list = append(*list, one)
+	count := r.from.Count(1)
+	*list = slices.Grow([]T(nil), min(count, maxListAhead))
+	for i := 0; i < count && r.from.Err() == nil; i++ {
+		var zero T
+		*list = append(*list, zero)
+		P(&(*list)[i]).Record(r)
 	}
 }

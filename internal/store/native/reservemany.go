@@ -81,6 +81,9 @@ func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
 				!x.Fits(len(name)+len(k.At(c.Each.End))+len(k.UniqueAt(c.Each.End)), n) {
 				return Reply{Page: p}
 			}
+			if p.Rows == nil {
+				p.Rows = make([]execution.Row, 0, min(c.Count, MaxReserved, k.Size()))
+			}
 			k = x.Change(x.MarkNative(k))
 			id := x.NewID()
 			lease := c.Each.lease(x, k, id)

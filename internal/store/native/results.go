@@ -19,7 +19,7 @@ type results struct {
 }
 
 func (t *results) add(do string, r Reply) {
-	reply := execution.EncodeReply(nil, r)
+	reply := execution.EncodeReply(make([]byte, 0, r.Cost()), r)
 	t.Steps, t.bytes = append(t.Steps, execution.StepReply{Do: do, Reply: reply}), t.bytes+len(reply)
 	if t.bytes <= statemachine.MaxDeliveredBytes {
 		return

@@ -1,6 +1,8 @@
 package native
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -77,6 +79,7 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 	}
 	before, sum := x.Checkpoint(), 0
 	t.count = len(c.Steps(t.Held))
+	t.Steps = slices.Grow(t.Steps, t.count)
 	for i, step := range c.Steps(t.Held) {
 		if x.Rules.BoundedTxnResults {
 			x.ResetRoom()
