@@ -235,7 +235,7 @@ func (c *Client) send(ctx context.Context, k call, out any) (Meta, error) {
 // unmarshal decodes JSON, and then calls out's method convert, if it has one. With a method
 // UnmarshalJSON, package json would scan the text two more times.
 func unmarshal(text []byte, out any) error {
-	if r, isReserve := out.(*reservedReply); isReserve && r.decodeUsual(text) {
+	if r, ok := out.(interface{ decodeUsual([]byte) bool }); ok && r.decodeUsual(text) {
 		return nil
 	}
 	err := json.Unmarshal(text, out)

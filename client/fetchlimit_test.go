@@ -2,10 +2,10 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -36,16 +36,15 @@ type slowQueue struct {
 }
 
 func (q *slowQueue) respond(r *http.Request) *http.Response {
-	if r.URL.Path != "/v1/reserve" {
+	steps, count := readWorkerRequest(r)
+	if count == 0 {
 		return told(200, `{"succeeded":true}`)
 	}
-	var in struct{ Count int }
-	json.NewDecoder(r.Body).Decode(&in)
-	items := q.reserve(in.Count)
-	if len(items) == 0 {
+	items := q.reserve(count)
+	if len(items) == 0 && steps == "reserve" {
 		sleep(r.Context(), time.Second)
 	}
-	response := told(200, `{"items":[`+strings.Join(items, ",")+`]}`)
+	response := itemsResponse(r, items)
 	response.Body = slowBody{response.Body, r.Context()}
 	return response
 }
@@ -92,16 +91,17 @@ func TestWorkerOnANarrowLink(t *testing.T) {
 	const large = 1_000_000
 	tenLarge := []int{large, large, large, large, large, large, large, large, large, large}
 	for name, c := range map[string]struct {
-		sizes       []int
-		secondCount int
+		sizes    []int
+		maxCount int // 9 stands for all slots, of which the first job may have one
 	}{
 		"large jobs":                   {tenLarge, 1},
 		"small jobs":                   {make([]int, 30), 9},
 		"large jobs after a small job": {append([]int{1}, tenLarge...), 9},
+		"large jobs in a refill":       {append(make([]int, 20), tenLarge...), 9},
 	} {
 		q := &slowQueue{sizes: c.sizes}
 		left := q.work(t)
-		if left != 0 || q.counts[1] < c.secondCount || c.secondCount == 1 && q.counts[1] > 1 {
+		if left != 0 || min(slices.Max(q.counts), 9) != c.maxCount {
 			t.Errorf("%s: %d jobs did not run; the worker asked for %v", name, left, q.counts)
 		}
 	}

@@ -12,8 +12,43 @@ import (
 // quarter of a busy worker's CPU time.
 func (r *reservedReply) decodeUsual(text []byte) bool {
 	s := replyScanner{rest: text, isValid: utf8.Valid(text)}
+	items := s.readItems()
+	if !s.end() {
+		return false
+	}
+	r.items = items
+	return true
+}
+
+// decodeUsual is like that of reservedReply.
+func (r *refillReply) decodeUsual(text []byte) bool {
+	s := replyScanner{rest: text, isValid: utf8.Valid(text)}
+	s.expect(`{"succeeded":true,"results":[`)
+	for s.isValid && s.skip(`{"size":`) {
+		s.readNumber("")
+		s.readNumber(`,"index":`)
+		s.expect("},")
+	}
+	items := s.readItems()
+	s.readNumber(`],"index":`)
+	s.expect("}")
+	if !s.end() {
+		return false
+	}
+	r.items = items
+	return true
+}
+
+// replyScanner reads JSON without white space. After anything unexpected, isValid stays false.
+type replyScanner struct {
+	rest    []byte
+	buffer  []byte
+	isValid bool
+}
+
+// readItems reads the result of a reserve that has found jobs.
+func (s *replyScanner) readItems() (items []ReservedItem) {
 	s.expect(`{"items":[`)
-	var items []ReservedItem
 	for hasMore := true; hasMore && s.isValid; hasMore = s.skip(",") {
 		var item ReservedItem
 		item.Stack = string(s.readString(`{"stack":"`))
@@ -28,19 +63,13 @@ func (r *reservedReply) decodeUsual(text []byte) bool {
 		items = append(items, item)
 	}
 	s.expect(`],"empty":false}`)
-	s.skip("\n")
-	if !s.isValid || len(s.rest) > 0 {
-		return false
-	}
-	r.items = items
-	return true
+	return items
 }
 
-// replyScanner reads JSON without white space. After anything unexpected, isValid stays false.
-type replyScanner struct {
-	rest    []byte
-	buffer  []byte
-	isValid bool
+// end reports whether the whole reply has been read, and was as expected.
+func (s *replyScanner) end() bool {
+	s.skip("\n")
+	return s.isValid && len(s.rest) == 0
 }
 
 func (s *replyScanner) skip(prefix string) (found bool) {

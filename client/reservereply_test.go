@@ -10,6 +10,9 @@ import (
 // IsUsualReserve is for the test with a real node, which is in the external test package.
 func IsUsualReserve(reply []byte) bool { return new(reservedReply).decodeUsual(reply) }
 
+// IsUsualRefill is like IsUsualReserve.
+func IsUsualRefill(reply []byte) bool { return new(refillReply).decodeUsual(reply) }
+
 func FuzzUsualReserve(f *testing.F) {
 	const usual = `{"items":[{"stack":"a","lease":9,"value":"x","deliveries":1,"job":7,"unique":"u"},` +
 		`{"stack":"b","lease":10,"value":"","deliveries":2,"job":8}],"empty":false}`
@@ -22,6 +25,24 @@ func FuzzUsualReserve(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var got, want reservedReply
+		if !got.decodeUsual(text) {
+			return
+		}
+		err := json.Unmarshal(text, &want)
+		if err != nil || want.convert() != nil || !reflect.DeepEqual(got.items, want.items) {
+			t.Errorf("got %+v; package json gives %+v, %v", got.items, want.items, err)
+		}
+	})
+}
+
+func FuzzUsualRefill(f *testing.F) {
+	const usual = `{"succeeded":true,"results":[{"size":3,"index":5},{"size":3,"index":5},{"items":[` +
+		`{"stack":"a","lease":9,"value":"x","deliveries":1,"job":7}],"empty":false}],"index":6}`
+	for _, change := range [][2]string{{"", ""}, {"3", "03"}, {"5},", "5}"}, {"6}", "6}x"}} {
+		f.Add([]byte(strings.Replace(usual, change[0], change[1], 1)))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var got, want refillReply
 		if !got.decodeUsual(text) {
 			return
 		}

@@ -145,7 +145,7 @@ func (c *Client) newWorker(stacks []string, do func(context.Context, *Job) error
 			"negative.")
 	}
 	return &worker{
-		WorkOptions: o, client: c, stacks: stacks, do: do, slots: newWorkSlots(o.Concurrency),
-		results: make(chan jobResult, o.Concurrency), returns: make(chan jobResult, o.Concurrency),
+		WorkOptions: o, client: c, stacks: stacks, do: do, freed: make(chan struct{}, 1),
+		results: make(chan jobResult, o.Concurrency), fetchLimit: newFetchLimit(o.Lease, c.timeout),
 	}, nil
 }

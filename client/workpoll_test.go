@@ -41,32 +41,3 @@ func TestWorkSkipsTheLongPollAfterSeveralJobs(t *testing.T) {
 		})
 	}
 }
-
-func TestWorkWithOneSlotTriesForABacklog(t *testing.T) {
-	for hasBacklog, want := range map[bool]int{true: 84, false: 6} {
-		jobs, withoutWait := 0, 0
-		node := met(healthyNode, func(r *http.Request) *http.Response {
-			if r.URL.Path == "/v1/reserve" && waitAsked(r) == 0 {
-				withoutWait++
-				if !hasBacklog {
-					return told(200, `{"items":[],"empty":true}`)
-				}
-			}
-			return told(200, `{"items":[{"stack":"jobs","lease":7,"job":7,"value":"x"}]}`)
-		})
-		inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
-			ctx, cancel := context.WithCancel(t.Context())
-			defer cancel()
-			err := c.Work(ctx, []string{"jobs"}, func(context.Context, *Job) error {
-				jobs++
-				if jobs == 100 {
-					cancel()
-				}
-				return nil
-			}, WorkOptions{})
-			if err != nil || withoutWait != want {
-				t.Errorf("backlog %t: %d reserves did not wait: %v", hasBacklog, withoutWait, err)
-			}
-		})
-	}
-}

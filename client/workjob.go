@@ -1,0 +1,129 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+)
+
+// overrunNotice is how long a function may run past its timeout before that is reported.
+const overrunNotice = 250 * time.Millisecond
+
+// watchOverrun reports a job that runs past its timeout, unless stop is called first.
+func (w *worker) watchOverrun(j *Job) (stop func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(max(w.JobTimeout, w.JobTimeout+overrunNotice), func() { // may overflow
+		defer close(reported)
+		w.reportJob(j, fmt.Errorf("%v still runs after its timeout of %v, and keeps lease %d "+
+			"until it ends", j, w.JobTimeout, j.Lease))
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+		}
+	}
+}
+
+// growStack makes a new goroutine's stack 8 KiB large, while it has hardly any frames to copy. A
+// job that decodes JSON would grow it twice, at a quarter of the worker's CPU time. Reusing
+// goroutines would pass one job's locked thread or profiler labels on to the next.
+//
+//go:noinline
+func growStack(index int) byte {
+	var frame [5000]byte
+	return frame[index]
+}
+
+var errGoexit = errors.New("the function called runtime.Goexit")
+
+// runJob does a job whose reserve was first sent at a given time, and queues its result.
+func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) {
+	j := &Job{
+		ID: item.Job, Stack: item.Stack, Value: item.Value, Lease: item.Lease,
+		Deliveries: item.Deliveries, Unique: item.Unique,
+	}
+	if item.Job == 0 { // the function may change its value, and moveToDead needs the original
+		j.Value = bytes.Clone(item.Value)
+	}
+	var acked atomic.Bool // by the job itself, so its lease needs no more renewals
+	j.keeper = keeper{
+		ttl: w.Lease, lost: ErrLeaseLost, sent: sent,
+		renew: func(ctx context.Context, o WriteOptions) error {
+			if acked.Load() {
+				return nil
+			}
+			_, err := w.client.Extend(ctx, item.Stack, item.Lease, w.Lease, o)
+			if isAcknowledged(err) {
+				acked.Store(true)
+				return nil
+			}
+			return err
+		},
+	}
+	result := newResult(item, jobReturned)
+	defer func() {
+		if result.outcome == jobMoved {
+			w.freeSlots(1)
+		} else {
+			w.results <- result
+		}
+	}()
+	if j.keeper.confirm(w.taking, w.reportRetry) != nil || w.stopping() || acked.Load() {
+		return
+	}
+	held, stop := j.keeper.keep(ctx)
+	defer stop()
+	var failure *JobError
+	defer func() { // while the lease is still renewed, so that no retry overtakes the report
+		if failure != nil {
+			w.reportJob(j, failure)
+		}
+	}()
+	if w.series != nil {
+		w.series.pushSuccessor(held, j)
+	}
+	if w.JobTimeout > 0 {
+		var cancel context.CancelFunc
+		held, cancel = context.WithTimeout(held, w.JobTimeout)
+		defer cancel()
+		defer w.watchOverrun(j)()
+	}
+	began, err := time.Now(), errGoexit
+	defer func() {
+		p := recover()
+		if p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+		switch {
+		case err == nil:
+			result.outcome = jobDone
+			result.quick = time.Since(began) < quickJob
+		case errors.Is(err, ErrStopWorker):
+			w.stop(err)
+		case acked.Load():
+			w.reportJob(j, fmt.Errorf("%v: %w: %w", result, errAcked, err))
+		case errors.Is(err, ErrReturnJob):
+			if retry, ok := errors.AsType[*retryError](err); ok {
+				result.delay = retry.delay
+			}
+		case ctx.Err() == nil || p != nil:
+			if err == context.Canceled {
+				err = cmp.Or(context.Cause(held), err)
+			}
+			result, failure = w.fail(ctx, item, j, err)
+			failure.LeaseEnded = hasLeaseEnded(context.Cause(held))
+			result.leaseEnded = failure.LeaseEnded
+		}
+	}()
+	err = w.do(held, j)
+	// The Unwrap, Is or As method of a nil pointer may panic. Call them here, where that is recovered.
+	if !errors.Is(err, ErrStopWorker) {
+		_ = errors.Is(err, ErrReturnJob)
+		_, _ = errors.AsType[*retryError](err)
+	}
+}

@@ -1,0 +1,172 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A refill is a transaction that acknowledges jobs, and reserves the next job for each of their
+// slots. A worker with a backlog thus waits for one commit between two jobs, instead of two. It
+// still has no more leases than slots, and a slot's next job starts after the acknowledgement.
+//
+// A nack is never part of a refill. Its worker would take the returned job again, ahead of all
+// workers that wait.
+
+const (
+	// refillBytes is the cost up to which a node executes a transaction at the first attempt. A
+	// larger one takes a second commit, and its acknowledgements may have to wait for memory.
+	refillBytes = 32 << 10
+	// refillOverhead is a little more than the cost of a slot in a refill, without names and values.
+	refillOverhead = 128
+	// maxRefills is how many refills a batch of results may have.
+	maxRefills = 32
+)
+
+// observeReserve adapts the next requests to the reply to a reserve or a refill.
+func (w *worker) observeReserve(asked int, items []ReservedItem, transfer time.Duration) {
+	w.fetchLimit.observe(len(items), transfer)
+	if len(items) < asked { // there is no backlog
+		w.refillSlots.Store(0)
+		return
+	}
+	cost := 0
+	for _, item := range items {
+		// A slot pays for two jobs: the finished one and the next.
+		cost += 2*(len(item.Stack)+len(item.Value)+len(item.Unique)) + len(w.Worker) + refillOverhead
+	}
+	w.refillSlots.Store(int64(min(refillBytes/(cost/asked), maxSteps-1)))
+}
+
+// planRefills divides a batch into the acknowledgements of each refill, and the other results.
+func (w *worker) planRefills(batch []jobResult) (refills [][]jobResult, others []jobResult) {
+	size := int(w.refillSlots.Load())
+	if size == 0 || w.stopping() {
+		return nil, batch
+	}
+	acks := make([]jobResult, 0, min(len(batch), w.fetchLimit.get(), maxRefills*size))
+	for _, r := range batch {
+		if r.outcome == jobDone && len(acks) < cap(acks) {
+			acks = append(acks, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	return slices.Collect(slices.Chunk(acks, size)), others
+}
+
+// startRefills sends refills in the goroutines of a group. It returns a function that waits for
+// them, but only for as long as a reply should take. If the jobs have become larger, later results
+// are sent alone, because their leases are no longer renewed.
+func (w *worker) startRefills(
+	ctx context.Context, group *sync.WaitGroup, refills [][]jobResult,
+) (wait func()) {
+	if len(refills) == 0 {
+		return func() {}
+	}
+	done := make(chan struct{}, len(refills))
+	for _, acks := range refills {
+		group.Go(func() {
+			w.refill(ctx, acks)
+			done <- struct{}{}
+		})
+	}
+	timeout := time.NewTimer(w.fetchLimit.budget)
+	return func() {
+		defer timeout.Stop()
+		for range refills {
+			select {
+			case <-done:
+			case <-timeout.C:
+				w.refillSlots.Store(0)
+				return
+			}
+		}
+	}
+}
+
+// refill sends one refill, starts its jobs, and frees the slots that have got none.
+func (w *worker) refill(ctx context.Context, acks []jobResult) {
+	sent := continuousNow()
+	items, err := w.sendRefill(ctx, acks)
+	switch {
+	case err == nil:
+		if len(items) > 0 && !w.startJobs(items, sent) {
+			w.returnJobs(ctx, items)
+		}
+	case errors.Is(err, ErrLeaseLost) || ctx.Err() != nil:
+		w.handleBatchReply(ctx, acks, err)
+	default: // the cause may be the reserve
+		if isTransient(err) {
+			w.reportRetry(err)
+		}
+		w.sendBatch(ctx, acks)
+	}
+	w.freeSlots(len(acks) - len(items))
+}
+
+// returnJobs returns jobs that have not started, uncounted.
+func (w *worker) returnJobs(ctx context.Context, items []ReservedItem) {
+	var batch []jobResult
+	for _, item := range items {
+		batch = append(batch, newResult(item, jobReturned))
+	}
+	w.sendBatch(ctx, batch)
+}
+
+// sendRefill returns the next jobs. It retries only while the outcome is unknown.
+func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
+	var reply refillReply
+	var transfer time.Duration
+	var refusal error
+	k := w.refillCall(acks)
+	k.transfer = &transfer
+	send := func(ctx context.Context, o WriteOptions) error {
+		_, err := w.client.write(ctx, k, o, &reply)
+		if errors.Is(err, ErrNotApplied) {
+			refusal = err
+			return nil
+		}
+		if w.abandonsSlowReply(len(acks), err) { // the reply's status has confirmed the results
+			return nil
+		}
+		return err
+	}
+	err := retryWithin(ctx, w.Lease, w.reportRetry, send)
+	w.observeReserve(len(acks), reply.items, transfer)
+	return reply.items, cmp.Or(refusal, err)
+}
+
+func (w *worker) refillCall(acks []jobResult) call {
+	o := w.reserveOptions()
+	reserve := struct {
+		Do string `json:"do"`
+		reserveBody
+	}{"reserve", o.body(0)}
+	reserve.Count = uint64(len(acks))
+	reserve.Stacks, reserve.NameEncoding = encodeStacks(w.stacks)
+	k := stepsCall(append(resultSteps(acks), reserve))
+	k.headers = o.headers()
+	return k
+}
+
+// refillReply is the JSON of the reply to a refill.
+type refillReply struct {
+	Results []reservedReply `json:"results"`
+
+	items []ReservedItem
+}
+
+// convert sets items from the result of the last step.
+func (r *refillReply) convert() error {
+	if len(r.Results) == 0 {
+		return nil
+	}
+	last := &r.Results[len(r.Results)-1]
+	err := last.convert()
+	r.items = last.items
+	return err
+}
