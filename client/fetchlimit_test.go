@@ -97,7 +97,6 @@ func TestWorkerOnANarrowLink(t *testing.T) {
 		"large jobs":                   {tenLarge, 1},
 		"small jobs":                   {make([]int, 30), 9},
 		"large jobs after a small job": {append([]int{1}, tenLarge...), 9},
-		"large jobs in a refill":       {append(make([]int, 20), tenLarge...), 9},
 	} {
 		q := &slowQueue{sizes: c.sizes}
 		left := q.work(t)

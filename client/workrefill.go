@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,7 +13,8 @@ import (
 // still has no more leases than slots, and a slot's next job starts after the acknowledgement.
 //
 // A nack is never part of a refill. Its worker would take the returned job again, ahead of all
-// workers that wait.
+// workers that wait. A worker with a limit of one delivery sends no refills: if it lost a reply,
+// the reserved jobs would become dead letters without a run.
 
 const (
 	// refillBytes is the cost up to which a node executes a transaction at the first attempt. A
@@ -44,7 +44,7 @@ func (w *worker) observeReserve(asked int, items []ReservedItem, transfer time.D
 // planRefills divides a batch into the acknowledgements of each refill, and the other results.
 func (w *worker) planRefills(batch []jobResult) (refills [][]jobResult, others []jobResult) {
 	size := int(w.refillSlots.Load())
-	if size == 0 || w.stopping() {
+	if size == 0 || w.MaxDeliveries == 1 || w.stopping() {
 		return nil, batch
 	}
 	acks := make([]jobResult, 0, min(len(batch), w.fetchLimit.get(), maxRefills*size))
@@ -82,28 +82,20 @@ func (w *worker) startRefills(
 			case <-done:
 			case <-timeout.C:
 				w.refillSlots.Store(0)
+				w.fetchLimit.reset()
 				return
 			}
 		}
 	}
 }
 
-// refill sends one refill, starts its jobs, and frees the slots that have got none.
+// refill acknowledges jobs, starts the next ones, and frees the slots that have got none.
 func (w *worker) refill(ctx context.Context, acks []jobResult) {
 	sent := continuousNow()
-	items, err := w.sendRefill(ctx, acks)
-	switch {
-	case err == nil:
-		if len(items) > 0 && !w.startJobs(items, sent) {
-			w.returnJobs(ctx, items)
-		}
-	case errors.Is(err, ErrLeaseLost) || ctx.Err() != nil:
-		w.handleBatchReply(ctx, acks, err)
-	default: // the cause may be the reserve
-		if isTransient(err) {
-			w.reportRetry(err)
-		}
-		w.sendBatch(ctx, acks)
+	items, err := w.acknowledge(ctx, acks)
+	w.handleBatchReply(ctx, acks, err)
+	if len(items) > 0 && !w.startJobs(items, sent) {
+		w.returnJobs(ctx, items)
 	}
 	w.freeSlots(len(acks) - len(items))
 }
@@ -117,27 +109,55 @@ func (w *worker) returnJobs(ctx context.Context, items []ReservedItem) {
 	w.sendBatch(ctx, batch)
 }
 
-// sendRefill returns the next jobs. It retries only while the outcome is unknown.
+// acknowledge sends a refill, and returns its jobs, or the error of the acknowledgements. If the
+// refill fails or is slow, the cause may be its reserve, so it also sends them alone: by default
+// after 2.5 s, and with a lease of 1 s after 250 ms. At most one of the two requests is applied.
+func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
+	ctx, onConfirmed := context.WithCancel(ctx)
+	defer onConfirmed()
+	alone := make(chan error, 1)
+	fallback := time.AfterFunc(2*w.fetchLimit.budget, func() {
+		err := w.writeResults(ctx, acks)
+		if err == nil {
+			onConfirmed()
+		}
+		alone <- err
+	})
+	items, err := w.sendRefill(ctx, acks)
+	isSentAlone := !fallback.Stop()
+	switch {
+	case isSentAlone && err == nil:
+		onConfirmed()
+		<-alone
+	case isSentAlone:
+		err = <-alone
+	case err != nil && !errors.Is(err, ErrLeaseLost) && ctx.Err() == nil:
+		err = w.writeResults(ctx, acks)
+	}
+	return items, err
+}
+
+// sendRefill returns the next jobs. Like a reserve, it ends soon after the worker begins to stop.
 func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ignoreStop := context.AfterFunc(w.taking, func() { time.AfterFunc(cleanupTimeout, cancel) })
+	defer ignoreStop()
+
 	var reply refillReply
 	var transfer time.Duration
-	var refusal error
 	k := w.refillCall(acks)
 	k.transfer = &transfer
 	send := func(ctx context.Context, o WriteOptions) error {
 		_, err := w.client.write(ctx, k, o, &reply)
-		if errors.Is(err, ErrNotApplied) {
-			refusal = err
-			return nil
-		}
-		if w.abandonsSlowReply(len(acks), err) { // the reply's status has confirmed the results
-			return nil
+		if w.abandonsSlowReply(len(acks), err) || isCutShort(err) && w.stopping() {
+			return nil // the reply's status has confirmed the acknowledgements
 		}
 		return err
 	}
 	err := retryWithin(ctx, w.Lease, w.reportRetry, send)
 	w.observeReserve(len(acks), reply.items, transfer)
-	return reply.items, cmp.Or(refusal, err)
+	return reply.items, err
 }
 
 func (w *worker) refillCall(acks []jobResult) call {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -63,15 +64,19 @@ func itemsResponse(r *http.Request, items []string) *http.Response {
 	return told(200, result)
 }
 
+const alreadyAcked = `{"code":"lease_lost","outcome":"not_applied","acknowledged":true}`
+
 // refillTrial is a worker with two jobs. Job N takes N seconds.
 type refillTrial struct {
 	slots, valueBytes int
+	maxDeliveries     int
+	lease             time.Duration
 	err               error         // of each job
 	delay             time.Duration // of the reply to the first job's result
 	drainsAfter       time.Duration
 	status            int // of the problem with which the node answers the first job's refill
 	problem           string
-	failsFor          time.Duration // after which that refill succeeds; 0 means never
+	failsFor          time.Duration // if not 0, that refill was applied, and a later retry succeeds
 }
 
 // run returns the transactions, the starts of jobs, and the errors, each with its rounded time.
@@ -97,6 +102,9 @@ func (s refillTrial) run(t *testing.T) string {
 		if steps == "ack1+reserve" && s.status != 0 && time.Since(began) < cmp.Or(s.failsFor, time.Hour) {
 			return told(s.status, s.problem)
 		}
+		if steps == "ack1" && s.failsFor > 0 {
+			return told(409, alreadyAcked)
+		}
 		if strings.Contains(steps, "ack1") {
 			sleep(r.Context(), s.delay)
 		}
@@ -113,7 +121,9 @@ func (s refillTrial) run(t *testing.T) string {
 		began = time.Now()
 		draining, cancel := context.WithTimeout(t.Context(), cmp.Or(s.drainsAfter, time.Minute))
 		defer cancel()
-		o := WorkOptions{Concurrency: s.slots, Drain: draining.Done()}
+		o := WorkOptions{
+			Concurrency: s.slots, Lease: s.lease, MaxDeliveries: s.maxDeliveries, Drain: draining.Done(),
+		}
 		o.OnError = func(error) { record("error", "") }
 		err := c.Work(t.Context(), []string{"a"}, func(_ context.Context, j *Job) error {
 			if s.slots == 0 && j.ID == 2 {
@@ -145,16 +155,15 @@ func TestRefill(t *testing.T) {
 		"no backlog": {refillTrial{slots: 3}, "ack1@1 ack2@2"},
 
 		"a drain before the refill": {refillTrial{drainsAfter: s / 2}, "ack1@1"},
+		"a limit of one delivery":   {refillTrial{maxDeliveries: 1}, "ack1@1 start2@1 ack2@3"},
 		"a drain during the refill": {
 			refillTrial{delay: 2 * s, drainsAfter: 2 * s}, "ack1+reserve@1 return2@3",
 		},
 		"a slow refill holds no result back": {
-			refillTrial{slots: 2, delay: 5 * s}, "ack1+reserve@1 ack2@2",
+			refillTrial{slots: 2, delay: 5 * s}, "ack1+reserve@1 ack2@2 ack1@4",
 		},
 		"the job has acknowledged itself": {
-			refillTrial{
-				status: 409, problem: `{"code":"lease_lost","outcome":"not_applied","acknowledged":true}`,
-			},
+			refillTrial{status: 409, problem: alreadyAcked},
 			"ack1+reserve@1 start2@1 ack2+reserve@3",
 		},
 		"the reserve is refused": {
@@ -162,14 +171,14 @@ func TestRefill(t *testing.T) {
 			"ack1+reserve@1 ack1@1 start2@1 ack2+reserve@3",
 		},
 		"the node has no memory for the reply": {
-			refillTrial{status: 503, problem: `{"code":"overload","outcome":"not_applied"}`},
-			"ack1+reserve@1 error@11 ack1@11 start2@11 ack2+reserve@13",
+			refillTrial{lease: 8 * s, status: 503, problem: `{"code":"overload","outcome":"not_applied"}`},
+			"ack1+reserve@1 ack1@3 start2@3 ack2+reserve@5",
 		},
 		"an unknown outcome keeps its key": {
 			refillTrial{
 				status: 504, problem: `{"code":"timeout","outcome":"unknown"}`, failsFor: 13*s + s/2,
 			},
-			"ack1+reserve@1 error@11 start2@14 ack2+reserve@16",
+			"ack1+reserve@1 ack1@4 error@11 start2@14 ack2+reserve@16",
 		},
 	} {
 		if got := c.run(t); got != c.want {
@@ -196,4 +205,72 @@ func TestWorkKeepsItsSlotAfterAMove(t *testing.T) {
 			t.Errorf("%d jobs have run: %v", runs, err)
 		}
 	})
+}
+
+func TestRefillReservesLikeAReserve(t *testing.T) {
+	o := WorkOptions{Lease: time.Minute, MaxDeliveries: 3, Worker: "anna"}
+	w, _ := new(Client).newWorker([]string{"urgent", "bulk"},
+		func(context.Context, *Job) error { return nil }, o)
+	k := w.refillCall([]jobResult{{stack: "bulk", lease: 7}})
+	const want = `{"then":[{"do":"ack","stack":"bulk","lease":7},{"do":"reserve",` +
+		`"stacks":["urgent","bulk"],"count":1,"lease_ms":60000,"max_deliveries":3,` +
+		`"backoff_ms":1000,"max_backoff_ms":600000}]}` + "\n"
+	if string(k.body) != want || k.headers["Drystone-Worker"] != "anna" {
+		t.Errorf("the refill is %s with %v", k.body, k.headers)
+	}
+}
+
+func TestRefillsKeepTheFetchLimit(t *testing.T) {
+	w := worker{taking: t.Context(), fetchLimit: newFetchLimit(8*time.Second, DefaultTimeout)}
+	w.observeReserve(6, make([]ReservedItem, 6), 2*time.Second) // three jobs in its budget of 1 s
+	refills, others := w.planRefills(make([]jobResult, 10))
+	if len(refills) != 1 || len(refills[0]) != 3 || len(others) != 7 {
+		t.Errorf("the refills are %v, beside %d other results", refills, len(others))
+	}
+}
+
+// A worker that has seen small jobs sends a refill for four slots, and gets larger jobs.
+func TestRefillOnANarrowLink(t *testing.T) {
+	for name, c := range map[string]struct {
+		jobBytes   int
+		stopsAfter time.Duration
+		want       string
+	}{
+		"in time":  {90_000, time.Hour, "limit 5, then 5; 4 jobs after 1s"},
+		"slow":     {190_000, time.Hour, "limit 1, then 2; 4 jobs after 2s"},
+		"too slow": {1_000_000, time.Hour, "limit 1, then 1; 0 jobs after 10s"},
+		"a stop":   {1_000_000, time.Second, "limit 1, then 1; 0 jobs after 3s"},
+	} {
+		q := &slowQueue{sizes: slices.Repeat([]int{c.jobBytes}, 4), leasedUntil: make([]time.Time, 4)}
+		var isApplied atomic.Bool
+		node := met(healthyNode, func(r *http.Request) *http.Response {
+			if isApplied.Swap(true) {
+				return told(409, alreadyAcked)
+			}
+			return q.respond(r)
+		})
+		inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, client *Client) {
+			began := time.Now()
+			w, _ := client.newWorker([]string{"a"}, func(_ context.Context, j *Job) error {
+				if lease := j.Expiry().Sub(began); lease.Round(time.Second) != DefaultLease {
+					t.Errorf("%s: the lease ends %v after the refill was sent", name, lease)
+				}
+				return nil
+			}, WorkOptions{Concurrency: 4, OnError: func(error) {}})
+			w.working = t.Context()
+			w.taking, w.stopTaking = context.WithTimeout(t.Context(), c.stopsAfter)
+			w.fetchLimit.observe(4, 0)
+			var group sync.WaitGroup
+			wait := w.startRefills(t.Context(), &group, [][]jobResult{make([]jobResult, 4)})
+			wait()
+			limit := w.fetchLimit.get()
+			group.Wait()
+			w.running.Wait()
+			got := fmt.Sprintf("limit %d, then %d; %d jobs after %v", limit, w.fetchLimit.get(),
+				len(w.results), time.Since(began).Round(time.Second))
+			if got != c.want {
+				t.Errorf("%s: got %s, want %s", name, got, c.want)
+			}
+		})
+	}
 }
