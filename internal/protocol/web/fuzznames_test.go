@@ -137,6 +137,7 @@ func FuzzPeersWords(f *testing.F) {
 	for _, r := range []api.AdminReply{
 		{Code: api.CodeUnsafeChange, Outcome: api.NotApplied, Detail: "2 of 3 answer"},
 		{Code: api.CodeOutcomeUnknown, Outcome: api.Unknown},
+		{Code: api.CodeOutcomeUnknown}, {Code: api.CodeSessionExpired}, {Code: api.CodeReplyForgotten},
 		{Code: `of "later"`, Outcome: api.NotApplied, Detail: "é\n"},
 		{Outcome: api.Applied, Index: 7, Members: []api.MemberStatus{{ID: 1, Peer: "\xff"}}},
 	} {
@@ -175,7 +176,10 @@ func FuzzPeersWords(f *testing.F) {
 		}
 		var p apitest.Problem
 		json.Unmarshal([]byte(a.Body), &p)
-		if (p.Outcome == apitest.Unknown) != (r.Outcome == api.Unknown) {
+		// These codes mean an unknown outcome, so a reply that contradicts them gets the safe answer.
+		isUnknown := r.Outcome == api.Unknown || r.Code == api.CodeOutcomeUnknown ||
+			r.Code == api.CodeSessionExpired
+		if (p.Outcome == apitest.Unknown) != isUnknown {
 			t.Errorf("outcome %v is said to be %s", r.Outcome, p.Outcome)
 		}
 	})
