@@ -124,6 +124,7 @@ func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedI
 		alone <- err
 	})
 	items, err := w.sendRefill(ctx, acks)
+	refillErr, _ := errors.AsType[*Error](err)
 	isSentAlone := !fallback.Stop()
 	switch {
 	case isSentAlone && err == nil:
@@ -134,14 +135,32 @@ func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedI
 	case err != nil && !errors.Is(err, ErrLeaseLost) && ctx.Err() == nil:
 		err = w.writeResults(ctx, acks)
 	}
+	if errors.Is(err, ErrLeaseLost) && refillErr != nil && refillErr.Outcome == OutcomeUnknown {
+		if items, isApplied := w.resolveRefill(ctx, acks, refillErr.RequestID); isApplied {
+			return items, nil
+		}
+	}
 	return items, err
 }
 
-// sendRefill returns the next jobs. Like a reserve, it ends soon after the worker begins to stop.
+// resolveRefill fetches the jobs that a refill may have taken before a stop ended it, so that they
+// can be returned uncounted.
+func (w *worker) resolveRefill(ctx context.Context, acks []jobResult, key string) (
+	items []ReservedItem, isApplied bool,
+) {
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	defer cancel()
+	var reply refillReply
+	_, err := w.client.write(ctx, w.refillCall(acks), WriteOptions{Key: key}, &reply)
+	return reply.items, err == nil || isCutShort(err)
+}
+
+// sendRefill returns the next jobs. When the worker stops, it leaves half of the cleanupTimeout
+// for sending the acknowledgements alone.
 func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ignoreStop := context.AfterFunc(w.taking, func() { time.AfterFunc(cleanupTimeout, cancel) })
+	ignoreStop := context.AfterFunc(w.taking, func() { time.AfterFunc(cleanupTimeout/2, cancel) })
 	defer ignoreStop()
 
 	var reply refillReply
@@ -150,7 +169,7 @@ func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedIt
 	k.transfer = &transfer
 	send := func(ctx context.Context, o WriteOptions) error {
 		_, err := w.client.write(ctx, k, o, &reply)
-		if w.abandonsSlowReply(len(acks), err) || isCutShort(err) && w.stopping() {
+		if w.abandonsSlowReply(len(acks), err) {
 			return nil // the reply's status has confirmed the acknowledgements
 		}
 		return err

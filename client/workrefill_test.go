@@ -74,7 +74,8 @@ type refillTrial struct {
 	err               error         // of each job
 	delay             time.Duration // of the reply to the first job's result
 	drainsAfter       time.Duration
-	status            int // of the problem with which the node answers the first job's refill
+	isCancelled       bool // at that time, instead of drained
+	status            int  // of the problem with which the node answers the first job's refill
 	problem           string
 	failsFor          time.Duration // if not 0, that refill was applied, and a later retry succeeds
 }
@@ -125,7 +126,11 @@ func (s refillTrial) run(t *testing.T) string {
 			Concurrency: s.slots, Lease: s.lease, MaxDeliveries: s.maxDeliveries, Drain: draining.Done(),
 		}
 		o.OnError = func(error) { record("error", "") }
-		err := c.Work(t.Context(), []string{"a"}, func(_ context.Context, j *Job) error {
+		ctx := t.Context()
+		if s.isCancelled {
+			ctx = draining
+		}
+		err := c.Work(ctx, []string{"a"}, func(_ context.Context, j *Job) error {
 			if s.slots == 0 && j.ID == 2 {
 				record("start2", "")
 			}
@@ -141,6 +146,8 @@ func (s refillTrial) run(t *testing.T) string {
 
 func TestRefill(t *testing.T) {
 	const s = time.Second
+	const overload = `{"code":"overload","outcome":"not_applied"}`
+	const unknown = `{"code":"timeout","outcome":"unknown"}`
 	for name, c := range map[string]struct {
 		refillTrial
 		want string
@@ -157,7 +164,19 @@ func TestRefill(t *testing.T) {
 		"a drain before the refill": {refillTrial{drainsAfter: s / 2}, "ack1@1"},
 		"a limit of one delivery":   {refillTrial{maxDeliveries: 1}, "ack1@1 start2@1 ack2@3"},
 		"a drain during the refill": {
-			refillTrial{delay: 2 * s, drainsAfter: 2 * s}, "ack1+reserve@1 return2@3",
+			refillTrial{delay: 2 * s, drainsAfter: 2*s + s/2}, "ack1+reserve@1 return2@3",
+		},
+		"a drain while the outcome is unknown": {
+			refillTrial{status: 504, problem: unknown, drainsAfter: 2 * s, failsFor: 3*s + 1},
+			"ack1+reserve@1 ack1@3 return2@3",
+		},
+		"a stop while the node has no memory": {
+			refillTrial{status: 503, problem: overload, drainsAfter: s + s/10, isCancelled: true},
+			"ack1+reserve@1 ack1@2",
+		},
+		"the lease has expired": {
+			refillTrial{status: 409, problem: `{"code":"lease_lost","outcome":"not_applied"}`},
+			"ack1+reserve@1 error@1 start2@1 ack2+reserve@3",
 		},
 		"a slow refill holds no result back": {
 			refillTrial{slots: 2, delay: 5 * s}, "ack1+reserve@1 ack2@2 ack1@4",
@@ -171,13 +190,11 @@ func TestRefill(t *testing.T) {
 			"ack1+reserve@1 ack1@1 start2@1 ack2+reserve@3",
 		},
 		"the node has no memory for the reply": {
-			refillTrial{lease: 8 * s, status: 503, problem: `{"code":"overload","outcome":"not_applied"}`},
+			refillTrial{lease: 8 * s, status: 503, problem: overload},
 			"ack1+reserve@1 ack1@3 start2@3 ack2+reserve@5",
 		},
 		"an unknown outcome keeps its key": {
-			refillTrial{
-				status: 504, problem: `{"code":"timeout","outcome":"unknown"}`, failsFor: 13*s + s/2,
-			},
+			refillTrial{status: 504, problem: unknown, failsFor: 13*s + s/2},
 			"ack1+reserve@1 ack1@4 error@11 start2@14 ack2+reserve@16",
 		},
 	} {
@@ -239,14 +256,13 @@ func TestRefillOnANarrowLink(t *testing.T) {
 		"in time":  {90_000, time.Hour, "limit 5, then 5; 4 jobs after 1s"},
 		"slow":     {190_000, time.Hour, "limit 1, then 2; 4 jobs after 2s"},
 		"too slow": {1_000_000, time.Hour, "limit 1, then 1; 0 jobs after 10s"},
-		"a stop":   {1_000_000, time.Second, "limit 1, then 1; 0 jobs after 3s"},
+		"a stop":   {1_000_000, time.Second, "limit 1, then 1; 0 jobs after 4s"},
 	} {
-		q := &slowQueue{sizes: slices.Repeat([]int{c.jobBytes}, 4), leasedUntil: make([]time.Time, 4)}
-		var isApplied atomic.Bool
 		node := met(healthyNode, func(r *http.Request) *http.Response {
-			if isApplied.Swap(true) {
+			if r.Header.Get("Drystone-Worker") == "" { // the acknowledgements alone
 				return told(409, alreadyAcked)
 			}
+			q := &slowQueue{sizes: slices.Repeat([]int{c.jobBytes}, 4), leasedUntil: make([]time.Time, 4)}
 			return q.respond(r)
 		})
 		inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, client *Client) {
