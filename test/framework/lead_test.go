@@ -60,7 +60,12 @@ func checkLead(t *testing.T) {
 			current = <-terms
 		}
 		c.cutOff(int(current.node) - 1)
-		next := <-terms
+		var next term
+		select {
+		case next = <-terms:
+		case <-time.After(time.Minute):
+			t.Fatalf("no other node leads a minute after node %d was cut off", current.node)
+		}
 		if <-current.ctx.Done(); next.token <= current.token || next.applied < sum {
 			t.Fatalf("after the sum %d and the token %d comes %+v", sum, current.token, next)
 		}

@@ -86,6 +86,11 @@ func (p *pair) read(from net.Conn, forward bool, waiting chan<- piece) {
 			var strange error
 			m, strange = wire.DecodeMessage(b[wire.HeaderBytes:])
 			x.message = strange == nil
+			// A tally relies on TCP, and may overtake the messages that it counts. If the line lost one,
+			// the receiver would take its link for stalled from then on: see wire.EntryWatch.
+			if _, isTally := wire.DecodeTally(b[wire.HeaderBytes:]); isTally {
+				x.bytes = wire.AppendTallyFrame(nil, 0)
+			}
 		}
 		f, _ := p.line.faults()
 		lost := x.message && rand.Float64() < f.Loss

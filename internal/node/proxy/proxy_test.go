@@ -170,6 +170,16 @@ func TestLosesAll(t *testing.T) {
 	}
 }
 
+// A receiver that expects a lost message takes its link for stalled, and holds back all votes.
+func TestTallyAnnouncesNoMessage(t *testing.T) {
+	_, dialer, target := link(t, true)
+	say(t, dialer, wire.AppendTallyFrame(nil, 1))
+	body, err := wire.ReadFrame(bufio.NewReader(target), frameMax, nil)
+	if sent, isTally := wire.DecodeTally(body); !isTally || sent != 0 {
+		t.Errorf("the tally is %d, %t: %v", sent, isTally, err)
+	}
+}
+
 func mustBeSilent(t *testing.T, c net.Conn) {
 	t.Helper()
 	c.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
