@@ -127,10 +127,12 @@ func FuzzDecodeCommand(f *testing.F) {
 		native.Reserve{Stack: "a", LeaseMs: 300, MaxDeliveries: 2}, native.Nack{Stack: "a", Lease: 7},
 		native.Extend{Ack: native.Ack{Stack: "a", Lease: 7}, LeaseMs: 300}} {
 		f.Add(native.EncodeCommand(nil, c))
+		f.Add(native.EncodeCommand(operation.AppendDatabase(nil, 3), c))
 	}
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		c, err := native.DecodeCommand(encoded)
-		if err == nil && !bytes.Equal(native.EncodeCommand(nil, c), encoded) {
+		database := operation.AppendDatabase(nil, operation.DatabaseOf(encoded))
+		if err == nil && !bytes.Equal(native.EncodeCommand(database, c), encoded) {
 			t.Fatalf("%+v has another encoding", c)
 		}
 		r := decoded(t, store.New().Apply(testContext, encoded).Reply)
@@ -148,12 +150,14 @@ func FuzzDecodeQuery(f *testing.F) {
 		native.ListStacks{Prefix: "a", After: "ab", Limit: 9}, native.ListKeys{Limit: 1},
 		native.GetKey{Key: "a"}, native.GetDecision{Name: "a"}} {
 		f.Add(native.EncodeQuery(nil, q))
+		f.Add(native.EncodeQuery(operation.AppendDatabase(nil, 3), q))
 	}
 	s := store.New()
 	apply(f, s, native.Push{Stack: "a", Values: values("1", "2", "3")})
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		q, err := decodeQuery(encoded)
-		if err == nil && !bytes.Equal(native.EncodeQuery(nil, q), encoded) {
+		database := operation.AppendDatabase(nil, operation.DatabaseOf(encoded))
+		if err == nil && !bytes.Equal(native.EncodeQuery(database, q), encoded) {
 			t.Fatalf("%+v has another encoding", q)
 		}
 		if _, err := execution.DecodeReply(s.Query(testContext, encoded).Reply); err != nil {

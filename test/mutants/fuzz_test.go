@@ -10,9 +10,10 @@ import (
 func (m *mutant) written() string {
 	var b strings.Builder
 	b.WriteString("id: " + m.id + "\ntitle: " + m.title + "\nsource: " + m.source + "\nbreaks: " +
-		m.breaks + "\ncaught by: " + m.caught + "\n")
+		m.breaks + "\ncaught by: " + m.caught + "\nflags: " + m.flags + "\n")
 	for _, h := range m.hunks {
-		b.WriteString("\n--- " + h.name + "\n" + h.old + "\n+++\n" + h.new + "\n")
+		// With the tabs, code that parse has trimmed cannot look like a separator.
+		b.WriteString("\n--- " + h.name + "\n\t" + h.old + "\t\n+++\n\t" + h.new + "\t\n")
 	}
 	return b.String()
 }
@@ -24,7 +25,8 @@ func FuzzParse(f *testing.F) {
 	for _, text := range []string{
 		head + "\n--- a\nold\n+++\nnew\n\n--- T.b\nold\n+++\n", head,
 		head + "\n--- a\n+++\nnew\n", head + "id: A2\n\n--- f\na\n+++\n", "\n--- f\na\n+++\n",
-		head + "\n--- f\na\n+++\n+++\nb\n\n\n",
+		head + "\n--- f\na\n+++\n+++\nb\n\n\n", head + "\n--- f\na\n+++\n --- b",
+		head + "flags: -x\n\n--- f\na\n+++ \n+++\n",
 	} {
 		f.Add(text)
 	}
