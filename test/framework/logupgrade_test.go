@@ -58,7 +58,10 @@ func TestChangedReplyIsNamedAsACause(t *testing.T) {
 // The test follows the manual, after a rollout that was faster than a comparison.
 func TestChangedReplyIsCuredByReplacingFollowers(t *testing.T) {
 	inBubble(t, func(b *bubble) {
-		w := newWordings(b, "--snapshot-entries=1", "--trailing-bytes=1")
+		// A replaced node must get the leader's snapshot. A restarted node must catch up from the log,
+		// or it would form a majority with the leader.
+		w := newWordings(b, "--snapshot-entries=1", "--trailing-bytes=16KiB")
+		w.propose(w.logs[0], strings.Repeat("x", 8<<10), 5)
 		for i := range w.logs {
 			time.Sleep(100 * time.Millisecond) // until the node's snapshot includes all old replies
 			w.start(i, "not allowed")
