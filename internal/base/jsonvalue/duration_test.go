@@ -29,7 +29,7 @@ func TestParseDuration(t *testing.T) {
 // FuzzDuration: what is taken is what Go's own reader says, or plain seconds.
 func FuzzDuration(f *testing.F) {
 	for _, s := range []string{"10", "2.5s", "500ms", ".5", "1h1m", "-1s", "1e9", "NaN", "0x1p3",
-		"."} {
+		".", " -1s"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
@@ -37,7 +37,7 @@ func FuzzDuration(f *testing.F) {
 		if !ok {
 			return
 		}
-		if d < 0 && !strings.HasPrefix(s, "-") {
+		if d < 0 && !strings.HasPrefix(strings.TrimSpace(s), "-") {
 			t.Errorf("%q is %v", s, d)
 		}
 		if again, ok := ParseDuration(d.String()); !ok || again != d {
