@@ -2,12 +2,17 @@ package bench
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"io"
+	"log"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -121,6 +126,42 @@ func TestErrorsAreCountedByCode(t *testing.T) {
 	}
 	if r.Push.Count != 0 || r.Errors["no_leader"] == 0 || len(r.Errors) != 1 {
 		t.Errorf("%+v", r)
+	}
+}
+
+// The run is interrupted while its connection waits for the TLS handshake.
+func TestInterruptedDialIsNoError(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	runEnded := make(chan struct{})
+	var handshakes atomic.Int32
+	s := httptest.NewUnstartedServer(webtest.NewAPI(webtest.New()))
+	s.Config.ErrorLog = log.New(io.Discard, "", 0)
+	s.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		handshake := handshakes.Add(1)
+		if handshake == 2 { // the first one checks that the node is there
+			interrupt()
+			<-runEnded
+		}
+		return s.TLS, nil
+	}}
+	s.StartTLS()
+	defer s.Close()
+	defer close(runEnded)
+
+	roots := x509.NewCertPool()
+	roots.AddCert(s.Certificate())
+	access := Access{
+		Endpoints: []string{s.Listener.Addr().String()},
+		TLS:       &tls.Config{RootCAs: roots},
+		Timeout:   10 * time.Second,
+	}
+	r, err := Run(ctx, Options{Access: access, Connections: 1, For: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(r.Errors) > 0 {
+		t.Errorf("the interruption is counted as %v", r.Errors)
 	}
 }
 

@@ -73,8 +73,12 @@ func (w *worker) send(ctx context.Context, c *Conn) (ended bool) {
 }
 
 // fail counts an error and backs off, so that a node that refuses at once does not get too many
-// requests.
+// requests. An interruption ends the measurement, and also fails the dials that are under way, so
+// later errors do not count.
 func (w *worker) fail(ctx context.Context, code string) {
+	if ctx.Err() != nil {
+		return
+	}
 	if time.Now().After(w.begin) {
 		w.mu.Lock()
 		w.errors[code]++
