@@ -110,13 +110,13 @@ func (w *worker) returnJobs(ctx context.Context, items []ReservedItem) {
 }
 
 // acknowledge sends a refill, and returns its jobs, or the error of the acknowledgements. If the
-// refill fails or is slow, the cause may be its reserve, so it also sends them alone: by default
-// after 2.5 s, and with a lease of 1 s after 250 ms. At most one of the two requests is applied.
+// refill fails or is slow, the cause may be its reserve, so it also sends them alone. At most one
+// of the two requests is applied.
 func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
 	ctx, onConfirmed := context.WithCancel(ctx)
 	defer onConfirmed()
 	alone := make(chan error, 1)
-	fallback := time.AfterFunc(2*w.fetchLimit.budget, func() {
+	stopFallback := w.scheduleFallback(func() {
 		err := w.writeResults(ctx, acks)
 		if err == nil {
 			onConfirmed()
@@ -124,8 +124,7 @@ func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedI
 		alone <- err
 	})
 	items, err := w.sendRefill(ctx, acks)
-	refillErr, _ := errors.AsType[*Error](err)
-	isSentAlone := !fallback.Stop()
+	isSentAlone := !stopFallback()
 	switch {
 	case isSentAlone && err == nil:
 		onConfirmed()
@@ -135,41 +134,33 @@ func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedI
 	case err != nil && !errors.Is(err, ErrLeaseLost) && ctx.Err() == nil:
 		err = w.writeResults(ctx, acks)
 	}
-	if errors.Is(err, ErrLeaseLost) && refillErr != nil && refillErr.Outcome == OutcomeUnknown {
-		if items, isApplied := w.resolveRefill(ctx, acks, refillErr.RequestID); isApplied {
-			return items, nil
-		}
-	}
 	return items, err
 }
 
-// resolveRefill fetches the jobs that a refill may have taken before a stop ended it, so that they
-// can be returned uncounted.
-func (w *worker) resolveRefill(ctx context.Context, acks []jobResult, key string) (
-	items []ReservedItem, isApplied bool,
-) {
-	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
-	defer cancel()
-	var reply refillReply
-	_, err := w.client.write(ctx, w.refillCall(acks), WriteOptions{Key: key}, &reply)
-	return reply.items, err == nil || isCutShort(err)
+// scheduleFallback runs send in a new goroutine once a refill is slow: by default after 2.5 s, and
+// with a lease of 1 s after 250 ms. When the worker stops, send gets at least half of the
+// cleanupTimeout. The caller must call stop, which returns false if send has started.
+func (w *worker) scheduleFallback(send func()) (stop func() bool) {
+	waiting, endWait := context.WithTimeout(context.Background(), 2*w.fetchLimit.budget)
+	ignoreStop := context.AfterFunc(w.taking, func() { time.AfterFunc(cleanupTimeout/2, endWait) })
+	preventSend := context.AfterFunc(waiting, send)
+	return func() bool {
+		defer endWait()
+		ignoreStop()
+		return preventSend()
+	}
 }
 
-// sendRefill returns the next jobs. When the worker stops, it leaves half of the cleanupTimeout
-// for sending the acknowledgements alone.
+// sendRefill returns the next jobs. A worker that stops waits for them as long as for any result,
+// so that it can return them uncounted. It does not fetch a reply again that was too slow once.
 func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	ignoreStop := context.AfterFunc(w.taking, func() { time.AfterFunc(cleanupTimeout/2, cancel) })
-	defer ignoreStop()
-
 	var reply refillReply
 	var transfer time.Duration
 	k := w.refillCall(acks)
 	k.transfer = &transfer
 	send := func(ctx context.Context, o WriteOptions) error {
 		_, err := w.client.write(ctx, k, o, &reply)
-		if w.abandonsSlowReply(len(acks), err) {
+		if w.abandonsSlowReply(len(acks), err) || isCutShort(err) && w.stopping() {
 			return nil // the reply's status has confirmed the acknowledgements
 		}
 		return err

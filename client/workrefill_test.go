@@ -108,6 +108,9 @@ func (s refillTrial) run(t *testing.T) string {
 		}
 		if strings.Contains(steps, "ack1") {
 			sleep(r.Context(), s.delay)
+			if r.Context().Err() != nil {
+				return nil
+			}
 		}
 		if count > 0 && lastLease.Load() < 2 {
 			return itemsResponse(r, []string{fmt.Sprintf(`{"stack":"a","lease":%d,"job":%[1]d,"value":%q}`,
@@ -155,6 +158,10 @@ func TestRefill(t *testing.T) {
 		"the next job starts with the reply": {
 			refillTrial{delay: 2 * s}, "ack1+reserve@1 start2@3 ack2+reserve@5",
 		},
+		"the next job does not wait for the fallback": {
+			refillTrial{lease: 8 * s, delay: 3 * s},
+			"ack1+reserve@1 ack1@3 start2@4 ack2+reserve@6",
+		},
 		"a nack goes alone": {
 			refillTrial{delay: 2 * s, err: errors.New("no")}, "error@1 nack1@1 start2@3 nack2@5",
 		},
@@ -169,6 +176,13 @@ func TestRefill(t *testing.T) {
 		"a drain while the outcome is unknown": {
 			refillTrial{status: 504, problem: unknown, drainsAfter: 2 * s, failsFor: 3*s + 1},
 			"ack1+reserve@1 ack1@3 return2@3",
+		},
+		"a drain during a slow refill": {
+			refillTrial{delay: 5 * s, drainsAfter: 2 * s}, "ack1+reserve@1 ack1@3 return2@6",
+		},
+		"a stop during a slow refill": {
+			refillTrial{delay: 2 * s, drainsAfter: s + s/4, isCancelled: true},
+			"ack1+reserve@1 ack1@2 return2@3",
 		},
 		"a stop while the node has no memory": {
 			refillTrial{status: 503, problem: overload, drainsAfter: s + s/10, isCancelled: true},
@@ -256,7 +270,7 @@ func TestRefillOnANarrowLink(t *testing.T) {
 		"in time":  {90_000, time.Hour, "limit 5, then 5; 4 jobs after 1s"},
 		"slow":     {190_000, time.Hour, "limit 1, then 2; 4 jobs after 2s"},
 		"too slow": {1_000_000, time.Hour, "limit 1, then 1; 0 jobs after 10s"},
-		"a stop":   {1_000_000, time.Second, "limit 1, then 1; 0 jobs after 4s"},
+		"a drain":  {1_000_000, time.Second, "limit 1, then 1; 0 jobs after 10s"},
 	} {
 		node := met(healthyNode, func(r *http.Request) *http.Response {
 			if r.Header.Get("Drystone-Worker") == "" { // the acknowledgements alone
