@@ -165,6 +165,28 @@ func TestInterruptedDialIsNoError(t *testing.T) {
 	}
 }
 
+func TestFailedDialIsCounted(t *testing.T) {
+	s := newServer(t)
+	ctx, interrupt := context.WithTimeout(t.Context(), time.Minute)
+	defer interrupt()
+	endpoints := []string{s.Listener.Addr().String(), "127.0.0.1:0"} // nobody can listen on port 0
+	o := Options{Access: Access{Endpoints: endpoints, Timeout: 10 * time.Second}}
+	o.Connections = 2
+	o.For = time.Hour
+	o.Progress = func(p Progress) {
+		if p.Failures > 0 {
+			interrupt()
+		}
+	}
+	r, err := Run(ctx, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.Errors["no_connection"] == 0 {
+		t.Errorf("the errors are %v", r.Errors)
+	}
+}
+
 func TestNobodyThere(t *testing.T) {
 	s := newServer(t)
 	s.Close()
