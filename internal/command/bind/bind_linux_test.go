@@ -1,13 +1,36 @@
 package bind
 
 import (
+	"errors"
 	"net"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
+
+// connect returns both ends of a connection to l, and the local port, which no other socket uses.
+func connect(t *testing.T, l net.Listener) (local, remote net.Conn, port int) {
+	t.Helper()
+	for {
+		port = proc.FreePorts(t, 1)[0]
+		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port}}
+		local, err := d.Dial("tcp", l.Addr().String())
+		if errors.Is(err, syscall.EADDRINUSE) {
+			continue // a port in TIME_WAIT is free for a listener, but not for a dialer
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		remote, err = l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return local, remote, port
+	}
+}
 
 // TestListenPortOfConnection checks that Listen waits for a port that an outgoing connection uses,
 // and that the owner is identified, also in TIME_WAIT.
@@ -18,33 +41,20 @@ func TestListenPortOfConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	connect := func(port int) (local, remote net.Conn) {
-		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port}}
-		local, err := d.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		remote, err = l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return local, remote
-	}
 	closeBoth := func(first, second net.Conn) { // the port of first enters TIME_WAIT
 		first.Close()
 		second.Read(make([]byte, 1))
 		second.Close()
 	}
-	ports := proc.FreePorts(t, 2)
 
-	local, remote := connect(ports[0])
-	got := findOwner(strconv.Itoa(ports[0]))
+	local, remote, openPort := connect(t, l)
+	got := findOwner(strconv.Itoa(openPort))
 	if !got.transient || !strings.HasPrefix(got.description, "a connection of process ") {
 		t.Errorf("the port of a connection is held by %+v", got)
 	}
 	bound := make(chan error)
 	go func() {
-		l, err := Listen(t.Context(), "HTTP", proc.Loopback(ports[0]), func(string) {})
+		l, err := Listen(t.Context(), "HTTP", proc.Loopback(openPort), func(string) {})
 		if err == nil {
 			l.Close()
 		}
@@ -55,8 +65,9 @@ func TestListenPortOfConnection(t *testing.T) {
 		t.Error(err)
 	}
 
-	closeBoth(connect(ports[1]))
-	got = findOwner(strconv.Itoa(ports[1]))
+	local, remote, closedPort := connect(t, l)
+	closeBoth(local, remote)
+	got = findOwner(strconv.Itoa(closedPort))
 	if !got.transient || got.description != "a connection that was closed recently" {
 		t.Errorf("the port of a closed connection is held by %+v", got)
 	}
