@@ -177,6 +177,10 @@ func TestRefill(t *testing.T) {
 			refillTrial{status: 504, problem: unknown, drainsAfter: 2 * s, failsFor: 3*s + 1},
 			"ack1+reserve@1 ack1@3 return2@3",
 		},
+		"a drain during a long outage": {
+			refillTrial{status: 504, problem: unknown, drainsAfter: 2 * s, failsFor: 13*s + s/2},
+			"ack1+reserve@1 ack1@3 error@11 return2@14",
+		},
 		"a drain during a slow refill": {
 			refillTrial{delay: 5 * s, drainsAfter: 2 * s}, "ack1+reserve@1 ack1@3 return2@6",
 		},
