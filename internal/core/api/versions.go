@@ -10,7 +10,7 @@ package api
 // notes. Each list of encodings below has those that no encoder describes, in the notation of
 // package codec. To catch accidental changes, test/goldenlog replays a recorded log of each
 // released version from 5 on.
-const ClusterVersion = 11
+const ClusterVersion = 12
 
 // ReleasedVersion is the highest cluster version that a release has. It and all lower versions are
 // frozen. While it equals ClusterVersion, a cluster can return to the latest release at any time,
@@ -269,4 +269,13 @@ const (
 	CancelAllSince = 11 // a cancel by name deletes all delayed jobs of that name
 	FreeSince      = 11 // a cancel can end the keeping of a name, whatever became of its job
 	KeptCountSince = 11 // the list of queues has the number of each stack's kept names
+)
+
+// Version 12, of the next release.
+//
+// It changes these encodings and effects:
+//
+//   - items, also as a step: a codec.Record.Extension has the end, if that is not the top.
+const (
+	ItemsEndSince = 12 // a stack's items can be listed from the bottom
 )

@@ -86,6 +86,8 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 		if c.Unique != "" || c.Free {
 			return s.cancelUnique(c, ctx)
 		}
+	case native.Items:
+		return s, s.listItems(ctx, c)
 	case native.ListDelayed:
 		return s, s.listDelayed(ctx, c)
 	case native.ListLeases:
@@ -112,17 +114,6 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 		r.Delayed, r.Paused = uint64(len(s.Delayed)), s.Paused
 		if c.WithTop && r.Size > 0 {
 			r.Values = [][]byte{s.Items[r.Size-1].Value}
-		}
-		return s, r
-	case native.Items:
-		r := execution.Reply{Size: s.Size()}
-		if c.Limit == 0 || c.Limit > native.MaxListed {
-			c.Limit = native.MaxListed
-		}
-		for _, item := range slices.Backward(s.Items[:r.Size-min(c.Offset, r.Size)]) {
-			if uint64(len(r.Values)) < c.Limit {
-				r.Values = append(r.Values, item.Value)
-			}
 		}
 		return s, r
 	case native.Reserve:
@@ -220,4 +211,25 @@ func (s *Stack) take(end keyspace.End) Item {
 	item := s.Items[at]
 	s.Items = slices.Delete(s.Items, at, at+1)
 	return item
+}
+
+func (s *Stack) listItems(ctx *Context, q native.Items) execution.Reply {
+	switch {
+	case !q.End.Valid(), q.End == keyspace.Bottom && ctx.Version < api.ItemsEndSince:
+		return execution.Reply{Code: execution.BadRequest}
+	case s == nil:
+		return execution.Reply{Code: execution.NoSuchStack}
+	}
+	if q.Limit == 0 || q.Limit > native.MaxListed {
+		q.Limit = native.MaxListed
+	}
+	r := execution.Reply{Size: s.Size()}
+	for i := q.Offset; i < r.Size && i-q.Offset < q.Limit; i++ {
+		height := i
+		if q.End == keyspace.Top {
+			height = r.Size - 1 - i
+		}
+		r.Values = append(r.Values, s.Items[height].Value)
+	}
+	return r
 }

@@ -142,6 +142,8 @@ func (q *parsedRequest) checkJobs() bool {
 	if version := max(q.stepsVersion, native.VersionOf(q.argument)); e == nil && version > 0 {
 		what := "A request with delayed items, backoff, an uncounted nack or a reserve of many items"
 		switch version {
+		case api.ItemsEndSince:
+			what = "A list of items from the bottom"
 		case api.FreeSince:
 			what = "A cancel with free"
 		case api.UniqueSince:

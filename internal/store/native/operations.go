@@ -126,8 +126,8 @@ var Operations = operation.NewSet(
 	}),
 	operation.Read(kindItems, items, Items{Limit: 100}, operation.Description{
 		Name: "items", Route: "GET /v1/stacks/{name}/items", Type: "stack",
-		Summary: "Read values from the top without removing them",
-		Doc200:  "The values, top first, and the stack's size.",
+		Summary: "Read values without removing them",
+		Doc200:  "The values, beginning at the chosen end, and the stack's size.",
 		Reply:   []string{"values", "size"},
 	}),
 

@@ -55,10 +55,11 @@ func getStack(x *Execution, _ *statemachine.Context, q GetStack) Reply {
 	return r
 }
 
-// Items lists items from the top: Limit of them, after skipping Offset.
+// Items lists items from an end: Limit of them, after skipping Offset.
 type Items struct {
 	Stack         string
 	Offset, Limit uint64
+	End           keyspace.End
 }
 
 func (Items) query() {}
@@ -68,20 +69,26 @@ func (q *Items) Record(r *codec.Record) {
 	r.String(&q.Stack)
 	r.Uvarint(&q.Offset)
 	r.Uvarint(&q.Limit)
+	r.Extension(func() bool { return q.End != keyspace.Top }, func() { r.Byte((*byte)(&q.End)) })
 }
 
 // Fields are what callers say.
 func (q *Items) Fields() []operation.Field {
+	end := fieldEnd(&q.End)
+	end.In = operation.Query
+	end.About = "The end at which the list begins. The bottom needs cluster version 12."
 	return []operation.Field{
 		NameField(&q.Stack),
 		{Name: "offset", In: operation.Query, Value: &q.Offset,
-			About: "The number of values to skip, from the top."},
+			About: "The number of values to skip, from the chosen end."},
 		fieldLimit(&q.Limit, MaxListed),
+		end,
 	}
 }
 
 func items(x *Execution, _ *statemachine.Context, q Items) Reply {
-	if !keyspace.ValidName(q.Stack) {
+	acceptsEnd := q.End == keyspace.Top || q.End == keyspace.Bottom && x.Rules.ListsFromBottom
+	if !keyspace.ValidName(q.Stack) || !acceptsEnd {
 		return Reply{Code: execution.BadRequest}
 	}
 	k, found := x.Stack(q.Stack)
@@ -93,7 +100,7 @@ func items(x *Execution, _ *statemachine.Context, q Items) Reply {
 		return r
 	}
 	limit := listed(q.Limit)
-	for item := range k.Walk(keyspace.Top, q.Offset) {
+	for item := range k.Walk(q.End, q.Offset) {
 		if len(r.Values) == limit || !x.Fits(len(item), len(r.Values)) {
 			break
 		}

@@ -24,6 +24,10 @@ func VersionOf(a operation.Argument) uint64 {
 		jobs, queues = true, c.Job > 0
 		unique = c.Unique != ""
 		free = c.Free
+	case *Items:
+		if c.End != keyspace.Top {
+			return api.ItemsEndSince
+		}
 	case *Requeue:
 		queues = c.Job > 0
 	case *GetJob:

@@ -62,6 +62,7 @@ type Rules struct {
 	CancelsRetries    bool // the ID from a push cancels a job that is delayed for a retry
 	FreesNames        bool // a cancel can end the keeping of a name
 	CountsKeptNames   bool // the list of queues has the number of each stack's kept names
+	ListsFromBottom   bool // the list of a stack's items can begin at the bottom
 	MaxCancelledJobs  int  // the delayed jobs of one name that a cancel deletes
 
 	// Redis commands.

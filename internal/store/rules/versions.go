@@ -54,6 +54,7 @@ func build(version uint64) Rules {
 		CancelsRetries:    version >= api.CancelRetrySince,
 		FreesNames:        version >= api.FreeSince,
 		CountsKeptNames:   version >= api.KeptCountSince,
+		ListsFromBottom:   version >= api.ItemsEndSince,
 		MaxCancelledJobs:  1,
 
 		SetsItemInPlace:      version >= api.IncrementalSince,

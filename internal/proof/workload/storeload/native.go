@@ -113,7 +113,9 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 				}
 			}
 		case operation.Choice:
-			*v.At = uint8(s.Below(len(v.Of)))
+			if o.Name != "items" || s.log.Version >= api.ItemsEndSince {
+				*v.At = uint8(s.Below(len(v.Of)))
+			}
 		case *operation.Not:
 			*v = operation.Not(s.Below(10) == 0 && (jobs || o.Name != "nack"))
 		}
