@@ -151,16 +151,21 @@ func TestRemovalOfTheLeaderFollowsItsWait(t *testing.T) {
 	})
 }
 
+// newSlowElectionCluster returns a cluster that accepts faults, and whose leaders are new for 6 s.
+func newSlowElectionCluster(t *testing.T, size int) *cluster {
+	c := newCluster(t, size)
+	for id, config := range c.configs {
+		config.Faults = true
+		config.Election = 3 * time.Second
+		c.configs[id] = config
+	}
+	return c
+}
+
 // Both requests wait for the first reports to a new leader, although every voter is healthy.
 func TestRemovalsRightAfterAHandover(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		c := newCluster(t, 5)
-		for id, config := range c.configs {
-			config.Faults = true
-			config.Election = 3 * time.Second
-			c.configs[id] = config
-		}
-		c.startLedByFirst()
+		c := newSlowElectionCluster(t, 5).startLedByFirst()
 		for _, id := range []uint64{3, 4} {
 			c.Nodes[id].Impose(t.Context(), api.Fault{ID: "far", Link: []uint64{id, 2}, DelayMs: 400})
 		}
@@ -170,6 +175,48 @@ func TestRemovalsRightAfterAHandover(t *testing.T) {
 		wantAdminReply(t, first, "", "")
 		wantAdminReply(t, second, "", "")
 	})
+}
+
+// A new leader does not know yet who is available, but this cluster is evidently not healthy.
+func TestRemovalIsOvertakenUnderANewLeader(t *testing.T) {
+	handOver := func(c *cluster) {
+		c.Nodes[2].Administer(c.t.Context(), api.AdminRequest{Op: api.AdminTransfer, Node: 2})
+	}
+	for name, x := range map[string]struct {
+		failed uint64
+		fail   func(*cluster)
+	}{
+		"the leader has stopped": {1, func(c *cluster) { c.Stop(1) }},
+		"the leader is silent": {1, func(c *cluster) {
+			c.Nodes[1].Impose(c.t.Context(), api.Fault{ID: "cut", Cut: []uint64{1}})
+		}},
+		"a handover beside a dead voter": {3, func(c *cluster) {
+			c.Stop(3)
+			handOver(c)
+		}},
+		"a handover beside a full voter": {3, func(c *cluster) {
+			handOver(c)
+			time.Sleep(election)
+			c.setSpace(api.SpaceNone, 3)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				c := newSlowElectionCluster(t, 3).startLedByFirst()
+				x.fail(c)
+				var leader uint64
+				poll.Eventually(t, "another node leads", func() bool {
+					status, _ := c.Nodes[2].Status(t.Context(), 0)
+					leader = status.LeaderID
+					return leader > 1
+				})
+				healthy := 1 + 2 + 3 - leader - x.failed
+				mistake := c.beginRemoval(leader, healthy)
+				wantAdminReply(t, c.beginRemoval(leader, x.failed), "", "")
+				wantAdminReply(t, mistake, api.CodeUnsafeChange, "was removed")
+			})
+		})
+	}
 }
 
 // The relay misses the other removal and the leader's refusal, and must not send the request again.

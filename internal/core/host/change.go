@@ -202,7 +202,8 @@ func (c *change) propose(h *Host) {
 	case refusal != nil && refusal.Transient && h.now < c.waitUntil:
 		c.obstacle = refusal
 		// A new leader waits for the voters' first reports even in a healthy cluster.
-		if c.waitsSince == nil && members.IsDismissal(c.request) && facts.KnowsUnavailable {
+		mayBeHealthy := !facts.KnowsUnavailable && h.followsHealthyHandover(&s)
+		if c.waitsSince == nil && members.IsDismissal(c.request) && !mayBeHealthy {
 			c.waitsSince = members.ConfigurationOf(s.Members)
 		}
 		return
