@@ -24,6 +24,9 @@ const (
 	refillOverhead = 128
 	// maxRefills is how many refills a batch of results may have.
 	maxRefills = 32
+	// minSplitSlots is the smallest size of refills into which a batch is divided. They are sent at
+	// once, so smaller ones would need far more connections than the acknowledgements alone.
+	minSplitSlots = maxSteps / 2
 )
 
 // observeReserve adapts the next requests to the reply to a reserve or a refill.
@@ -44,7 +47,7 @@ func (w *worker) observeReserve(asked int, items []ReservedItem, transfer time.D
 // planRefills divides a batch into the acknowledgements of each refill, and the other results.
 func (w *worker) planRefills(batch []jobResult) (refills [][]jobResult, others []jobResult) {
 	size := int(w.refillSlots.Load())
-	if size == 0 || w.MaxDeliveries == 1 || w.stopping() {
+	if size < min(len(batch), minSplitSlots) || w.MaxDeliveries == 1 || w.stopping() {
 		return nil, batch
 	}
 	acks := make([]jobResult, 0, min(len(batch), w.fetchLimit.get(), maxRefills*size))

@@ -264,6 +264,21 @@ func TestRefillsKeepTheFetchLimit(t *testing.T) {
 	}
 }
 
+// Each request of a batch needs a connection of its own.
+func TestRefillsOfLargerJobsStayFew(t *testing.T) {
+	for _, c := range []struct{ jobBytes, results, refills int }{
+		{100, 40, 1}, {100, 256, 3}, {500, 256, 0}, {2000, 7, 1}, {2000, 8, 0}, {9000, 1, 1},
+		{9000, 40, 0}, {17_000, 1, 0},
+	} {
+		w := worker{taking: t.Context(), fetchLimit: newFetchLimit(DefaultLease, DefaultTimeout)}
+		w.observeReserve(1, []ReservedItem{{Value: make([]byte, c.jobBytes)}}, 0)
+		refills, others := w.planRefills(make([]jobResult, c.results))
+		if len(refills) != c.refills || len(slices.Concat(refills...))+len(others) != c.results {
+			t.Errorf("%+v: %d refills, and %d other results", c, len(refills), len(others))
+		}
+	}
+}
+
 // A worker that has seen small jobs sends a refill for four slots, and gets larger jobs.
 func TestRefillOnANarrowLink(t *testing.T) {
 	for name, c := range map[string]struct {
