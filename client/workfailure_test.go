@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -80,4 +81,13 @@ func TestWorkSurvivesANilErrorPointer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWorkReportsAPanicFromItsFrame(t *testing.T) {
+	new(oneJob).fail(t, (*os.PathError)(nil), func(e *JobError) {
+		_, trace, _ := strings.Cut(e.Err.Error(), "\n")
+		if !strings.HasPrefix(trace, "io/fs.(*PathError).Unwrap(") {
+			t.Errorf("the error is %v", e.Err)
+		}
+	})
 }

@@ -39,6 +39,18 @@ func growStack(index int) byte {
 	return frame[index]
 }
 
+// panicStack returns the stack trace of a panic that is being recovered, from the frame that
+// panicked. The cluster stores only the first KiB of a job's error.
+func panicStack() []byte {
+	stack := debug.Stack()
+	_, rest, _ := bytes.Cut(stack, []byte("\npanic("))
+	const linesPerFrame = 2
+	if lines := bytes.SplitN(rest, []byte("\n"), linesPerFrame+1); len(lines) > linesPerFrame {
+		return lines[linesPerFrame]
+	}
+	return stack
+}
+
 var errGoexit = errors.New("the function called runtime.Goexit")
 
 // runJob does a job whose reserve was first sent at a given time, and queues its result.
@@ -97,7 +109,7 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 	defer func() {
 		p := recover()
 		if p != nil {
-			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+			err = fmt.Errorf("panic: %v\n%s", p, panicStack())
 		}
 		switch {
 		case err == nil:
