@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/maphash"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -15,10 +16,14 @@ import (
 // write, after which the imported jobs would hold their names themselves.
 
 const (
-	// maxNameLookups is how many names of a stack are looked up singly. The others are compared with
-	// one export of that stack. So a few jobs need no export of a large stack, and a million jobs need
-	// no million requests.
+	// maxNameLookups is how many of an input's first names are looked up singly, and the most further
+	// lookups for one stack. Other names are compared with one export of their stack. So a few jobs
+	// need no export of a large stack, and a million jobs need no million requests.
 	maxNameLookups = 256
+	// minExportNames is how many names make an export worthwhile. Unlike lookups, exports run in turn.
+	minExportNames = 16
+	// lookupBytes is how much of an export takes about as long as one lookup.
+	lookupBytes = 8 << 10
 
 	concurrentNameLookups = 32
 
@@ -92,6 +97,7 @@ func (r *importRun) checkNames() error {
 		r.options.Progress("checking names", position, r.input.parts)
 		return nil
 	})
+	c.checkPending()
 	c.flush()
 	r.options.Progress("checking names", r.input.parts, r.input.parts)
 	if r.result.NamesTaken > 0 && !c.failed && r.isOvertaken() {
@@ -123,10 +129,11 @@ type nameCheck struct {
 	run     *importRun
 	seed    maphash.Seed
 	lookups []nameLookup // not sent yet
+	jobs    int          // of the input, so far
 	failed  bool
 
-	stack string
-	jobs  int // of the stack, so far
+	stack   string
+	pending []nameLookup // of the stack; their number decides how they are checked
 	// resumed is set if an earlier run has imported a part of the stack. An export begins with the
 	// kept names, so a name that is only kept may then be the input's own.
 	resumed bool
@@ -144,32 +151,56 @@ type nameLookup struct {
 }
 
 func (c *nameCheck) beginStack(name string, resumed bool) {
+	c.checkPending()
 	c.resumed = resumed
 	c.stack = name
-	c.jobs = 0
 }
 
-// add checks the next job of the stack, or queues its lookup.
+// add takes the next job of the stack.
 func (c *nameCheck) add(name []byte) {
 	c.jobs++
 	l := nameLookup{ImportJob: ImportJob{c.stack, string(name)}, resumed: c.resumed}
-	if c.jobs <= maxNameLookups {
+	c.pending = append(c.pending, l)
+	if c.jobs <= maxNameLookups || len(c.pending) > maxNameLookups {
+		c.checkPending()
+	}
+}
+
+// checkPending compares the pending names with an export of their stack. If they are few, or the
+// stack is much larger, it queues their lookups instead.
+func (c *nameCheck) checkPending() {
+	if len(c.pending) >= minExportNames {
+		maxBytes := int64(len(c.pending)) * lookupBytes
+		if len(c.pending) > maxNameLookups {
+			maxBytes = math.MaxInt64
+		}
+		c.flush()
+		c.loadExport(c.stack, maxBytes)
+	}
+	for _, l := range c.pending {
+		if c.failed || c.exported == l.Stack {
+			c.compareWithExport(l)
+			continue
+		}
 		c.lookups = append(c.lookups, l)
 		if len(c.lookups) == concurrentNameLookups {
 			c.flush()
 		}
-		return
 	}
-	if c.jobs == maxNameLookups+1 {
-		c.flush()
+	c.pending = c.pending[:0]
+}
+
+// loadExport reads the names of a stack, unless they are loaded or a read has failed.
+func (c *nameCheck) loadExport(stack string, maxBytes int64) {
+	if !c.failed && c.exported != stack {
+		c.failed = c.readExisting(stack, maxBytes) != nil
 	}
-	c.compareWithExport(l)
 }
 
 // compareWithExport records whether an export of a job's stack has its name.
 func (c *nameCheck) compareWithExport(l nameLookup) {
-	if c.failed || c.exported != l.Stack && c.readExisting(l.Stack) != nil {
-		c.failed = true
+	c.loadExport(l.Stack, math.MaxInt64)
+	if c.failed {
 		c.run.result.NamesUnchecked++
 		return
 	}
@@ -230,9 +261,10 @@ func (c *nameCheck) record(l nameLookup) {
 	}
 }
 
-// readExisting fills jobNames and keptNames from an export of a stack.
-func (c *nameCheck) readExisting(stack string) error {
-	c.exported = stack
+// readExisting fills jobNames and keptNames from an export of a stack, and sets exported. It
+// abandons an export that reaches maxBytes, without an error.
+func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
+	c.exported = ""
 	c.jobNames = nil
 	c.keptNames = nil
 	var exporting sync.WaitGroup
@@ -248,14 +280,19 @@ func (c *nameCheck) readExisting(stack string) error {
 		to.CloseWithError(err)
 	})
 	type named struct{ Name string }
-	for lines := json.NewDecoder(from); ; {
+	limited := &io.LimitedReader{R: from, N: maxBytes}
+	for lines := json.NewDecoder(limited); ; {
 		var line struct {
 			Unique, Kept []named
 			Delayed      []struct{ Unique named }
 		}
 		err := lines.Decode(&line)
 		timeout.Stop()
+		if limited.N == 0 {
+			return nil
+		}
 		if err == io.EOF {
+			c.exported = stack
 			slices.Sort(c.jobNames)
 			slices.Sort(c.keptNames)
 			return nil

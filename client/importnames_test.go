@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -159,5 +160,27 @@ func TestImportNamesOfSeveralStacks(t *testing.T) {
 	n.mustImport(text, client.ImportOptions{})
 	if r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge}); r.NamesTaken != 600 {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestImportNamesOfManyStacks(t *testing.T) {
+	const stacks, jobs, firstLookups = 40, 32, 256
+	n := newImportNode(t)
+	text := ""
+	for i := range stacks {
+		text += strings.ReplaceAll(uniqueJobLines(jobs), `"s"`, fmt.Sprintf(`"q%d"`, i))
+	}
+	// An export of this stack would cost more than its lookups.
+	large := `{"type":"stack","name":"s","items":["` + strings.Repeat("v", 500_000) + `"]}` + "\n"
+	n.mustImport(text+large+uniqueJobLines(jobs-1), client.ImportOptions{})
+	reads := n.countNameReads("")
+	merge := client.ImportOptions{Mode: client.ImportMerge, DryRun: true}
+	r := n.mustImport(text+uniqueJobLines(jobs), merge)
+	if r.NamesTaken != stacks*jobs+jobs-1 || r.NamesUnchecked > 0 {
+		t.Errorf("%+v", r)
+	}
+	const want = firstLookups + (stacks - firstLookups/jobs) + 1 + jobs
+	if got := reads.Load(); got < want || got > 2*want { // a slow read may be hedged
+		t.Errorf("%d reads, want %d", got, want)
 	}
 }
