@@ -139,6 +139,10 @@ type Error struct {
 	// Jobs.EnqueueMany, it is the number of the job.
 	Step int `json:"step,omitempty"`
 
+	// Unconfirmed is, with ErrUnknown from Jobs.EnqueueMany, the number of jobs in the request whose
+	// outcome is unknown. They follow the confirmed jobs.
+	Unconfirmed int `json:"-"`
+
 	// Acknowledged reports, with ErrLeaseLost, that an ack has ended the lease, so no other worker
 	// gets the item. False proves nothing: the cluster records only recent acks, from version 6 on.
 	Acknowledged bool `json:"acknowledged,omitempty"`

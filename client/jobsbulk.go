@@ -34,6 +34,10 @@ const (
 // ErrNotApplied only if no job was enqueued, and ErrUnknown if further jobs may have been. A
 // refusal halfway, as at the quota, matches neither: continue with values[len(results):]. If one
 // job is invalid or too large, Error.Step is its position in values, counted from 1.
+//
+// After ErrUnknown, the next Error.Unconfirmed jobs are either all enqueued, or none is. Pass
+// Error.RequestID to Client.Settle, and skip those jobs if it was applied, unless Fate.Result is an
+// error, which has the field "code".
 func (q *Jobs[T]) EnqueueMany(
 	ctx context.Context, values []T, options func(T) EnqueueOptions,
 ) ([]Enqueued, error) {
@@ -116,10 +120,10 @@ func (b *bulk) send(ctx context.Context) ([]Enqueued, error) {
 	}
 	results := make([]Enqueued, 0, len(b.jobs))
 	for len(results) < len(b.jobs) {
-		pushes, bytes, _ := b.nextBatch(len(results), maxBytes)
+		pushes, bytes, count := b.nextBatch(len(results), maxBytes)
 		var err error
 		if results, err = b.sendBatch(ctx, pushes, bytes, results); err != nil {
-			return results, b.explain(ctx, err, len(results))
+			return results, b.explain(ctx, err, len(results), count)
 		}
 	}
 	return results, nil
@@ -177,8 +181,10 @@ func (b *bulk) sendBatch(ctx context.Context, pushes []bulkPush, bytes int, resu
 		return results, err
 	}
 	if len(reply.Results) != len(pushes) {
-		return results, unexpectedResponse(meta.Endpoint, meta.status,
+		e := unexpectedResponse(meta.Endpoint, meta.status,
 			meta.Endpoint+" sent a response that lacks the results of the pushes.")
+		e.RequestID = meta.RequestID
+		return results, e
 	}
 	for i, r := range reply.Results {
 		for j := range pushes[i].values {
@@ -229,8 +235,9 @@ func (p bulkPush) appendFields(body []byte) []byte {
 	return append(body[:len(body)-len(",")], "]}"...)
 }
 
-// explain turns the error of a request into that of the call, which has enqueued so many jobs.
-func (b *bulk) explain(ctx context.Context, err error, enqueued int) error {
+// explain turns the error of a request into that of the call. It takes the number of jobs that the
+// earlier requests have enqueued, and the number that this one has sent.
+func (b *bulk) explain(ctx context.Context, err error, enqueued, sent int) error {
 	cause, ok := errors.AsType[*Error](err)
 	if !ok {
 		return err
@@ -246,8 +253,10 @@ func (b *bulk) explain(ctx context.Context, err error, enqueued int) error {
 	switch {
 	case e.Outcome == OutcomeUnknown || e.Status == http.StatusOK: // or its reply is garbled
 		e.Outcome = OutcomeUnknown
-		e.Next = "Further jobs may have been enqueued. Those with Unique and Keep are safe to enqueue " +
-			"again; for others, first resolve the request with Client.Settle."
+		e.Unconfirmed = sent
+		e.Next = fmt.Sprintf("The next %d (Error.Unconfirmed) may have been enqueued, all or none. "+
+			"Jobs with Unique and Keep are safe to enqueue again. For others, resolve the request with "+
+			"Client.Settle, and skip them if it was applied and its result has no error code.", sent)
 	case enqueued == 0:
 		return &e
 	default:

@@ -13,7 +13,11 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 	wrongType := func(*http.Request) *http.Response {
 		return told(409, `{"code":"wrong_type","status":409,"outcome":"applied","step":1}`)
 	}
-	garbled := func(*http.Request) *http.Response { return told(200, `{}`) }
+	garbled := func(*http.Request) *http.Response {
+		response := told(200, `{}`)
+		response.Header.Set("Drystone-Request-Id", "k1")
+		return response
+	}
 	for _, test := range []struct {
 		accepted      int // requests
 		then          func(*http.Request) *http.Response
@@ -23,6 +27,7 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 		{2, full, "no_space", OutcomeApplied},
 		{0, silent, CodeNoAnswer, OutcomeUnknown},
 		{2, silent, CodeNoAnswer, OutcomeUnknown},
+		{4, silent, CodeNoAnswer, OutcomeUnknown},
 		{2, wrongType, codeWrongType, OutcomeApplied},
 		{0, garbled, CodeNotDrystone, OutcomeUnknown},
 	} {
@@ -43,6 +48,13 @@ func TestEnqueueManyOutcomes(t *testing.T) {
 			if len(results) != 2000*test.accepted || e.Code != test.code || e.Outcome != test.outcome ||
 				e.RetrySafe != (test.outcome == OutcomeNotApplied) || e.Step != 0 {
 				t.Errorf("want %s, %s; got %d results and %#v", test.code, test.outcome, len(results), e)
+			}
+			unconfirmed := 0
+			if test.outcome == OutcomeUnknown {
+				unconfirmed = min(2000, 9000-len(results))
+			}
+			if e.Unconfirmed != unconfirmed || unconfirmed > 0 && e.RequestID == "" {
+				t.Errorf("want %d unconfirmed jobs and their request; got %#v", unconfirmed, e)
 			}
 		})
 	}
