@@ -220,6 +220,7 @@ func drawQuery(t *rapid.T) native.Query {
 		return native.GetStack{Stack: drawName(t), WithTop: rapid.Bool().Draw(t, "top")}
 	case 1:
 		return native.Items{Stack: drawName(t), Limit: limit,
+			End:    keyspace.End(rapid.IntRange(0, 1).Draw(t, "end")),
 			Offset: rapid.Uint64Range(0, 500).Draw(t, "offset")}
 	case 2:
 		return native.GetKey{Key: drawName(t)}
