@@ -23,9 +23,10 @@ const (
 	pushGrace = 2 * time.Second
 )
 
-// Repeat is Work for a schedule: it calls do once for each of its times, with that time in due. Any
-// number of hosts may call it, if their clocks are within half an hour of the cluster's. Give each
-// schedule a stack of its own.
+// Repeat is Work for a schedule: it calls do once for each of its times, with that time in due.
+// due is in UTC, whatever the schedule's zone; use due.In for a local date. Any number of hosts may
+// call Repeat, if their clocks are within half an hour of the cluster's. Give each schedule a stack
+// of its own.
 //
 // A run is an ordinary job, with retries and dead letters, so it can run twice. Its unique name is
 // its time in UTC as time.RFC3339Nano, and its value is that time as JSON. Nothing that happens to

@@ -110,6 +110,9 @@ func (j *Job) String() string {
 // uncounted. To let them finish instead, set o.StopTimeout or use o.Drain. Work then returns nil,
 // once all calls of do have returned. It outlasts failovers and outages, and returns an error only
 // if a retry cannot help, such as ErrForbidden or ErrNeedsUpgrade.
+//
+// A worker that is cancelled while its node stalls waits 2 s for the jobs that it has requested.
+// If they arrive later, each has used up a delivery, which may have been its last.
 func (c *Client) Work(
 	ctx context.Context, stacks []string, do func(context.Context, *Job) error, o WorkOptions,
 ) error {

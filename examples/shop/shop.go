@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	_ "time/tzdata" // for hosts without a database of time zones
 
 	"golang.org/x/sync/errgroup"
 
@@ -85,10 +86,14 @@ func (s *Shop) sendReminder(ctx context.Context, o Order, _ *client.Job) error {
 }
 
 func (s *Shop) repeatReport(ctx context.Context, o client.WorkOptions) error {
-	report := func(ctx context.Context, due time.Time, _ *client.Job) error {
-		return s.send(ctx, "owner@example.com", "Report of "+due.Format(time.DateOnly))
+	zone, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		return err
 	}
-	return s.client.Repeat(ctx, "reports", client.Daily(0, 0, time.UTC), report, o)
+	report := func(ctx context.Context, due time.Time, _ *client.Job) error {
+		return s.send(ctx, "owner@example.com", "Report of "+due.In(zone).Format(time.DateOnly))
+	}
+	return s.client.Repeat(ctx, "reports", client.Daily(0, 0, zone), report, o)
 }
 
 // send returns an error that tells the worker whether to retry, and when.
