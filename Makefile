@@ -139,7 +139,7 @@ recordings: ## record the page's "Break a rule" again
 types: # type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/protocol/web/page
 
-PYTHON_FILES = examples/python/worker.py test/languages/testdata/testworker.py
+PYTHON_FILES = examples/python/worker.py $(wildcard test/languages/testdata/*.py)
 
 python: # lint and type-check the Python worker; needs flake8 and mypy
 	flake8 --max-line-length 100 $(PYTHON_FILES)
