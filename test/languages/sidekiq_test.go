@@ -138,6 +138,8 @@ func TestSidekiqStopInOutage(t *testing.T) {
 	a := startPlainSidekiqApp(t)
 	job, _ := newLongJob(t)
 	a.enqueue("default", job)
+	// With any fetcher, Sidekiq 7 and 8 fail to stop if an outage hits their scheduler's first wait.
+	a.setGem("Sidekiq::Scheduled::Poller.prepend(Module.new { def initial_wait = nil })")
 	w := a.startWorker("{}", "-t", "1", "-c", "2")
 	w.awaitLog(started(job))
 	a.cluster.Node(1).Kill()
