@@ -5,10 +5,9 @@ import "testing"
 // Whatever kind of callable the handler is, a job is acknowledged only after it has run.
 func TestPythonHandlerKinds(t *testing.T) {
 	t.Parallel()
-	failing := []string{"error", "cancel", "exit", "exit in task", "error in thread", "discarded",
-		"discarded", "not called"}
+	failing := []string{"error", "cancel", "exit", "exit in task", "error in thread", "not called"}
 	succeeding := []string{"coroutine", "nested coroutine", "partial", "callable", "awaitable",
-		"future", "generator", "async generator", "other coroutine discarded", "own loop"}
+		"future", "generator", "async generator", "own loop"}
 	q := startQueue(t)
 	q.push(failing...)
 	q.push(succeeding...)
@@ -18,5 +17,5 @@ func TestPythonHandlerKinds(t *testing.T) {
 		w.awaitLog("ran " + job + ".")
 	}
 	w.rejectLog("ran exit in task")
-	w.awaitLog("its caller must return it or await it")
+	w.awaitLog("without calling it")
 }

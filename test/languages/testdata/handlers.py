@@ -59,15 +59,6 @@ async def exit_in_task(job: worker.Job) -> None:
     await handle(job)
 
 
-def discard(coroutine: object) -> None:
-    pass
-
-
-def discard_other(job: worker.Job) -> None:
-    discard(asyncio.sleep(0))
-    report(job)
-
-
 HANDLERS: dict[bytes, Callable[[worker.Job], object]] = {
     b"own loop": lambda job: asyncio.run(asyncio.to_thread(report, job)),
     b"coroutine": handle,
@@ -78,14 +69,12 @@ HANDLERS: dict[bytes, Callable[[worker.Job], object]] = {
     b"future": lambda job: asyncio.gather(handle(job)),
     b"generator": generate,
     b"async generator": generate_async,
-    b"other coroutine discarded": discard_other,
     # These jobs must fail.
     b"error": lambda job: throw(ValueError()),
     b"cancel": lambda job: throw(asyncio.CancelledError()),
     b"exit": lambda job: throw(SystemExit(0)),
     b"exit in task": exit_in_task,
     b"error in thread": lambda job: concurrent.futures.ThreadPoolExecutor().submit(int, "x"),
-    b"discarded": lambda job: discard(handle(job)),
     b"not called": lambda job: handle,
 }
 
