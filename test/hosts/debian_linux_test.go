@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
@@ -70,9 +71,7 @@ func newPackage(t *testing.T) string {
 // oldPackage returns the package that `make dist` builds at oldCommit.
 func oldPackage(t *testing.T) string {
 	t.Helper()
-	if exec.Command("git", "cat-file", "-e", oldCommit).Run() != nil {
-		slow.Lacks(t, "the git history")
-	}
+	proc.NeedsCommit(t, oldCommit)
 	dir := cached(t, "package-"+oldCommit, `git archive --prefix=tree/ "$1" | tar -xC "$0"
 		cd "$0"
 		make -C tree dist VERSION="$2" ARCH="$3"

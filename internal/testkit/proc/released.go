@@ -11,29 +11,17 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-// releasedDir returns the directory with the archives of the releases. It is a module of its own,
-// which keeps it out of the download of this one.
-var releasedDir = sync.OnceValues(func() (string, error) {
-	const self = "github.com/drystone-store/drystone/internal/testkit/proc"
-	out, err := exec.Command("go", "list", "-find", "-f", "{{.Dir}}", self).Output()
-	return filepath.Join(strings.TrimSpace(string(out)), "testdata", "released"), err
-})
-
-// releasedArchives returns the archives of the releases. It skips the test in the module cache,
-// which does not have them.
+// releasedArchives returns the archives of the releases. Their directory is a module of its own,
+// which keeps it out of the download of this one. In the module cache, the test is skipped.
 func releasedArchives(tb testing.TB) fs.FS {
 	tb.Helper()
-	dir, err := releasedDir()
-	if err != nil {
-		tb.Fatalf("find the data of the releases: %v", err)
-	}
+	dir := filepath.Join(repositoryRoot(tb), "internal/testkit/proc/testdata/released")
 	if _, err := os.Stat(dir); err != nil {
 		slow.Lacks(tb, "the data of the releases, which only a clone has")
 	}
@@ -66,7 +54,7 @@ var building sync.Mutex
 
 // buildReleased builds a release and keeps the result in the user's cache directory, since
 // compiling takes a while and the result never changes.
-func buildReleased(archives fs.FS, commit string) (r Release, err error) {
+func buildReleased(root, commit string) (r Release, err error) {
 	building.Lock()
 	defer building.Unlock()
 	cache, err := os.UserCacheDir()
@@ -88,7 +76,7 @@ func buildReleased(archives fs.FS, commit string) (r Release, err error) {
 		return r, err
 	}
 	defer os.RemoveAll(temp)
-	if err := Unpack(archives, commit+"/source.tar.gz", temp); err != nil {
+	if err := extractSource(root, commit, temp); err != nil {
 		return r, err
 	}
 	flags := "-gcflags=./...=-dwarf=false"
@@ -112,14 +100,15 @@ func Released(tb testing.TB) Release {
 	return ReleasedAt(tb, Release01)
 }
 
-// ReleasedAt returns the release of a commit, built. A test that needs an older release than the
-// latest runs only in `make nightly`.
+// ReleasedAt returns the release of a commit, built from the git history. A test that needs an
+// older release than the latest runs only in `make nightly`.
 func ReleasedAt(tb testing.TB, commit string) Release {
 	tb.Helper()
 	if commit != latestRelease {
 		slow.Nightly(tb)
 	}
-	r, err := buildReleased(releasedArchives(tb), commit)
+	NeedsCommit(tb, commit)
+	r, err := buildReleased(repositoryRoot(tb), commit)
 	if err != nil {
 		tb.Fatalf("build %s: %v", commit, err)
 	}
@@ -153,13 +142,20 @@ func Unpack(from fs.FS, archive, dir string) error {
 	if err != nil {
 		return err
 	}
-	for files := tar.NewReader(z); ; {
+	return extractTar(z, dir)
+}
+
+func extractTar(archive io.Reader, dir string) error {
+	for files := tar.NewReader(archive); ; {
 		h, err := files.Next()
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return err
+		}
+		if h.Typeflag == tar.TypeXGlobalHeader { // git archive stores the commit's ID in it
+			continue
 		}
 		path := filepath.Join(dir, filepath.FromSlash(h.Name))
 		if h.Typeflag == tar.TypeDir {

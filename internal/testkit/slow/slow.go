@@ -63,10 +63,12 @@ func Needs(tb testing.TB, programs ...string) {
 
 // Lacks skips the test because it needs something that this machine does not have, such as "root"
 // or "the git history". In CI it fails the test instead, so that CI leaves nothing out.
+// A remedy may follow the name in parentheses. TEST_OPTIONAL lists the name without it.
 func Lacks(tb testing.TB, what string) {
 	tb.Helper()
 	optional := strings.Split(os.Getenv(optionalVariable), ",")
-	if isComplete() && !slices.Contains(optional, what) {
+	name, _, _ := strings.Cut(what, " (")
+	if isComplete() && !slices.Contains(optional, name) {
 		tb.Fatalf("this test needs %s, and %s forbids leaving it out", what, completeVariable)
 	}
 	skip(tb, "missing "+what)

@@ -32,6 +32,10 @@ func TestOutcomes(t *testing.T) {
 	case "missing":
 		Needs(t, os.Args[0], "no-such-program")
 		return
+	case "remedy":
+		t.Setenv(optionalVariable, "the history")
+		Lacks(t, "the history (fetch it)")
+		return
 	case "optional":
 		t.Setenv(optionalVariable, "other,no-such-program")
 		Needs(t, "no-such-program")
@@ -49,6 +53,7 @@ func TestOutcomes(t *testing.T) {
 		{"present", completeVariable, "PASS", ""},
 		{"missing", "", "SKIP", "missing no-such-program"},
 		{"missing", completeVariable, "FAIL", ""},
+		{"remedy", completeVariable, "SKIP", "missing the history (fetch it)"},
 		{"optional", completeVariable, "SKIP", "missing no-such-program"},
 	} {
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v")
