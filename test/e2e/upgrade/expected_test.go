@@ -68,7 +68,8 @@ type expected struct {
 	RestoredCluster string `json:"restored_cluster_id"`
 
 	// From release 0.4 on.
-	V5 *expectedV5
+	Replayed *recordedPoint // the state of node 1 after it has started alone
+	V5       *expectedV5
 
 	// From release 0.5 on.
 	V6 *expectedV6
@@ -81,6 +82,12 @@ type expected struct {
 
 	// From release 0.9 on.
 	V10 *expectedV10
+}
+
+// recordedPoint identifies the state after an entry.
+type recordedPoint struct {
+	Applied, Op uint64
+	StateHash   string `json:"state_hash"`
 }
 
 // recordedTxn is a transaction under an idempotency key, and its reply.
@@ -193,16 +200,25 @@ func (want *expected) checkReplay(t *testing.T, release, archive, node string) {
 	if at := state.Point().Index; at != want.SnapshotIndex || at < want.InSnapshot {
 		t.Errorf("the snapshot is of entry %d, not of %d", at, want.SnapshotIndex)
 	}
-	// The log may go on with entries that the nodes have written on their own since.
-	entries := slices.DeleteFunc(found.Raft.Entries, func(e raft.Entry) bool {
-		return uint64(e.Index) > want.Applied
-	})
-	_, err = (&host.Applier{State: state}).Apply(entries)
-	must(err)
-	at, hash := state.Point(), fmt.Sprintf("%016x", state.Hash())
-	if at.Index != want.Applied || at.Op != want.Op || hash != want.StateHash {
-		t.Errorf("entry %d, op %d, hash %s; want %d, %d, %s", at.Index, at.Op, hash, want.Applied,
-			want.Op, want.StateHash)
+	points := []recordedPoint{{want.Applied, want.Op, want.StateHash}}
+	if want.Replayed != nil {
+		points = append(points, *want.Replayed)
+		if want.Replayed.Applied < want.Applied {
+			slices.Reverse(points)
+		}
+	}
+	applier := &host.Applier{State: state}
+	for _, point := range points {
+		// The log may go on with entries that the nodes have written on their own since.
+		entries := slices.DeleteFunc(slices.Clone(found.Raft.Entries), func(e raft.Entry) bool {
+			return uint64(e.Index) <= state.Point().Index || uint64(e.Index) > point.Applied
+		})
+		_, err = applier.Apply(entries)
+		must(err)
+		at := state.Point()
+		if got := (recordedPoint{at.Index, at.Op, fmt.Sprintf("%016x", state.Hash())}); got != point {
+			t.Errorf("the replay reaches %+v, want %+v", got, point)
+		}
 	}
 }
 
