@@ -132,9 +132,18 @@ func TestReleasedServiceFounders08(t *testing.T) {
 
 // A test of release 0.9 on client.NewJobs and package storetest passes with this tree.
 func TestReleasedServiceJobs09(t *testing.T) {
+	slow.Nightly(t)
+	runReleasedJobsTest(t, proc.Release09)
+}
+
+// The test of release 0.10 covers Repeat, EnqueueMany and CancelAndFree. It also pins the times and
+// names of periodic runs: hosts of two releases share a series during a deploy.
+func TestReleasedServiceJobs10(t *testing.T) { runReleasedJobsTest(t, proc.Release10) }
+
+func runReleasedJobsTest(t *testing.T, release string) {
 	t.Parallel()
 	p := &releasedProgram{t: t, source: t.TempDir()}
-	p.must(os.CopyFS(p.source, os.DirFS(filepath.Join("testdata", proc.Release09, "jobs"))))
+	p.must(os.CopyFS(p.source, os.DirFS(filepath.Join("testdata", release, "jobs"))))
 	p.useTree()
 	p.run("go", "test", "-mod=mod", "-vet=off", "-count=1", ".")
 }

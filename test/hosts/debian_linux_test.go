@@ -16,8 +16,8 @@ const (
 	debianSuite = "bookworm"
 
 	// The release from which the tests upgrade.
-	oldCommit  = "0a2101fe"
-	oldVersion = "0.9.0"
+	oldCommit  = proc.Release10
+	oldVersion = "0.10.0"
 )
 
 // cached returns a directory in the user's cache. If it does not exist yet, a bash script first

@@ -46,8 +46,9 @@ const (
 	Release07 = "1678551c"
 	Release08 = "af606132"
 	Release09 = "0a2101fe"
+	Release10 = "5fb5d2ad"
 
-	latestRelease = Release09
+	latestRelease = Release10
 )
 
 var building sync.Mutex

@@ -82,6 +82,9 @@ type expected struct {
 
 	// From release 0.9 on.
 	V10 *expectedV10
+
+	// From release 0.10 on.
+	V11 *expectedV11
 }
 
 // recordedPoint identifies the state after an entry.
@@ -164,6 +167,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	}
 	if want.V10 != nil {
 		want.V10.check(t, last, want.restored)
+	}
+	if want.V11 != nil {
+		want.V11.check(t, c, want.restored)
 	}
 	e2e.WaitEqual(t, c.URLs())
 }

@@ -30,7 +30,7 @@ type recordedObject struct {
 }
 
 // unrecordedName matches the objects that change with time, and so have fields of their own.
-var unrecordedName = regexp.MustCompile(`/v5/due|/v5/backoff|/v(6|7|10)/jobs|/v6/expires`)
+var unrecordedName = regexp.MustCompile(`/v5/due|/v5/backoff|/v(6|7|10|11)/jobs|/v6/expires`)
 
 // inDatabase returns a function that sends a command to one database of a node.
 func inDatabase(t *testing.T, n *proc.Node, database string) func(...string) respclient.Reply {

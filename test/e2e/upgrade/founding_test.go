@@ -14,13 +14,16 @@ func TestFoundingBeside08(t *testing.T) { foundBeside(t, proc.Release08) }
 
 func TestFoundingBeside09(t *testing.T) { foundBeside(t, proc.Release09) }
 
+func TestFoundingBeside10(t *testing.T) { foundBeside(t, proc.Release10) }
+
 func foundBeside(t *testing.T, release string) {
 	t.Parallel()
+	old := proc.ReleasedAt(t, release).Binary
 	for olds := 1; olds <= 2; olds++ {
 		t.Run(fmt.Sprint(olds, " of 3"), func(t *testing.T) {
 			c := proc.New(t, proc.Options{})
 			for _, n := range c.Nodes[:olds] {
-				n.Upgrade(proc.ReleasedAt(t, release).Binary)
+				n.Upgrade(old)
 			}
 			for _, n := range c.Nodes {
 				n.Start()

@@ -18,11 +18,12 @@ func TestRecoverReleased(t *testing.T) {
 		proc.Release03: {"native", "etcd"}, proc.Release04: {"etcd", "native"},
 		proc.Release05: {"native", "etcd"}, proc.Release06: {"etcd", "native"},
 		proc.Release07: {"native", "etcd"}, proc.Release08: {"native", "etcd"},
-		proc.Release09: {"native", "etcd"},
+		proc.Release09: {"native", "etcd"}, proc.Release10: {"native", "etcd"},
 	} {
 		t.Run(release, func(t *testing.T) {
-			if release == proc.Release05 || release == proc.Release07 || release == proc.Release08 {
-				slow.Nightly(t) // release 0.6 has the same formats, and 0.9 the engine and kinds of data
+			switch release {
+			case proc.Release05, proc.Release07, proc.Release08, proc.Release09:
+				slow.Nightly(t) // releases 0.6 and 0.10 cover these formats and kinds of data
 			}
 			t.Parallel()
 			dir := t.TempDir()

@@ -23,7 +23,7 @@ import (
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
 func TestReleasedExports05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.9 have this format and these kinds of data too
+	slow.Nightly(t) // the backups of release 0.10 have these kinds of data too
 	exportsReleased(t, proc.Release05)
 }
 
@@ -33,13 +33,17 @@ func exportsReleased(t *testing.T, release string) {
 	proc.ReleasedBackups(t, release, dir)
 	wantExport(t, dir, "file", "export")
 	wantExport(t, dir, "file", "details", "--details", "--absolute-times")
-	wantExport(t, dir, "formats/state-9-store-8", "formats/state-9-store-8")
+	small := "formats/state-9-store-8"
+	if readExpected(t, dir).V11 != nil {
+		small = "formats/state-9-store-9"
+	}
+	wantExport(t, dir, small, small)
 }
 
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.9 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.10 have these kinds of data too
 	importsReleased(t, proc.Release05)
 }
 
@@ -62,7 +66,7 @@ func importsReleased(t *testing.T, release string) {
 		want.V5.Objects.check(t, n, "/v5/")
 		want.V6.Objects.check(t, n, "/v6/")
 		lost := slices.Concat(neverExported,
-			[]string{"error", "failed_at", "deliveries", "paused", "unique"})
+			[]string{"error", "failed_at", "deliveries", "paused", "unique", "kept"})
 		want.V6.checkQueues(t, n, true, lost...)
 		if want.V7 != nil {
 			want.V7.Objects.check(t, n, "/v7/")
@@ -74,6 +78,9 @@ func importsReleased(t *testing.T, release string) {
 		}
 		if want.V10 != nil {
 			want.V10.checkReads(t, n, true, lost...)
+		}
+		if want.V11 != nil {
+			want.V11.Queues.check(t, n, true, lost...)
 		}
 	})
 	t.Run("details", func(t *testing.T) {
@@ -94,6 +101,10 @@ func importsReleased(t *testing.T, release string) {
 		if want.V10 != nil {
 			want.V10.checkReads(t, n, true, neverExported...)
 			want.V10.checkImportedNames(t, n, dir)
+		}
+		if want.V11 != nil {
+			want.V11.Queues.check(t, n, true, neverExported...)
+			want.V11.checkImportedNames(t, n, dir)
 		}
 	})
 }

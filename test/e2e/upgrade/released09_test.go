@@ -16,25 +16,37 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-func TestReleasedExports09(t *testing.T) { exportsReleased(t, proc.Release09) }
+func TestReleasedExports09(t *testing.T) {
+	slow.Nightly(t) // the backups of release 0.10 have these kinds of data too
+	exportsReleased(t, proc.Release09)
+}
 
-func TestReleasedImports09(t *testing.T) { importsReleased(t, proc.Release09) }
+// No backup of a later release has store format 8.
+func TestReleasedExportOfStore8(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	proc.ReleasedBackups(t, proc.Release09, dir)
+	wantExport(t, dir, "formats/state-9-store-8", "formats/state-9-store-8")
+}
+
+func TestReleasedImports09(t *testing.T) {
+	slow.Nightly(t) // the exports of release 0.10 have these kinds of data too
+	importsReleased(t, proc.Release09)
+}
 
 // expectedV10 is the data that needs cluster version 10.
 type expectedV10 struct {
 	Objects recordedObjects
-	Queues  map[string]uniqueQueue
+	Queues  uniqueQueues
 	Once    []struct {
 		Command []any
 		Reply   any
 	}
-	Replies []struct {
-		Key, Path, Reply string
-		Request          json.RawMessage
-	}
+	Replies recordedReplies
 	Retries []struct {
 		Stack string
 		ID    uint64 // from the push of a job that is now delayed for a retry
@@ -44,6 +56,25 @@ type expectedV10 struct {
 		NotBefore   int64 `json:"not_before_log_time_ms"`
 	}
 }
+
+// recordedReplies are writes under idempotency keys, and their replies.
+type recordedReplies []struct {
+	Key, Path, Reply string
+	Request          json.RawMessage
+}
+
+// check retries each write. Unlike the recorded requests, the retries have no worker's label.
+func (want recordedReplies) check(t *testing.T, n *proc.Node) {
+	for _, r := range want {
+		reply, header := e2e.MustCall(t, http.MethodPost, n.URL()+r.Path, r.Key, string(r.Request))
+		if reply != r.Reply || header.Get("Idempotency-Replayed") != "true" {
+			t.Errorf("the retry of %s gets %s, and not again %s", r.Key, reply, r.Reply)
+		}
+	}
+}
+
+// uniqueQueues maps the names of stacks to their queues.
+type uniqueQueues map[string]uniqueQueue
 
 // uniqueQueue is a queue as unique_queue in calls.py has recorded it.
 type uniqueQueue struct {
@@ -64,14 +95,8 @@ type keptName struct {
 
 // check compares a node with the expected state, and writes to it.
 func (want *expectedV10) check(t *testing.T, n *proc.Node, restored bool) {
-	// The retries come first, so that the reads show that they have changed nothing. Unlike the
-	// recorded requests, they have no worker's label.
-	for _, r := range want.Replies {
-		reply, header := e2e.MustCall(t, http.MethodPost, n.URL()+r.Path, r.Key, string(r.Request))
-		if reply != r.Reply || header.Get("Idempotency-Replayed") != "true" {
-			t.Errorf("the retry of %s gets %s, and not again %s", r.Key, reply, r.Reply)
-		}
-	}
+	// The retries come first, so that the reads show that they have changed nothing.
+	want.Replies.check(t, n)
 	for _, once := range want.Once {
 		wantRedis(t, n, once.Reply, once.Command)
 	}
@@ -94,26 +119,40 @@ func (want *expectedV10) check(t *testing.T, n *proc.Node, restored bool) {
 
 // checkImportedNames checks a node that has imported the file details.jsonl in dir.
 func (want *expectedV10) checkImportedNames(t *testing.T, n *proc.Node, dir string) {
-	export, err := os.ReadFile(filepath.Join(dir, "details.jsonl"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for stack, queue := range want.Queues {
-		_, exported := parseStack(t, string(export), stack)
-		queue.Kept = maps.Clone(queue.Kept)
-		for name, kept := range queue.Kept { // the name now expires at the date in the file
-			kept.TTLMs = time.Until(exported[name].ExpiresAt).Milliseconds()
-			queue.Kept[name] = kept
-		}
+	for stack, queue := range want.Queues.withExportedTTLs(t, dir) {
 		queue.checkNames(t, n, stack, true, "job")
 		queue.checkWrites(t, n, stack)
 	}
 }
 
+// withExportedTTLs returns a copy whose kept names expire at the dates in details.jsonl in dir.
+func (want uniqueQueues) withExportedTTLs(t *testing.T, dir string) uniqueQueues {
+	export, err := os.ReadFile(filepath.Join(dir, "details.jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	queues := uniqueQueues{}
+	for stack, queue := range want {
+		_, exported := parseStack(t, string(export), stack)
+		queue.Kept = maps.Clone(queue.Kept)
+		for name, kept := range queue.Kept {
+			kept.TTLMs = time.Until(exported[name].ExpiresAt).Milliseconds()
+			queue.Kept[name] = kept
+		}
+		queues[stack] = queue
+	}
+	return queues
+}
+
 // checkReads compares the objects and the queues. Its arguments are those of recordedQueue.check.
 func (want *expectedV10) checkReads(t *testing.T, n *proc.Node, leasesEnded bool, lost ...string) {
 	want.Objects.check(t, n, "/v10/")
-	for stack, queue := range want.Queues {
+	want.Queues.check(t, n, leasesEnded, lost...)
+}
+
+// check compares the counts, lists, leases and values of each queue.
+func (want uniqueQueues) check(t *testing.T, n *proc.Node, leasesEnded bool, lost ...string) {
+	for stack, queue := range want {
 		got := queue.check(t, n, stack, leasesEnded, lost)
 		var spans []float64
 		for _, lease := range got.Leases {

@@ -77,7 +77,14 @@ func TestReleasedData08(t *testing.T) {
 
 // TestReleasedData09 is the same for release 0.9, which adds unique jobs, the counts of queues, and
 // the workers of leases.
-func TestReleasedData09(t *testing.T) { opensReleased(t, proc.Release09) }
+func TestReleasedData09(t *testing.T) {
+	slow.Nightly(t) // as for release 0.7
+	opensReleased(t, proc.Release09)
+}
+
+// TestReleasedData10 is the same for release 0.10, which adds freed names, the count of kept names,
+// and cancels that delete several jobs.
+func TestReleasedData10(t *testing.T) { opensReleased(t, proc.Release10) }
 
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
@@ -101,7 +108,7 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.9 have this format and these kinds of data too
+	slow.Nightly(t) // the backups of release 0.10 have these kinds of data too
 	restoresReleased(t, proc.Release05)
 }
 
@@ -120,7 +127,12 @@ func TestReleasedBackups08(t *testing.T) {
 	restoresReleased(t, proc.Release08)
 }
 
-func TestReleasedBackups09(t *testing.T) { restoresReleased(t, proc.Release09) }
+func TestReleasedBackups09(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release09)
+}
+
+func TestReleasedBackups10(t *testing.T) { restoresReleased(t, proc.Release10) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

@@ -131,6 +131,11 @@ func TestRollbackRandom09(t *testing.T) {
 	swapWithRelease(t, proc.Release09, 10)
 }
 
+func TestRollbackRandom10(t *testing.T) {
+	t.Parallel()
+	swapWithRelease(t, proc.Release10, 11)
+}
+
 // swapWithRelease founds the cluster with this build, if its hold gives the release's version.
 func swapWithRelease(t *testing.T, release string, version uint64) {
 	old := proc.ReleasedAt(t, release).Binary
