@@ -7,10 +7,12 @@
 import { serve } from "./modelclients.js";
 import { completeChange, everyone, mayCampaign, membersOf, quorum, votersOf } from "./modelmembers.js";
 import { handlers, last, position } from "./modelmessages.js";
+import { newServer, runs } from "./modelserver.js";
 import { stackOf } from "./modelstore.js";
 
 /** @typedef {import("./events.js").Event} Event */
 /** @typedef {import("./modelmembers.js").Members} Members */
+/** @typedef {import("./modelserver.js").Server} Server */
 /** @typedef {import("./events.js").Entry & {command?:any, members?:Members}} Entry */
 
 /**
@@ -24,27 +26,6 @@ import { stackOf } from "./modelstore.js";
  * @property {boolean} refused
  * @property {any} fields
  * @property {number} due
- */
-
-/**
- * @typedef {Object} Server
- * @property {number} id
- * @property {boolean} up
- * @property {boolean} paused
- * @property {string} role
- * @property {number} term
- * @property {number} vote
- * @property {number} leader
- * @property {number} commit
- * @property {{index:number, term:number}} base what is before the first entry
- * @property {Entry[]} log
- * @property {number} heard when its timer began
- * @property {number} timeout
- * @property {number} beat when a leader sends next
- * @property {Object<string, boolean>} votes
- * @property {Object<string, {match:number, next:number, tried:number, heard:number}>} peers
- * @property {number} told when it last told its state
- * @property {number} stalled until when its disk hangs
  */
 
 const heartbeatMs = 50;
@@ -375,9 +356,6 @@ export class Model {
   }
 }
 
-/** @param {Server} s */
-const runs = (s) => s.up && !s.paused;
-
 /** The first ones, as many as a message takes. @param {any[]} entries */
 function fitting(entries) {
   let bytes = 0;
@@ -390,16 +368,4 @@ function told({ id, type, term, text, refused, fields }) {
   const { entries } = fields;
   if (entries) fields = { ...fields, entries: entries.map(position), count: entries.length };
   return { id, type, term, text, refused, fields };
-}
-
-/**
- * @param {number} id
- * @returns {Server}
- */
-function newServer(id) {
-  return {
-    id, up: true, paused: false, role: "follower", term: 1, vote: 0, leader: 0, commit: 0,
-    base: { index: 0, term: 0 }, log: [], heard: 0, timeout: 0, beat: 0, votes: {}, peers: {},
-    told: -Infinity, stalled: 0,
-  };
 }

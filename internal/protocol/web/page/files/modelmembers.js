@@ -1,7 +1,7 @@
 // Membership changes in the model, by the rules of raft/membership.go: learners and joint consensus (§6).
 
 /** @typedef {import("./model.js").Model} Model */
-/** @typedef {import("./model.js").Server} Server */
+/** @typedef {import("./modelserver.js").Server} Server */
 /** @typedef {{voters:number[], next:number[], learners:number[]}} Members next: the new voters of a joint configuration */
 
 /** A configuration is in force as soon as it is in the log. @type {(m:Model, s:Server, upTo?:number)=>Members} */

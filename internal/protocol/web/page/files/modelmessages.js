@@ -1,7 +1,7 @@
 // What a server of the model does with each type of message.
 
 /** @typedef {import("./model.js").Model} Model */
-/** @typedef {import("./model.js").Server} Server */
+/** @typedef {import("./modelserver.js").Server} Server */
 /** @typedef {import("./model.js").Wire} Wire */
 
 /** @param {{index:number, term:number}} p */

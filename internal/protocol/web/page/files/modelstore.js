@@ -53,7 +53,7 @@ export function execute(log) {
 /** By the last entry that was applied. @type {WeakMap<object, import("./events.js").Event["stack"]>} */
 const known = new WeakMap();
 
-/** Returns the stack of a server's last push or pop, as a node reports it. @param {import("./model.js").Server} s */
+/** Returns the stack of a server's last push or pop, as a node reports it. @param {import("./modelserver.js").Server} s */
 export function stackOf(s) {
   const applied = s.commit - s.base.index;
   const e = s.log[applied - 1];
