@@ -139,6 +139,17 @@ recordings: ## record the page's "Break a rule" again
 types: # type-check the page's scripts; needs npm
 	npx --yes --package=typescript@7.1.2 tsc -p internal/protocol/web/page
 
+# rulelist.js is generated, and the scripts in vendor/ stay as they were published.
+PRETTIER = npx --yes prettier@3.10.3 --log-level warn 'internal/protocol/web/page/files/*.js' '!**/rulelist.js'
+
+prettier: # check the format of the page's scripts; needs npm
+	$(PRETTIER) --check || { echo "run: make fix-page"; exit 1; }
+
+fix-page: ## format the page's scripts; needs npm
+	$(PRETTIER) --write
+
+.PHONY: prettier fix-page
+
 PYTHON_FILES = examples/python/worker.py $(wildcard test/languages/testdata/*.py)
 
 python: # lint and type-check the Python worker; needs flake8 and mypy

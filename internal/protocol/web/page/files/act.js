@@ -9,14 +9,17 @@ import { hasToken } from "./token.js";
 /** @typedef {{method:string, path:string, body?:any, headers?:Object<string,string>}} Call */
 
 /** @param {string} c */
-const octal = (c) => [...new TextEncoder().encode(c)].map((b) => "\\" + b.toString(8).padStart(3, "0")).join("");
+const octal = (c) =>
+  [...new TextEncoder().encode(c)].map((b) => "\\" + b.toString(8).padStart(3, "0")).join("");
 
 /**
  * One word for a shell. Control characters are escaped, and so are backslashes that fish would take for escapes.
  * @param {string} text
  */
-const quoted = (text) => `'${text.replace(/('|\\(?![\w"]))|[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
-  (c, plain) => plain ? `'\\${c}'` : `'$'${octal(c)}''`)}'`;
+const quoted = (text) =>
+  `'${text.replace(/('|\\(?![\w"]))|[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, (c, plain) =>
+    plain ? `'\\${c}'` : `'$'${octal(c)}''`,
+  )}'`;
 
 /**
  * The same call for a terminal.
@@ -26,7 +29,8 @@ export function curl({ method, path, body, headers = {} }) {
   const words = ["curl"];
   if (body === undefined ? method !== "GET" : method !== "POST") words.push("-X", method);
   if (hasToken()) words.push("-H", '"Authorization: Bearer $DRYSTONE_TOKEN"');
-  for (const [name, value] of Object.entries(headers)) words.push("-H", quoted(`${name}: ${value}`));
+  for (const [name, value] of Object.entries(headers))
+    words.push("-H", quoted(`${name}: ${value}`));
   if (typeof body === "string") {
     // With -d, curl would send the file that a value such as @notes names.
     words.push(body.startsWith("@") ? "--data-raw" : "-d", quoted(body.length > 200 ? "…" : body));

@@ -26,11 +26,14 @@ export const endpoints = {
 };
 
 /** The URL of a member's page. @param {{http:string}} member */
-export const pageOf = ({ http }) => (http.includes("://") ? http : `http://${http}`).replace(/\/*$/, "/");
+export const pageOf = ({ http }) =>
+  (http.includes("://") ? http : `http://${http}`).replace(/\/*$/, "/");
 
 /** Takes the other nodes from a status. @param {{members:{id:number, http:string}[]}} status */
 export function learnMembers({ members }) {
-  const usable = members.filter((m) => m.http && URL.canParse(pageOf(m)) && pageOf(m).startsWith(location.protocol));
+  const usable = members.filter(
+    (m) => m.http && URL.canParse(pageOf(m)) && pageOf(m).startsWith(location.protocol),
+  );
   const accepted = usable.some((m) => new URL(pageOf(m)).origin === location.origin);
   endpoints.members = new Map(accepted ? usable.map((m) => [m.id, pageOf(m)]) : []);
 }
@@ -40,7 +43,10 @@ export const failedOver = () => new URL(endpoints.current).origin !== location.o
 
 /** @param {string} base */
 async function probe(base) {
-  const r = await fetch(new URL("livez", base), { cache: "no-store", signal: AbortSignal.timeout(probeMs) });
+  const r = await fetch(new URL("livez", base), {
+    cache: "no-store",
+    signal: AbortSignal.timeout(probeMs),
+  });
   if (!r.ok) throw new Error(`${base} is not alive`);
   return base;
 }
@@ -51,7 +57,8 @@ async function probe(base) {
  */
 export async function findNode(leave = false) {
   const { current, members } = endpoints;
-  const others = () => Promise.any([...members.values()].filter((base) => base !== current).map(probe));
+  const others = () =>
+    Promise.any([...members.values()].filter((base) => base !== current).map(probe));
   const found = await (leave ? others() : probe(current).catch(others)).catch(() => "");
   if (found && endpoints.current === current) endpoints.current = found;
   if (found) endpoints.onChange();
@@ -61,7 +68,8 @@ export async function findNode(leave = false) {
 /** @param {string} path below a node's page */
 export const url = (path) => new URL(path.replace(/^\//, ""), endpoints.current).href;
 
-export const newKey = () => `page-${Array.from(crypto.getRandomValues(new Uint8Array(8)), (b) => b.toString(36)).join("")}`;
+export const newKey = () =>
+  `page-${Array.from(crypto.getRandomValues(new Uint8Array(8)), (b) => b.toString(36)).join("")}`;
 
 /**
  * Calls the node in use. If that does not respond, a call that is safe to repeat goes to another one.
@@ -72,7 +80,8 @@ export const newKey = () => `page-${Array.from(crypto.getRandomValues(new Uint8A
  * @returns {Promise<Reply>}
  */
 export async function call(method, path, body, headers = {}) {
-  const struck = path === "v1/faults" && (body?.fail_sync ? body.disk : body?.do !== "start" && body?.node);
+  const struck =
+    path === "v1/faults" && (body?.fail_sync ? body.disk : body?.do !== "start" && body?.node);
   if (struck && endpoints.members.get(struck) === endpoints.current) await findNode(true);
   const from = endpoints.current;
   const reply = await send(method, path, body, headers);
@@ -87,12 +96,26 @@ async function send(method, path, body, headers) {
   const timeoutMs = 1000 * (parseFloat(headers["Drystone-Timeout"]) || 10) + 2000; // a node responds before
   try {
     const r = await fetch(url(path), {
-      method, body: json ? JSON.stringify(body) : body, cache: "no-store", signal: AbortSignal.timeout(timeoutMs),
-      headers: { ...(json ? { "Content-Type": "application/json" } : {}), ...authorization(), ...headers },
+      method,
+      body: json ? JSON.stringify(body) : body,
+      cache: "no-store",
+      signal: AbortSignal.timeout(timeoutMs),
+      headers: {
+        ...(json ? { "Content-Type": "application/json" } : {}),
+        ...authorization(),
+        ...headers,
+      },
     });
     const bytes = new Uint8Array(await r.arrayBuffer());
     const ms = performance.now() - began;
-    return { status: r.status, headers: r.headers, ms, received: Date.now(), bytes, body: parsed(bytes, r.headers.get("Content-Type") || "") };
+    return {
+      status: r.status,
+      headers: r.headers,
+      ms,
+      received: Date.now(),
+      bytes,
+      body: parsed(bytes, r.headers.get("Content-Type") || ""),
+    };
   } catch {
     const detail = `The node does not respond.${method === "GET" ? "" : " The request may or may not have taken effect."}`;
     return { status: 0, headers: null, ms: performance.now() - began, body: { detail } };
@@ -111,4 +134,7 @@ function parsed(bytes, type) {
 }
 
 /** The reason why a call has failed, or "" if it has not. @param {Reply} r */
-export const failure = (r) => (r.status >= 200 && r.status < 300 ? "" : r.body?.detail || `The request failed with status ${r.status}.`);
+export const failure = (r) =>
+  r.status >= 200 && r.status < 300
+    ? ""
+    : r.body?.detail || `The request failed with status ${r.status}.`;

@@ -65,7 +65,10 @@ export class Check {
     /** @type {Operation} */
     const o = { does: "write", value, begin: performance.now(), end: Infinity };
     this.judge(register, o);
-    const r = await this.call("PUT", `v1/kv/${key}?ttl=${kept}`, value, { ...patience, "Idempotency-Key": `${key}-${value}` });
+    const r = await this.call("PUT", `v1/kv/${key}?ttl=${kept}`, value, {
+      ...patience,
+      "Idempotency-Key": `${key}-${value}`,
+    });
     if (r.status === 200) o.end = performance.now();
     else this.unconfirmed++;
     this.checked++;
@@ -79,7 +82,12 @@ export class Check {
     const none = status === 404 && body?.code === "no_such_key";
     if (status !== 200 && !none) return; // it says nothing of the key
     this.checked++;
-    this.judge(register, { does: "read", value: none ? null : String(body), begin, end: performance.now() });
+    this.judge(register, {
+      does: "read",
+      value: none ? null : String(body),
+      begin,
+      end: performance.now(),
+    });
   }
 
   /** @param {Register} register @param {Operation} o */
@@ -105,8 +113,13 @@ export function Checked({ check }) {
   return html`<section class="card checked">
     <label class="check"><input type="checkbox" checked=${check.run > 0} onChange=${turn} />
       <span>Check linearizability continuously<small>Writes and reads a test key a few times per second.</small></span></label>
-    ${check.wrong.length > 0 ? html`<${Wrong} check=${check} />` : check.checked > 0 && html`<p class="fine"><b aria-hidden="true">✓</b>
-      <span>${String(check)}<small>${check.unconfirmed > 0 && `${check.unconfirmed.toLocaleString("en")} of them were not confirmed: they may have happened, or may yet.`}</small></span></p>`}
+    ${
+      check.wrong.length > 0
+        ? html`<${Wrong} check=${check} />`
+        : check.checked > 0 &&
+          html`<p class="fine"><b aria-hidden="true">✓</b>
+      <span>${String(check)}<small>${check.unconfirmed > 0 && `${check.unconfirmed.toLocaleString("en")} of them were not confirmed: they may have happened, or may yet.`}</small></span></p>`
+    }
   </section>`;
 }
 
@@ -117,6 +130,10 @@ function Wrong({ check }) {
   return html`<p class="why"><b>Not linearizable.</b> These operations on the key <code>${check.key}</code> contradict each other:
       whatever their order, one has the wrong answer.</p>
     <table class="fields"><thead><tr><th>operation</th><th>start (ms)</th><th>end (ms)</th></tr></thead>
-      <tbody>${check.wrong.map((o) => html`<tr><th>${o.does === "write" ? `put ${o.value}` : `get: ${o.value ?? "not found"}`}</th>
-        <td>${ms(o.begin)}</td><td>${ms(o.end)}</td></tr>`)}</tbody></table>`;
+      <tbody>${check.wrong.map(
+        (
+          o,
+        ) => html`<tr><th>${o.does === "write" ? `put ${o.value}` : `get: ${o.value ?? "not found"}`}</th>
+        <td>${ms(o.begin)}</td><td>${ms(o.end)}</td></tr>`,
+      )}</tbody></table>`;
 }

@@ -60,7 +60,16 @@ export function request(app) {
   app.present();
   if (app.source.data) {
     const stack = `${prefixOf(app)}drystone-demo`;
-    return send(app, { method: "POST", path: pathOf("stacks", stack, "/push"), body: String(n), headers: { "Idempotency-Key": newKey() } }, `push ${n} onto ${stack}`);
+    return send(
+      app,
+      {
+        method: "POST",
+        path: pathOf("stacks", stack, "/push"),
+        body: String(n),
+        headers: { "Idempotency-Key": newKey() },
+      },
+      `push ${n} onto ${stack}`,
+    );
   }
   return send(app, { method: "POST", path: "v1/sessions" }, "open a session");
 }
@@ -78,17 +87,27 @@ export function Corner({ app }) {
     if (!name) return fail();
     const path = pathOf("stacks", name, `/${verb}`);
     const value = field("value");
-    if (verb === "push") clicked(app, e, name, { method: "POST", path, body: value }, `push ${value} onto ${name}`);
+    if (verb === "push")
+      clicked(app, e, name, { method: "POST", path, body: value }, `push ${value} onto ${name}`);
     else clicked(app, e, name, { method: "POST", path }, `pop from ${name}`);
   };
   const put = (/** @type {any} */ e) => {
     const name = field("key");
     if (!name) return fail();
     const value = field("content");
-    clicked(app, e, name, { method: "PUT", path: pathOf("kv", name), body: value }, `put ${value} at ${name}`);
+    clicked(
+      app,
+      e,
+      name,
+      { method: "PUT", path: pathOf("kv", name), body: value },
+      `put ${value} at ${name}`,
+    );
   };
   const keyed = html`<label class="check"><input type="checkbox" checked=${m.keyed}
-    onChange=${(/** @type {any} */ e) => { m.keyed = e.target.checked; app.draw(); }} />
+    onChange=${(/** @type {any} */ e) => {
+      m.keyed = e.target.checked;
+      app.draw();
+    }} />
     <span>With an <code>Idempotency-Key</code><small>${m.keyed ? "A duplicate gets the stored reply, and has no effect." : "Every duplicate is executed again."}</small></span></label>`;
   return html`
     <p>Send a request to the cluster. <strong>Double-click</strong> a button to send it twice.</p>
@@ -126,7 +145,8 @@ function says({ status, body, ms }) {
   const time = ms ? ` · ${ms.toFixed(1)} ms` : "";
   if (status === 0 || status >= 400) return body?.detail || `status ${status}`;
   if (body?.empty) return `the stack is empty${time}`;
-  if (body?.values) return `got ${body.values.map((/** @type {string} */ v) => decoded(v, body.encoding)).join(", ")}; ${body.size} left${time}`;
+  if (body?.values)
+    return `got ${body.values.map((/** @type {string} */ v) => decoded(v, body.encoding)).join(", ")}; ${body.size} left${time}`;
   if (body?.size !== undefined) return `stack size ${body.size}${time}`;
   if (body?.revision) return `revision ${body.revision}${time}`;
   return `${typeof body === "string" ? body : JSON.stringify(body)}${time}`;

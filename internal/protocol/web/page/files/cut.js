@@ -20,14 +20,24 @@ import { after, timeOf } from "./recording.js";
 export const silentMs = 2500;
 
 /** @type {(s:Event, index:number)=>import("./events.js").Entry|undefined} */
-export const entryAt = (s, index) => s.log?.[index - (s.log[0]?.index || 0)] ?? s.earlier?.find((e) => e.index === index);
+export const entryAt = (s, index) =>
+  s.log?.[index - (s.log[0]?.index || 0)] ?? s.earlier?.find((e) => e.index === index);
 
 /** @param {Event} s */
 const termOf = (s) => s.term || 0;
 /** @param {Event} s */
 const lastOf = (s) => s.last || 0;
 /** @type {(s:Event, heardAt:number)=>Node["life"]} */
-const lifeOf = (s, heardAt) => (s.up === false ? (s.health === "unknown" ? "silent" : "down") : s.paused ? "paused" : heardAt - s.at > silentMs ? "silent" : "up");
+const lifeOf = (s, heardAt) =>
+  s.up === false
+    ? s.health === "unknown"
+      ? "silent"
+      : "down"
+    : s.paused
+      ? "paused"
+      : heardAt - s.at > silentMs
+        ? "silent"
+        : "up";
 
 /**
  * Returns the nodes at a moment.
@@ -42,31 +52,59 @@ export function cutAt(r, at, heardAt) {
     const i = after(list, at, timeOf) - 1;
     if (i < 0) return [];
     const state = list[i];
-    return [{ list, i, node: /** @type {Node} */ ({ id, state, life: lifeOf(state, heardAt), timer: 0, reported: Infinity }) }];
+    return [
+      {
+        list,
+        i,
+        node: /** @type {Node} */ ({
+          id,
+          state,
+          life: lifeOf(state, heardAt),
+          timer: 0,
+          reported: Infinity,
+        }),
+      },
+    ];
   });
   const nodes = places.map((p) => p.node);
   if (r.source === "rule") return nodes; // its reports are exact, and a broken Raft proves nothing
   const known = new Map(nodes.filter((n) => n.state.log).map((n) => [n.id, n]));
   const early = (/** @type {typeof places[0]} */ p) =>
-    p.i > 0 && known.has(p.node.id) && heardAt - (p.node.state.since || 0) < silentMs && !hasCause(p.node, known);
+    p.i > 0 &&
+    known.has(p.node.id) &&
+    heardAt - (p.node.state.since || 0) < silentMs &&
+    !hasCause(p.node, known);
   for (let p; (p = places.find(early));) {
     p.node.state = p.list[--p.i];
     if (p.node.life === "up") p.node.life = lifeOf(p.node.state, heardAt); // a restart is held back with its first report
   }
 
-  const leaders = [...known.values()].filter((n) => n.state.role === "leader").sort((a, b) => termOf(a.state) - termOf(b.state));
+  const leaders = [...known.values()]
+    .filter((n) => n.state.role === "leader")
+    .sort((a, b) => termOf(a.state) - termOf(b.state));
   for (const leader of leaders) {
     for (const n of known.values()) if (n !== leader) explainEntries(n, leader);
     for (const n of known.values()) if (n !== leader) followMatch(n, leader);
   }
   for (const n of known.values()) {
-    limitCommit(n, leaders.find((l) => termOf(l.state) === termOf(n.state)), known);
-    const votes = Object.entries(n.state.votes || {}).filter(([id]) => reached(known.get(Number(id)), termOf(n.state)));
+    limitCommit(
+      n,
+      leaders.find((l) => termOf(l.state) === termOf(n.state)),
+      known,
+    );
+    const votes = Object.entries(n.state.votes || {}).filter(([id]) =>
+      reached(known.get(Number(id)), termOf(n.state)),
+    );
     n.state = { ...n.state, votes: Object.fromEntries(votes) };
   }
-  for (const { node, list, i } of places) { // a stack is held back with the commit that has changed it
+  for (const { node, list, i } of places) {
+    // a stack is held back with the commit that has changed it
     const fits = (/** @type {Event} */ s) => (s.stack?.index || 0) <= (node.state.commit || 0);
-    if (!fits(node.state)) node.state = { ...node.state, stack: list.slice(Math.max(0, i - 32), i).findLast(fits)?.stack };
+    if (!fits(node.state))
+      node.state = {
+        ...node.state,
+        stack: list.slice(Math.max(0, i - 32), i).findLast(fits)?.stack,
+      };
   }
   return nodes;
 }
@@ -112,11 +150,16 @@ function followMatch(n, leader) {
   const [s, term] = [n.state, termOf(leader.state)];
   const match = leader.state.peers?.find((p) => p.id === n.id)?.match || 0;
   if (match === 0 || termOf(s) > term) return;
-  if (termOf(s) < term && n.life === "up") { // its next report will have the acknowledgement
-    leader.state = { ...leader.state, peers: leader.state.peers?.map((p) => (p.id === n.id ? { ...p, match: 0 } : p)) };
+  if (termOf(s) < term && n.life === "up") {
+    // its next report will have the acknowledgement
+    leader.state = {
+      ...leader.state,
+      peers: leader.state.peers?.map((p) => (p.id === n.id ? { ...p, match: 0 } : p)),
+    };
   } else if (!hasEntry(s, leader.state, match)) {
     copyLog(n, leader, match);
-    if (termOf(s) < term) Object.assign(n.state, { term, role: "follower", leader: leader.id, vote: 0, peers: [] });
+    if (termOf(s) < term)
+      Object.assign(n.state, { term, role: "follower", leader: leader.id, vote: 0, peers: [] });
   }
 }
 
@@ -133,10 +176,17 @@ function hasEntry(s, of, index) {
 function limitCommit(n, leader, known) {
   const s = n.state;
   let commit = Math.min(s.commit || 0, lastOf(s));
-  if (leader && (entryAt(s, commit)?.term ?? s.term) === s.term) commit = Math.min(commit, leader.state.commit || 0);
-  const holds = (/** @type {number} */ id) => !known.has(id) || hasEntry(/** @type {Node} */ (known.get(id)).state, s, commit);
+  if (leader && (entryAt(s, commit)?.term ?? s.term) === s.term)
+    commit = Math.min(commit, leader.state.commit || 0);
+  const holds = (/** @type {number} */ id) =>
+    !known.has(id) || hasEntry(/** @type {Node} */ (known.get(id)).state, s, commit);
   while (commit > 0 && !onMajority(s, holds)) {
-    commit = entryAt(s, commit) ? commit - 1 : Math.max(0, ...[...known.values()].map((m) => lastOf(m.state)).filter((last) => last < commit));
+    commit = entryAt(s, commit)
+      ? commit - 1
+      : Math.max(
+          0,
+          ...[...known.values()].map((m) => lastOf(m.state)).filter((last) => last < commit),
+        );
   }
   n.state = { ...s, commit, applied: Math.min(s.applied || 0, commit) };
 }

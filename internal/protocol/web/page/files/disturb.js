@@ -10,8 +10,11 @@ import { name } from "./verdict.js";
 
 /** @type {[string, string, any][]} */
 const disturbances = [
-  ["cut", "Cut", { loss: 1 }], ["loss", "Drop 30 %", { loss: 0.3 }], ["delay", "Delay 200 ms", { delay_ms: 200 }],
-  ["duplicate", "Duplicate 30 %", { duplicate: 0.3 }], ["drop", "Drop the next", { drop: 1 }],
+  ["cut", "Cut", { loss: 1 }],
+  ["loss", "Drop 30 %", { loss: 0.3 }],
+  ["delay", "Delay 200 ms", { delay_ms: 200 }],
+  ["duplicate", "Duplicate 30 %", { duplicate: 0.3 }],
+  ["drop", "Drop the next", { drop: 1 }],
 ];
 
 /** @param {{app:App}} p */
@@ -24,37 +27,68 @@ export function Disturb({ app }) {
   }
   const ids = scene.nodes.map((n) => n.id);
   const m = (app.memory.link ||= { from: ids[0], to: ids[1], both: true });
-  const ends = m.both ? [[m.from, m.to], [m.to, m.from]] : [[m.from, m.to]];
+  const ends = m.both
+    ? [
+        [m.from, m.to],
+        [m.to, m.from],
+      ]
+    : [[m.from, m.to]];
   const choose = (/** @type {string} */ end) => html`<select aria-label=${end} value=${m[end]}
-    onChange=${(/** @type {any} */ e) => { m[end] = Number(e.target.value); app.draw(); }}>
+    onChange=${(/** @type {any} */ e) => {
+      m[end] = Number(e.target.value);
+      app.draw();
+    }}>
     ${ids.map((id) => html`<option value=${id}>${name(id)}</option>`)}</select>`;
   return html`
-    ${scene.faults.length > 0 && html`<section class="force"><h2>Active faults</h2><ul>${scene.faults.map((e) => html`<li key=${e.id}>
-      <span>${says(e)}</span><${Do} app=${app} calls=${{ method: "DELETE", path: `v1/faults/${e.id}` }}>Heal<//></li>`)}</ul></section>`}
+    ${
+      scene.faults.length > 0 &&
+      html`<section class="force"><h2>Active faults</h2><ul>${scene.faults.map(
+        (e) => html`<li key=${e.id}>
+      <span>${says(e)}</span><${Do} app=${app} calls=${{ method: "DELETE", path: `v1/faults/${e.id}` }}>Heal<//></li>`,
+      )}</ul></section>`
+    }
     <div class="buttons"><${Do} app=${app} kind="strong" calls=${resumeAll(app)}>Heal and resume all<//></div>
     <h2>Scenarios</h2>
-    <div class="buttons">${keys.filter((k) => k.name).map((k) => html`<button type="button" key=${k.name} title=${k.does}
-      onClick=${() => { k.run(app); app.draw(); }}>${k.name} <kbd>${k.shown[0]}</kbd></button>`)}</div>
+    <div class="buttons">${keys
+      .filter((k) => k.name)
+      .map(
+        (k) => html`<button type="button" key=${k.name} title=${k.does}
+      onClick=${() => {
+        k.run(app);
+        app.draw();
+      }}>${k.name} <kbd>${k.shown[0]}</kbd></button>`,
+      )}</div>
     <h2>Nodes</h2>
     <ul class="nodes">${scene.nodes.map((n) => html`<li key=${n.id}><b>${name(n.id)}</b><small>${doing(n, scene)}</small><${NodeActions} app=${app} n=${n} /></li>`)}</ul>
     <h2>Links</h2>
     <p>Draw a line across the ring to partition the nodes on its two sides. Or choose a link:</p>
     <div class="link">${choose("from")} <button type="button" aria-pressed=${m.both} title="Affect one direction of the link, or both"
-      onClick=${() => { m.both = !m.both; app.draw(); }}>${m.both ? "⇄ both ways" : "→ one way"}</button> ${choose("to")}</div>
-    <div class="buttons">${disturbances.map(([key, text, what]) => html`<${Do} key=${key} app=${app}
-      calls=${ends.map((link) => fault({ link, ...what }))}>${text}<//>`)}</div>
+      onClick=${() => {
+        m.both = !m.both;
+        app.draw();
+      }}>${m.both ? "⇄ both ways" : "→ one way"}</button> ${choose("to")}</div>
+    <div class="buttons">${disturbances.map(
+      ([key, text, what]) => html`<${Do} key=${key} app=${app}
+      calls=${ends.map((link) => fault({ link, ...what }))}>${text}<//>`,
+    )}</div>
     <h2>Disks</h2>
-    <ul class="nodes">${scene.nodes.map((n) => html`<li key=${n.id}><b>${name(n.id)}</b><div class="buttons">
+    <ul class="nodes">${scene.nodes.map(
+      (n) => html`<li key=${n.id}><b>${name(n.id)}</b><div class="buttons">
       <${Do} app=${app} calls=${fault({ disk: n.id, stall_ms: 5000 })} title="Stall the next disk write for 5 s">Stall 5 s<//>
       <${Do} app=${app} calls=${fault({ disk: n.id, fail_sync: true })} title="The next fsync fails, and the node stops">Fail fsync<//>
-    </div></li>`)}</ul>
+    </div></li>`,
+    )}</ul>
     <${Line} app=${app} />`;
 }
 
 /** @type {Object<string, string>} */
 const done = {
-  kill: "was killed", stop: "was stopped", start: "was started", restart: "was restarted",
-  pause: "was paused", resume: "was resumed",
+  kill: "was killed",
+  stop: "was stopped",
+  start: "was started",
+  restart: "was restarted",
+  pause: "was paused",
+  resume: "was resumed",
 };
 
 /** A fault in words; nodes send theirs. @param {import("./events.js").Event} e */
@@ -64,9 +98,18 @@ export function says(e) {
   if (f.cut) return `${f.cut.map(name).join(", ")} partitioned from the others`;
   if (f.node) return `${name(f.node)} ${done[f.do] || f.do}`;
   if (f.clock) return `${name(f.clock)}: its election timer expires`;
-  if (f.disk) return `${name(f.disk)}: ${f.fail_sync ? "its next fsync fails" : `its disk stalls for ${f.stall_ms} ms`}`;
-  const what = f.loss === 1 ? "all messages are dropped" : f.loss ? `${Math.round(f.loss * 100)} % of messages are dropped`
-    : f.drop ? `the next ${f.drop} are dropped` : f.delay_ms ? `messages are delayed by ${f.delay_ms} ms` : "some messages are duplicated";
+  if (f.disk)
+    return `${name(f.disk)}: ${f.fail_sync ? "its next fsync fails" : `its disk stalls for ${f.stall_ms} ms`}`;
+  const what =
+    f.loss === 1
+      ? "all messages are dropped"
+      : f.loss
+        ? `${Math.round(f.loss * 100)} % of messages are dropped`
+        : f.drop
+          ? `the next ${f.drop} are dropped`
+          : f.delay_ms
+            ? `messages are delayed by ${f.delay_ms} ms`
+            : "some messages are duplicated";
   return `${name(f.link?.[0])} → ${name(f.link?.[1])}${f.type ? `, ${f.type}` : ""}: ${what}`;
 }
 

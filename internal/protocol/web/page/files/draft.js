@@ -25,21 +25,32 @@ export class Draft {
   edit(text, caret) {
     const old = this.text;
     let [head, tail] = [0, 0];
-    while (tail < Math.min(old.length, text.length - caret) && old.at(-1 - tail) === text.at(-1 - tail)) tail++;
+    while (
+      tail < Math.min(old.length, text.length - caret) &&
+      old.at(-1 - tail) === text.at(-1 - tail)
+    )
+      tail++;
     while (head < Math.min(old.length, text.length) - tail && old[head] === text[head]) head++;
     const added = Array(breaksIn(text.slice(head, text.length - tail))).fill(this.usual);
-    this.endings = this.endings.slice(0, breaksIn(old.slice(0, head))).concat(added, this.endings.slice(breaksIn(old.slice(0, old.length - tail))));
+    this.endings = this.endings
+      .slice(0, breaksIn(old.slice(0, head)))
+      .concat(added, this.endings.slice(breaksIn(old.slice(0, old.length - tail))));
     this.text = text;
   }
 
   get bytes() {
     let line = 0;
-    return new TextEncoder().encode(this.mark + this.text.replace(/\n/g, () => this.endings[line++]));
+    return new TextEncoder().encode(
+      this.mark + this.text.replace(/\n/g, () => this.endings[line++]),
+    );
   }
 
   /** What is kept although it is not shown, as a sentence, or "". */
   get hidden() {
-    const kept = [this.endings.some((e) => e !== "\n") && "its line endings (CR or CRLF)", this.mark && "its byte-order mark"].filter(Boolean);
+    const kept = [
+      this.endings.some((e) => e !== "\n") && "its line endings (CR or CRLF)",
+      this.mark && "its byte-order mark",
+    ].filter(Boolean);
     return kept.length ? `Saving keeps ${kept.join(" and ")}.` : "";
   }
 }

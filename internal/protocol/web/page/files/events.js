@@ -106,12 +106,19 @@ export function parse(text) {
  */
 export async function open(file) {
   const { bytes, whole } = await unpack(new Uint8Array(await file.arrayBuffer()));
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : bytes[0] === 0xfe && bytes[1] === 0xff ? "utf-16be" : "utf-8";
+  const encoding =
+    bytes[0] === 0xff && bytes[1] === 0xfe
+      ? "utf-16le"
+      : bytes[0] === 0xfe && bytes[1] === 0xff
+        ? "utf-16be"
+        : "utf-8";
   const { header, events, bad } = parse(new TextDecoder(encoding).decode(bytes));
   if (events.length === 0) {
-    throw new Error(whole
-      ? "This file contains no events. A recording has one JSON object per line; the Save button writes one."
-      : "This recording is unfinished, and has no complete event yet. Stop the command that is writing it, and open it again.");
+    throw new Error(
+      whole
+        ? "This file contains no events. A recording has one JSON object per line; the Save button writes one."
+        : "This recording is unfinished, and has no complete event yet. Stop the command that is writing it, and open it again.",
+    );
   }
   if (header && header.version > 1) {
     throw new Error(`This recording has version ${header.version}; this page reads version 1.`);
@@ -128,7 +135,12 @@ async function unpack(bytes) {
   const { readable, writable } = new DecompressionStream("gzip");
   /** @type {Uint8Array<ArrayBuffer>[]} */
   const pieces = [];
-  const read = readable.pipeTo(new WritableStream({ write: (piece) => void pieces.push(piece) })).then(() => true, () => false);
+  const read = readable
+    .pipeTo(new WritableStream({ write: (piece) => void pieces.push(piece) }))
+    .then(
+      () => true,
+      () => false,
+    );
   const writer = writable.getWriter();
   await writer.write(bytes).catch(() => {});
   await new Promise((done) => setTimeout(done)); // an error at the end would discard what has not been read

@@ -8,7 +8,8 @@ import { authorization } from "./token.js";
 /** @typedef {import("./main.js").App} App */
 
 const end = `,"end":true}\n`; // of the last line
-const incomplete = "The export did not arrive completely, and nothing was saved. Try again, or use the command drystone export.";
+const incomplete =
+  "The export did not arrive completely, and nothing was saved. Try again, or use the command drystone export.";
 
 /** Saves a file whose name has the current time. @param {Blob} blob @param {string} extension */
 export function download(blob, extension) {
@@ -22,7 +23,13 @@ export function download(blob, extension) {
 /** Saves an export if it is complete, and returns a message. A link would not do: it cannot send the token. @param {string} path */
 async function saveExport(path) {
   const r = await fetch(url(path), { cache: "no-store", headers: authorization() });
-  if (!r.ok) return failure({ status: r.status, headers: r.headers, ms: 0, body: await r.json().catch(() => null) });
+  if (!r.ok)
+    return failure({
+      status: r.status,
+      headers: r.headers,
+      ms: 0,
+      body: await r.json().catch(() => null),
+    });
   const blob = await r.blob();
   if ((await blob.slice(-end.length).text()) !== end) return incomplete;
   download(blob, "jsonl");

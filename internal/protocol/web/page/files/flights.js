@@ -38,7 +38,10 @@ export function spots(scene, size) {
     const length = Math.hypot(dx, dy) || 1;
     const gone = (radius + 8 + way * (length - 2 * radius - 16)) / length;
     all.push({
-      flight, way, x: from.x + dx * gone - (dy / length) * 9, y: from.y + dy * gone + (dx / length) * 9,
+      flight,
+      way,
+      x: from.x + dx * gone - (dy / length) * 9,
+      y: from.y + dy * gone + (dx / length) * 9,
     });
   }
   return all.sort((a, b) => look(a.flight.event).size - look(b.flight.event).size); // heartbeats hide nothing
@@ -83,7 +86,10 @@ export function draw(canvas, scene, size, picked, speed) {
     c.fill();
     c.stroke();
     const count = !flight.plain && flight.event.fields?.count;
-    const text = flight.lost && way > lostWay - 0.12 ? "✕" : sign || (shape === "square" && count ? String(count) : "");
+    const text =
+      flight.lost && way > lostWay - 0.12
+        ? "✕"
+        : sign || (shape === "square" && count ? String(count) : "");
     if (text) {
       c.fillStyle = "#1b1e22";
       c.font = `700 ${text.length > 2 ? 8 : 11}px Figtree, sans-serif`;
@@ -100,7 +106,14 @@ function timers(c, scene, size, color) {
   c.lineWidth = 5;
   for (const { id, timer, life, state } of scene.nodes) {
     const place = at.get(id);
-    if (!place || life !== "up" || !state.timer || state.role === "leader" || state.role === "learner") continue;
+    if (
+      !place ||
+      life !== "up" ||
+      !state.timer ||
+      state.role === "leader" ||
+      state.role === "learner"
+    )
+      continue;
     c.beginPath();
     c.arc(place.x, place.y, radius + rimAt, -Math.PI / 2, (1.5 - 2 * timer) * Math.PI);
     c.stroke();
@@ -118,8 +131,8 @@ function pulses(c, scene, size, speed) {
     const place = at.get(id);
     if (!place || scene.nodes.find((n) => n.id === id)?.life !== "up") continue;
     // Of two waves, one is clearly visible wherever the player pauses.
-    const ages = period > 50
-      ? [scene.at % period, (scene.at + period / 2) % period] : [scene.at - sent];
+    const ages =
+      period > 50 ? [scene.at % period, (scene.at + period / 2) % period] : [scene.at - sent];
     for (const way of ages.map((age) => age / period).filter((part) => part <= 1)) {
       c.globalAlpha = 0.4 * (1 - way);
       c.beginPath();
@@ -137,7 +150,9 @@ let known = [];
 function palette() {
   if (known.length === 0) {
     const style = getComputedStyle(document.documentElement);
-    known = ["--t0", "--t1", "--t2", "--t3", "--t4", "--t5", "--edge", "--picked", "--timer"].map((v) => style.getPropertyValue(v).trim());
+    known = ["--t0", "--t1", "--t2", "--t3", "--t4", "--t5", "--edge", "--picked", "--timer"].map(
+      (v) => style.getPropertyValue(v).trim(),
+    );
   }
   return known;
 }

@@ -8,7 +8,10 @@ import { Legend } from "./legend.js";
 /** @param {{app:App}} p */
 export function Help({ app }) {
   if (!app.help) return null;
-  const close = () => { app.help = false; app.draw(); };
+  const close = () => {
+    app.help = false;
+    app.draw();
+  };
   const shown = (/** @type {any} */ e) => e && !e.open && e.showModal();
   return html`<dialog id="help" ref=${shown} onClose=${close} aria-labelledby="help-title">
     <form method="dialog"><button class="plain close" aria-label="Close">✕</button></form>

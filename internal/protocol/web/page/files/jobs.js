@@ -30,40 +30,66 @@ export function Items({ app, name, position, count }) {
   const path = pathOf("stacks", name, `/items?limit=${limit}&offset=${above}`);
   const reply = load(app, "items", path, 2 * refreshMs);
   if (reply) position.last = { reply, above };
-  const turn = (/** @type {number} */ by) => () => { position.offset = Math.max(0, offset + by); app.draw(); };
+  const turn = (/** @type {number} */ by) => () => {
+    position.offset = Math.max(0, offset + by);
+    app.draw();
+  };
   return loaded(position.last?.reply || null, ({ values, encoding, size }) => {
     const first = size - (position.last?.above || 0) - values.length + 1;
     return html`
     <table class="list"><thead><tr><th class="figure position" title="From the bottom of the stack: drystone work takes job 1 next">in line</th><th>value</th></tr></thead>
       <tbody>${values.toReversed().map((/** @type {string} */ v, /** @type {number} */ i) => html`<tr><td class="figure">${number(first + i)}</td><td>${expandable(v, encoding)}</td></tr>`)}</tbody></table>
-    ${count > limit && html`<div class="buttons pager"><button type="button" disabled=${offset === 0} onClick=${turn(-itemsShown)}>Previous</button>
-      <button type="button" disabled=${above === 0} onClick=${turn(limit)}>Next</button></div>`}`;
+    ${
+      count > limit &&
+      html`<div class="buttons pager"><button type="button" disabled=${offset === 0} onClick=${turn(-itemsShown)}>Previous</button>
+      <button type="button" disabled=${above === 0} onClick=${turn(limit)}>Next</button></div>`
+    }`;
   });
 }
 
 /** @param {Listing} p */
 export function Leases(p) {
-  return jobList(p, "leases", (/** @type {Job & {expires_in_ms:number, running_ms?:number, worker?:string}} */ job) => ({
-    facts: [job.running_ms !== undefined && html`<b>running for ${timeSpan(job.running_ms)}</b>`, job.worker && html`worker ${shown(job.worker)}`,
-      `lease ${job.lease}`, `expires in ${timeSpan(job.expires_in_ms)}`],
-    buttons: hasQueueDetails(p.app) && actions(p, job, "reserved"),
-  }));
+  return jobList(
+    p,
+    "leases",
+    (/** @type {Job & {expires_in_ms:number, running_ms?:number, worker?:string}} */ job) => ({
+      facts: [
+        job.running_ms !== undefined && html`<b>running for ${timeSpan(job.running_ms)}</b>`,
+        job.worker && html`worker ${shown(job.worker)}`,
+        `lease ${job.lease}`,
+        `expires in ${timeSpan(job.expires_in_ms)}`,
+      ],
+      buttons: hasQueueDetails(p.app) && actions(p, job, "reserved"),
+    }),
+  );
 }
 
 /** @param {Listing} p */
 export function Delayed(p) {
   return jobList(p, "delayed", (/** @type {Job & {due_in_ms:number}} */ job, received) => ({
-    facts: [job.id !== job.job && `ID ${job.id}`, html`due in ${timeSpan(job.due_in_ms)}, on ${localTime(received + job.due_in_ms)}`],
+    facts: [
+      job.id !== job.job && `ID ${job.id}`,
+      html`due in ${timeSpan(job.due_in_ms)}, on ${localTime(received + job.due_in_ms)}`,
+    ],
     buttons: actions(p, job, "delayed"),
   }));
 }
 
 /** @param {Listing} p */
 export function Dead(p) {
-  return jobList(p, "dead", (/** @type {Job & {failed_at:string|null}} */ job) => ({
-    facts: [!job.job && "no job ID", job.failed_at && html`failed on ${localTime(Date.parse(job.failed_at))}`, !job.error && "no cause recorded"],
-    buttons: Boolean(job.job) && actions(p, job, "dead"),
-  }), hasUniqueJobs(p.app) ? "&order=newest" : "");
+  return jobList(
+    p,
+    "dead",
+    (/** @type {Job & {failed_at:string|null}} */ job) => ({
+      facts: [
+        !job.job && "no job ID",
+        job.failed_at && html`failed on ${localTime(Date.parse(job.failed_at))}`,
+        !job.error && "no cause recorded",
+      ],
+      buttons: Boolean(job.job) && actions(p, job, "dead"),
+    }),
+    hasUniqueJobs(p.app) ? "&order=newest" : "",
+  );
 }
 
 /** Returns the buttons for a job in a state. @type {(p:Stack, job:Job, state:string)=>any[]} */
@@ -72,11 +98,13 @@ function actions(p, job, state) {
   const button = (title, act) => html`<button type="button" key=${title}
     class=${act === retry ? "" : "danger"} aria-label=${`${title}: job ${job.job || job.id}`}
     onClick=${() => act(p, job)}>${title}</button>`;
-  return {
-    reserved: [button("Give up", job.lease ? giveUp : giveUpFound)],
-    delayed: [Boolean(job.job) && button("Run now", retry), button("Cancel", cancel)],
-    dead: [button("Retry", retry), button("Delete", deleteDead)],
-  }[state] || [];
+  return (
+    {
+      reserved: [button("Give up", job.lease ? giveUp : giveUpFound)],
+      delayed: [Boolean(job.job) && button("Run now", retry), button("Cancel", cancel)],
+      dead: [button("Retry", retry), button("Delete", deleteDead)],
+    }[state] || []
+  );
 }
 
 /**
@@ -107,7 +135,8 @@ export function FindJob({ app, row, unique, find }) {
 function Found({ app, row: { name, kept }, unique }) {
   const path = pathOf("stacks", name, `/job?unique=${encodeName(unique)}`);
   const reply = load(app, "job", path, refreshMs);
-  if (reply?.status === 404) return html`<p class="none">No job has the name ${shown(unique)}. A finished job is found only while its name is kept.</p>`;
+  if (reply?.status === 404)
+    return html`<p class="none">No job has the name ${shown(unique)}. A finished job is found only while its name is kept.</p>`;
   return loaded(reply, (job) => {
     const { state } = job;
     const isKept = state === "done" || state === "removed";
@@ -134,7 +163,12 @@ function Found({ app, row: { name, kept }, unique }) {
  * @param {string} [query] further parameters
  */
 function jobList({ app, name, pages }, route, describe, query = "") {
-  const reply = load(app, "jobs", pathOf("stacks", name, `/${route}?${pages.query}${query}`), refreshMs);
+  const reply = load(
+    app,
+    "jobs",
+    pathOf("stacks", name, `/${route}?${pages.query}${query}`),
+    refreshMs,
+  );
   const item = (/** @type {T} */ job) => {
     const { facts, buttons } = describe(job, reply?.received || 0);
     return html`<li key=${job.lease || job.id || job.job || null}><div class="value">${expandable(job.value || "", job.encoding)}</div>
@@ -142,26 +176,43 @@ function jobList({ app, name, pages }, route, describe, query = "") {
       ${job.error && errorText(job.error)}
       ${factList(job, facts)}</li>`;
   };
-  return loaded(reply, (body) => html`${body[route].length === 0 ? html`<p class="none">There are none on this page.</p>` : html`<ul class="jobs">${body[route].map(item)}</ul>`}
-    <${Pager} app=${app} pages=${pages} body=${body} />`);
+  return loaded(
+    reply,
+    (
+      body,
+    ) => html`${body[route].length === 0 ? html`<p class="none">There are none on this page.</p>` : html`<ul class="jobs">${body[route].map(item)}</ul>`}
+    <${Pager} app=${app} pages=${pages} body=${body} />`,
+  );
 }
 
 /** @type {(job:Job, facts:any[])=>any} */
 function factList(job, facts) {
-  const deliveries = job.deliveries > 0 && `${number(job.deliveries)} ${job.deliveries === 1 ? "delivery" : "deliveries"}`;
-  const all = [job.job && `job ${job.job}`, job.unique && html`named ${shown(job.unique)}`, deliveries, ...facts];
+  const deliveries =
+    job.deliveries > 0 &&
+    `${number(job.deliveries)} ${job.deliveries === 1 ? "delivery" : "deliveries"}`;
+  const all = [
+    job.job && `job ${job.job}`,
+    job.unique && html`named ${shown(job.unique)}`,
+    deliveries,
+    ...facts,
+  ];
   return html`<small>${all.filter(Boolean).map((fact) => html`<span>${fact}</span>`)}</small>`;
 }
 
 /** A worker's error keeps its lines and indentation, since it may be a stack trace. A long one scrolls. @param {string} text */
-const errorText = (text) => html`<code class="why" tabindex="0">${text.trimEnd().replaceAll("\t", "  ").split(/\r?\n/).map((line, i) => [i > 0 && "\n", shown(line)])}</code>`;
+const errorText = (text) =>
+  html`<code class="why" tabindex="0">${text
+    .trimEnd()
+    .replaceAll("\t", "  ")
+    .split(/\r?\n/)
+    .map((line, i) => [i > 0 && "\n", shown(line)])}</code>`;
 
 /** @param {Job} job */
 const preview = (job) => shown(decoded(job.value ?? job.unique ?? "", job.encoding, 100));
 
 /** Removing a job by its ID does not free its name. @param {Job} job */
-const keptNote = (job) => (job.unique
-  ? " If its name is kept, the name stays taken, and a new push of it adds no job." : "");
+const keptNote = (job) =>
+  job.unique ? " If its name is kept, the name stays taken, and a new push of it adds no job." : "";
 
 /** @param {Job} job */
 const gone = (job) => `Nothing was changed: job ${job.job} is no longer dead or delayed.`;
@@ -171,32 +222,68 @@ const ended = (job) => `Nothing was changed: this run of job ${job.job} has ende
 
 /** @param {Stack} p @param {Job} job */
 async function retry({ app, name }, job) {
-  if (!(await app.confirm("Run the job", html`Job ${job.job}, ${preview(job)}, will go to the workers of ${shown(name)} now.`))) return;
+  if (
+    !(await app.confirm(
+      "Run the job",
+      html`Job ${job.job}, ${preview(job)}, will go to the workers of ${shown(name)} now.`,
+    ))
+  )
+    return;
   const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { job: job.job });
   app.say(failure(r) || (r.body.moved ? `Job ${job.job} is waiting now.` : gone(job)));
 }
 
 /** @param {Stack} p @param {Job} job */
 async function giveUp({ app, name }, job) {
-  if (!(await app.confirm("Give up the job", html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will become a dead job, which you can retry. Its worker notices when it next renews the lease.`))) return;
-  const r = await write(app, "POST", pathOf("stacks", name, "/nack"), { lease: job.lease, dead: true, error: "given up on the dashboard" });
+  if (
+    !(await app.confirm(
+      "Give up the job",
+      html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will become a dead job, which you can retry. Its worker notices when it next renews the lease.`,
+    ))
+  )
+    return;
+  const r = await write(app, "POST", pathOf("stacks", name, "/nack"), {
+    lease: job.lease,
+    dead: true,
+    error: "given up on the dashboard",
+  });
   if (r.status === 410) app.say(ended(job));
-  else if (r.body.dead_blocked) app.say(`Job ${job.job} will be retried: the name for this queue’s dead jobs is too long, or belongs to another type.`);
+  else if (r.body.dead_blocked)
+    app.say(
+      `Job ${job.job} will be retried: the name for this queue’s dead jobs is too long, or belongs to another type.`,
+    );
   else app.say(failure(r) || `Job ${job.job} is dead now.`);
 }
 
 /** @param {Stack} p @param {Job} job */
 async function deleteDead({ app, name }, job) {
-  if (!(await app.confirm("Delete the job", html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will be gone for good.${keptNote(job)}`))) return;
+  if (
+    !(await app.confirm(
+      "Delete the job",
+      html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will be gone for good.${keptNote(job)}`,
+    ))
+  )
+    return;
   const r = await write(app, "POST", pathOf("stacks", name, "/cancel"), { job: job.job });
   app.say(failure(r) || (r.body.cancelled ? `Job ${job.job} is deleted.` : gone(job)));
 }
 
 /** @param {Stack} p @param {Job} job */
 async function cancel({ app, name }, job) {
-  if (!(await app.confirm("Cancel the job", html`The delayed job ${preview(job)} of ${shown(name)} will be gone for good.${keptNote(job)}`))) return;
+  if (
+    !(await app.confirm(
+      "Cancel the job",
+      html`The delayed job ${preview(job)} of ${shown(name)} will be gone for good.${keptNote(job)}`,
+    ))
+  )
+    return;
   const r = await write(app, "POST", pathOf("stacks", name, "/cancel"), { id: job.id ?? job.job });
-  app.say(failure(r) || (r.body.cancelled ? "The job is cancelled." : "Nothing was changed: the job has fallen due, or was cancelled already."));
+  app.say(
+    failure(r) ||
+      (r.body.cancelled
+        ? "The job is cancelled."
+        : "Nothing was changed: the job has fallen due, or was cancelled already."),
+  );
 }
 
 /** Looks up a job's lease, and gives the job up. @param {Stack} p @param {Job} job */

@@ -10,7 +10,8 @@ import { resumeAll } from "./disturb.js";
  */
 
 /** @param {App} app */
-const standing = (app) => app.scene.nodes.filter((n) => n.life === "up" && n.state.role !== "leader");
+const standing = (app) =>
+  app.scene.nodes.filter((n) => n.life === "up" && n.state.role !== "leader");
 
 /** Makes calls if the cluster takes faults, or says what would. @type {(app:App, calls:import("./act.js").Call[])=>any} */
 function disturb(app, calls) {
@@ -21,36 +22,106 @@ function disturb(app, calls) {
 
 /** @type {Key[]} */
 export const keys = [
-  { keys: [" ", "."], shown: ["space", "."], does: "pause or play", run: (app) => app.player.toggle() },
-  { keys: [","], shown: [","], does: "play backwards", run: (app) => app.player.rewind() },
-  { keys: ["ArrowLeft"], shown: ["←"], does: "step back, in time or in a lesson", run: (app) => step(app, -1) },
-  { keys: ["ArrowRight"], shown: ["→"], does: "step forward, in time or in a lesson; with Shift, always in time", run: (app) => step(app, 1) },
-  { keys: ["-"], shown: ["−"], does: "slower", run: (app) => app.player.slower(1) },
-  { keys: ["+", "="], shown: ["+"], does: "faster", run: (app) => app.player.slower(-1) },
-  { keys: ["End", "0"], shown: ["0"], does: "jump to the present", run: (app) => app.player.live() },
-  { keys: ["c"], shown: ["C"], does: "send a client request", run: request },
   {
-    keys: ["r"], shown: ["R"], name: "Restart the leader", does: "restart the leader",
-    run: (app) => app.scene.leader && disturb(app, [fault({ node: app.scene.leader.id, do: "restart" })]),
+    keys: [" ", "."],
+    shown: ["space", "."],
+    does: "pause or play",
+    run: (app) => app.player.toggle(),
+  },
+  { keys: [","], shown: [","], does: "play backwards", run: (app) => app.player.rewind() },
+  {
+    keys: ["ArrowLeft"],
+    shown: ["←"],
+    does: "step back, in time or in a lesson",
+    run: (app) => step(app, -1),
   },
   {
-    keys: ["t"], shown: ["T"], name: "Spread timers", does: "spread the election timers: one node campaigns and wins",
+    keys: ["ArrowRight"],
+    shown: ["→"],
+    does: "step forward, in time or in a lesson; with Shift, always in time",
+    run: (app) => step(app, 1),
+  },
+  { keys: ["-"], shown: ["−"], does: "slower", run: (app) => app.player.slower(1) },
+  { keys: ["+", "="], shown: ["+"], does: "faster", run: (app) => app.player.slower(-1) },
+  {
+    keys: ["End", "0"],
+    shown: ["0"],
+    does: "jump to the present",
+    run: (app) => app.player.live(),
+  },
+  { keys: ["c"], shown: ["C"], does: "send a client request", run: request },
+  {
+    keys: ["r"],
+    shown: ["R"],
+    name: "Restart the leader",
+    does: "restart the leader",
+    run: (app) =>
+      app.scene.leader && disturb(app, [fault({ node: app.scene.leader.id, do: "restart" })]),
+  },
+  {
+    keys: ["t"],
+    shown: ["T"],
+    name: "Spread timers",
+    does: "spread the election timers: one node campaigns and wins",
     run: (app) => {
       const best = standing(app).sort((a, b) => (b.state.last || 0) - (a.state.last || 0))[0];
       if (best) disturb(app, [fault({ clock: best.id, fire: "election" })]);
     },
   },
   {
-    keys: ["a"], shown: ["A"], name: "Align timers", does: "align the election timers: all followers campaign at once, and may split the vote",
-    run: (app) => disturb(app, standing(app).map((n) => fault({ clock: n.id, fire: "election" }))),
+    keys: ["a"],
+    shown: ["A"],
+    name: "Align timers",
+    does: "align the election timers: all followers campaign at once, and may split the vote",
+    run: (app) =>
+      disturb(
+        app,
+        standing(app).map((n) => fault({ clock: n.id, fire: "election" })),
+      ),
   },
-  { keys: ["l"], shown: ["L"], name: "Log replication", does: "log replication: make some nodes miss entries; then press B", run: replication },
-  { keys: ["b"], shown: ["B"], does: "resume all nodes and heal all faults", run: (app) => disturb(app, resumeAll(app)) },
-  { keys: ["f"], shown: ["F"], name: "Fork", does: "fork: continue from this moment on a model", run: (app) => app.fork() },
-  { keys: ["m"], shown: ["M"], does: "inspect a message; press again for the next one", run: nextMessage },
-  { keys: ["h"], shown: ["H"], does: "show or hide each heartbeat and each retry", run: (app) => { app.all = !app.all; } },
+  {
+    keys: ["l"],
+    shown: ["L"],
+    name: "Log replication",
+    does: "log replication: make some nodes miss entries; then press B",
+    run: replication,
+  },
+  {
+    keys: ["b"],
+    shown: ["B"],
+    does: "resume all nodes and heal all faults",
+    run: (app) => disturb(app, resumeAll(app)),
+  },
+  {
+    keys: ["f"],
+    shown: ["F"],
+    name: "Fork",
+    does: "fork: continue from this moment on a model",
+    run: (app) => app.fork(),
+  },
+  {
+    keys: ["m"],
+    shown: ["M"],
+    does: "inspect a message; press again for the next one",
+    run: nextMessage,
+  },
+  {
+    keys: ["h"],
+    shown: ["H"],
+    does: "show or hide each heartbeat and each retry",
+    run: (app) => {
+      app.all = !app.all;
+    },
+  },
   { keys: ["Escape"], shown: ["esc"], does: "close the details", run: (app) => app.pick(0) },
-  { keys: ["?"], shown: ["?"], does: "show this help", run: (app) => { app.help = !app.help; } },
+  {
+    keys: ["?"],
+    shown: ["?"],
+    does: "show this help",
+    run: (app) => {
+      app.help = !app.help;
+    },
+  },
 ];
 
 /** @type {(app:App, way:number)=>void} */
@@ -61,9 +132,12 @@ function step(app, way) {
 
 /** @param {App} app */
 function nextMessage(app) {
-  const beats = (/** @type {{flight:import("./recording.js").Flight}} */ f) => Number(/^Heartbeat/.test(f.flight.event.type || ""));
-  const flights = app.scene.flights.filter((f) => f.way > 0.05 && f.way < 0.95)
-    .sort((a, b) => beats(a) - beats(b) || b.way - a.way).map((f) => f.flight);
+  const beats = (/** @type {{flight:import("./recording.js").Flight}} */ f) =>
+    Number(/^Heartbeat/.test(f.flight.event.type || ""));
+  const flights = app.scene.flights
+    .filter((f) => f.way > 0.05 && f.way < 0.95)
+    .sort((a, b) => beats(a) - beats(b) || b.way - a.way)
+    .map((f) => f.flight);
   if (!flights.length) return app.say("No message is in flight. H shows the heartbeats too.");
   app.player.paused = true;
   app.player.follows = false;
@@ -76,7 +150,9 @@ async function replication(app) {
   const { leader } = app.scene;
   if (!leader) return app.say("There is no leader yet.");
   const self = /** @type {any} */ (app.source).status?.node_id;
-  const rest = standing(app).sort((a, b) => Number(b.id === self) - Number(a.id === self)).slice(1);
+  const rest = standing(app)
+    .sort((a, b) => Number(b.id === self) - Number(a.id === self))
+    .slice(1);
   if (!app.source.faults) return disturb(app, []);
   await app.do(rest.map((n) => fault({ node: n.id, do: "pause" })));
   for (let i = 0; i < 3; i++) request(app);
@@ -86,7 +162,9 @@ async function replication(app) {
 /** Steps through the open lesson, and reports whether the key is meant for that. @type {(app:App, e:KeyboardEvent)=>boolean} */
 function stepLesson(app, e) {
   const run = app.tab === "lessons" && app.memory.lesson;
-  const control = /** @type {HTMLElement} */ (e.target).closest?.("button, a, input, summary, [role=button]");
+  const control = /** @type {HTMLElement} */ (e.target).closest?.(
+    "button, a, input, summary, [role=button]",
+  );
   const forward = e.key === "ArrowRight" || (e.key === "Enter" && !control);
   if (!run || e.shiftKey || !(forward || e.key === "ArrowLeft")) return false;
   e.preventDefault();
@@ -100,7 +178,8 @@ function stepLesson(app, e) {
 export function onKey(app, e) {
   if (e.ctrlKey || e.metaKey || e.altKey || app.help || app.question || app.view !== "raft") return;
   const target = /** @type {HTMLElement} */ (e.target);
-  if (target.matches?.("input:not([type=checkbox]), select, textarea") && e.key !== "Escape") return;
+  if (target.matches?.("input:not([type=checkbox]), select, textarea") && e.key !== "Escape")
+    return;
   if (e.key === " " && target.closest("button, a, input")) return; // the button is meant
   if (stepLesson(app, e)) return;
   const key = keys.find((k) => k.keys.includes(e.key.length === 1 ? e.key.toLowerCase() : e.key));

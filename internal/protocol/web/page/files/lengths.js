@@ -43,7 +43,8 @@ export function recordMissing(rows, prefix, at) {
   const listed = new Set(rows.map(queueKey));
   for (const [key, { queue }] of histories) {
     const folded = queue.name.endsWith(".dead"); // into the row of its queue
-    if (!listed.has(key) && !folded && queue.name.startsWith(prefix)) recordLength({ ...queue, ...empty }, at);
+    if (!listed.has(key) && !folded && queue.name.startsWith(prefix))
+      recordLength({ ...queue, ...empty }, at);
   }
 }
 
@@ -57,7 +58,10 @@ export function LengthChart({ queue }) {
   const runs = [];
   samples.forEach((s, i) => {
     if (i === 0 || s.at - samples[i - 1].at > gapMs + 2 * h.stepMs) runs.push([]);
-    const x = i === samples.length - 1 ? 300 : Math.round((300 * (s.at - h.since)) / (h.last.at - h.since || 1));
+    const x =
+      i === samples.length - 1
+        ? 300
+        : Math.round((300 * (s.at - h.since)) / (h.last.at - h.since || 1));
     runs.at(-1)?.push({ x, y: Math.round(98 - (90 * s.waiting) / (peak || 1)) });
   });
   const lines = runs.map((run) => `M${run.map(({ x, y }) => `${x} ${y}`).join("L")}`);
@@ -91,7 +95,8 @@ export function ResultCharts({ queue }) {
   const { recent } = queue;
   /** @type {(result:"done"|"failed", title:string)=>any} */
   const chart = (result, title) => {
-    const shapes = bars.filter((bar) => bar[result] > 0)
+    const shapes = bars
+      .filter((bar) => bar[result] > 0)
       .map((bar) => `M${bar.left} 100V${97 - (89 * bar[result]) / peak}H${bar.right}V100Z`);
     const lately = recent ? `${number(recent[result])} in ${timeSpan(recent.ms)}` : "…";
     return html`<figure class=${`curve ${result}`}>

@@ -12,7 +12,8 @@ const clockMs = 800; // a little longer than the shortest interval between two o
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 /** Returns a fault for each link from some nodes to others. @type {(from:number[], to:number[], fault:any)=>any[]} */
-export const links = (from, to, fault) => from.flatMap((a) => to.filter((b) => b !== a).map((b) => ({ link: [a, b], ...fault })));
+export const links = (from, to, fault) =>
+  from.flatMap((a) => to.filter((b) => b !== a).map((b) => ({ link: [a, b], ...fault })));
 
 /** Returns faults that lose all messages of a type. @type {(type:string, from:number[], to:number[])=>any[]} */
 export const lose = (type, from, to) => links(from, to, { type, loss: 1 });
@@ -102,7 +103,10 @@ export class Actor {
    * @param {number} [ms]
    */
   async findEntry(text, from, ms) {
-    const find = () => this.node(this.memory.leader)?.state.log?.find((e) => e.index >= from && e.text?.includes(text));
+    const find = () =>
+      this.node(this.memory.leader)?.state.log?.find(
+        (e) => e.index >= from && e.text?.includes(text),
+      );
     await this.until(find, ms);
     return find()?.index || 0;
   }
@@ -130,13 +134,15 @@ export class Actor {
 
   /** Injects faults. A node that is killed takes the faults on its links with it. @param {any[]} bodies */
   async fault(...bodies) {
-    const problems = await Promise.all(bodies.map(async (f) => {
-      const r = await this.call("POST", "v1/faults", f);
-      if (failure(r)) return failure(r);
-      if (f.link || f.cut) this.faults.set((r.body.faults?.[0] || r.body).id, f);
-      if (f.do === "kill") await this.heal((other) => other.link?.[0] === f.node);
-      return "";
-    }));
+    const problems = await Promise.all(
+      bodies.map(async (f) => {
+        const r = await this.call("POST", "v1/faults", f);
+        if (failure(r)) return failure(r);
+        if (f.link || f.cut) this.faults.set((r.body.faults?.[0] || r.body).id, f);
+        if (f.do === "kill") await this.heal((other) => other.link?.[0] === f.node);
+        return "";
+      }),
+    );
     if (problems.some(Boolean)) throw new Error(problems.find(Boolean));
   }
 
@@ -156,7 +162,9 @@ export class Actor {
 
   /** Has election timers run out. @param {number[]} ids */
   fire(ids) {
-    return Promise.all(ids.map((id) => this.call("POST", "v1/faults", { clock: id, fire: "election" })));
+    return Promise.all(
+      ids.map((id) => this.call("POST", "v1/faults", { clock: id, fire: "election" })),
+    );
   }
 
   checkStopped() {
@@ -174,7 +182,8 @@ export class Actor {
 
   /** @param {()=>any} holds @param {number} [ms] of the cluster's time */
   async until(holds, ms) {
-    if (!(await this.within(holds, ms))) throw new Error("The cluster did not do what this step is about.");
+    if (!(await this.within(holds, ms)))
+      throw new Error("The cluster did not do what this step is about.");
   }
 
   /** Has a node campaign until it leads. @param {number} id */
@@ -197,13 +206,22 @@ export class Actor {
   /** Whether there is no fault, and all nodes have committed the log of one leader. */
   get settled() {
     const { leader, nodes, faults } = this.scene;
-    return !!leader && !faults.length && nodes.every((n) => n.life === "up" && n.state.leader === leader.id && n.state.commit === leader.state.last);
+    return (
+      !!leader &&
+      !faults.length &&
+      nodes.every(
+        (n) =>
+          n.life === "up" && n.state.leader === leader.id && n.state.commit === leader.state.last,
+      )
+    );
   }
 
   /** Starts and resumes all nodes, and heals all faults. */
   async restore() {
     this.faults.clear();
-    await Promise.all(resumeAll({ now: this.scene }).map((c) => this.source.call(c.method, c.path, c.body)));
+    await Promise.all(
+      resumeAll({ now: this.scene }).map((c) => this.source.call(c.method, c.path, c.body)),
+    );
   }
 
   /** Restores the cluster, until all nodes have reported that it is settled. */
@@ -211,7 +229,13 @@ export class Actor {
     for (let attempt = 0; attempt < 15; attempt++) {
       await this.restore();
       const began = this.now + 100;
-      if (await this.within(() => this.settled && this.scene.nodes.every((n) => n.state.at > began), 2000)) return;
+      if (
+        await this.within(
+          () => this.settled && this.scene.nodes.every((n) => n.state.at > began),
+          2000,
+        )
+      )
+        return;
     }
     throw new Error("Not all nodes follow one leader. Start the missing ones.");
   }
@@ -222,7 +246,8 @@ export class Actor {
    */
   async begin(here = false) {
     await this.calm();
-    if (this.self && here !== (this.scene.leader?.id === this.self)) await this.transfer(here ? this.self : this.order[1]);
+    if (this.self && here !== (this.scene.leader?.id === this.self))
+      await this.transfer(here ? this.self : this.order[1]);
     const [leader, ...followers] = this.order;
     const { term, last = 0 } = this.node(leader)?.state || {};
     return Object.assign(this.memory, { leader, followers, term, index: last + 1 });

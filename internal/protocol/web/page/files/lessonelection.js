@@ -24,7 +24,9 @@ function recovered({ memory: m }, leader, text) {
 
 /** @type {Lesson} */
 export const election = {
-  id: "election", title: "Leader election", nodes: 3,
+  id: "election",
+  title: "Leader election",
+  nodes: 3,
   about: "The leader crashes, and the followers elect a new one.",
   uses: ["leader", "heartbeat", "timer", "term", "candidate"],
   steps: [
@@ -37,30 +39,41 @@ export const election = {
       },
       claims: ({ memory: { leader, followers, term } }) => ({
         text: `${name(leader)} leads term ${term}, and all other nodes follow it.`,
-        leader, nodes: [{ ids: followers, follows: leader, term }],
+        leader,
+        nodes: [{ ids: followers, follows: leader, term }],
       }),
     },
     {
-      button: "Kill the leader", introduces: ["pre-vote"],
-      say: ({ real }) => (real
-        ? "A follower first checks in a pre-vote that it could win, and then asks for votes."
-        : "The first follower whose timer runs out asks for votes."),
+      button: "Kill the leader",
+      introduces: ["pre-vote"],
+      say: ({ real }) =>
+        real
+          ? "A follower first checks in a pre-vote that it could win, and then asks for votes."
+          : "The first follower whose timer runs out asks for votes.",
       run: async (l) => {
         const { leader } = await l.begin();
         l.watch();
         await l.fault({ node: leader, do: "kill" });
       },
-      claims: ({ memory: m }, { leader }) => leader && {
-        text: `Each node votes once in a term, so only one candidate can win: here ${name(leader.id)}.`,
-        leader: leader.id, down: [m.leader],
-        nodes: [{ ids: m.followers, follows: leader.id, term: leader.state.term }],
-      },
+      claims: ({ memory: m }, { leader }) =>
+        leader && {
+          text: `Each node votes once in a term, so only one candidate can win: here ${name(leader.id)}.`,
+          leader: leader.id,
+          down: [m.leader],
+          nodes: [{ ids: m.followers, follows: leader.id, term: leader.state.term }],
+        },
     },
     {
-      button: "Show the logs", introduces: ["log", "majority", "no-op"],
+      button: "Show the logs",
+      introduces: ["log", "majority", "no-op"],
       say: "A new leader first appends an empty entry to its log: a no-op, marked with its term.",
-      claims: (l, { leader }) => leader && recovered(l, leader,
-        `The no-op of term ${leader.state.term} is committed, so the cluster works again.`),
+      claims: (l, { leader }) =>
+        leader &&
+        recovered(
+          l,
+          leader,
+          `The no-op of term ${leader.state.term} is committed, so the cluster works again.`,
+        ),
     },
     {
       button: "Compare the logs",
@@ -68,8 +81,11 @@ export const election = {
       claims: (l, { leader, nodes }) => {
         const last = nodes.find((n) => n.id === l.memory.leader)?.state.last || 0;
         if (!leader || last >= noopIndex(leader)) return false;
-        const claims = recovered(l, leader,
-          `${name(l.memory.leader)} lacks a committed entry, so no majority would vote for it.`);
+        const claims = recovered(
+          l,
+          leader,
+          `${name(l.memory.leader)} lacks a committed entry, so no majority would vote for it.`,
+        );
         claims.nodes?.push({ ids: [l.memory.leader], last });
         return claims;
       },
@@ -81,14 +97,20 @@ export const election = {
         l.watch();
         return l.start(l.memory.leader);
       },
-      claims: ({ memory: m }, { leader }) => leader && {
-        text: `${name(m.leader)} follows ${name(leader.id)}, and could be elected again.`,
-        leader: leader.id,
-        nodes: [{
-          ids: [m.leader], role: "follower", follows: leader.id, term: leader.state.term,
-          entry: { index: leader.state.last || 0, committed: true },
-        }],
-      },
+      claims: ({ memory: m }, { leader }) =>
+        leader && {
+          text: `${name(m.leader)} follows ${name(leader.id)}, and could be elected again.`,
+          leader: leader.id,
+          nodes: [
+            {
+              ids: [m.leader],
+              role: "follower",
+              follows: leader.id,
+              term: leader.state.term,
+              entry: { index: leader.state.last || 0, committed: true },
+            },
+          ],
+        },
     },
   ],
 };
@@ -106,28 +128,35 @@ async function divideFollowers(l) {
   Object.assign(l.memory, { halves: [left, right], candidates });
   l.watch();
   await l.fault(
-    ...lose("RequestVote", [left[0]], right), ...lose("RequestVote", [right[0]], left),
+    ...lose("RequestVote", [left[0]], right),
+    ...lose("RequestVote", [right[0]], left),
     ...lose(l.campaign, [...left.slice(1), ...right.slice(1)], followers),
-    ...l.real ? links(followers, candidates, { type: "PreVoteReply", delay_ms: 300 }) : [],
+    ...(l.real ? links(followers, candidates, { type: "PreVoteReply", delay_ms: 300 }) : []),
   );
 }
 
 /** @type {Lesson} */
 export const splitVote = {
-  id: "split-vote", title: "A split vote", nodes: 3,
+  id: "split-vote",
+  title: "A split vote",
+  nodes: 3,
   about: "Two candidates campaign at once, and neither wins.",
   uses: ["leader", "heartbeat", "timer", "term", "candidate", "pre-vote"],
   steps: [
     {
-      button: "Break some links", introduces: ["fault"], run: divideFollowers,
+      button: "Break some links",
+      introduces: ["fault"],
+      run: divideFollowers,
       say: "An election rarely ends in a tie, so this lesson forces one with faulty links (~).",
       claims: ({ memory: { leader, followers, term } }) => ({
         text: `These links lose requests for votes, which is harmless while ${name(leader)} leads.`,
-        leader, nodes: [{ ids: followers, follows: leader, term }],
+        leader,
+        nodes: [{ ids: followers, follows: leader, term }],
       }),
     },
     {
-      button: "Kill the leader", introduces: ["loss"],
+      button: "Kill the leader",
+      introduces: ["loss"],
       say: "Two followers become candidates at once, and some of their requests are lost (✕).",
       run: async (l) => {
         l.watch();
@@ -139,9 +168,14 @@ export const splitVote = {
         const majority = plural((voters.length >> 1) + 1, "vote");
         return {
           text: `${names(candidates)} both lack the ${majority} needed, so term ${term} has no leader.`,
-          leader: 0, down: [leader],
-          nodes: halves.map((/** @type {number[]} */ half) =>
-            ({ ids: [half[0]], role: "candidate", term, votes: half })),
+          leader: 0,
+          down: [leader],
+          nodes: halves.map((/** @type {number[]} */ half) => ({
+            ids: [half[0]],
+            role: "candidate",
+            term,
+            votes: half,
+          })),
         };
       },
     },
@@ -152,11 +186,13 @@ export const splitVote = {
         l.watch();
         return l.heal();
       },
-      claims: ({ memory: m }, { leader }) => leader && {
-        text: `${name(leader.id)} leads term ${leader.state.term}: a split vote only costs time.`,
-        leader: leader.id, down: [m.leader],
-        nodes: [{ ids: m.followers, follows: leader.id, term: leader.state.term }],
-      },
+      claims: ({ memory: m }, { leader }) =>
+        leader && {
+          text: `${name(leader.id)} leads term ${leader.state.term}: a split vote only costs time.`,
+          leader: leader.id,
+          down: [m.leader],
+          nodes: [{ ids: m.followers, follows: leader.id, term: leader.state.term }],
+        },
     },
   ],
 };

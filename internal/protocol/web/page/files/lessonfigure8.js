@@ -33,7 +33,9 @@ function labelPush({ index, term, text }, e) {
  * @type {(l:Run, text:string)=>import("./claims.js").Claims}
  */
 const onMajority = ({ memory: { leader, second, rival, rest, index, term } }, text) => ({
-  text, leader, down: [rival],
+  text,
+  leader,
+  down: [rival],
   nodes: [
     { ids: [leader, second, ...rest], follows: leader, entry: { index, term, committed: false } },
     { ids: rest, last: index, match: index },
@@ -42,10 +44,22 @@ const onMajority = ({ memory: { leader, second, rival, rest, index, term } }, te
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const figure8 = {
-  id: "figure8", title: "The trap of Figure 8", nodes: 5, data: true, label: labelPush,
+  id: "figure8",
+  title: "The trap of Figure 8",
+  nodes: 5,
+  data: true,
+  label: labelPush,
   about: "An entry is stored on a majority, and can still be overwritten.",
   uses: [
-    "leader", "log", "majority", "term", "pre-vote", "no-op", "index", "matchIndex", "fault",
+    "leader",
+    "log",
+    "majority",
+    "term",
+    "pre-vote",
+    "no-op",
+    "index",
+    "matchIndex",
+    "fault",
     "loss",
   ],
   steps: [
@@ -53,7 +67,10 @@ export const figure8 = {
       button: "Push a value",
       say: "The leader gets a push, and faulty links (~) let its entry reach only one follower.",
       run: async (l) => {
-        const { leader, followers: [second, rival, ...rest] } = await l.begin();
+        const {
+          leader,
+          followers: [second, rival, ...rest],
+        } = await l.begin();
         Object.assign(l.memory, { second, rival, rest: rest.sort() });
         await l.withholdNextEntry([rival, ...rest]);
         const began = l.now;
@@ -65,7 +82,11 @@ export const figure8 = {
       claims: ({ memory: { leader, second, rival, rest, index, term } }) => ({
         text: `Only ${names([leader, second])} have entry ${index}, so it is not committed.`,
         leader,
-        nodes: [{ ids: [leader, second], last: index, entry: { index, term, committed: false } }, { ids: [second], match: index }, { ids: [rival, ...rest], last: index - 1 }],
+        nodes: [
+          { ids: [leader, second], last: index, entry: { index, term, committed: false } },
+          { ids: [second], match: index },
+          { ids: [rival, ...rest], last: index - 1 },
+        ],
       }),
     },
     {
@@ -78,14 +99,17 @@ export const figure8 = {
         await l.heal((f) => f.type === l.campaign);
         l.memory.rivalTerm = l.entry(rival, l.memory.index)?.term;
       },
-      claims: ({ memory: { leader, second, rival, rest, index, term, rivalTerm } }) => rivalTerm > term && {
-        text: `${name(rival)} appends its no-op as entry ${index}, but that reaches no other node.`,
-        leader: rival, down: [leader],
-        nodes: [
-          { ids: [rival], entry: { index, term: rivalTerm, committed: false } },
-          { ids: [second], follows: rival, entry: { index, term, committed: false } }, { ids: rest, follows: rival, last: index - 1 },
-        ],
-      },
+      claims: ({ memory: { leader, second, rival, rest, index, term, rivalTerm } }) =>
+        rivalTerm > term && {
+          text: `${name(rival)} appends its no-op as entry ${index}, but that reaches no other node.`,
+          leader: rival,
+          down: [leader],
+          nodes: [
+            { ids: [rival], entry: { index, term: rivalTerm, committed: false } },
+            { ids: [second], follows: rival, entry: { index, term, committed: false } },
+            { ids: rest, follows: rival, last: index - 1 },
+          ],
+        },
     },
     {
       button: "Bring back the first leader",
@@ -94,22 +118,36 @@ export const figure8 = {
         const { leader, rival, rest, index, term } = l.memory;
         // The links must break between the push and the next entry, however slow the page is. So real followers
         // hold their replies, and release those so far whenever one of their faults is healed.
-        await l.fault(...links(rest, [leader], { type: "AppendReply", delay_ms: l.real ? 60_000 : 100 }));
+        await l.fault(
+          ...links(rest, [leader], { type: "AppendReply", delay_ms: l.real ? 60_000 : 100 }),
+        );
         await replaceLeader(l, rival, leader);
-        await l.until(() => !l.real || rest.every((/** @type {number} */ id) => hasReplied(l.node(id)?.state, leader)));
+        await l.until(
+          () =>
+            !l.real ||
+            rest.every((/** @type {number} */ id) => hasReplied(l.node(id)?.state, leader)),
+        );
         await l.heal((f) => f.type === l.campaign && f.link[1] === leader); // the leader learns that they lack the push
-        await l.until(() => rest.every((/** @type {number} */ id) => l.entry(id, index)?.term === term));
+        await l.until(() =>
+          rest.every((/** @type {number} */ id) => l.entry(id, index)?.term === term),
+        );
         await l.fault(...lose("AppendEntries", [leader], rest));
         await l.heal((f) => f.type !== "AppendEntries");
       },
-      claims: (l) => onMajority(l,
-        `Now a majority stores entry ${l.memory.index}, and the leader knows that (●).`),
+      claims: (l) =>
+        onMajority(
+          l,
+          `Now a majority stores entry ${l.memory.index}, and the leader knows that (●).`,
+        ),
     },
     {
       button: "Is it committed?",
       say: "A leader commits an entry by counting its copies only if the entry is from its own term.",
-      claims: (l) => onMajority(l,
-        `The push is from the earlier term ${l.memory.term}, so it stays uncommitted.`),
+      claims: (l) =>
+        onMajority(
+          l,
+          `The push is from the earlier term ${l.memory.term}, so it stays uncommitted.`,
+        ),
     },
     {
       button: "See why",
@@ -120,8 +158,11 @@ export const figure8 = {
       },
       claims: ({ memory: { leader, followers, rival, index, rivalTerm } }) => ({
         text: `It has overwritten entry ${index}, so committing the push would have lost a write.`,
-        leader: rival, down: [leader],
-        nodes: [{ ids: followers, follows: rival, entry: { index, term: rivalTerm, committed: true } }],
+        leader: rival,
+        down: [leader],
+        nodes: [
+          { ids: followers, follows: rival, entry: { index, term: rivalTerm, committed: true } },
+        ],
       }),
     },
     {
@@ -130,11 +171,14 @@ export const figure8 = {
       claims: ({ memory: { leader, followers, rival, index } }, scene) => {
         const { log, term } = scene.leader?.state || {};
         const noop = log?.find((e) => e.index > index && e.term === term);
-        return noop && {
-          text: `So the new no-op, entry ${noop.index}, is committed, and with it all earlier entries.`,
-          leader: rival, down: [leader],
-          nodes: [{ ids: followers, entry: { index: noop.index, term, committed: true } }],
-        };
+        return (
+          noop && {
+            text: `So the new no-op, entry ${noop.index}, is committed, and with it all earlier entries.`,
+            leader: rival,
+            down: [leader],
+            nodes: [{ ids: followers, entry: { index: noop.index, term, committed: true } }],
+          }
+        );
       },
     },
   ],

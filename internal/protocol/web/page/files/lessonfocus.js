@@ -20,10 +20,12 @@ const isOwnEntry = (e) => /push drystone-lesson |decide attack-|KiB/.test(e.text
 function placedExchanges({ memory, source }, at) {
   return Object.entries(memory.clients).flatMap(([home, { node, value, sent }]) => {
     if (at < sent) return [];
-    const reply = source.recording.writes
-      .find((e) => e.at > sent && e.node === node && isOwnRequest(e));
+    const reply = source.recording.writes.find(
+      (e) => e.at > sent && e.node === node && isOwnRequest(e),
+    );
     const event = reply
-      ? { ...reply, ms: reply.at - sent - hopMs } : { kind: "asked", at: sent, node };
+      ? { ...reply, ms: reply.at - sent - hopMs }
+      : { kind: "asked", at: sent, node };
     return { ...exchangeAt(event, at), text: `push "${value}"`, home: Number(home) };
   });
 }
@@ -79,25 +81,51 @@ export function simplifyScene(run, scene) {
   const exchanges = run.lesson.steps[run.step].client ? scene.exchanges : [];
   const termless = !run.shows("term");
   return {
-    ...scene, nodes, unheard: run.real ? scene.unheard : 0,
+    ...scene,
+    nodes,
+    unheard: run.real ? scene.unheard : 0,
     beats: run.shows("heartbeat") ? scene.beats : new Map(),
     flights: flights.map((f) => ({ ...f, flight: { ...f.flight, plain: true, termless } })),
-    exchanges: exchanges.map((x) =>
-      ({ ...x, text: x.text.replace(/ (drystone-lesson|attack-\w+)/, "") })),
+    exchanges: exchanges.map((x) => ({
+      ...x,
+      text: x.text.replace(/ (drystone-lesson|attack-\w+)/, ""),
+    })),
   };
 }
 
 /** Returns the log indexes that a lesson shows, in order. The entries of its text always have a column. @type {(run:Run, scene:Scene, count:number)=>number[]} */
 export function chooseIndexes(run, scene, count) {
   const states = scene.nodes.map((n) => n.state);
-  const entries = states.flatMap((s) => [...s.earlier || [], ...s.log || []]).sort((a, b) => b.index - a.index);
+  const entries = states
+    .flatMap((s) => [...(s.earlier || []), ...(s.log || [])])
+    .sort((a, b) => b.index - a.index);
   const ends = states.map((s) => s.last || 0).sort((a, b) => b - a);
   const unused = Array.from({ length: count }, (_, i) => (ends[0] || 0) + 1 + i);
-  const choose = (/** @type {number[]} */ wanted) => [...new Set(wanted)].filter(Boolean).slice(0, count).sort((a, b) => a - b);
-  if (!run.shows("no-op")) return choose([...entries.filter(isOwnEntry).map((e) => e.index), ...unused]);
-  const claimed = (run.shown?.claims.nodes || []).flatMap((c) => [c.entry?.index || 0, c.last || 0, c.match || 0]);
-  const followed = [(run.shown || run).memory.index].filter((index) => states.some((s) => entryAt(s, index)));
-  const relevant = entries.filter((e) => isOwnEntry(e) || e.kind === "noop" ||
-    (e.kind === "config" && run.shows("configuration")));
-  return choose([...claimed, ...followed, unused[0], ...ends, ...relevant.map((e) => e.index), ...unused]);
+  const choose = (/** @type {number[]} */ wanted) =>
+    [...new Set(wanted)]
+      .filter(Boolean)
+      .slice(0, count)
+      .sort((a, b) => a - b);
+  if (!run.shows("no-op"))
+    return choose([...entries.filter(isOwnEntry).map((e) => e.index), ...unused]);
+  const claimed = (run.shown?.claims.nodes || []).flatMap((c) => [
+    c.entry?.index || 0,
+    c.last || 0,
+    c.match || 0,
+  ]);
+  const followed = [(run.shown || run).memory.index].filter((index) =>
+    states.some((s) => entryAt(s, index)),
+  );
+  const relevant = entries.filter(
+    (e) =>
+      isOwnEntry(e) || e.kind === "noop" || (e.kind === "config" && run.shows("configuration")),
+  );
+  return choose([
+    ...claimed,
+    ...followed,
+    unused[0],
+    ...ends,
+    ...relevant.map((e) => e.index),
+    ...unused,
+  ]);
 }

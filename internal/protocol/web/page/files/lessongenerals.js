@@ -26,14 +26,23 @@ async function propose(l, hours) {
 /** All nodes have committed the proposals. @type {(l:Run, text:string)=>import("./claims.js").Claims} */
 function decided({ memory: { leader, followers, term, proposals } }, text) {
   const { index } = proposals.at(-1);
-  return { text, leader, replied: true, nodes: [{ ids: [leader, ...followers], entry: { index, term, committed: true } }] };
+  return {
+    text,
+    leader,
+    replied: true,
+    nodes: [{ ids: [leader, ...followers], entry: { index, term, committed: true } }],
+  };
 }
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const generals = {
-  id: "generals", title: "The generals", nodes: 3, data: true,
+  id: "generals",
+  title: "The generals",
+  nodes: 3,
+  data: true,
   about: "Messages are lost, but all nodes agree on one hour.",
-  label: ({ proposals, term }, e) => (e.term === term && proposals?.find((/** @type {any} */ p) => p.index === e.index)?.hour) || "",
+  label: ({ proposals, term }, e) =>
+    (e.term === term && proposals?.find((/** @type {any} */ p) => p.index === e.index)?.hour) || "",
   uses: ["leader", "log", "majority", "term", "pre-vote", "no-op", "index", "fault", "loss"],
   steps: [
     {
@@ -43,25 +52,36 @@ export const generals = {
         // Lost heartbeats would add the entries of elections, and a lost request to the leader those of its retries.
         const { leader, followers } = await l.begin(true);
         l.watch();
-        await l.fault(...links([leader], followers, { type: "AppendEntries", loss: 0.3 }), ...links(followers, [leader], { type: "AppendReply", loss: 0.3 }));
+        await l.fault(
+          ...links([leader], followers, { type: "AppendEntries", loss: 0.3 }),
+          ...links(followers, [leader], { type: "AppendReply", loss: 0.3 }),
+        );
         Object.assign(l.memory, { name: `attack-${Date.now().toString(36)}`, proposals: [] });
       },
       claims: ({ memory: { leader, followers } }) => ({
         text: "But their links (~) lose 30 % of the leader's orders and of the replies.",
-        leader, nodes: [{ ids: followers, follows: leader }],
+        leader,
+        nodes: [{ ids: followers, follows: leader }],
       }),
     },
     {
-      button: "Propose dawn", client: true, run: (l) => propose(l, ["dawn"]),
+      button: "Propose dawn",
+      client: true,
+      run: (l) => propose(l, ["dawn"]),
       say: "A proposal becomes a log entry, which the leader sends again whenever it is lost (✕).",
-      claims: (l) => decided(l,
-        `Dawn is committed as entry ${l.memory.proposals[0].index}, and every general has learned it.`),
+      claims: (l) =>
+        decided(
+          l,
+          `Dawn is committed as entry ${l.memory.proposals[0].index}, and every general has learned it.`,
+        ),
     },
     {
-      button: "Propose noon and night", client: true, run: (l) => propose(l, ["noon", "night"]),
+      button: "Propose noon and night",
+      client: true,
+      run: (l) => propose(l, ["noon", "night"]),
       say: "Other hours are proposed too, but only the first proposal in the log counts.",
-      claims: (l) => decided(l,
-        "Both proposals got the response “dawn”: a decision never changes."),
+      claims: (l) =>
+        decided(l, "Both proposals got the response “dawn”: a decision never changes."),
     },
   ],
 };

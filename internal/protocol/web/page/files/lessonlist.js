@@ -9,7 +9,15 @@ import { replication } from "./lessonreplication.js";
 import { terms } from "./lessonterms.js";
 
 export const lessons = [
-  first, terms, election, replication, splitVote, partition, figure8, membership, generals,
+  first,
+  terms,
+  election,
+  replication,
+  splitVote,
+  partition,
+  figure8,
+  membership,
+  generals,
 ];
 
 /** @typedef {import("./lessonrun.js").Lesson} Lesson */

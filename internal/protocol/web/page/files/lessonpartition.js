@@ -31,8 +31,10 @@ async function split(l) {
 }
 
 /** Claims that the minority has “pear”, uncommitted. @param {Run} l */
-const stranded = ({ memory: { minority, index, term } }) =>
-  ({ ids: minority, entry: { index, term, committed: false } });
+const stranded = ({ memory: { minority, index, term } }) => ({
+  ids: minority,
+  entry: { index, term, committed: false },
+});
 
 /** Returns the index of the majority's push, or 0. @type {(l:Run, n:Node)=>number} */
 const plumIndex = ({ memory: { index } }, { state: { log = [] } }) =>
@@ -40,14 +42,18 @@ const plumIndex = ({ memory: { index } }, { state: { log = [] } }) =>
 
 /** @type {import("./lessonrun.js").Lesson} */
 export const partition = {
-  id: "partition", title: "Network partition", nodes: 3, model: true,
+  id: "partition",
+  title: "Network partition",
+  nodes: 3,
+  model: true,
   about: "The network splits, and only the side with a majority can commit.",
   uses: ["leader", "log", "majority", "term", "no-op", "index"],
   label: ({ index, clients }, e) =>
-    (clients && e.index > index && e.text?.includes('"pear"') ? 'retry "pear"' : ""),
+    clients && e.index > index && e.text?.includes('"pear"') ? 'retry "pear"' : "",
   steps: [
     {
-      button: "Push “apple”", client: true,
+      button: "Push “apple”",
+      client: true,
       say: "While the network is whole, the leader reaches every node.",
       run: async (l) => {
         l.memory.clients = undefined;
@@ -56,50 +62,69 @@ export const partition = {
         l.memory.index = await l.indexOf(l.push("apple"));
       },
       claims: ({ memory: { leader, index } }, { voters }) => ({
-        text: "“apple” is committed in every log.", leader, replied: true,
+        text: "“apple” is committed in every log.",
+        leader,
+        replied: true,
         nodes: [{ ids: voters, entry: { index, committed: true } }],
       }),
     },
     {
-      button: "Split the network", introduces: ["partition"], client: true, run: split,
+      button: "Split the network",
+      introduces: ["partition"],
+      client: true,
+      run: split,
       say: "A partition (red line) cuts the leader off, just as a client pushes “pear” to it.",
-      claims: (l, { leader }) => leader && {
-        text: "The smaller side has no majority, so it cannot commit “pear”, and the client waits.",
-        leader: leader.id, cut: l.memory.minority, waiting: [l.memory.leader], nodes: [stranded(l)],
-      },
+      claims: (l, { leader }) =>
+        leader && {
+          text: "The smaller side has no majority, so it cannot commit “pear”, and the client waits.",
+          leader: leader.id,
+          cut: l.memory.minority,
+          waiting: [l.memory.leader],
+          nodes: [stranded(l)],
+        },
     },
     {
-      button: "Hold an election", client: true,
+      button: "Hold an election",
+      client: true,
       say: "The larger side no longer hears from the leader, and elects one of its own nodes.",
       claims: (l, { leader }) => {
         const { minority, majority, index } = l.memory;
         const entry = { index, term: leader?.state.term, committed: true };
-        return leader && {
-          text: `${name(leader.id)} leads term ${entry.term}, and entry ${index} is its no-op on that side.`,
-          leader: leader.id, cut: minority, waiting: [l.memory.leader],
-          nodes: [stranded(l), { ids: majority, follows: leader.id, entry }],
-        };
+        return (
+          leader && {
+            text: `${name(leader.id)} leads term ${entry.term}, and entry ${index} is its no-op on that side.`,
+            leader: leader.id,
+            cut: minority,
+            waiting: [l.memory.leader],
+            nodes: [stranded(l), { ids: majority, follows: leader.id, entry }],
+          }
+        );
       },
     },
     {
-      button: "Push “plum”", client: true,
+      button: "Push “plum”",
+      client: true,
       say: "A second client pushes “plum” on the larger side.",
       run: async (l) => {
         await l.until(() => l.memory.majority.includes(l.scene.leader?.id));
         l.watch();
         pushAsClient(l, "plum", l.order[0]);
       },
-      claims: (l, { leader }) => leader && {
-        text: "That side is a majority, so “plum” is committed, while the first client still waits.",
-        leader: leader.id, cut: l.memory.minority, waiting: [l.memory.leader],
-        nodes: [
-          stranded(l),
-          { ids: l.memory.majority, entry: { index: plumIndex(l, leader), committed: true } },
-        ],
-      },
+      claims: (l, { leader }) =>
+        leader && {
+          text: "That side is a majority, so “plum” is committed, while the first client still waits.",
+          leader: leader.id,
+          cut: l.memory.minority,
+          waiting: [l.memory.leader],
+          nodes: [
+            stranded(l),
+            { ids: l.memory.majority, entry: { index: plumIndex(l, leader), committed: true } },
+          ],
+        },
     },
     {
-      button: "Heal the network", client: true,
+      button: "Heal the network",
+      client: true,
       say: "The smaller side sees the higher term, and follows the new leader, whose log prevails.",
       run: (l) => {
         l.watch();
@@ -110,18 +135,22 @@ export const partition = {
         const { minority, index, term } = l.memory;
         const later = (leader && entryAt(leader.state, index)?.term) || 0;
         const plum = leader ? plumIndex(l, leader) : 0; // no retry follows it yet
-        return leader && later > term && {
-          text: `On ${names(minority)}, the no-op and “plum” have replaced the uncommitted “pear”.`,
-          leader: leader.id,
-          nodes: [
-            { ids: voters, follows: leader.id, entry: { index, term: later, committed: true } },
-            { ids: voters, last: plum, entry: { index: plum, committed: true } },
-          ],
-        };
+        return (
+          leader &&
+          later > term && {
+            text: `On ${names(minority)}, the no-op and “plum” have replaced the uncommitted “pear”.`,
+            leader: leader.id,
+            nodes: [
+              { ids: voters, follows: leader.id, entry: { index, term: later, committed: true } },
+              { ids: voters, last: plum, entry: { index: plum, committed: true } },
+            ],
+          }
+        );
       },
     },
     {
-      button: "Follow the first client", client: true,
+      button: "Follow the first client",
+      client: true,
       say: "“pear” was never acknowledged, so no promise is broken, and the request is retried.",
       run: async (l) => {
         l.watch();
@@ -129,11 +158,14 @@ export const partition = {
       },
       claims: (l, { leader, voters, exchanges }) => {
         const index = exchanges.find((x) => x.home === l.memory.leader)?.event.index || 0;
-        return leader && {
-          text: `The retry is committed as entry ${index}, and only now does the client see success.`,
-          leader: leader.id, waiting: [],
-          nodes: [{ ids: voters, entry: { index, committed: true } }],
-        };
+        return (
+          leader && {
+            text: `The retry is committed as entry ${index}, and only now does the client see success.`,
+            leader: leader.id,
+            waiting: [],
+            nodes: [{ ids: voters, entry: { index, committed: true } }],
+          }
+        );
       },
     },
   ],

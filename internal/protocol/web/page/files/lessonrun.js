@@ -75,7 +75,9 @@ export class Run extends Actor {
 
   /** The pause at which the player stands, if any. */
   get shown() {
-    return [this.pauses[this.step], this.pauses[this.step - 1]].find((p) => p?.scene.at === this.app.player.at);
+    return [this.pauses[this.step], this.pauses[this.step - 1]].find(
+      (p) => p?.scene.at === this.app.player.at,
+    );
   }
 
   /** Whether there is no motion to watch. */
@@ -132,18 +134,25 @@ export class Run extends Actor {
     const limit = this.now + searchMs;
     await this.within(() => {
       const { recording: r } = this.source;
-      for (const { at, kind } of r.events.slice(after(r.events, searched, timeOf), after(r.events, this.now, timeOf))) {
+      for (const { at, kind } of r.events.slice(
+        after(r.events, searched, timeOf),
+        after(r.events, this.now, timeOf),
+      )) {
         if (at === searched || !["node", "fault", "request"].includes(kind)) continue;
         const scene = focusScene(this, sceneAt(r, at, 0), previous);
         const complete = !this.real || isComplete(r, scene);
         if (!complete && r.last - at < silentMs) break;
         searched = at;
         const claims = complete && isAsReported(r, scene) && step.claims(this, scene);
-        if (claims && !(wrong = falseClaim(claims, scene, [...this.faults.keys()]))) return found.push({ scene, claims });
+        if (claims && !(wrong = falseClaim(claims, scene, [...this.faults.keys()])))
+          return found.push({ scene, claims });
       }
       return searched > limit;
     });
-    if (!found.length) throw new Error(`The cluster did not do what this step is about${wrong && `: see ${wrong}`}.`);
+    if (!found.length)
+      throw new Error(
+        `The cluster did not do what this step is about${wrong && `: see ${wrong}`}.`,
+      );
     return found[0];
   }
 
@@ -184,7 +193,12 @@ export class Run extends Actor {
     if (player.at < this.began) this.play(this.began, end);
     player.stopAt = end;
     const frames = [];
-    for (let at = player.at; at < end && frames.length < 20_000; at = advance(recording, at, 16, lessonSpeed, all)) frames.push(at);
+    for (
+      let at = player.at;
+      at < end && frames.length < 20_000;
+      at = advance(recording, at, 16, lessonSpeed, all)
+    )
+      frames.push(at);
     for (let played = 0; player.at < end && !this.skipping && !this.stopped;) {
       const before = performance.now();
       await sleep(10);
@@ -196,7 +210,13 @@ export class Run extends Actor {
 
   async go() {
     if (this.phase !== "ready") return; // a double click
-    Object.assign(this, { running: true, trouble: "", failures: [], stopped: false, skipping: false });
+    Object.assign(this, {
+      running: true,
+      trouble: "",
+      failures: [],
+      stopped: false,
+      skipping: false,
+    });
     this.app.draw();
     const due = performance.now() + stepMs;
     while (!this.pauses[this.step] && !this.trouble) {
@@ -207,7 +227,8 @@ export class Run extends Actor {
         this.pauses[this.step] = pause;
       } catch (err) {
         const why = err instanceof Error ? err.message : String(err);
-        if (this.failures.push(why) === maxAttempts || this.stopped) this.trouble = `${why} Trying again first sets up what the step needs.`;
+        if (this.failures.push(why) === maxAttempts || this.stopped)
+          this.trouble = `${why} Trying again first sets up what the step needs.`;
       }
     }
     this.running = false;
@@ -267,12 +288,19 @@ export class Run extends Actor {
 }
 
 /** Whether each running voter has reported since a scene, so that no late event can change it. @type {(r:Recording, s:Scene)=>boolean} */
-const isComplete = (r, s) => s.nodes.every((n) => n.life !== "up" || !s.voters.includes(n.id) ||
-  (r.states.get(n.id)?.findLast((e) => !e.paused)?.at || 0) > s.at);
+const isComplete = (r, s) =>
+  s.nodes.every(
+    (n) =>
+      n.life !== "up" ||
+      !s.voters.includes(n.id) ||
+      (r.states.get(n.id)?.findLast((e) => !e.paused)?.at || 0) > s.at,
+  );
 
 /** Whether each running node is drawn as it has last reported: cut.js holds nothing back. @type {(r:Recording, s:Scene)=>boolean} */
-const isAsReported = (r, s) => s.nodes.every(({ id, life, state, reported }) => {
-  const own = r.states.get(id)?.findLast((e) => e.at <= s.at);
-  const summary = (/** @type {any} */ e) => String([e.at, e.commit || 0, Object.keys(e.votes || {})]);
-  return life !== "up" || (reported === Infinity && summary(own) === summary(state));
-});
+const isAsReported = (r, s) =>
+  s.nodes.every(({ id, life, state, reported }) => {
+    const own = r.states.get(id)?.findLast((e) => e.at <= s.at);
+    const summary = (/** @type {any} */ e) =>
+      String([e.at, e.commit || 0, Object.keys(e.votes || {})]);
+    return life !== "up" || (reported === Infinity && summary(own) === summary(state));
+  });

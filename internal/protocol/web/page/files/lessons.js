@@ -15,7 +15,8 @@ const maxEntriesPerSecond = 8; // above this, a lesson's entries leave the repor
 
 /** Reports whether the cluster has lately committed too many entries for a lesson. @param {App} app */
 function isBusy({ recording, edge, now }) {
-  const commitOf = (/** @type {import("./scene.js").Scene} */ s) => Math.max(0, ...s.nodes.map((n) => n.state.commit || 0));
+  const commitOf = (/** @type {import("./scene.js").Scene} */ s) =>
+    Math.max(0, ...s.nodes.map((n) => n.state.commit || 0));
   const seconds = 3;
   const before = commitOf(sceneAt(recording, edge - 1000 * seconds, 0));
   return before > 0 && commitOf(now) - before > maxEntriesPerSecond * seconds;
@@ -44,7 +45,8 @@ function begin(app, lesson, displaced = false) {
 export function avoidBusyCluster(app) {
   const run = app.memory.lesson;
   if (!run?.real) return;
-  const movable = run.phase !== "happened" && (run.failures.length > 1 || (run.step === 0 && !run.running));
+  const movable =
+    run.phase !== "happened" && (run.failures.length > 1 || (run.step === 0 && !run.running));
   if (movable && isBusy(app)) begin(app, run.lesson, true);
 }
 
@@ -61,7 +63,11 @@ export function followLessonLink(app) {
   const linked = lessons.find((l) => linkOf(l) === location.hash);
   if (linked === memory.linkedLesson) {
     if (!linked || memory.lesson) return;
-    history.replaceState(null, "", source instanceof Live ? "#raft" : location.pathname + location.search);
+    history.replaceState(
+      null,
+      "",
+      source instanceof Live ? "#raft" : location.pathname + location.search,
+    );
     memory.linkedLesson = undefined;
   } else if (memory.lesson) {
     if (chooseView(app) !== "raft") return; // a look at another view
@@ -81,12 +87,19 @@ export function Lessons({ app }) {
   /** @type {Run|null} */
   const run = app.memory.lesson;
   if (run) return html`<${Walk} key=${run.lesson.id} app=${app} run=${run} />`;
-  const where = app.source.kind !== "live" ? "They run on a model inside this page."
-    : app.source.faults ? "Most of them inject real faults into this cluster, so do not run them while others depend on it."
-    : "They run on a model inside this page. If the cluster was started with --enable-faults, they use the cluster itself.";
+  const where =
+    app.source.kind !== "live"
+      ? "They run on a model inside this page."
+      : app.source.faults
+        ? "Most of them inject real faults into this cluster, so do not run them while others depend on it."
+        : "They run on a model inside this page. If the cluster was started with --enable-faults, they use the cluster itself.";
   return html`<p>These short lessons show how Raft keeps nodes in agreement while some of them fail. ${where}</p>
-    <ol class="tour">${lessons.map((l) => html`<li key=${l.id}><button type="button" ref=${focusOnReturn(app, l)} onClick=${() => (location.hash = linkOf(l))}>
-      <b>${l.title}</b><span>${l.about}</span></button></li>`)}</ol>`;
+    <ol class="tour">${lessons.map(
+      (
+        l,
+      ) => html`<li key=${l.id}><button type="button" ref=${focusOnReturn(app, l)} onClick=${() => (location.hash = linkOf(l))}>
+      <b>${l.title}</b><span>${l.about}</span></button></li>`,
+    )}</ol>`;
 }
 
 /** Returns a ref that acts on an element when it first appears. @type {(act:(e:HTMLElement)=>void)=>(e:HTMLElement|null)=>void} */

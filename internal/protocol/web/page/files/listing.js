@@ -32,7 +32,10 @@ export function load(app, slot, path, refreshMs = Infinity) {
     app.source.call("GET", path, undefined, { "Drystone-Timeout": "3s" }).then((reply) => {
       if (s.request !== request) return;
       const passing = reply.status === 0 || reply.status === 429 || reply.status >= 500;
-      Object.assign(s, { reply, due: Math.min(s.due, performance.now() + (passing ? 2000 : refreshMs)) });
+      Object.assign(s, {
+        reply,
+        due: Math.min(s.due, performance.now() + (passing ? 2000 : refreshMs)),
+      });
       app.draw();
     });
   }
@@ -47,7 +50,10 @@ export function refresh(app) {
 
 /** Sends a write with an idempotency key, so that it can go to another node. @type {(app:App, method:string, path:string, body?:any, headers?:any)=>Promise<Reply>} */
 export async function write(app, method, path, body, headers) {
-  const reply = await app.source.call(method, path, body, { "Idempotency-Key": newKey(), ...headers });
+  const reply = await app.source.call(method, path, body, {
+    "Idempotency-Key": newKey(),
+    ...headers,
+  });
   refresh(app);
   return reply;
 }
@@ -55,15 +61,21 @@ export async function write(app, method, path, body, headers) {
 /** Renders the body of a response, or says why there is none. @type {(reply:Reply|null, render:(body:any)=>any)=>any} */
 export function loaded(reply, render) {
   if (!reply) return html`<p class="none">Loading…</p>`;
-  return failure(reply) ? html`<p class="why" role="alert">${failure(reply)}</p>` : render(reply.body);
+  return failure(reply)
+    ? html`<p class="why" role="alert">${failure(reply)}</p>`
+    : render(reply.body);
 }
 
 /** The rows of a page of names, each with its name decoded. @type {(body:any)=>any[]} */
-export const rowsOf = (body) => body.rows.map((/** @type {any} */ row) => ({ ...row, name: nameOf(row.name, row.encoding) }));
+export const rowsOf = (body) =>
+  body.rows.map((/** @type {any} */ row) => ({ ...row, name: nameOf(row.name, row.encoding) }));
 
 /** A name, as a button that opens it. @param {{app:App, name:string, open:(name:string)=>void}} p */
 export function Open({ app, name, open }) {
-  return html`<button type="button" class="open" title=${printable(name)} onClick=${() => { open(name); app.draw(); }}>${shown(name)}</button>`;
+  return html`<button type="button" class="open" title=${printable(name)} onClick=${() => {
+    open(name);
+    app.draw();
+  }}>${shown(name)}</button>`;
 }
 
 /** A position in a list: the `after` of each page up to the one that is shown, percent-encoded. */
@@ -88,7 +100,10 @@ export class Pages {
 export function Pager({ app, pages, body }) {
   if (pages.afters.length === 1 && !body.next) return null;
   const next = encodeName(nameOf(body.next, body.encoding));
-  const turn = (/** @type {string[]} */ afters) => () => { pages.afters = afters; app.draw(); };
+  const turn = (/** @type {string[]} */ afters) => () => {
+    pages.afters = afters;
+    app.draw();
+  };
   return html`<div class="buttons pager">
     <button type="button" disabled=${pages.afters.length === 1} onClick=${turn(pages.afters.slice(0, -1))}>Previous</button>
     <small>Page ${pages.afters.length}</small>
@@ -106,13 +121,19 @@ export function Search({ app, pages }) {
     clearTimeout(pages.typing);
     pages.typing = setTimeout(search, 400, e.target.value);
   };
-  return html`<form role="search" class="search" onSubmit=${(/** @type {any} */ e) => { e.preventDefault(); search(e.target.elements[0].value); }}>
+  return html`<form role="search" class="search" onSubmit=${(/** @type {any} */ e) => {
+    e.preventDefault();
+    search(e.target.elements[0].value);
+  }}>
     <input type="search" dir="auto" aria-label="Search by prefix" placeholder="Search by prefix" maxlength="512" defaultValue=${pages.prefix} onInput=${typed} /></form>`;
 }
 
 /** The card about one name. On a phone it takes the place of the list. @param {{app:App, title:any, close:()=>void, children:any}} p */
 export function Detail({ app, title, close, children }) {
   return html`<section class="card detail">
-    <button type="button" class="plain close" aria-label="Close" onClick=${() => { close(); app.draw(); }}>✕</button>
+    <button type="button" class="plain close" aria-label="Close" onClick=${() => {
+      close();
+      app.draw();
+    }}>✕</button>
     <h2>${title}</h2>${children}</section>`;
 }

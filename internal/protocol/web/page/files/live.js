@@ -44,7 +44,8 @@ class Clock {
   /** @param {number} at */
   heard(at) {
     const here = performance.now();
-    if (here - this.turned > 10_000) Object.assign(this, { before: this.now, now: -Infinity, turned: here });
+    if (here - this.turned > 10_000)
+      Object.assign(this, { before: this.now, now: -Infinity, turned: here });
     this.now = Math.max(this.now, at - here);
   }
 
@@ -86,19 +87,25 @@ export class Live {
     this.stream = null;
     this.heardAt = 0; // when the stream last had an event, by performance.now
     this.stopPast = () => {};
-    this.timers = [setInterval(() => this.recall(), 2000), setInterval(() => this.checkStream(), 500)];
+    this.timers = [
+      setInterval(() => this.recall(), 2000),
+      setInterval(() => this.checkStream(), 500),
+    ];
     this.ask().then(() => this.poll());
   }
 
   /** Learns what the node offers, and who else there is. */
   async ask() {
     const [faults, stacks, status] = await Promise.all([
-      call("GET", "v1/faults?local=true"), call("GET", "v1/stacks?limit=1&consistency=stale"), call("GET", "v1/status"),
+      call("GET", "v1/faults?local=true"),
+      call("GET", "v1/stacks?limit=1&consistency=stale"),
+      call("GET", "v1/status"),
     ]);
     if (faults.status !== 0) this.faults = faults.status === 200;
     if (stacks.status !== 0) this.data = stacks.status !== 404;
     this.learn(status);
-    if (!this.polling && !this.may("admin")) { // the token has lost its role
+    if (!this.polling && !this.may("admin")) {
+      // the token has lost its role
       this.polling = true;
       this.stopStreams();
       this.poll();
@@ -108,9 +115,15 @@ export class Live {
   /** Replaces polling by the stream of events, if the token may read that. It costs the nodes more. */
   listen() {
     if (!this.polling || !this.status || this.closed || !this.may("admin")) return;
-    Object.assign(this, { polling: false, recording: new Recording("live"), clocks: new Map(), main: new Clock() });
+    Object.assign(this, {
+      polling: false,
+      recording: new Recording("live"),
+      clocks: new Map(),
+      main: new Clock(),
+    });
     const stream = (this.stream = connect(authorization(), !failedOver()));
-    stream.onmessage = ({ data }) => (Array.isArray(data) ? data.forEach((e) => this.take(e)) : this.turned(data));
+    stream.onmessage = ({ data }) =>
+      Array.isArray(data) ? data.forEach((e) => this.take(e)) : this.turned(data);
     this.heardAt = performance.now();
     endpoints.onChange = () => stream.postMessage({ node: endpoints.current });
     endpoints.onChange();
@@ -167,11 +180,14 @@ export class Live {
     const changed = new Set(recording.faults.filter((e) => e.at > asked).map((e) => e.id));
     const known = new Map(faultsAt(recording, asked).map((e) => [e.id, e]));
     for (const { id, text, ...fault } of r.body.faults) {
-      if (!known.delete(id) && !changed.has(id)) recording.add({ at: asked, node: 0, kind: "fault", id, text, fault, healed: false });
+      if (!known.delete(id) && !changed.has(id))
+        recording.add({ at: asked, node: 0, kind: "fault", id, text, fault, healed: false });
     }
-    const unsure = (/** @type {number} */ id) => r.body.silent?.includes(id) && recording.states.get(id)?.at(-1)?.up !== false;
+    const unsure = (/** @type {number} */ id) =>
+      r.body.silent?.includes(id) && recording.states.get(id)?.at(-1)?.up !== false;
     for (const e of known.values()) {
-      if (!changed.has(e.id) && !unsure(injector(e))) recording.add({ ...e, at: this.edge(), healed: true });
+      if (!changed.has(e.id) && !unsure(injector(e)))
+        recording.add({ ...e, at: this.edge(), healed: true });
     }
   }
 
@@ -191,7 +207,13 @@ export class Live {
   disconnect() {
     this.trouble = noNode;
     const last = this.recording.states.get(this.status?.node_id)?.at(-1);
-    if (last && last.up !== false) this.recording.add({ at: Math.max(last.at, this.edge()), node: last.node, kind: "node", up: false });
+    if (last && last.up !== false)
+      this.recording.add({
+        at: Math.max(last.at, this.edge()),
+        node: last.node,
+        kind: "node",
+        up: false,
+      });
   }
 
   /** @param {string} data */
@@ -214,7 +236,8 @@ export class Live {
     e = this.timed(e);
     this.recording.add(e);
     if (e.up !== false) return;
-    for (const f of faultsAt(this.recording, e.at)) { // they end with the process
+    for (const f of faultsAt(this.recording, e.at)) {
+      // they end with the process
       if (injector(f) === e.node) this.recording.add({ ...f, at: e.at, healed: true });
     }
   }
@@ -250,7 +273,11 @@ export class Live {
       if (e.at < until) past.push(e);
       else if (present.add(e.node).size >= this.recording.states.size) end();
     };
-    const stop = follow(url(`v1/events?past_ms=${pastMs}`), { ...authorization() }, { event, ended: end });
+    const stop = follow(
+      url(`v1/events?past_ms=${pastMs}`),
+      { ...authorization() },
+      { event, ended: end },
+    );
     this.stopPast = () => {
       ended = true;
       stop();

@@ -24,17 +24,26 @@ export function Logs({ scene, committed, columns, chosen, pick, say, label }) {
     return entryAt(state, index) ?? (isKnown ? committed.get(index) : undefined);
   };
   const entries = scene.nodes.flatMap((n) => shown.flatMap((c) => entryIn(n, c) || []));
-  const peers = new Map((scene.leader?.state.peers || []).filter((p) => p.id !== scene.leader?.id).map((p) => [p.id, p]));
-  const gap = scene.nodes.some((n) => shown.some((c) => c.from <= (n.state.last || 0) &&
-    (lastIn(n.state, c) > n.reported || !entryIn(n, c))));
+  const peers = new Map(
+    (scene.leader?.state.peers || [])
+      .filter((p) => p.id !== scene.leader?.id)
+      .map((p) => [p.id, p]),
+  );
+  const gap = scene.nodes.some((n) =>
+    shown.some(
+      (c) => c.from <= (n.state.last || 0) && (lastIn(n.state, c) > n.reported || !entryIn(n, c)),
+    ),
+  );
   const short = entryLabels(entries.map(textOf));
   const parts = (/** @type {Entry} */ e) => {
-    const own = label(e) || (e.kind === "noop" && "no-op") || (e.kind === "config" && configLabel(textOf(e)));
+    const own =
+      label(e) || (e.kind === "noop" && "no-op") || (e.kind === "config" && configLabel(textOf(e)));
     return own ? [own] : short.get(textOf(e)) || [];
   };
   const skips = (/** @type {Column} */ c, /** @type {number} */ i) =>
     i > 0 && shown[i - 1].to < c.from - 1;
-  const explain = (/** @type {any} */ e) => e.target.closest(".key")?.title && say(e.target.closest(".key").title);
+  const explain = (/** @type {any} */ e) =>
+    e.target.closest(".key")?.title && say(e.target.closest(".key").title);
   return html`<p class="caption"><b>Logs</b>
       <small class="entries"><i class="key done">3</i> committed; the number is its term</small>
       <small class="entries"><i class="key">3</i> not committed here</small>
@@ -46,11 +55,13 @@ export function Logs({ scene, committed, columns, chosen, pick, say, label }) {
     </p>
     <table class="grid" onClick=${explain}>
     <thead><tr><td></td>${shown.map((c, i) => html`<th scope="col">${skips(c, i) && "… "}${c.from}${c.to > c.from && `–${c.to}`}</th>`)}<td class="lag"></td></tr></thead>
-    <tbody>${scene.nodes.map((n) => html`<tr key=${n.id} class=${n.life}>
+    <tbody>${scene.nodes.map(
+      (n) => html`<tr key=${n.id} class=${n.life}>
       <th scope="row"><button onClick=${() => pick(n.id)}>${name(n.id)}</button></th>
       ${shown.map((c) => html`<td>${cell(n, c, entryIn(n, c), parts)}${marks(peers.get(n.id), c, shown[0].from)}</td>`)}
       <td class="lag">${lag(n, scene)}</td>
-    </tr>`)}</tbody>
+    </tr>`,
+    )}</tbody>
   </table>`;
 }
 
@@ -68,10 +79,15 @@ function cell({ state, reported, life }, column, e, parts) {
   const index = lastIn(state, column);
   if (index > (state.last || 0)) return html`<i class="none"></i>`;
   const done = index <= (state.commit || 0);
-  if (!e) return html`<i class="key gap" title=${`Entry ${index}: the node has it, but has not reported it.`}></i>`;
+  if (!e)
+    return html`<i class="key gap" title=${`Entry ${index}: the node has it, but has not reported it.`}></i>`;
   const [verb, rest] = index > column.from ? ["time", `×${index - column.from + 1}`] : parts(e);
-  const note = index > reported ? " The node has not reported it; another node's report proves that it has it." : "";
-  const unsynced = life === "up" && state.health === "slow_disk" && !note && index > (state.durable || 0); // on a fast disk it would only flicker
+  const note =
+    index > reported
+      ? " The node has not reported it; another node's report proves that it has it."
+      : "";
+  const unsynced =
+    life === "up" && state.health === "slow_disk" && !note && index > (state.durable || 0); // on a fast disk it would only flicker
   return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""} ${note && "gap"}`}
     title=${`Entry ${index}, term ${e.term}, ${done ? "committed" : "not committed here"}: ${textOf(e)}.${note}`}>
     <b>${e.term}</b><bdi><span>${verb}</span>${rest && html`<span>${` ${rest}`}</span>`}</bdi></i>${unsynced && html`<small class="unsynced">not on disk</small>`}`;
@@ -84,14 +100,18 @@ function cell({ state, reported, life }, column, e, parts) {
 function marks(p, { from, to }, first) {
   if (!p) return null;
   const mark = (/** @type {number} */ at, /** @type {string} */ kind, /** @type {string} */ sign) =>
-    from <= Math.max(at, first) && at <= to && html`<b class=${kind}>${at >= first ? sign : at ? `${sign} at ${at}` : `${sign} none yet`}</b>`;
+    from <= Math.max(at, first) &&
+    at <= to &&
+    html`<b class=${kind}>${at >= first ? sign : at ? `${sign} at ${at}` : `${sign} none yet`}</b>`;
   return html`<span class="marks">${mark(p.match, "match", "●")}${mark(p.next, "next", "▲")}</span>`;
 }
 
 /** How far a node is behind what is committed, in words. @type {(n:Node, scene:Scene)=>string} */
 function lag(n, scene) {
   if (n.life !== "up") return doing(n, scene);
-  const commit = Math.max(...scene.nodes.filter((m) => m.life === "up").map((m) => m.state.commit || 0));
+  const commit = Math.max(
+    ...scene.nodes.filter((m) => m.life === "up").map((m) => m.state.commit || 0),
+  );
   const behind = scene.leader === n ? 0 : commit - (n.state.last || 0);
   if (behind > 0) return `${behind.toLocaleString("en")} behind`;
   return n.state.role === "leader" ? doing(n, scene) : "";

@@ -75,7 +75,12 @@ export class App {
 
   /** @param {Source} source */
   play(source) {
-    if (location.hash.startsWith("#rule=") && this.source instanceof RuleRecording && !(source instanceof RuleRecording)) history.pushState(null, "", "#raft");
+    if (
+      location.hash.startsWith("#rule=") &&
+      this.source instanceof RuleRecording &&
+      !(source instanceof RuleRecording)
+    )
+      history.pushState(null, "", "#raft");
     this.source.close();
     this.source = source;
     this.memory.lesson?.close();
@@ -100,7 +105,9 @@ export class App {
   model(nodes) {
     const ids = Array.from({ length: nodes || 5 }, (_, i) => i + 1);
     const seed = Date.now() | 0;
-    this.play(nodes || !this.scene.nodes.length ? new Modelled(ids, seed) : modelOf(this.scene, seed));
+    this.play(
+      nodes || !this.scene.nodes.length ? new Modelled(ids, seed) : modelOf(this.scene, seed),
+    );
   }
 
   /** Goes on from the moment that is shown in another way; a real cluster does so as a model. */
@@ -141,15 +148,18 @@ export class App {
     const dropped = this.source instanceof Modelled && this.source.drop(flight, this.player.at);
     Object.assign(this.player, { follows: true, paused: false, back: false });
     this.pick(0);
-    this.say(dropped ? `The ${flight.event.type} is lost.` : "This message is no longer on its way.");
+    this.say(
+      dropped ? `The ${flight.event.type} is lost.` : "This message is no longer on its way.",
+    );
   }
 
   /** Asks before an action that destroys or disturbs something. @type {(action:string, text:any)=>Promise<boolean>} */
-  confirm = (action, text) => new Promise((answer) => {
-    this.question?.answer(false);
-    this.question = { action, text, answer };
-    this.draw();
-  });
+  confirm = (action, text) =>
+    new Promise((answer) => {
+      this.question?.answer(false);
+      this.question = { action, text, answer };
+      this.draw();
+    });
 
   /** @param {string} text */
   say(text) {
@@ -165,7 +175,9 @@ export class App {
   async do(calls) {
     this.line = calls.map(curl).join("\n");
     this.present();
-    const answers = await Promise.all(calls.map((c) => this.source.call(c.method, c.path, c.body, c.headers)));
+    const answers = await Promise.all(
+      calls.map((c) => this.source.call(c.method, c.path, c.body, c.headers)),
+    );
     const problem = answers.map(failure).find(Boolean);
     if (problem) this.say(problem);
     this.draw();
@@ -174,7 +186,8 @@ export class App {
 
   /** Before something is done: it is done now, not in the past that may be shown. */
   present() {
-    if (this.source instanceof Modelled && !this.player.follows && this.player.at < this.edge) this.fork();
+    if (this.source instanceof Modelled && !this.player.follows && this.player.at < this.edge)
+      this.fork();
     else if (!this.player.follows) this.player.seek(this.edge);
     this.player.follows = true;
     this.player.paused = false;
@@ -191,7 +204,10 @@ export class App {
     try {
       const read = await open(file);
       this.play(new File(read));
-      if (!read.whole) this.say(`This recording is unfinished or damaged. It plays as far as it is complete: ${read.events.length.toLocaleString("en")} events.`);
+      if (!read.whole)
+        this.say(
+          `This recording is unfinished or damaged. It plays as far as it is complete: ${read.events.length.toLocaleString("en")} events.`,
+        );
       else if (read.bad) this.say(`Skipped ${read.bad} lines of this file that are not events.`);
     } catch (err) {
       this.say(err instanceof Error ? err.message : String(err));
@@ -221,7 +237,11 @@ export class App {
 
   /** Whether few frames will do: nothing moves, or the nodes are busy and may need this processor. */
   get hurried() {
-    return this.view !== "raft" || this.memory.lesson?.still || (navigator.hardwareConcurrency <= 4 && this.now.sampled);
+    return (
+      this.view !== "raft" ||
+      this.memory.lesson?.still ||
+      (navigator.hardwareConcurrency <= 4 && this.now.sampled)
+    );
   }
 
   /** @param {number} now */
@@ -240,20 +260,35 @@ export class App {
     const all = this.all || rule; // its few heartbeats all matter
     // Slow motion waits for each message. At full speed, and under load, a message lingers after its effect.
     const waits = player.speed < 1 && !player.back && !this.recording.sampledAt(player.at);
-    const next = (/** @type {number} */ at) => (waits ? advance(this.recording, at, ms, player.speed, all) : at + ms * player.speed);
+    const next = (/** @type {number} */ at) =>
+      waits ? advance(this.recording, at, ms, player.speed, all) : at + ms * player.speed;
     if (source.kind === "model" && this.memory.lesson?.running) player.follows = false; // the step runs the model at full speed
     const goes = source.kind === "model" && player.follows && !player.paused && !player.back;
     this.edge = source.edge(goes ? next(this.edge) - this.edge : 0);
     player.tick(ms, this.recording.first, this.edge, source.kind === "model", next);
-    const played = sceneAt(this.recording, player.at, waits || rule ? 0 : seenMs * player.speed, all);
+    const played = sceneAt(
+      this.recording,
+      player.at,
+      waits || rule ? 0 : seenMs * player.speed,
+      all,
+    );
     this.scene = this.memory.lesson?.picture(played) || played;
     this.now = player.at === this.edge ? played : sceneAt(this.recording, this.edge, 0);
     const { width, height } = this.size;
     if (width > 0) {
       const scene = fade(this.scene);
-      render(html`<${Ring} scene=${scene} size=${this.size} picked=${this.picked.node}
-        pick=${(/** @type {number} */ id) => this.pick(id)} rate=${this.memory.lesson ? [] : this.rate} line=${this.knife} />`, element("ring"));
-      draw(/** @type {HTMLCanvasElement} */ (element("flights")), scene, { width, height }, this.picked.message?.number || 0, player.speed);
+      render(
+        html`<${Ring} scene=${scene} size=${this.size} picked=${this.picked.node}
+        pick=${(/** @type {number} */ id) => this.pick(id)} rate=${this.memory.lesson ? [] : this.rate} line=${this.knife} />`,
+        element("ring"),
+      );
+      draw(
+        /** @type {HTMLCanvasElement} */ (element("flights")),
+        scene,
+        { width, height },
+        this.picked.message?.number || 0,
+        player.speed,
+      );
     }
     if (now - this.drawn < (this.hurried ? 4 * panelMs : panelMs)) return;
     this.drawn = now;
@@ -263,7 +298,10 @@ export class App {
     render(html`<${Top} app=${this} />`, element("top"));
     render(html`<${Operate} app=${this} />`, element("operate"));
     if (view === "raft") this.drawPanels();
-    render(html`<${Help} app=${this} /><${Login} app=${this} /><${Question} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`, element("over"));
+    render(
+      html`<${Help} app=${this} /><${Login} app=${this} /><${Question} app=${this} />${this.told && html`<p id="told" role="status">${this.told}</p>`}`,
+      element("over"),
+    );
   }
 
   /** Sets the classes by which style.css lays out a lesson, and hides what it has not introduced. */
@@ -288,17 +326,35 @@ export class App {
   drawPanels() {
     const { source, scene } = this;
     const { rate, p50 } = ratesAt(this.recording, scene.at, 2000);
-    this.rate = rate < 0.5 || source instanceof RuleRecording ? [] : [`${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`, `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`];
-    this.rate.push(...(scene.sampled ? ["messages are sampled"] : []), ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""));
+    this.rate =
+      rate < 0.5 || source instanceof RuleRecording
+        ? []
+        : [
+            `${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`,
+            `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`,
+          ];
+    this.rate.push(
+      ...(scene.sampled ? ["messages are sampled"] : []),
+      ...scene.faults.filter((e) => !e.fault).map((e) => e.text || ""),
+    );
     const width = element("logs").clientWidth;
     const run = this.memory.lesson;
     const label = (/** @type {any} */ e) => run?.label(e);
-    const columns = run && !run.shows("term") ? 3 : width < 600 ? 4 : Math.min(16, Math.floor((width - 120) / 104));
+    const columns =
+      run && !run.shows("term")
+        ? 3
+        : width < 600
+          ? 4
+          : Math.min(16, Math.floor((width - 120) / 104));
     element("raft").classList.toggle("crowded", scene.nodes.length > 6);
-    if (source instanceof Live && source.polling) render(html`<${Members} status=${source.status} />`, element("logs"));
+    if (source instanceof Live && source.polling)
+      render(html`<${Members} status=${source.status} />`, element("logs"));
     else {
-      render(html`<${Logs} scene=${fade(scene)} committed=${this.recording.committed} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
-        say=${(/** @type {string} */ text) => this.say(text)} label=${label} chosen=${run && chooseIndexes(run, scene, columns)} />`, element("logs"));
+      render(
+        html`<${Logs} scene=${fade(scene)} committed=${this.recording.committed} columns=${columns} pick=${(/** @type {number} */ id) => this.pick(id)}
+        say=${(/** @type {string} */ text) => this.say(text)} label=${label} chosen=${run && chooseIndexes(run, scene, columns)} />`,
+        element("logs"),
+      );
     }
     render(html`<${Details} app=${this} /><${Side} app=${this} />`, element("side"));
     render(html`<${Time} app=${this} />`, element("time"));
@@ -322,15 +378,21 @@ function onPointer(app) {
     const to = place(e);
     if (Math.hypot(to.x - from.x, to.y - from.y) > 12) app.knife = [from, to];
   });
-  stage.addEventListener("click", (e) => {
-    const at = place(/** @type {PointerEvent} */ (e));
-    const near = spots(app.scene, app.size).filter((s) => Math.hypot(s.x - at.x, s.y - at.y) < 14);
-    if (app.knife) return;
-    if (near.length) {
-      e.stopPropagation();
-      app.pick(0, near[near.length - 1].flight);
-    }
-  }, true);
+  stage.addEventListener(
+    "click",
+    (e) => {
+      const at = place(/** @type {PointerEvent} */ (e));
+      const near = spots(app.scene, app.size).filter(
+        (s) => Math.hypot(s.x - at.x, s.y - at.y) < 14,
+      );
+      if (app.knife) return;
+      if (near.length) {
+        e.stopPropagation();
+        app.pick(0, near[near.length - 1].flight);
+      }
+    },
+    true,
+  );
   window.addEventListener("pointerup", () => {
     const line = app.knife;
     from = null;
@@ -338,9 +400,13 @@ function onPointer(app) {
     setTimeout(() => (app.knife = null)); // the click that follows is not meant
     const { at } = layout(app.scene, app.size);
     const [a, b] = line;
-    const side = [...at].filter(([, p]) => (b.x - a.x) * (p.y - a.y) - (b.y - a.y) * (p.x - a.x) > 0).map(([id]) => id);
-    if (side.length === 0 || side.length === at.size) return app.say("The line must pass between nodes.");
-    const few = side.length * 2 <= at.size ? side : [...at.keys()].filter((id) => !side.includes(id));
+    const side = [...at]
+      .filter(([, p]) => (b.x - a.x) * (p.y - a.y) - (b.y - a.y) * (p.x - a.x) > 0)
+      .map(([id]) => id);
+    if (side.length === 0 || side.length === at.size)
+      return app.say("The line must pass between nodes.");
+    const few =
+      side.length * 2 <= at.size ? side : [...at.keys()].filter((id) => !side.includes(id));
     const call = { method: "POST", path: "v1/faults", body: { cut: few } };
     app.do([call]);
   });
@@ -349,7 +415,9 @@ function onPointer(app) {
 function start() {
   const app = new App();
   /** @type {any} */ (window).drystone = app; // for the console, and for tests
-  new ResizeObserver(([e]) => (app.size = { width: e.contentRect.width, height: e.contentRect.height })).observe(element("stage"));
+  new ResizeObserver(
+    ([e]) => (app.size = { width: e.contentRect.width, height: e.contentRect.height }),
+  ).observe(element("stage"));
   window.addEventListener("keydown", (e) => onKey(app, e));
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", repaint);
   onPointer(app);

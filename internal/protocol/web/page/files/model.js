@@ -5,7 +5,14 @@
 // Its state is plain data and its chance has a seed. So it can go back to any moment, and on from
 // there in another way.
 import { serve } from "./modelclients.js";
-import { completeChange, everyone, mayCampaign, membersOf, quorum, votersOf } from "./modelmembers.js";
+import {
+  completeChange,
+  everyone,
+  mayCampaign,
+  membersOf,
+  quorum,
+  votersOf,
+} from "./modelmembers.js";
 import { handlers, last, position } from "./modelmessages.js";
 import { newServer, runs } from "./modelserver.js";
 import { stackOf } from "./modelstore.js";
@@ -42,7 +49,10 @@ export class Model {
   constructor(tell, ids, seed) {
     this.tell = tell;
     this.state = {
-      now: 0, seed, faults: 0, messages: 0,
+      now: 0,
+      seed,
+      faults: 0,
+      messages: 0,
       servers: ids.map((id) => newServer(id)),
       /** The configuration before the first entry. @type {Members} */
       members: { voters: ids, next: [], learners: [] },
@@ -154,7 +164,13 @@ export class Model {
    */
   stand(s) {
     if (!mayCampaign(this, s)) return this.reset(s);
-    Object.assign(s, { role: "candidate", term: s.term + 1, vote: s.id, leader: 0, votes: { [s.id]: true } });
+    Object.assign(s, {
+      role: "candidate",
+      term: s.term + 1,
+      vote: s.id,
+      leader: 0,
+      votes: { [s.id]: true },
+    });
     this.reset(s);
     this.decide(s, "C.1", `becomes candidate, votes for itself, last ${position(last(s))}`);
     this.ask(s);
@@ -169,7 +185,9 @@ export class Model {
   ask(s) {
     for (const p of votersOf(membersOf(this, s)).filter((id) => s.votes[id] === undefined)) {
       this.send(s, p, "RequestVote", `last=${position(last(s))}`, false, {
-        candidateId: s.id, lastLogIndex: last(s).index, lastLogTerm: last(s).term,
+        candidateId: s.id,
+        lastLogIndex: last(s).index,
+        lastLogTerm: last(s).term,
       });
     }
     s.beat = this.now + heartbeatMs;
@@ -177,7 +195,8 @@ export class Model {
 
   /** @param {Server} s */
   lead(s) {
-    if (s.role !== "candidate" || !quorum(membersOf(this, s), (id) => (s.votes[id] ? 1 : 0))) return;
+    if (s.role !== "candidate" || !quorum(membersOf(this, s), (id) => (s.votes[id] ? 1 : 0)))
+      return;
     s.role = "leader";
     s.leader = s.id;
     s.peers = {};
@@ -192,7 +211,12 @@ export class Model {
   append(s, content) {
     const e = { index: last(s).index + 1, term: s.term, ...content };
     s.log.push(e);
-    s.peers = Object.fromEntries(this.others(s).map((p) => [p, s.peers[p] || { match: 0, next: e.index, tried: e.index, heard: this.now }]));
+    s.peers = Object.fromEntries(
+      this.others(s).map((p) => [
+        p,
+        s.peers[p] || { match: 0, next: e.index, tried: e.index, heard: this.now },
+      ]),
+    );
     for (const p of this.others(s)) this.replicate(s, p);
     s.beat = this.now + heartbeatMs;
     this.commit(s);
@@ -207,7 +231,10 @@ export class Model {
    */
   beat(s, to) {
     const commit = Math.min(s.commit, s.peers[to].match);
-    this.send(s, to, "Heartbeat", `commit=${commit}`, false, { leaderId: s.id, leaderCommit: commit });
+    this.send(s, to, "Heartbeat", `commit=${commit}`, false, {
+      leaderId: s.id,
+      leaderCommit: commit,
+    });
   }
 
   /**
@@ -224,10 +251,20 @@ export class Model {
     peer.tried = entries[0].index;
     peer.next = entries[entries.length - 1].index + 1;
     const list = entries.map(position).join(" ");
-    this.send(s, to, "AppendEntries", `prev=${position(previous)} [${list}] commit=${s.commit}`, false, {
-      leaderId: s.id, prevLogIndex: previous.index, prevLogTerm: previous.term, entries,
-      leaderCommit: s.commit,
-    });
+    this.send(
+      s,
+      to,
+      "AppendEntries",
+      `prev=${position(previous)} [${list}] commit=${s.commit}`,
+      false,
+      {
+        leaderId: s.id,
+        prevLogIndex: previous.index,
+        prevLogTerm: previous.term,
+        entries,
+        leaderCommit: s.commit,
+      },
+    );
   }
 
   /**
@@ -235,7 +272,9 @@ export class Model {
    * @param {Server} s
    */
   commit(s) {
-    const most = quorum(membersOf(this, s), (id) => (id === s.id ? last(s).index : s.peers[id].match));
+    const most = quorum(membersOf(this, s), (id) =>
+      id === s.id ? last(s).index : s.peers[id].match,
+    );
     const entry = s.log.find((e) => e.index === most);
     if (most <= s.commit || !entry) return;
     if (entry.term !== s.term) {
@@ -259,16 +298,44 @@ export class Model {
     const words = `${type} ${text}`.trim();
     const term = from.term;
     const wait = Math.max(0, from.stalled - this.now);
-    const wire = { id: "", from: from.id, to, type, term, text: words, refused, fields: { term, ...fields }, due: 0 };
+    const wire = {
+      id: "",
+      from: from.id,
+      to,
+      type,
+      term,
+      text: words,
+      refused,
+      fields: { term, ...fields },
+      due: 0,
+    };
     const rule = this.disturbance(from.id, to, type);
     const copies = rule.duplicate && this.chance() < rule.duplicate ? 2 : 1;
     for (let i = 0; i < copies; i++) {
-      const ahead = Math.max(0, ...this.state.wires.filter((w) => w.from === from.id && w.to === to).map((w) => w.due));
+      const ahead = Math.max(
+        0,
+        ...this.state.wires.filter((w) => w.from === from.id && w.to === to).map((w) => w.due),
+      );
       const due = Math.max(ahead, this.now + wait + 8 + 8 * this.chance() + rule.delay_ms); // as TCP does
       wire.id = `m${++this.state.messages}`;
-      this.tell({ ...told(wire), at: this.now, node: from.id, kind: "sent", to, ms: due - this.now });
+      this.tell({
+        ...told(wire),
+        at: this.now,
+        node: from.id,
+        kind: "sent",
+        to,
+        ms: due - this.now,
+      });
       if (this.chance() < rule.loss) {
-        this.tell({ ...told(wire), at: this.now, node: from.id, kind: "lost", from: from.id, to, why: "an injected link fault" });
+        this.tell({
+          ...told(wire),
+          at: this.now,
+          node: from.id,
+          kind: "lost",
+          from: from.id,
+          to,
+          why: "an injected link fault",
+        });
       } else {
         this.state.wires.push({ ...wire, due });
       }
@@ -285,7 +352,8 @@ export class Model {
     const rule = { loss: 0, delay_ms: 0, duplicate: 0 };
     for (const { id, fault: f } of this.state.links) {
       if (f.cut && f.cut.includes(from) !== f.cut.includes(to)) rule.loss = 1;
-      if (!f.link || f.link[0] !== from || f.link[1] !== to || (f.type && f.type !== type)) continue;
+      if (!f.link || f.link[0] !== from || f.link[1] !== to || (f.type && f.type !== type))
+        continue;
       rule.loss = Math.max(rule.loss, f.loss || 0, f.drop ? 1 : 0);
       rule.delay_ms += f.delay_ms || 0;
       rule.duplicate = Math.max(rule.duplicate, f.duplicate || 0);
@@ -301,7 +369,16 @@ export class Model {
   drop(id) {
     const w = this.state.wires.find((x) => x.id === id);
     this.state.wires = this.state.wires.filter((x) => x !== w);
-    if (w) this.tell({ ...told(w), at: this.now, node: w.from, kind: "lost", from: w.from, to: w.to, why: "dropped by hand" });
+    if (w)
+      this.tell({
+        ...told(w),
+        at: this.now,
+        node: w.from,
+        kind: "lost",
+        from: w.from,
+        to: w.to,
+        why: "dropped by hand",
+      });
     return !!w;
   }
 
@@ -313,14 +390,30 @@ export class Model {
       return;
     }
     if (!s.up) {
-      this.tell({ ...told(w), at: this.now, node: w.to, kind: "lost", from: w.from, to: w.to, why: "the node is down" });
+      this.tell({
+        ...told(w),
+        at: this.now,
+        node: w.to,
+        kind: "lost",
+        from: w.from,
+        to: w.to,
+        why: "the node is down",
+      });
       return;
     }
     this.tell({ ...told(w), at: this.now, node: w.to, kind: "got", from: w.from });
     if (w.term > s.term) {
-      if (s.role !== "follower") this.decide(s, "A.2", `n${w.from} is in term ${w.term}: becomes follower`);
+      if (s.role !== "follower")
+        this.decide(s, "A.2", `n${w.from} is in term ${w.term}: becomes follower`);
       if (s.role === "leader") this.reset(s);
-      Object.assign(s, { term: w.term, vote: 0, role: "follower", leader: 0, votes: {}, peers: {} });
+      Object.assign(s, {
+        term: w.term,
+        vote: 0,
+        role: "follower",
+        leader: 0,
+        votes: {},
+        peers: {},
+      });
     }
     handlers[w.type](this, s, w);
     this.show(s);
@@ -342,15 +435,38 @@ export class Model {
     const members = membersOf(this, s);
     const role = s.role === "follower" && !votersOf(members).includes(s.id) ? "learner" : s.role;
     this.tell({
-      at: this.now, node: s.id, kind: "node", up: s.up, paused: s.paused, role, term: s.term,
-      vote: s.vote, leader: s.leader, commit: s.commit, applied: s.commit, durable: last(s).index,
-      first: s.base.index + 1, last: last(s).index, snapshot: 0, members,
-      log: s.log.slice(-24), stack: stackOf(s),
-      peers: s.role === "leader" ? Object.entries(s.peers).map(([id, p]) => ({
-        id: Number(id), match: p.match, next: p.next, quiet_ms: Math.round(this.now - p.heard),
-      })) : undefined,
+      at: this.now,
+      node: s.id,
+      kind: "node",
+      up: s.up,
+      paused: s.paused,
+      role,
+      term: s.term,
+      vote: s.vote,
+      leader: s.leader,
+      commit: s.commit,
+      applied: s.commit,
+      durable: last(s).index,
+      first: s.base.index + 1,
+      last: last(s).index,
+      snapshot: 0,
+      members,
+      log: s.log.slice(-24),
+      stack: stackOf(s),
+      peers:
+        s.role === "leader"
+          ? Object.entries(s.peers).map(([id, p]) => ({
+              id: Number(id),
+              match: p.match,
+              next: p.next,
+              quiet_ms: Math.round(this.now - p.heard),
+            }))
+          : undefined,
       votes: s.role === "candidate" ? { ...s.votes } : undefined,
-      timer: role === "leader" || role === "learner" ? undefined : { waited_ms: this.now - s.heard, timeout_ms: s.timeout },
+      timer:
+        role === "leader" || role === "learner"
+          ? undefined
+          : { waited_ms: this.now - s.heard, timeout_ms: s.timeout },
       health: "ok",
     });
   }
@@ -359,7 +475,9 @@ export class Model {
 /** The first ones, as many as a message takes. @param {any[]} entries */
 function fitting(entries) {
   let bytes = 0;
-  const fits = entries.findIndex((e, i) => (bytes += e.command?.value.length || 1) > batchBytes && i > 0);
+  const fits = entries.findIndex(
+    (e, i) => (bytes += e.command?.value.length || 1) > batchBytes && i > 0,
+  );
   return fits < 0 ? entries : entries.slice(0, fits);
 }
 

@@ -14,7 +14,10 @@ import { Recording } from "./recording.js";
 const failures = {
   no_leader: [503, "There is no leader. The request was not applied: retry it."],
   overwritten: [409, "A new leader overwrote the entry. The request was not applied."],
-  outcome_unknown: [504, "The request ended before its node saw it committed. Its outcome is unknown: it may still be applied."],
+  outcome_unknown: [
+    504,
+    "The request ended before its node saw it committed. Its outcome is unknown: it may still be applied.",
+  ],
 };
 
 const saveEvery = 200; // ms of the model, between the states to which it can go back
@@ -47,7 +50,8 @@ export class Modelled {
   run(to) {
     while (this.model.now < to) {
       this.model.run(Math.min(to, this.model.now + 5));
-      if (this.model.now >= this.saved[this.saved.length - 1].now + saveEvery) this.saved.push(this.model.save());
+      if (this.model.now >= this.saved[this.saved.length - 1].now + saveEvery)
+        this.saved.push(this.model.save());
     }
     if (this.saved.length > 3000) this.saved.splice(0, 1000);
   }
@@ -112,7 +116,10 @@ export class Modelled {
     const answer = e.kind === "request" && this.waiting.get(e.id);
     if (!answer) return;
     this.waiting.delete(e.id);
-    const r = e.outcome === "applied" ? reply(200, this.data_().replies.get(e.index || 0)) : problem(...failures[e.code || ""]);
+    const r =
+      e.outcome === "applied"
+        ? reply(200, this.data_().replies.get(e.index || 0))
+        : problem(...failures[e.code || ""]);
     if (e.index) r.headers?.set("Drystone-Index", String(e.index));
     answer({ ...r, ms: e.ms || 0 });
   }
@@ -132,16 +139,24 @@ export class Modelled {
    * @returns {Promise<Reply>}
    */
   async call(method, path, body, headers = {}) {
-    const [, , kind, name, verb] = `/${path.replace(/^\//, "").split("?")[0]}`.split("/").map(decodeName);
+    const [, , kind, name, verb] = `/${path.replace(/^\//, "").split("?")[0]}`
+      .split("/")
+      .map(decodeName);
     const query = new URLSearchParams(path.split("?")[1]);
     if (kind === "faults") return this.fault(method, name, body);
     if (method === "GET") return browse(this.data_(), query);
-    if (kind === "members") return this.change(method === "DELETE" ? "remove" : verb ? "promote" : "add", Number(name ?? body?.id));
+    if (kind === "members")
+      return this.change(
+        method === "DELETE" ? "remove" : verb ? "promote" : "add",
+        Number(name ?? body?.id),
+      );
     return this.write(method, kind, query.get("name") || name, verb, body, headers);
   }
 
   get leader() {
-    return this.model.state.servers.filter((s) => s.up && !s.paused && s.role === "leader").sort((a, b) => b.term - a.term)[0];
+    return this.model.state.servers
+      .filter((s) => s.up && !s.paused && s.role === "leader")
+      .sort((a, b) => b.term - a.term)[0];
   }
 
   /** Unlike a node, it replies as soon as the change has begun. @type {(does:"add"|"promote"|"remove", id:number)=>Reply} */
@@ -155,14 +170,28 @@ export class Modelled {
 
   /** @type {(method:string, kind:string, name:string, verb:string, body:any, headers:any)=>Promise<Reply>} */
   async write(method, kind, name, verb, body, headers) {
-    const does = kind === "kv" ? (method === "DELETE" ? "delete" : "put") : kind === "decide" ? "decide" : verb;
+    const does =
+      kind === "kv"
+        ? method === "DELETE"
+          ? "delete"
+          : "put"
+        : kind === "decide"
+          ? "decide"
+          : verb;
     const { leader } = this;
     if (!leader) return problem(...failures.no_leader);
-    const value = typeof body === "string" ? body : body?.value ?? "";
-    const shown = value.length > 40 ? `${value.length.toLocaleString("en")} bytes` : JSON.stringify(value);
+    const value = typeof body === "string" ? body : (body?.value ?? "");
+    const shown =
+      value.length > 40 ? `${value.length.toLocaleString("en")} bytes` : JSON.stringify(value);
     const text = `${does} ${name}${value && ` ${shown}`}`;
     const command = { does, name, value, key: headers["Idempotency-Key"] || "" };
-    const id = submit(this.model, leader.id, text, command, 1000 * (parseFloat(headers["Drystone-Timeout"]) || 10));
+    const id = submit(
+      this.model,
+      leader.id,
+      text,
+      command,
+      1000 * (parseFloat(headers["Drystone-Timeout"]) || 10),
+    );
     this.saved.push(this.model.save());
     return new Promise((answer) => this.waiting.set(id, answer));
   }
@@ -173,7 +202,8 @@ export class Modelled {
     const state = m.state;
     const tell = (/** @type {any} */ fault, /** @type {string} */ name, healed = false) =>
       m.tell({ at: m.now, node: 0, kind: "fault", id: name, fault, healed });
-    if (method === "GET") return reply(200, { faults: state.links.map((l) => ({ id: l.id, ...l.fault })) });
+    if (method === "GET")
+      return reply(200, { faults: state.links.map((l) => ({ id: l.id, ...l.fault })) });
     if (method === "DELETE") {
       for (const l of state.links) if (!id || l.id === id) tell(l.fault, l.id, true);
       state.links = state.links.filter((l) => id && l.id !== id);
@@ -199,7 +229,14 @@ export class Modelled {
     else {
       const starts = does === "start" || does === "restart";
       if (does === "restart" || !s.up) Object.assign(s, { commit: s.base.index }); // it is not on disk
-      Object.assign(s, { role: "follower", leader: 0, votes: {}, peers: {}, up: starts, paused: false });
+      Object.assign(s, {
+        role: "follower",
+        leader: 0,
+        votes: {},
+        peers: {},
+        up: starts,
+        paused: false,
+      });
       m.reset(s);
     }
     m.show(s);
@@ -217,10 +254,15 @@ export function modelOf(scene, seed) {
     const log = (n.state.log || []).map((e) => ({ ...e, members: undefined })); // the copy has only the voters
     const before = (log[0]?.index || (n.state.last || 0) + 1) - 1;
     Object.assign(s, {
-      log, base: { index: before, term: before && log[0] ? log[0].term : 0 },
-      up: n.life !== "down" && n.life !== "silent", paused: n.life === "paused",
-      role: /candidate|learner/.test(n.state.role || "") ? "follower" : n.state.role, term: n.state.term,
-      vote: n.state.vote || 0, leader: n.state.leader || 0, commit: Math.min(n.state.commit || 0, n.state.last || 0),
+      log,
+      base: { index: before, term: before && log[0] ? log[0].term : 0 },
+      up: n.life !== "down" && n.life !== "silent",
+      paused: n.life === "paused",
+      role: /candidate|learner/.test(n.state.role || "") ? "follower" : n.state.role,
+      term: n.state.term,
+      vote: n.state.vote || 0,
+      leader: n.state.leader || 0,
+      commit: Math.min(n.state.commit || 0, n.state.last || 0),
     });
     s.heard = -n.timer * s.timeout;
     if (s.role !== "leader") continue;
@@ -246,11 +288,19 @@ const problem = (status, detail) => reply(status, { detail });
 
 /** Answers GET /v1/browse, the only read of the model. @type {(data:ReturnType<typeof execute>, query:URLSearchParams)=>Reply} */
 function browse({ stacks, keys, decisions }, query) {
-  const rows = {
-    stack: [...stacks].map(([name, items]) => ({ name, value: items.at(-1) || "", size: items.length })),
-    key: [...keys].map(([name, { value }]) => ({ name, value })),
-    decision: [...decisions].map(([name, value]) => ({ name, value })),
-  }[query.get("type") || ""] || [];
+  const rows =
+    {
+      stack: [...stacks].map(([name, items]) => ({
+        name,
+        value: items.at(-1) || "",
+        size: items.length,
+      })),
+      key: [...keys].map(([name, { value }]) => ({ name, value })),
+      decision: [...decisions].map(([name, value]) => ({ name, value })),
+    }[query.get("type") || ""] || [];
   const counts = { stacks: stacks.size, keys: keys.size, decisions: decisions.size };
-  return reply(200, { rows: rows.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, Number(query.get("limit"))), counts });
+  return reply(200, {
+    rows: rows.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, Number(query.get("limit"))),
+    counts,
+  });
 }

@@ -5,7 +5,8 @@
 /** @typedef {{voters:number[], next:number[], learners:number[]}} Members next: the new voters of a joint configuration */
 
 /** A configuration is in force as soon as it is in the log. @type {(m:Model, s:Server, upTo?:number)=>Members} */
-export const membersOf = (m, s, upTo = Infinity) => s.log.findLast((e) => e.members && e.index <= upTo)?.members || m.state.members;
+export const membersOf = (m, s, upTo = Infinity) =>
+  s.log.findLast((e) => e.members && e.index <= upTo)?.members || m.state.members;
 
 /** @param {Members} c */
 export const votersOf = (c) => [...new Set([...c.voters, ...c.next])];
@@ -14,19 +15,29 @@ export const votersOf = (c) => [...new Set([...c.voters, ...c.next])];
 export const everyone = (c) => [...votersOf(c), ...c.learners];
 
 /** The highest number that a majority has reached; if joint, both majorities. @type {(c:Members, reached:(id:number)=>number)=>number} */
-export const quorum = (c, reached) => Math.min(...[c.voters, c.next].filter((ids) => ids.length)
-  .map((ids) => ids.map(reached).sort((a, b) => b - a)[ids.length >> 1]));
+export const quorum = (c, reached) =>
+  Math.min(
+    ...[c.voters, c.next]
+      .filter((ids) => ids.length)
+      .map((ids) => ids.map(reached).sort((a, b) => b - a)[ids.length >> 1]),
+  );
 
 /** A voter may campaign until it knows that its removal is committed. @type {(m:Model, s:Server)=>boolean} */
-export const mayCampaign = (m, s) => [membersOf(m, s), membersOf(m, s, s.commit)].some((c) => votersOf(c).includes(s.id));
+export const mayCampaign = (m, s) =>
+  [membersOf(m, s), membersOf(m, s, s.commit)].some((c) => votersOf(c).includes(s.id));
 
 /** @param {Server} s */
 const isPending = (s) => s.log.some((e) => e.members && e.index > s.commit);
 
 /** @type {(m:Model, s:Server, members:Members)=>import("./events.js").Entry} */
 function appendConfig(m, s, members) {
-  const list = (/** @type {string} */ sign, /** @type {number[]} */ ids) => (ids.length ? sign + ids.join(" ") : "");
-  return m.append(s, { kind: "config", members, text: `members {${list("", members.voters)}${list(" → ", members.next)}${list(" + ", members.learners)}}` });
+  const list = (/** @type {string} */ sign, /** @type {number[]} */ ids) =>
+    ids.length ? sign + ids.join(" ") : "";
+  return m.append(s, {
+    kind: "config",
+    members,
+    text: `members {${list("", members.voters)}${list(" → ", members.next)}${list(" + ", members.learners)}}`,
+  });
 }
 
 /**
@@ -36,19 +47,31 @@ function appendConfig(m, s, members) {
 export function reconfigure(m, s, does, id) {
   const { voters, next, learners } = membersOf(m, s);
   const without = (/** @type {number[]} */ ids) => ids.filter((other) => other !== id);
-  if (!s.log.some((e) => e.term === s.term && e.index <= s.commit)) return "The leader has not committed an entry of its term yet.";
+  if (!s.log.some((e) => e.term === s.term && e.index <= s.commit))
+    return "The leader has not committed an entry of its term yet.";
   if (next.length || isPending(s)) return "An earlier change is not complete.";
   if (does === "add") {
-    if (!(id > 0) || m.state.servers.some((x) => x.id === id)) return "A new node needs an ID that was never used.";
+    if (!(id > 0) || m.state.servers.some((x) => x.id === id))
+      return "A new node needs an ID that was never used.";
     m.addServer(id, s.base);
     return appendConfig(m, s, { voters, next, learners: [...learners, id] }).index;
   }
   if (does === "promote") {
-    if (!learners.includes(id) || s.peers[id].match < s.commit) return `n${id} is not a learner that has caught up.`;
-    return appendConfig(m, s, { voters, next: [...voters, id].sort((a, b) => a - b), learners: without(learners) }).index;
+    if (!learners.includes(id) || s.peers[id].match < s.commit)
+      return `n${id} is not a learner that has caught up.`;
+    return appendConfig(m, s, {
+      voters,
+      next: [...voters, id].sort((a, b) => a - b),
+      learners: without(learners),
+    }).index;
   }
-  if (![...voters, ...learners].includes(id) || !without(voters).length) return `n${id} is not a member, or is the last voter.`;
-  return appendConfig(m, s, { voters, next: voters.includes(id) ? without(voters) : [], learners: without(learners) }).index;
+  if (![...voters, ...learners].includes(id) || !without(voters).length)
+    return `n${id} is not a member, or is the last voter.`;
+  return appendConfig(m, s, {
+    voters,
+    next: voters.includes(id) ? without(voters) : [],
+    learners: without(learners),
+  }).index;
 }
 
 /**
@@ -59,7 +82,8 @@ export function reconfigure(m, s, does, id) {
 export function completeChange(m, s) {
   if (isPending(s)) return;
   const c = membersOf(m, s);
-  if (c.next.length) return void appendConfig(m, s, { voters: c.next, next: [], learners: c.learners });
+  if (c.next.length)
+    return void appendConfig(m, s, { voters: c.next, next: [], learners: c.learners });
   for (const removed of m.state.servers.filter((x) => x.up && !everyone(c).includes(x.id))) {
     m.show(Object.assign(removed, { up: false, role: "follower", leader: 0, peers: {} }));
   }

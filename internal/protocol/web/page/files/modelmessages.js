@@ -12,27 +12,42 @@ export const last = (s) => s.log[s.log.length - 1] || s.base;
 
 /** @type {Object<string, (m:Model, s:Server, w:Wire)=>void>} */
 export const handlers = {
-  RequestVote: onRequestVote, VoteReply: onVoteReply, AppendEntries: onAppend,
-  Heartbeat: onHeartbeat, AppendReply: onAppendReply, HeartbeatReply: onHeartbeatReply,
+  RequestVote: onRequestVote,
+  VoteReply: onVoteReply,
+  AppendEntries: onAppend,
+  Heartbeat: onHeartbeat,
+  AppendReply: onAppendReply,
+  HeartbeatReply: onHeartbeatReply,
 };
 
 /** Fig2/RV: one vote a term, for a log that is not behind. @type {(m:Model, s:Server, w:Wire)=>void} */
 function onRequestVote(m, s, w) {
   const f = w.fields;
   const mine = last(s);
-  const current = f.lastLogTerm > mine.term || (f.lastLogTerm === mine.term && f.lastLogIndex >= mine.index);
+  const current =
+    f.lastLogTerm > mine.term || (f.lastLogTerm === mine.term && f.lastLogIndex >= mine.index);
   const free = s.vote === 0 || s.vote === w.from;
   const granted = w.term === s.term && free && current;
   if (granted) {
     s.vote = w.from;
     m.reset(s);
-    m.decide(s, "RV.2", `votes for n${w.from}: its last ${f.lastLogIndex}@${f.lastLogTerm} is not behind ${position(mine)}`);
+    m.decide(
+      s,
+      "RV.2",
+      `votes for n${w.from}: its last ${f.lastLogIndex}@${f.lastLogTerm} is not behind ${position(mine)}`,
+    );
   } else {
-    const why = w.term < s.term ? `is in stale term ${w.term}, behind ${s.term}`
-      : !free ? `already voted for n${s.vote}` : `its last ${f.lastLogIndex}@${f.lastLogTerm} is behind ${position(mine)}`;
+    const why =
+      w.term < s.term
+        ? `is in stale term ${w.term}, behind ${s.term}`
+        : !free
+          ? `already voted for n${s.vote}`
+          : `its last ${f.lastLogIndex}@${f.lastLogTerm} is behind ${position(mine)}`;
     m.decide(s, "RV.2", `n${w.from}: ${why}`, true);
   }
-  m.send(s, w.from, "VoteReply", granted ? "granted" : "refused", !granted, { voteGranted: granted });
+  m.send(s, w.from, "VoteReply", granted ? "granted" : "refused", !granted, {
+    voteGranted: granted,
+  });
 }
 
 /** @type {(m:Model, s:Server, w:Wire)=>void} */
@@ -57,14 +72,22 @@ function onAppend(m, s, w) {
   const previous = at === 0 ? s.base : s.log[at - 1];
   if (!follows(m, s, w) || !previous || previous.term !== f.prevLogTerm) {
     const hint = Math.min(f.prevLogIndex - 1, last(s).index);
-    if (w.term === s.term) m.decide(s, "AE.2", `n${w.from}: no entry ${f.prevLogIndex}@${f.prevLogTerm} here`, true);
-    m.send(s, w.from, "AppendReply", `refused prev=${f.prevLogIndex} hint=${hint}`, true, { success: false, hint });
+    if (w.term === s.term)
+      m.decide(s, "AE.2", `n${w.from}: no entry ${f.prevLogIndex}@${f.prevLogTerm} here`, true);
+    m.send(s, w.from, "AppendReply", `refused prev=${f.prevLogIndex} hint=${hint}`, true, {
+      success: false,
+      hint,
+    });
     return;
   }
   for (const e of f.entries) {
     const i = e.index - s.base.index - 1;
     if (s.log[i] && s.log[i].term !== e.term) {
-      m.decide(s, "AE.3", `delete ${position(s.log[i])} and what follows: it conflicts with ${position(e)} of n${w.from}`);
+      m.decide(
+        s,
+        "AE.3",
+        `delete ${position(s.log[i])} and what follows: it conflicts with ${position(e)} of n${w.from}`,
+      );
       s.log.length = i;
     }
     if (!s.log[i]) s.log.push(e);
@@ -76,7 +99,8 @@ function onAppend(m, s, w) {
 
 /** @type {(m:Model, s:Server, w:Wire)=>void} */
 function onHeartbeat(m, s, w) {
-  if (follows(m, s, w)) s.commit = Math.max(s.commit, Math.min(w.fields.leaderCommit, last(s).index));
+  if (follows(m, s, w))
+    s.commit = Math.max(s.commit, Math.min(w.fields.leaderCommit, last(s).index));
   m.send(s, w.from, "HeartbeatReply", "", false, {});
 }
 

@@ -32,8 +32,22 @@ export const runs = (s) => s.up && !s.paused;
  */
 export function newServer(id) {
   return {
-    id, up: true, paused: false, role: "follower", term: 1, vote: 0, leader: 0, commit: 0,
-    base: { index: 0, term: 0 }, log: [], heard: 0, timeout: 0, beat: 0, votes: {}, peers: {},
-    told: -Infinity, stalled: 0,
+    id,
+    up: true,
+    paused: false,
+    role: "follower",
+    term: 1,
+    vote: 0,
+    leader: 0,
+    commit: 0,
+    base: { index: 0, term: 0 },
+    log: [],
+    heard: 0,
+    timeout: 0,
+    beat: 0,
+    votes: {},
+    peers: {},
+    told: -Infinity,
+    stalled: 0,
   };
 }

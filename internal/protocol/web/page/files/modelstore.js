@@ -60,7 +60,19 @@ export function stackOf(s) {
   if (e && !known.has(e)) {
     const { stacks, touched } = execute(s.log.slice(0, applied));
     const items = stacks.get(touched?.name);
-    known.set(e, touched && items ? { ...touched, size: items.length, top: items.slice(-3).reverse().map((v) => clip(v.slice(0, 52), 25)) } : undefined);
+    known.set(
+      e,
+      touched && items
+        ? {
+            ...touched,
+            size: items.length,
+            top: items
+              .slice(-3)
+              .reverse()
+              .map((v) => clip(v.slice(0, 52), 25)),
+          }
+        : undefined,
+    );
   }
   return known.get(e);
 }

@@ -3,17 +3,27 @@
 import { bytesOf, utf8 } from "./text.js";
 
 /** @param {Uint8Array} bytes */
-const fromBytes = (bytes) => utf8(bytes) ?? Array.from(bytes, (b) => String.fromCharCode(b > 127 ? 0xdc00 + b : b)).join("");
+const fromBytes = (bytes) =>
+  utf8(bytes) ?? Array.from(bytes, (b) => String.fromCharCode(b > 127 ? 0xdc00 + b : b)).join("");
 
 /** A name in a reply. @type {(text:string, encoding?:string)=>string} */
 export const nameOf = (text, encoding) => (encoding ? fromBytes(bytesOf(text, encoding)) : text);
 
 /** Percent-encodes a name. @param {string} name */
-export const encodeName = (name) => Array.from(name, (c) =>
-  (/[\udc80-\udcff]/u.test(c) ? `%${(c.charCodeAt(0) - 0xdc00).toString(16)}` : encodeURIComponent(c.toWellFormed()))).join("");
+export const encodeName = (name) =>
+  Array.from(name, (c) =>
+    /[\udc80-\udcff]/u.test(c)
+      ? `%${(c.charCodeAt(0) - 0xdc00).toString(16)}`
+      : encodeURIComponent(c.toWellFormed()),
+  ).join("");
 
 /** Decodes a percent-encoded name. @param {string} text */
-export const decodeName = (text) => fromBytes(Uint8Array.from(text.match(/%[\da-f]{2}|./gi) || [], (c) => (c.length > 1 ? parseInt(c.slice(1), 16) : c.charCodeAt(0))));
+export const decodeName = (text) =>
+  fromBytes(
+    Uint8Array.from(text.match(/%[\da-f]{2}|./gi) || [], (c) =>
+      c.length > 1 ? parseInt(c.slice(1), 16) : c.charCodeAt(0),
+    ),
+  );
 
 /**
  * The path of a route for a name. A browser removes the segments . and .., so those go into the query.

@@ -9,11 +9,20 @@ import { printable, utf8 } from "./text.js";
 /** @typedef {{name:string, path:string, summary:string, read:boolean, schema:any}} Operation */
 
 /** The service's own operations. The node's routes have tags, and its settings need an admin. @param {any} document @returns {Operation[]} */
-const operationsOf = (document) => Object.entries(document.paths).flatMap(([path, { post, get }]) => (
-  !post || post.tags || post.security?.some((/** @type {any} */ s) => s.token?.includes("admin")) ? [] : [{
-    name: path.slice("/v1/".length), path: path.slice(1), summary: post.summary || "", read: !!get,
-    schema: post.requestBody?.content?.["application/json"]?.schema || {},
-  }]));
+const operationsOf = (document) =>
+  Object.entries(document.paths).flatMap(([path, { post, get }]) =>
+    !post || post.tags || post.security?.some((/** @type {any} */ s) => s.token?.includes("admin"))
+      ? []
+      : [
+          {
+            name: path.slice("/v1/".length),
+            path: path.slice(1),
+            summary: post.summary || "",
+            read: !!get,
+            schema: post.requestBody?.content?.["application/json"]?.schema || {},
+          },
+        ],
+  );
 
 /** A schema without its alternative null. @param {any} schema @returns {any} */
 function plain(schema) {
@@ -24,7 +33,11 @@ function plain(schema) {
 /** The fields of a form. An input that is not an object has one without a name. @param {any} schema @returns {[string, any][]} */
 function fieldsOf(schema) {
   const s = plain(schema);
-  if (s.properties) return Object.entries(s.properties).map(([name, of]) => [name, { examples: [s.examples?.[0]?.[name]], ...plain(of) }]);
+  if (s.properties)
+    return Object.entries(s.properties).map(([name, of]) => [
+      name,
+      { examples: [s.examples?.[0]?.[name]], ...plain(of) },
+    ]);
   return s.type === "null" ? [] : [["", s]];
 }
 
@@ -39,7 +52,9 @@ function encode(name, schema, input) {
   try {
     if (text) JSON.parse(text);
   } catch {
-    throw new Error(`${name ? `The field ${name}` : "The input"} is not ${/integer|number/.test(schema.type) ? "a number" : "valid JSON"}. Nothing was sent.`);
+    throw new Error(
+      `${name ? `The field ${name}` : "The input"} is not ${/integer|number/.test(schema.type) ? "a number" : "valid JSON"}. Nothing was sent.`,
+    );
   }
   return text;
 }
@@ -48,8 +63,11 @@ function encode(name, schema, input) {
 export function Operations({ app }) {
   const prefix = /** @type {any} */ (app.source).prefix || "";
   return loaded(load(app, "openapi", "openapi.json"), (document) => {
-    const allowed = operationsOf(document).filter((o) => may(app, o.read ? "read" : "write") && o.name.startsWith(prefix));
-    return allowed.length ? allowed.map((o) => html`<${Form} key=${o.name} app=${app} operation=${o} />`)
+    const allowed = operationsOf(document).filter(
+      (o) => may(app, o.read ? "read" : "write") && o.name.startsWith(prefix),
+    );
+    return allowed.length
+      ? allowed.map((o) => html`<${Form} key=${o.name} app=${app} operation=${o} />`)
       : html`<p class="none">This token may call none of the service's operations.</p>`;
   });
 }
@@ -63,14 +81,27 @@ function Form({ app, operation: o }) {
     e.preventDefault();
     Object.assign(m, { busy: true, result: "", problem: "", line: "" });
     try {
-      const values = fields.map(([name, schema], i) => [name, encode(name, schema, e.target.elements[i])]).filter(([, json]) => json);
-      const body = plain(o.schema).properties ? `{${values.map(([name, json]) => `${JSON.stringify(name)}:${json}`)}}` : values[0]?.[1];
-      const call = { method: "POST", path: o.path, body, headers: o.read ? undefined : { "Idempotency-Key": newKey() } };
+      const values = fields
+        .map(([name, schema], i) => [name, encode(name, schema, e.target.elements[i])])
+        .filter(([, json]) => json);
+      const body = plain(o.schema).properties
+        ? `{${values.map(([name, json]) => `${JSON.stringify(name)}:${json}`)}}`
+        : values[0]?.[1];
+      const call = {
+        method: "POST",
+        path: o.path,
+        body,
+        headers: o.read ? undefined : { "Idempotency-Key": newKey() },
+      };
       app.present();
       m.line = curl(call);
       const reply = await app.source.call(call.method, call.path, call.body, call.headers);
       m.problem = failure(reply);
-      m.result = m.problem ? "" : utf8(reply.bytes || new Uint8Array())?.trim().slice(0, 20_000);
+      m.result = m.problem
+        ? ""
+        : utf8(reply.bytes || new Uint8Array())
+            ?.trim()
+            .slice(0, 20_000);
     } catch (err) {
       m.problem = /** @type {Error} */ (err).message;
     }
@@ -91,11 +122,20 @@ function Form({ app, operation: o }) {
 /** @param {{name:string, schema:any}} p */
 function Field({ name, schema }) {
   const help = schema.description && html`<small>${schema.description}</small>`;
-  if (schema.type === "boolean") return html`<label class="check"><input type="checkbox" name=${name} /><span>${name}${help}</span></label>`;
+  if (schema.type === "boolean")
+    return html`<label class="check"><input type="checkbox" name=${name} /><span>${name}${help}</span></label>`;
   const example = schema.examples?.[0];
-  const placeholder = example === undefined ? { array: "[]", object: "{}" }[String(schema.type)] : typeof example === "string" ? example : JSON.stringify(example);
+  const placeholder =
+    example === undefined
+      ? { array: "[]", object: "{}" }[String(schema.type)]
+      : typeof example === "string"
+        ? example
+        : JSON.stringify(example);
   const simple = /string|integer|number/.test(schema.type);
   return html`<label><span>${name} <small>${schema.contentEncoding || (simple ? schema.type : "JSON")}</small></span>
-    ${simple ? html`<input name=${name} dir="auto" placeholder=${placeholder} autocomplete="off" />`
-      : html`<textarea name=${name} rows="2" placeholder=${placeholder} spellcheck=${false}></textarea>`}${help}</label>`;
+    ${
+      simple
+        ? html`<input name=${name} dir="auto" placeholder=${placeholder} autocomplete="off" />`
+        : html`<textarea name=${name} rows="2" placeholder=${placeholder} spellcheck=${false}></textarea>`
+    }${help}</label>`;
 }

@@ -13,14 +13,17 @@ export function smallerSide({ nodes, faults }) {
 }
 
 /** Returns the positions at which a side begins, going clockwise. @type {(order:number[], side:number[])=>number[]} */
-const startsOf = (order, side) => order.flatMap((id, i) => (side.includes(id) && !side.includes(order.at(i - 1) || 0) ? [i] : []));
+const startsOf = (order, side) =>
+  order.flatMap((id, i) => (side.includes(id) && !side.includes(order.at(i - 1) || 0) ? [i] : []));
 
 /** Returns the nodes in clockwise order. They change places only if one line could not separate the sides. @param {Scene} scene */
 export function ringOrder(scene) {
   const ids = scene.nodes.map((n) => n.id);
   const side = smallerSide(scene);
   const starts = startsOf(ids, side);
-  return starts.length < 2 ? ids : ids.filter((id) => !side.includes(id)).toSpliced(starts[0], 0, ...side);
+  return starts.length < 2
+    ? ids
+    : ids.filter((id) => !side.includes(id)).toSpliced(starts[0], 0, ...side);
 }
 
 /** @param {{scene:Scene, around:(position:number, scale:number)=>import("./ring.js").Place}} p */

@@ -1,6 +1,17 @@
 // The player is a clock that can stop, slow down and go back. What it shows is up to the scene.
 
-export const speeds = [1, 1 / 2, 1 / 5, 1 / 10, 1 / 20, 1 / 50, 1 / 100, 1 / 200, 1 / 500, 1 / 1000];
+export const speeds = [
+  1,
+  1 / 2,
+  1 / 5,
+  1 / 10,
+  1 / 20,
+  1 / 50,
+  1 / 100,
+  1 / 200,
+  1 / 500,
+  1 / 1000,
+];
 
 export class Player {
   constructor() {
@@ -30,7 +41,13 @@ export class Player {
       return;
     }
     this.at = this.back ? this.at - ms * this.speed : advance(this.at);
-    if (this.at >= this.stopAt) return void Object.assign(this, { at: this.stopAt, stopAt: Infinity, paused: true, follows: false });
+    if (this.at >= this.stopAt)
+      return void Object.assign(this, {
+        at: this.stopAt,
+        stopAt: Infinity,
+        paused: true,
+        follows: false,
+      });
     if (this.at >= edge) {
       this.at = edge;
       this.follows = true;

@@ -21,25 +21,45 @@ import { number, plural, shown, timeSpan } from "./text.js";
 
 const maxRequeued = 10_000; // by one request, which also stops at 16 MiB
 
-export const libraryNote = "A library such as BullMQ, asynq or Celery keeps further ready, running and failed jobs under other names, "
-  + "which are not counted here. Its own dashboard has the whole picture.";
+export const libraryNote =
+  "A library such as BullMQ, asynq or Celery keeps further ready, running and failed jobs under other names, " +
+  "which are not counted here. Its own dashboard has the whole picture.";
 
 /** @type {[Part, string][]} */
-const parts = [["waiting", "Waiting"], ["reserved", "Reserved"], ["delayed", "Delayed"], ["dead", "Dead"]];
+const parts = [
+  ["waiting", "Waiting"],
+  ["reserved", "Reserved"],
+  ["delayed", "Delayed"],
+  ["dead", "Dead"],
+];
 
 /** @param {{app:App, db:number, name:string, close:()=>void} & Selector} p */
 export function StackCard({ app, db, name, close, selection, select }) {
   const { reply, row, exists } = loadQueue(app, { db, name });
   const redisOnly = row.dead === undefined && hasQueueDetails(app);
-  return html`<${Detail} app=${app} title=${shown(name)} close=${close}>${loaded(reply, () => html`
-    ${redisOnly && (exists ? html`<p><b>This is only one Redis list.</b> ${libraryNote}</p>`
-      : html`<p><b>Database ${db} has no such queue.</b> Redis deletes a list that is empty.</p>`)}
+  return html`<${Detail} app=${app} title=${shown(name)} close=${close}>${loaded(
+    reply,
+    () => html`
+    ${
+      redisOnly &&
+      (exists
+        ? html`<p><b>This is only one Redis list.</b> ${libraryNote}</p>`
+        : html`<p><b>Database ${db} has no such queue.</b> Redis deletes a list that is empty.</p>`)
+    }
     <div class="state"><${Summary} row=${row} redisOnly=${redisOnly} />
-      ${!redisOnly && may(app, "write")
-        && html`<${QueueActions} app=${app} row=${row} close=${close} />`}</div>
+      ${
+        !redisOnly &&
+        may(app, "write") &&
+        html`<${QueueActions} app=${app} row=${row} close=${close} />`
+      }</div>
     <div class="charts"><${LengthChart} queue=${row} /><${ResultCharts} queue=${row} /></div>
-    ${!redisOnly ? html`<${Parts} app=${app} row=${row} selection=${selection} select=${select} />`
-      : exists && html`<${ObjectContent} app=${app} db=${db} name=${name} units=${["job", "jobs"]} close=${close} />`}`)}<//>`;
+    ${
+      !redisOnly
+        ? html`<${Parts} app=${app} row=${row} selection=${selection} select=${select} />`
+        : exists &&
+          html`<${ObjectContent} app=${app} db=${db} name=${name} units=${["job", "jobs"]} close=${close} />`
+    }`,
+  )}<//>`;
 }
 
 /** @param {{row:Queue, redisOnly:boolean}} p */
@@ -49,15 +69,19 @@ function Summary({ row: { paused, waiting, oldest_ms, stalledMs, kept }, redisOn
     stalledMs && `Jobs are reserved, but none was done for at least ${timeSpan(stalledMs)}. `,
   ];
   return html`<p class="none"><b class="warning">${warnings}</b>
-    ${waiting === 0 ? `No job is waiting${redisOnly ? " in this list" : ""}.`
-      : oldest_ms !== undefined && `The oldest job has waited ${timeSpan(oldest_ms)}.`}
+    ${
+      waiting === 0
+        ? `No job is waiting${redisOnly ? " in this list" : ""}.`
+        : oldest_ms !== undefined && `The oldest job has waited ${timeSpan(oldest_ms)}.`
+    }
     ${kept ? ` The queue uses quota for ${plural(kept, "kept name")}.` : ""}</p>`;
 }
 
 /** @param {{app:App, db:number, name:string, group:string, row?:Queue, close:()=>void}} p */
 export function GroupCard({ app, db, name, group, row: listed, close }) {
   const { reply, row = listed } = loadGroup(app, { db, name, group });
-  const state = !row ? "was not found"
+  const state = !row
+    ? "was not found"
     : `has a lag of ${number(row.waiting)}, and ${number(row.reserved || 0)} pending`;
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
     ${loaded(reply, () => html`<p class="none">The group ${shown(group)} ${state}.</p>`)}
@@ -76,63 +100,110 @@ function Parts({ app, row, selection, select }) {
   /** @type {{first:Part, selection:Selection, part:Part, offset:number, pages:Pages}} */
   const m = app.memory.stack;
   const { tab, unique = "" } = selection || m.selection;
-  const change = select || ((/** @type {Selection} */ fields) => {
-    Object.assign(m.selection, fields);
-    app.draw();
-  });
+  const change =
+    select ||
+    ((/** @type {Selection} */ fields) => {
+      Object.assign(m.selection, fields);
+      app.draw();
+    });
   const part = parts.find(([id]) => id === tab)?.[0] || m.first;
   if (part !== m.part) Object.assign(m, { part, offset: 0, last: undefined, pages: new Pages() });
-  const Jobs = { waiting: null, reserved: Leases, delayed: Delayed, dead: hasQueueDetails(app) ? Dead : null }[m.part];
-  return html`${hasUniqueJobs(app) && html`<${FindJob} app=${app} row=${row} unique=${unique}
-      find=${(/** @type {string} */ text) => change({ unique: text })} />`}
-    <div class="parts"><div class="choice">${parts.map(([id, title]) => html`<button type="button"
+  const Jobs = {
+    waiting: null,
+    reserved: Leases,
+    delayed: Delayed,
+    dead: hasQueueDetails(app) ? Dead : null,
+  }[m.part];
+  return html`${
+    hasUniqueJobs(app) &&
+    html`<${FindJob} app=${app} row=${row} unique=${unique}
+      find=${(/** @type {string} */ text) => change({ unique: text })} />`
+  }
+    <div class="parts"><div class="choice">${parts.map(
+      ([id, title]) => html`<button type="button"
         key=${id} aria-pressed=${id === part} onClick=${() => change({ tab: id })}>
-        ${title} <small>${row[id] === undefined ? "–" : number(row[id] || 0)}</small></button>`)}
+        ${title} <small>${row[id] === undefined ? "–" : number(row[id] || 0)}</small></button>`,
+    )}
       </div>
-      ${part === "dead" && Boolean(row.dead) && may(app, "write")
-        && html`<${DeadActions} app=${app} row=${row} />`}</div>
-    ${!row[m.part] ? html`<p class="none">There are none.</p>`
-      : Jobs ? html`<${Jobs} app=${app} name=${name} pages=${m.pages} />`
-      : html`<${Items} app=${app} name=${m.part === "dead" ? `${name}.dead` : name} position=${m} count=${row[m.part]} />`}`;
+      ${
+        part === "dead" &&
+        Boolean(row.dead) &&
+        may(app, "write") &&
+        html`<${DeadActions} app=${app} row=${row} />`
+      }</div>
+    ${
+      !row[m.part]
+        ? html`<p class="none">There are none.</p>`
+        : Jobs
+          ? html`<${Jobs} app=${app} name=${name} pages=${m.pages} />`
+          : html`<${Items} app=${app} name=${m.part === "dead" ? `${name}.dead` : name} position=${m} count=${row[m.part]} />`
+    }`;
 }
 
 /** These keep their place on every tab. @param {{app:App, row:Queue, close:()=>void}} p */
 function QueueActions({ app, row, close }) {
   const { name, waiting, reserved = 0, delayed = 0, dead, kept, paused } = row;
   const togglePause = async () => {
-    if (!paused && !(await app.confirm("Pause the queue", html`Workers that reserve from ${shown(name)} will get no jobs until you resume it. Pushes, pops and running jobs go on, so Redis clients such as Celery and BullMQ still take jobs.`))) return;
+    if (
+      !paused &&
+      !(await app.confirm(
+        "Pause the queue",
+        html`Workers that reserve from ${shown(name)} will get no jobs until you resume it. Pushes, pops and running jobs go on, so Redis clients such as Celery and BullMQ still take jobs.`,
+      ))
+    )
+      return;
     const r = await write(app, "POST", pathOf("stacks", name, paused ? "/resume" : "/pause"));
-    app.say(failure(r) || (paused ? "The queue is resumed." : "The queue is paused, but not for Redis clients."));
+    app.say(
+      failure(r) ||
+        (paused ? "The queue is resumed." : "The queue is paused, but not for Redis clients."),
+    );
   };
   const remove = async () => {
-    const lost = `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and `
-      + plural(delayed, "delayed job");
+    const lost =
+      `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and ` +
+      plural(delayed, "delayed job");
     // An older cluster does not count kept names.
     const names = kept === undefined ? "any kept names" : plural(kept, "kept name");
     const text = html`${lost} of ${shown(name)} will be gone for good.
       ${dead ? " Its dead jobs stay." : ""}
-      ${kept !== 0 && hasUniqueJobs(app)
-        && html` <b>This frees ${names}, so a job that has run can be pushed and run again.</b>`}`;
+      ${
+        kept !== 0 &&
+        hasUniqueJobs(app) &&
+        html` <b>This frees ${names}, so a job that has run can be pushed and run again.</b>`
+      }`;
     if (!(await app.confirm("Delete the queue", text))) return;
     const r = await write(app, "DELETE", pathOf("stacks", name));
     app.say(failure(r) || "Deleted.");
     if (!failure(r)) close();
   };
   return html`<div class="buttons">
-    ${paused !== undefined && html`<button type="button" class=${paused ? "strong" : ""}
-      onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`}
+    ${
+      paused !== undefined &&
+      html`<button type="button" class=${paused ? "strong" : ""}
+      onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`
+    }
     <button type="button" class="danger" onClick=${remove}>Delete queue</button></div>`;
 }
 
 /** @param {{app:App, row:Queue}} p */
 function DeadActions({ app, row: { name, dead = 0 } }) {
   const requeue = async () => {
-    if (!(await app.confirm("Retry all", html`Workers of ${shown(name)} will get ${plural(dead, "dead job")} again.`))) return;
+    if (
+      !(await app.confirm(
+        "Retry all",
+        html`Workers of ${shown(name)} will get ${plural(dead, "dead job")} again.`,
+      ))
+    )
+      return;
     let moved = 0;
     while (moved < dead) {
-      const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), { count: Math.min(dead - moved, maxRequeued) });
+      const r = await write(app, "POST", pathOf("stacks", name, "/requeue"), {
+        count: Math.min(dead - moved, maxRequeued),
+      });
       if (failure(r)) {
-        app.say(`${moved ? `Requeued only ${number(moved)} of ${plural(dead, "job")}. ` : ""}${failure(r)}`);
+        app.say(
+          `${moved ? `Requeued only ${number(moved)} of ${plural(dead, "job")}. ` : ""}${failure(r)}`,
+        );
         return;
       }
       if (r.body.moved === 0) break; // another client has taken the rest

@@ -21,7 +21,8 @@ export function linkToQueue({ name, db, group, tab, unique }) {
 export function linkedQueue() {
   if (!location.hash.startsWith("#queues?")) return null;
   const fields = [...location.hash.replaceAll("+", " ").matchAll(/[?&](\w+)=([^&]*)/g)];
-  const { name, db, group, tab, unique } =
-    Object.fromEntries(fields.map(([, key, value]) => [key, decodeName(value)]));
+  const { name, db, group, tab, unique } = Object.fromEntries(
+    fields.map(([, key, value]) => [key, decodeName(value)]),
+  );
   return name === undefined ? null : { name, db: Number(db || 0), group, tab, unique };
 }

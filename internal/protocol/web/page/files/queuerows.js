@@ -24,7 +24,8 @@ const freeNamesSince = 11;
 const queuesShown = 200; // at a time
 
 /** The state of the view Queues. @type {(app:App)=>{pages:Pages, chosen:QueueName|null, column:Column, descending:boolean}} */
-export const queuesState = (app) => (app.memory.queues ||= { pages: new Pages(), chosen: null, column: "db", descending: false });
+export const queuesState = (app) =>
+  (app.memory.queues ||= { pages: new Pages(), chosen: null, column: "db", descending: false });
 
 /** @type {(a:QueueName, b:QueueName|null)=>boolean} */
 export const sameQueue = (a, b) => a.db === b?.db && a.name === b.name && a.group === b.group;
@@ -32,7 +33,10 @@ export const sameQueue = (a, b) => a.db === b?.db && a.name === b.name && a.grou
 /** Reports whether the cluster has a version. It notices the end of an upgrade. @type {(app:App, version:number)=>boolean} */
 function hasVersion(app, version) {
   const status = app.source instanceof Live ? app.source.status : null;
-  return status?.cluster_version >= version || load(app, "version", "v1/status", 5 * refreshMs)?.body.cluster_version >= version;
+  return (
+    status?.cluster_version >= version ||
+    load(app, "version", "v1/status", 5 * refreshMs)?.body.cluster_version >= version
+  );
 }
 
 /** Reports whether the cluster has ages, job IDs, errors and pauses. @param {App} app */
@@ -52,8 +56,14 @@ export const canFreeNames = (app) => hasVersion(app, freeNamesSince);
 function fromBrowse(body) {
   const rows = rowsOf(body);
   const counted = new Set(rows.map((row) => `${row.name}.dead`));
-  return rows.filter((row) => !counted.has(row.name)).map(({ name, size, reserved, delayed = 0, dead }) =>
-    ({ name, db: 0, waiting: size, ...(reserved + delayed + dead > 0 && { reserved, delayed, dead }) }));
+  return rows
+    .filter((row) => !counted.has(row.name))
+    .map(({ name, size, reserved, delayed = 0, dead }) => ({
+      name,
+      db: 0,
+      waiting: size,
+      ...(reserved + delayed + dead > 0 && { reserved, delayed, dead }),
+    }));
 }
 
 /** @type {(app:App, slot:string, path:string)=>{reply:Reply|null, rows:Queue[]}} */
@@ -75,9 +85,15 @@ function loadRows(app, slot, path) {
 /** Loads the current page of the view Queues. @param {App} app */
 export function loadQueues(app) {
   const { pages } = queuesState(app);
-  const { reply, rows } = loadRows(app, "queues", hasQueueDetails(app)
-    ? `v1/queues?prefix=${encodeName(pages.prefix)}&limit=${queuesShown}&after=${pages.afters.at(-1)}` : pages.browse("stack"));
-  if (reply?.status === 200 && !reply.body.next && pages.afters.length === 1) recordMissing(rows, pages.prefix, reply.received);
+  const { reply, rows } = loadRows(
+    app,
+    "queues",
+    hasQueueDetails(app)
+      ? `v1/queues?prefix=${encodeName(pages.prefix)}&limit=${queuesShown}&after=${pages.afters.at(-1)}`
+      : pages.browse("stack"),
+  );
+  if (reply?.status === 200 && !reply.body.next && pages.afters.length === 1)
+    recordMissing(rows, pages.prefix, reply.received);
   return { reply, rows };
 }
 
@@ -90,7 +106,8 @@ export function loadQueue(app, { db, name }, slot = "queue") {
   if (!found && reply?.status === 200) {
     recordLength(row, reply.received);
     // The row of a deleted stack with dead letters may follow other names with its prefix.
-    const dead = db === 0 ? load(app, `${slot} dead`, pathOf("stacks", `${name}.dead`), refreshMs) : null;
+    const dead =
+      db === 0 ? load(app, `${slot} dead`, pathOf("stacks", `${name}.dead`), refreshMs) : null;
     if (dead?.status === 200) Object.assign(row, { reserved: 0, delayed: 0, dead: dead.body.size });
   }
   return { reply, row, exists: Boolean(found) };

@@ -12,8 +12,18 @@ import { number, shown, timeSpan } from "./text.js";
 /** @typedef {import("./queuerows.js").Queue} Queue */
 
 /** @type {[Column, string][]} */
-const columns = [["name", "queue"], ["db", "db"], ["waiting", "waiting"], ["reserved", "reserved"], ["delayed", "delayed"], ["dead", "dead"],
-  ["doneRate", "done/min"], ["failedRate", "failed/min"], ["kept", "kept"], ["oldest_ms", "oldest"]];
+const columns = [
+  ["name", "queue"],
+  ["db", "db"],
+  ["waiting", "waiting"],
+  ["reserved", "reserved"],
+  ["delayed", "delayed"],
+  ["dead", "dead"],
+  ["doneRate", "done/min"],
+  ["failedRate", "failed/min"],
+  ["kept", "kept"],
+  ["oldest_ms", "oldest"],
+];
 
 /** @param {number|undefined} n */
 const count = (n) => (n === undefined ? "–" : number(n));
@@ -34,28 +44,38 @@ export function Queues({ app }) {
   const { reply, rows } = loadQueues(app);
   const note = !hasQueueDetails(app)
     ? "Ages, errors, pauses and the queues of other databases need cluster version 6. Until then, the view Data has those databases, and a dash means no jobs, or that a Redis library keeps them elsewhere."
-    : rows.some((row) => row.dead === undefined) && `A row with dashes for its counts is used only by Redis clients. ${libraryNote}`;
+    : rows.some((row) => row.dead === undefined) &&
+      `A row with dashes for its counts is used only by Redis clients. ${libraryNote}`;
   const none = `There are no queues${m.pages.prefix && " with this prefix"}`;
   return html`<section class="card overview" aria-label="Queues">
       <div class="buttons tools"><h2>Queues</h2><${Search} app=${app} pages=${m.pages} /></div>
       ${loaded(reply, (body) => {
         const paged = Boolean(body.next) || m.pages.afters.length > 1;
-        return html`${rows.length > 0 ? html`<${Table} app=${app} rows=${rows} />`
-          : html`<p class="none">${none}${paged ? " on this page." : ". Any stack is one: push to it, and reserve from it."}</p>`}
+        return html`${
+          rows.length > 0
+            ? html`<${Table} app=${app} rows=${rows} />`
+            : html`<p class="none">${none}${paged ? " on this page." : ". Any stack is one: push to it, and reserve from it."}</p>`
+        }
         <${Pager} app=${app} pages=${m.pages} body=${body} />
         ${(note || paged) && html`<p class="none note">${paged && "Sorting applies to this page only. "}${note}</p>`}`;
       })}
     </section>
-    ${link && html`<${link.group === undefined ? StackCard : GroupCard} key=${queueKey(link)}
+    ${
+      link &&
+      html`<${link.group === undefined ? StackCard : GroupCard} key=${queueKey(link)}
       app=${app} ...${link} row=${rows.find((row) => sameQueue(row, link))}
-      selection=${link} select=${select} close=${() => (location.hash = "#queues")} />`}`;
+      selection=${link} select=${select} close=${() => (location.hash = "#queues")} />`
+    }`;
 }
 
 /** @param {{app:App, rows:Queue[]}} p */
 function Table({ app, rows }) {
   const m = queuesState(app);
   const sortBy = (/** @type {Column} */ column) => () => {
-    Object.assign(m, { column, descending: column === m.column ? !m.descending : column !== "name" && column !== "db" });
+    Object.assign(m, {
+      column,
+      descending: column === m.column ? !m.descending : column !== "name" && column !== "db",
+    });
     app.draw();
   };
   const sorted = rows.toSorted((a, b) => {
@@ -63,19 +83,29 @@ function Table({ app, rows }) {
     return (Number(x > y) - Number(x < y)) * (m.descending ? -1 : 1);
   });
   return html`<table class="list">
-    <thead><tr>${columns.map(([column, title]) => html`<th class=${column === "name" ? "" : "figure"} aria-sort=${column !== m.column ? null : m.descending ? "descending" : "ascending"}>
-      <button type="button" onClick=${sortBy(column)}>${title}</button></th>`)}</tr></thead>
-    <tbody>${sorted.map((row) => html`<tr key=${queueKey(row)}
+    <thead><tr>${columns.map(
+      ([
+        column,
+        title,
+      ]) => html`<th class=${column === "name" ? "" : "figure"} aria-sort=${column !== m.column ? null : m.descending ? "descending" : "ascending"}>
+      <button type="button" onClick=${sortBy(column)}>${title}</button></th>`,
+    )}</tr></thead>
+    <tbody>${sorted.map(
+      (row) => html`<tr key=${queueKey(row)}
       class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
       <td><div class="name"><a class="open" href=${linkToQueue(row)}>${shown(row.name)}</a>
         ${row.paused && html`<span class="badge warn">paused</span>`}
-        ${row.stalledMs && html`<span class="badge stalled" title="Jobs are reserved">
-          none done for ${timeSpan(row.stalledMs)}</span>`}</div>
+        ${
+          row.stalledMs &&
+          html`<span class="badge stalled" title="Jobs are reserved">
+          none done for ${timeSpan(row.stalledMs)}</span>`
+        }</div>
         ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}</td>
       ${[row.db, row.waiting, row.reserved, row.delayed].map((n) => html`<td class="figure">${count(n)}</td>`)}
       <td class=${`figure ${row.dead ? "why" : ""}`}>${count(row.dead)}</td>
       <td class="figure">${rate(row, row.doneRate)}</td>
       <td class=${`figure ${row.failedRate ? "why" : ""}`}>${rate(row, row.failedRate)}</td>
       <td class="figure" title="Kept names of unique jobs">${count(row.kept)}</td>
-      <td class="figure">${row.waiting > 0 && row.oldest_ms !== undefined ? timeSpan(row.oldest_ms) : "–"}</td></tr>`)}</tbody></table>`;
+      <td class="figure">${row.waiting > 0 && row.oldest_ms !== undefined ? timeSpan(row.oldest_ms) : "–"}</td></tr>`,
+    )}</tbody></table>`;
 }

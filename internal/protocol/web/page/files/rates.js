@@ -32,7 +32,9 @@ export function sampleRates(queue, at = Date.now()) {
   if (done === undefined || failed === undefined) return {};
   const key = queueKey(queue);
   // Higher counts belong to a deleted stack, or to a reply that overtook this one.
-  const samples = (histories.get(key) || []).filter((s) => s.done <= done && s.failed <= failed && s.at <= at && at - s.at < minuteMs + gapMs);
+  const samples = (histories.get(key) || []).filter(
+    (s) => s.done <= done && s.failed <= failed && s.at <= at && at - s.at < minuteMs + gapMs,
+  );
   const previous = samples.at(-1);
   const busySince = (previous?.done === done ? previous.busySince : undefined) ?? at;
   samples.push({ at, done, failed, busySince: queue.reserved ? busySince : undefined });
@@ -42,7 +44,8 @@ export function sampleRates(queue, at = Date.now()) {
   if (histories.size > maxQueues) histories.delete(histories.keys().next().value || "");
   const [first] = samples;
   if (at - first.at < minSpanMs) return {};
-  const rate = (/** @type {number} */ jobs) => jobs && Math.max(1, Math.round((jobs * minuteMs) / (at - first.at)));
+  const rate = (/** @type {number} */ jobs) =>
+    jobs && Math.max(1, Math.round((jobs * minuteMs) / (at - first.at)));
   const recent = { ms: at - first.at, done: done - first.done, failed: failed - first.failed };
   const stalledMs = queue.reserved && at - busySince >= minStalledMs ? at - busySince : undefined;
   return { doneRate: rate(recent.done), failedRate: rate(recent.failed), recent, stalledMs };

@@ -176,16 +176,32 @@ export class Recording {
       if (entry.index <= (e.commit || 0)) this.committed.set(entry.index, entry);
     }
     const before = list[after(list, e.at, timeOf) - 1];
-    if (e.role === undefined) e = { ...before, votes: {}, stack: e.paused ? before?.stack : undefined, ...e }; // another node reports that it is silent
-    const same = before && before.role === e.role && before.term === e.term && before.vote === e.vote && before.leader === e.leader;
+    if (e.role === undefined)
+      e = { ...before, votes: {}, stack: e.paused ? before?.stack : undefined, ...e }; // another node reports that it is silent
+    const same =
+      before &&
+      before.role === e.role &&
+      before.term === e.term &&
+      before.vote === e.vote &&
+      before.leader === e.leader;
     e = { ...e, since: same ? before.since : e.at };
     insert(list, e, timeOf);
     const last = this.leaders[this.leaders.length - 1];
     if (e.role === "leader" && e.up !== false && (!last || (e.term || 0) > last.term)) {
       this.leaders.push({ at: e.at, end: Infinity, node: e.node, term: e.term || 0 });
-    } else if (last?.node === e.node && last.end === Infinity && (e.role !== "leader" || e.up === false)) {
+    } else if (
+      last?.node === e.node &&
+      last.end === Infinity &&
+      (e.role !== "leader" || e.up === false)
+    ) {
       last.end = e.at;
-    } else if (last?.node === e.node && last.term === e.term && e.role === "leader" && e.up !== false && e.at > last.end) {
+    } else if (
+      last?.node === e.node &&
+      last.term === e.term &&
+      e.role === "leader" &&
+      e.up !== false &&
+      e.at > last.end
+    ) {
       last.end = Infinity; // only its events were missing
     }
   }
@@ -211,9 +227,20 @@ export class Recording {
     const link = `${e.node} ${e.to}`;
     const previous = this.previous.get(`${link} ${e.type}`);
     const flight = {
-      number: ++this.number, from: e.node, to: e.to || 0, start: e.at, end: Infinity, lost: "", event: e,
-      usual: e.ms ?? this.took.get(link) ?? 0, beat: !this.#announces(link, e) && /^Heartbeat/.test(e.type || ""),
-      repeat: !!previous && !arrived(previous) && previous.event.text === e.text && previous.event.term === e.term,
+      number: ++this.number,
+      from: e.node,
+      to: e.to || 0,
+      start: e.at,
+      end: Infinity,
+      lost: "",
+      event: e,
+      usual: e.ms ?? this.took.get(link) ?? 0,
+      beat: !this.#announces(link, e) && /^Heartbeat/.test(e.type || ""),
+      repeat:
+        !!previous &&
+        !arrived(previous) &&
+        previous.event.text === e.text &&
+        previous.event.term === e.term,
     };
     this.previous.set(`${link} ${e.type}`, flight);
     insert(this.flights, flight, startOf);
@@ -277,7 +304,8 @@ export class Recording {
   #patience(from, to) {
     let late = 0;
     for (const { fault, healed } of this.faults) {
-      if (!healed && fault?.delay_ms && fault.link[0] === from && fault.link[1] === to) late = fault.delay_ms;
+      if (!healed && fault?.delay_ms && fault.link[0] === from && fault.link[1] === to)
+        late = fault.delay_ms;
     }
     return 30 + 2 * Math.max(late, this.took.get(`${from} ${to}`) || 0);
   }
@@ -297,7 +325,8 @@ export class Recording {
   trim() {
     const oldest = [...this.committed.keys()].slice(0, -maxCommitted);
     for (const index of oldest) this.committed.delete(index);
-    const many = this.events.length > mostEvents ? this.events[this.events.length - mostEvents].at : 0;
+    const many =
+      this.events.length > mostEvents ? this.events[this.events.length - mostEvents].at : 0;
     const from = Math.max(this.last - keepMs, many);
     if (this.first >= from) return;
     const cut = (/** @type {any[]} */ list, /** @type {(x:any)=>number} */ time) =>
@@ -309,7 +338,11 @@ export class Recording {
     cut(this.writes, timeOf);
     cut(this.notes, timeOf);
     const old = new Map(cut(this.faults, timeOf).map((e) => [e.id, e]));
-    this.faults.unshift(...[...old.values()].filter((e) => !e.healed && (e.fault?.link || e.fault?.cut)).sort((a, b) => a.at - b.at)); // still in force
+    this.faults.unshift(
+      ...[...old.values()]
+        .filter((e) => !e.healed && (e.fault?.link || e.fault?.cut))
+        .sort((a, b) => a.at - b.at),
+    ); // still in force
     cut(this.skips, Number);
     for (const list of this.heard.values()) cut(list, Number);
     for (const list of this.states.values()) {

@@ -42,7 +42,8 @@ export class Register {
     for (const other of this.groups.values()) {
       if (other !== group && precedes(group, other) && precedes(other, group)) {
         return [...new Set([group.first, group.last, other.first, other.last])]
-          .filter((x) => x.begin > -Infinity).sort((a, b) => a.begin - b.begin);
+          .filter((x) => x.begin > -Infinity)
+          .sort((a, b) => a.begin - b.begin);
       }
     }
     return [];

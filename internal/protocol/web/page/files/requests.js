@@ -32,11 +32,15 @@ const replyLeft = (e, hop) => Math.max(repliedAt(e), sentAt(e) + hop);
 function writesAt(r, at) {
   const i = after(r.writes, at, timeOf);
   return [...r.writes.slice(Math.max(0, i - maxSearched), i + maxSearched), ...r.asked.values()]
-    .filter((e) => sentAt(e) <= at && at < repliedAt(e) + lingerMs).sort((a, b) => sentAt(a) - sentAt(b));
+    .filter((e) => sentAt(e) <= at && at < repliedAt(e) + lingerMs)
+    .sort((a, b) => sentAt(a) - sentAt(b));
 }
 
 /** The moments at which requests and replies have left, up to a moment. @type {(r:Recording, at:number)=>number[]} */
-export const departures = (r, at) => writesAt(r, at).flatMap((e) => [sentAt(e), repliedAt(e)]).filter((left) => left <= at);
+export const departures = (r, at) =>
+  writesAt(r, at)
+    .flatMap((e) => [sentAt(e), repliedAt(e)])
+    .filter((left) => left <= at);
 
 /**
  * Returns the newest exchanges in progress, or else the one that ended last.
@@ -50,8 +54,10 @@ export function exchangesAt(r, at, least, include = () => true) {
   const hop = Math.max(hopMs, least);
   const all = writesAt(r, at).filter(include);
   const open = all.filter((e) => at < replyLeft(e, hop) + hop).slice(-maxShown);
-  return (open.length ? open : all.sort((a, b) => a.at - b.at).slice(-1))
-    .map((event) => ({ ...exchangeAt(event, at, hop), text: event.text || describe(r, event) }));
+  return (open.length ? open : all.sort((a, b) => a.at - b.at).slice(-1)).map((event) => ({
+    ...exchangeAt(event, at, hop),
+    text: event.text || describe(r, event),
+  }));
 }
 
 /**
@@ -72,5 +78,7 @@ function describe(r, e) {
   const [i, index] = [after(states, e.at, timeOf), e.index || Infinity];
   const state = states.slice(Math.max(0, i - 1), i + 2).find((s) => (s.commit || 0) >= index);
   const text = (state && entryAt(state, index)?.text) || "";
-  return text.startsWith(plain) && /^ "(\\.|[^"\\])*"…?$/.test(text.slice(plain.length)) ? text : plain;
+  return text.startsWith(plain) && /^ "(\\.|[^"\\])*"…?$/.test(text.slice(plain.length))
+    ? text
+    : plain;
 }

@@ -36,11 +36,14 @@ export function layout(scene, size) {
   const count = scene.nodes.length;
   const angles = scene.nodes.map((_, i) => (i / count) * 2 * Math.PI - Math.PI / 2);
   const lowest = Math.max(...angles.map(Math.sin)); // a triangle ends above the foot of its circle
-  let radius = Math.round(Math.max(25, Math.min(44, Math.min(size.width, size.height) * 0.095))) + 1;
+  let radius =
+    Math.round(Math.max(25, Math.min(44, Math.min(size.width, size.height) * 0.095))) + 1;
   const margin = scene.exchanges.some((x) => x.home) ? clientWidth : stackWidth(scene, size);
   let [half, down, across] = [0, 0, 0];
-  const apart = (/** @type {number} */ a, /** @type {number} */ b) => // two neighbours, with room for a label between them
-    Math.hypot(across * (Math.cos(a) - Math.cos(b)), down * (Math.sin(a) - Math.sin(b))) > 2 * (radius + rimAt) + 24;
+  const apart = (/** @type {number} */ a, /** @type {number} */ b) =>
+    // two neighbours, with room for a label between them
+    Math.hypot(across * (Math.cos(a) - Math.cos(b)), down * (Math.sin(a) - Math.sin(b))) >
+    2 * (radius + rimAt) + 24;
   do {
     radius--;
     half = size.height / 2 - radius - rimAt - 30;
@@ -51,9 +54,17 @@ export function layout(scene, size) {
   const center = { x: size.width / 2, y: size.height / 2 - half + down };
   const around = (/** @type {number} */ position, /** @type {number} */ scale) => {
     const angle = (position / count) * 2 * Math.PI - Math.PI / 2;
-    return { x: center.x + scale * across * Math.cos(angle), y: center.y + scale * down * Math.sin(angle) };
+    return {
+      x: center.x + scale * across * Math.cos(angle),
+      y: center.y + scale * down * Math.sin(angle),
+    };
   };
-  const at = new Map(ringOrder(scene).map((id, i) => [id, count === 1 ? { x: center.x, y: size.height / 2 } : around(i, 1)]));
+  const at = new Map(
+    ringOrder(scene).map((id, i) => [
+      id,
+      count === 1 ? { x: center.x, y: size.height / 2 } : around(i, 1),
+    ]),
+  );
   return { radius, at, center, around };
 }
 
@@ -65,8 +76,12 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
   const leader = scene.leader;
   const [rim, width] = [radius + rimAt, stackWidth(scene, size)];
   const maxShift = width > 60 ? 22 : radius * 0.9;
-  const beside = (/** @type {Place} */ { x, y }) => { // on the outer side; and away from the neighbours
-    const shift = Math.abs(x - center.x) < 1 || at.size > 6 ? Math.max(-maxShift, Math.min(maxShift, (y - center.y) / 3)) : 0;
+  const beside = (/** @type {Place} */ { x, y }) => {
+    // on the outer side; and away from the neighbours
+    const shift =
+      Math.abs(x - center.x) < 1 || at.size > 6
+        ? Math.max(-maxShift, Math.min(maxShift, (y - center.y) / 3))
+        : 0;
     return { x: x < center.x - 1 ? x - rim - 8 - width : x + rim + 8, y: y + width / 3 + shift };
   };
   const client = at.size > 2 ? center : { x: Math.max(40, center.x - 200), y: size.height / 2 };
@@ -82,14 +97,23 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
   return html`<svg width=${size.width} height=${size.height} role="group" aria-label="Nodes">
     <${Partition} scene=${scene} around=${around} />
     ${links(scene, at)}
-    ${size.width > 480 && html`<g class="summary">
+    ${
+      size.width > 480 &&
+      html`<g class="summary">
       <text class="large" y="30">${leader ? `term ${leader.state.term}` : ""}</text>
       ${[...majorities(scene), ...rate].map((text, i) => html`<text y=${49 + 16 * i}>${text}</text>`)}
-    </g>`}
-    ${exchanges.map((x) => x.home && html`<${Client} scene=${scene} exchanges=${[x]} at=${at}
-      place=${outside(at.get(x.home) || center)} rim=${rim} />`)}
-    ${scene.nodes.map((n) => html`<${Circle} key=${n.id} n=${n} scene=${scene} r=${radius}
-      place=${at.get(n.id)} above=${(at.get(n.id)?.y || 0) < center.y - 1} picked=${picked === n.id} pick=${pick} />`)}
+    </g>`
+    }
+    ${exchanges.map(
+      (x) =>
+        x.home &&
+        html`<${Client} scene=${scene} exchanges=${[x]} at=${at}
+      place=${outside(at.get(x.home) || center)} rim=${rim} />`,
+    )}
+    ${scene.nodes.map(
+      (n) => html`<${Circle} key=${n.id} n=${n} scene=${scene} r=${radius}
+      place=${at.get(n.id)} above=${(at.get(n.id)?.y || 0) < center.y - 1} picked=${picked === n.id} pick=${pick} />`,
+    )}
     ${width > 0 && scene.nodes.map((n) => html`<${Stack} key=${n.id} n=${n} scene=${scene} place=${beside(at.get(n.id) || center)} width=${width} />`)}
     <${Client} scene=${scene} exchanges=${exchanges.filter((x) => !x.home)} at=${at}
       place=${client} rim=${rim} narrow=${size.width <= 480} />
@@ -101,17 +125,21 @@ export function Ring({ scene, size, picked, pick, rate, line }) {
 function majorities({ members }) {
   const part = (/** @type {number[]} */ ids) => `${(ids.length >> 1) + 1} of ${ids.length}`;
   if (!members?.voters?.length) return [];
-  return members.next?.length ? [`majority: ${part(members.voters)} old voters`, `and ${part(members.next)} new voters`] : [`majority: ${part(members.voters)}`];
+  return members.next?.length
+    ? [`majority: ${part(members.voters)} old voters`, `and ${part(members.next)} new voters`]
+    : [`majority: ${part(members.voters)}`];
 }
 
 /** Lines between the nodes of one side; a fault on one is told by a mark. @type {(s:Scene, at:Map<number, Place>)=>any} */
 function links(scene, at) {
   const lines = [];
   const side = smallerSide(scene);
-  const separated = (/** @type {number} */ a, /** @type {number} */ b) => side.includes(a) !== side.includes(b);
+  const separated = (/** @type {number} */ a, /** @type {number} */ b) =>
+    side.includes(a) !== side.includes(b);
   for (const [a, p] of at) {
     for (const [b, q] of at) {
-      if (a < b && !separated(a, b)) lines.push(html`<line class="link" x1=${p.x} y1=${p.y} x2=${q.x} y2=${q.y} />`);
+      if (a < b && !separated(a, b))
+        lines.push(html`<line class="link" x1=${p.x} y1=${p.y} x2=${q.x} y2=${q.y} />`);
     }
   }
   for (const [from, to, cut] of disturbed(scene)) {
@@ -129,7 +157,8 @@ function links(scene, at) {
 }
 
 /** Returns the words that replace an unhealthy node's role, or "". @param {Node["state"]} state */
-export const healthLabel = ({ health = "" }) => (["ok", "no_leader", "degraded"].includes(health) ? "" : health.replaceAll("_", " "));
+export const healthLabel = ({ health = "" }) =>
+  ["ok", "no_leader", "degraded"].includes(health) ? "" : health.replaceAll("_", " ");
 
 /** What a node does, in two words. @param {Node} n @param {Scene} scene */
 export function doing(n, scene) {

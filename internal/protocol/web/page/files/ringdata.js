@@ -21,7 +21,9 @@ function progress({ event: e, phase }, scene) {
   if (phase === "request") return `to ${name(e.node)}`;
   if (phase === "done") return `${replyOf(e)[0]} ${replyOf(e)[2]}`;
   const index = (e.outcome === "applied" && !e.replayed && e.index) || 0;
-  return index && (phase === "reply" || scene.nodes.some((n) => (n.state.commit || 0) >= index)) ? `entry ${index} committed` : `waits for ${name(e.node)}`;
+  return index && (phase === "reply" || scene.nodes.some((n) => (n.state.commit || 0) >= index))
+    ? `entry ${index} committed`
+    : `waits for ${name(e.node)}`;
 }
 
 /** @param {{scene:Scene, exchanges:Exchange[], at:Map<number, Place>, place:Place, rim:number, narrow:boolean}} p */
@@ -44,9 +46,12 @@ export function Client({ scene, exchanges, at, place, rim, narrow }) {
   const words = narrow ? { x: 0, y: 12 } : { x: place.x, y: place.y + 28 };
   return html`<g class=${`client ${narrow ? "narrow" : ""}`} data-home=${newest.home}>
     ${exchanges.map((x) => html`<line class=${x.phase} x1=${place.x} y1=${place.y} x2=${toward(x, 1).x} y2=${toward(x, 1).y} />`)}
-    ${!busy && html`<text class="asks" x=${words.x} y=${words.y}>${requestLabel(printable(newest.text), narrow ? 21 : 28)}</text>
+    ${
+      !busy &&
+      html`<text class="asks" x=${words.x} y=${words.y}>${requestLabel(printable(newest.text), narrow ? 21 : 28)}</text>
       <text class=${`progress ${newest.phase === "done" ? replyOf(newest.event)[1] : ""}`} x=${words.x} y=${words.y + 15}>${progress(newest, scene)}</text>
-      ${exchanges.map(packet)}`}
+      ${exchanges.map(packet)}`
+    }
     <rect x=${place.x - 27} y=${place.y - 12} width="54" height="24" rx="7" />
     <text class="who" x=${place.x} y=${place.y + 4.5}>${exchanges.length > 1 ? "clients" : "client"}</text>
   </g>`;
@@ -65,8 +70,13 @@ export function Stack({ n, scene, place, width }) {
   const foot = more || !items.length ? 13 : 0;
   return html`<g class=${`machine ${n.life} ${narrow ? "narrow" : ""}`} data-node=${n.id} transform=${`translate(${place.x.toFixed(1)} ${place.y.toFixed(1)})`}>
     <title>${`The stack ${printable(stack.name)} of ${name(n.id)} after entry ${stack.index}, from the top: ${items.join(", ") || "empty"}`}</title>
-    ${items.map((item, i) => html`<svg class="item" y=${(i - items.length) * row - foot - 1} width=${width} height=${row}>
-      <rect x=".5" y=".5" width=${width - 1} height=${row - 2} rx="4" /><text x="50%" y=${row * 0.7}>${distinguish(item, all, chars)}</text></svg>`)}
+    ${items.map(
+      (
+        item,
+        i,
+      ) => html`<svg class="item" y=${(i - items.length) * row - foot - 1} width=${width} height=${row}>
+      <rect x=".5" y=".5" width=${width - 1} height=${row - 2} rx="4" /><text x="50%" y=${row * 0.7}>${distinguish(item, all, chars)}</text></svg>`,
+    )}
     ${foot > 0 && html`<text class="more" x=${width / 2} y="-4">${more ? `+ ${number(more)}` : "empty"}</text>`}
     <line x2=${width} />${named && html`<text class="name" x=${width / 2} y="12">${clip(printable(stack.name), chars)}</text>`}
   </g>`;

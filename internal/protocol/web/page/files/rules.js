@@ -32,7 +32,10 @@ export class RuleRecording extends File {
 
   /** Returns the index of the last caption up to a moment. @param {number} at */
   stepAt(at) {
-    return Math.max(0, this.captions.findLastIndex((c) => c.at <= at));
+    return Math.max(
+      0,
+      this.captions.findLastIndex((c) => c.at <= at),
+    );
   }
 
   /** Returns the moment at which playback pauses next. @param {number} at */
@@ -46,7 +49,11 @@ export class RuleRecording extends File {
     const rest = `Acknowledged to the client: ${acknowledged.join(", ") || "nothing"}.`;
     if (lost.length > 0) return { tone: "bad", head: `${lost.join(", ")} is lost`, rest };
     if (this.broken) return { tone: "warn", head: "The rule is broken", rest };
-    return { tone: "good", head: at < this.edge() ? "The rule is in place" : "No acknowledged value is lost", rest };
+    return {
+      tone: "good",
+      head: at < this.edge() ? "The rule is in place" : "No acknowledged value is lost",
+      rest,
+    };
   }
 }
 
@@ -54,11 +61,19 @@ export class RuleRecording extends File {
 export async function openRule(app, hash) {
   const link = new URLSearchParams(hash.slice(1));
   const rule = rules.find((r) => r.id === link.get("rule"));
-  if (!rule) return app.say(`There is no such rule. The rules are ${rules.map((r) => r.id).join(", ")}.`);
-  const file = new URL(`${rule.id}-${link.has("sound") ? "sound" : "broken"}.jsonl.gz`, import.meta.url);
-  const read = await fetch(file).then((r) => r.blob()).then(open).catch(() => null);
+  if (!rule)
+    return app.say(`There is no such rule. The rules are ${rules.map((r) => r.id).join(", ")}.`);
+  const file = new URL(
+    `${rule.id}-${link.has("sound") ? "sound" : "broken"}.jsonl.gz`,
+    import.meta.url,
+  );
+  const read = await fetch(file)
+    .then((r) => r.blob())
+    .then(open)
+    .catch(() => null);
   if (location.hash !== hash) return;
-  if (!read?.whole) return app.say("The recording could not be loaded. Reload the page to try again.");
+  if (!read?.whole)
+    return app.say("The recording could not be loaded. Reload the page to try again.");
   const source = new RuleRecording(rule, read);
   app.play(source);
   app.tab = "rules";
@@ -83,12 +98,21 @@ export function RulePanel({ app, source }) {
     app.seek(at);
   };
   const next = () => {
-    if (last) location.hash = broken ? linkTo(rule, false) : following ? linkTo(following, true) : listLink;
+    if (last)
+      location.hash = broken ? linkTo(rule, false) : following ? linkTo(following, true) : listLink;
     else if (!player.paused) show(source.pauseAfter(player.at));
     else app.speed(player.speed === 1 ? speed : player.speed);
   };
   const back = () => show((captions.findLast((c) => c.at < player.at) || captions[0]).at);
-  const action = !last ? (player.paused ? "Next" : "Skip ahead") : broken ? "Now with the rule" : following ? "Next rule" : "Done";
+  const action = !last
+    ? player.paused
+      ? "Next"
+      : "Skip ahead"
+    : broken
+      ? "Now with the rule"
+      : following
+        ? "Next rule"
+        : "Done";
   return html`<article class="card lesson rule" data-step=${between ? null : step + 1}>
     <header><button type="button" class="plain" onClick=${() => (location.hash = listLink)}>← All rules</button>
       <small>${step + 1} of ${captions.length}</small></header>
@@ -99,8 +123,11 @@ export function RulePanel({ app, source }) {
       <button type="button" disabled=${step === 0 && !between} onClick=${back}>Back</button>
       ${!(last && broken) && html`<a href=${linkTo(rule, !broken)}>${broken ? "With the rule" : "Without the rule"}</a>`}</div>
     <small>In the Raft paper: ${rule.section}. In the code: <code>${rule.function}</code> in <code>${rule.file}</code>.</small>
-    ${broken && html`<details><summary>The bug that we planted in the code</summary>
-      <del><code>${bug.old}</code></del><ins><code>${bug.new}</code></ins></details>`}
+    ${
+      broken &&
+      html`<details><summary>The bug that we planted in the code</summary>
+      <del><code>${bug.old}</code></del><ins><code>${bug.new}</code></ins></details>`
+    }
     <${Legend} />
   </article>`;
 }

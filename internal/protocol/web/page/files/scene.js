@@ -45,29 +45,54 @@ export function sceneAt(r, at, least, all = false) {
   /** @type {Node|null} */
   let leader = null;
   for (const n of nodes) {
-    if (n.life === "up" && n.state.role === "leader" &&
-      (!leader || (n.state.term || 0) > (leader.state.term || 0))) leader = n;
+    if (
+      n.life === "up" &&
+      n.state.role === "leader" &&
+      (!leader || (n.state.term || 0) > (leader.state.term || 0))
+    )
+      leader = n;
   }
-  const members = (leader || nodes.toSorted((a, b) => (b.state.commit || 0) - (a.state.commit || 0))[0])?.state.members;
-  const voters = members?.voters?.length ? [...new Set([...members.voters, ...(members.next || [])])].sort((a, b) => a - b) : nodes.map((n) => n.id);
+  const members = (
+    leader || nodes.toSorted((a, b) => (b.state.commit || 0) - (a.state.commit || 0))[0]
+  )?.state.members;
+  const voters = members?.voters?.length
+    ? [...new Set([...members.voters, ...(members.next || [])])].sort((a, b) => a - b)
+    : nodes.map((n) => n.id);
   return {
-    at, leader, members, voters, flights: flightsAt(r, at, least, all), faults: faultsAt(r, at), beats: beatsAt(r, at),
-    unheard: at - heardAt, sampled: r.sampledAt(at), exchanges: exchangesAt(r, at, least),
-    nodes: nodes.filter((n) => voters.includes(n.id) || members?.learners?.includes(n.id) || n.life === "up"),
+    at,
+    leader,
+    members,
+    voters,
+    flights: flightsAt(r, at, least, all),
+    faults: faultsAt(r, at),
+    beats: beatsAt(r, at),
+    unheard: at - heardAt,
+    sampled: r.sampledAt(at),
+    exchanges: exchangesAt(r, at, least),
+    nodes: nodes.filter(
+      (n) => voters.includes(n.id) || members?.learners?.includes(n.id) || n.life === "up",
+    ),
   };
 }
 
 /** A scene as it is drawn: after a while without any event, no node is shown as running. @type {(s:Scene)=>Scene} */
 export function fade(s) {
   if (s.unheard <= silentMs) return s;
-  return { ...s, leader: null, nodes: s.nodes.map((n) => (n.life === "up" ? { ...n, life: "silent", timer: 0 } : n)) };
+  return {
+    ...s,
+    leader: null,
+    nodes: s.nodes.map((n) => (n.life === "up" ? { ...n, life: "silent", timer: 0 } : n)),
+  };
 }
 
 /** @type {(r:Recording, n:Node, at:number)=>number} */
 function timerOf(r, { id, state, life }, at) {
   if (life !== "up" || state.role === "leader" || !state.timer?.timeout_ms) return 0;
   const heard = r.heard.get(id) || [];
-  const since = Math.max(state.at - state.timer.waited_ms, heard[after(heard, at, Number) - 1] || 0);
+  const since = Math.max(
+    state.at - state.timer.waited_ms,
+    heard[after(heard, at, Number) - 1] || 0,
+  );
   return Math.min(1, Math.max(0, (at - since) / state.timer.timeout_ms));
 }
 
@@ -82,7 +107,8 @@ const matters = (f) => !f.beat && (!f.repeat || arrived(f));
 /** The messages that left up to a moment, and may have been on their way `back` ms before. @type {(r:Recording, at:number, back:number)=>Flight[]} */
 function recent(r, at, back) {
   const from = at - Math.max(back, slowMs);
-  return r.flights.slice(after(r.flights, from, startOf), after(r.flights, at, startOf))
+  return r.flights
+    .slice(after(r.flights, from, startOf), after(r.flights, at, startOf))
     .concat(r.slow.filter((f) => f.start <= from && f.end > at));
 }
 
@@ -105,12 +131,17 @@ export function advance(r, at, ms, speed, all) {
 
 /** @type {(r:Recording, at:number)=>Map<number, number>} */
 function beatsAt(r, at) {
-  return new Map(recent(r, at, 0).filter((f) => f.event.type === "Heartbeat" && at - f.start < 250).map((f) => [f.from, f.start]));
+  return new Map(
+    recent(r, at, 0)
+      .filter((f) => f.event.type === "Heartbeat" && at - f.start < 250)
+      .map((f) => [f.from, f.start]),
+  );
 }
 
 /** @type {(r:Recording, at:number, least:number, all:boolean)=>Scene["flights"]} */
 function flightsAt(r, at, least, all) {
-  const seen = recent(r, at, least).filter((f) => all || matters(f))
+  const seen = recent(r, at, least)
+    .filter((f) => all || matters(f))
     .map((flight) => ({ flight, way: (at - flight.start) / Math.max(least, duration(flight)) }))
     .filter(({ flight, way }) => way < (flight.lost ? lostWay : 1));
   let every = 1; // of too many, the same ones are drawn from beginning to end
@@ -130,7 +161,8 @@ export function faultsAt(r, at) {
     if (e.at > at) break;
     const id = String(e.id);
     if (e.healed) active.delete(id);
-    else if (e.fault?.link || e.fault?.cut || e.fault?.disk || r.source === "torture") active.set(id, e); // others strike once
+    else if (e.fault?.link || e.fault?.cut || e.fault?.disk || r.source === "torture")
+      active.set(id, e); // others strike once
   }
   return [...active.values()];
 }
@@ -185,11 +217,19 @@ export function answered(r, from, to) {
 export function ratesAt(r, at, span) {
   const end = after(r.requests, at, timeOf);
   const begin = after(r.requests, at - span, timeOf);
-  const took = r.requests.slice(begin, end).map((e) => e.ms || 0).sort((a, b) => a - b);
+  const took = r.requests
+    .slice(begin, end)
+    .map((e) => e.ms || 0)
+    .sort((a, b) => a - b);
   const quantile = (/** @type {number} */ q) =>
     took.length ? took[Math.min(took.length - 1, Math.floor(q * took.length))] : null;
   const seconds = Math.min(span, Math.max(1, at - r.first)) / 1000;
-  return { rate: answered(r, at - span, at) / seconds, p50: quantile(0.5), p99: quantile(0.99), most: quantile(1) };
+  return {
+    rate: answered(r, at - span, at) / seconds,
+    p50: quantile(0.5),
+    p99: quantile(0.99),
+    most: quantile(1),
+  };
 }
 
 /**

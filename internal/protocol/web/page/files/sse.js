@@ -50,7 +50,10 @@ export function follow(url, headers, listener) {
 async function readLines(body, each) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ""; ;) {
-    const text = await reader.read().then((r) => r.value, () => undefined);
+    const text = await reader.read().then(
+      (r) => r.value,
+      () => undefined,
+    );
     if (text === undefined) return;
     const lines = (rest + text).split("\n");
     rest = lines.pop() || "";

@@ -13,7 +13,9 @@ function roleOf(status, member) {
 const responds = (status, member) => member.id === status.node_id || !!member.responding;
 
 /** Whether a member's silence means nothing, because the answering node takes no part in the cluster. @type {(status:any, member:any)=>boolean} */
-const isUnknown = (status, member) => !responds(status, member) && ["bootstrapping", "quarantined", "needs_upgrade"].includes(status.health);
+const isUnknown = (status, member) =>
+  !responds(status, member) &&
+  ["bootstrapping", "quarantined", "needs_upgrade"].includes(status.health);
 
 /**
  * Converts a status to one event for each member, so that the ring can show the cluster.
@@ -22,11 +24,22 @@ const isUnknown = (status, member) => !responds(status, member) && ["bootstrappi
  * @returns {import("./events.js").Event[]}
  */
 export function eventsOf(status, at) {
-  const ids = (/** @type {boolean} */ voter) => status.members.filter((/** @type {any} */ m) => m.voter === voter).map((/** @type {any} */ m) => m.id);
+  const ids = (/** @type {boolean} */ voter) =>
+    status.members
+      .filter((/** @type {any} */ m) => m.voter === voter)
+      .map((/** @type {any} */ m) => m.id);
   const members = { voters: ids(true), learners: ids(false) };
   return status.members.map((/** @type {any} */ m) => ({
-    at, kind: "node", node: m.id, polled: true, up: responds(status, m), role: roleOf(status, m),
-    term: status.term, leader: status.leader_id, members, ...(isUnknown(status, m) && { health: "unknown" }),
+    at,
+    kind: "node",
+    node: m.id,
+    polled: true,
+    up: responds(status, m),
+    role: roleOf(status, m),
+    term: status.term,
+    leader: status.leader_id,
+    members,
+    ...(isUnknown(status, m) && { health: "unknown" }),
   }));
 }
 
@@ -36,8 +49,12 @@ export function Members({ status }) {
   return html`<table class="fields roster">
     <caption><span>Members</span><small>as ${name(status.node_id)} sees them. Messages and logs need a token with the role admin.</small></caption>
     <thead><tr><th>node</th><th>role</th><th>responds</th><th>lag (entries)</th><th>address</th></tr></thead>
-    <tbody>${status.members.map((/** @type {any} */ m) => html`<tr key=${m.id}><th>${name(m.id)}${m.name && html` <small>${m.name}</small>`}</th>
+    <tbody>${status.members.map(
+      (
+        /** @type {any} */ m,
+      ) => html`<tr key=${m.id}><th>${name(m.id)}${m.name && html` <small>${m.name}</small>`}</th>
       <td>${m.non_voter ? "non-voter" : roleOf(status, m).replaceAll("_", " ")}</td><td>${responds(status, m) ? "yes" : isUnknown(status, m) ? "unknown" : "no"}</td>
-      <td>${m.lag === null ? "–" : number(m.lag)}</td><td>${m.http}</td></tr>`)}</tbody>
+      <td>${m.lag === null ? "–" : number(m.lag)}</td><td>${m.http}</td></tr>`,
+    )}</tbody>
   </table>`;
 }

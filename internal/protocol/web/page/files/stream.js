@@ -73,8 +73,10 @@ function serve(tab, headers) {
  */
 export function connect(headers, shared) {
   try {
-    if (!headers.Authorization && shared) return new SharedWorker(import.meta.url, { type: "module" }).port;
-  } catch { // the browser has none, or forbids it
+    if (!headers.Authorization && shared)
+      return new SharedWorker(import.meta.url, { type: "module" }).port;
+  } catch {
+    // the browser has none, or forbids it
   }
   const { port1, port2 } = new MessageChannel();
   tabs.forEach(leave); // this tab's former stream may have another token
@@ -82,4 +84,5 @@ export function connect(headers, shared) {
   return port2;
 }
 
-/** @type {any} */ (globalThis).onconnect = (/** @type {MessageEvent} */ e) => serve(e.ports[0], {});
+/** @type {any} */ (globalThis).onconnect = (/** @type {MessageEvent} */ e) =>
+  serve(e.ports[0], {});

@@ -31,7 +31,12 @@ export class Target {
     let appended = Infinity;
     for (let i = after(events, this.since - 1, timeOf); i < events.length; i++) {
       const { at, kind, type, fields, last = 0, commit = 0 } = events[i];
-      if (kind === "sent" && type === "AppendEntries" && fields?.prevLogIndex + fields?.count >= this.index) return at;
+      if (
+        kind === "sent" &&
+        type === "AppendEntries" &&
+        fields?.prevLogIndex + fields?.count >= this.index
+      )
+        return at;
       if (last >= this.index) appended = Math.min(appended, at);
       if (commit >= this.index) return appended; // the node is alone, or has not reported the messages
     }

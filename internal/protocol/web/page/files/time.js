@@ -45,7 +45,10 @@ export function Time({ app }) {
         aria-valuetext=${fraction(player.speed)} onInput=${(/** @type {any} */ e) => app.speed(speeds[speeds.length - 1 - Number(e.target.value)])} />
       <b>${fraction(player.speed)}</b></label>
     <button type="button" class="plain beats" aria-pressed=${app.all} title="Show each heartbeat and each retry (H)"
-      onClick=${() => { app.all = !app.all; app.draw(); }}>Heartbeats</button>
+      onClick=${() => {
+        app.all = !app.all;
+        app.draw();
+      }}>Heartbeats</button>
     <button type="button" class=${`live ${live && player.speed === 1 ? "on" : ""}`} onClick=${() => player.live()}>
       ${app.source.kind === "file" ? "To the end" : "● Live"}</button>`;
 }
@@ -68,7 +71,9 @@ function bands(r, first, edge) {
 
 /** How many requests ended when, as an area. @type {(r:import("./recording.js").Recording, first:number, span:number)=>string} */
 function busy(r, first, span) {
-  const bins = Array.from({ length: 100 }, (_, i) => answered(r, first + (i * span) / 100, first + ((i + 1) * span) / 100));
+  const bins = Array.from({ length: 100 }, (_, i) =>
+    answered(r, first + (i * span) / 100, first + ((i + 1) * span) / 100),
+  );
   const most = Math.max(4, ...bins);
   return `M0 20${bins.map((n, i) => `L${i * 3 + 1.5} ${(20 - (n / most) * 18).toFixed(1)}`).join("")}L300 20Z`;
 }
@@ -76,6 +81,8 @@ function busy(r, first, span) {
 /** Faults, where they began. @type {(r:import("./recording.js").Recording, first:number, span:number)=>any} */
 function marks(r, first, span) {
   const began = r.faults.filter((e) => !e.healed && e.at >= first);
-  return began.slice(-60).map((e) => html`<b class="fault" style=${{ left: `${((e.at - first) / span) * 100}%` }}
-    title=${e.text || JSON.stringify(e.fault)}>▾</b>`);
+  return began.slice(-60).map(
+    (e) => html`<b class="fault" style=${{ left: `${((e.at - first) / span) * 100}%` }}
+    title=${e.text || JSON.stringify(e.fault)}>▾</b>`,
+  );
 }

@@ -28,15 +28,35 @@ export function Top({ app }) {
   const kind = html`<span class=${`kind ${source.kind}`} title=${kinds[source.kind][1]}>${kinds[source.kind][0]}</span>`;
   const lesson = app.memory.lesson?.lesson;
   // The verdict names terms, so the lessons that come before those have their title here.
-  if (lesson && !lesson.uses.includes("term")) return html`${brand}<div class="verdict"><h1>${lesson.title}</h1></div><div class="source">${kind}${dark}</div>`;
-  const blind = { tone: /** @type {const} */ ("bad"), head: "Disconnected from the cluster", rest: source.trouble };
+  if (lesson && !lesson.uses.includes("term"))
+    return html`${brand}<div class="verdict"><h1>${lesson.title}</h1></div><div class="source">${kind}${dark}</div>`;
+  const blind = {
+    tone: /** @type {const} */ ("bad"),
+    head: "Disconnected from the cluster",
+    rest: source.trouble,
+  };
   const check = source instanceof Live ? source.check : null;
-  const wrong = { tone: /** @type {const} */ ("bad"), head: "Not linearizable", rest: "“Try it” lists the operations that contradict each other." };
-  const locked = source instanceof Live && source.locked && { tone: /** @type {const} */ ("wait"), head: "A token is required", rest: "" };
-  const v = locked ? locked : source.trouble ? blind : check?.wrong.length ? wrong
-    : source instanceof RuleRecording ? source.verdict(app.player.at) : verdict(app.view === "raft" ? app.scene : app.now, !!lesson);
+  const wrong = {
+    tone: /** @type {const} */ ("bad"),
+    head: "Not linearizable",
+    rest: "“Try it” lists the operations that contradict each other.",
+  };
+  const locked = source instanceof Live &&
+    source.locked && { tone: /** @type {const} */ ("wait"), head: "A token is required", rest: "" };
+  const v = locked
+    ? locked
+    : source.trouble
+      ? blind
+      : check?.wrong.length
+        ? wrong
+        : source instanceof RuleRecording
+          ? source.verdict(app.player.at)
+          : verdict(app.view === "raft" ? app.scene : app.now, !!lesson);
   const choose = () => {
-    const input = Object.assign(document.createElement("input"), { type: "file", accept: ".gz,.jsonl,.json,.txt" });
+    const input = Object.assign(document.createElement("input"), {
+      type: "file",
+      accept: ".gz,.jsonl,.json,.txt",
+    });
     input.onchange = () => input.files?.length && app.open(input.files[0]);
     input.click();
   };
@@ -49,12 +69,23 @@ export function Top({ app }) {
       ${kind}
       ${source instanceof Live && failedOver() && source.status && html`<span class="what" title="The node that served this page went away">via ${name(source.status.node_id)}</span>`}
       ${source.kind !== "live" && html`<button type="button" onClick=${() => goHome(app)}>${isSite ? "Home" : "Back to the cluster"}</button>`}
-      ${source instanceof Live && hasToken() && !locked && html`<button type="button" onClick=${() => useToken(app, "")}
-        title=${`The token has the role ${source.role}${source.prefix && ` and the prefix ${source.prefix}`}`}>Forget token</button>`}
-      ${app.view === "raft" && html`<button type="button" onClick=${choose} title="Open a recording, or a trace of the simulator">Open</button>
-      <button type="button" onClick=${() => app.save()} title="Save the recorded events to a file">Save</button>`}
+      ${
+        source instanceof Live &&
+        hasToken() &&
+        !locked &&
+        html`<button type="button" onClick=${() => useToken(app, "")}
+        title=${`The token has the role ${source.role}${source.prefix && ` and the prefix ${source.prefix}`}`}>Forget token</button>`
+      }
+      ${
+        app.view === "raft" &&
+        html`<button type="button" onClick=${choose} title="Open a recording, or a trace of the simulator">Open</button>
+      <button type="button" onClick=${() => app.save()} title="Save the recorded events to a file">Save</button>`
+      }
       ${dark}
-      <button type="button" class="plain" onClick=${() => { app.help = true; app.draw(); }} aria-label="Help" title="Help ( ? )">?</button>
+      <button type="button" class="plain" onClick=${() => {
+        app.help = true;
+        app.draw();
+      }} aria-label="Help" title="Help ( ? )">?</button>
     </div>`;
 }
 
@@ -66,14 +97,21 @@ function goHome(app) {
 
 /** The same page at other nodes. @param {any} source */
 function others(source) {
-  const rest = (source.status?.members || []).filter((/** @type {any} */ m) => m.id !== source.status.node_id && m.http && /^https?:/.test(pageOf(m)));
-  const links = rest.map((/** @type {any} */ m) => html` <a href=${pageOf(m) + location.hash}>${name(m.id)}</a>`);
+  const rest = (source.status?.members || []).filter(
+    (/** @type {any} */ m) =>
+      m.id !== source.status.node_id && m.http && /^https?:/.test(pageOf(m)),
+  );
+  const links = rest.map(
+    (/** @type {any} */ m) => html` <a href=${pageOf(m) + location.hash}>${name(m.id)}</a>`,
+  );
   return links.length > 0 && html` Open it on another node:${links}`;
 }
 
 function theme() {
   const root = document.documentElement;
-  const dark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
+  const dark = root.dataset.theme
+    ? root.dataset.theme === "dark"
+    : matchMedia("(prefers-color-scheme: dark)").matches;
   root.dataset.theme = dark ? "light" : "dark";
   repaint();
 }

@@ -9,7 +9,9 @@ export const name = (n) => `n${n}`;
 
 /** @param {number[]} ids */
 export const names = (ids) =>
-  ids.length < 2 ? ids.map(name).join("") : ids.slice(0, -1).map(name).join(", ") + " and " + name(ids[ids.length - 1]);
+  ids.length < 2
+    ? ids.map(name).join("")
+    : ids.slice(0, -1).map(name).join(", ") + " and " + name(ids[ids.length - 1]);
 
 const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
 
@@ -25,50 +27,97 @@ const formatTolerance = (spare, degraded) =>
 export function verdict(s, inLesson = false) {
   if (s.nodes.length === 0) return { tone: "wait", head: "Waiting for the first event", rest: "" };
   if (s.unheard > silentMs) {
-    return { tone: "wait", head: "No news from the cluster", rest: `The page has heard nothing for ${Math.round(s.unheard / 1000)} s, and shows the last known state.` };
+    return {
+      tone: "wait",
+      head: "No news from the cluster",
+      rest: `The page has heard nothing for ${Math.round(s.unheard / 1000)} s, and shows the last known state.`,
+    };
   }
   const majority = Math.floor(s.voters.length / 2) + 1;
   const answer = s.voters.filter((id) => {
     const n = s.nodes.find((m) => m.id === id);
-    return n && (n.life === "up" ? reached(s, id) : n.life === "silent" && !!s.leader && reached(s, id));
+    return (
+      n && (n.life === "up" ? reached(s, id) : n.life === "silent" && !!s.leader && reached(s, id))
+    );
   });
-  const silent = s.voters.filter((id) => !answer.includes(id) && (s.nodes.find((n) => n.id === id)?.life ?? "silent") === "silent");
-  if (silent.length > 0 && (!s.leader || answer.length < majority) && answer.length + silent.length >= majority) {
-    return { tone: "wait", head: `No news from ${names(silent)}`, rest: "The page cannot tell whether the cluster takes writes." };
+  const silent = s.voters.filter(
+    (id) =>
+      !answer.includes(id) && (s.nodes.find((n) => n.id === id)?.life ?? "silent") === "silent",
+  );
+  if (
+    silent.length > 0 &&
+    (!s.leader || answer.length < majority) &&
+    answer.length + silent.length >= majority
+  ) {
+    return {
+      tone: "wait",
+      head: `No news from ${names(silent)}`,
+      rest: "The page cannot tell whether the cluster takes writes.",
+    };
   }
   const spare = answer.length - majority;
   const count = `${answer.length} of ${s.voters.length} nodes respond`;
   if (s.leader && spare >= 0) {
     const head = `${name(s.leader.id)} leads term ${s.leader.state.term}`;
     const all = answer.length === s.voters.length ? `All ${s.voters.length} nodes respond` : count;
-    const unavailable = inLesson ? [] : answer.filter((id) => s.leader?.state.unavailable?.includes(id));
+    const unavailable = inLesson
+      ? []
+      : answer.filter((id) => s.leader?.state.unavailable?.includes(id));
     if (unavailable.length > 0) {
       const left = spare - unavailable.length;
-      const outlook = left < 0 ? "Writes may have to wait." : left === 0 ? "One more failure stops writes." : formatTolerance(left, true);
-      return { tone: "warn", head, rest: `${all}. But ${names(unavailable)} would not help a write now. ${outlook}` };
+      const outlook =
+        left < 0
+          ? "Writes may have to wait."
+          : left === 0
+            ? "One more failure stops writes."
+            : formatTolerance(left, true);
+      return {
+        tone: "warn",
+        head,
+        rest: `${all}. But ${names(unavailable)} would not help a write now. ${outlook}`,
+      };
     }
     if (spare === 0) {
       const alone = s.voters.length === 1;
-      const rest = alone ? "It is the only node, so the data is not replicated." : `${count}. One more failure stops writes.`;
+      const rest = alone
+        ? "It is the only node, so the data is not replicated."
+        : `${count}. One more failure stops writes.`;
       return { tone: "warn", head, rest };
     }
-    return { tone: all === count ? "warn" : "good", head, rest: `${all}. ${formatTolerance(spare, all === count)}` };
+    return {
+      tone: all === count ? "warn" : "good",
+      head,
+      rest: `${all}. ${formatTolerance(spare, all === count)}`,
+    };
   }
   if (s.leader) {
     return {
-      tone: "bad", head: "No writes: the leader has no majority",
+      tone: "bad",
+      head: "No writes: the leader has no majority",
       rest: `${name(s.leader.id)} leads term ${s.leader.state.term}, but only ${count}; ${majority} are needed.`,
     };
   }
   const stand = s.nodes.filter((n) => n.life === "up" && /candidate/.test(n.state.role || ""));
   if (answer.length < majority) {
-    return { tone: "bad", head: "No writes: too few nodes", rest: `${count}; ${majority} are needed to elect a leader.` };
+    return {
+      tone: "bad",
+      head: "No writes: too few nodes",
+      rest: `${count}; ${majority} are needed to elect a leader.`,
+    };
   }
   if (stand.length) {
     const verb = stand.length === 1 ? "is" : "are";
-    return { tone: "wait", head: "Election in progress", rest: `${names(stand.map((n) => n.id))} ${verb} requesting votes.` };
+    return {
+      tone: "wait",
+      head: "Election in progress",
+      rest: `${names(stand.map((n) => n.id))} ${verb} requesting votes.`,
+    };
   }
-  return { tone: "wait", head: "No leader yet", rest: "The first node whose election timer expires starts an election." };
+  return {
+    tone: "wait",
+    head: "No leader yet",
+    rest: "The first node whose election timer expires starts an election.",
+  };
 }
 
 /**

@@ -14,8 +14,17 @@ import { Welcome } from "./welcome.js";
 export function viewsOf({ source }) {
   if (!(source instanceof Live) || !source.status) return [];
   /** @type {[string, string, any][]} */
-  const own = source.data ? [["data", "Data", Browser], ["queues", "Queues", Queues]] : [["operations", "Operations", Operations]];
-  return [["cluster", "Cluster", Cluster], ...(source.may("read") ? own : []), ["raft", "Raft", null]];
+  const own = source.data
+    ? [
+        ["data", "Data", Browser],
+        ["queues", "Queues", Queues],
+      ]
+    : [["operations", "Operations", Operations]];
+  return [
+    ["cluster", "Cluster", Cluster],
+    ...(source.may("read") ? own : []),
+    ["raft", "Raft", null],
+  ];
 }
 
 /** The view to show: that in the URL, or else the ring for a cluster of `dev`. It is "" until that is known. @param {App} app */
@@ -25,15 +34,22 @@ export function chooseView(app) {
   if (!(source instanceof Live)) return "raft";
   if (!source.status) return "";
   const [linked] = location.hash.slice(1).split("?");
-  return viewsOf(app).find(([id]) => id === linked)?.[0]
-    || (source.status.flags.dev || app.memory.lesson ? "raft" : "cluster");
+  return (
+    viewsOf(app).find(([id]) => id === linked)?.[0] ||
+    (source.status.flags.dev || app.memory.lesson ? "raft" : "cluster")
+  );
 }
 
 /** @param {{app:App}} p */
 export function Navigation({ app }) {
   const [views, run] = [viewsOf(app), app.memory.lesson];
-  return views.length > 0 && html`<nav aria-label="Views">${views.map(([id, title]) =>
-    html`<a key=${id} href=${id === "raft" && run ? `#lesson=${run.lesson.id}` : `#${id}`} aria-current=${id === app.view ? "page" : null}>${title}</a>`)}</nav>`;
+  return (
+    views.length > 0 &&
+    html`<nav aria-label="Views">${views.map(
+      ([id, title]) =>
+        html`<a key=${id} href=${id === "raft" && run ? `#lesson=${run.lesson.id}` : `#${id}`} aria-current=${id === app.view ? "page" : null}>${title}</a>`,
+    )}</nav>`
+  );
 }
 
 /** @param {{app:App}} p */
@@ -52,7 +68,8 @@ export function Question({ app }) {
     q.answer(e.target.returnValue === "yes");
     app.draw();
   };
-  const show = (/** @type {any} */ e) => e && !e.open && !e.dataset.shown && (e.dataset.shown = "true") && e.showModal();
+  const show = (/** @type {any} */ e) =>
+    e && !e.open && !e.dataset.shown && (e.dataset.shown = "true") && e.showModal();
   return html`<dialog id="question" key=${q} ref=${show} onClose=${close} aria-labelledby="question-title">
     <h2 id="question-title">${q.action}?</h2><p>${q.text}</p>
     <form method="dialog" class="buttons"><button autofocus>Go back</button><button value="yes" class="danger">${q.action}</button></form>
