@@ -223,8 +223,30 @@ func TestDeadLetters(t *testing.T) {
 		`document.querySelector(".curve path + path").getBBox().height > 80`)
 }
 
-// One request moves at most 10,000 dead letters.
-func TestRetryAllSendsSeveralRequests(t *testing.T) {
+// popBeforeItems pops the oldest jobs of the queue "mail" before each request for its items, as
+// workers do that drain a backlog.
+func (p *tab) popBeforeItems(count int) {
+	p.Helper()
+	p.run(fmt.Sprintf(`{
+		const call = drystone.source.call.bind(drystone.source), pop = { count: %d, end: "bottom" };
+		drystone.source.call = async (method, path, ...rest) => {
+			if (path.includes("/items")) await call("POST", "v1/stacks/mail/pop", pop);
+			return call(method, path, ...rest);
+		};
+	}`, count))
+}
+
+// firstItem waits until the first row of the open queue matches a regular expression.
+func (p *tab) firstItem(pattern string) {
+	p.Helper()
+	p.refresh()
+	p.wait("first item "+pattern, fmt.Sprintf(
+		`RegExp(%q).test(document.querySelector(".detail tbody tr")?.innerText)`, pattern))
+}
+
+// One request moves at most 10,000 dead letters, so Retry all sends several. While the backlog then
+// drains, the tab Waiting shows its oldest jobs.
+func TestBacklogIsRetriedAndDrained(t *testing.T) {
 	t.Parallel()
 	url := proc.Start(t, proc.Options{Nodes: 1}).Node(1).URL()
 	store := connect(t, url)
@@ -237,6 +259,19 @@ func TestRetryAllSendsSeveralRequests(t *testing.T) {
 	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")
 	p.queues("mail 0 12,000 0 0 0")
+
+	// The backlog shrinks below the open page.
+	p.press(".detail", "Waiting 12,000")
+	p.press(".detail .pager", "Next")
+	p.firstItem(`^21\s+invoice-`)
+	must(store.DeleteStack(t.Context(), "mail", client.WriteOptions{}))(t)
+	pushInvoices(t, store, "mail", 3)
+	p.firstItem(`^1\s+invoice-1040`)
+
+	pushInvoices(t, store, "mail", 5000)
+	p.queues("mail 0 5,003 0 0 0")
+	p.popBeforeItems(25)
+	p.firstItem(`^1\s+invoice-(?!1040)`)
 }
 
 // A cluster of version 5 shows its counts and dead letters, and offers no action of version 6.
@@ -266,6 +301,15 @@ func TestQueuesBeforeUpgrade(t *testing.T) {
 	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")
 	p.says("Waiting 3")
+
+	// This version counts items from the top, so a draining queue shows its newest jobs.
+	pushInvoices(t, store, "mail", 5000)
+	p.refresh()
+	p.press(".detail", "Waiting 5,003")
+	p.firstItem(`^1\s+invoice-`)
+	p.popBeforeItems(25)
+	p.firstItem(`^\d,\d+\s+invoice-6020`)
+	p.says("needs cluster version 12")
 }
 
 // A queue lists its delayed items with their times, the earliest first, and cancels one.

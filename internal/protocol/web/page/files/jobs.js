@@ -3,7 +3,13 @@ import { failure } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may, Pager, write } from "./listing.js";
 import { encodeName, pathOf } from "./names.js";
-import { canFreeNames, hasQueueDetails, hasUniqueJobs, refreshMs } from "./queuerows.js";
+import {
+  canFreeNames,
+  canListFromBottom,
+  hasQueueDetails,
+  hasUniqueJobs,
+  refreshMs,
+} from "./queuerows.js";
 import { decoded, expandable, localTime, number, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -19,31 +25,75 @@ import { decoded, expandable, localTime, number, shown, timeSpan } from "./text.
 const itemsShown = 20; // at a time; each may have a megabyte
 
 /**
- * Lists a stack from the bottom, which is the order in which workers take its jobs. The route
- * counts from the top, so its path changes with the size, and the last reply is shown meanwhile.
- * @param {{app:App, name:string, position:{offset:number, last?:{reply:any, above:number}}, count:number}} p
+ * A page of a stack's items, oldest first. `below` counts the items below the first of them.
+ * @typedef {{reply:import("./api.js").Reply, values:string[], below:number, isShifted?:boolean}} ItemPage
+ */
+
+/** @type {(p:Stack, offset:number)=>ItemPage|null} */
+function loadFromBottom({ app, name }, offset) {
+  const path = pathOf("stacks", name, `/items?end=bottom&limit=${itemsShown}&offset=${offset}`);
+  const reply = load(app, "items", path, refreshMs);
+  return reply && { reply, values: reply.body.values || [], below: offset };
+}
+
+/**
+ * Loads a page from a cluster below version 12, which counts only from the top. `count` comes from
+ * an earlier request, so the page shifts if the size has changed since. If it has shifted past the
+ * bottom, the newest items take its place.
+ * @type {(p:Stack, offset:number, count:number)=>ItemPage|null}
+ */
+function loadFromTop({ app, name }, offset, count) {
+  const limit = Math.min(itemsShown, count - offset);
+  const path = pathOf("stacks", name, `/items?limit=${limit}`);
+  let above = count - offset - limit;
+  let reply = load(app, "items", `${path}&offset=${above}`, refreshMs);
+  if (above > 0 && reply?.body.values?.length === 0) {
+    above = 0;
+    reply = load(app, "newest items", path, refreshMs);
+  }
+  if (!reply) return null;
+  const { values = [], size = 0 } = reply.body;
+  const below = size - above - values.length;
+  return { reply, values: values.toReversed(), below, isShifted: below > offset };
+}
+
+/**
+ * Lists a stack from the bottom, which is the order in which workers take its jobs. The last page
+ * stays on the screen while the next one loads.
+ * @param {Stack & {position:{offset:number, last?:ItemPage}, count:number}} p
  */
 export function Items({ app, name, position, count }) {
-  const offset = Math.max(0, Math.min(position.offset, count - 1));
-  const limit = Math.min(itemsShown, count - offset);
-  const above = count - offset - limit;
-  const path = pathOf("stacks", name, `/items?limit=${limit}&offset=${above}`);
-  const reply = load(app, "items", path, 2 * refreshMs);
-  if (reply) position.last = { reply, above };
+  if (position.offset >= count) position.offset = 0; // the stack has shrunk below this page
+  const { offset } = position;
+  const fromBottom = canListFromBottom(app);
+  const page = fromBottom
+    ? loadFromBottom({ app, name }, offset)
+    : loadFromTop({ app, name }, offset, count);
+  if (page) position.last = page;
+  const { reply = null, values = [], below = 0, isShifted = false } = position.last || {};
+  // A reply has fewer items than its limit if they are large.
+  const step = (fromBottom && values.length) || itemsShown;
   const turn = (/** @type {number} */ by) => () => {
     position.offset = Math.max(0, offset + by);
     app.draw();
   };
-  return loaded(position.last?.reply || null, ({ values, encoding, size }) => {
-    const first = size - (position.last?.above || 0) - values.length + 1;
-    return html`
-    <table class="list"><thead><tr><th class="figure position" title="From the bottom of the stack: drystone work takes job 1 next">in line</th><th>value</th></tr></thead>
-      <tbody>${values.toReversed().map((/** @type {string} */ v, /** @type {number} */ i) => html`<tr><td class="figure">${number(first + i)}</td><td>${expandable(v, encoding)}</td></tr>`)}</tbody></table>
-    ${
-      count > limit &&
-      html`<div class="buttons pager"><button type="button" disabled=${offset === 0} onClick=${turn(-itemsShown)}>Previous</button>
-      <button type="button" disabled=${above === 0} onClick=${turn(limit)}>Next</button></div>`
-    }`;
+  return loaded(reply, ({ encoding, size }) => {
+    const hasNext = offset + step < size;
+    const rows = values.map(
+      (value, i) => html`<tr><td class="figure">${number(below + i + 1)}</td>
+        <td>${expandable(value, encoding)}</td></tr>`,
+    );
+    const table = html`<table class="list"><thead><tr>
+      <th class="figure position" title="From the bottom of the stack: drystone work takes job 1 next">in line</th>
+      <th>value</th></tr></thead><tbody>${rows}</tbody></table>`;
+    const note = html`<p class="none">These jobs are further back in line.
+      ${" "}Listing the oldest jobs of a busy queue needs cluster version 12.</p>`;
+    const pager = html`<div class="buttons pager">
+      <button type="button" disabled=${offset === 0} onClick=${turn(-itemsShown)}>Previous</button>
+      <button type="button" disabled=${!hasNext} onClick=${turn(step)}>Next</button></div>`;
+    return html`${isShifted && note}
+      ${rows.length > 0 ? table : html`<p class="none">These jobs have just been taken.</p>`}
+      ${(offset > 0 || hasNext) && pager}`;
   });
 }
 

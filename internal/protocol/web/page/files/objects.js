@@ -94,6 +94,10 @@ export function ObjectContent({ app, db, name, units, close }) {
     app.say(failure(r) || "Deleted.");
   };
   const content = (/** @type {any} */ object) => {
+    if (m.offset > 0 && m.offset >= object.size) {
+      m.offset = 0; // the object has shrunk below this page
+      app.draw();
+    }
     const type = types[object.type];
     const columns = /** @type {("name"|"value")[]} */ (["name", "value"]).filter(
       (column) => type[column],

@@ -21,6 +21,7 @@ export const refreshMs = 2000;
 const queuesSince = 6; // the cluster version
 const uniqueJobsSince = 10;
 const freeNamesSince = 11;
+const itemsFromBottomSince = 12;
 const queuesShown = 200; // at a time
 
 /** The state of the view Queues. @type {(app:App)=>{pages:Pages, chosen:QueueName|null, column:Column, descending:boolean}} */
@@ -47,6 +48,9 @@ export const hasUniqueJobs = (app) => hasVersion(app, uniqueJobsSince);
 
 /** Reports whether the cluster can free a kept name. @param {App} app */
 export const canFreeNames = (app) => hasVersion(app, freeNamesSince);
+
+/** Reports whether the cluster can list a stack's items from the bottom. @param {App} app */
+export const canListFromBottom = (app) => hasVersion(app, itemsFromBottomSince);
 
 /**
  * Converts the stacks of v1/browse. That route cannot tell an idle queue from a list whose library
