@@ -30,6 +30,10 @@ func TestStuckJob(t *testing.T) {
 	})(%q, %q)`, name, worker))
 	p.queues("mail 0 0 1 0 1")
 	p.press(".list", "mail")
+	p.says("Jobs are failing: 1 failure and no success")
+	if value[bool](p, `document.body.innerText.includes("No job is waiting")`) {
+		t.Error("a queue whose jobs fail is summarized as idle")
+	}
 	p.press(".detail", "Reserved 1")
 	p.says("worker " + worker)
 	p.says("named " + name)
@@ -59,17 +63,37 @@ func TestStuckJob(t *testing.T) {
 		t.Errorf("the rates are %q, want %q", got, want)
 	}
 
-	// The samples are seconds, reserved jobs and done jobs. Idle time does not count as a stall.
-	got = value[string](p, `import("./page/rates.js").then((m) => [[0, 0, 5], [30, 1, 5], [39, 1, 5],
-		[40, 1, 5], [130, 2, 5], [132, 1, 6], [150, 1, 6], [152, 0, 6]].map(([s, reserved, done]) =>
-			m.sampleRates({ name: "stalls", reserved, done, failed: 0 }, 1000 * s).stalledMs).join())`)
-	if want := ",,,10000,100000,,18000,"; got != want {
-		t.Errorf("the stalls are %q, want %q", got, want)
+	checkStalls(p)
+}
+
+// checkStalls samples queues at six moments, and checks for how many seconds each is stalled.
+func checkStalls(p *tab) {
+	p.Helper()
+	for _, c := range []struct{ name, fields, want string }{ // s is the time in seconds
+		{"dead workers", "", ",,10,30,60,70"},
+		{"no worker yet", "done: 0", ",,10,30,60,70"},
+		{"hung job", "reserved: 1", ",,,,60,70"},
+		{"failing jobs", "reserved: 1, failed: s", ",,10,30,60,70"},
+		{"long job, no backlog", "reserved: 1, waiting: 0", ",,,,,"},
+		{"long jobs, backlog", "reserved: 1, done: Math.floor(s / 28)", ",,,,,"},
+		{"idle at first", "waiting: s < 30 ? 0 : 1", ",,,,30,40"},
+		{"paused at first", "paused: s < 60", ",,,,,10"},
+		{"popped backlog", "waiting: 100 - s", ",,,,,"},
+		{"popped at once", "oldest_ms: 256", ",,,,,"},
+		{"Redis list", "done: undefined, failed: undefined", ",,,,,"},
+	} {
+		got := value[string](p, fmt.Sprintf(`import("./page/rates.js").then((m) =>
+			[0, 9, 10, 30, 60, 70].map((s) => m.sampleRates({ name: %q, waiting: 5, reserved: 0,
+				oldest_ms: 3600e3, done: 5, failed: 0, %s }, 1000 * s).stalledMs / 1000 || "").join())`,
+			c.name, c.fields))
+		if got != c.want {
+			p.Errorf("%s: the stalls are %q, want %q", c.name, got, c.want)
+		}
 	}
 }
 
-// An operator sees that a queue finishes no jobs, and takes a job through its states from Find. Its
-// name stays taken until the operator frees it.
+// An operator takes a job through its states from Find. Its name stays taken until the operator
+// frees it. Meanwhile, the queues whose jobs wait in vain get a badge.
 func TestFoundJobActions(t *testing.T) {
 	t.Parallel()
 	url := cluster(t, 1)
@@ -83,6 +107,8 @@ func TestFoundJobActions(t *testing.T) {
 		o := client.ReserveOptions{Lease: time.Hour, Backoff: time.Hour}
 		return must(store.Reserve(ctx, "mail", o))(t).Lease
 	}
+	finishJobs(t, store, "abandoned", 1)
+	pushInvoices(t, store, "abandoned", 1)
 	pushInvoices(t, store, "idle", 1)
 	pushInvoices(t, store, "mail", 100) // the job's lease will not be on the first page
 	for range 100 {
@@ -116,9 +142,6 @@ func TestFoundJobActions(t *testing.T) {
 	p.wait("bar of failed jobs", fmt.Sprintf(hasBar, "failed"))
 
 	const place = `JSON.stringify(document.querySelector(".state .danger").getBoundingClientRect())`
-	p.says("Jobs are reserved, but none was done")
-	p.wait("badge on mail only", `/^idle,mail\s+none done for/.test(
-		[...document.querySelectorAll(".overview .name")].map((e) => e.innerText))`)
 	before := value[string](p, place)
 	p.press(".detail", "Dead 1")
 	p.says("Delete dead jobs")
@@ -152,7 +175,11 @@ func TestFoundJobActions(t *testing.T) {
 	p.press(".detail", "✕")
 	p.wait("count of kept names", `!document.querySelector(".detail") &&
 		document.querySelector(".overview tbody tr:last-child").cells[8].innerText === "1"`)
+	p.wait("badges", `/^abandoned\s+none done for [^,]+,idle\s+no worker yet,mail/.test(
+		[...document.querySelectorAll(".overview .name")].map((e) => e.innerText))`)
 	if *thorough {
 		p.everyLook("a stalled queue")
 	}
+	p.press(".list", "abandoned")
+	p.says("Jobs are waiting, but none is reserved, and none was done")
 }

@@ -28,7 +28,7 @@ func (p *tab) queues(rows ...string) {
 	want := strings.Join(rows, ",")
 	p.wait("queues "+want, fmt.Sprintf(`[...document.querySelectorAll(".overview tbody tr")].map(
 		(r) => [...r.cells].slice(0, 6).map((e) => e.innerText).join(" ")
-			.replace(/none done for \d+ \w+/, "").replace(/\s+/g, " ")).join() === %q`, want))
+			.replace(/none done for \d+ \w+|no worker yet/, "").replace(/\s+/g, " ")).join() === %q`, want))
 }
 
 // failJob makes a queue's oldest item a dead letter, and returns the ID of its lease.
@@ -87,8 +87,9 @@ func (p *tab) pictureOfQueues(t *testing.T, store *client.Client) {
 		return
 	}
 	sizes := map[string]int{"exports": 12, "invoices": 87, "payments": 9, "reminders": 240,
-		"reports": 6, "search-index": 655, "thumbnails": 318, "webhooks": 41}
+		"reports": 6, "search-index": 655, "thumbnails": 315, "webhooks": 41}
 	for name, size := range sizes {
+		finishJobs(t, store, name, 1)
 		pushInvoices(t, store, name, size)
 		for range size % 5 {
 			must(store.Reserve(t.Context(), name, client.ReserveOptions{Lease: time.Hour}))(t)

@@ -7,6 +7,7 @@ import { Detail, loaded, may, Pages, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { ObjectContent } from "./objects.js";
 import { hasQueueDetails, hasUniqueJobs, loadGroup, loadQueue } from "./queuerows.js";
+import { hasHadWorker } from "./rates.js";
 import { number, plural, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -62,18 +63,41 @@ export function StackCard({ app, db, name, close, selection, select }) {
   )}<//>`;
 }
 
+/** Returns a sentence if jobs wait, and none is done. @param {Queue} row */
+function describeStall(row) {
+  if (!row.stalledMs) return "";
+  if (!hasHadWorker(row)) return "No worker has run a job of this queue yet. ";
+  const state = row.reserved
+    ? "Jobs are waiting, but"
+    : "Jobs are waiting, but none is reserved, and";
+  return `${state} none was done for at least ${timeSpan(row.stalledMs)}. `;
+}
+
+/** Returns a sentence if jobs fail, and none is done. @param {Queue} row */
+function describeFailures({ waiting, reserved, delayed, dead, done, failed, recent }) {
+  if (recent?.failed && !recent.done) {
+    const failures = plural(recent.failed, "failure");
+    return `Jobs are failing: ${failures} and no success in the last ${timeSpan(recent.ms)}. `;
+  }
+  // During a long backoff, only the totals show the failures.
+  if (failed && !done && (waiting || reserved || delayed || dead)) {
+    return `Jobs are failing: ${plural(failed, "failure")} and no success so far. `;
+  }
+  return "";
+}
+
 /** @param {{row:Queue, redisOnly:boolean}} p */
-function Summary({ row: { paused, waiting, oldest_ms, stalledMs, kept }, redisOnly }) {
+function Summary({ row, redisOnly }) {
+  const { paused, waiting, oldest_ms, kept } = row;
+  const failures = describeFailures(row);
   const warnings = [
     paused && "Paused: drystone’s own workers get no jobs, but Redis clients still pop them. ",
-    stalledMs && `Jobs are reserved, but none was done for at least ${timeSpan(stalledMs)}. `,
+    describeStall(row),
+    failures,
   ];
   return html`<p class="none"><b class="warning">${warnings}</b>
-    ${
-      waiting === 0
-        ? `No job is waiting${redisOnly ? " in this list" : ""}.`
-        : oldest_ms !== undefined && `The oldest job has waited ${timeSpan(oldest_ms)}.`
-    }
+    ${waiting === 0 && !failures && `No job is waiting${redisOnly ? " in this list" : ""}.`}
+    ${waiting > 0 && oldest_ms !== undefined && `The oldest job has waited ${timeSpan(oldest_ms)}.`}
     ${kept ? ` The queue uses quota for ${plural(kept, "kept name")}.` : ""}</p>`;
 }
 

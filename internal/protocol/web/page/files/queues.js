@@ -5,6 +5,7 @@ import { loaded, Pager, Search } from "./listing.js";
 import { GroupCard, libraryNote, StackCard } from "./queuecard.js";
 import { linkedQueue, linkToQueue } from "./queuelink.js";
 import { hasQueueDetails, loadQueues, queuesState, sameQueue } from "./queuerows.js";
+import { hasHadWorker } from "./rates.js";
 import { number, shown, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -94,12 +95,7 @@ function Table({ app, rows }) {
       (row) => html`<tr key=${queueKey(row)}
       class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
       <td><div class="name"><a class="open" href=${linkToQueue(row)}>${shown(row.name)}</a>
-        ${row.paused && html`<span class="badge warn">paused</span>`}
-        ${
-          row.stalledMs &&
-          html`<span class="badge stalled" title="Jobs are reserved">
-          none done for ${timeSpan(row.stalledMs)}</span>`
-        }</div>
+        <${Badge} row=${row} /></div>
         ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}</td>
       ${[row.db, row.waiting, row.reserved, row.delayed].map((n) => html`<td class="figure">${count(n)}</td>`)}
       <td class=${`figure ${row.dead ? "why" : ""}`}>${count(row.dead)}</td>
@@ -108,4 +104,13 @@ function Table({ app, rows }) {
       <td class="figure" title="Kept names of unique jobs">${count(row.kept)}</td>
       <td class="figure">${row.waiting > 0 && row.oldest_ms !== undefined ? timeSpan(row.oldest_ms) : "–"}</td></tr>`,
     )}</tbody></table>`;
+}
+
+/** @param {{row:Queue}} p */
+function Badge({ row }) {
+  if (row.paused) return html`<span class="badge warn">paused</span>`;
+  if (!row.stalledMs) return null;
+  if (!hasHadWorker(row)) return html`<span class="badge unread">no worker yet</span>`;
+  return html`<span class="badge stalled" title="Jobs are waiting">
+    none done for ${timeSpan(row.stalledMs)}</span>`;
 }

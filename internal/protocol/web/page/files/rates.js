@@ -4,19 +4,20 @@ import { gapMs, maxQueues, queueKey } from "./lengths.js";
 const minuteMs = 60_000;
 const minSpanMs = 1500;
 const minStalledMs = 10_000;
+const minStalledRunningMs = 60_000; // while jobs run without a failure: they may only be long
 
 /**
  * @typedef {Object} Rates
  * @property {number} [doneRate]
  * @property {number} [failedRate]
  * @property {{ms:number, done:number, failed:number}} [recent] the counts behind the rates
- * @property {number} [stalledMs] the time with reserved jobs and none done, from minStalledMs on
+ * @property {number} [stalledMs] how long jobs have waited with none done, if that is too long
  */
 
 /**
- * The queue that was sampled least recently is first. From `busySince` on, each sample had reserved
- * jobs, and the same count of done ones.
- * @type {Map<string, {at:number, done:number, failed:number, busySince?:number}[]>}
+ * The queue that was sampled least recently is first. From `stalledSince` on, each sample had
+ * waiting jobs, and showed no progress.
+ * @type {Map<string, {at:number, waiting:number, done:number, failed:number, stalledSince?:number}[]>}
  */
 const histories = new Map();
 
@@ -28,7 +29,7 @@ const histories = new Map();
  * @returns {Rates}
  */
 export function sampleRates(queue, at = Date.now()) {
-  const { done, failed } = queue;
+  const { waiting, reserved, paused, oldest_ms = 0, done, failed } = queue;
   if (done === undefined || failed === undefined) return {};
   const key = queueKey(queue);
   // Higher counts belong to a deleted stack, or to a reply that overtook this one.
@@ -36,8 +37,11 @@ export function sampleRates(queue, at = Date.now()) {
     (s) => s.done <= done && s.failed <= failed && s.at <= at && at - s.at < minuteMs + gapMs,
   );
   const previous = samples.at(-1);
-  const busySince = (previous?.done === done ? previous.busySince : undefined) ?? at;
-  samples.push({ at, done, failed, busySince: queue.reserved ? busySince : undefined });
+  // A client that pops jobs makes progress too, although the cluster counts none of them as done.
+  const wasPopped = previous?.failed === failed && waiting < previous.waiting && !reserved;
+  const stalledSince = previous?.done === done && !wasPopped ? (previous.stalledSince ?? at) : at;
+  const needsWork = waiting > 0 && !paused;
+  samples.push({ at, waiting, done, failed, stalledSince: needsWork ? stalledSince : undefined });
   while (at - samples[1]?.at >= minuteMs) samples.shift();
   histories.delete(key);
   histories.set(key, samples);
@@ -47,6 +51,14 @@ export function sampleRates(queue, at = Date.now()) {
   const rate = (/** @type {number} */ jobs) =>
     jobs && Math.max(1, Math.round((jobs * minuteMs) / (at - first.at)));
   const recent = { ms: at - first.at, done: done - first.done, failed: failed - first.failed };
-  const stalledMs = queue.reserved && at - busySince >= minStalledMs ? at - busySince : undefined;
+  const limitMs = reserved && !recent.failed ? minStalledRunningMs : minStalledMs;
+  const isStalled = needsWork && at - stalledSince >= limitMs && oldest_ms >= minStalledMs;
+  const stalledMs = isStalled ? at - stalledSince : undefined;
   return { doneRate: rate(recent.done), failedRate: rate(recent.failed), recent, stalledMs };
 }
+
+/**
+ * Reports whether a queue's counts show any worker. If not, it may be a plain stack that needs none.
+ * @param {import("./queuerows.js").Queue} queue
+ */
+export const hasHadWorker = ({ reserved, done, failed }) => Boolean(reserved || done || failed);
