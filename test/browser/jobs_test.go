@@ -154,6 +154,9 @@ func TestFoundJobActions(t *testing.T) {
 	offers("waiting", "")
 	must(store.Nack(ctx, "mail", reserve(), client.WriteOptions{}))(t)
 	offers("delayed", "Run now,Cancel")
+	p.press(".detail", "Delayed 1")
+	p.wait("retry with one ID", `((facts) => /^job \d.*due in/s.test(facts) && !/ID/.test(facts))(
+		document.querySelector(".jobs small")?.innerText)`)
 	p.press(".found", "Cancel")
 	p.says("the name stays taken")
 	p.picture("cancel.png", "")

@@ -118,7 +118,7 @@ export function Leases(p) {
 export function Delayed(p) {
   return jobList(p, "delayed", (/** @type {Job & {due_in_ms:number}} */ job, received) => ({
     facts: [
-      job.id !== job.job && `ID ${job.id}`,
+      !job.job && `ID ${job.id}`,
       html`due in ${timeSpan(job.due_in_ms)}, on ${localTime(received + job.due_in_ms)}`,
     ],
     buttons: actions(p, job, "delayed"),
