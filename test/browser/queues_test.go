@@ -21,7 +21,7 @@ func (p *tab) refresh() {
 }
 
 // queues waits until the view Queues has these rows, without what depends on time: ages, rates
-// and the badge of a stalled queue.
+// and the badge of a stalled queue. A row includes its database, even if that column is hidden.
 func (p *tab) queues(rows ...string) {
 	p.Helper()
 	p.refresh()
@@ -29,6 +29,16 @@ func (p *tab) queues(rows ...string) {
 	p.wait("queues "+want, fmt.Sprintf(`[...document.querySelectorAll(".overview tbody tr")].map(
 		(r) => [...r.cells].slice(0, 6).map((e) => e.innerText).join(" ")
 			.replace(/none done for \d+ \w+|no worker yet/, "").replace(/\s+/g, " ")).join() === %q`, want))
+}
+
+// figures waits until the visible figures of the first queue, with the labels that the style sheet
+// adds, match a regular expression.
+func (p *tab) figures(pattern string) {
+	p.Helper()
+	p.wait("figures "+pattern, fmt.Sprintf(`RegExp(%q).test(
+		[...document.querySelectorAll(".overview tbody tr:first-child .figure")]
+		.filter((e) => e.checkVisibility()).map((e) => getComputedStyle(e, "::before").content +
+			e.innerText + getComputedStyle(e, "::after").content).join().replace(/none|"/g, ""))`, pattern))
 }
 
 // failJob makes a queue's oldest item a dead letter, and returns the ID of its lease.
@@ -137,6 +147,7 @@ func TestDeadLetters(t *testing.T) {
 	must(store.Reserve(ctx, "mail", client.ReserveOptions{Lease: time.Hour}))(t)
 	const bull, celery, mail = "bull:video:wait 0 2 – – –", "mail 1 3 – – –", "mail 0 996 1 0 3"
 	p.queues(bull, mail, celery)
+	p.figures(`^0,2,–,`) // with the database
 	p.wait("age", `/^[1-9]\d* (s|min)$/.test(document.querySelector("td:last-child").innerText)`)
 	p.press("thead", "waiting")
 	p.queues(mail, celery, bull)
@@ -256,10 +267,14 @@ func TestBacklogIsRetriedAndDrained(t *testing.T) {
 	}
 	p := open(t, url+"/#queues", 1440, 600)
 	p.queues("mail 0 0 0 0 12,000")
+	p.onBothScreens(func() {
+		p.figures(map[int64]string{390: `^12,000 dead$`, 1440: `^0,0,0,12,000,`}[p.width])
+	})
 	p.press(".list", "mail")
 	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")
 	p.queues("mail 0 12,000 0 0 0")
+	p.figures(`^12,000 waiting,oldest \d+ \w+$`)
 
 	// The backlog shrinks below the open page.
 	p.press(".detail", "Waiting 12,000")

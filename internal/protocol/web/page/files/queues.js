@@ -26,11 +26,16 @@ const columns = [
   ["oldest_ms", "oldest"],
 ];
 
-/** @param {number|undefined} n */
-const count = (n) => (n === undefined ? "–" : number(n));
-
-/** A rate is known from the second sample on. @type {(row:Queue, n?:number)=>string} */
-const rate = (row, n) => (row.done !== undefined && n === undefined ? "…" : count(n));
+/** @type {(row:Queue, column:Column)=>string} */
+function formatFigure(row, column) {
+  const n = row[column];
+  if (typeof n !== "number") {
+    // A rate is known from the second sample on.
+    return column.endsWith("Rate") && row.done !== undefined ? "…" : "–";
+  }
+  if (column === "oldest_ms") return row.waiting > 0 ? timeSpan(n) : "–";
+  return number(n);
+}
 
 /** @param {{app:App}} p */
 export function Queues({ app }) {
@@ -46,7 +51,7 @@ export function Queues({ app }) {
   const note = !hasQueueDetails(app)
     ? "Ages, errors, pauses and the queues of other databases need cluster version 6. Until then, the view Data has those databases, and a dash means no jobs, or that a Redis library keeps them elsewhere."
     : rows.some((row) => row.dead === undefined) &&
-      `A row with dashes for its counts is used only by Redis clients. ${libraryNote}`;
+      `A row with dashes for its counts, or marked “Redis”, is used only by Redis clients. ${libraryNote}`;
   const none = `There are no queues${m.pages.prefix && " with this prefix"}`;
   return html`<section class="card overview" aria-label="Queues">
       <div class="buttons tools"><h2>Queues</h2><${Search} app=${app} pages=${m.pages} /></div>
@@ -83,27 +88,41 @@ function Table({ app, rows }) {
     const [x, y] = [a[m.column] ?? -1, b[m.column] ?? -1];
     return (Number(x > y) - Number(x < y)) * (m.descending ? -1 : 1);
   });
-  return html`<table class="list">
-    <thead><tr>${columns.map(
-      ([
-        column,
-        title,
-      ]) => html`<th class=${column === "name" ? "" : "figure"} aria-sort=${column !== m.column ? null : m.descending ? "descending" : "ascending"}>
+  const hasDatabases = rows.some((row) => row.db !== 0);
+  const isHidden = (/** @type {Column} */ column) => column === "db" && !hasDatabases;
+  const order = m.descending ? "descending" : "ascending";
+  const heads = columns.map(
+    ([column, title]) => html`<th class=${column === "name" ? "" : "figure"}
+      data-label=${title} hidden=${isHidden(column)} aria-sort=${column === m.column ? order : null}>
       <button type="button" onClick=${sortBy(column)}>${title}</button></th>`,
-    )}</tr></thead>
-    <tbody>${sorted.map(
-      (row) => html`<tr key=${queueKey(row)}
-      class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
-      <td><div class="name"><a class="open" href=${linkToQueue(row)}>${shown(row.name)}</a>
-        <${Badge} row=${row} /></div>
+  );
+  const renderRow = (/** @type {Queue} */ row) => {
+    const figures = columns
+      .slice(1)
+      .map(
+        ([column, title]) =>
+          html`<${Figure} row=${row} column=${column} label=${title} hidden=${isHidden(column)} />`,
+      );
+    const redisOnly = row.dead === undefined && hasQueueDetails(app);
+    return html`<tr key=${queueKey(row)} class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
+      <td><div class=${redisOnly ? "name redis" : "name"}>
+        <a class="open" href=${linkToQueue(row)}>${shown(row.name)}</a><${Badge} row=${row} /></div>
         ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}</td>
-      ${[row.db, row.waiting, row.reserved, row.delayed].map((n) => html`<td class="figure">${count(n)}</td>`)}
-      <td class=${`figure ${row.dead ? "why" : ""}`}>${count(row.dead)}</td>
-      <td class="figure">${rate(row, row.doneRate)}</td>
-      <td class=${`figure ${row.failedRate ? "why" : ""}`}>${rate(row, row.failedRate)}</td>
-      <td class="figure" title="Kept names of unique jobs">${count(row.kept)}</td>
-      <td class="figure">${row.waiting > 0 && row.oldest_ms !== undefined ? timeSpan(row.oldest_ms) : "–"}</td></tr>`,
-    )}</tbody></table>`;
+      ${figures}</tr>`;
+  };
+  return html`<table class="list">
+    <thead><tr>${heads}</tr></thead><tbody>${sorted.map(renderRow)}</tbody></table>`;
+}
+
+/**
+ * In a narrow list, the style sheet puts the label beside the figure, and omits a zero.
+ * @param {{row:Queue, column:Column, label:string, hidden:boolean}} p
+ */
+function Figure({ row, column, label, hidden }) {
+  const isFailure = column === "dead" || column === "failedRate";
+  const look = !row[column] ? "zero" : isFailure ? "why" : "";
+  return html`<td class=${`figure ${look}`} data-label=${label} hidden=${hidden}
+    title=${column === "kept" ? "Kept names of unique jobs" : null}>${formatFigure(row, column)}</td>`;
 }
 
 /** @param {{row:Queue}} p */
