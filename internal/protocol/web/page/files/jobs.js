@@ -80,7 +80,7 @@ export function Items({ app, name, position, count }) {
   return loaded(reply, ({ encoding, size }) => {
     const hasNext = offset + step < size;
     const rows = values.map(
-      (value, i) => html`<tr><td class="figure">${number(below + i + 1)}</td>
+      (value, i) => html`<tr><td class="figure position">${number(below + i + 1)}</td>
         <td>${expandable(value, encoding)}</td></tr>`,
     );
     const table = html`<table class="list"><thead><tr>
