@@ -194,6 +194,11 @@ func TestRemovalIsOvertakenUnderANewLeader(t *testing.T) {
 			c.Stop(3)
 			handOver(c)
 		}},
+		"a handover beside a silent voter": {3, func(c *cluster) {
+			c.Nodes[3].Impose(c.t.Context(), api.Fault{ID: "cut", Cut: []uint64{3}})
+			time.Sleep(7 * time.Second)
+			handOver(c)
+		}},
 		"a handover beside a full voter": {3, func(c *cluster) {
 			handOver(c)
 			time.Sleep(election)

@@ -1,8 +1,6 @@
 package host
 
 import (
-	"slices"
-
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/raft"
@@ -12,8 +10,6 @@ import (
 type voterWatch struct {
 	answeredAt map[raft.NodeID]uint64     // ms; a peer's last reply, since its connection last broke
 	notices    map[raft.NodeID]stopNotice // of the voters that were asked to stop
-
-	handoverTerm raft.Term // the last term that a leader has handed over to this node
 
 	// Of the present leadership.
 	term    raft.Term
@@ -114,15 +110,4 @@ func (h *Host) availableVoters(
 		}
 	}
 	return available, h.now-h.voters.ledAt > 2*h.config.Clock.Election
-}
-
-// followsHealthyHandover reports whether this node leads by a handover, and knows of no voter that
-// is down or full. Any other election suggests that the last leader has failed, even if its
-// connection is still open.
-func (h *Host) followsHealthyHandover(s *raft.Status) bool {
-	hasFailed := func(id raft.NodeID) bool {
-		return id != s.ID && !h.isConnected(id) || h.voters.current[id] == api.VoterFull
-	}
-	isHandedOver := s.Hard.CurrentTerm == h.voters.handoverTerm
-	return isHandedOver && !slices.ContainsFunc(s.Members.Voters, hasFailed)
 }

@@ -202,8 +202,7 @@ func (c *change) propose(h *Host) {
 	case refusal != nil && refusal.Transient && h.now < c.waitUntil:
 		c.obstacle = refusal
 		// A new leader waits for the voters' first reports even in a healthy cluster.
-		mayBeHealthy := !facts.KnowsUnavailable && h.followsHealthyHandover(&s)
-		if c.waitsSince == nil && members.IsDismissal(c.request) && !mayBeHealthy {
+		if c.waitsSince == nil && members.IsDismissal(c.request) && facts.KnowsUnavailable {
 			c.waitsSince = members.ConfigurationOf(s.Members)
 		}
 		return
@@ -229,11 +228,32 @@ func (c *change) propose(h *Host) {
 		h.changing = c
 		c.step = committing
 		c.proposed = *next
+		c.overtake(h, &s)
 	case errors.Is(err, raft.ErrBadMembers):
 		c.end(members.Refuse(api.CodeUnsafeChange,
 			"the change would result in an invalid membership").Reply())
 	case errors.As(err, new(raft.NotLeaderError)):
 		c.end(members.NotLeader.Reply())
+	}
+}
+
+// overtake makes the dismissals that have met an obstacle count as waiting, if this change concerns
+// a voter that is silent or full. The cluster is then not healthy, however new its leader is, and
+// this change may be their correction.
+func (c *change) overtake(h *Host, before *raft.Status) {
+	hasFailed := func(p raft.Progress) bool {
+		a, isVoter := h.voters.current[p.ID]
+		isSilent := a == api.VoterSilent || isVoter && p.Match == 0
+		return uint64(p.ID) == c.request.Node && (isSilent || a == api.VoterFull)
+	}
+	if !slices.ContainsFunc(before.Progress, hasFailed) {
+		return
+	}
+	for _, t := range h.calls.tasks {
+		other, isChange := t.(*change)
+		if isChange && other.obstacle != nil && members.IsDismissal(other.request) {
+			other.waitsSince = cmp.Or(other.waitsSince, members.ConfigurationOf(before.Members))
+		}
 	}
 }
 

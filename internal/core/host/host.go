@@ -240,9 +240,6 @@ func (h *Host) receive(p *Received) {
 				}
 				h.voters.onReply(p.From, h.now)
 			}
-			if _, isHandover := m.Raft.Body.(raft.TimeoutNow); isHandover {
-				h.voters.handoverTerm = m.Raft.Term + 1
-			}
 			if h.mayStep(&before, m.Raft) {
 				h.replica.Engine().Step(*m.Raft)
 			}
