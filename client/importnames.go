@@ -24,6 +24,8 @@ const (
 	minExportNames = 16
 	// lookupBytes is how much of an export takes about as long as one lookup.
 	lookupBytes = 8 << 10
+	// maxWastedExports is by how many the abandoned exports may outnumber the complete ones.
+	maxWastedExports = 3
 
 	concurrentNameLookups = 32
 
@@ -132,6 +134,8 @@ type nameCheck struct {
 	jobs    int          // of the input, so far
 	failed  bool
 
+	wastedExports int // see maxWastedExports
+
 	stack   string
 	pending []nameLookup // of the stack; their number decides how they are checked
 	// resumed is set if an earlier run has imported a part of the stack. An export begins with the
@@ -169,13 +173,13 @@ func (c *nameCheck) add(name []byte) {
 // checkPending compares the pending names with an export of their stack. If they are few, or the
 // stack is much larger, it queues their lookups instead.
 func (c *nameCheck) checkPending() {
-	if len(c.pending) >= minExportNames {
-		maxBytes := int64(len(c.pending)) * lookupBytes
-		if len(c.pending) > maxNameLookups {
-			maxBytes = math.MaxInt64
-		}
+	switch {
+	case len(c.pending) > maxNameLookups:
 		c.flush()
-		c.loadExport(c.stack, maxBytes)
+		c.loadExport(c.stack)
+	case len(c.pending) >= minExportNames && c.wastedExports < maxWastedExports:
+		c.flush()
+		c.tryExport()
 	}
 	for _, l := range c.pending {
 		if c.failed || c.exported == l.Stack {
@@ -190,16 +194,32 @@ func (c *nameCheck) checkPending() {
 	c.pending = c.pending[:0]
 }
 
+// tryExport reads the names of the stack, unless that costs more than the pending lookups.
+func (c *nameCheck) tryExport() {
+	if c.failed || c.exported == c.stack {
+		return
+	}
+	err := c.readExisting(c.stack, int64(len(c.pending))*lookupBytes)
+	switch {
+	case err != nil: // lookups may still work
+		c.wastedExports = maxWastedExports
+	case c.exported == "":
+		c.wastedExports++
+	default:
+		c.wastedExports--
+	}
+}
+
 // loadExport reads the names of a stack, unless they are loaded or a read has failed.
-func (c *nameCheck) loadExport(stack string, maxBytes int64) {
+func (c *nameCheck) loadExport(stack string) {
 	if !c.failed && c.exported != stack {
-		c.failed = c.readExisting(stack, maxBytes) != nil
+		c.failed = c.readExisting(stack, math.MaxInt64) != nil
 	}
 }
 
 // compareWithExport records whether an export of a job's stack has its name.
 func (c *nameCheck) compareWithExport(l nameLookup) {
-	c.loadExport(l.Stack, math.MaxInt64)
+	c.loadExport(l.Stack)
 	if c.failed {
 		c.run.result.NamesUnchecked++
 		return

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -104,10 +105,10 @@ func TestImportNamesAfterFailedRead(t *testing.T) {
 		t.Run(path, func(t *testing.T) {
 			n := newImportNode(t)
 			n.countNameReads(path)
-			n.mustImport(uniqueJobLines(300), client.ImportOptions{})
-			r := n.mustImport(uniqueJobLines(300), client.ImportOptions{Mode: client.ImportMerge})
+			n.mustImport(uniqueJobLines(600), client.ImportOptions{})
+			r := n.mustImport(uniqueJobLines(600), client.ImportOptions{Mode: client.ImportMerge})
 			size, err := n.Size(t.Context(), "s", client.ReadOptions{})
-			if r.NamesTaken != taken || r.NamesUnchecked != 300-taken || size != 600 {
+			if r.NamesTaken != taken || r.NamesUnchecked != 600-taken || size != 1200 {
 				t.Errorf("%+v leaves %d jobs, %v", r, size, err)
 			}
 		})
@@ -163,24 +164,53 @@ func TestImportNamesOfSeveralStacks(t *testing.T) {
 	}
 }
 
+// Each row begins with a stack of 256 names, which are looked up singly.
 func TestImportNamesOfManyStacks(t *testing.T) {
-	const stacks, jobs, firstLookups = 40, 32, 256
-	n := newImportNode(t)
-	text := ""
-	for i := range stacks {
-		text += strings.ReplaceAll(uniqueJobLines(jobs), `"s"`, fmt.Sprintf(`"q%d"`, i))
-	}
-	// An export of this stack would cost more than its lookups.
-	large := `{"type":"stack","name":"s","items":["` + strings.Repeat("v", 500_000) + `"]}` + "\n"
-	n.mustImport(text+large+uniqueJobLines(jobs-1), client.ImportOptions{})
-	reads := n.countNameReads("")
-	merge := client.ImportOptions{Mode: client.ImportMerge, DryRun: true}
-	r := n.mustImport(text+uniqueJobLines(jobs), merge)
-	if r.NamesTaken != stacks*jobs+jobs-1 || r.NamesUnchecked > 0 {
-		t.Errorf("%+v", r)
-	}
-	const want = firstLookups + (stacks - firstLookups/jobs) + 1 + jobs
-	if got := reads.Load(); got < want || got > 2*want { // a slow read may be hedged
-		t.Errorf("%d reads, want %d", got, want)
+	for name, c := range map[string]struct {
+		stacks, jobs     int
+		otherKB          int // that each stack holds
+		refused          string
+		exports, lookups int
+	}{
+		"small stacks":  {8, 16, 0, "", 8, 0},
+		"few names":     {2, 15, 0, "", 0, 30},
+		"large stacks":  {5, 16, 200, "", 3, 80},
+		"many names":    {1, 300, 2600, "", 1, 0},
+		"a failed read": {2, 16, 0, "/v1/export", 1, 32},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newImportNode(t)
+			text, others := uniqueJobLines(256), ""
+			for i := range c.stacks {
+				stack := fmt.Sprintf(`"t%d"`, i)
+				text += strings.ReplaceAll(uniqueJobLines(c.jobs), `"s"`, stack)
+				line := fmt.Sprintf(`{"type":"stack","name":%s,"items":["%0200000d"]}`+"\n", stack, 0)
+				others += strings.Repeat(line, c.otherKB/200)
+			}
+			n.mustImport(text+others, client.ImportOptions{})
+			n.countNameReads(c.refused)
+			refuse := n.before
+			var seen sync.Map // a slow read may be hedged
+			var exports, lookups atomic.Int32
+			n.before = func(r *http.Request) *http.Response {
+				query := r.URL.Query()
+				_, isSeen := seen.LoadOrStore(r.URL.Path+query.Get("unique")+query.Get("name"), true)
+				switch {
+				case isSeen:
+				case r.URL.Path == "/v1/export":
+					exports.Add(1)
+				case strings.HasPrefix(r.URL.Path, "/v1/stacks/t"):
+					lookups.Add(1)
+				}
+				return refuse(r)
+			}
+			r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge, DryRun: true})
+			if int(r.NamesTaken) != 256+c.stacks*c.jobs || r.NamesUnchecked > 0 {
+				t.Errorf("%+v", r)
+			}
+			if int(exports.Load()) != c.exports || int(lookups.Load()) != c.lookups {
+				t.Errorf("%d exports and %d lookups", exports.Load(), lookups.Load())
+			}
+		})
 	}
 }
