@@ -323,3 +323,40 @@ func TestRefillOnANarrowLink(t *testing.T) {
 		})
 	}
 }
+
+// These jobs fail, so their results are in no refill. The worker is stopped at 2 s, and the reply
+// to its next reserve is held up from 1 s to 7 s.
+func TestStopDuringTheReserveOfABacklog(t *testing.T) {
+	for stopTimeout, want := range map[time.Duration]string{
+		time.Minute: "returned: true, after 7s", 0: "returned: false, after 4s",
+	} {
+		var began time.Time
+		var isReturned atomic.Bool
+		item := `{"stack":"a","lease":1,"job":1}`
+		node := met(healthyNode, func(r *http.Request) *http.Response {
+			steps, count := readWorkerRequest(r)
+			isReturned.CompareAndSwap(false, strings.HasPrefix(steps, "return"))
+			if steps == "reserve" && time.Since(began) >= time.Second {
+				sleep(r.Context(), 7*time.Second-time.Since(began))
+			}
+			if r.Context().Err() != nil {
+				return nil
+			}
+			return itemsResponse(r, slices.Repeat([]string{item}, count))
+		})
+		inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
+			began = time.Now()
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			o := WorkOptions{Concurrency: 4, StopTimeout: stopTimeout, OnError: func(error) {}}
+			err := c.Work(ctx, []string{"a"}, func(context.Context, *Job) error {
+				time.Sleep(time.Second)
+				return errors.New("no")
+			}, o)
+			took := time.Since(began).Round(time.Second)
+			if got := fmt.Sprintf("returned: %t, after %v", isReturned.Load(), took); got != want {
+				t.Errorf("got %s, want %s: %v", got, want, err)
+			}
+		})
+	}
+}
