@@ -199,6 +199,13 @@ func TestRemovalIsOvertakenUnderANewLeader(t *testing.T) {
 			time.Sleep(7 * time.Second)
 			handOver(c)
 		}},
+		"a handover beside a voter that is behind": {3, func(c *cluster) {
+			handOver(c)
+			time.Sleep(election)
+			c.Nodes[3].Impose(c.t.Context(), api.Fault{ID: "slow", Disk: 3, StallMs: 20_000})
+			do(c.t, c.Nodes[2], "x")
+			time.Sleep(4500 * time.Millisecond)
+		}},
 		"a handover beside a full voter": {3, func(c *cluster) {
 			handOver(c)
 			time.Sleep(election)

@@ -238,13 +238,14 @@ func (c *change) propose(h *Host) {
 }
 
 // overtake makes the dismissals that have met an obstacle count as waiting, if this change concerns
-// a voter that is silent or full. The cluster is then not healthy, however new its leader is, and
-// this change may be their correction.
+// a voter that is silent, behind or full. The cluster is then not healthy, however new its leader
+// is, and this change may be their correction.
 func (c *change) overtake(h *Host, before *raft.Status) {
 	hasFailed := func(p raft.Progress) bool {
 		a, isVoter := h.voters.current[p.ID]
 		isSilent := a == api.VoterSilent || isVoter && p.Match == 0
-		return uint64(p.ID) == c.request.Node && (isSilent || a == api.VoterFull)
+		isBehind := a == api.VoterBehind && p.Match < before.Commit
+		return uint64(p.ID) == c.request.Node && (isSilent || isBehind || a == api.VoterFull)
 	}
 	if !slices.ContainsFunc(before.Progress, hasFailed) {
 		return
