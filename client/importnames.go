@@ -21,11 +21,12 @@ const (
 	// need no export of a large stack, and a million jobs need no million requests.
 	maxNameLookups = 256
 	// minExportNames is how many names make an export worthwhile. Unlike lookups, exports run in turn.
-	minExportNames = 16
+	minExportNames = concurrentNameLookups
 	// lookupBytes is how much of an export takes about as long as one lookup.
 	lookupBytes = 8 << 10
-	// maxWastedExports is by how many the abandoned exports may outnumber the complete ones.
-	maxWastedExports = 3
+	// exportBackoff limits the cost of abandoned exports. After one for 50 names, the next 400 names
+	// are looked up singly.
+	exportBackoff = 8
 
 	concurrentNameLookups = 32
 
@@ -134,7 +135,7 @@ type nameCheck struct {
 	jobs    int          // of the input, so far
 	failed  bool
 
-	wastedExports int // see maxWastedExports
+	exportsFrom int // no export is tried while jobs is below this
 
 	stack   string
 	pending []nameLookup // of the stack; their number decides how they are checked
@@ -177,7 +178,7 @@ func (c *nameCheck) checkPending() {
 	case len(c.pending) > maxNameLookups:
 		c.flush()
 		c.loadExport(c.stack)
-	case len(c.pending) >= minExportNames && c.wastedExports < maxWastedExports:
+	case len(c.pending) >= minExportNames && c.jobs >= c.exportsFrom:
 		c.flush()
 		c.tryExport()
 	}
@@ -202,11 +203,9 @@ func (c *nameCheck) tryExport() {
 	err := c.readExisting(c.stack, int64(len(c.pending))*lookupBytes)
 	switch {
 	case err != nil: // lookups may still work
-		c.wastedExports = maxWastedExports
+		c.exportsFrom = math.MaxInt
 	case c.exported == "":
-		c.wastedExports++
-	default:
-		c.wastedExports--
+		c.exportsFrom = c.jobs + exportBackoff*len(c.pending)
 	}
 }
 

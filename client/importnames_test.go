@@ -168,24 +168,27 @@ func TestImportNamesOfSeveralStacks(t *testing.T) {
 func TestImportNamesOfManyStacks(t *testing.T) {
 	for name, c := range map[string]struct {
 		stacks, jobs     int
-		otherKB          int // that each stack holds
+		large, otherKB   int // how many of the first stacks hold other data, and how much
 		refused          string
 		exports, lookups int
 	}{
-		"small stacks":  {8, 16, 0, "", 8, 0},
-		"few names":     {2, 15, 0, "", 0, 30},
-		"large stacks":  {5, 16, 200, "", 3, 80},
-		"many names":    {1, 300, 2600, "", 1, 0},
-		"a failed read": {2, 16, 0, "/v1/export", 1, 32},
+		"small stacks":             {8, 32, 0, 0, "", 8, 0},
+		"few names":                {2, 31, 0, 0, "", 0, 62},
+		"large stacks":             {5, 32, 5, 400, "", 1, 160},
+		"small stacks after large": {11, 32, 3, 400, "", 4, 256},
+		"many names":               {1, 300, 1, 2600, "", 1, 0},
+		"a failed read":            {10, 32, 0, 0, "/v1/export", 1, 320},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newImportNode(t)
 			text, others := uniqueJobLines(256), ""
 			for i := range c.stacks {
-				stack := fmt.Sprintf(`"t%d"`, i)
+				stack := fmt.Sprintf(`"t%02d"`, i)
 				text += strings.ReplaceAll(uniqueJobLines(c.jobs), `"s"`, stack)
 				line := fmt.Sprintf(`{"type":"stack","name":%s,"items":["%0200000d"]}`+"\n", stack, 0)
-				others += strings.Repeat(line, c.otherKB/200)
+				if i < c.large {
+					others += strings.Repeat(line, c.otherKB/200)
+				}
 			}
 			n.mustImport(text+others, client.ImportOptions{})
 			n.countNameReads(c.refused)
