@@ -325,37 +325,49 @@ func TestRefillOnANarrowLink(t *testing.T) {
 }
 
 // These jobs fail, so their results are in no refill. The worker is stopped at 2 s, and the reply
-// to its next reserve is held up from 1 s to 7 s.
+// to its next reserve is held up from 1 s on. In an endless stall, so are the results.
 func TestStopDuringTheReserveOfABacklog(t *testing.T) {
-	for stopTimeout, want := range map[time.Duration]string{
-		time.Minute: "returned: true, after 7s", 0: "returned: false, after 4s",
+	const s, endless = time.Second, time.Hour
+	for _, x := range []struct {
+		stopTimeout, stallEnd time.Duration
+		want                  string
+	}{
+		{time.Minute, 7 * s, "returned: true, after 7s"},
+		{time.Minute, 25 * s, "returned: true, after 25s"},
+		{time.Hour, endless, "returned: false, after 34s"},
+		{0, 7 * s, "returned: false, after 4s"},
 	} {
 		var began time.Time
 		var isReturned atomic.Bool
-		item := `{"stack":"a","lease":1,"job":1}`
+		var lastLease atomic.Int32
 		node := met(healthyNode, func(r *http.Request) *http.Response {
 			steps, count := readWorkerRequest(r)
 			isReturned.CompareAndSwap(false, strings.HasPrefix(steps, "return"))
-			if steps == "reserve" && time.Since(began) >= time.Second {
-				sleep(r.Context(), 7*time.Second-time.Since(began))
+			isHeldUp := steps == "reserve" || x.stallEnd == endless && steps == "nack2"
+			if isHeldUp && time.Since(began) >= time.Second {
+				sleep(r.Context(), x.stallEnd-time.Since(began))
 			}
 			if r.Context().Err() != nil {
 				return nil
 			}
-			return itemsResponse(r, slices.Repeat([]string{item}, count))
+			var items []string
+			for range count {
+				items = append(items, fmt.Sprintf(`{"stack":"a","lease":%d,"job":%[1]d}`, lastLease.Add(1)))
+			}
+			return itemsResponse(r, items)
 		})
 		inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
 			began = time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
-			o := WorkOptions{Concurrency: 4, StopTimeout: stopTimeout, OnError: func(error) {}}
-			err := c.Work(ctx, []string{"a"}, func(context.Context, *Job) error {
-				time.Sleep(time.Second)
+			o := WorkOptions{Concurrency: 4, StopTimeout: x.stopTimeout, OnError: func(error) {}}
+			err := c.Work(ctx, []string{"a"}, func(_ context.Context, j *Job) error {
+				time.Sleep(time.Second + time.Duration(j.ID)*100*time.Millisecond)
 				return errors.New("no")
 			}, o)
 			took := time.Since(began).Round(time.Second)
-			if got := fmt.Sprintf("returned: %t, after %v", isReturned.Load(), took); got != want {
-				t.Errorf("got %s, want %s: %v", got, want, err)
+			if got := fmt.Sprintf("returned: %t, after %v", isReturned.Load(), took); got != x.want {
+				t.Errorf("got %s, want %s: %v", got, x.want, err)
 			}
 		})
 	}
