@@ -29,6 +29,7 @@ type LockOptions struct {
 	// outlasts an outage of half the TTL. Zero means DefaultLockTTL.
 	TTL time.Duration
 	// Wait limits the wait for the lock. Zero means no limit, and a negative value does not wait.
+	// In an outage, the last attempt may take 2 s more, and as long again to be withdrawn.
 	Wait time.Duration
 	// OnError gets the transient errors after which the wait goes on. The default logs one in ten
 	// seconds: see Options.Logger.

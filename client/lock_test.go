@@ -1,0 +1,154 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+func (m *trial) lock(c *client.Client, name string) *client.Lock {
+	m.Helper()
+	l, err := c.Lock(m.Context(), name, client.LockOptions{})
+	m.check(err)
+	return l
+}
+
+// timeToNotice deletes the key of a lock, and returns how long its context lives on.
+func (m *trial) timeToNotice(l *client.Lock, name string) time.Duration {
+	m.Helper()
+	_, err := m.direct.Txn(m.Context(),
+		client.Txn{Then: []client.Fields{{"do": "delete", "key": name}}}, client.WriteOptions{})
+	m.check(err)
+	deleted := time.Now()
+	sleepOrEnd(l.Context(), time.Minute)
+	if cause := context.Cause(l.Context()); !errors.Is(cause, client.ErrLockLost) {
+		m.Errorf("the context of %s has the cause %v", name, cause)
+	}
+	return time.Since(deleted)
+}
+
+func (l *link) counts() (sent, open int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.sent, l.open
+}
+
+// clientGoroutines returns the stack traces of the caller's bubble that are in package client.
+func clientGoroutines() (traces []string) {
+	all := make([]byte, 16<<20)
+	all = all[:runtime.Stack(all, true)]
+	bubble := regexp.MustCompile(`synctest bubble \d+\b`).Find(all) // the caller's trace is the first
+	isInBubble := regexp.MustCompile(string(bubble) + `\b`)
+	for trace := range strings.SplitSeq(string(all), "\n\n") {
+		if isInBubble.MatchString(trace) && strings.Contains(trace, "drystone/client.") {
+			traces = append(traces, trace)
+		}
+	}
+	return traces
+}
+
+func TestLocksLeakNothing(t *testing.T) {
+	withTrial(t, 0, func(m *trial) {
+		l := &link{trial: m, latency: time.Millisecond}
+		c := l.newClient()
+		for i := range 300 {
+			held := m.lock(c, lockName)
+			switch i % 10 {
+			case 0: // unlocked before its key is watched
+			case 1:
+				_, err := c.Lock(m.Context(), lockName, client.LockOptions{Wait: 2 * time.Second})
+				if err != client.ErrLocked {
+					m.Fatalf("a second Lock returned %v", err)
+				}
+			default:
+				time.Sleep(100 * time.Millisecond)
+			}
+			m.check(held.Unlock())
+		}
+		last := m.lock(c, lockName)
+		time.Sleep(time.Second)
+		if took := m.timeToNotice(last, lockName); took > 10*time.Millisecond {
+			m.Errorf("the last lock noticed its loss after %v, so its key was not watched", took)
+		}
+		if err := last.Unlock(); err != client.ErrLockLost {
+			m.Errorf("Unlock of a lost lock returned %v", err)
+		}
+		time.Sleep(10 * time.Millisecond)
+		if left := clientGoroutines(); len(left) > 0 {
+			m.Errorf("%d goroutines are left, such as %s", len(left), left[0])
+		}
+		sentBefore, open := l.counts()
+		time.Sleep(client.DefaultLockTTL)
+		if sent, _ := l.counts(); open > 0 || sent > sentBefore {
+			m.Errorf("%d requests were still open, and %d followed", open, sent-sentBefore)
+		}
+	})
+}
+
+func TestLocksBeyondTheWatchLimit(t *testing.T) {
+	const watches = 128
+	withTrial(t, 0, func(m *trial) {
+		l := &link{trial: m, latency: time.Millisecond}
+		c := l.newClient()
+		var locks []*client.Lock
+		for i := range watches + 3 {
+			locks = append(locks, m.lock(c, fmt.Sprint(i)))
+			defer locks[i].Unlock()
+		}
+		time.Sleep(time.Second)
+		if _, open := l.counts(); open != watches {
+			m.Errorf("%d requests are open", open)
+		}
+		m.check(locks[watches+2].Unlock())
+		if took := m.timeToNotice(locks[watches+1], fmt.Sprint(watches+1)); took > client.DefaultLockTTL/4 {
+			m.Errorf("a lock without a watch noticed its loss after %v", took)
+		}
+		m.check(locks[0].Unlock())
+		time.Sleep(10 * time.Millisecond)
+		if took := m.timeToNotice(locks[watches], fmt.Sprint(watches)); took > 10*time.Millisecond {
+			m.Errorf("a lock noticed its loss after %v, although a watch was free", took)
+		}
+	})
+}
+
+func TestLockWatchesLeaveConnectionsForRenewals(t *testing.T) {
+	withTrial(t, 0, func(m *trial) {
+		transport := m.newHTTP().Transport.(*http.Transport)
+		transport.MaxConnsPerHost = 4
+		c := m.clientOver(transport, rigAddress)
+		var locks []*client.Lock
+		for i := range 6 {
+			locks = append(locks, m.lock(c, fmt.Sprint(i)))
+		}
+		time.Sleep(2 * client.DefaultLockTTL)
+		for _, l := range locks {
+			if err := errors.Join(context.Cause(l.Context()), l.Unlock()); err != nil {
+				m.Error(err)
+			}
+		}
+	})
+}
+
+func TestLockChecksItsTTL(t *testing.T) {
+	withTrial(t, 0, func(m *trial) {
+		for ttl, isValid := range map[time.Duration]bool{
+			-1: false, client.MinTTL - 1: false, client.MinTTL: true,
+		} {
+			l, err := m.direct.Lock(m.Context(), lockName, client.LockOptions{TTL: ttl})
+			if err == nil {
+				m.check(l.Unlock())
+			}
+			if isValid != (err == nil) || !isValid && !errors.Is(err, client.ErrNotApplied) {
+				m.Errorf("a TTL of %v: %v", ttl, err)
+			}
+		}
+	})
+}
