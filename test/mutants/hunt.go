@@ -88,7 +88,7 @@ func (h *hunt) try(m *mutant) (o outcome, err error) {
 		if err := saysWhatItIs(h.combined, m); err != nil {
 			return o, err
 		}
-		if o, err = simulate(h.combined, m, h.limits); err != nil {
+		if o, err = simulate(h.combined, m, h.limits.forMutant(m)); err != nil {
 			return o, err
 		}
 		if err := h.confirm(m, &o); err != nil {

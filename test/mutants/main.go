@@ -17,8 +17,8 @@ func main() {
 	flag.StringVar(&only, "only", "", "comma-separated IDs of the mutants to run (default all)")
 	flag.IntVar(&c.limits.runs, "runs", 1,
 		"simulator runs for each mutant, from different seeds; 0: only the other tests")
-	flag.IntVar(&c.limits.seeds, "seeds", 200, "maximum number of seeds for each mutant, over "+
-		"all runs")
+	flag.IntVar(&c.limits.seeds, "seeds", 1000, fmt.Sprintf("maximum number of seeds for each "+
+		"mutant, over all runs; an expected survivor gets at most %d", maxSurvivorSeeds))
 	flag.DurationVar(&c.limits.within, "cap", 30*time.Minute, "timeout for each mutant, over all runs")
 	flag.IntVar(&c.limits.workers, "workers", 1, "parallel simulations for each mutant")
 	flag.IntVar(&c.jobs, "jobs", runtime.NumCPU(), "number of mutants to run in parallel")
@@ -93,7 +93,7 @@ func (c *command) run() error {
 	}
 	rows := map[string]string{}
 	outcomes, err := h.all(chosen, func(m *mutant, o *outcome) error {
-		rows[m.id] = row(m, o, c.limits)
+		rows[m.id] = row(m, o, c.limits.forMutant(m))
 		fmt.Print(rows[m.id])
 		if !c.write {
 			return nil

@@ -78,6 +78,11 @@ func TestTheListIsWhole(t *testing.T) {
 			t.Errorf("mutant %s is missing", id)
 		}
 	}
+	for _, id := range expectedSurvivors {
+		if !has[id] {
+			t.Errorf("the expected survivor %s is not a mutant", id)
+		}
+	}
 }
 
 // TestNoBuildHoldsAMutant checks that no file of the repository has the build tag of mutants.

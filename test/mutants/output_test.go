@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -133,7 +134,7 @@ func TestSummary(t *testing.T) {
 	l := limits{runs: 1, seeds: 100, within: time.Minute}
 	killed := outcome{seeds: []int{4}, by: []string{"One Vote"}}
 	lives := outcome{seeds: []int{survived}}
-	a1, a2 := &mutant{id: "A1"}, &mutant{id: "A2"}
+	a1, a2, e6 := &mutant{id: "A1"}, &mutant{id: "A2"}, &mutant{id: "E6"}
 	const most = "Limits for each mutant: 1 runs, 100 seeds, 1m0s.\n"
 	for _, c := range []struct {
 		name     string
@@ -143,13 +144,13 @@ func TestSummary(t *testing.T) {
 		good     bool
 	}{
 		{"all", []*mutant{a1, a2}, []outcome{killed, killed},
-			"killed 2 of 2 in 0s, 0 at a time; the median is 4 seeds. " + most +
-				"required: all of A1.\n", true},
-		{"a required one lives", []*mutant{a1}, []outcome{lives},
-			"killed 0 of 1 in 0s, 0 at a time. " + most +
-				"not killed: A1.\nrequired: NOT A1 of A1.\n", false},
-		{"too many live", []*mutant{a2}, []outcome{lives},
-			"killed 0 of 1 in 0s, 0 at a time. " + most + "not killed: A2.\n", false},
+			"killed 2 of 2 in 0s, 0 at a time; the median is 4 seeds. " + most, true},
+		{"an expected survivor", []*mutant{e6}, []outcome{lives},
+			"killed 0 of 1 in 0s, 0 at a time. " + most + "survived as expected: E6.\n", true},
+		{"one other survivor among many", append(slices.Repeat([]*mutant{a1}, 99), e6, a2),
+			append(slices.Repeat([]outcome{killed}, 99), lives, lives),
+			"killed 99 of 101 in 0s, 0 at a time; the median is 4 seeds. " + most +
+				"survived as expected: E6.\nsurvived UNEXPECTEDLY: A2.\n", false},
 	} {
 		s := summarize(c.mutants, c.outcomes, l)
 		if got := s.text(); got != c.text {
@@ -157,6 +158,15 @@ func TestSummary(t *testing.T) {
 		}
 		if err := s.verdict(); (err == nil) != c.good {
 			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}
+
+func TestOnlyExpectedSurvivorsGetFewerSeeds(t *testing.T) {
+	l := limits{seeds: 1000}
+	for id, want := range map[string]int{"A1": 1000, "E6": maxSurvivorSeeds} {
+		if got := l.forMutant(&mutant{id: id}).seeds; got != want {
+			t.Errorf("%s gets %d seeds, not %d", id, got, want)
 		}
 	}
 }

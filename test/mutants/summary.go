@@ -7,12 +7,22 @@ import (
 	"time"
 )
 
-// required are the mutants that the simulator must kill in any case. By these bugs, systems in
-// production have lost acknowledged writes, executed them twice, or left them out of a read.
-var required = []string{"A1", "B1", "B2", "B3", "C1", "D2", "E1", "F3", "G1"}
+// expectedSurvivors are the mutants in code that the simulator does not run; README.md gives the
+// reason for each. The simulator must kill every other mutant.
+var expectedSurvivors = []string{"E6", "H13", "L25", "R8", "R9"}
 
-// killedShare is the share of all mutants that it must kill, in percent.
-const killedShare = 95
+// maxSurvivorSeeds limits the seeds of an expected survivor, which would always use all of them.
+const maxSurvivorSeeds = 200
+
+func (m *mutant) isExpectedSurvivor() bool { return slices.Contains(expectedSurvivors, m.id) }
+
+// forMutant returns the limits that apply to m.
+func (l limits) forMutant(m *mutant) limits {
+	if m.isExpectedSurvivor() {
+		l.seeds = min(l.seeds, maxSurvivorSeeds)
+	}
+	return l
+}
 
 // summary is the result of a hunt.
 type summary struct {
@@ -20,9 +30,8 @@ type summary struct {
 	of       int
 	killed   int
 	median   int      // of the medians of all mutants
-	required []string // those of required that were tried
-	missed   []string // those of required that survived
-	survived []string // all that survived
+	expected []string // survivors that expectedSurvivors lists
+	missed   []string // all other survivors
 	took     time.Duration
 	jobs     int
 }
@@ -33,18 +42,13 @@ func summarize(mutants []*mutant, outcomes []outcome, l limits) *summary {
 	for i, m := range mutants {
 		o := &outcomes[i]
 		medians = append(medians, o.median())
-		must := slices.Contains(required, m.id)
-		if must {
-			s.required = append(s.required, m.id)
-		}
 		switch {
 		case o.killed():
 			s.killed++
-		case must:
-			s.missed = append(s.missed, m.id)
-			fallthrough
+		case m.isExpectedSurvivor():
+			s.expected = append(s.expected, m.id)
 		default:
-			s.survived = append(s.survived, m.id)
+			s.missed = append(s.missed, m.id)
 		}
 	}
 	slices.Sort(medians)
@@ -63,26 +67,20 @@ func (s *summary) text() string {
 	fmt.Fprintf(&b, ". Limits for each mutant: %d runs, %d seeds, %v.\n", s.limits.runs,
 		s.limits.seeds,
 		s.limits.within)
-	if len(s.survived) > 0 {
-		fmt.Fprintf(&b, "not killed: %s.\n", strings.Join(s.survived, ", "))
+	if len(s.expected) > 0 {
+		fmt.Fprintf(&b, "survived as expected: %s.\n", strings.Join(s.expected, ", "))
 	}
-	switch {
-	case len(s.missed) > 0:
-		fmt.Fprintf(&b, "required: NOT %s of %s.\n", strings.Join(s.missed, ", "),
-			strings.Join(s.required, ", "))
-	case len(s.required) > 0:
-		fmt.Fprintf(&b, "required: all of %s.\n", strings.Join(s.required, ", "))
+	if len(s.missed) > 0 {
+		fmt.Fprintf(&b, "survived UNEXPECTEDLY: %s.\n", strings.Join(s.missed, ", "))
 	}
 	return b.String()
 }
 
-// verdict returns an error if more mutants survived than may.
+// verdict returns an error if a mutant has survived that expectedSurvivors does not list.
 func (s *summary) verdict() error {
 	if len(s.missed) > 0 {
-		return fmt.Errorf("the simulator must kill %s", strings.Join(s.missed, ", "))
-	}
-	if 100*s.killed < killedShare*s.of {
-		return fmt.Errorf("the simulator must kill %d%% of all mutants", killedShare)
+		return fmt.Errorf("the simulator did not kill %s; add the missing fault, property or scenario",
+			strings.Join(s.missed, ", "))
 	}
 	return nil
 }
