@@ -88,6 +88,7 @@ func (c *command) run() error {
 	h := hunt{tree: code, temp: temp, limits: c.limits, layers: c.layers, jobs: max(c.jobs, 1),
 		told: newProgress(os.Stderr, len(chosen))}
 	began := time.Now()
+	commit := describeCommit(root)
 	if err := h.build(all); err != nil {
 		return err
 	}
@@ -105,9 +106,9 @@ func (c *command) run() error {
 	}
 	s := summarize(chosen, outcomes, c.limits)
 	s.took, s.jobs = time.Since(began), h.jobs
-	fmt.Print(s.text())
+	fmt.Print(s.text(), commit)
 	if c.write && len(chosen) == len(all) {
-		if err := writeTable(root, all, rows, s.text()); err != nil {
+		if err := writeTable(root, all, rows, s.text()+commit); err != nil {
 			return err
 		}
 	}

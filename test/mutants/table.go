@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,7 +15,7 @@ import (
 const (
 	tableBegin = "<!-- mutants: written by make mutants -->"
 	tableEnd   = "<!-- mutants: end -->"
-	tableHead  = "| | bug | killed by | median seeds | total seeds | seconds | other tests |\n" +
+	tableHead  = "| | bug | killed by | seeds to kill | total seeds | seconds | other tests |\n" +
 		"|---|---|---|---|---|---|---|\n"
 )
 
@@ -54,6 +55,22 @@ func tally(names []string) string {
 		}
 	}
 	return strings.Join(distinct, ", ")
+}
+
+// describeCommit returns a sentence that names the commit checked out in root. It ignores changes
+// to the table's own page, which an earlier run may have written.
+func describeCommit(root string) string {
+	commit, err := exec.Command("git", "-C", root, "rev-parse", "--short=8", "HEAD").Output()
+	if err != nil {
+		return "The commit of this run is unknown.\n"
+	}
+	text := "This run tested commit " + strings.TrimSpace(string(commit))
+	changes, err := exec.Command("git", "-C", root, "status", "--porcelain", "--", ".",
+		":!test/mutants/README.md").Output()
+	if err != nil || len(changes) > 0 {
+		text += ", with uncommitted changes"
+	}
+	return text + ".\n"
 }
 
 // writeTable puts rows into the document, in place of older rows of the same mutants. It removes
