@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -58,6 +59,7 @@ type Line struct {
 	ctx      context.Context
 	close    context.CancelFunc
 	running  sync.WaitGroup
+	hasLost  atomic.Bool // a message was lost, on any connection
 
 	mu      sync.Mutex
 	imposed map[int]Faults

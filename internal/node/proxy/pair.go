@@ -25,6 +25,7 @@ const (
 type piece struct {
 	bytes   []byte
 	message bool      // a message that may be lost
+	isTally bool      // a count of messages for wire.EntryWatch
 	breaks  bool      // the connection breaks in the middle of it
 	broken  bool      // the end of a connection that broke
 	due     time.Time // it is not passed on before
@@ -86,14 +87,13 @@ func (p *pair) read(from net.Conn, forward bool, waiting chan<- piece) {
 			var strange error
 			m, strange = wire.DecodeMessage(b[wire.HeaderBytes:])
 			x.message = strange == nil
-			// A tally relies on TCP, and may overtake the messages that it counts. If the line lost one,
-			// the receiver would take its link for stalled from then on: see wire.EntryWatch.
-			if _, isTally := wire.DecodeTally(b[wire.HeaderBytes:]); isTally {
-				x.bytes = wire.AppendTallyFrame(nil, 0)
-			}
+			_, x.isTally = wire.DecodeTally(b[wire.HeaderBytes:])
 		}
 		f, _ := p.line.faults()
 		lost := x.message && rand.Float64() < f.Loss
+		if lost {
+			p.line.hasLost.Store(true)
+		}
 		if lost && p.line.lost != nil {
 			p.line.lost(m)
 		}
@@ -159,6 +159,12 @@ func (p *pair) write(to net.Conn, forward bool, waiting <-chan piece) bool {
 		if len(x.bytes) == 0 {
 			half, ok := to.(interface{ CloseWrite() error })
 			return !x.broken && ok && half.CloseWrite() == nil
+		}
+		// A tally relies on TCP. If it counted a lost message, the receiver would take its link for
+		// stalled from then on. It may overtake the messages that it counts, so this check comes
+		// after the wait.
+		if x.isTally && p.line.hasLost.Load() {
+			x.bytes = wire.AppendTallyFrame(nil, 0)
 		}
 		if x.breaks || forward && p.cut.Load() {
 			to.Write(x.bytes[:len(x.bytes)/2]) // an error does not matter: the connection breaks

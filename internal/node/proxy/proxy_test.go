@@ -170,14 +170,32 @@ func TestLosesAll(t *testing.T) {
 	}
 }
 
-// A receiver that expects a lost message takes its link for stalled, and holds back all votes.
-func TestTallyAnnouncesNoMessage(t *testing.T) {
-	_, dialer, target := link(t, true)
-	say(t, dialer, wire.AppendTallyFrame(nil, 1))
-	body, err := wire.ReadFrame(bufio.NewReader(target), frameMax, nil)
-	if sent, isTally := wire.DecodeTally(body); !isTally || sent != 0 {
-		t.Errorf("the tally is %d, %t: %v", sent, isTally, err)
+// A receiver needs the tallies to notice a stall. But if it expects a lost message, it takes its
+// link for stalled, and holds back all votes.
+func TestTallyIsZeroedOnlyAfterALoss(t *testing.T) {
+	line, dialer, target := link(t, true)
+	lost := make(chan struct{})
+	line.TellLost(func(wire.Message) { close(lost) })
+	r := bufio.NewReader(target)
+	expectTally := func(when string, want uint64) {
+		t.Helper()
+		body, err := wire.ReadFrame(r, frameMax, nil)
+		if sent, isTally := wire.DecodeTally(body); !isTally || sent != want {
+			t.Errorf("%s, the tally is %d (%t, %v), want %d", when, sent, isTally, err, want)
+		}
 	}
+	say(t, dialer, wire.AppendTallyFrame(nil, 1))
+	expectTally("before a loss", 1)
+
+	lift := line.Impose(Faults{Loss: 1})
+	say(t, dialer, wire.AppendTallyFrame(nil, 2))
+	say(t, dialer, message(1))
+	<-lost
+	lift()
+	expectTally("ahead of the lost message", 0)
+
+	say(t, dialer, wire.AppendTallyFrame(nil, 3))
+	expectTally("after the fault", 0)
 }
 
 func mustBeSilent(t *testing.T, c net.Conn) {
