@@ -89,10 +89,10 @@ TIMES ?= 20
 stress: ## new and changed tests, TIMES=20 on busy cores; BASE=HEAD~3, or ALL=1 for all clusters
 	@BASE='$(BASE)' TIMES=$(TIMES) $(SUITE) $(if $(ALL),stressall,stress)
 
-nightly: ## the nightly parts of .ci/run, which installs what they need
-	.ci/run nightly
+nightly: ## the nightly parts of .ci/run and the search, with what they need installed
+	.ci/run nightly search
 
-weekly: ## the mutants, the stress test, the model checker and all race tests
+weekly: ## the weekly parts of .ci/run, such as the mutants and the model checker
 	.ci/run weekly
 
 portable: ## vet for macOS, build client and raft for Windows, and test the memory of 32 bits
@@ -164,8 +164,8 @@ ruby: # lint the fetcher for Sidekiq; needs rubocop
 workflows: # check the GitHub workflows, if actionlint is installed
 	@if command -v actionlint >/dev/null; then actionlint; else echo 'Left out, missing actionlint: the workflows'; fi
 
-sim: ## SEEDS=1000 simulated clusters
-	$(GO) run ./cmd/drystone sim --seeds $(SEEDS)
+sim: ## SEEDS=1000 simulated clusters; SIM_ENGINE=etcd
+	$(GO) run ./cmd/drystone sim --engine $(SIM_ENGINE) --seeds $(SEEDS)
 
 # Each day has a million seeds of its own, which begin with its date.
 FIRST_SEED ?= $(shell date -u +%Y%m%d)000000

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [full-lint, full-unit, full-e2e, full-framework, full-commands, full-clients, full-browser, full-race, hosts, network, portable, seeds, etcd-seeds, fuzz]
+        part: [full-lint, full-unit, full-e2e, full-framework, full-commands, full-clients, full-browser, full-race, hosts, network, portable]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}

@@ -62,3 +62,5 @@ jobs:
         env:
           PART: ${{ inputs.part }}
           TEST_TIMEOUT: ${{ inputs.test-timeout }}
+          # The property tests get the same inputs for a tag as in a run by hand. 0 draws new ones.
+          RAPID_SEED: ${{ (github.ref_type == 'tag' || github.event_name == 'workflow_dispatch') && '1' || '0' }}

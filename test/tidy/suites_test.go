@@ -49,12 +49,32 @@ func TestWorkflowRunsEveryPart(t *testing.T) {
 		}
 		return strings.ReplaceAll(match[1], ",", "")
 	}
-	workflows := map[string]string{"change": "ci", "nightly": "nightly", "weekly": "weekly"}
+	workflows := map[string]string{
+		"change": "ci", "nightly": "nightly", "search": "search", "weekly": "weekly",
+	}
 	for group, workflow := range workflows {
 		local := list(".ci/run", group+`=\((.*)\)`)
 		hosted := list(".github/workflows/"+workflow+".yml", `part: \[(.*)\]`)
 		if local != hosted {
 			t.Errorf(".ci/run has the parts %s, but the workflow %s has %s", local, workflow, hosted)
+		}
+	}
+}
+
+// TestReleaseWaitsForNoSearch checks that a tag runs no part that searches with new random inputs.
+func TestReleaseWaitsForNoSearch(t *testing.T) {
+	read := func(workflow string) string {
+		return strings.Join(readLines(t, filepath.Join(root, ".github/workflows", workflow)), "\n")
+	}
+	calls := regexp.MustCompile(`uses: \./\.github/workflows/(\S+)`).
+		FindAllStringSubmatch(read("release.yml"), -1)
+	if len(calls) == 0 {
+		t.Fatal("release.yml calls no workflow: the pattern no longer matches")
+	}
+	searches := regexp.MustCompile(`part:.*[ \[](seeds|etcd-seeds|fuzz)\b`)
+	for _, call := range calls {
+		if match := searches.FindStringSubmatch(read(call[1])); match != nil {
+			t.Errorf("a release waits for the part %s in %s; move it to search.yml", match[1], call[1])
 		}
 	}
 }
