@@ -180,7 +180,7 @@ reach: # simulated clusters, up to SEEDS=1000, until every kind of fault and sta
 	$(GO) test -count=1 -timeout 0 -v ./internal/proof/sim -run TestSeeds -seeds.most $(SEEDS)
 
 tears: # recovery from a torn write at each of the log's last 4096 bytes
-	$(GO) test -count=1 ./internal/proof/sim -run TestEveryTear -tears.apart 1
+	$(GO) test -count=1 -timeout $(TEST_TIMEOUT) ./internal/proof/sim -run TestEveryTear -tears.apart 1
 
 explore: ## all histories of small clusters; EXPLORETIME=10m for each bound
 	$(GO) test -count=1 -timeout 0 -v ./test/explore -run NothingIsBroken -explore.time $(EXPLORETIME)
@@ -199,5 +199,5 @@ module: ## give the module a path of your own; MODULE=example.com/me/drystone
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible help build quick check lint fix golden test test-slow stress nightly race browser pictures recordings types python ruby workflows sim reach explore mutants fuzz module help-bench
+.PHONY: dist site reproducible help build quick check lint fix golden test test-slow stress nightly race browser pictures recordings types python ruby workflows sim reach tears explore mutants fuzz module help-bench
 .DEFAULT_GOAL := help

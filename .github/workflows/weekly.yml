@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [mutants, stress, explore, all-races, fixed-seeds, fixed-etcd-seeds]
+        part: [mutants, stress, explore, all-races, fixed-seeds, fixed-etcd-seeds, reach, tears, reproducible]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}
