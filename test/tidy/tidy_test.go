@@ -1,5 +1,8 @@
 // Package tidy checks the rules for the code of this repository by a test, so that reviews can be
 // about everything else.
+//
+// The tests of style have the build tag lint and names that begin with TestStyle. `make lint` runs
+// them, and `go test ./...` does not: a long comment must not fail the tests.
 package tidy
 
 import (
@@ -14,7 +17,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 )
 
 const root = "../.."
@@ -178,27 +180,11 @@ func TestLayers(t *testing.T) {
 	}
 }
 
-func TestFiles(t *testing.T) {
-	const linesMax, columnsMax = 500, 100
+func TestPackageNames(t *testing.T) {
 	shapeless := []string{"util", "utils", "common", "helpers", "base", "misc", "pkg"}
 	for _, s := range sources(t) {
-		if !s.test && len(s.lines) > linesMax {
-			t.Errorf("%s has %d lines, at most %d: one idea a file", s.path, len(s.lines), linesMax)
-		}
 		if slices.Contains(shapeless, s.file.Name.Name) {
 			t.Errorf("%s: package %s says nothing of what it holds", s.path, s.file.Name.Name)
-		}
-		for i, line := range s.lines {
-			width := utf8.RuneCountInString(line)
-			if width > columnsMax && !strings.Contains(line, "`") &&
-				!strings.Contains(line, "//go:") {
-				t.Errorf("%s:%d has %d columns, at most %d", s.path, i+1, width, columnsMax)
-			}
-			for _, word := range []string{"FIX" + "ME", "TO" + "DO"} {
-				if strings.Contains(line, word) {
-					t.Errorf("%s:%d: %s: finish it, or say it in a decision record", s.path, i+1, word)
-				}
-			}
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build lint
+
 package tidy
 
 import (
@@ -21,8 +23,41 @@ var (
 	loneCodeSpan = regexp.MustCompile("^[^\\pL`]*`[^`]*`[^\\pL`]*$")
 )
 
-// TestDocsLineWidth checks that prose is wrapped, so that a diff shows the sentence that changed.
-func TestDocsLineWidth(t *testing.T) {
+func TestStyleFileLength(t *testing.T) {
+	const maxLines = 500
+	for _, s := range sources(t) {
+		if !s.test && len(s.lines) > maxLines {
+			t.Errorf("%s has %d lines, at most %d: one idea a file", s.path, len(s.lines), maxLines)
+		}
+	}
+}
+
+func TestStyleCodeWidth(t *testing.T) {
+	const maxColumns = 100
+	for _, s := range sources(t) {
+		for i, line := range s.lines {
+			width := utf8.RuneCountInString(line)
+			if width > maxColumns && !strings.Contains(line, "`") && !strings.Contains(line, "//go:") {
+				t.Errorf("%s:%d has %d columns, at most %d", s.path, i+1, width, maxColumns)
+			}
+		}
+	}
+}
+
+func TestStyleNoUnfinishedWork(t *testing.T) {
+	for _, s := range sources(t) {
+		for i, line := range s.lines {
+			for _, word := range []string{"FIX" + "ME", "TO" + "DO"} {
+				if strings.Contains(line, word) {
+					t.Errorf("%s:%d: %s: finish it, or say it in a decision record", s.path, i+1, word)
+				}
+			}
+		}
+	}
+}
+
+// TestStyleDocsWidth checks that prose is wrapped, so that a diff shows the sentence that changed.
+func TestStyleDocsWidth(t *testing.T) {
 	for _, doc := range markdownFiles(t) {
 		for i, line := range proseLines(t, doc) {
 			if width := proseWidth(line); width > maxProseWidth {
@@ -33,7 +68,7 @@ func TestDocsLineWidth(t *testing.T) {
 	}
 }
 
-func TestProseWidth(t *testing.T) {
+func TestStyleProseWidth(t *testing.T) {
 	for line, want := range map[string]int{
 		"five µs":                 7,
 		"    * nested":            12,
