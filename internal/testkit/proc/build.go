@@ -74,7 +74,9 @@ func Binary(tb testing.TB) string {
 		}
 		build.binary = filepath.Join(build.dir, "drystone")
 		const program = "github.com/drystone-store/drystone/cmd/drystone"
-		c := exec.Command("go", "build", "-o", build.binary, program)
+		// The linker is faster without tables for debuggers, and with less garbage collection.
+		c := exec.Command("go", "build", "-ldflags=-w", "-o", build.binary, program)
+		c.Env = append(os.Environ(), "GOGC=400")
 		if out, err := c.CombinedOutput(); err != nil {
 			build.err = fmt.Errorf("%v: %s", err, out)
 		}
