@@ -40,8 +40,13 @@ func SerializeBubbles() {
 }
 
 // CollectLess trades memory for time in a package whose tests compute much on a small heap. Call it
-// in TestMain.
-func CollectLess() { debug.SetGCPercent(800) }
+// in TestMain. It does nothing in a run of benchmarks, whose results it would flatter.
+func CollectLess() {
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetGCPercent(800)
+	}
+}
 
 // Rounds returns how many seeds or inputs a test tries: all in CI and when slow tests are asked
 // for, and otherwise a few.
