@@ -56,7 +56,7 @@ func scriptFiles(t *testing.T) []string {
 // TestScriptHeaders checks that each script is short, and begins with its claim and the section of
 // the paper.
 func TestScriptHeaders(t *testing.T) {
-	const linesMax, recordedMax, columnsMax = 80, 500, 100
+	const linesMax, recordedMax = 80, 500
 	for _, path := range scriptFiles(t) {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -77,9 +77,6 @@ func TestScriptHeaders(t *testing.T) {
 				break
 			}
 			header += line
-			if len([]rune(line)) > columnsMax && !strings.HasPrefix(line, "# drystone ") {
-				t.Errorf("%s: a comment of more than %d columns", path, columnsMax)
-			}
 		}
 		if !strings.Contains(header, "§") && !strings.Contains(header, "Figure") {
 			t.Errorf("%s: the header does not say where the paper makes the claim", path)

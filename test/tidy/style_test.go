@@ -44,6 +44,24 @@ func TestStyleCodeWidth(t *testing.T) {
 	}
 }
 
+func TestStyleRaftScriptWidth(t *testing.T) {
+	const maxColumns = 100
+	paths, _ := filepath.Glob(filepath.Join(root, "raft/testdata/*/*.txt"))
+	if len(paths) == 0 {
+		t.Fatal("found no scripts: the pattern no longer matches")
+	}
+	for _, path := range paths {
+		for i, line := range readLines(t, path) {
+			if !strings.HasPrefix(line, "#") {
+				break
+			}
+			if utf8.RuneCountInString(line) > maxColumns && !strings.HasPrefix(line, "# drystone ") {
+				t.Errorf("%s:%d has more than %d columns", path, i+1, maxColumns)
+			}
+		}
+	}
+}
+
 func TestStyleNoUnfinishedWork(t *testing.T) {
 	for _, s := range sources(t) {
 		for i, line := range s.lines {
