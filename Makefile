@@ -106,7 +106,7 @@ portable: ## vet for macOS, build client and raft for Windows, and test the memo
 vulnerabilities: ## govulncheck, which needs the internet
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
-.PHONY: weekly portable vulnerabilities new-seeds
+.PHONY: weekly portable vulnerabilities new-seeds client-seeds
 
 # It needs root, debootstrap, systemd-container, podman and crun.
 test-hosts: ## the package under systemd, and the image in podman; ONLY=Systemd
@@ -178,6 +178,10 @@ SIM_TIME ?= 40m
 new-seeds: ## today's seeds, for SIM_TIME=40m; SIM_ENGINE=etcd
 	@echo "To repeat a failure, check out $$(git rev-parse HEAD), and run the command that follows it."
 	$(GO) run ./cmd/drystone sim --engine $(SIM_ENGINE) --seed $(FIRST_SEED) --for $(SIM_TIME) --no-shrink
+
+client-seeds: ## the models of Work and Lock, on SEEDS=1000 of today's seeds
+	$(GO) test -count=1 -timeout $(TEST_TIMEOUT) ./client -run 'Test(Work|Lock)Model' \
+	  -model.seed $(FIRST_SEED) -model.seeds $(SEEDS)
 
 reach: # simulated clusters, up to SEEDS=1000, until every kind of fault and state has occurred
 	$(GO) test -count=1 -timeout 0 -v ./internal/proof/sim -run TestSeeds -seeds.most $(SEEDS)

@@ -108,7 +108,8 @@ func TestLocksBeyondTheWatchLimit(t *testing.T) {
 			m.Errorf("%d requests are open", open)
 		}
 		m.check(locks[watches+2].Unlock())
-		if took := m.timeToNotice(locks[watches+1], fmt.Sprint(watches+1)); took > client.DefaultLockTTL/4 {
+		const renewal = client.DefaultLockTTL / 4
+		if took := m.timeToNotice(locks[watches+1], fmt.Sprint(watches+1)); took > renewal {
 			m.Errorf("a lock without a watch noticed its loss after %v", took)
 		}
 		m.check(locks[0].Unlock())

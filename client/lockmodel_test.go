@@ -236,7 +236,8 @@ func (r *rival) acquire(ctx context.Context, call lockCall) *client.Lock {
 	default:
 		_, isError := errors.AsType[*client.Error](err)
 		r.require(isError, "any other error is an *Error")
-		r.require(ctx.Err() != nil || wait != 0 && !r.isCalmSince(r.waitingSince), "Lock outlasts outages")
+		endsInOutage := wait != 0 && !r.isCalmSince(r.waitingSince)
+		r.require(ctx.Err() != nil || endsInOutage, "Lock outlasts outages")
 	}
 	r.require((lock == nil) == (err != nil), "Lock returns a lock or an error")
 	return lock

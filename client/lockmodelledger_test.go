@@ -180,7 +180,8 @@ func (g *lockLedger) enterContextEnd(r *rival, lock *client.Lock, parent context
 		return
 	}
 	g.require(errors.Is(cause, client.ErrLockLost), "the cause is ErrLockLost")
-	g.require(t.end != "" || !strings.Contains(cause.Error(), "deleted"), "a key that is there is not reported as gone")
+	isReportedGone := strings.Contains(cause.Error(), "deleted")
+	g.require(t.end != "" || !isReportedGone, "a key that exists is not reported as gone")
 	o := r.link.outage
 	isLong := o.Fault != refusesWatches && o.Until-o.From > g.TTL/3
 	g.require(t.end != "" || isLong && !r.isCalmSince(t.grantedAt), "a holder outlasts a short outage")

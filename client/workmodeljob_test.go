@@ -53,7 +53,7 @@ func (k *modelWorker) do(ctx context.Context, j *client.Job) error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.checkJobEnd(ctx, l, b, takes)
+	k.checkJobEnd(ctx, l, b)
 	if k.elapsed() > k.recoveredAt() {
 		k.busiest = max(k.busiest, k.running)
 	}
@@ -106,7 +106,8 @@ func (k *modelWorker) checkOpenLeases(l *leaseRecord) {
 			continue
 		}
 		isRunning := other.result.Do == ""
-		k.require(other == l || other.item.Job != l.item.Job || !isRunning, "a job never runs twice at once")
+		isSameJob := other != l && other.item.Job == l.item.Job
+		k.require(!isSameJob || !isRunning, "a job never runs twice at once")
 		switch {
 		case other.worker != k || other.endsAt < k.elapsed():
 		case other.isQuick && !isRunning:
@@ -134,7 +135,7 @@ func (k *modelWorker) endLease(j *client.Job, l *leaseRecord, step client.Fields
 	})
 }
 
-func (k *modelWorker) checkJobEnd(ctx context.Context, l *leaseRecord, b behaviour, takes time.Duration) {
+func (k *modelWorker) checkJobEnd(ctx context.Context, l *leaseRecord, b behaviour) {
 	now := k.elapsed()
 	isLost := errors.Is(context.Cause(ctx), client.ErrLeaseLost)
 	k.require(now <= k.cancelAt(), "the stop ends a job's context")

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [seeds, etcd-seeds, fuzz]
+        part: [seeds, etcd-seeds, client-seeds, fuzz]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}

@@ -71,7 +71,7 @@ func TestReleaseWaitsForNoSearch(t *testing.T) {
 	if len(calls) == 0 {
 		t.Fatal("release.yml calls no workflow: the pattern no longer matches")
 	}
-	searches := regexp.MustCompile(`part:.*[ \[](seeds|etcd-seeds|fuzz)\b`)
+	searches := regexp.MustCompile(`part:.*[ \[](seeds|etcd-seeds|client-seeds|fuzz)\b`)
 	for _, call := range calls {
 		if match := searches.FindStringSubmatch(read(call[1])); match != nil {
 			t.Errorf("a release waits for the part %s in %s; move it to search.yml", match[1], call[1])
