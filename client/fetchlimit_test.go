@@ -33,6 +33,8 @@ type slowQueue struct {
 	sizes       []int // by lease - 1
 	leasedUntil []time.Time
 	counts      []int // that the worker has asked for
+	deliveries  int   // the worker's MaxDeliveries
+	reports     []error
 }
 
 func (q *slowQueue) respond(r *http.Request) *http.Response {
@@ -81,7 +83,8 @@ func (q *slowQueue) work(t *testing.T) (left int) {
 			}
 			return nil
 		}
-		o := WorkOptions{Concurrency: 10, Lease: 30 * time.Second, OnError: func(error) {}}
+		o := WorkOptions{Concurrency: 10, Lease: 30 * time.Second, MaxDeliveries: q.deliveries}
+		o.OnError = func(err error) { q.reports = append(q.reports, err) }
 		c.Work(ctx, []string{"a"}, do, o)
 	})
 	return left
@@ -103,5 +106,17 @@ func TestWorkerOnANarrowLink(t *testing.T) {
 		if left != 0 || min(slices.Max(q.counts), 9) != c.maxCount {
 			t.Errorf("%s: %d jobs did not run; the worker asked for %v", name, left, q.counts)
 		}
+	}
+}
+
+// With a limit of one delivery, the worker sends no refills, so only its reserves meet the link.
+func TestWorkerAbandonsASlowReply(t *testing.T) {
+	q := &slowQueue{sizes: append([]int{1}, slices.Repeat([]int{1_000_000}, 10)...), deliveries: 1}
+	left := q.work(t)
+	if left != 0 || q.counts[1] < 9 || slices.Max(q.counts[2:]) != 1 {
+		t.Errorf("%d jobs did not run; the worker asked for %v", left, q.counts)
+	}
+	if len(q.reports) != 1 || !strings.Contains(q.reports[0].Error(), "did not arrive in time") {
+		t.Errorf("the reports are %v", q.reports)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,9 +25,7 @@ func (m *trial) lock(c *client.Client, name string) *client.Lock {
 // timeToNotice deletes the key of a lock, and returns how long its context lives on.
 func (m *trial) timeToNotice(l *client.Lock, name string) time.Duration {
 	m.Helper()
-	_, err := m.direct.Txn(m.Context(),
-		client.Txn{Then: []client.Fields{{"do": "delete", "key": name}}}, client.WriteOptions{})
-	m.check(err)
+	m.transact(client.Fields{"do": "delete", "key": name})
 	deleted := time.Now()
 	sleepOrEnd(l.Context(), time.Minute)
 	if cause := context.Cause(l.Context()); !errors.Is(cause, client.ErrLockLost) {
@@ -136,6 +135,79 @@ func TestLockWatchesLeaveConnectionsForRenewals(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestLockHandoverWakesOneWaiter(t *testing.T) {
+	const waiters = 20
+	withTrial(t, 0, func(m *trial) {
+		l := &link{trial: m, latency: time.Millisecond}
+		first := m.lock(m.direct, lockName)
+		var all sync.WaitGroup
+		for range waiters {
+			c := l.newClient()
+			all.Go(func() {
+				held, err := c.Lock(m.Context(), lockName, client.LockOptions{})
+				if err == nil {
+					time.Sleep(10 * time.Millisecond)
+					err = held.Unlock()
+				}
+				if err != nil {
+					m.Error(err)
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		before, _ := l.counts()
+		m.check(first.Unlock())
+		all.Wait()
+		if sent, _ := l.counts(); sent-before > 3*waiters {
+			m.Errorf("%d handovers took %d requests", waiters, sent-before)
+		}
+	})
+}
+
+// The reply to the put is late, and the key has another holder by then.
+func TestLockConfirmsALateGrant(t *testing.T) {
+	const ttl = time.Second
+	withTrial(t, 0, func(m *trial) {
+		l := &link{trial: m, latency: time.Millisecond}
+		l.outage = outage{Fault: delaysReplies, From: 3 * l.latency, Until: 3 * ttl / 2, Percent: 100}
+		time.AfterFunc(ttl+ttl/4, func() {
+			_, err := m.direct.Put(m.Context(), lockName, []byte("ben"), client.PutOptions{})
+			if err != nil {
+				m.Error(err)
+			}
+		})
+		o := client.LockOptions{TTL: ttl, Wait: 2 * ttl}
+		held, err := l.newClient().Lock(m.Context(), lockName, o)
+		if err == nil {
+			held.Unlock()
+		}
+		if err != client.ErrLocked {
+			m.Errorf("got %v for a lock that has another holder", err)
+		}
+	})
+}
+
+// The node that has refused the lock then hangs, or refuses watches. The other node is healthy.
+func TestLockWaiterLeavesItsNode(t *testing.T) {
+	for _, f := range []fault{dropsRequests, refusesWatches} {
+		t.Run(string(f), func(t *testing.T) {
+			withTrial(t, 0, func(m *trial) {
+				l := &link{trial: m, latency: time.Millisecond}
+				l.outage = outage{Fault: f, From: 4 * l.latency, Until: time.Minute, Percent: 100}
+				l.outage.IsOneNode = true
+				first := m.lock(m.direct, lockName)
+				unlockAt := client.DefaultLockTTL * 13 / 16 // just after three missed heartbeats
+				time.AfterFunc(unlockAt, func() { first.Unlock() })
+				held := m.lock(l.newClient(), lockName)
+				if late := m.elapsed() - unlockAt; late > 20*time.Millisecond {
+					m.Errorf("the waiter got the free lock after %v", late)
+				}
+				m.check(held.Unlock())
+			})
+		})
+	}
 }
 
 func TestLockChecksItsTTL(t *testing.T) {

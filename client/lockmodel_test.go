@@ -222,11 +222,14 @@ func (r *rival) acquire(ctx context.Context, call lockCall) *client.Lock {
 	r.isWaiting = false
 	r.checkWaitTime(call, err)
 	r.require(waits <= 1 && (wait >= 0 || waits == 0), "OnWait is called once, when a wait begins")
+	releases = r.ledger.releases - releases
+	sent = r.link.sent - sent
+	seconds := int((r.elapsed() - r.waitingSince).Seconds())
+	r.require(sent <= 40+3*releases+20*seconds, "a waiter backs off in an outage")
 	if r.isCalmSince(r.waitingSince) {
 		hasWaited := r.elapsed()-r.waitingSince > 8*r.Latency
 		r.require(waits == 1 || !hasWaited, "OnWait is called for a wait")
-		releases = r.ledger.releases - releases
-		r.require(r.link.sent-sent <= 6+3*releases, "a waiter does not poll")
+		r.require(sent <= 6+3*releases, "a waiter does not poll")
 	}
 	switch {
 	case err == nil:

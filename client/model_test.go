@@ -93,6 +93,15 @@ func (m *trial) clientOver(transport http.RoundTripper, endpoints ...string) *cl
 	return c
 }
 
+// transact executes steps at the store. Any goroutine may call it.
+func (m *trial) transact(steps ...client.Fields) {
+	m.Helper()
+	_, err := m.direct.Txn(m.Context(), client.Txn{Then: steps}, client.WriteOptions{})
+	if err != nil {
+		m.Error(err)
+	}
+}
+
 // elapsed returns the time since the trial began, in which all plans and ledgers count.
 func (m *trial) elapsed() time.Duration { return time.Since(m.began) }
 

@@ -86,6 +86,11 @@ func (l *link) outageLeft(r *http.Request) time.Duration {
 	return max(0, l.outage.Until-l.elapsed())
 }
 
+// isDropping reports whether the link may now drop the reply to a request.
+func (l *link) isDropping(r *http.Request) bool {
+	return l.outageLeft(r) > 0 && (l.outage.Fault == dropsReplies || l.outage.Fault == dropsRequests)
+}
+
 // faultOf returns the fault that a request meets now, or "".
 func (l *link) faultOf(r *http.Request) (f fault) {
 	l.locked(func() {
@@ -182,20 +187,26 @@ func isReserve(r *http.Request, body []byte) bool {
 
 // refusal returns the response to a request that the store does not execute, or nil.
 func (l *link) refusal(r *http.Request, body []byte, f fault) *http.Response {
-	response := httptest.NewRecorder()
-	response.Header().Set("Content-Type", "application/problem+json")
 	switch {
 	case f == refuses, f == refusesReserves && isReserve(r, body), f == refusesWatches && isWatch(r):
-		response.WriteHeader(http.StatusServiceUnavailable)
-		response.WriteString(`{"code":"no_leader","outcome":"not_applied"}`)
+		return problem(http.StatusServiceUnavailable, "no_leader")
 	case l.isLegacy && isWatch(r) && strings.Contains(r.URL.RawQuery, "heartbeat"):
-		response.WriteHeader(http.StatusBadRequest)
-		response.WriteString(`{"code":"bad_request","outcome":"not_applied"}`)
-	default:
-		return nil
+		return problem(http.StatusBadRequest, "bad_request")
 	}
+	return nil
+}
+
+func problem(status int, code string) *http.Response {
+	response := httptest.NewRecorder()
+	response.Header().Set("Content-Type", "application/problem+json")
+	response.WriteHeader(status)
+	response.WriteString(`{"code":"` + code + `","outcome":"not_applied"}`)
 	return response.Result()
 }
+
+type transportFunc func(*http.Request) (*http.Response, error)
+
+func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // execute passes a request to the store. It returns nil if the caller has left a request that
 // waits. Only the body of a watch is still to come.

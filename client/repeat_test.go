@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -167,6 +168,76 @@ func TestRepeatStartsAtTheQuota(t *testing.T) {
 		free()
 		sleepToMinute(4.5)
 		runs.expect(r, 3, 4)
+	})
+}
+
+// A refused push is retried each second, and otherwise the next run is pushed once a minute.
+func TestRepeatPacesItsPushes(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		free := r.fillQuota()
+		r.startHost(0, client.Every(time.Hour), new(runLog).do, client.WorkOptions{})
+		sleepToMinute(0.25)
+		free()
+		time.Sleep(3 * time.Second)
+		if len(r.delayed()) != 1 {
+			r.Error("3 s after the quota was freed, no run is enqueued")
+		}
+		sleepToMinute(1.5)
+		r.deleteStack()
+		sleepToMinute(2)
+		if _, err := r.admin.Size(r.Context(), runStack, client.ReadOptions{}); err == nil {
+			r.Error("the host has pushed twice within a minute")
+		}
+		sleepToMinute(2.5)
+		if len(r.delayed()) != 1 {
+			r.Error("the deleted run was not enqueued again")
+		}
+	})
+}
+
+// The only slot is busy, so no run pushes its successor.
+func TestRepeatSkipsNoRunForALateTimer(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		var runs runLog
+		do := func(ctx context.Context, due time.Time, j *client.Job) error {
+			sleepToMinute(1.1)
+			return runs.do(ctx, due, j)
+		}
+		sleepToMinute(59.5 / 60)
+		r.startHost(0, client.Every(time.Second), do, client.WorkOptions{})
+		sleepToMinute(62.5 / 60)
+		r.skip(1500 * time.Millisecond)
+		sleepToMinute(1.2)
+		runs.mu.Lock()
+		defer runs.mu.Unlock()
+		for i, minute := range runs.minutes {
+			if second := int(minute*60 + 0.5); second != 60+i || len(runs.minutes) < 10 {
+				r.Fatalf("run %d of %d is due at second %d", i, len(runs.minutes), second)
+			}
+		}
+	})
+}
+
+func TestRepeatEndsWhenItCannotEnqueue(t *testing.T) {
+	withRepeatRig(t, func(r *repeatRig) {
+		transport := r.newHTTP().Transport
+		c, err := client.New(client.Options{
+			Endpoints: []string{rigAddress}, Fixed: true,
+			HTTP: &http.Client{Transport: transportFunc(func(q *http.Request) (*http.Response, error) {
+				if strings.HasSuffix(q.URL.Path, "/push") {
+					return problem(http.StatusForbidden, "forbidden"), nil
+				}
+				return transport.RoundTrip(q)
+			})},
+		})
+		r.check(err)
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
+		defer cancel()
+		err = c.Repeat(ctx, runStack, everyMinute, new(runLog).do, client.WorkOptions{})
+		if !errors.Is(err, client.ErrForbidden) {
+			r.Errorf("Repeat returned %v", err)
+		}
 	})
 }
 

@@ -89,3 +89,10 @@ func TestDailyOverAYear(t *testing.T) {
 		}
 	}
 }
+
+func TestDailyInTheLastMinute(t *testing.T) {
+	want := time.Date(2000, 1, 1, 23, 59, 0, 0, time.UTC)
+	if got := client.Daily(23, 59, time.UTC).Next(bubbleStart); !got.Equal(want) {
+		t.Errorf("the first time is %v, want %v", got, want)
+	}
+}

@@ -50,6 +50,7 @@ type workPlan struct {
 	HasBacklog                              bool // otherwise the stacks are often empty
 	Outage                                  outage
 	Ending                                  ending
+	StopsInReserve                          bool          // the stop comes early, while a reserve is under way
 	StopAt, Grace                           time.Duration // Grace is DrainTimeout or StopTimeout
 }
 
@@ -62,6 +63,7 @@ func drawWorkPlan(r *rand.Rand) workPlan {
 		QuickPercent: oneOf(r, 0, 0, 60), UnusualPercent: oneOf(r, 0, 40),
 		Ending: oneOf(r, byDrain, byDrainTimeout, byCancel, byStopTimeout, byUntilEmpty),
 	}
+	p.StopsInReserve = p.Ending != byUntilEmpty && r.IntN(2) == 0
 	p.HasBacklog = p.Ending != byUntilEmpty && r.IntN(4) > 0
 	p.JobTime = p.Lease * oneOf[time.Duration](r, 15, 15, 35, 35, 110) / 100
 	p.Outage = outage{
@@ -117,7 +119,7 @@ func (w *workTrial) run() {
 	}
 	var workers sync.WaitGroup
 	for i := range w.Workers {
-		k := &modelWorker{workTrial: w}
+		k := &modelWorker{workTrial: w, workPlan: w.workPlan}
 		k.link = &link{trial: w.trial, name: fmt.Sprint("worker ", i+1), latency: w.Latency}
 		if i == 0 {
 			k.link.outage = w.Outage
@@ -138,13 +140,16 @@ func (w *workTrial) push(stack string) {
 // modelWorker is one call of Work. Its counters are guarded by mu.
 type modelWorker struct {
 	*workTrial
-	link *link
+	workPlan // a copy, in which the stop may move
+	link     *link
+	stop     *time.Timer
 
 	readyCalls       int
 	running, busiest int // busiest counts only after the recovery
 	lastJobEnd       time.Duration
 	lastRetryNotice  time.Duration
 	hasAbandoned     bool // a reply with jobs, which was too slow
+	isGraceReported  bool
 	hasReturned      bool
 }
 
@@ -155,8 +160,11 @@ func (k *modelWorker) keepsLeases() bool {
 	return o.Fault == "" || o.Fault == refusesReserves || o.Until-o.From < k.Lease/2
 }
 
-// resolvesLeases reports whether the worker must end each lease that the store has granted to it.
-func (k *modelWorker) resolvesLeases() bool {
+// mustResolve reports whether the worker must end a lease that the store has granted to it.
+func (k *modelWorker) mustResolve(l *leaseRecord) bool {
+	if l.mayGoUnseen && !l.hasStarted {
+		return false
+	}
 	o := k.link.outage
 	return o.Fault == "" || k.keepsLeases() && k.StopAt > k.recoveredAt() && !k.hasAbandoned
 }
@@ -186,7 +194,8 @@ func (k *modelWorker) run() {
 	}
 	stopped, stop := context.WithCancel(k.Context())
 	defer stop()
-	defer time.AfterFunc(k.StopAt-k.elapsed(), stop).Stop()
+	k.stop = time.AfterFunc(k.StopAt-k.elapsed(), stop)
+	defer k.stop.Stop()
 	ctx, o := k.options(stopped)
 	err := k.link.newClient().Work(ctx, workStacks, k.do, o)
 	k.locked(func() {
@@ -226,16 +235,22 @@ func (k *modelWorker) checkEndState() {
 	if k.HasBacklog && k.StopAt > k.recoveredAt() {
 		k.require(k.busiest == k.Slots, "all slots are used again after an outage")
 	}
+	if k.Grace > 0 && k.lastJobEnd == k.cancelAt() {
+		k.require(k.isGraceReported, "the end of the grace is reported")
+	}
 	o := k.link.outage
 	isLong := o.Until-o.From > 4*client.DefaultTimeout && k.StopAt > o.Until && k.HasBacklog
 	if isLong && o.Fault == refuses && o.Percent == 100 && !o.IsOneNode {
 		k.require(k.lastRetryNotice > 0, "a long outage is reported")
 	}
 	for _, l := range k.ledger.leases {
+		if l.worker == k && l.isAckedByJob && l.result.Error != "" && k.mustResolve(l) {
+			k.require(l.isAckReported, "a failure after the job's own ack is reported as such")
+		}
 		if l.worker != k || l.isResolved {
 			continue
 		}
-		k.require(!k.resolvesLeases(), "a short outage leaves no lease to expire")
+		k.require(!k.mustResolve(l), "a short outage leaves no lease to expire")
 		k.require(l.result.Do != "ack" || l.isReported, "an ack that is lost is reported")
 		k.require(l.result.Do != "ack" || o.Fault != refusesReserves, "an ack needs no reserve")
 	}
@@ -244,6 +259,11 @@ func (k *modelWorker) checkEndState() {
 func (k *modelWorker) onSend(r *http.Request, body []byte) {
 	k.require(!k.hasReturned, "no request outlives Work")
 	now := k.elapsed()
+	if k.StopsInReserve && isReserve(r, body) && now > k.StopAt-k.Lease/2 && now < k.StopAt {
+		k.StopsInReserve = false
+		k.StopAt = now + k.Latency*3/2
+		k.stop.Reset(k.StopAt - now)
+	}
 	// A renewal for each slot, a reserve, and the results with their fallback may be open.
 	if k.UnusualPercent == 0 && k.link.isCalm(now-recoveryTime, now) {
 		k.require(k.link.open <= k.Slots+3, "few requests are open")
@@ -267,8 +287,9 @@ func (k *modelWorker) onError(err error) {
 		k.ledger.enterFailure(failure)
 	case l != nil:
 		l.isReported = true
+		l.isAckReported = strings.Contains(text, "is not retried")
 		hasFailed := l.isAckedByJob && l.result.Do != "ack"
-		k.require(!k.resolvesLeases() || l.isEndedByOthers || hasFailed, "a report has a reason")
+		k.require(!k.mustResolve(l) || l.isEndedByOthers || hasFailed, "a report has a reason")
 	case strings.Contains(text, "keeps retrying"):
 		k.require(!k.link.isCalm(0, k.elapsed()), "only an outage is reported as one")
 		isFirst := k.lastRetryNotice == 0
@@ -276,6 +297,7 @@ func (k *modelWorker) onError(err error) {
 		k.lastRetryNotice = k.elapsed()
 	case strings.Contains(text, "timeout of"):
 		k.require(k.elapsed() == k.cancelAt(), "the end of the grace is reported when it comes")
+		k.isGraceReported = true
 	case strings.Contains(text, "did not arrive in time"):
 		k.require(k.link.outage.Fault == delaysBodies, "only a slow reply is abandoned")
 		k.hasAbandoned = true

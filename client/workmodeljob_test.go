@@ -20,12 +20,14 @@ const (
 	returnsJob   behaviour = "returns its job"
 	snoozes      behaviour = "snoozes"
 	acksItself   behaviour = "acks itself"
+	acksAndFails behaviour = "acks itself, and fails"
 	isTakenAway  behaviour = "is given up by an operator"
 	addsJob      behaviour = "adds a job"
 )
 
 var unusualBehaviours = []behaviour{
-	fails, panics, givesUp, retriesLater, returnsJob, snoozes, acksItself, isTakenAway, addsJob,
+	fails, panics, givesUp, retriesLater, returnsJob, snoozes, acksItself, acksAndFails, isTakenAway,
+	addsJob,
 }
 
 const (
@@ -42,7 +44,7 @@ func (k *modelWorker) do(ctx context.Context, j *client.Job) error {
 		k.push(j.Stack)
 	}
 	switch b {
-	case acksItself:
+	case acksItself, acksAndFails:
 		k.endLease(j, l, client.Fields{"do": "ack"})
 	case isTakenAway:
 		k.endLease(j, l, client.Fields{"do": "nack", "dead": true})
@@ -54,6 +56,7 @@ func (k *modelWorker) do(ctx context.Context, j *client.Job) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.checkJobEnd(ctx, l, b)
+	l.ctx = ctx
 	if k.elapsed() > k.recoveredAt() {
 		k.busiest = max(k.busiest, k.running)
 	}
@@ -124,10 +127,7 @@ func (k *modelWorker) checkOpenLeases(l *leaseRecord) {
 func (k *modelWorker) endLease(j *client.Job, l *leaseRecord, step client.Fields) {
 	step["stack"] = j.Stack
 	step["lease"] = j.Lease
-	_, err := k.direct.Txn(k.Context(), client.Txn{Then: []client.Fields{step}}, client.WriteOptions{})
-	if err != nil {
-		k.Error(err)
-	}
+	k.transact(step)
 	k.locked(func() {
 		l.isAckedByJob = step["do"] == "ack"
 		l.isEndedByOthers = step["do"] == "nack"
@@ -159,7 +159,7 @@ func (k *modelWorker) conclude(l *leaseRecord, b behaviour, interruption error) 
 	case interruption != nil:
 		l.result = resultStep{Do: "nack", Error: client.ErrLeaseLost.Error()}
 		return interruption
-	case b == fails:
+	case b == fails, b == acksAndFails:
 		l.result, err = failed, errJobFailed
 	case b == panics:
 		l.result = failed

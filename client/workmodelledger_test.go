@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"path"
@@ -42,12 +43,19 @@ type leaseRecord struct {
 	worker            *modelWorker
 	item              leasedItem
 	startedAt, endsAt time.Duration
-	result            resultStep // that the function's result calls for; zero until it has returned
+	ctx               context.Context // of the function, once it has returned
+	result            resultStep      // that the function's result calls for; zero until it has returned
 
+	// mayGoUnseen is set if the link may have dropped the reply to a long poll. The worker cannot tell
+	// that from a poll that still waits, so the lease can expire before its retry.
+	mayGoUnseen bool
+
+	isFromLongPoll      bool
 	hasStarted, isQuick bool
 	isResolved          bool // the store has applied an ack or a nack
 	isAckedByJob        bool
 	isEndedByOthers     bool
+	isAckReported       bool // OnError has got that the job failed after its own ack
 	isReported          bool // OnError has got an error about the lease
 }
 
@@ -64,7 +72,8 @@ func (g *jobLedger) enter(k *modelWorker, r *http.Request, body, replyText []byt
 	type reserved struct{ Items []leasedItem }
 	var request struct {
 		step
-		Then []step
+		Then   []step
+		WaitMs int `json:"wait_ms"`
 	}
 	var reply struct {
 		reserved
@@ -81,7 +90,7 @@ func (g *jobLedger) enter(k *modelWorker, r *http.Request, body, replyText []byt
 		switch {
 		case l == nil || isReplay:
 		case s.Do == "extend":
-			l.endsAt = g.elapsed() + g.lease
+			g.enterRenewal(l)
 		default:
 			g.enterResult(l, s.resultStep)
 		}
@@ -90,10 +99,23 @@ func (g *jobLedger) enter(k *modelWorker, r *http.Request, body, replyText []byt
 		for _, item := range result.Items {
 			if g.leases[item.Lease] == nil {
 				g.record("the store leases %+v to %s", item, k.link.name)
-				g.leases[item.Lease] = &leaseRecord{worker: k, item: item, endsAt: g.elapsed() + g.lease}
+				g.leases[item.Lease] = &leaseRecord{
+					worker: k, item: item, endsAt: g.elapsed() + g.lease,
+					isFromLongPoll: request.WaitMs > 0,
+					mayGoUnseen:    request.WaitMs > 0 && k.link.isDropping(r),
+				}
 			}
 		}
 	}
+}
+
+func (g *jobLedger) enterRenewal(l *leaseRecord) {
+	now := g.elapsed()
+	// A worker counts the lease of a long poll from the start of that poll.
+	if !l.isFromLongPoll && l.worker.link.isCalm(0, now) {
+		g.require(l.endsAt-now < g.lease*7/8, "a fresh lease is not renewed")
+	}
+	l.endsAt = now + g.lease
 }
 
 func (g *jobLedger) enterResult(l *leaseRecord, got resultStep) {
@@ -111,6 +133,7 @@ func (g *jobLedger) enterResult(l *leaseRecord, got resultStep) {
 		want.Error = got.Error
 	}
 	g.require(got == want, "the result is that of the function")
+	g.require(l.ctx == nil || l.ctx.Err() != nil, "a job's context ends with its function")
 	g.require(!isCounted || l.isReported, "OnError comes before the nack")
 	g.resolve(l, got.Do == "ack" || got.Dead || isCounted && g.isLast(l))
 }
@@ -126,6 +149,7 @@ func (g *jobLedger) resolve(l *leaseRecord, endsJob bool) {
 func (g *jobLedger) enterFailure(e *client.JobError) {
 	l := g.leases[e.Job.Lease]
 	g.require(l.result.Error != "" && !l.isReported, "only a failed job has a JobError, and one")
+	g.require(strings.Contains(e.Err.Error(), l.result.Error), "a JobError has the cause")
 	g.require(e.Dead == (l.result.Dead || g.isLast(l)), "a JobError announces a dead letter")
 	g.require(!e.LeaseEnded || l.isResolved || l.endsAt <= g.elapsed(), "LeaseEnded is true")
 	l.isReported = true
