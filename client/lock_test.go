@@ -189,6 +189,30 @@ func TestLockConfirmsALateGrant(t *testing.T) {
 	})
 }
 
+// The reply to the put is late, and the renewal that must confirm it meets an outage.
+func TestLockReportsAnOutageAfterItsGrant(t *testing.T) {
+	const ttl = time.Second
+	withTrial(t, 0, func(m *trial) {
+		c := m.clientOver(transportFunc(func(r *http.Request) (*http.Response, error) {
+			if r.Method == http.MethodPut {
+				defer time.Sleep(ttl / 3)
+			}
+			if r.URL.Path == "/v1/txn" && m.elapsed() < 2*ttl {
+				return problem(http.StatusServiceUnavailable, "no_leader"), nil
+			}
+			return m.transport.RoundTrip(r)
+		}), rigAddress)
+		reports := 0
+		o := client.LockOptions{TTL: ttl, OnError: func(error) { reports++ }}
+		held, err := c.Lock(m.Context(), lockName, o)
+		m.check(err)
+		if reports == 0 || m.elapsed() < 2*ttl {
+			m.Errorf("Lock returned after %v and %d reports", m.elapsed(), reports)
+		}
+		m.check(held.Unlock())
+	})
+}
+
 // The node that has refused the lock then hangs, or refuses watches. The other node is healthy.
 func TestLockWaiterLeavesItsNode(t *testing.T) {
 	for _, f := range []fault{dropsRequests, refusesWatches} {

@@ -171,7 +171,7 @@ type lockCall struct {
 func (r *rival) drawCall() (c lockCall) {
 	const ms, never = time.Millisecond, time.Hour
 	r.locked(func() {
-		c.Wait = oneOf(r.random, 0, 0, 0, -1, ms, upTo(r.random, r.TTL)+ms, 3*r.TTL)
+		c.Wait = oneOf(r.random, 0, 0, 0, -never, ms, upTo(r.random, r.TTL)+ms, 3*r.TTL)
 		c.CancelAfter = oneOf(r.random, never, never, never, never, upTo(r.random, 3*r.Latency),
 			upTo(r.random, r.TTL))
 		c.CancelAfter += 100 * time.Microsecond // never in the instant of a reply

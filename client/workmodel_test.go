@@ -50,7 +50,7 @@ type workPlan struct {
 	HasBacklog                              bool // otherwise the stacks are often empty
 	Outage                                  outage
 	Ending                                  ending
-	StopsInReserve                          bool          // the stop comes early, while a reserve is under way
+	StopsInReserve                          bool          // earlier than StopAt, if need be
 	StopAt, Grace                           time.Duration // Grace is DrainTimeout or StopTimeout
 }
 
@@ -264,6 +264,7 @@ func (k *modelWorker) onSend(r *http.Request, body []byte) {
 		k.StopAt = now + k.Latency*3/2
 		k.stop.Reset(k.StopAt - now)
 	}
+	k.ledger.checkRenewal(r, body)
 	// A renewal for each slot, a reserve, and the results with their fallback may be open.
 	if k.UnusualPercent == 0 && k.link.isCalm(now-recoveryTime, now) {
 		k.require(k.link.open <= k.Slots+3, "few requests are open")

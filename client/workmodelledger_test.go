@@ -44,7 +44,7 @@ type leaseRecord struct {
 	item              leasedItem
 	startedAt, endsAt time.Duration
 	ctx               context.Context // of the function, once it has returned
-	result            resultStep      // that the function's result calls for; zero until it has returned
+	result            resultStep      // that the function's result calls for; zero while it runs
 
 	// mayGoUnseen is set if the link may have dropped the reply to a long poll. The worker cannot tell
 	// that from a poll that still waits, so the lease can expire before its retry.
@@ -54,6 +54,7 @@ type leaseRecord struct {
 	hasStarted, isQuick bool
 	isResolved          bool // the store has applied an ack or a nack
 	isAckedByJob        bool
+	isRenewedAfterAck   bool
 	isEndedByOthers     bool
 	isAckReported       bool // OnError has got that the job failed after its own ack
 	isReported          bool // OnError has got an error about the lease
@@ -106,6 +107,20 @@ func (g *jobLedger) enter(k *modelWorker, r *http.Request, body, replyText []byt
 				}
 			}
 		}
+	}
+}
+
+// checkRenewal takes a request that a worker sends. After a job's own ack, one renewal finds that
+// out. Further ones could fail, and end the job.
+func (g *jobLedger) checkRenewal(r *http.Request, body []byte) {
+	var renewal struct{ Lease uint64 }
+	if path.Base(r.URL.Path) != "extend" || json.Unmarshal(body, &renewal) != nil {
+		return
+	}
+	l := g.leases[renewal.Lease]
+	if l.isAckedByJob && l.worker.link.isCalm(0, g.elapsed()) {
+		g.require(!l.isRenewedAfterAck, "an acknowledged job is not renewed")
+		l.isRenewedAfterAck = true
 	}
 }
 

@@ -62,3 +62,24 @@ func TestWorkStopTimeout(t *testing.T) {
 		})
 	}
 }
+
+// No time passes between the end of the job and the next reserve.
+func TestWorkStartsNoJobAfterDrain(t *testing.T) {
+	for range 100 {
+		var results string
+		inVirtualTime(t, endlessJobs(&results), onlyA, func(t *testing.T, c *Client) {
+			drain := make(chan struct{})
+			runs := 0
+			err := c.Work(t.Context(), []string{"jobs"}, func(context.Context, *Job) error {
+				runs++
+				if runs == 1 {
+					close(drain)
+				}
+				return nil
+			}, WorkOptions{Drain: drain})
+			if err != nil || runs != 1 || strings.Contains(results, "reserve") {
+				t.Errorf("%d jobs ran, with the results %s: %v", runs, results, err)
+			}
+		})
+	}
+}
