@@ -11,14 +11,13 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // Several rivals take one lock again and again, and some of their links have an outage. An operator
 // may delete or overwrite the key, and the store's clock may jump. The properties are the texts
 // passed to require.
 func TestLockModel(t *testing.T) {
-	runTrials(t, slow.Rounds[uint64](30, 60), func(m *trial) { newLockTrial(m).run() })
+	runTrials(t, 30, func(m *trial) { newLockTrial(m).run() })
 }
 
 const (

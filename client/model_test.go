@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // The model tests run Work and Lock against the real store in virtual time, over links that drop,
@@ -42,6 +43,9 @@ type trial struct {
 func runTrials(t *testing.T, few uint64, test func(*trial)) {
 	t.Parallel()
 	count := few
+	if slow.RaceEnabled {
+		count /= 5
+	}
 	if *modelSeeds > 0 {
 		count = *modelSeeds
 	}

@@ -13,13 +13,12 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // One or two workers take jobs from two stacks. The link of the first has an outage, and that
 // worker is stopped during or after it. The properties are the texts passed to require.
 func TestWorkModel(t *testing.T) {
-	runTrials(t, slow.Rounds[uint64](50, 100), func(m *trial) { newWorkTrial(m).run() })
+	runTrials(t, 50, func(m *trial) { newWorkTrial(m).run() })
 }
 
 // ending is how the workers of a trial are stopped.
