@@ -58,9 +58,14 @@ func TestQueriesSurviveEncoding(t *testing.T) {
 		if diff := cmp.Diff(q, got); err != nil || diff != "" {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)
 		}
+		required := encoded
+		if items, ok := q.(native.Items); ok { // the end is an optional extension
+			items.End = keyspace.Top
+			required = native.EncodeQuery(nil, items)
+		}
 		for cut := range encoded {
-			if _, err := decodeQuery(encoded[:cut]); err == nil {
-				t.Fatalf("cut to %d of %d bytes it still decodes", cut, len(encoded))
+			if _, err := decodeQuery(encoded[:cut]); (err == nil) != (cut == len(required)) {
+				t.Fatalf("cut to %d of %d bytes its error is %v", cut, len(encoded), err)
 			}
 		}
 		if _, err := decodeQuery(append(encoded, 0)); !errors.Is(err, codec.ErrTrailing) {
