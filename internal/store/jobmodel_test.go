@@ -116,7 +116,8 @@ func (r modelRun) begin(ms uint64, upgrades bool) {
 		r.Traits().Raised(&r.ctx, api.JobsSince)
 	}
 	r.m.Expire(new(r.ctx))
-	r.ctx.Op += r.Expire(&r.ctx).ExtraOps
+	r.outcome = r.Expire(&r.ctx)
+	r.ctx.Op += r.outcome.ExtraOps
 	if r.IntN(100) == 0 {
 		hash := r.Hash()
 		if r.Store = restored(r.t, r.Snapshot()); r.Hash() != hash {
