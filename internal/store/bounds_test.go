@@ -122,3 +122,14 @@ func TestBoundlessEntryOfARelease(t *testing.T) {
 		t.Errorf("restored with hash %#x: %v", other.Hash(), err)
 	}
 }
+
+// Each step has the space of a whole reply, so an earlier step never cuts a later one short.
+func TestBoundOfResultsCutsNoStep(t *testing.T) {
+	s := newCurrentStore(t)
+	s.request(native.Push{Stack: "q", Values: valuesOf(9, 1<<20)})
+	list := stepOf(native.Items{Stack: "q"})
+	r := s.request(native.Txn{Then: []native.Step{list, list}})
+	if r.Code != execution.ResultsTooLarge {
+		t.Errorf("two results of 9 MiB have the code %d", r.Code)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
@@ -185,5 +186,47 @@ func TestReserveManyBoundsItsReply(t *testing.T) {
 	rows := s.write(overHTTP(reserveMany(20, "q"))).Page.Rows
 	if q := s.Traits().Queues(); len(rows) != 15 || q.Reserved != 15 {
 		t.Errorf("the reply has %d items, and %d are reserved", len(rows), q.Reserved)
+	}
+}
+
+func TestDelayTiesOfBothClocksKeepTheOrderOfPushes(t *testing.T) {
+	s := newCurrentStore(t)
+	for i := range 4 {
+		push := native.Push{Stack: "q", Values: values(fmt.Sprint(i)), DelayMs: 100}
+		if i%2 == 1 {
+			push = native.Push{Stack: "q", Values: push.Values, At: s.ctx.Now + 100}
+		}
+		s.request(push)
+	}
+	s.request(native.Push{Stack: "q", Values: values("now"), At: s.ctx.Now})
+	s.wantItems("q", "now", 4)
+	s.pass(101)
+	s.wantItems("q", "3 2 1 0 now", 0)
+}
+
+func TestDelayLeavesAStackAloneUntilItIsDue(t *testing.T) {
+	s := newCurrentStore(t)
+	s.request(native.Push{Stack: "due", Values: values("v"), DelayMs: 10})
+	s.request(native.Push{Stack: "later", Values: values("v"), DelayMs: 11})
+	before := s.ctx.Op
+	s.pass(11)
+	for name, want := range map[string]execution.Code{
+		"due": execution.RevisionMismatch, "later": execution.OK,
+	} {
+		watching := dispatch.Exec{Watched: []redis.Watch{{Name: name, Op: before}}}
+		if got := s.do(watching).Code; got != want {
+			t.Errorf("a transaction that watches %q has the code %d, want %d", name, got, want)
+		}
+	}
+}
+
+func TestDelayBoundsTheBytesOfAnEntry(t *testing.T) {
+	s := newCurrentStore(t)
+	for _, stack := range []string{"a", "b"} {
+		s.request(native.Push{Stack: stack, Values: valuesOf(3, 1<<20), DelayMs: 1})
+	}
+	s.pass(2)
+	if got := s.read(native.ListStacks{}).Stacks; got[0].Size != 2 || got[1].Size != 2 {
+		t.Errorf("after one entry the stacks are %+v, want 2 MiB in each", got)
 	}
 }

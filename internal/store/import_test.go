@@ -233,3 +233,37 @@ func TestImportForecastsItsSize(t *testing.T) {
 		}
 	}
 }
+
+func TestImportKeepsTheOrderAndTheHistoryOfItems(t *testing.T) {
+	s, b := newCurrentStore(t), importItem(1, 0, 0)
+	for _, item := range [][2]string{
+		{"\x02\x00\x00", "retried"},
+		{"", "plain"},
+		{"\x01\x00\x80\x04oops\x00\x00", "failed"},
+		{"\x03\x05\x01", "backoff"},
+		{"\x00\x09\x00", "delayed"},
+	} {
+		b.Parts = append(b.Parts, importPart(keyspace.Stack, true, 0, item[0], item[1])...)
+	}
+	s.wantPosition(b, 6)
+	size := s.Bytes()
+	s.Store = restored(t, s.Snapshot())
+	if s.Bytes() != size {
+		t.Errorf("%d bytes are restored as %d", size, s.Bytes())
+	}
+	s.wantItems("q", "0 retried plain failed", 2)
+	s.pass(10)
+	wantAge(t, s.read(native.ListQueues{}), &s.ctx, 10)
+	var got []string
+	for _, row := range s.request(reserveMany(9, "q")).Page.Rows {
+		hadID := row.Job != row.Number
+		got = append(got, fmt.Sprintf("%s %d %t", row.Value, row.Deliveries, hadID))
+	}
+	want := []string{
+		"failed 2 true", "backoff 4 true", "plain 1 false", "retried 3 false", "0 1 false",
+		"delayed 1 true",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the values, their deliveries, and whether they had an ID: %q, want %q", got, want)
+	}
+}

@@ -237,3 +237,36 @@ func TestSucceedReturnsItems(t *testing.T) {
 }
 
 func nackOf(a native.Ack) native.Nack { return native.Nack{Stack: a.Stack, Lease: a.Lease} }
+
+// A worker lets a job finish only if the store reports that the job has acknowledged itself.
+func TestLeaseEndedByAnAckIsReported(t *testing.T) {
+	s := newCurrentStore(t)
+	want := map[uint64]execution.Code{}
+	check := func() {
+		t.Helper()
+		for lease, code := range want {
+			extend := native.Extend{Ack: native.Ack{Stack: "q", Lease: lease}, LeaseMs: 1}
+			if got := s.request(extend).Code; got != code {
+				t.Fatalf("lease %d has the code %d, want %d", lease, got, code)
+			}
+		}
+	}
+	// The record covers 2²⁰ ops, so the second round has the same places in it.
+	for round := range uint64(2) {
+		clear(want)
+		s.ctx.Op = round << 20
+		s.request(native.Push{Stack: "q", Values: valuesOf(70, 1)})
+		for i, row := range s.request(reserveMany(70, "q")).Page.Rows {
+			lease := native.Ack{Stack: "q", Lease: row.Number}
+			if i%3 == int(round) {
+				s.request(lease)
+				want[row.Number] = execution.LeaseAcked
+			} else {
+				s.request(nackOf(lease))
+				want[row.Number] = execution.LeaseLost
+			}
+		}
+		s.Store = restored(t, s.Snapshot())
+		check()
+	}
+}

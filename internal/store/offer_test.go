@@ -41,3 +41,19 @@ func TestWhatIsPushedIsOffered(t *testing.T) {
 		t.Errorf("offered: %v, not %v", done.Offers, want)
 	}
 }
+
+// A waiting request enters the log only once its probe has found an item.
+func TestProbeIsReadyOnlyWithAnItem(t *testing.T) {
+	s := newCurrentStore(t)
+	s.request(native.CreateStack{Stack: "empty"})
+	s.request(native.Push{Stack: "delayed", Values: values("v"), DelayMs: 1})
+	s.request(native.Push{Stack: "filled", Values: values("v")})
+	for _, c := range []native.Command{native.Pop{}, native.Reserve{}, native.ReserveMany{}} {
+		for _, name := range []string{"missing", "empty", "delayed", "filled"} {
+			query, isReady := native.Operations.Of(c).Probe([]string{name})
+			if got := isReady(s.Query(&s.ctx, query).Reply); got != (name == "filled") {
+				t.Errorf("the probe of a %T on the %s stack is ready: %t", c, name, got)
+			}
+		}
+	}
+}

@@ -68,3 +68,15 @@ func TestOldestBehindARetry(t *testing.T) {
 	s.ctx.Version = api.OldestSince
 	wantAge(t, s.read(native.ListQueues{}), &s.ctx, 60_000)
 }
+
+func TestOldestReturnedBeforeTheUpgradeWaitsFromIt(t *testing.T) {
+	s := newJobStore(t)
+	s.failJobs(1, native.Nack{Stack: "q"})
+	s.pass(60_000)
+	s.ctx.Version = api.OldestSince
+	s.Traits().Raised(&s.ctx, api.JobsSince)
+	s.pass(30_000)
+	wantAge(t, s.read(native.ListQueues{}), &s.ctx, 30_000)
+	s.request(native.Push{Stack: "q", Values: values("new")})
+	wantAge(t, s.read(native.ListQueues{}), &s.ctx, 30_000)
+}

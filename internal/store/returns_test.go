@@ -224,3 +224,18 @@ func TestReturnDetailsAreAbsentAtVersion6(t *testing.T) {
 		t.Errorf("a return with a deadline has the code %d", code)
 	}
 }
+
+// A return is accepted at the quota, so it must not need more space than the pop has freed.
+func TestReturnOfPoppedItemsRestoresTheSize(t *testing.T) {
+	for _, end := range []keyspace.End{keyspace.Top, keyspace.Bottom} {
+		s := newCurrentStore(t)
+		s.call("rpush q 1 2")
+		s.request(uniquePush("n", 0))
+		s.call("rpush q 4 5")
+		size := s.Bytes()
+		s.do(redis.Return{Pops: s.popUndelivered(native.Pop{Stack: "q", End: end, Count: 3})})
+		if s.Bytes() != size {
+			t.Errorf("%d bytes have become %d", size, s.Bytes())
+		}
+	}
+}

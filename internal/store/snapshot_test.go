@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/export"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
@@ -121,4 +122,77 @@ func TestSnapshotsAreWrittenWhileTheStoreGoesOn(t *testing.T) {
 		}
 	}
 	writers.Wait()
+}
+
+// The hash must cover every part of a job, or replicas could differ unnoticed.
+func TestSnapshotOfJobsIsRefusedIfItsDataChanges(t *testing.T) {
+	s := newBusyStore(t, 1)
+	s.request(native.Pause{CreateStack: native.CreateStack{Stack: "q"}})
+	s.call("rpush r 1; rename r s; pexpire s 9000")
+	good := stream(t, s.Store)
+	for i := range good {
+		for _, flip := range []byte{1, 0x80} {
+			bad := bytes.Clone(good)
+			bad[i] ^= flip
+			data, err := keyspace.Read(bytes.NewReader(bad))
+			if err == nil && !bytes.Equal(bytesOf(data.Freeze()), good) {
+				t.Errorf("a change of byte %d by %#x restores other data", i, flip)
+			}
+		}
+	}
+}
+
+// An export reads a frozen view while the store goes on.
+func TestSnapshotOfJobsIsIsolatedFromLaterCommands(t *testing.T) {
+	for _, count := range []int{1, 300} {
+		s := newBusyStore(t, 1)
+		for i := range count {
+			s.request(uniquePush(fmt.Sprint(i), 9000))
+			s.request(native.Reserve{Stack: "q", LeaseMs: 100})
+		}
+		describe := func(m export.Moment) string {
+			return fmt.Sprint(exported(m), m.CountUniqueNames(export.Filter{}), bytesOf(m.Data))
+		}
+		view := s.moment()
+		want := describe(view)
+		s.request(s.lease)
+		s.pass(100)
+		s.request(native.Requeue{Stack: "q", Count: 1})
+		s.pass(10_000)
+		s.request(reserveMany(1000, "q"))
+		s.request(native.DeleteStack{Stack: "q"})
+		if describe(view) != want {
+			t.Errorf("a frozen view with %d more leases has changed", count)
+		}
+	}
+}
+
+// A snapshot has the lowest format that can hold the data, so the first write that needs a newer
+// format must raise it. The stack dates from an older cluster version.
+func TestSnapshotHoldsTheFirstWriteAfterAnUpgrade(t *testing.T) {
+	const lease = 2
+	q := native.CreateStack{Stack: "q"}
+	for _, c := range []native.Command{
+		native.Push{Stack: "q", Values: values("v")}, native.Push{Stack: "new", Values: values("v")},
+		native.Push{Stack: "q", Values: values("v"), DelayMs: 1}, uniquePush("n", 0),
+		native.Pause{CreateStack: q}, native.Ack{Stack: "q", Lease: lease},
+		native.Nack{Stack: "q", Lease: lease}, native.Nack{Stack: "q", Lease: lease, DelayMs: 1},
+		native.Nack{Stack: "q", Lease: lease, Dead: true},
+	} {
+		for _, from := range []uint64{api.KeysSince, api.JobsSince} {
+			for to := uint64(api.JobsSince); to <= api.ClusterVersion; to++ {
+				s := newJobStore(t)
+				s.ctx.Version = from
+				s.request(native.Push{Stack: "q", Values: values("v")})
+				s.request(native.Reserve{Stack: "q", LeaseMs: 9000})
+				s.ctx.Version = to
+				s.Traits().Raised(&s.ctx, from)
+				s.pass(1000)
+				s.write(forVersion(to, overHTTP(c)))
+				if _, err := keyspace.Read(bytes.NewReader(stream(t, s.Store))); err != nil {
+					t.Errorf("%T%+[1]v after an upgrade from %d to %d: %v", c, from, to, err)
+				}
+			}
+		}
+	}
 }
