@@ -46,6 +46,25 @@ func TestMembersThatMakeNoSense(t *testing.T) {
 	}
 }
 
+func TestMembersUnknownVersion(t *testing.T) {
+	for _, version := range []byte{0, 3} {
+		b := EncodeMembers(nil, Members{Voters: []NodeID{1}})
+		b[0] = version
+		if got, err := DecodeMembers(b); err == nil {
+			t.Errorf("version %d is read as %v", version, got)
+		}
+	}
+}
+
+func TestMembersDirectoryLimit(t *testing.T) {
+	for size, isValid := range map[int]bool{MaxDirectoryBytes: true, MaxDirectoryBytes + 1: false} {
+		m := Members{Voters: []NodeID{1}, Directory: make([]byte, size)}
+		if _, err := DecodeMembers(EncodeMembers(nil, m)); (err == nil) != isValid {
+			t.Errorf("a directory of %d bytes: %v", size, err)
+		}
+	}
+}
+
 func FuzzDecodeMembers(f *testing.F) {
 	for _, m := range someMembers() {
 		f.Add(EncodeMembers(nil, m))
