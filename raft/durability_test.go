@@ -23,6 +23,17 @@ func drainOne(t *testing.T, r *Raft) Ready {
 	return rd
 }
 
+// finishWork completes all writes of a node, and returns the messages and the snapshot transfers
+// that the node requested.
+func finishWork(r *Raft) (sent []Message, transfers []SnapshotSend) {
+	for rd, ok := r.Ready(); ok; rd, ok = r.Ready() {
+		sent = append(append(sent, rd.Send...), rd.Append.After...)
+		transfers = append(transfers, rd.Ship...)
+		r.Persisted(rd.Append.Seq)
+	}
+	return sent, transfers
+}
+
 // Each write contains the commit index of that time. After a restart, the node knows that these
 // entries are committed, and applies them: DIFFERS(12). The disk may lack some of them.
 func TestCommitIsRemembered(t *testing.T) {

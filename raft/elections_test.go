@@ -75,6 +75,93 @@ func TestNodeWithHangingDiskDoesNotStand(t *testing.T) {
 	}
 }
 
+// tickUntil ticks until the node has the role, and returns the number of ticks.
+func tickUntil(t *testing.T, r *Raft, role Role) int {
+	t.Helper()
+	for ticks := range 1000 {
+		if r.Status().Role == role {
+			return ticks
+		}
+		r.Tick()
+	}
+	t.Fatalf("the node does not become %v: %v", role, r)
+	return 0
+}
+
+// A node whose disk begins to hang during its campaign gives up when its timer fires.
+func TestCampaignEndsWhenTheDiskHangs(t *testing.T) {
+	for _, role := range []Role{PreCandidate, Candidate} {
+		r := newFollower(1)
+		r.Step(Message{From: 2, To: 1, Term: 2, Body: RequestVote{}})
+		tickUntil(t, r, PreCandidate)
+		if role == Candidate {
+			r.Step(Message{From: 2, To: 1, Term: 3, Body: VoteReply{Granted: true, PreVote: true}})
+		}
+		r.config.DiskTicks = 1
+		drainOne(t, r) // the write never finishes
+		before := r.Status()
+		if ticks := tickUntil(t, r, Follower); before.Role != role || ticks != before.TimeoutTicks {
+			t.Errorf("a %v gives up after %d ticks of %d", before.Role, ticks, before.TimeoutTicks)
+		}
+	}
+}
+
+func TestCampaignOfASoleVoterBeginsAtOnce(t *testing.T) {
+	r := New(Config{ID: 1}, Restored{Snapshot: SnapshotMeta{Members: Members{Voters: firstIDs(1)}}})
+	if ticks := tickUntil(t, r, Candidate); ticks != 1 {
+		t.Errorf("a sole voter waits for %d ticks", ticks)
+	}
+}
+
+// DIFFERS(3): a node that defers its campaign gives the other node more than one heartbeat, and at
+// most two.
+func TestCampaignIsDeferredBriefly(t *testing.T) {
+	for _, role := range []Role{Follower, PreCandidate} {
+		r := newFollower(1)
+		r.Step(Message{From: 2, To: 1, Term: 1, Body: Heartbeat{}})
+		r.Unreachable(2)
+		tickUntil(t, r, role)
+		ask := RequestVote{LastLogIndex: 1, LastLogTerm: 1, PreVote: true}
+		r.Step(Message{From: 3, To: 1, Term: 2, Body: ask})
+		heartbeat := r.config.HeartbeatTicks
+		if ticks := tickUntil(t, r, PreCandidate); ticks <= heartbeat || ticks > 2*heartbeat {
+			t.Errorf("a %v defers its campaign for %d ticks", role, ticks)
+		}
+	}
+}
+
+// A voter that refused the pre-vote may still grant its vote, and that vote must count.
+func TestCampaignIgnoresALatePreVoteRefusal(t *testing.T) {
+	r := newFollower(1)
+	tickUntil(t, r, PreCandidate)
+	r.Step(Message{From: 2, To: 1, Term: 2, Body: VoteReply{Granted: true, PreVote: true}})
+	finishWork(r)
+	r.Step(Message{From: 3, To: 1, Term: 2, Body: VoteReply{PreVote: true}})
+	r.Step(Message{From: 3, To: 1, Term: 2, Body: VoteReply{Granted: true}})
+	if r.Status().Role != Leader {
+		t.Errorf("two of three votes do not elect the node: %v", r)
+	}
+}
+
+// thesis §4.2.2: a removed node campaigns until it knows that its removal is committed. From then
+// on, it only stops naming a leader that has fallen silent.
+func TestCampaignOfARemovedNode(t *testing.T) {
+	removal := Entry{2, 1, EntryConfig, EncodeMembers(nil, Members{Voters: []NodeID{2, 3}})}
+	for commit, want := range map[Index]Role{1: PreCandidate, 2: Follower} {
+		r := newFollower(1)
+		r.Step(Message{From: 2, To: 1, Term: 1, Body: AppendEntries{
+			Entries: []Entry{{Index: 1, Term: 1}, removal}, LeaderCommit: commit,
+		}})
+		finishWork(r)
+		for range 2 * r.config.ElectionTicks {
+			r.Tick()
+		}
+		if s := r.Status(); s.Role != want || s.Leader != 0 {
+			t.Errorf("with commit index %d: %v", commit, s)
+		}
+	}
+}
+
 // The vote of a voter counts once, however often it arrives (A5).
 func TestDuplicateVotesCountOnce(t *testing.T) {
 	members := Members{Voters: firstIDs(4)}

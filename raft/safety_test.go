@@ -2,6 +2,8 @@ package raft
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -127,6 +129,7 @@ func TestLateRepliesMoveNothingBack(t *testing.T) {
 		AppendReply{PrevLogIndex: 1}, AppendReply{PrevLogIndex: 2, HintIndex: 1, HintTerm: 1},
 		AppendReply{Success: true, MatchIndex: 1}, SnapshotReply{MatchIndex: 1},
 		AppendReply{Success: true, MatchIndex: 99}, AppendReply{PrevLogIndex: 99},
+		AppendReply{PrevLogIndex: 3},
 	} {
 		r.Step(Message{From: 2, To: 1, Term: 2, Body: body})
 		if p.matchIndex != before.matchIndex || p.nextIndex != before.nextIndex ||
@@ -248,5 +251,38 @@ func TestConfigurationComesAndGoesWithTheLog(t *testing.T) {
 	}})
 	if want := (Members{Voters: firstIDs(3)}); !r.members().Equal(want) {
 		t.Fatalf("in force: %v", r.members())
+	}
+}
+
+// A node stops if a peer or its host contradicts the committed log, or reports work that the node
+// never handed out. To continue would spread the damage.
+func TestContradictionStopsTheNode(t *testing.T) {
+	step := func(from NodeID, term Term, body Body) func(*Raft) {
+		return func(r *Raft) { r.Step(Message{From: from, To: 1, Term: term, Body: body}) }
+	}
+	compact := func(meta SnapshotMeta) func(*Raft) { return func(r *Raft) { r.Compact(meta) } }
+	conflict := AppendEntries{PrevLogIndex: 1, PrevLogTerm: 1, Entries: []Entry{{Index: 2, Term: 2}}}
+	for want, input := range map[string]func(*Raft){
+		"deletes a committed entry":       step(3, 2, conflict),
+		"two leaders in one term":         step(3, 1, Heartbeat{}),
+		"entries that this disk has lost": step(3, 2, Heartbeat{Commit: 3, CommitTerm: 2}),
+		"another history":                 compact(SnapshotMeta{2, 2, Members{}}),
+		"another configuration":           compact(SnapshotMeta{2, 1, Members{Voters: firstIDs(2)}}),
+		"a snapshot of what was never":    compact(SnapshotMeta{3, 1, Members{}}),
+		"applied what was never":          func(r *Raft) { r.Applied(3) },
+		"a write that was never":          func(r *Raft) { r.Persisted(9) },
+	} {
+		t.Run(want, func(t *testing.T) {
+			r := newFollower(1)
+			entries := []Entry{{Index: 1, Term: 1}, {Index: 2, Term: 1}, {Index: 3, Term: 1}}
+			step(2, 1, AppendEntries{Entries: entries, LeaderCommit: 2})(r)
+			finishWork(r)
+			defer func() {
+				if got := fmt.Sprint(recover()); !strings.Contains(got, want) {
+					t.Errorf("the panic is %s", got)
+				}
+			}()
+			input(r)
+		})
 	}
 }
