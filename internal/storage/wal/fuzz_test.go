@@ -2,7 +2,9 @@ package wal
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -53,6 +55,36 @@ func TestRecordRoundTrip(t *testing.T) {
 			if _, n, err := decodeRecord(b[:cut]); err == nil {
 				t.Errorf("%s cut at %d decodes to %d bytes", kindNames[r.kind], cut, n)
 			}
+		}
+	}
+}
+
+// A value has one encoding, so a record with a changed byte is refused, or is another record.
+func TestRecordHasOneEncoding(t *testing.T) {
+	for _, r := range sampleRecords() {
+		for offset := range encodeRecord(r) {
+			for _, mask := range []byte{1, 2, 0x80} {
+				b := encodeRecord(r)
+				b[offset] ^= mask
+				if got, n, err := decodeRecord(b); err == nil && !bytes.Equal(encodeRecord(got), b[:n]) {
+					t.Errorf("%x decodes to %+v", b, got)
+				}
+			}
+		}
+	}
+}
+
+// The same holds for a mark, even if its checksum covers the changed byte.
+func TestMarkHasOneEncoding(t *testing.T) {
+	for offset := range markBytes {
+		b := Mark{sequence: 2, Begun: true, Boot: 3, Group: 4, gen: 5, salt: 6}.encode()
+		b[offset] ^= 2
+		if m, ok := decodeMark(b); ok {
+			t.Errorf("with byte %d changed, the mark decodes to %+v", offset, m)
+		}
+		binary.LittleEndian.PutUint32(b[4:], crc32.Checksum(b[8:markBytes], castagnoli))
+		if m, ok := decodeMark(b); ok && (m.sequence == 0 || !bytes.Equal(m.encode(), b)) {
+			t.Errorf("%x decodes to %+v", b[:markBytes], m)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -148,5 +149,77 @@ func TestGrowsInLargeSteps(t *testing.T) {
 	}
 	if most := groups*sectorBytes/aheadBytes + 1; grown > most {
 		t.Errorf("%d groups made the file longer %d times, more than %d", groups, grown, most)
+	}
+}
+
+// Room is exact: a full disk takes that many bytes, and then only those of the restart file.
+func TestRoomIsExact(t *testing.T) {
+	o := tiny(1)
+	o.ReserveBytes = 8 * sectorBytes
+	l := newLoadedLog(t, 1, o, 1)
+	if !l.Rolled() {
+		t.Error("a new log does not ask for Prepare")
+	}
+	l.check(l.Prepare())
+	if l.Rolled() {
+		t.Error("the log asks for Prepare again")
+	}
+	l.mem.SetQuota(l.mem.Used())
+	const groups = 3 + 4 + 8 // in the first segment, the spare and the reserve
+	for written := range int64(groups + 1) {
+		if l.Room() != (groups-written)*sectorBytes || l.Bytes() != uint64(written+1)*sectorBytes {
+			t.Fatalf("after %d groups: room for %d bytes, %d are written", written, l.Room(), l.Bytes())
+		}
+		mustAppend(t, l.Log, entries(1, raft.Index(written+1), 1, l.data))
+	}
+	if err := l.Append(entries(1, groups+2, 1, l.data)); !disk.IsFull(err) {
+		t.Errorf("after the restart file: %v", err)
+	}
+}
+
+func TestPrepareKeepsSpaceFree(t *testing.T) {
+	o := tiny(1)
+	o.KeepFreeBytes = 1 << 20
+	for missing, hasSpare := range map[int64]bool{0: true, 1: false} {
+		l := newLoadedLog(t, 1, o, 1)
+		l.mem.SetQuota(l.mem.Used() + o.SegmentBytes + o.KeepFreeBytes - missing)
+		if err := l.Prepare(); err != nil || l.hasFile(spareName) != hasSpare {
+			t.Errorf("with %d bytes too few, there is a spare: %t, %v", missing, !hasSpare, err)
+		}
+	}
+}
+
+// A start finds the prepared files of the process before, so Prepare writes none of them again.
+func TestPrepareAfterAStart(t *testing.T) {
+	l := newFaultyLog(t)
+	l.check(errors.Join(l.Prepare(), l.restart()))
+	if want := l.options.SegmentBytes + l.options.ReserveBytes; l.Room() != want {
+		t.Errorf("room for %d bytes, want %d", l.Room(), want)
+	}
+	l.mem.SetHook(func(op disk.Op) error {
+		if op.Kind.Changes() {
+			t.Errorf("Prepare changes the disk: %v", op)
+		}
+		return nil
+	})
+	l.check(l.Prepare())
+}
+
+// GiveWay takes little at a time, and takes the files that a full disk needs most last.
+func TestGiveWayInSteps(t *testing.T) {
+	mem := disk.NewMem(1)
+	for _, name := range []string{spareName, reserveName, restartName} {
+		mem.Put(name, make([]byte, 2*reserveLeast))
+	}
+	for step, name := range []string{
+		spareName, spareName, reserveName, reserveName, restartName, restartName,
+	} {
+		gave, err := GiveWay(mem.Dir())
+		if left := len(mem.Content(name)); !gave || err != nil || left != (1-step%2)*reserveLeast {
+			t.Errorf("step %d: %s has %d bytes: %t, %v", step, name, left, gave, err)
+		}
+	}
+	if gave, err := GiveWay(mem.Dir()); gave || err != nil {
+		t.Errorf("without prepared files: %t, %v", gave, err)
 	}
 }
