@@ -163,3 +163,16 @@ func TestReconcileSetsAsideOnlyForeignSegments(t *testing.T) {
 		t.Errorf("without the spare, there is room for %d bytes, want %d", l.Room(), want)
 	}
 }
+
+// Prepare may notice before any write that the directory is gone, and that it is back.
+func TestDeletedDirectoryIsNoticedByPrepare(t *testing.T) {
+	l := newLoadedLog(t, 1, tiny(1), 1)
+	l.mem.SetHook(deleteDirectory)
+	if err := l.Prepare(); !disk.IsFull(err) || l.Room() < discardBytes {
+		t.Errorf("without a directory: room for %d bytes, %v", l.Room(), err)
+	}
+	l.mem.SetHook(nil)
+	if err := l.Prepare(); err != nil || l.Room() >= discardBytes {
+		t.Errorf("with a directory: room for %d bytes, %v", l.Room(), err)
+	}
+}

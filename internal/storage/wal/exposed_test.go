@@ -28,11 +28,14 @@ func TestExposed(t *testing.T) {
 		{"nowhere", nil, none},
 		{"the newest group", []disk.Place{at(4*4096+2, 1)}, Exposed{1, 5, 5, false}},
 		{"behind it, in its sector", []disk.Place{at(4*4096+4095, 1)}, none},
+		{"its first padding byte", []disk.Place{at(4*4096+80, 1)}, none},
+		{"the byte before it", []disk.Place{at(4*4096-1, 1)}, none},
 		{"one before it", []disk.Place{at(3*4096+64, 1)}, none},
 		{"both", []disk.Place{at(3*4096+64, 4200)}, Exposed{2, 4, 5, false}},
 		{"both, one by one", []disk.Place{at(4*4096, 1), at(3*4096, 1)}, Exposed{2, 4, 5, false}},
 		{"a gap in between", []disk.Place{at(4*4096, 1), at(2*4096, 1)}, Exposed{1, 5, 5, false}},
 		{"a term", []disk.Place{at(2*4096, 16000)}, Exposed{3, 3, 5, true}},
+		{"the group that the mark names", []disk.Place{at(0, 5*4096)}, none},
 		{"another file", []disk.Place{{File: "spare", Offset: 0, Length: 9999}}, none},
 	} {
 		got, err := FindExposed(mem.Dir(), c.places...)
@@ -79,6 +82,18 @@ func TestExposedSnapshot(t *testing.T) {
 		got, err := FindExposed(mem.Dir(), place)
 		if err != nil || got != c.want {
 			t.Errorf("keep %v: %+v, %v, want %+v", c.keep, got, err, c.want)
+		}
+	}
+}
+
+// After a start the mark names the newest group, so only damage to both goes unnoticed.
+func TestExposedWithTheMark(t *testing.T) {
+	l, names := threeSegments(t)
+	mustOpen(t, l.mem.Dir(), tiny(2))
+	places := []disk.Place{{File: names[2], Offset: 2 * sectorBytes, Length: 1}, {File: MarkName}}
+	for n, want := range map[int]Exposed{1: {First: 1}, 2: {1, 10, 10, false}} {
+		if got, err := FindExposed(l.mem.Dir(), places[:n]...); err != nil || got != want {
+			t.Errorf("%v: %+v, %v, want %+v", places[:n], got, err, want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // TestReleaseBesideATornSegment: an abandoned segment, which may still have its first group, is
@@ -41,6 +42,30 @@ func TestReleaseBesideATornSegment(t *testing.T) {
 			mem.Crash()
 			if _, _, err := Open(mem.Dir(), tiny(3)); err != nil {
 				t.Errorf("written=%v, power lost in operation %d: %v", written, at, err)
+			}
+		}
+	}
+}
+
+// The log describes itself in the same way before and after a restart, and a release is durable.
+func TestReleaseAgreesWithARestart(t *testing.T) {
+	for first, base := range map[raft.Index]raft.Index{3: 0, 4: 3, 8: 7, 99: 7} {
+		l := newLoadedLog(t, uint64(first), tiny(1), 1)
+		for i := range raft.Index(10) {
+			mustAppend(t, l.Log, entries(raft.Term(i/2+1), i+1, 1, l.data))
+		}
+		l.check(l.Release(first))
+		l.mem.Crash()
+		read, _, err := Read(l.mem.Dir(), tiny(2), nil)
+		l.check(err)
+		for _, log := range []*Log{l.Log, read} {
+			if log.Base() != base || log.Bytes() != read.Bytes() {
+				t.Errorf("released before %d: base %d, %d bytes", first, log.Base(), log.Bytes())
+			}
+			for i := raft.Index(1); i <= 10; i++ {
+				if term, ok := log.Term(i); ok != (i >= base) || ok && term != raft.Term(i+1)/2 {
+					t.Errorf("released before %d: the term of entry %d is %d, %t", first, i, term, ok)
+				}
 			}
 		}
 	}

@@ -177,6 +177,57 @@ func TestRoomIsExact(t *testing.T) {
 	}
 }
 
+// On a full disk, a group may fill a prepared file to its last byte.
+func TestRoomFitsALargeGroup(t *testing.T) {
+	const overhead = headerBytes + startBytes + hardBytes + commitBytes + entryBytes
+	for _, name := range []string{spareName, reserveName, restartName} {
+		l := newLoadedLog(t, 1, tiny(1), 1)
+		mustAppend(t, l.Log, entries(1, 1, 1, l.data))
+		l.mem.Put(name, make([]byte, 2*sectorBytes))
+		l.Log, _ = mustOpen(t, l.mem.Dir(), tiny(2))
+		l.mem.SetQuota(l.mem.Used())
+		data := strings.Repeat("x", 2*sectorBytes-overhead)
+		if err := l.Append(entries(1, 2, 1, data+"x")); !disk.IsFull(err) {
+			t.Errorf("one byte more than %s holds: %v", name, err)
+		}
+		if err := l.Append(entries(1, 2, 1, data)); err != nil {
+			t.Errorf("as much as %s holds: %v", name, err)
+		}
+		l.check(l.Verify(l.mem.Dir()))
+	}
+}
+
+// If the whole reserve does not fit, Prepare reports that, and makes as large a reserve as it can.
+func TestPrepareMakesASmallerReserve(t *testing.T) {
+	const unit = reserveLeast
+	for free, want := range map[int64]int{7 * unit: 7 * unit, 3*unit + 1: 3 * unit, unit: unit, 1: 0} {
+		o := tiny(1)
+		o.ReserveBytes = 8 * unit
+		l := newLoadedLog(t, 1, o, 1)
+		l.mem.SetQuota(l.mem.Used() + o.ReserveBytes/8 + free) // the restart file comes first
+		err := l.Prepare()
+		if got := len(l.mem.Content(reserveName)); !disk.IsFull(err) || got != want {
+			t.Errorf("%d free bytes give a reserve of %d, want %d: %v", free, got, want, err)
+		}
+	}
+}
+
+// A second call must leave the files alone that the first is still filling with zeros.
+func TestPrepareDuringPrepare(t *testing.T) {
+	l := newLoadedLog(t, 1, tiny(1), 1)
+	l.mem.SetHook(func(op disk.Op) error {
+		if op.Kind == disk.OpWrite {
+			l.mem.SetHook(nil)
+			before := l.mem.Ops()
+			if err := l.Prepare(); err != nil || l.mem.Ops() != before {
+				t.Errorf("the second call makes %d operations: %v", l.mem.Ops()-before, err)
+			}
+		}
+		return nil
+	})
+	l.check(l.Prepare())
+}
+
 func TestPrepareKeepsSpaceFree(t *testing.T) {
 	o := tiny(1)
 	o.KeepFreeBytes = 1 << 20
