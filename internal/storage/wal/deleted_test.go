@@ -88,6 +88,10 @@ func TestDiscardedWritesAreReported(t *testing.T) {
 		if names := l.Outdated(l.mem.Dir()); len(names) > 0 {
 			t.Errorf("%v are outdated in an intact log", names)
 		}
+		prepared := []string{spareName, reserveName, restartName}
+		for _, name := range prepared {
+			l.mem.Put(name, nil)
+		}
 		l.mem.SetHook(deleteDirectory)
 		mustAppend(t, l.Log, entries(1, 2, 1, strings.Repeat("x", entryBytes)))
 		room := int64(discardBytes - entryBytes - sectorBytes)
@@ -105,6 +109,10 @@ func TestDiscardedWritesAreReported(t *testing.T) {
 		l.mem.SetHook(nil)
 		if _, err := l.Seal(); err != nil || l.Room() > o.SegmentBytes {
 			t.Errorf("with its directory, the log has room for %d bytes: %v", l.Room(), err)
+		}
+		l.check(l.Prepare())
+		if missing := slices.DeleteFunc(prepared, l.hasFile); len(missing) > 0 {
+			t.Errorf("Prepare does not replace %v", missing)
 		}
 	}
 }

@@ -108,7 +108,8 @@ func (l *faultyLog) addTornSegment() error {
 	return nil
 }
 
-func (l *faultyLog) removeMark() error { return l.faults.Remove(MarkName) }
+func (l *faultyLog) removeMark() error    { return l.faults.Remove(MarkName) }
+func (l *faultyLog) removeReserve() error { return l.faults.Remove(reserveName) }
 
 func onlyError[T any](_ T, err error) error { return err }
 
@@ -141,6 +142,8 @@ func faultCases() []faultCase {
 		{"Prepare", nil, prepare, false},
 		{"Prepare with leftovers", steps{appendOne, tear, restart, appendOne}, prepare, false},
 		{"Prepare with a next spare", steps{prepare, release, appendOne}, prepare, false},
+		{"Prepare after the reserve was used", steps{prepare, (*faultyLog).removeReserve, restart},
+			prepare, false},
 		{"Release", steps{prepare}, release, false},
 		{"Release with leftovers", steps{appendOne, tear, restart, appendOne}, release, false},
 		{"DropNextSpare", steps{prepare, release}, (*faultyLog).DropNextSpare, false},

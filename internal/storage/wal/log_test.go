@@ -292,6 +292,18 @@ func TestReleaseKeepsWhatItNames(t *testing.T) {
 	}
 }
 
+// Only whole sectors can be written directly, and the padding hides what a recycled file held.
+func TestAppendWritesWholeSectors(t *testing.T) {
+	l := newLogWithNextSpare(t, 1)
+	l.mem.SetHook(func(op disk.Op) error {
+		if op.Kind == disk.OpWrite && (op.Offset%sectorBytes != 0 || op.Length%sectorBytes != 0) {
+			t.Errorf("%v is not aligned to sectors", op)
+		}
+		return nil
+	})
+	l.load(8)
+}
+
 func TestEngineMistakes(t *testing.T) {
 	for claim, wrong := range map[string]raft.Append{
 		"a gap": {Hard: raft.HardState{CurrentTerm: 2, VotedFor: 1},

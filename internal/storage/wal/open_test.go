@@ -133,6 +133,8 @@ func TestOpenLocatesDamage(t *testing.T) {
 		{changes{flipped(newest, payload), noMark}, newest, 0, "9 is invalid, but " + newest},
 		{changes{flipped(newest, payload), flipped(middle, 3*sector)}, middle, 3 * sector, newest},
 		{changes{restarted, flipped(newest, 2*sector)}, newest, 2 * sector, "11 is invalid, but mark"},
+		{changes{restarted, removed(oldest), removed(middle), flipped(newest, 2*sector)},
+			newest, 2 * sector, "11 is invalid, but mark"},
 		{changes{truncated(newest, 3*sector)}, newest, 3 * sector, "truncated"},
 		{changes{truncated(newest, 0)}, newest, 0, "does not start with a complete write group"},
 		{changes{removed(middle)}, newest, 0, "gap"},

@@ -151,6 +151,15 @@ func TestRecycleFreesSpace(t *testing.T) {
 	}
 }
 
+func TestRecycleResumesAfterAShortage(t *testing.T) {
+	l := newLogWithNextSpare(t, 1)
+	l.check(l.DropNextSpare())
+	l.check(l.Release(l.load(4)))
+	if !l.hasFile(spareTemp) {
+		t.Error("the log keeps no released segment any more")
+	}
+}
+
 // TestRecycleDeletedFile: an operator may delete a file whose name ends in .tmp.
 func TestRecycleDeletedFile(t *testing.T) {
 	l := newLogWithNextSpare(t, 1)

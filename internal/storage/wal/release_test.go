@@ -54,9 +54,10 @@ func TestReleaseAgreesWithARestart(t *testing.T) {
 		for i := range raft.Index(10) {
 			mustAppend(t, l.Log, entries(raft.Term(i/2+1), i+1, 1, l.data))
 		}
+		l.Log, _ = mustOpen(t, l.mem.Dir(), tiny(2)) // a release needs no segment of this process
 		l.check(l.Release(first))
 		l.mem.Crash()
-		read, _, err := Read(l.mem.Dir(), tiny(2), nil)
+		read, _, err := Read(l.mem.Dir(), tiny(3), nil)
 		l.check(err)
 		for _, log := range []*Log{l.Log, read} {
 			if log.Base() != base || log.Bytes() != read.Bytes() {

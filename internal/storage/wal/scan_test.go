@@ -18,7 +18,11 @@ func TestScan(t *testing.T) {
 	mustAppend(t, l, entries(3, 1, 2, "a"))
 	a := entries(4, 9, 1, "b")
 	a[0].Snapshot = meta(8, 4)
+	a[0].Commit = 8
 	mustAppend(t, l, a)
+	if _, err := l.Seal(); err != nil {
+		t.Fatal(err)
+	}
 	before := mem.Ops()
 	changes := 0
 	mem.SetHook(func(op disk.Op) error {
@@ -31,7 +35,7 @@ func TestScan(t *testing.T) {
 	var last Record
 	v, err := Scan(mem.Dir(), func(r Record) {
 		said = append(said, fmt.Sprintf("%s %d@%d", r.Kind, r.Index, r.Term))
-		if !r.OK || r.Length <= 0 || last.OK && last.Offset >= r.Offset {
+		if !r.OK || r.Length <= 0 || last.File == r.File && last.Offset >= r.Offset {
 			t.Errorf("%+v after %+v", r, last)
 		}
 		last = r
@@ -40,7 +44,7 @@ func TestScan(t *testing.T) {
 		t.Fatal(v, err, changes)
 	}
 	want := "start 0@0, hard 0@0, commit 0@0, hard 0@3, entry 1@3, entry 2@3, hard 0@4, " +
-		"snapshot 8@4, entry 9@4"
+		"snapshot 8@4, entry 9@4, commit 8@0, start 9@4, hard 0@4, commit 8@0, snapshot 8@4"
 	if got := strings.Join(said, ", "); got != want {
 		t.Errorf("%s\nwant %s", got, want)
 	}

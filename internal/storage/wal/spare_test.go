@@ -205,10 +205,37 @@ func TestPrepareMakesASmallerReserve(t *testing.T) {
 		o.ReserveBytes = 8 * unit
 		l := newLoadedLog(t, 1, o, 1)
 		l.mem.SetQuota(l.mem.Used() + o.ReserveBytes/8 + free) // the restart file comes first
+		unwritten := int(o.ReserveBytes/8) + want
+		l.mem.SetHook(func(op disk.Op) error {
+			if op.Kind == disk.OpWrite {
+				unwritten -= op.Length
+			}
+			return nil
+		})
 		err := l.Prepare()
+		if unwritten != 0 {
+			t.Errorf("%d free bytes: Prepare writes %d bytes that it does not keep", free, -unwritten)
+		}
 		if got := len(l.mem.Content(reserveName)); !disk.IsFull(err) || got != want {
 			t.Errorf("%d free bytes give a reserve of %d, want %d: %v", free, got, want, err)
 		}
+	}
+}
+
+// The lack of space for the whole reserve must not hide a fault of the disk.
+func TestPrepareReportsAFaultOnAFullDisk(t *testing.T) {
+	o := tiny(1)
+	o.ReserveBytes = 8 * reserveLeast
+	l := newLoadedLog(t, 1, o, 1)
+	l.mem.SetQuota(l.mem.Used() + o.ReserveBytes/2)
+	l.mem.SetHook(func(op disk.Op) error {
+		if op.Kind == disk.OpRename && op.NewName == reserveName {
+			return errInjected
+		}
+		return nil
+	})
+	if err := l.Prepare(); !errors.Is(err, errInjected) || disk.IsFull(err) {
+		t.Error(err)
 	}
 }
 
