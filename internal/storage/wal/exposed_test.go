@@ -97,3 +97,10 @@ func TestExposedWithTheMark(t *testing.T) {
 		}
 	}
 }
+
+func TestExposedRefusesAnUnknownRecord(t *testing.T) {
+	mem := forgeLog([][]byte{appendStart(nil, start{}), unknownRecord()})
+	if got, err := FindExposed(mem.Dir()); err == nil {
+		t.Errorf("%+v is exposed", got)
+	}
+}

@@ -186,3 +186,17 @@ func TestOpenLocatesATornWrite(t *testing.T) {
 		}
 	}
 }
+
+// Without its mark, a node would not notice the loss of its log.
+func TestCreateMarkIsDurable(t *testing.T) {
+	for seed := range uint64(20) {
+		mem := disk.NewMem(seed)
+		if err := CreateMark(mem.Dir(), true); err != nil {
+			t.Fatal(err)
+		}
+		mem.Crash()
+		if m, err := ReadMark(mem.Dir()); err != nil || !m.Begun {
+			t.Errorf("seed %d: %+v, %v", seed, m, err)
+		}
+	}
+}

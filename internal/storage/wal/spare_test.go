@@ -268,9 +268,10 @@ func TestPrepareKeepsSpaceFree(t *testing.T) {
 }
 
 // A start finds the prepared files of the process before, so Prepare writes none of them again.
+// It also leaves a torn segment alone, until a segment of this process says where the log ended.
 func TestPrepareAfterAStart(t *testing.T) {
 	l := newFaultyLog(t)
-	l.check(errors.Join(l.Prepare(), l.restart()))
+	l.check(errors.Join(l.Prepare(), l.addTornSegment(), l.restart()))
 	if want := l.options.SegmentBytes + l.options.ReserveBytes; l.Room() != want {
 		t.Errorf("room for %d bytes, want %d", l.Room(), want)
 	}
@@ -280,7 +281,7 @@ func TestPrepareAfterAStart(t *testing.T) {
 		}
 		return nil
 	})
-	l.check(l.Prepare())
+	l.check(errors.Join(l.Prepare(), l.release()))
 }
 
 // GiveWay takes little at a time, and takes the files that a full disk needs most last.
