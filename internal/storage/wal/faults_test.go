@@ -261,3 +261,20 @@ func TestClosedLogRefusesCalls(t *testing.T) {
 	l.check(errors.Join(l.Close(), l.Close()))
 	l.checkStopped(errClosed)
 }
+
+// The rest of a refused write lies after a shorter group, and must not count as a torn tail.
+func TestFaultLeavesNoTornTail(t *testing.T) {
+	for seed := range uint64(8) {
+		l := newLoadedLog(t, seed, tiny(1), 1)
+		l.mem.SetHook(func(disk.Op) error { return syscall.ENOSPC })
+		large := entries(1, 1, 1, strings.Repeat("x", 3*sectorBytes-200))
+		if err := l.Append(large); !disk.IsFull(err) {
+			t.Fatal(err)
+		}
+		l.mem.SetHook(nil)
+		mustAppend(t, l.Log, entries(1, 1, 1, l.data))
+		if _, r := mustOpen(t, l.mem.Dir(), tiny(2)); r.Torn != nil || len(r.Entries) != 1 {
+			t.Errorf("seed %d: %d entries, %v", seed, len(r.Entries), r.Torn)
+		}
+	}
+}

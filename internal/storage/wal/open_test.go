@@ -200,3 +200,10 @@ func TestCreateMarkIsDurable(t *testing.T) {
 		}
 	}
 }
+
+func TestReadOfAnEmptyDirectory(t *testing.T) {
+	l, found, err := Read(disk.NewMem(1).Dir(), tiny(1), nil)
+	if err != nil || !found.New || l.Base() != 0 {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
