@@ -24,8 +24,10 @@ type told struct {
 	reply   execution.Reply
 }
 
-// unlimited lets values have any size.
-var unlimited = &statemachine.Context{Settings: api.Settings{MaxValueBytes: math.MaxUint64}}
+// unlimited lets values have any size, and accepts the fields of every cluster version.
+var unlimited = &statemachine.Context{
+	Version: api.ClusterVersion, Settings: api.Settings{MaxValueBytes: math.MaxUint64},
+}
 
 // stackModel is one stack, sequentially. It does not know the log: it sees only what clients asked
 // and were told, and when.
