@@ -66,7 +66,7 @@ export class Check {
     const o = { does: "write", value, begin: performance.now(), end: Infinity };
     this.judge(register, o);
     const r = await this.call("PUT", `v1/kv/${key}?ttl=${kept}`, value, {
-      ...patience,
+      ...timeoutHeader,
       "Idempotency-Key": `${key}-${value}`,
     });
     if (r.status === 200) o.end = performance.now();
@@ -78,7 +78,7 @@ export class Check {
   /** @param {string} key @param {Register} register */
   async read(key, register) {
     const begin = performance.now();
-    const { status, body } = await this.call("GET", `v1/kv/${key}`, undefined, patience);
+    const { status, body } = await this.call("GET", `v1/kv/${key}`, undefined, timeoutHeader);
     const none = status === 404 && body?.code === "no_such_key";
     if (status !== 200 && !none) return; // it says nothing of the key
     this.checked++;
@@ -101,7 +101,7 @@ export class Check {
   }
 }
 
-const patience = { "Drystone-Timeout": "2s" };
+const timeoutHeader = { "Drystone-Timeout": "2s" };
 
 /** @param {{check:Check}} p */
 export function Checked({ check }) {
