@@ -23,7 +23,8 @@ type ExportOptions struct {
 	AbsoluteTimes bool
 	// Details adds the errors of items, the time and deliveries of dead letters, pauses, and the
 	// counts of streams without groups. Importing them needs cluster version 6. It also adds the
-	// names of unique jobs and the kept names, which need version 10.
+	// names of unique jobs and the kept names, which need version 10, and the limits of stacks,
+	// which need version 12.
 	Details bool
 }
 

@@ -182,6 +182,7 @@ func (c *Client) Import(ctx context.Context, r io.Reader, o ImportOptions) (Impo
 		maxValueBytes: run.last.MaxValueBytes, prefix: run.last.TokenPrefix,
 		relativeTimes: o.RelativeTimes, noDetails: run.last.ClusterVersion < importDetailsSince,
 		hashMargin: run.last.hashMargin(), noUnique: run.last.ClusterVersion < uniqueSince,
+		noQueueLimits: run.last.ClusterVersion < queueLimitsSince,
 	})
 	if err != nil {
 		return ImportResult{}, importError(err)

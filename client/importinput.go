@@ -25,6 +25,7 @@ type importLimits struct {
 	relativeTimes bool
 	noDetails     bool // the cluster version is below importDetailsSince
 	noUnique      bool // the cluster version is below uniqueSince
+	noQueueLimits bool // the cluster version is below queueLimitsSince
 }
 
 // importStages orders the types, so that a worker finds the data of each job ID that it takes. The

@@ -31,7 +31,7 @@ type importPart struct {
 	of        byte
 	mark      byte // of a stack or a stream, or 0
 	ttlMs     uint64
-	head      []byte // of a stream: its last ID, and then perhaps its counts and a group
+	head      []byte // a stack's limit; or a stream's last ID, and perhaps its counts and a group
 	elements  []byte // a member and a value for each
 
 	// Absolute times are in Unix ms, or 0. They are kept apart from the content, so that they change

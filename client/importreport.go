@@ -19,6 +19,11 @@ type ImportReport struct {
 	// and ImportReplace ends a pause that the input lacks. OtherUnpaused counts the remaining stacks.
 	Unpaused      []ImportObject `json:"unpaused,omitempty"`
 	OtherUnpaused uint64         `json:"other_unpaused,omitempty"`
+
+	// Unlimited has the first stacks whose QueueLimit an ImportReplace ends, because the input lacks
+	// it. OtherUnlimited counts the remaining stacks.
+	Unlimited      []ImportObject `json:"unlimited,omitempty"`
+	OtherUnlimited uint64         `json:"other_unlimited,omitempty"`
 }
 
 // ImportGroup is a consumer group that got entries at or below its position.
@@ -47,11 +52,13 @@ func (e *ImportEntries) add(more ImportEntries) {
 
 // nodeReport is the report in a reply. Nodes before cluster version 7 may not send it.
 type nodeReport struct {
-	Groups        []nodeReportRow
-	OtherGroups   ImportEntries `json:"other_groups"`
-	Incomplete    bool
-	Unpaused      []nodeReportRow
-	OtherUnpaused uint64 `json:"other_unpaused"`
+	Groups         []nodeReportRow
+	OtherGroups    ImportEntries `json:"other_groups"`
+	Incomplete     bool
+	Unpaused       []nodeReportRow
+	OtherUnpaused  uint64 `json:"other_unpaused"`
+	Unlimited      []nodeReportRow
+	OtherUnlimited uint64 `json:"other_unlimited"`
 }
 
 type nodeReportRow struct {
@@ -79,13 +86,19 @@ func (r *ImportReport) addGroups(more *nodeReport) {
 	}
 }
 
-func (r *ImportReport) addUnpaused(more *nodeReport) {
-	r.OtherUnpaused += more.OtherUnpaused
-	for _, row := range more.Unpaused {
-		if len(r.Unpaused) < maxReportRows {
-			r.Unpaused = append(r.Unpaused, ImportObject{string(row.Name), row.DB})
+func (r *ImportReport) addStacks(more *nodeReport) {
+	r.OtherUnpaused += more.OtherUnpaused + addReportRows(&r.Unpaused, more.Unpaused)
+	r.OtherUnlimited += more.OtherUnlimited + addReportRows(&r.Unlimited, more.Unlimited)
+}
+
+// addReportRows appends rows to a list until it is full, and returns how many it has left out.
+func addReportRows(list *[]ImportObject, rows []nodeReportRow) (leftOut uint64) {
+	for _, row := range rows {
+		if len(*list) < maxReportRows {
+			*list = append(*list, ImportObject{string(row.Name), row.DB})
 		} else {
-			r.OtherUnpaused++
+			leftOut++
 		}
 	}
+	return leftOut
 }

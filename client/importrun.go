@@ -241,7 +241,7 @@ func (r *importRun) check(b *importBatch) error {
 	}
 	sum.Expired += b.expiredAfter(more.Position)
 	if more.Report != nil {
-		sum.addUnpaused(more.Report)
+		sum.addStacks(more.Report)
 	}
 	for _, number := range more.Changed {
 		if len(sum.Changed) < maxImportNames && number-1 < uint64(len(b.parts)) {
@@ -323,7 +323,7 @@ func (r *importRun) send(path, action string, b *importBatch) error {
 		if r.hasUndo && r.last.Report != nil { // it covers all batches so far
 			r.result.ImportReport = ImportReport{}
 			r.result.addGroups(r.last.Report)
-			r.result.addUnpaused(r.last.Report)
+			r.result.addStacks(r.last.Report)
 		}
 	}
 	if r.last.Finished && r.input.id != "" {

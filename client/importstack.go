@@ -27,6 +27,9 @@ func (p *importParser) parseStack(f jsonFields) {
 			p.failf("only database 0 can have a paused stack")
 		}
 	}
+	if limit := f.get("limit"); limit != nil && !limit.is('n') {
+		p.parseLimit(limit)
+	}
 	items, delayed := f.get("items"), f.get("delayed")
 	kept := f.get("kept")
 	if items == nil && (delayed != nil || kept != nil) {
@@ -45,6 +48,29 @@ func (p *importParser) parseStack(f jsonFields) {
 	if kept != nil {
 		p.parseKept(kept)
 	}
+}
+
+// parseLimit makes the limit of a stack the head of its parts.
+func (p *importParser) parseLimit(limit rawJSON) {
+	f := p.object(nil, "limit", limit)
+	p.only(f, "limit", "concurrency", "rate", "per_ms")
+	concurrency := p.number("concurrency", f.get("concurrency"), 0, maxQueueLimit)
+	rate := p.number("rate", f.get("rate"), 0, maxQueueLimit)
+	perMs := p.number("per_ms", f.get("per_ms"), 0, uint64(maxRatePeriod.Milliseconds()))
+	switch {
+	case (rate == 0) != (perMs == 0):
+		p.failf("a limit needs both rate and per_ms, or neither")
+	case concurrency == 0 && rate == 0:
+		return
+	case p.part.database != 0:
+		p.failf("only database 0 can have a stack with a limit")
+	case p.limits.noQueueLimits:
+		p.failf("limits need cluster version %d: finish the cluster's upgrade, or export without "+
+			"--details", queueLimitsSince)
+	}
+	p.part.head = binary.AppendUvarint(nil, concurrency)
+	p.part.head = binary.AppendUvarint(p.part.head, rate)
+	p.part.head = binary.AppendUvarint(p.part.head, perMs)
 }
 
 // column returns the values of an optional array that has one for each item.

@@ -17,6 +17,10 @@ type Queue struct {
 	// Oldest is the wait of the oldest waiting item, to a second or a tenth of the wait.
 	Oldest time.Duration
 	Paused bool
+	// Limit is the stack's limit, or the zero value. If its rate holds back a waiting item,
+	// Throttled is the time until the next delivery, and otherwise 0.
+	Limit     QueueLimit
+	Throttled time.Duration
 	// IsGroup reports that the queue is the consumer group Group of the stream Name. Waiting is then
 	// its lag, Reserved its pending entries, and Oldest the age of the next entry's ID.
 	IsGroup bool
@@ -40,6 +44,8 @@ func (q *Queue) UnmarshalJSON(data []byte) error {
 		Reserved, Done, Kept               *uint64
 		OldestMs                           int64 `json:"oldest_ms"`
 		Paused                             bool
+		Limit                              QueueLimit
+		ThrottledMs                        int64 `json:"throttled_ms"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
@@ -48,6 +54,7 @@ func (q *Queue) UnmarshalJSON(data []byte) error {
 	*q = Queue{
 		Name: string(name), DB: in.DB, Waiting: in.Waiting, Delayed: in.Delayed, Dead: in.Dead,
 		Oldest: time.Duration(in.OldestMs) * time.Millisecond, Paused: in.Paused,
+		Limit: in.Limit, Throttled: time.Duration(in.ThrottledMs) * time.Millisecond,
 	}
 	if in.Done != nil {
 		q.HasCounts = true

@@ -29,6 +29,8 @@ type Stack struct {
 	Delayed uint64 `json:"delayed,omitempty"`
 	// Paused reports a Pause. Only GetStack sets it.
 	Paused bool `json:"paused,omitempty"`
+	// Limit is the limit from SetLimit, or the zero value. Only GetStack sets it.
+	Limit QueueLimit `json:"limit,omitzero"`
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded name.
@@ -37,13 +39,14 @@ func (s *Stack) UnmarshalJSON(data []byte) error {
 		Name, Encoding          string
 		Size, Reserved, Delayed uint64
 		Paused                  bool
+		Limit                   QueueLimit
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	name, err := decoded(in.Name, in.Encoding)
 	if err == nil {
-		*s = Stack{string(name), in.Size, in.Reserved, in.Delayed, in.Paused}
+		*s = Stack{string(name), in.Size, in.Reserved, in.Delayed, in.Paused, in.Limit}
 	}
 	return err
 }

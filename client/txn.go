@@ -168,6 +168,7 @@ type Result struct {
 	Moved, Left       uint64         // of requeue
 	DeadBlocked       bool           // of nack; see ErrDeadBlocked
 	Paused            bool           // of describe, pause and resume
+	Limit             QueueLimit     // of describe and limit
 
 	Keys   []Key   // of listKeys
 	Stacks []Stack // of listStacks
@@ -194,6 +195,7 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Duplicate                   bool
 		Cancelled, Freed, Paused    bool
 		Delayed                     json.RawMessage
+		Limit                       QueueLimit
 		reservedReply
 	}
 	var list listReply
@@ -206,7 +208,7 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Deliveries: in.Deliveries, Keys: list.Keys, Stacks: list.Stacks, Next: list.next,
 		Items: in.items, Cancelled: in.Cancelled, Reserved: in.Reserved, Job: in.Job, Moved: in.Moved,
 		Paused: in.Paused, DeadItems: in.Dead, Queues: list.Queues, Leases: list.leases(),
-		Left: in.Left, DeadBlocked: in.DeadBlocked, Freed: in.Freed,
+		Left: in.Left, DeadBlocked: in.DeadBlocked, Freed: in.Freed, Limit: in.Limit,
 		Unique: in.Unique, Duplicate: in.Duplicate, State: in.State, Error: in.Error,
 	}
 	switch { // three operations have a field of this name

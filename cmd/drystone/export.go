@@ -33,7 +33,7 @@ SOURCE is a backup file (- for standard input), a subfolder of drystone serve --
 data directory of a stopped node. It needs no server and is not changed, but all of its data is
 loaded into memory. --before leaves out that write or time, and everything after it;
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
-For an undo, add --details, which keeps the pauses of stacks and the errors of jobs.
+For an undo, add --details, which keeps the pauses and limits of stacks and the errors of jobs.
 Only --details keeps the names of unique jobs; an export that omits any prints a warning.
 
 --format resp prints commands that build the same data in an empty Redis 7.0 or Valkey. Redis has
@@ -134,6 +134,12 @@ func formatOmittedDetails(counts export.DetailCounts) string {
 			formatObjects([]client.ImportObject{{Name: counts.FirstPaused}}, counts.Pauses)))
 		next += "\n  Once this export is imported, workers take those jobs until you run " +
 			"`drystone pause STACK`."
+	}
+	if counts.Limits > 0 {
+		omitted = append(omitted, fmt.Sprintf("the limit of %s (%s)",
+			words.Plural(counts.Limits, "stack"),
+			formatObjects([]client.ImportObject{{Name: counts.FirstLimited}}, counts.Limits)))
+		next += "\n  --details keeps limits too. To set one by hand, run `drystone limit STACK`."
 	}
 	if counts.Failures > 0 {
 		omitted = append(omitted, "the last error of "+words.Plural(counts.Failures, "job"))

@@ -264,7 +264,8 @@ func formatImport(r *client.ImportResult, o *client.ImportOptions) string {
 		text += fmt.Sprintf("; see line %d", r.ConflictLine)
 	}
 	return text + "\n" + formatImportWarnings(r) + formatGroupWarnings(&r.ImportReport) +
-		formatPauseWarning(&r.ImportReport, o.Mode) + formatNameWarnings(r)
+		formatPauseWarning(&r.ImportReport, o.Mode) + formatLimitWarning(&r.ImportReport) +
+		formatNameWarnings(r)
 }
 
 func formatImportWarnings(r *client.ImportResult) (text string) {

@@ -69,6 +69,17 @@ func formatPauseWarning(r *client.ImportReport, mode client.ImportMode) string {
 		formatObjects(r.Unpaused, count))
 }
 
+// formatLimitWarning describes the stacks that an import leaves without their limit.
+func formatLimitWarning(r *client.ImportReport) string {
+	if len(r.Unlimited) == 0 {
+		return ""
+	}
+	count := len(r.Unlimited) + int(r.OtherUnlimited)
+	return fmt.Sprintf("warning: --replace ends the limit of %s, which the input lacks: %s\n  Workers "+
+		"take those jobs at full speed until you set it again with `drystone limit STACK`.\n",
+		words.Plural(count, "existing stack"), formatObjects(r.Unlimited, count))
+}
+
 // formatNameWarnings describes the jobs that a merge adds although their unique names are taken.
 func formatNameWarnings(r *client.ImportResult) (text string) {
 	if r.NamesTaken > 0 {

@@ -44,7 +44,7 @@ var engines = cli.Engines{
 // command with another effect: enqueue and requeue, or unpause and pause.
 var synonyms = map[string]string{
 	"enqueue": "push", "dequeue": "pop --bottom", "peek": "top", "consume": "work",
-	"retry": "requeue", "unpause": "resume",
+	"retry": "requeue", "unpause": "resume", "throttle": "limit",
 	"lpush": "push", "rpush": "push --bottom", "lpop": "pop", "rpop": "pop --bottom",
 	"llen": "size", "lrange": "stack items",
 	"set": "kv put", "del": "kv delete",
@@ -93,6 +93,7 @@ func commands(g *cli.Globals) (all []*cobra.Command) {
 	group("queue", newLeaseCommands(g)...)
 	group("queue", newQueuesCommand(g), newLeasesCommand(g), newDeadCommand(g), newRequeueCommand(g))
 	group("queue", newPauseCommands(g)...)
+	group("queue", newLimitCommand(g))
 	group("queue", newDelayedCommand(g), newJobCommand(g), newCancelCommand(g), newWorkCommand(g))
 	for _, o := range native.Operations.All {
 		if o.Command.Use != "" {

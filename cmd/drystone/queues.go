@@ -20,8 +20,9 @@ func newQueuesCommand(g *cli.Globals) *cobra.Command {
 		Use:   "queues",
 		Short: "List stacks and consumer groups with their counts and ages",
 		Long: `List the stacks of all databases. DEAD is the size of NAME.dead. OLDEST is the
-wait of the oldest waiting job. The line of a paused stack ends with "paused".
---json adds the counts of done jobs, failed deliveries and kept names.
+wait of the oldest waiting job. A stack's line ends with its limits, and with
+"paused" if it is paused. --json adds the counts of done jobs, failed deliveries
+and kept names.
 
 A list that only Redis commands have used has "-" for RESERVED, DELAYED and
 DEAD: its job library stores those jobs elsewhere.
@@ -62,18 +63,15 @@ func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) (err erro
 	}
 	table := cli.Table{Header: append(header, "")}
 	for _, q := range queues {
-		reserved, delayed, dead, group, paused := "-", "-", "-", "-", ""
+		reserved, delayed, dead, group := "-", "-", "-", "-"
 		if q.IsGroup {
 			reserved, group = fmt.Sprint(q.Reserved), cli.QuoteCell(q.Group)
 		} else if !q.RedisOnly {
 			reserved, delayed, dead = fmt.Sprint(q.Reserved), fmt.Sprint(q.Delayed), fmt.Sprint(q.Dead)
 		}
-		if q.Paused {
-			paused = "paused"
-		}
 		cells := []string{cli.QuoteCell(q.Name), fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved,
 			delayed, dead, q.Oldest.Truncate(time.Second).String(), group}
-		table.Add(append(cells[:len(header)], paused)...)
+		table.Add(append(cells[:len(header)], formatQueueNotes(q))...)
 	}
 	table.Print(c.OutOrStdout())
 	return nil
@@ -94,7 +92,13 @@ func printQueueJSON(c *cobra.Command, q client.Queue) error {
 		Done     *uint64 `json:"done,omitempty"`
 		Failed   *uint64 `json:"failed,omitempty"`
 		Kept     *uint64 `json:"kept,omitempty"`
-	}{DB: q.DB, Waiting: q.Waiting, OldestMs: q.Oldest.Milliseconds(), Paused: q.Paused}
+
+		Limit       client.QueueLimit `json:"limit,omitzero"`
+		ThrottledMs int64             `json:"throttled_ms,omitempty"`
+	}{
+		DB: q.DB, Waiting: q.Waiting, OldestMs: q.Oldest.Milliseconds(), Paused: q.Paused,
+		Limit: q.Limit, ThrottledMs: q.Throttled.Milliseconds(),
+	}
 	if row.Name, row.Encoding = jsonName(q.Name); !q.RedisOnly {
 		row.Reserved, row.Delayed, row.Dead = &q.Reserved, &q.Delayed, &q.Dead
 	}

@@ -147,6 +147,8 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	switch {
 	case s.Do == "pause" || s.Do == "resume":
 		reportPause(c, s.Stack, s.Do == "pause")
+	case s.Do == "limit":
+		return printLimit(c, r.Limit)
 	case r.State != "":
 		return printJob(c, false, client.JobStatus{
 			Job: r.Job, State: r.State, Deliveries: r.Deliveries, Error: r.Error,

@@ -12,10 +12,19 @@ import (
 // maxPageRows is the largest page of a list that the store returns.
 const maxPageRows = 1000
 
+// The times for which WaitIdle waits for a rate: for the next job, and for all jobs.
+const (
+	maxThrottledWait  = time.Second
+	maxThrottledDrain = 20 * time.Second
+)
+
 // WaitIdle waits until the workers have finished the jobs that are due: until none of the stacks
 // has a waiting or reserved job. Without arguments, it waits for all stacks. It does not wait for
 // jobs that are delayed, dead or in a paused stack. So after a failure, it returns while the job
 // waits for its retry.
+//
+// Jobs that a queue's rate holds back count as delayed if the next delivery is more than a second
+// away, or if all of them would take more than 20 seconds. Advance then frees one burst.
 //
 // It fails the test after 30 seconds, as when a stack has no worker. It cannot see the running jobs
 // of a Redis library, which keeps them outside its lists.
@@ -61,10 +70,22 @@ func (s *Store) listDueQueues(ctx context.Context, stacks []string) ([]client.Qu
 
 func hasSameCounts(a, b client.Queue) bool {
 	a.Oldest = b.Oldest
+	a.Throttled = b.Throttled
 	return a == b
 }
 
-func hasWork(q client.Queue) bool { return q.Reserved > 0 || q.Waiting > 0 && !q.Paused }
+func hasWork(q client.Queue) bool {
+	return q.Reserved > 0 || q.Waiting > 0 && !q.Paused && !isDelayedByRate(q)
+}
+
+// isDelayedByRate reports whether the rate of a queue holds its jobs back for too long to wait.
+func isDelayedByRate(q client.Queue) bool {
+	if q.Throttled == 0 {
+		return false
+	}
+	drainSeconds := float64(q.Waiting) * q.Limit.Per.Seconds() / float64(q.Limit.Rate)
+	return q.Throttled > maxThrottledWait || drainSeconds > maxThrottledDrain.Seconds()
+}
 
 // listQueues returns all queues, and the log index that the first page reflects. Each page shows
 // one moment, so a job that enqueues its successor in another stack of the page is never missed in

@@ -276,6 +276,13 @@ const (
 // It changes these encodings and effects:
 //
 //   - items, also as a step: a codec.Record.Extension has the end, if that is not the top.
+//   - kind 62 sets the limit of a stack. Its reply, and that of describe, may have the limit
+//     (bit 23).
+//   - a page of queues, also as a step: a further extension has the limits, and the times until
+//     which they hold items back.
+//   - the store's content: version 10, with limits.
+//   - imports: the head of a stack's part may have a limit, and a report the limits that ended.
 const (
+	LimitsSince   = 12 // a stack can limit its open leases and its rate of deliveries
 	ItemsEndSince = 12 // a stack's items can be listed from the bottom
 )

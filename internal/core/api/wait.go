@@ -19,7 +19,8 @@ type Wait struct {
 	// Group separates writes that do not compete for the items under a name, such as the consumer
 	// groups of a stream. An offer counts for each group. All requests of a class have one, or none.
 	Group string
-	// Pausable means that an offer of a paused object passes this request by.
+	// Pausable means that an offer of a paused object passes this request by, and that the offer
+	// of a limited object wakes it only if the limit has room.
 	Pausable bool
 
 	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. The

@@ -59,6 +59,10 @@ type waitQueue struct {
 	// may cover such entries.
 	offered uint64
 	paused  bool // as of that entry; see api.Wait.Pausable
+	// If the last offer was of a limited object, pausable requests and the others are woken apart.
+	// offeredApart then takes the place of offered, by waiter.kind.
+	limited      bool
+	offeredApart [2]uint64
 	// allAwake is the index of an entry whose further offers to groups find no sleeping request.
 	allAwake uint64
 
@@ -155,17 +159,57 @@ func (qs *waitQueues) offer(index uint64, o statemachine.Offer) {
 	}
 	q := qs.byKey[queueKey{name: o.Name, class: o.Class}]
 	switch {
-	case q == nil || o.Count <= 0:
+	case q == nil || o.Count <= 0 && o.Room <= 0:
+		return
+	case o.Limited:
+		qs.offerLimited(q, index, o)
 		return
 	case q.waiters[0].group() != "":
 		qs.wakeEachGroup(q, index, o.Count)
 	case q.waiters[0].read == nil:
 		q.paused = o.Paused
+		q.limited = false
 		qs.wakeFirst(q, o.Count)
 	case q.offered != index: // one pass serves all offers of an entry
 		qs.wakeAll(q)
 	}
 	q.offered = index
+}
+
+// offerLimited handles the offer of an object that has a limit for pausable requests.
+func (qs *waitQueues) offerLimited(q *waitQueue, index uint64, o statemachine.Offer) {
+	q.paused = o.Paused
+	q.limited = true
+	for kind, count := range [...]int{unpausableKind: o.Count, pausableKind: o.Room} {
+		if count > 0 {
+			qs.wakeFirstOfKind(q, kind, count)
+			q.offeredApart[kind] = index
+		}
+	}
+}
+
+// wakeFirstOfKind is wakeFirst for the requests of one waiter.kind.
+func (qs *waitQueues) wakeFirstOfKind(q *waitQueue, kind, count int) {
+	for _, w := range q.waiters {
+		if count == 0 {
+			break
+		}
+		if w.step == sleeping && w.kind() == kind {
+			w.wokenBy = q
+			qs.wake(w)
+			count--
+		}
+	}
+}
+
+// The kinds of requests that a limited object wakes apart.
+const unpausableKind, pausableKind = 0, 1
+
+func (w *waiter) kind() int {
+	if w.Wait != nil && w.Wait.Pausable {
+		return pausableKind
+	}
+	return unpausableKind
 }
 
 // offerToClass handles an offer without a name, which wakes all requests of its class.
@@ -274,7 +318,7 @@ func (qs *waitQueues) sleep(w *waiter, blocked uint64) {
 	w.step = sleeping
 	w.dropWakeUp()
 	for _, q := range w.queues {
-		if w.step == sleeping && max(q.offered, w.resolvedAt) >= w.unseen {
+		if w.step == sleeping && max(q.offered, q.offeredApart[w.kind()], w.resolvedAt) >= w.unseen {
 			qs.wake(w)
 		}
 		if q.isCommand {
@@ -305,6 +349,8 @@ func (qs *waitQueues) leave(w *waiter, executed bool) {
 			}
 		case q.isCommand:
 			qs.checkIfChanged(q)
+		case q == wokenBy && !used && q.limited:
+			qs.wakeFirstOfKind(q, w.kind(), 1)
 		case q == wokenBy && !used:
 			qs.wakeFirstOf(q, w.group(), 1)
 		}

@@ -51,6 +51,11 @@ type Offer struct {
 	Count  int    // how many requests the new data may satisfy
 	Class  uint8  // which kind of request can use the data; see api.Wait.Class
 	Paused bool   // the queue is paused, so requests with api.Wait.Pausable stay asleep
+
+	// Limited means that the requests with api.Wait.Pausable can take only a part of the data. Room
+	// of them are woken, and Count applies only to the other requests.
+	Limited bool
+	Room    int
 }
 
 // collectOffers keeps an outcome's offers for EntryDone. It merges consecutive offers for the same
@@ -64,6 +69,8 @@ func (s *State) collectOffers(offers []Offer) {
 		if last >= 0 && s.offers[last].Name == offer.Name && s.offers[last].Class == offer.Class {
 			s.offers[last].Count += offer.Count
 			s.offers[last].Paused = offer.Paused
+			s.offers[last].Limited = offer.Limited
+			s.offers[last].Room += offer.Room
 		} else {
 			s.offers = append(s.offers, offer)
 		}

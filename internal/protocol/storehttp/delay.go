@@ -56,6 +56,8 @@ func checkJobFields(a operation.Argument, delays int) *gateway.Error {
 		if c.Unique == "" {
 			return invalid("unique is missing; it must be the name of the job.")
 		}
+	case *native.SetLimit:
+		return checkLimit(c.Limit)
 	case *native.Nack:
 		if c.Error = native.CutError(c.Error); c.Dead && (c.DelayMs > 0 || c.Uncounted) {
 			return invalid("With dead the value does not return, so omit delay_ms and count.")
@@ -142,8 +144,8 @@ func (q *parsedRequest) checkJobs() bool {
 	if version := max(q.stepsVersion, native.VersionOf(q.argument)); e == nil && version > 0 {
 		what := "A request with delayed items, backoff, an uncounted nack or a reserve of many items"
 		switch version {
-		case api.ItemsEndSince:
-			what = "A list of items from the bottom"
+		case api.LimitsSince: // and api.ItemsEndSince
+			what = "A queue's limit, or a list of items from the bottom,"
 		case api.FreeSince:
 			what = "A cancel with free"
 		case api.UniqueSince:

@@ -37,9 +37,9 @@ import (
 //   - now_ms: the node's wall clock.
 //
 // The field report lists the consumer groups that have already read past some of the imported
-// entries, and the stacks that the import leaves unpaused. Their names are in base64. The report of
-// /v1/import/check covers only the batch that was checked. The report of /v1/import covers all
-// batches so far.
+// entries, and the stacks that the import leaves without their pause or their limit. Their names
+// are in base64. The report of /v1/import/check covers only the batch that was checked. The report
+// of /v1/import covers all batches so far.
 
 // The names of importer's modes, actions and outcomes.
 var (

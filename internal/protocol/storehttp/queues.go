@@ -5,11 +5,14 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 func appendQueues(dst []byte, a *response) []byte {
+	now := max(a.logTime, a.reply.Page.LogTime)
 	dst = append(dst, '[')
 	for i, row := range a.reply.Rows() {
 		inBase64 := !utf8.ValidString(row.Name) || !utf8.Valid(row.Value)
@@ -25,7 +28,7 @@ func appendQueues(dst []byte, a *response) []byte {
 			dst = webjson.AppendNumber(dst, `,"delayed":`, row.Delayed)
 			dst = webjson.AppendNumber(dst, `,"dead":`, row.Dead)
 		}
-		dst = webjson.AppendNumber(dst, `,"oldest_ms":`, row.AgeMs(max(a.logTime, a.reply.Page.LogTime)))
+		dst = webjson.AppendNumber(dst, `,"oldest_ms":`, row.AgeMs(now))
 		dst = strconv.AppendBool(append(dst, `,"paused":`...), row.Paused)
 		if row.HasCounts {
 			dst = webjson.AppendNumber(dst, `,"done":`, row.Done)
@@ -34,12 +37,37 @@ func appendQueues(dst []byte, a *response) []byte {
 		if row.HasKept {
 			dst = webjson.AppendNumber(dst, `,"kept":`, row.Kept)
 		}
+		if row.Limit.IsSet() {
+			dst = appendLimit(append(dst, `,"limit":`...), row.Limit)
+		}
+		if row.ThrottledUntil > now {
+			dst = webjson.AppendNumber(dst, `,"throttled_ms":`, row.ThrottledUntil-now)
+		}
 		if inBase64 {
 			dst = append(dst, webjson.Base64Field...)
 		}
 		dst = append(dst, '}')
 	}
 	return append(dst, ']')
+}
+
+// checkLimit checks that a rate and its period come together.
+func checkLimit(limit keyspace.Limit) *gateway.Error {
+	switch {
+	case limit.Rate > 0 && limit.PerMs == 0:
+		return invalid("rate needs its period: add per_ms, such as 1000 for a rate per second.")
+	case limit.Rate == 0 && limit.PerMs > 0:
+		return invalid("per_ms needs a rate above 0. To remove the rate, omit both; to stop all " +
+			"deliveries, pause the stack.")
+	}
+	return nil
+}
+
+func appendLimit(dst []byte, limit keyspace.Limit) []byte {
+	dst = webjson.AppendNumber(dst, `{"concurrency":`, limit.Concurrency)
+	dst = webjson.AppendNumber(dst, `,"rate":`, limit.Rate)
+	dst = webjson.AppendNumber(dst, `,"per_ms":`, limit.PerMs)
+	return append(dst, '}')
 }
 
 func formatDead(dst []byte, row *execution.Row, _ *response) []byte {

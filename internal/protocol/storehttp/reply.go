@@ -122,6 +122,7 @@ var replyFields = map[string]func(dst []byte, a *response) []byte{
 	"ifPaused": func(dst []byte, _ *response) []byte {
 		return append(dst, "true"...)
 	},
+	"limit":      func(dst []byte, a *response) []byte { return appendLimit(dst, a.reply.Limit) },
 	"delayedIDs": appendDelayedIDs,
 	"cancelled": func(dst []byte, a *response) []byte {
 		return strconv.AppendBool(dst, a.reply.Delayed > 0)
@@ -186,6 +187,8 @@ func isOmitted(field string, r *execution.Reply) bool {
 		return !r.DeadBlocked
 	case "ifPaused":
 		return !r.Paused
+	case "limit":
+		return !r.Limit.IsSet()
 	}
 	return false
 }

@@ -199,6 +199,7 @@ var replySchemas = map[string]struct {
 	"job":          {schema: openapi.SchemaRef("Job")},
 	"paused":       {schema: booleanSchema},
 	"ifPaused":     {schema: booleanSchema, name: "paused"},
+	"limit":        {schema: openapi.SchemaRef("QueueLimit")},
 	"cancelled":    {schema: booleanSchema},
 	"unique":       {schema: openapi.SchemaRef("Unique")},
 	"state":        {schema: openapi.SchemaRef("JobState")},

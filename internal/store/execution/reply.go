@@ -53,6 +53,8 @@ type Reply struct {
 	Page   *Page
 	Taken  *Taken // of a Redis pop; nil if it would be zero
 
+	Limit keyspace.Limit // of a stack
+
 	Refusal *Refusal // set if the code is Refused
 }
 
@@ -168,6 +170,7 @@ const (
 	isDuplicate
 	hasFreed
 	isFreed
+	hasLimit
 )
 
 // has says which optional fields a reply has.
@@ -190,6 +193,7 @@ func (r *Reply) has() uint64 {
 		mark(isDuplicate, r.Duplicate) |
 		mark(hasFreed, r.HasFreed) |
 		mark(isFreed, r.Freed) |
+		mark(hasLimit, r.Limit.IsSet()) |
 		mark(isPaused, r.Paused) |
 		mark(hasTaken, r.Taken != nil) |
 		mark(hasPage, r.Page != nil) |
@@ -297,6 +301,11 @@ func (r *Reply) Append(dst []byte) []byte {
 	if fields&hasState != 0 {
 		dst = codec.AppendString(append(dst, byte(r.State)), r.Error)
 	}
+	if fields&hasLimit != 0 {
+		dst = binary.AppendUvarint(dst, r.Limit.Concurrency)
+		dst = binary.AppendUvarint(dst, r.Limit.Rate)
+		dst = binary.AppendUvarint(dst, r.Limit.PerMs)
+	}
 	if fields&hasPage != 0 {
 		dst = codec.Encode(dst, r.Page)
 	} else if fields&hasTxn != 0 {
@@ -366,6 +375,9 @@ func DecodeReply(encoded []byte) (Reply, error) {
 	if fields&hasState != 0 {
 		r.State = keyspace.JobState(d.Byte())
 		r.Error = d.String()
+	}
+	if fields&hasLimit != 0 {
+		r.Limit = keyspace.Limit{Concurrency: d.Uvarint(), Rate: d.Uvarint(), PerMs: d.Uvarint()}
 	}
 	var err error
 	if fields&hasPage != 0 {

@@ -36,9 +36,13 @@ type Row struct {
 	Unique       string // of a job
 	Worker       string // of a lease
 
-	// The remaining fields are of cluster version api.KeptCountSince.
+	// The next fields are of cluster version api.KeptCountSince.
 	HasKept bool   // only with HasCounts
 	Kept    uint64 // the kept names of a queue
+
+	// The remaining fields are of cluster version api.LimitsSince, and only with HasKept.
+	Limit          keyspace.Limit
+	ThrottledUntil uint64 // see keyspace.Keyspace.ThrottledUntil
 }
 
 // AgeMs returns the age of a queue at a log time. It is 0 if no item waits.
@@ -79,6 +83,11 @@ func (w *Row) recordKept(r *codec.Record) {
 	if w.HasKept {
 		r.Uvarint(&w.Kept)
 	}
+}
+
+func (w *Row) recordLimit(r *codec.Record) {
+	w.Limit.Record(r)
+	r.Uvarint(&w.ThrottledUntil)
 }
 
 // Record is its encoding.
@@ -123,6 +132,11 @@ func (p *Page) Record(r *codec.Record) {
 			for i := range p.Rows {
 				p.Rows[i].recordKept(r)
 			}
+			r.Extension(p.hasLimits, func() {
+				for i := range p.Rows {
+					p.Rows[i].recordLimit(r)
+				}
+			})
 		})
 	})
 	r.Optional(func() bool { return slices.ContainsFunc(p.Rows, Row.hasExtension) }, func() {
@@ -143,6 +157,10 @@ func (p *Page) hasJobFields() bool {
 
 func (p *Page) hasKept() bool {
 	return slices.ContainsFunc(p.Rows, func(w Row) bool { return w.HasKept })
+}
+
+func (p *Page) hasLimits() bool {
+	return slices.ContainsFunc(p.Rows, func(w Row) bool { return w.Limit.IsSet() })
 }
 
 // TxnReply is what a transaction came to.

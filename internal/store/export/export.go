@@ -33,7 +33,7 @@ type Filter struct {
 	Database *int
 
 	AbsoluteTimes bool // add expires_at and at
-	Details       bool // add failures, pauses, unique names, and the counts of streams without groups
+	Details       bool // add failures, pauses, limits, unique names, and all counts of streams
 }
 
 func (f *Filter) selects(name string) bool {
@@ -83,8 +83,8 @@ type exporter struct {
 
 // DetailCounts counts the details of the selected objects, whether or not the export has them.
 type DetailCounts struct {
-	Pauses, Failures int
-	FirstPaused      string // the name of a stack
+	Pauses, Limits, Failures  int
+	FirstPaused, FirstLimited string // the names of stacks
 }
 
 // Write writes the objects that a filter selects, in time proportional to their size. It stops at
@@ -94,7 +94,7 @@ func (m Moment) Write(w io.Writer, f Filter) error {
 	return err
 }
 
-// WriteAndCount is like Write, and also counts the pauses and failures that need Filter.Details.
+// WriteAndCount is like Write, and also counts the details that need Filter.Details.
 func (m Moment) WriteAndCount(w io.Writer, f Filter) (DetailCounts, error) {
 	x := &exporter{lineWriter: lineWriter{out: bufio.NewWriterSize(w, maxLinePayload)}}
 	x.details = f.Details
@@ -155,6 +155,14 @@ func (x *exporter) writeStack(o *keyspace.Object) {
 		x.counts.FirstPaused = cmp.Or(x.counts.FirstPaused, o.Name)
 		if x.details {
 			x.head.extra += `,"paused":true`
+		}
+	}
+	if limit := x.data.Limit(o.List); limit.IsSet() {
+		x.counts.Limits++
+		x.counts.FirstLimited = cmp.Or(x.counts.FirstLimited, o.Name)
+		if x.details {
+			x.head.extra += fmt.Sprintf(`,"limit":{"concurrency":%d,"rate":%d,"per_ms":%d}`,
+				limit.Concurrency, limit.Rate, limit.PerMs)
 		}
 	}
 	if x.details {

@@ -52,7 +52,7 @@ func check(x *execution.Execution, ctx *statemachine.Context, b Batch) execution
 		if p.continues {
 			continue
 		}
-		r.report.checkPause(&p, &o, outcome)
+		r.report.checkStack(&p, &o, outcome)
 		if r.Counts[outcome]++; outcome == Conflicting {
 			r.Conflict = cmp.Or(r.Conflict, number)
 		} else if (outcome == Replaced || outcome == Merged) && len(changed) > 0 {
@@ -142,7 +142,7 @@ func (t *Result) advance(x *execution.Execution, ctx *statemachine.Context, b *B
 		var backlogs []groupBacklog
 		// In any mode, workers may have created a group since the stream's first batch.
 		if x.Rules.ImportBacklogs && outcome < Skipped {
-			t.report.checkPause(&p, &o, outcome)
+			t.report.checkStack(&p, &o, outcome)
 			if o.Type == keyspace.Stream && !replace {
 				backlogs = t.report.checkGroups(x, &p)
 			}
@@ -196,6 +196,9 @@ func (p *part) storeItems(x *execution.Execution, ctx *statemachine.Context, nam
 	}
 	if l = x.Change(l); p.mark == pausedMark {
 		x.SetPaused(l, true)
+	}
+	if p.hasLimit() && !x.Limit(l).IsSet() { // a merge keeps an existing limit
+		x.SetLimit(l, p.limit())
 	}
 	for member, value := range p.elements {
 		if i, _ := readItem(member); i.isKept {

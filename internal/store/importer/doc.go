@@ -22,7 +22,7 @@
 //   - the object's type, as the tag that a snapshot of package keyspace uses for that type (1);
 //   - a mark from the table below (1);
 //   - the TTL in ms, or 0 (v);
-//   - a stream's head, or nothing (bytes);
+//   - a stream's head, a stack's limit, or nothing (bytes);
 //   - the number of elements (v), and a `bytes` with each element's member and value (bytes each).
 //
 // These are the marks:
@@ -87,4 +87,11 @@
 //     name (bytes), and whether the job holds it while reserved (bool).
 //   - a kept name: the same with the end 0x60, no failure and an empty value. The bool is whether
 //     its job is done. The delay and the Unix time give its expiry. An existing name stays.
+//
+// Cluster version 12 adds these encodings:
+//
+//   - a limit: in the place of a stream's head, the part of a stack in database 0 may have its
+//     concurrency, rate and period in ms (v each). A stack that has a limit keeps it.
+//   - the report: a codec.Record.Extension has a list of the replaced stacks whose limit has ended,
+//     and the count of other such stacks.
 package importer

@@ -32,7 +32,8 @@ func (b *Batch) forecast(x *execution.Execution, ctx *statemachine.Context) *For
 	f := &Forecast{Version: ctx.Version}
 	if b.Mode == Merge {
 		for p := range b.parts {
-			f.Differs = codec.AppendBool(f.Differs, (p.count > 0 || p.mark == groupMark) && p.differs(x))
+			hasContent := p.count > 0 || p.mark == groupMark || p.hasLimit()
+			f.Differs = codec.AppendBool(f.Differs, hasContent && p.differs(x))
 		}
 	}
 	if b.Action == Finish {
@@ -41,7 +42,8 @@ func (b *Batch) forecast(x *execution.Execution, ctx *statemachine.Context) *For
 	return f
 }
 
-// differs reports whether the part's name, or one of its members, exists with another value.
+// differs reports whether the part's name, its limit, or one of its members exists with another
+// value.
 func (p *part) differs(x *execution.Execution) bool {
 	x.Select(int(p.database))
 	switch o := x.Find(string(p.name)); {
@@ -49,6 +51,9 @@ func (p *part) differs(x *execution.Execution) bool {
 		return o.Type != 0
 	case p.isString():
 		return !bytes.Equal(o.Value, p.value())
+	case p.hasLimit():
+		existing := x.Limit(o.List)
+		return existing.IsSet() && existing != p.limit()
 	case p.mark == groupMark:
 		return p.groupDiffers(x.Dict(p.of, o.Name), x.Rules)
 	case p.of.IsDict():

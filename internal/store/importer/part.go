@@ -36,7 +36,7 @@ type part struct {
 	of        keyspace.Type
 	mark      byte // of a stack or a stream, or 0
 	ttlMs     uint64
-	head      []byte // see streamHead
+	head      []byte // see streamHead and limit
 	count     uint64
 	encoded   []byte // a member and a value for each element
 }
@@ -46,15 +46,33 @@ func readPart(d *codec.Decoder) part {
 		d.Byte(), d.Bytes(), d.Bool(), keyspace.Type(d.Byte()), d.Byte(), d.Uvarint(), d.Bytes(),
 		d.Uvarint(), d.Bytes(),
 	}
-	_, validHead := p.streamHead()
 	if p.database >= operation.Databases || !keyspace.ValidName(p.name) || p.of.Class() == "" ||
 		p.ttlMs > maxNumber || p.count > MaxElements || p.mark > backlogMark ||
 		p.mark == pausedMark && (p.of != keyspace.Stack || p.database != 0) ||
-		!validHead || len(p.head) > 0 && p.of != keyspace.Stream ||
-		p.isString() && (p.continues || p.count > 1) {
+		!p.hasValidHead() || p.isString() && (p.continues || p.count > 1) {
 		d.Fail(codec.ErrMalformed)
 	}
 	return p
+}
+
+func (p *part) hasValidHead() bool {
+	if p.hasLimit() {
+		var limit keyspace.Limit
+		return codec.Decode(p.head, &limit) == nil && limit.IsSet() && limit.Valid() &&
+			p.database == 0 && p.mark <= pausedMark
+	}
+	_, valid := p.streamHead()
+	return valid && (len(p.head) == 0 || p.of == keyspace.Stream)
+}
+
+func (p *part) hasLimit() bool { return p.of == keyspace.Stack && len(p.head) > 0 }
+
+// limit returns the limit of a stack's part, or the zero value.
+func (p *part) limit() (limit keyspace.Limit) {
+	if p.hasLimit() {
+		_ = codec.Decode(p.head, &limit) // readPart has checked it
+	}
+	return limit
 }
 
 func (p *part) isString() bool { return p.of == keyspace.Key || p.of == keyspace.Decision }
@@ -150,7 +168,7 @@ func (b *Batch) Validate(maxValueBytes uint64, r *rules.Rules) (elements int, co
 		continuesNothing := p.continues && b.From == 0 && elements == 0
 		elements += int(max(p.count, 1))
 		if d.Err() != nil || elements > MaxElements || continuesNothing ||
-			p.mark == pausedMark && !r.JobDetails ||
+			p.mark == pausedMark && !r.JobDetails || p.hasLimit() && !r.QueueLimits ||
 			len(p.head) > streamIDBytes && !r.ImportGroups {
 			return 0, execution.BadRequest
 		}

@@ -23,6 +23,10 @@ type Report struct {
 	Unpaused      []ObjectName `json:"unpaused,omitempty"`
 	OtherUnpaused uint64       `json:"other_unpaused"`
 
+	// Unlimited has the replaced stacks that had a limit, and have none in the input.
+	Unlimited      []ObjectName `json:"unlimited,omitempty"`
+	OtherUnlimited uint64       `json:"other_unlimited,omitempty"`
+
 	visits int // of groups, in this batch
 }
 
@@ -33,9 +37,15 @@ func (t *Report) Record(r *codec.Record) {
 	r.Bool(&t.Incomplete)
 	codec.List(r, &t.Unpaused)
 	r.Uvarint(&t.OtherUnpaused)
+	r.Extension(func() bool { return len(t.Unlimited) > 0 }, func() {
+		codec.List(r, &t.Unlimited)
+		r.Uvarint(&t.OtherUnlimited)
+	})
 }
 
-func (t *Report) isSet() bool { return len(t.Groups)+len(t.Unpaused) > 0 || t.Incomplete }
+func (t *Report) isSet() bool {
+	return len(t.Groups)+len(t.Unpaused)+len(t.Unlimited) > 0 || t.Incomplete
+}
 
 // ObjectName identifies an object.
 type ObjectName struct {
@@ -104,25 +114,32 @@ func (t *Report) addEntries(p *part, group string, counts EntryCounts) {
 	t.Groups = append(t.Groups, GroupRow{ObjectName{p.database, p.name}, []byte(group), counts})
 }
 
-// checkPause records the stack of a first part if the import leaves it without its pause.
-func (t *Report) checkPause(p *part, o *keyspace.Object, outcome Outcome) {
+// checkStack records the stack of a first part if the import leaves it without its pause or limit.
+func (t *Report) checkStack(p *part, o *keyspace.Object, outcome Outcome) {
 	if p.continues || p.of != keyspace.Stack || o.Type != keyspace.Stack {
 		return
 	}
 	isIgnored := outcome == Merged && p.mark == pausedMark && !o.List.Paused()
 	isEnded := outcome == Replaced && p.mark != pausedMark && o.List.Paused()
-	if !isIgnored && !isEnded {
-		return
+	if isIgnored || isEnded {
+		addStackRow(&t.Unpaused, &t.OtherUnpaused, p)
 	}
+	if outcome == Replaced && !p.hasLimit() && o.List.Limited() {
+		addStackRow(&t.Unlimited, &t.OtherUnlimited, p)
+	}
+}
+
+// addStackRow adds the stack of a part to a list, or counts it in others if the list is full.
+func addStackRow(list *[]ObjectName, others *uint64, p *part) {
 	size := reportRowBytes + len(p.name)
-	for _, stack := range t.Unpaused {
+	for _, stack := range *list {
 		size += reportRowBytes + len(stack.Name)
 	}
 	if size > maxStackRowsBytes {
-		t.OtherUnpaused++
+		*others++
 		return
 	}
-	t.Unpaused = append(t.Unpaused, ObjectName{p.database, p.name})
+	*list = append(*list, ObjectName{p.database, p.name})
 }
 
 // storedProgress is a Result as keyspace.ImportRecord.Progress has it.

@@ -30,12 +30,14 @@
 //     (stackoldest.go: WaitingSince).
 //   - Finding a dead job by its ID (stackdead.go: TakeDead).
 //   - Finding a job by its unique name (stackunique.go: FindJob).
+//   - Holding reserves back at a limit (stacklimit.go: Reservable), and waking them
+//     (offers.go: offerRoom).
 //
 // # Snapshot format
 //
 // A snapshot of the keyspace has these parts, in the notation of package codec:
 //
-//   - magic: `drystone store ` and the version, 1 to 9.
+//   - magic: `drystone store ` and the version, 1 to 10.
 //   - changed, version 2: the op of the last change of a key (v).
 //   - deletions, version 4: a list of: bucket, op (v each). From cluster version 6 on, row 65,537
 //     has the op of the last flush, each of the next 4,096 pairs the hash of a deleted name and its
@@ -53,9 +55,9 @@
 //     3 on a list of returned items: slot (bytes), deliveries (v), value (bytes).
 //   - ages and jobs, version 8: before each database's records: the log time of the upgrade to
 //     cluster version 6, or 0 (v). After each slot: whether it has details (bool), and those
-//     (bytes). After each stack: 2 if paused, 4 if HTTP has used it (1); the time of its lowest run
-//     (v); a list of further runs: height, time (v); a list of: height (v), and a `bytes` of a
-//     returned item's row and details.
+//     (bytes). After each stack: 2 if paused, 4 if HTTP has used it, from version 10 on 8 if it has a
+//     limit (1); the time of its lowest run (v); a list of further runs: height, time (v); a list
+//     of: height (v), and a `bytes` of a returned item's row and details.
 //   - a job, and details, version 8: ID (v), error (bytes), Unix time of its death, deliveries
 //     until then (v). Details add the log time since which the item waits (v). In a lease or
 //     delayed item, a job follows the end if that has bit 7.
@@ -92,6 +94,8 @@
 //     and ID (v each), whether it was imported (bool).
 //   - counts of jobs, by stack, version 9: 13, the stack (bytes), a `bytes` of: done, failed (8
 //     each, big-endian).
+//   - limits, by stack, version 10: 14, the stack (bytes), a `bytes` of: concurrency, rate, period
+//     in ms, the parts that the token bucket lacks, the log time of its last refill (v each).
 //   - each database other than 0 that has ever had a name, in order, version 7: 20, its number (1),
 //     its list of deletions, and its records as above.
 //   - scripts, least recently used first, version 7: 21, a rising number (v), the SHA-1 in

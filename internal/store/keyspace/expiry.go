@@ -42,6 +42,7 @@ func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 func (d *Databases) Due() uint64 {
 	at, _ := d.firstExpiry()
 	at = earlier(at, firstTime(&d.byNumber[0].stacks.keptTimers.Packed))
+	at = earlier(at, firstTime(&d.byNumber[0].stacks.refillTimers.Packed))
 	return earlier(at, d.byNumber[0].stacks.nextDelivery())
 }
 
@@ -95,8 +96,8 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 }
 
 // Expire deletes objects whose time is over, and ends such leases, in the order of their deadlines.
-// Each takes an op. Delayed items and kept names come last. What passes the bounds is left to
-// later entries.
+// Each takes an op. Delayed items, kept names and the refills of rate limits come last. What
+// passes the bounds is left to later entries.
 func (e *Editor) Expire(ctx *statemachine.Context) {
 	e.Begin(ctx)
 	if !e.Rules.BoundedExpiry {
@@ -110,6 +111,7 @@ func (e *Editor) Expire(ctx *statemachine.Context) {
 	e.Select(0)
 	e.deliverDue(ctx)
 	e.expireKeptNames()
+	e.refillDue()
 }
 
 // CountDeadline notes that the command has set a deadline.

@@ -17,15 +17,16 @@ const snapshotMagic = "drystone store "
 
 // The formats, by what each has added.
 const (
-	keysFormat    = 2 // keys, decisions and leases; the last change in the head
-	slotsFormat   = 3 // the slots at the end of each stack
-	trackedFormat = 4 // the deletions in the head, and the traits of each stack
-	longFormat    = 5 // long values; the low-water mark in the head
-	delayedFormat = 6 // delayed items; the calendar in the head
-	dictsFormat   = 7 // hashes, sets, sorted sets and streams; databases; scripts; imports
-	usesFormat    = 8 // the uses of scripts; the small reserve; the jobs, ages and marks of stacks
-	uniqueFormat  = 9 // unique and kept names; the counts of jobs; the workers of leases
-	newestFormat  = 9
+	keysFormat    = 2  // keys, decisions and leases; the last change in the head
+	slotsFormat   = 3  // the slots at the end of each stack
+	trackedFormat = 4  // the deletions in the head, and the traits of each stack
+	longFormat    = 5  // long values; the low-water mark in the head
+	delayedFormat = 6  // delayed items; the calendar in the head
+	dictsFormat   = 7  // hashes, sets, sorted sets and streams; databases; scripts; imports
+	usesFormat    = 8  // the uses of scripts; the small reserve; the jobs, ages and marks of stacks
+	uniqueFormat  = 9  // unique and kept names; the counts of jobs; the workers of leases
+	limitsFormat  = 10 // the limits of stacks
+	newestFormat  = 10
 )
 
 // databaseTag follows the records of database 0 for each other database that is not pristine, with

@@ -111,10 +111,11 @@ func (k *Keyspace) ReturnedItems(stack string, limit int) int {
 	return count
 }
 
-// Reserve gives out the item at an end of a list that Change has returned, and that is not empty.
-// The stack must have no lease with this ID yet. lease has Ends, MaxDeliveries, Backoff and
-// Worker. At the quota the worker is dropped.
+// Reserve gives out the item at an end of a list that Change has returned, and that has a
+// Reservable item. The stack must have no lease with this ID yet. lease has Ends, MaxDeliveries,
+// Backoff and Worker. At the quota the worker is dropped.
 func (e *Editor) Reserve(l *List, end End, id uint64, lease Lease) Lease {
+	e.takeToken(l)
 	place := int64(l.outermost(end))
 	item := e.Take(l, end)
 	if e.Rules.StablePlaces {
@@ -208,6 +209,8 @@ func (e *Editor) removeLease(name string) (job Job, deliveries uint64) {
 	l, _ := splitLease(row)
 	e.countLease(name, row, &l, -1)
 	e.stacks.leases.Delete(name)
+	stack, _, _ := splitNumbered(name)
+	e.onLeaseEnded(stack)
 	return l.Job, l.Deliveries
 }
 

@@ -45,7 +45,8 @@ type marks uint8
 const (
 	transientMark marks = 1 << iota
 	pausedMark
-	nativeMark // a transient list that the operations of HTTP have used
+	nativeMark  // a transient list that the operations of HTTP have used
+	limitedMark // the stack has a Limit
 )
 
 func (m marks) with(mark marks, isSet bool) marks {
@@ -96,6 +97,9 @@ func (l *List) RedisOnly() bool { return l.marks == transientMark }
 
 // Paused reports whether reserves take the stack for empty.
 func (l *List) Paused() bool { return l.marks&pausedMark != 0 }
+
+// Limited reports whether the stack has a Limit.
+func (l *List) Limited() bool { return l.marks&limitedMark != 0 }
 
 // At returns the item at an end of a list that is not empty.
 func (l *List) At(end End) string {

@@ -42,6 +42,7 @@ const (
 	KindCancel      execution.Kind = 41
 	KindPause       execution.Kind = 60
 	KindResume      execution.Kind = 61
+	KindSetLimit    execution.Kind = 62
 )
 
 // The kinds of reads, which are numbered separately from writes.
@@ -82,8 +83,8 @@ var Operations = operation.NewSet(
 		Name: "describeStack", Route: "GET /v1/stacks/{name}", Type: "stack",
 		Summary:     "Describe a stack",
 		Doc200:      "The stack's name and size.",
-		Reply:       []string{"name", "size", "reserved", "delayedCount", "ifPaused"},
-		LookupReply: []string{"size", "reserved", "delayedCount", "ifPaused"},
+		Reply:       []string{"name", "size", "reserved", "delayedCount", "ifPaused", "limit"},
+		LookupReply: []string{"size", "reserved", "delayedCount", "ifPaused", "limit"},
 	}),
 	operation.Write(byte(KindDeleteStack), deleteStack, DeleteStack{}, operation.Description{
 		Name: "deleteStack", Route: "DELETE /v1/stacks/{name}", Type: "stack",
@@ -248,6 +249,15 @@ var Operations = operation.NewSet(
 		Reply:      []string{"paused", "size", "index"},
 		Frees:      true,
 		MinVersion: api.QueuesSince,
+	}),
+	operation.Write(byte(KindSetLimit), setLimit, SetLimit{}, operation.Description{
+		Name: "limit", Route: "POST /v1/stacks/{name}/limit", Type: "stack",
+		Summary:     "Limit the open leases and the rate of deliveries of a stack, across all workers",
+		Doc200:      "The stack's size, and its limit unless it now has none.",
+		Reply:       []string{"size", "limit", "index"},
+		AutoCreates: true,
+		Frees:       true, // workers that set their limit at the start must be able to drain a full store
+		MinVersion:  api.LimitsSince,
 	}),
 
 	operation.Read(kindListKeys, listKeys, ListKeys{Limit: 100}, operation.Description{

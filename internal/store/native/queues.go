@@ -88,6 +88,8 @@ func queueRow(x *Execution, name string) execution.Row {
 	if l, found := x.Stack(name); found {
 		counts = x.JobCounts(name)
 		kept = l.KeptCount()
+		row.Limit = x.Limit(l)
+		row.ThrottledUntil = x.ThrottledUntil(l)
 		if row.Size, row.Delayed, row.Paused = l.Size(), l.Delayed(), l.Paused(); row.Size > 0 {
 			row.Since = x.WaitingSince(l)
 		}

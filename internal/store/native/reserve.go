@@ -60,10 +60,10 @@ func (c *Reserve) valid() bool {
 // canReserve says whether a reserve need not wait, as canPop does.
 func canReserve(x *Execution, c Reserve) bool { return !c.valid() || hasJob(x, c.Stack) }
 
-// hasJob is like hasItem, but takes a paused stack for empty.
+// hasJob is like hasItem, but takes a stack for empty if it is paused or at its limit.
 func hasJob(x *Execution, stack string) bool {
 	k, found := x.Stack(stack)
-	return hasItem(x, stack) && !(found && k.Paused())
+	return hasItem(x, stack) && !(found && x.Reservable(k) == 0)
 }
 
 func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
@@ -75,7 +75,7 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 		return Reply{Code: execution.BadRequest}
 	case !found:
 		return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
-	case k.Size() == 0, k.Paused():
+	case x.Reservable(k) == 0:
 		return Reply{}
 	}
 	k = x.Change(x.MarkNative(k))

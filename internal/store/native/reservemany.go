@@ -76,7 +76,7 @@ func reserveMany(x *Execution, ctx *statemachine.Context, c ReserveMany) Reply {
 	}
 	p, cost := &execution.Page{}, x.Cost
 	for _, name := range c.Stacks {
-		for k, found := x.Stack(name); found && k.Size() > 0 && !k.Paused(); {
+		for k, found := x.Stack(name); found && x.Reservable(k) > 0; {
 			if n := len(p.Rows); uint64(n) == min(c.Count, MaxReserved) ||
 				!x.Fits(len(name)+len(k.At(c.Each.End))+len(k.UniqueAt(c.Each.End)), n) {
 				return Reply{Page: p}

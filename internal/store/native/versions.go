@@ -28,6 +28,8 @@ func VersionOf(a operation.Argument) uint64 {
 		if c.End != keyspace.Top {
 			return api.ItemsEndSince
 		}
+	case *SetLimit:
+		return api.LimitsSince
 	case *Requeue:
 		queues = c.Job > 0
 	case *GetJob:

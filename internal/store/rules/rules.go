@@ -63,6 +63,7 @@ type Rules struct {
 	FreesNames        bool // a cancel can end the keeping of a name
 	CountsKeptNames   bool // the list of queues has the number of each stack's kept names
 	ListsFromBottom   bool // the list of a stack's items can begin at the bottom
+	QueueLimits       bool // a stack can have a limit on its leases and its rate
 	MaxCancelledJobs  int  // the delayed jobs of one name that a cancel deletes
 
 	// Redis commands.

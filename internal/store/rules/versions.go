@@ -55,6 +55,7 @@ func build(version uint64) Rules {
 		FreesNames:        version >= api.FreeSince,
 		CountsKeptNames:   version >= api.KeptCountSince,
 		ListsFromBottom:   version >= api.ItemsEndSince,
+		QueueLimits:       version >= api.LimitsSince,
 		MaxCancelledJobs:  1,
 
 		SetsItemInPlace:      version >= api.IncrementalSince,

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+)
+
+func newLimitCommand(g *cli.Globals) *cobra.Command {
+	var concurrency int
+	var rate rateFlag
+	var none bool
+	c := &cobra.Command{
+		Use:   "limit STACK",
+		Short: "Show or set how many jobs all workers may take from a stack",
+		Long: `Limit the running jobs of a stack, and their rate, across all workers. At its
+limit, the stack counts as empty for work and reserve. Pops and Redis clients
+ignore limits.
+
+Each call with a flag replaces both limits, so a flag that you leave out means
+no limit. A missing stack is created. Without flags, the command only shows the
+limits.
+
+Jobs are spread evenly over the period, and a backlog gets about nine tenths of
+the rate. Retries count too. A crashed worker holds its place until its lease
+expires.`,
+		Example: `  drystone limit mails --concurrency 5 --rate 100/1m
+  drystone limit mails
+  drystone limit mails --none`,
+		Args: cli.ExactArgs("STACK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			hasLimit := c.Flags().Changed("concurrency") || c.Flags().Changed("rate")
+			switch {
+			case none && hasLimit:
+				return cli.Usagef("--none removes both limits, so leave out --concurrency and --rate")
+			case concurrency < 0 || concurrency > keyspace.MaxLimit:
+				return cli.Usagef("--concurrency must be from 1 to %d, or 0 for no limit", keyspace.MaxLimit)
+			}
+			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				if !none && !hasLimit {
+					return showLimit(ctx, c, g, cl, args[0])
+				}
+				limit := client.QueueLimit{Concurrency: concurrency, Rate: rate.count, Per: rate.per}
+				return setLimit(ctx, c, g, cl, args[0], limit)
+			})
+		},
+	}
+	c.Flags().IntVar(&concurrency, "concurrency", 0, "the maximum number of open leases")
+	c.Flags().Var(&rate, "rate", "the maximum number of deliveries in any period, such as 20/s")
+	c.Flags().BoolVar(&none, "none", false, "remove both limits")
+	return c
+}
+
+func showLimit(
+	ctx context.Context, c *cobra.Command, g *cli.Globals, cl *client.Client, name string,
+) error {
+	stack, _, err := cl.GetStack(ctx, name, client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	if g.JSON {
+		return cli.PrintJSON(c.OutOrStdout(), limitJSON{stack.Limit})
+	}
+	return printLimit(c, stack.Limit)
+}
+
+func setLimit(
+	ctx context.Context, c *cobra.Command, g *cli.Globals, cl *client.Client, name string,
+	limit client.QueueLimit,
+) error {
+	meta, err := cl.SetLimit(ctx, name, limit, g.Write())
+	if err != nil {
+		return err
+	}
+	write := g.RecordWrite(c, meta)
+	if g.JSON {
+		return cli.PrintJSON(c.OutOrStdout(), struct {
+			limitJSON
+			cli.WriteMeta
+		}{limitJSON{limit}, write})
+	}
+	return printLimit(c, limit)
+}
+
+type limitJSON struct {
+	Limit client.QueueLimit `json:"limit"`
+}
+
+// printLimit prints both limits, and for a stack that has one, which clients ignore it.
+func printLimit(c *cobra.Command, limit client.QueueLimit) error {
+	concurrency, rate := "none", "none"
+	if limit.Concurrency > 0 {
+		concurrency = strconv.Itoa(limit.Concurrency)
+	}
+	if limit.Rate > 0 {
+		rate = formatRate(limit.Rate, limit.Per)
+	}
+	_, err := fmt.Fprintf(c.OutOrStdout(), "concurrency  %s\nrate         %s\n", concurrency, rate)
+	if limit != (client.QueueLimit{}) {
+		c.PrintErrln("work and reserve obey these limits, but pops and Redis clients ignore them")
+	}
+	return err
+}
+
+// formatQueueNotes returns the end of a queue's line in a table: its limits, and then its pause.
+func formatQueueNotes(q client.Queue) string {
+	var notes []string
+	if q.Limit.Concurrency > 0 {
+		notes = append(notes, fmt.Sprintf("concurrency=%d", q.Limit.Concurrency))
+	}
+	if q.Limit.Rate > 0 {
+		notes = append(notes, "rate="+formatRate(q.Limit.Rate, q.Limit.Per))
+	}
+	if q.Paused {
+		notes = append(notes, "paused")
+	}
+	return strings.Join(notes, " ")
+}

@@ -1,0 +1,73 @@
+package keyspace
+
+import (
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// offer is a statemachine.Offer in a database.
+type offer struct {
+	statemachine.Offer
+	database int
+}
+
+// Offer notes that an object has got items for which requests may be waiting. Call it right after
+// the items were added.
+func (e *Editor) Offer(name string, count int) {
+	e.pendingOffer(name).Count += count
+	e.onItemsAdded(name, uint64(count))
+}
+
+// offerRoom notes that count more items of a limited stack have become reservable.
+func (e *Editor) offerRoom(l *List, count uint64) {
+	if count > 0 {
+		e.pendingOffer(l.name).Room += int(count)
+	}
+}
+
+// pendingOffer returns the last offer if it is for the name, and otherwise adds an empty offer.
+func (e *Editor) pendingOffer(name string) *offer {
+	if n := len(e.offers); n > 0 {
+		last := &e.offers[n-1]
+		if last.Name == name && last.database == e.selected && last.Class == 0 {
+			return last
+		}
+	}
+	e.offers = append(e.offers, offer{statemachine.Offer{Name: name}, e.selected})
+	return &e.offers[len(e.offers)-1]
+}
+
+// AppendOffers moves the pending offers to dst. With ifFilled it keeps only the offers for
+// the objects that still have items. It may select another database.
+func (e *Editor) AppendOffers(dst []statemachine.Offer, ifFilled bool) []statemachine.Offer {
+	for _, offer := range e.offers {
+		if offer.Class == GroupWaitClass && offer.Name == "" {
+			dst = append(dst, offer.Offer)
+			continue
+		}
+		toGroups := false
+		if e.Select(offer.database); ifFilled && offer.Class != GroupWaitClass {
+			o := e.Find(offer.Name)
+			if o.Size == 0 || o.Value != nil {
+				continue
+			}
+			offer.Class, toGroups = o.Type.WaitClass(), o.Type == Stream && e.hasGroups(offer.Name)
+		}
+		if e.stacks.paused > 0 {
+			l, found := e.Stack(offer.Name)
+			offer.Paused = found && l.Paused()
+		}
+		if l, isLimited := e.limitedStack(offer.Name); isLimited && offer.Class == 0 {
+			offer.Limited = true
+			offer.Room = min(offer.Room, int(e.Reservable(l))) // the command may have used the room
+		}
+		offer.Name = operation.QueueName(offer.database, offer.Name)
+		dst = append(dst, offer.Offer)
+		if toGroups {
+			offer.Class = GroupWaitClass
+			dst = append(dst, offer.Offer)
+		}
+	}
+	e.offers = emptied(e.offers)
+	return dst
+}

@@ -1,0 +1,207 @@
+package keyspace
+
+import (
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// A stack with a Limit has the limitedMark, and its limiter is a row in stacks.limiters.
+//
+// Whether a reserve can take an item follows from the stored state alone, and never from the clock.
+// Store.MustWait decides what an entry does, but has no context, so Editor.Now is then the time of
+// the node's last command or query.
+//
+// A stack with items and an empty bucket therefore has a timer, at which Expire refills the bucket.
+// A stack without items has no timer, and so causes no log entries. Its bucket is refilled when an
+// item arrives.
+
+// limiterBytes is what the row and the timer of a limiter count, besides the stack's name in each.
+// It is fixed, so that a delivery never changes the size of the data.
+const limiterBytes = 2*rowBytes + 48
+
+// Limit returns the limit of a stack.
+func (k *Keyspace) Limit(l *List) Limit { return k.stacks.limiter(l).Limit }
+
+// ThrottledUntil returns the log time until which the rate of a stack holds back its items, or 0.
+func (k *Keyspace) ThrottledUntil(l *List) uint64 { return k.stacks.refillTimer(l) }
+
+// Reservable returns the number of items that reserves can take from a stack. If that is not 0, a
+// reserve may get more, because it refills the bucket.
+func (k *Keyspace) Reservable(l *List) uint64 {
+	if l.Paused() {
+		return 0
+	}
+	count := l.Size()
+	limiter := k.stacks.limiter(l)
+	if limiter.Concurrency > 0 {
+		count = min(count, excess(limiter.Concurrency, k.Reserved(l.name)))
+	}
+	if limiter.Rate > 0 {
+		count = min(count, limiter.tokens())
+	}
+	return count
+}
+
+// SetLimit replaces the limit of a stack with a valid one, and ends List.Transient. A new rate
+// begins with a full bucket, and the same rate keeps its bucket.
+func (e *Editor) SetLimit(l *List, limit Limit) {
+	old := e.stacks.limiter(l)
+	if limit == old.Limit {
+		return
+	}
+	next := limiter{Limit: limit}
+	if limit.Rate == old.Rate && limit.PerMs == old.PerMs {
+		next.spentParts = old.spentParts
+		next.refilledAt = old.refilledAt
+	}
+	e.stacks.removeLimiter(l)
+	l = e.setMarks(l, (l.marks&pausedMark).with(limitedMark, limit.IsSet()))
+	if limit.IsSet() {
+		e.stacks.addLimiter(l, next)
+	}
+	e.Offer(l.name, int(l.Size()))
+}
+
+// takeToken counts a delivery against the rate of a stack, before the item is taken.
+func (e *Editor) takeToken(l *List) {
+	if e.stacks.limiter(l).Rate == 0 {
+		return
+	}
+	limiter := e.refill(l)
+	limiter.spentParts += limiter.PerMs
+	e.stacks.replaceLimiter(l, limiter)
+}
+
+// refill brings the bucket of a stack with a rate up to date, and returns the new limiter.
+func (e *Editor) refill(l *List) limiter {
+	limiter := e.stacks.limiter(l)
+	if limiter.refilledAt == e.Now {
+		return limiter
+	}
+	before := e.Reservable(l)
+	limiter.refill(e.Now)
+	e.stacks.replaceLimiter(l, limiter)
+	e.offerRoom(l, e.Reservable(l)-before)
+	return limiter
+}
+
+// refillDue refills a bounded number of the buckets whose timers have passed.
+func (e *Editor) refillDue() {
+	timers := &e.stacks.refillTimers.Packed
+	for n := 0; n < MaxExpired && e.Expired(firstTime(timers)); n++ {
+		l, _ := e.stacks.byName.Get(string(timers.First()[8:]))
+		e.refill(l)
+	}
+}
+
+// limitedStack returns the list of a stack if it has a limit, even if it has expired.
+func (k *Keyspace) limitedStack(name string) (*List, bool) {
+	if k.stacks.limiters.Len() == 0 {
+		return nil, false
+	}
+	l, found := k.stacks.byName.Get(name)
+	return l, found && l.Limited()
+}
+
+// onItemsAdded wakes a reserve for each of the new items of a stack that its limit has room for.
+func (e *Editor) onItemsAdded(stack string, count uint64) {
+	l, isLimited := e.limitedStack(stack)
+	if !isLimited {
+		return
+	}
+	e.offerRoom(l, excess(e.Reservable(l), excess(l.Size(), count)))
+	if e.Expired(e.stacks.refillTimer(l)) {
+		e.refill(l)
+	}
+}
+
+// onLeaseEnded wakes a reserve if the end of a lease has made an item of its stack reservable.
+func (e *Editor) onLeaseEnded(stack string) {
+	l, isLimited := e.limitedStack(stack)
+	if !isLimited {
+		return
+	}
+	freeLeases := excess(e.Limit(l).Concurrency, e.Reserved(stack))
+	if freeLeases > 0 && freeLeases == e.Reservable(l) { // nothing else bounds the reserves
+		e.offerRoom(l, 1)
+	}
+}
+
+// limiter returns the limiter of a stack, or the zero value if it has no limit.
+func (c *stacks) limiter(l *List) (stored limiter) {
+	if !l.Limited() {
+		return stored
+	}
+	if row, found := c.limiters.Get(l.name); found {
+		r := codec.RecordFrom(row)
+		stored.Record(&r) // it was encoded here, or checked when it was restored
+	}
+	return stored
+}
+
+// refillTimer returns the time of a stack's row in refillTimers, or 0 if it needs none.
+func (c *stacks) refillTimer(l *List) uint64 {
+	if l.Size() == 0 {
+		return 0
+	}
+	limiter := c.limiter(l)
+	return limiter.nextToken()
+}
+
+// countRefillTimer adds the timer of a stack if it needs one, or with -1 removes it.
+func (c *stacks) countRefillTimer(l *List, times int) {
+	if times > 0 {
+		moveTimer(&c.refillTimers, l.name, 0, c.refillTimer(l))
+	} else {
+		moveTimer(&c.refillTimers, l.name, c.refillTimer(l), 0)
+	}
+}
+
+func (c *stacks) replaceLimiter(l *List, limiter limiter) {
+	c.removeLimiter(l)
+	c.addLimiter(l, limiter)
+}
+
+// addLimiter gives a list with the limitedMark its row.
+func (c *stacks) addLimiter(l *List, limiter limiter) {
+	r := codec.RecordTo(nil)
+	limiter.Record(&r)
+	row := r.Encoded()
+	c.limiters.Set(l.name, row)
+	c.sumLimiter(l.name, row, 1)
+	c.countRefillTimer(l, 1)
+}
+
+// removeLimiter deletes the row of a list, if it has one. The list keeps its mark.
+func (c *stacks) removeLimiter(l *List) {
+	if !l.Limited() {
+		return
+	}
+	c.countRefillTimer(l, -1)
+	row, _ := c.limiters.Get(l.name)
+	c.sumLimiter(l.name, row, -1)
+	c.limiters.Delete(l.name)
+}
+
+// sumLimiter takes a row into the sums, or with -1 out of them. It is all overhead, so the quota
+// never refuses the limit of an existing stack.
+func (c *stacks) sumLimiter(stack string, row []byte, times int) {
+	bytes := uint64(times * (2*len(stack) + limiterBytes))
+	c.bytes += bytes
+	c.overhead += bytes
+	seed := statemachine.HashString(c.limiters.seed, stack)
+	c.hash += uint64(times) * statemachine.HashBytes(seed, row)
+}
+
+func writeLimiters(k *Keyspace, w *codec.Writer, _ byte) { k.stacks.limiters.write(w, limiterRow) }
+
+func readLimiter(e *Editor, r *codec.Reader, stack string, _ byte) {
+	var limiter limiter
+	err := codec.Decode(r.Bytes(), &limiter)
+	l, found := e.stacks.byName.Get(stack)
+	if err != nil || !limiter.valid() || !found || !l.Limited() || e.selected != 0 {
+		r.Fail(errContradiction)
+		return
+	}
+	e.stacks.addLimiter(l, limiter)
+}
