@@ -40,7 +40,10 @@ const (
 func identify(t *testing.T, r io.Reader) (string, error) { return identifyAt(t, r, 5) }
 
 func identifyAt(t *testing.T, r io.Reader, version uint64) (string, error) {
-	in, err := readImport(r, importLimits{maxValueBytes: 10, noDetails: version < importDetailsSince})
+	in, err := readImport(r, importLimits{
+		maxValueBytes: 10, noDetails: version < importDetailsSince,
+		noQueueLimits: version < queueLimitsSince,
+	})
 	if err != nil {
 		return "", err
 	}
@@ -153,6 +156,32 @@ func TestImportDetails(t *testing.T) {
 			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s at version %d: %v, want %s", line, version, err, want)
 			}
+		}
+	}
+}
+
+func TestImportLimits(t *testing.T) {
+	for _, c := range []struct {
+		fields  string
+		version uint64
+		want    string
+	}{
+		{`"limit":{"concurrency":1000000,"rate":1000000,"per_ms":86400000}`, 12, "<nil>"},
+		{`"limit":{"concurrency":1}`, 11, "need cluster version 12"},
+		{`"limit":{}`, 11, "<nil>"},
+		{`"limit":null`, 11, "<nil>"},
+		{`"limit":{"concurrency":1},"db":1`, 12, "only database 0"},
+		{`"limit":{"rate":1}`, 12, "both rate and per_ms"},
+		{`"limit":{"per_ms":1}`, 12, "both rate and per_ms"},
+		{`"limit":{"concurrency":1000001}`, 12, "concurrency must be"},
+		{`"limit":{"rate":1,"per_ms":86400001}`, 12, "per_ms must be"},
+		{`"limit":{"per":1}`, 12, `unknown field "per"`},
+		{`"limit":5`, 12, "limit must be a JSON object"},
+	} {
+		line := `{"type":"stack","name":"jobs","items":[],` + c.fields + "}"
+		_, err := identifyAt(t, strings.NewReader(line), c.version)
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s at version %d: %v, want %s", line, c.version, err, c.want)
 		}
 	}
 }

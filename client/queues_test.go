@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
@@ -94,5 +96,36 @@ func testPause(t jobCase) {
 	t.ok(t.c.Resume(t.ctx, t.name, client.WriteOptions{}))
 	if got := <-ran + <-ran + <-ran; got != "ab" {
 		t.Error(got)
+	}
+}
+
+// Two workers with four slots each share a limit, and UntilEmpty waits for the jobs that it holds.
+func testLimit(t jobCase) {
+	limit := client.QueueLimit{Concurrency: 1, Rate: 5, Per: 50*time.Millisecond - 1}
+	t.ok(t.c.SetLimit(t.ctx, t.name, limit, client.WriteOptions{}))
+	limit.Per++
+	if s, _, err := t.c.GetStack(t.ctx, t.name, client.ReadOptions{}); s.Limit != limit {
+		t.Errorf("the stack is %+v, %v", s, err)
+	}
+	for range 8 {
+		t.push(t.name, "job")
+	}
+	var running, done atomic.Int64
+	run := func(context.Context, *client.Job) error {
+		if running.Add(1) > 1 {
+			t.Error("two jobs overlap")
+		}
+		time.Sleep(15 * time.Millisecond)
+		running.Add(-1)
+		done.Add(1)
+		return nil
+	}
+	var workers sync.WaitGroup
+	for range 2 {
+		workers.Go(func() { t.work(client.WorkOptions{Concurrency: 4}, run) })
+	}
+	workers.Wait()
+	if done.Load() != 8 {
+		t.Errorf("%d jobs are done, want 8", done.Load())
 	}
 }

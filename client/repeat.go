@@ -39,7 +39,8 @@ const (
 //
 // After an outage, the run that was already enqueued comes late, and the others are skipped. That
 // run also still comes after a change of the schedule. Runs that take longer than the period queue
-// up, and may overlap on several hosts; do can skip a run whose due is too old.
+// up; do can skip a run whose due is too old. They may overlap on several hosts, unless SetLimit
+// gives the stack a Concurrency of 1.
 //
 // o.OnReady is called after the first attempt to enqueue. A push that fails, as at the quota, is
 // reported and retried. Repeat returns as Work does, and also when the schedule has ended and its

@@ -28,7 +28,8 @@ var ErrStopWorker = errors.New("the worker cannot continue")
 // error that wraps ErrReturnJob, the job is returned uncounted and without backoff.
 //
 // The job is then the next one again. If its cause lasts, the worker spins on it and starves the
-// other jobs. So for a rate limit or an outage, return RetryAfter(d, ErrReturnJob).
+// other jobs. So for an outage, return RetryAfter(d, ErrReturnJob). To stay within the rate limit
+// of a service, use Client.SetLimit.
 var ErrReturnJob = errors.New("the job is returned uncounted")
 
 // WorkOptions are the options of Work. Zero selects a field's default: a Lease of 30 s, a Backoff

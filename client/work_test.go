@@ -25,7 +25,7 @@ func TestJobs(t *testing.T) {
 		"Delayed":       testDelayed, "Priority": testPriority, "Failures": testFailures,
 		"LostLeaseInBatch": testLostLeaseInBatch, "Shutdown": testShutdown, "LongPoll": testLongPoll,
 		"Timeouts": testTimeouts, "Causes": testCauses, "QueuePages": testQueuePages,
-		"Pause": testPause, "Snooze": testSnooze,
+		"Limit": testLimit, "Pause": testPause, "Snooze": testSnooze,
 		"DeadBlocked": testDeadBlocked, "GiveUpTooLate": testGiveUpTooLate, "RequeueAll": testRequeueAll,
 		"InvalidUniqueNames": testInvalidUniqueNames, "UniqueSteps": testUniqueSteps,
 		"CancelAndFree": testCancelAndFree,

@@ -68,13 +68,15 @@ func TestFreeNeedsClusterVersion11(t *testing.T) {
 	}
 }
 
-func TestItemsFromTheBottomNeedClusterVersion12(t *testing.T) {
+func TestLimitsAndItemsFromTheBottomNeedClusterVersion12(t *testing.T) {
 	t.Parallel()
 	f := apitest.StartWith(t, gateway.Config{VersionTimeout: time.Millisecond})
 	f.Service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.ItemsEndSince - 1 })
 	for _, r := range [][3]string{
 		{"GET", "/v1/stacks/q/items?end=bottom"},
 		{"POST", "/v1/txn", `{"else":[{"do":"items","stack":"q","end":"bottom"}]}`},
+		{"POST", "/v1/stacks/q/limit", `{"concurrency":1}`},
+		{"POST", "/v1/txn", `{"else":[{"do":"limit","stack":"q"}]}`},
 	} {
 		f.JSON(r[0], r[1], r[2]).WantProblem(t, 503, "needs_upgrade", "not_applied")
 	}

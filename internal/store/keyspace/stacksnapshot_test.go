@@ -54,6 +54,10 @@ func TestStackSnapshotWithAnImpossibleRecordIsRefused(t *testing.T) {
 	counts := func(stack string) func(*Editor, *List) {
 		return func(e *Editor, _ *List) { e.addCounts(stack, JobCounts{Done: 1}) }
 	}
+	limited := func(stored limiter) func(*Editor, *List) {
+		return func(e *Editor, l *List) { e.stacks.addLimiter(e.setMarks(l, limitedMark), stored) }
+	}
+	slowRate := Limit{Rate: 1, PerMs: 100}
 	emptyStack := func(position int64, expires uint64) func(*Editor, *List) {
 		return func(e *Editor, _ *List) {
 			l := newList("r")
@@ -79,10 +83,14 @@ func TestStackSnapshotWithAnImpossibleRecordIsRefused(t *testing.T) {
 			"a delayed item":           delayed(Delayed{Schedule: due}),
 			"a kept name":              kept("n", 1),
 			"counts":                   counts("q"),
+			"an empty bucket":          limited(limiter{Limit: slowRate, spentParts: 100}),
 			"the highest position":     emptyStack(maxPosition, 0),
 			"the lowest position":      emptyStack(-maxPosition, 0),
 		},
 		false: {
+			"an overdrawn bucket":           limited(limiter{Limit: slowRate, spentParts: 101}),
+			"a period without a rate":       limited(limiter{Limit: Limit{PerMs: 1}}),
+			"a limit without a bound":       limited(limiter{}),
 			"a lease without a stack":       lease("none", Lease{Ends: 1, Deliveries: 1}),
 			"a lease without a deadline":    lease("q", Lease{Deliveries: 1}),
 			"a lease without a delivery":    lease("q", Lease{Ends: 1}),
