@@ -160,7 +160,7 @@ func TestDeadLetters(t *testing.T) {
 	p.says("A list of 3 jobs")
 	p.says("This is only one Redis list.")
 	p.says("Its own dashboard has the whole picture.")
-	if value[bool](p, `/Dead|Delayed|Pause/.test(document.querySelector(".detail").innerText)`) {
+	if value[bool](p, `/Dead|Delayed|Pause|limit/.test(document.querySelector(".detail").innerText)`) {
 		t.Error("the card of a Redis list has counts or a pause that its library does not use")
 	}
 	p.picture("redis-list.png", "")
@@ -311,8 +311,8 @@ func TestQueuesBeforeUpgrade(t *testing.T) {
 	p.press(".detail", "Dead 1")
 	p.says("invoice-1040")
 	p.picture("version5.png", "")
-	if value[bool](p, `/Pause|Retry(?! all)/.test(document.querySelector(".detail").innerText)`) {
-		t.Error("the card offers an action of cluster version 6")
+	if value[bool](p, `/Pause|limit|Retry(?! all)/.test(document.querySelector(".detail").innerText)`) {
+		t.Error("the card offers an action of a later cluster version")
 	}
 	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")

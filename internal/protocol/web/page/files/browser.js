@@ -74,7 +74,10 @@ export function Browser({ app }) {
   const narrowed = m.pages.prefix || /** @type {any} */ (app.source).prefix;
   const count = (/** @type {number|undefined} */ n) =>
     n === undefined ? "" : `${number(n)}${narrowed && n === maxCounted ? "+" : ""}`;
-  const close = () => Object.assign(m, { name: "", editor: null });
+  const close = () => {
+    app.memory.stack = null; // the next card of a stack begins without an open form
+    return Object.assign(m, { name: "", editor: null });
+  };
   const open = (/** @type {string} */ name) =>
     Object.assign(m, { name, editor: m.type === "key" ? new Editor(app, name) : null });
   const choose = (/** @type {string} */ type) => () => {

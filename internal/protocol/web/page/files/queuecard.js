@@ -6,7 +6,8 @@ import { LengthChart, ResultCharts } from "./lengths.js";
 import { Detail, loaded, may, Pages, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { ObjectContent } from "./objects.js";
-import { hasQueueDetails, hasUniqueJobs, loadGroup, loadQueue } from "./queuerows.js";
+import { LimitButton, LimitForm, LimitSummary } from "./queuelimit.js";
+import { hasLimits, hasQueueDetails, hasUniqueJobs, loadGroup, loadQueue } from "./queuerows.js";
 import { hasHadWorker } from "./rates.js";
 import { number, plural, shown, timeSpan } from "./text.js";
 
@@ -53,6 +54,7 @@ export function StackCard({ app, db, name, close, selection, select }) {
         may(app, "write") &&
         html`<${QueueActions} app=${app} row=${row} close=${close} />`
       }</div>
+    ${!redisOnly && may(app, "write") && html`<${LimitForm} app=${app} row=${row} />`}
     <div class="charts"><${LengthChart} queue=${row} /><${ResultCharts} queue=${row} /></div>
     ${
       !redisOnly
@@ -98,7 +100,8 @@ function Summary({ row, redisOnly }) {
   return html`<p class="none"><b class="warning">${warnings}</b>
     ${waiting === 0 && !failures && `No job is waiting${redisOnly ? " in this list" : ""}.`}
     ${waiting > 0 && oldest_ms !== undefined && `The oldest job has waited ${timeSpan(oldest_ms)}.`}
-    ${kept ? ` The queue uses quota for ${plural(kept, "kept name")}.` : ""}</p>`;
+    ${kept ? ` The queue uses quota for ${plural(kept, "kept name")}.` : ""}
+    <${LimitSummary} row=${row} /></p>`;
 }
 
 /** @param {{app:App, db:number, name:string, group:string, row?:Queue, close:()=>void}} p */
@@ -206,6 +209,7 @@ function QueueActions({ app, row, close }) {
       html`<button type="button" class=${paused ? "strong" : ""}
       onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>`
     }
+    ${hasLimits(app) && html`<${LimitButton} app=${app} row=${row} />`}
     <button type="button" class="danger" onClick=${remove}>Delete queue</button></div>`;
 }
 

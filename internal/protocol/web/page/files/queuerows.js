@@ -12,16 +12,18 @@ import { sampleRates } from "./rates.js";
 /**
  * A row of v1/queues, with its rates. A figure that the cluster does not have is missing.
  * @typedef {QueueName & {waiting:number, reserved?:number, delayed?:number, dead?:number, oldest_ms?:number, paused?:boolean,
- *   done?:number, failed?:number, kept?:number} & import("./rates.js").Rates} Queue
+ *   done?:number, failed?:number, kept?:number,
+ *   limit?:import("./queuelimit.js").Limit, throttled_ms?:number} & import("./rates.js").Rates} Queue
  */
 
-/** @typedef {Exclude<keyof Queue, "paused"|"group"|"recent">} Column */
+/** @typedef {Exclude<keyof Queue, "paused"|"group"|"recent"|"limit">} Column */
 
 export const refreshMs = 2000;
 const queuesSince = 6; // the cluster version
 const uniqueJobsSince = 10;
 const freeNamesSince = 11;
 const itemsFromBottomSince = 12;
+const limitsSince = 12;
 const queuesShown = 200; // at a time
 
 /** The state of the view Queues. @type {(app:App)=>{pages:Pages, chosen:QueueName|null, column:Column, descending:boolean}} */
@@ -51,6 +53,9 @@ export const canFreeNames = (app) => hasVersion(app, freeNamesSince);
 
 /** Reports whether the cluster can list a stack's items from the bottom. @param {App} app */
 export const canListFromBottom = (app) => hasVersion(app, itemsFromBottomSince);
+
+/** Reports whether the cluster can limit a queue. @param {App} app */
+export const hasLimits = (app) => hasVersion(app, limitsSince);
 
 /**
  * Converts the stacks of v1/browse. That route cannot tell an idle queue from a list whose library

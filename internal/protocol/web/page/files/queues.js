@@ -3,6 +3,7 @@ import { html } from "./html.js";
 import { queueKey } from "./lengths.js";
 import { loaded, Pager, Search } from "./listing.js";
 import { GroupCard, libraryNote, StackCard } from "./queuecard.js";
+import { LimitNote } from "./queuelimit.js";
 import { linkedQueue, linkToQueue } from "./queuelink.js";
 import { hasQueueDetails, loadQueues, queuesState, sameQueue } from "./queuerows.js";
 import { hasHadWorker } from "./rates.js";
@@ -107,7 +108,8 @@ function Table({ app, rows }) {
     return html`<tr key=${queueKey(row)} class=${sameQueue(row, m.chosen) ? "chosen" : ""}>
       <td><div class=${redisOnly ? "name redis" : "name"}>
         <a class="open" href=${linkToQueue(row)}>${shown(row.name)}</a><${Badge} row=${row} /></div>
-        ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}</td>
+        ${row.group !== undefined && html`<div class="group">group ${shown(row.group)}</div>`}
+        <${LimitNote} row=${row} /></td>
       ${figures}</tr>`;
   };
   return html`<table class="list">

@@ -5,6 +5,7 @@ const minuteMs = 60_000;
 const minSpanMs = 1500;
 const minStalledMs = 10_000;
 const minStalledRunningMs = 60_000; // while jobs run without a failure: they may only be long
+const minRepeatedFailures = 2;
 
 /**
  * @typedef {Object} Rates
@@ -16,7 +17,7 @@ const minStalledRunningMs = 60_000; // while jobs run without a failure: they ma
 
 /**
  * The queue that was sampled least recently is first. From `stalledSince` on, each sample had
- * waiting jobs, and showed no progress.
+ * waiting jobs that neither a pause nor a rate excused, and showed no progress.
  * @type {Map<string, {at:number, waiting:number, done:number, failed:number, stalledSince?:number}[]>}
  */
 const histories = new Map();
@@ -40,7 +41,13 @@ export function sampleRates(queue, at = Date.now()) {
   // A client that pops jobs makes progress too, although the cluster counts none of them as done.
   const wasPopped = previous?.failed === failed && waiting < previous.waiting && !reserved;
   const stalledSince = previous?.done === done && !wasPopped ? (previous.stalledSince ?? at) : at;
-  const needsWork = waiting > 0 && !paused;
+  // The wait for a rate is not a stall, so the time of a stall begins when the rate allows a job.
+  // A rate must not hide jobs that keep failing, or a worker that holds all leases.
+  const keepsFailing = samples.some(
+    (s) => s.done === done && failed - s.failed >= minRepeatedFailures,
+  );
+  const waitsForRate = Boolean(queue.throttled_ms) && !keepsFailing && !isAtConcurrency(queue);
+  const needsWork = waiting > 0 && !paused && !waitsForRate;
   samples.push({ at, waiting, done, failed, stalledSince: needsWork ? stalledSince : undefined });
   while (at - samples[1]?.at >= minuteMs) samples.shift();
   histories.delete(key);
@@ -56,6 +63,13 @@ export function sampleRates(queue, at = Date.now()) {
   const stalledMs = isStalled ? at - stalledSince : undefined;
   return { doneRate: rate(recent.done), failedRate: rate(recent.failed), recent, stalledMs };
 }
+
+/**
+ * Reports whether a queue has all the leases that its limit allows.
+ * @param {import("./queuerows.js").Queue} queue
+ */
+export const isAtConcurrency = ({ limit, reserved = 0 }) =>
+  Boolean(limit?.concurrency && reserved >= limit.concurrency);
 
 /**
  * Reports whether a queue's counts show any worker. If not, it may be a plain stack that needs none.

@@ -1,0 +1,73 @@
+package browser
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+// limitFields waits until the fields of the limit's form have these values, joined by commas.
+func (p *tab) limitFields(want string) {
+	p.Helper()
+	p.wait("fields "+want, fmt.Sprintf(
+		`[...document.querySelectorAll(".limit-form [name]")].map((e) => e.value).join() === %q`, want))
+}
+
+// An operator sees the limit of a queue, changes it after a refusal, and removes it. checkStalls
+// covers the badges of limited queues.
+func TestQueueLimit(t *testing.T) {
+	t.Parallel()
+	url := cluster(t, 1)
+	store, ctx := connect(t, url), t.Context()
+	const name = "<b>a/b</b>"
+	setLimit := func(limit client.QueueLimit) {
+		t.Helper()
+		must(store.SetLimit(ctx, name, limit, client.WriteOptions{}))(t)
+	}
+	setLimit(client.QueueLimit{Concurrency: 5, Rate: 1, Per: time.Hour})
+	finishJobs(t, store, name, 1)
+	pushInvoices(t, store, name, 3)
+	p := open(t, url+"#queues", 1440, 800)
+	p.says("limit 5 at once, 1 per hour; next job in ")
+	p.press(".list", name)
+	p.says("The limit is 5 at once and 1 per hour. The next job may start in ")
+
+	// A period that is not a whole number of seconds survives the form.
+	setLimit(client.QueueLimit{Rate: 100, Per: 1500 * time.Millisecond})
+	p.refresh()
+	p.says("The limit is 100 per 1,500 milliseconds.")
+	p.press(".state", "Change limit")
+	p.limitFields(",100,1500,1")
+	p.wait("focus in the form", `document.activeElement.name === "concurrency"`)
+	p.says("Redis clients and pops ignore it.")
+
+	p.enter("[name=concurrency]", "2000000"+kb.Enter)
+	p.wait("the node's refusal",
+		`/concurrency/.test(document.querySelector(".limit-form [role=alert]")?.innerText)`)
+	p.uncut("limit")
+	p.accessible("the form of a limit")
+
+	// A refresh leaves the form alone, even if it brings another limit.
+	p.enter("[name=concurrency]", "2")
+	setLimit(client.QueueLimit{Concurrency: 9})
+	p.refresh()
+	p.says("The limit is 9 at once.")
+	p.limitFields("2,100,1500,1")
+	p.press(".limit-form", "Save limit")
+	p.queues(name + " limit 2 at once, 100 per 1,500 milliseconds 0 3 0 0 0")
+	p.wait("focus on the button", `document.activeElement.innerText === "Change limit"`)
+
+	p.says("The limit is 2 at once and")
+	p.press(".state", "Change limit")
+	p.enter("[name=rate]", kb.Backspace+kb.Enter)
+	p.says("The limit is 2 at once.")
+	p.press(".state", "Change limit")
+	p.limitFields("2,,1,60000")
+	p.press(".limit-form", "Remove limit")
+	p.queues(name + " 0 3 0 0 0")
+	p.says("Set limit")
+}
