@@ -100,6 +100,9 @@ func drawArgument(t *rapid.T, o *execution.Operation) any {
 			}
 		}
 	}
+	if c, isLimit := a.(*native.SetLimit); isLimit && rapid.IntRange(0, 4).Draw(t, "valid") > 0 {
+		c.Limit = rapid.SampledFrom(modelLimits).Draw(t, "limit")
+	}
 	return o.Value(a)
 }
 
@@ -393,6 +396,9 @@ func compareContent(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *mo
 			count += bytesOfJobs(x) + bytesOfNames(name, x) + min(len(x.Delayed), 1)*(768+2*len(name))
 			for _, d := range x.Delayed {
 				count += len(d.Value) + 64
+			}
+			if x.Limit.IsSet() {
+				count += 2*len(name) + 80
 			}
 			if count += x.Overhead(ctx.Version); x.Expires > 0 {
 				count += len(name) + 25

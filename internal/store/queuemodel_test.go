@@ -20,12 +20,17 @@ var modelStacks = []string{"a", "b", "a.dead", "b.dead", "a.dead.dead"}
 type queueRun struct {
 	modelRun
 	leases []uint64 // the IDs that the stack "a" has given out, also those that have ended
+
+	hasLimits bool // commands also set limits
 }
 
 func (r *queueRun) drawCommand() native.Command {
 	name, end := oneOf(r.Rand, "a", "a", "b"), keyspace.End(r.IntN(2))
 	recent := r.leases[max(0, len(r.leases)-4):]
 	lease := native.Ack{Stack: "a", Lease: oneOf(r.Rand, recent...)}
+	if r.hasLimits && r.IntN(12) == 0 {
+		return r.drawSetLimit(name)
+	}
 	c := drawJobCommand(r.Rand, r.Store)
 	switch r.IntN(16) {
 	case 0, 1:
@@ -68,11 +73,8 @@ func (r *queueRun) drawWrite() []byte {
 func (r *queueRun) available() map[string][2]int {
 	counts := map[string][2]int{}
 	for _, name := range modelStacks {
-		if stack := r.m.Stack(r.ctx.Index, name); stack != nil && stack.Paused {
-			counts[name] = [2]int{len(stack.Items), 0}
-		} else if stack != nil {
-			counts[name] = [2]int{len(stack.Items), len(stack.Items)}
-		}
+		stack := r.m.Stack(r.ctx.Index, name)
+		counts[name] = [2]int{int(stack.Size()), int(stack.Reservable(r.ctx.LogTime))}
 	}
 	return counts
 }
@@ -82,19 +84,32 @@ func (r *queueRun) available() map[string][2]int {
 func (r *queueRun) checkOffers(change func()) {
 	before := r.available()
 	change()
-	offered := map[string]int{}
+	offered := map[string][2]int{}
 	for _, offer := range r.outcome.Offers {
-		offered[offer.Name] += offer.Count
+		room := offer.Count
+		if offer.Limited {
+			room = offer.Room
+		}
+		sums := offered[offer.Name]
+		offered[offer.Name] = [2]int{sums[0] + offer.Count, sums[1] + room}
 		if stack := r.m.Stack(r.ctx.Index, offer.Name); stack != nil && offer.Paused != stack.Paused {
 			r.t.Fatalf("entry %d has the offer %+v", r.ctx.Index, offer)
 		}
 	}
 	for name, counts := range r.available() {
 		for i, count := range counts {
-			if before[name][i] == 0 && offered[name] < count {
-				r.t.Fatalf("entry %d offers %d of the %d items of %s", r.ctx.Index, offered[name], count, name)
+			if before[name][i] == 0 && offered[name][i] < count {
+				r.t.Fatalf("entry %d offers %v of the %v items of %s to pops and reserves",
+					r.ctx.Index, offered[name], counts, name)
 			}
 		}
+	}
+}
+
+// recordLeases adds the new leases of the stack "a" to r.leases.
+func (r *queueRun) recordLeases() {
+	for id := range r.Editor().Leases("a", r.leases[len(r.leases)-1]+1) {
+		r.leases = append(r.leases, id)
 	}
 }
 
@@ -132,7 +147,7 @@ func (r *queueRun) checkWaits(name string) {
 func TestQueuesFollowTheModel(t *testing.T) {
 	slow.Long(t)
 	eachModelRun(t, func(run modelRun) {
-		r := &queueRun{run, []uint64{1}}
+		r := &queueRun{modelRun: run, leases: []uint64{1}}
 		leases := native.ListLeases{Stack: "a", Limit: 2}
 		delayed := native.ListDelayed{Stack: "a", Limit: 2}
 		versions := map[int]uint64{0: api.KeysSince, 100: api.JobsSince, 140: api.ClusterVersion}
@@ -142,9 +157,7 @@ func TestQueuesFollowTheModel(t *testing.T) {
 			}
 			r.checkOffers(func() { r.begin(oneOf[uint64](r.Rand, 0, 0, 1, 100), i == 120) })
 			r.checkOffers(func() { r.apply(r.drawWrite()) })
-			for id := range r.Editor().Leases("a", r.leases[len(r.leases)-1]+1) {
-				r.leases = append(r.leases, id)
-			}
+			r.recordLeases()
 			name := oneOf(r.Rand, modelStacks[:3]...)
 			r.checkTotals()
 			r.checkWaits(name)

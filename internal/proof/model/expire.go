@@ -11,10 +11,14 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Due is the log time at which a key, lease, delay or kept name ends next; 0: none does.
+// Due returns the next log time at which a key, lease, delay or kept name ends, or a throttled
+// stack gets a token. It returns 0 if there is no such time.
 func (s *Store) Due() uint64 {
 	all := s.dueAnywhere()
 	for _, stack := range named[*Stack](s, math.MaxUint64, native.ListStacks{}) {
+		if at := stack.ThrottledUntil(s.logTimeAt(math.MaxUint64)); at > 0 {
+			all = append(all, dueIn{due: due{at: at}})
+		}
 		// Any order will do: only the earliest time counts.
 		for _, k := range stack.Kept {
 			all = append(all, dueIn{due: due{at: k.Until}})
@@ -33,6 +37,7 @@ func (s *Store) Due() uint64 {
 // history that it is compared with has more than keyspace.MaxExpired of them in one entry.
 func (s *Store) Expire(inputs *statemachine.Context) statemachine.Outcome {
 	ctx := NewContext(inputs)
+	s.observeLogTime(ctx)
 	all := s.dueAnywhere()
 	if ctx.Version >= api.BoundedSince {
 		// By deadline and database; then stacks and keys by name, and leases by stack and number.

@@ -26,7 +26,7 @@ func (s *Stack) reserve(c native.Reserve, ctx *Context) (*Stack, execution.Reply
 	switch _, again := s.find(ctx.Op); {
 	case again, slices.ContainsFunc(s.Delayed, func(d Delayed) bool { return d.ID == ctx.Op }):
 		return s, execution.Reply{Code: execution.BadRequest}
-	case s.Reservable() == 0:
+	case s.Reservable(ctx.LogTime) == 0:
 		return s, execution.Reply{}
 	case ctx.extraOps > 0:
 		return s.reserveAs(ctx.newID(), c, ctx)
@@ -42,9 +42,10 @@ func (s *Store) reserveMany(ctx *Context, c native.ReserveMany) execution.Reply 
 		}
 	}
 	p := &execution.Page{}
+	maxRows := min(c.Count, native.MaxReserved)
 	for _, name := range c.Stacks {
 		stack, r := s.Stack(ctx.Index, name), execution.Reply{}
-		for stack.Reservable() > 0 && uint64(len(p.Rows)) < min(c.Count, native.MaxReserved) {
+		for stack.Reservable(ctx.LogTime) > 0 && uint64(len(p.Rows)) < maxRows {
 			stack, r = stack.reserveAs(ctx.newID(), c.Each, ctx)
 			p.Rows = append(p.Rows, execution.Row{
 				Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries, Job: r.Job,
@@ -76,6 +77,7 @@ func (s *Stack) reserveAs(
 	l.Deliveries++
 	l.End, l.Place = c.End, place
 	now.lease(l)
+	now.countDelivery(ctx)
 	return now, execution.Reply{
 		Size: now.Size(), Values: [][]byte{l.Value}, Lease: l.Number, Deliveries: l.Deliveries,
 		Job: l.jobID(ctx, id), Unique: l.Job.Unique,

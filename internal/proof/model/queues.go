@@ -26,14 +26,6 @@ func (s *Store) Raised(ctx *statemachine.Context, from uint64) {
 	}
 }
 
-// Reservable returns how many items reserves can take.
-func (s *Stack) Reservable() uint64 {
-	if s == nil || s.Paused {
-		return 0
-	}
-	return s.Size()
-}
-
 func (s *Stack) setPaused(paused bool) (*Stack, execution.Reply) {
 	now := s.clone()
 	now.Paused, now.Transient = paused, s.Transient && !paused
@@ -80,6 +72,7 @@ func (s *Store) queueRow(ctx *Context, database int, name string) execution.Row 
 	row := execution.Row{
 		Name: name, Database: uint64(database), Size: k.Size(), Paused: k.Paused,
 		Reserved: uint64(len(k.Leases)), Delayed: uint64(len(k.Delayed)),
+		Limit: k.Limit, ThrottledUntil: k.ThrottledUntil(ctx.LogTime),
 	}
 	if ctx.Version >= api.QueuesSince { // a stale read can see the time before the upgrade
 		since := min(k.at(keyspace.Top).Since, k.at(keyspace.Bottom).Since)

@@ -25,6 +25,10 @@ type Stack struct {
 	Transient bool   // the Redis protocol has created it
 	Native    bool   // it is transient, and HTTP has used it
 	Paused    bool
+
+	Limit      keyspace.Limit
+	FullAtTick uint64 // when the bucket of its rate is full again; see limit.go
+	LastEvent  *LimitEvent
 }
 
 // Item is a value on a stack.
@@ -86,6 +90,8 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 		if c.Unique != "" || c.Free {
 			return s.cancelUnique(c, ctx)
 		}
+	case native.SetLimit:
+		return s.setLimit(c, ctx)
 	case native.Items:
 		return s, s.listItems(ctx, c)
 	case native.ListDelayed:
@@ -110,7 +116,7 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 	case native.Resume:
 		return s.setPaused(false)
 	case native.GetStack:
-		r := execution.Reply{Size: s.Size(), Reserved: uint64(len(s.Leases))}
+		r := execution.Reply{Size: s.Size(), Reserved: uint64(len(s.Leases)), Limit: s.Limit}
 		r.Delayed, r.Paused = uint64(len(s.Delayed)), s.Paused
 		if c.WithTop && r.Size > 0 {
 			r.Values = [][]byte{s.Items[r.Size-1].Value}

@@ -32,6 +32,8 @@ type Store struct {
 
 	calendar uint64 // see calendarOf; as of the last write or expiry
 
+	logTimes logmodel.Past[struct{}, uint64] // of each write and expiry; only in database 0
+
 	databases *[operation.Databases]*Store // shared by all of them; see In
 }
 
@@ -45,6 +47,8 @@ func NewStore() *Store {
 		changed: logmodel.Past[string, uint64]{},
 		acked:   logmodel.Past[string, bool]{},
 		scripts: logmodel.Past[string, bool]{},
+
+		logTimes: logmodel.Past[struct{}, uint64]{},
 	}
 }
 
@@ -63,7 +67,7 @@ func (s *Store) update(ctx *Context, name string, now Thing) {
 	switch {
 	case now == was:
 	case wasStack && isStack && a.Size() == b.Size() &&
-		(a.Transient == b.Transient || b.Paused || len(b.Kept) > 0):
+		(a.Transient == b.Transient || b.Paused || b.isLimited() || len(b.Kept) > 0):
 		s.things.Set(ctx.Index, name, now)
 	default:
 		s.change(ctx, name, now)
@@ -96,6 +100,7 @@ func (s *Store) Apply(inputs *statemachine.Context, command []byte) statemachine
 	ctx := NewContext(inputs)
 	o := store.WriteOf(command)
 	s.calendar = calendarOf(ctx)
+	s.observeLogTime(ctx)
 	if ctx.EntryFull && hasScripts(command) {
 		return statemachine.Outcome{Refusal: statemachine.OutOfSteps}
 	}
@@ -169,7 +174,8 @@ func (s *Store) MustWait(command []byte) bool { return s.MustWaitAt(math.MaxUint
 
 // MustWaitAt says the same as of an entry.
 func (s *Store) MustWaitAt(index uint64, command []byte) bool {
-	o, ctx := store.WriteOf(command), NewContext(&statemachine.Context{Index: index})
+	o := store.WriteOf(command)
+	ctx := NewContext(&statemachine.Context{Index: index, LogTime: s.logTimeAt(index)})
 	if o == nil || !o.MayWait() {
 		return false
 	}
@@ -178,7 +184,7 @@ func (s *Store) MustWaitAt(index uint64, command []byte) bool {
 	} else if many, ok := a.(*native.ReserveMany); ok {
 		return !slices.ContainsFunc(many.Stacks, func(name string) bool {
 			stack := s.Stack(index, name)
-			return stack.Reservable() > 0 || stack == nil && s.things.At(index, name) != nil
+			return stack.Reservable(ctx.LogTime) > 0 || stack == nil && s.things.At(index, name) != nil
 		})
 	}
 	_, _, reply := s.do(ctx, o, command)

@@ -95,6 +95,12 @@
 //     gets each of them before any message.
 //   - No Offer Lost: a blocking request sleeps only if another waiter has been woken for each
 //     available item. If its operation is ready, a waiter with an equal operation must be awake.
+//     On a limited stack, pops and reserves count apart: a pop is awake for each item, and a
+//     reserve for each item that has a free lease. Under a rate one reserve is enough, while there
+//     is a token, because its delivery refills the bucket and wakes the next ones.
+//   - Concurrency Limit: no reserve raises the open leases of a stack above its limit.
+//   - Rate Limit: since a stack's rate was last changed, no half-open period of log time has more
+//     deliveries than the rate. The check counts deliveries, and ignores the token bucket.
 //   - Strict Wait: a service's blocking write runs only when it is ready, and no attempt starts in
 //     the last moment of its timeout.
 //   - Equal Draws: a request draws the same random numbers on every node, and no other request

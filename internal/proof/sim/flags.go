@@ -64,7 +64,7 @@ const newerNeeded = "Cluster Version" // nobody gets an entry that its program d
 // nobody else's.
 func (w *world) program(index int) (knows uint64) {
 	chance := random{w.Options.Seed*hostsMax + uint64(index)}
-	fromLastRelease := w.Options.Seed%9 == 0 || w.Options.Seed%9 == 5 // the latter has Redis clients
+	fromLastRelease := beginsWithLastRelease(w.Options.Seed)
 	if w.story == nil && (w.Options.Seed%3 == 0 || fromLastRelease) && chance.below(2) == 0 {
 		if fromLastRelease {
 			return api.ClusterVersion - 1
@@ -73,6 +73,10 @@ func (w *world) program(index int) (knows uint64) {
 	}
 	return api.ClusterVersion
 }
+
+// beginsWithLastRelease reports whether the old machines of a seed have the last release. Half of
+// these seeds have Redis clients.
+func beginsWithLastRelease(seed uint64) bool { return seed%9 == 0 || seed%9 == 5 }
 
 // upgrade may put the new program on a machine before it starts. Nobody brings an old one to a
 // cluster that is past it.
@@ -101,10 +105,16 @@ var markFounderOf07 = newMark("founder of 0.7")
 // outdated is told why this node is not taken. Somebody upgrades it.
 func (h *server) outdated(code wire.HelloCode) {
 	if code == wire.HelloVersion && h.knows < api.ClusterVersion {
-		h.world.trace.line(h, "is upgraded")
-		h.upgraded, h.knows = true, api.ClusterVersion
-		h.crash(lifeKilled)
+		h.installRelease()
 	}
+}
+
+// installRelease gives a machine the new release, and kills its process so that it restarts.
+func (h *server) installRelease() {
+	h.world.trace.line(h, "is upgraded")
+	h.upgraded = true
+	h.knows = api.ClusterVersion
+	h.crash(lifeKilled)
 }
 
 // leadersHaveVersion reports whether any node that leads from now on has applied a cluster version.

@@ -104,6 +104,7 @@ type plan struct {
 	stacks     int
 	stacksOnly bool // nothing is done to keys and the like
 	groupsOnly bool // see workload.Config
+	limits     bool // likewise
 	valueMax   int
 	keyed      int // chances in millionths: a write carries a key,
 	reads      int // an operation is a read,

@@ -91,7 +91,7 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 // checkQueues checks that no offer is lost, by what the log says is there.
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, h.seen.reported
-	var waiting, awake [3]uint64       // in the order of workload.Store.Available, and then in groups
+	var waiting, awake [3]uint64       // of class 0, of the other classes, and in groups
 	var reserves, awakeReserves uint64 // among those of class 0
 	overtakes := false                 // a pop was woken behind a reserve that sleeps
 	h.node.Queued(func(t replica.Ticket, id api.RequestID, sleeps bool) {
@@ -134,12 +134,21 @@ func (c *clients) checkQueues(h *server) {
 	if awake[2] < waiting[2] {
 		c.checkGroups(h, at)
 	}
-	available, paused := w.truth.store.Available(at, c.names[w.plan.stacks])
-	if paused { // only pops can take the items
-		waiting[0], awake[0] = waiting[0]-reserves, awake[0]-awakeReserves
-		w.reachIf(overtakes && available[0] > 0, markPopOvertakes)
+	supply := w.truth.store.Available(at, c.names[w.plan.stacks])
+	w.reachIf(supply.Paused && overtakes && supply.Items > 0, markPopOvertakes)
+	if supply.Limited && !supply.Paused {
+		w.reachIf(awakeReserves < reserves && supply.Items > 0 && supply.Reservable == 0, markLimitSleeps)
+		w.reachIf(reserves > 0 && waiting[0] > reserves, markLimitShared)
 	}
-	for of, items := range available {
+	if supply.Paused || supply.Limited { // pops and reserves do not stand in for each other
+		waiting[0] -= reserves
+		awake[0] -= awakeReserves
+		if awakeReserves < min(supply.Reservable, reserves) {
+			w.fail(noOfferLost, "%d reserves wait at n%d and only %d were woken, although at entry %d "+
+				"the limit has room for %d", reserves, h.id, awakeReserves, at, supply.Reservable)
+		}
+	}
+	for of, items := range [...]uint64{supply.Items, supply.Members} {
 		if awake[of] < min(items, waiting[of]) {
 			w.fail(noOfferLost, "%d requests wait at n%d and only %d were woken, although at entry %d "+
 				"there are %d items",

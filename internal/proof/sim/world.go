@@ -69,6 +69,9 @@ func newWorld(o Options) *world {
 	p.skipsTicks = drawSkipsTicks(o.Seed)
 	p.founding = usesBootstrap(o.Seed)
 	p.applyFocus(&shape, o)
+	if hasLimits(o.Seed) && o.Application == nil {
+		p.addLimits()
+	}
 	return newPlannedWorld(o, p, chance)
 }
 
@@ -113,6 +116,7 @@ func (w *world) run() {
 	}
 	w.operators.start()
 	w.planAllMove()
+	w.planRollingUpgrade()
 	if w.story != nil {
 		w.story.begin()
 	} else {

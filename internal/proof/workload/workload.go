@@ -30,16 +30,18 @@ type Store interface {
 	Answer(index uint64, query []byte) []byte
 	// MustWait reports whether a command would block after an entry.
 	MustWait(index uint64, command []byte) bool
-	// Available returns how many items blocked requests could take after an entry: first for wait
-	// class 0, from the stack named queue, and then for the other classes. It also reports
-	// whether that stack is paused.
-	Available(index uint64, queue string) (items [2]uint64, paused bool)
+	// Available returns what blocked requests could take after an entry. The requests of wait class
+	// 0 wait for the stack named queue.
+	Available(index uint64, queue string) Supply
 	// Undelivered is like Available, for the requests with an api.Wait.Group.
 	Undelivered(index uint64, group string) uint64
 	// Queries yields queries that together read the whole state, each after its description.
 	Queries() iter.Seq2[string, []byte]
 	// Observe calls Config.Reach for the marks that the result of a command has reached.
 	Observe(command []byte, result *api.Result)
+	// CheckLimits returns an error for each kind of limit that a delivery of the last entry has
+	// exceeded. It counts leases and deliveries, and ignores the token bucket.
+	CheckLimits() (concurrency, rate error)
 
 	// IsProvisional reports whether a reply leaves the command's idempotency key unused.
 	IsProvisional(command, reply []byte) bool
@@ -49,6 +51,15 @@ type Store interface {
 	Format(reply []byte) string
 }
 
+// Supply is what blocked requests could take.
+type Supply struct {
+	Items      uint64 // of the stack
+	Reservable uint64 // the items for which a reserve must be awake; at most 1 under a rate
+	Paused     bool
+	Limited    bool
+	Members    uint64 // of the sorted set for which the other wait classes wait
+}
+
 // Config describes a run to its Store.
 type Config struct {
 	Names      []string // the stacks; if clients block, one more name follows, on which they wait
@@ -56,6 +67,7 @@ type Config struct {
 	StacksOnly bool // use only the operations of the first cluster version
 	Quota      bool // the cluster has a small max_data_bytes
 	GroupsOnly bool // Redis clients use only consumer groups, if the cluster version has them
+	Limits     bool // clients limit the leases and the rates of stacks
 
 	Below func(n int) int // draws from [0, n)
 	Value func() []byte   // draws a value that is unique in the run
@@ -117,6 +129,19 @@ const (
 	KeptListed   Mark = "kept names listed"
 	KeptUpgraded Mark = "kept names upgraded" // names were kept when version 10 ended
 
+	LimitSet         Mark = "limit set"
+	LimitUpgraded    Mark = "limit upgraded" // it was set in a cluster that has had version 11
+	LimitRemoved     Mark = "limit removed"
+	LimitInTxn       Mark = "limit in txn"
+	LimitRenamed     Mark = "limit renamed"
+	LimitPaused      Mark = "limit paused"       // a reserve met a pause and a limit
+	LimitBelowLeases Mark = "limit below leases" // it was set while more leases were open
+	RateChanged      Mark = "rate changed"
+	RateKept         Mark = "rate kept"      // it was set again while its bucket was empty
+	RateExhausted    Mark = "rate exhausted" // a period had all the deliveries of a rate with a burst
+	HeldByLeases     Mark = "held by leases" // a reserve got none of the items
+	HeldByRate       Mark = "held by rate"   // likewise
+
 	GroupRead      Mark = "group read"    // a consumer got entries
 	GroupAwaited   Mark = "group awaited" // by a read that may block
 	GroupGone      Mark = "group gone"    // such a read found it deleted
@@ -133,5 +158,7 @@ var Marks = []Mark{
 	Duplicate, DuplicateOfDone, PushedDuringRun, NameKept, NameExpired, NameCancelled, RetryCancelled,
 	FoundReserved, FoundWaiting, FoundDelayed, FoundDone, FoundDead, FoundRemoved, FoundNone,
 	WorkerListed, CountsListed, CountsBegun, NameFreed, KeptListed, KeptUpgraded,
+	LimitSet, LimitUpgraded, LimitRemoved, LimitInTxn, LimitRenamed, LimitPaused, LimitBelowLeases,
+	RateChanged, RateKept, RateExhausted, HeldByLeases, HeldByRate,
 	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,
 }

@@ -59,7 +59,7 @@ func (s *Store) markJob(command, reply []byte) {
 		}
 	case *native.Reserve:
 		k := s.Model.Stack(s.log.Index, c.Stack)
-		s.reachIf(r.Lease == 0 && k.Reservable() < k.Size(), workload.PausedReserve)
+		s.reachIf(r.Lease == 0 && k.Size() > 0 && k.Paused, workload.PausedReserve)
 		s.reachIf(r.Job > 0 && r.Job < r.Lease, workload.JobKept)
 	}
 }
@@ -92,5 +92,6 @@ func (s *Store) markUpgrade() {
 			s.reachIf(k != nil && len(k.Kept) > 0, workload.KeptUpgraded)
 		}
 	}
+	s.hadVersion11 = s.hadVersion11 || s.log.Version == api.LimitsSince-1
 	s.version = s.log.Version
 }

@@ -19,7 +19,7 @@ import (
 // not here comes on top, with newShare.
 var shares = map[string]int{
 	"createStack": 2, "deleteStack": 1, "push": 42, "pop": 55,
-	"reserve": 10, "ack": 12, "nack": 10, "pause": 2, "resume": 5,
+	"reserve": 10, "ack": 12, "nack": 10, "pause": 2, "resume": 5, "limit": 4,
 	"top": 88, "items": 12, "describeStack": 0, "size": 0, "listStacks": 2, "job": 40,
 }
 
@@ -29,14 +29,19 @@ const newShare = 5
 func (s *Store) drawNative(stack int, read bool) workload.Request {
 	name, queue := s.Names[stack], stack == s.Stacks
 	small := s.Model.Stack(s.log.Index, name).Size() < 20
+	isLimited := s.limitOf(s.log.Index, name).IsSet()
 	var all []*execution.Operation
-	for _, o := range native.Operations.All {
+	for _, o := range s.operations {
 		share, known := shares[o.Name]
 		switch {
 		case o.Read != read, o.MinVersion > s.log.Version, o.MinVersion > 0 && s.StacksOnly:
 			continue
 		case !known:
 			share = newShare
+		case o.Name == "limit" && !isLimited: // even a short run gets limits
+			share += 30
+		case isLimited && o.Name == "reserve": // it must meet the limit
+			share += 40
 		case queue && o.MayWait(): // it is seldom full
 			share += 20
 		case small && o.Name == "push": // small ones grow
@@ -49,6 +54,9 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 		}
 	}
 	o := pick(s, all...)
+	if o.Name == "limit" && s.Below(4) == 0 {
+		return workload.Request{Encoded: s.drawLimitTxn(name)}
+	}
 	return workload.Request{Encoded: s.encode(o, name), Waits: queue && o.MayWait() && s.Below(10) > 0}
 }
 
@@ -107,7 +115,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 				native.Condition{Of: keyspace.Key, Name: nameFor("key", name), Is: native.Exists})}
 		case *[]native.Step:
 			for range 1 + s.Below(3) {
-				step := pick(s, native.Operations.All...)
+				step := pick(s, s.operations...)
 				if step != o && step.MinVersion <= s.log.Version {
 					*v = append(*v, native.Step{Do: step.Name, Encoded: s.encode(step, name)})
 				}
@@ -121,6 +129,9 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 		}
 	}
 	s.drawUniqueFields(a)
+	if c, isLimit := a.(*native.SetLimit); isLimit {
+		c.Limit = s.drawLimit(name)
+	}
 	return o.Encode(nil, a)
 }
 

@@ -23,17 +23,22 @@ type Store struct {
 	Model *model.Store
 	log   *logmodel.Log
 
+	operations []*execution.Operation // see operationsOf
+
 	version uint64 // of the cluster, at the last call of Observe
 	index   uint64 // of the log, likewise
+
+	hadVersion11 bool // a command was applied under the last cluster version without limits
 }
 
 // New returns the workload of one run.
 func New(c workload.Config) workload.Store {
 	m := model.NewStore()
+	var machine logmodel.Machine = m
 	if c.Quota {
-		return &Store{Config: c, Model: m, log: logmodel.NewLog(sizedStore{m, store.New()})}
+		machine = sizedStore{m, store.New()}
 	}
-	return &Store{Config: c, Model: m, log: logmodel.NewLog(m)}
+	return &Store{Config: c, Model: m, log: logmodel.NewLog(machine), operations: operationsOf(c)}
 }
 
 func (*Store) NewMachine() statemachine.Machine { return store.New() }
@@ -45,6 +50,8 @@ func (s *Store) Draw(name int, read, preferRedis bool) workload.Request {
 	switch {
 	case !preferRedis || s.StacksOnly || s.log.Version < api.RedisSince:
 		return s.drawNative(name, read)
+	case s.Limits && name == s.Stacks && s.Below(16) == 0:
+		r.Encoded = s.drawRename(s.Names[name])
 	case s.log.Version >= api.GroupsSince && (s.GroupsOnly || s.Below(3) == 0):
 		r.Encoded, r.Waits = s.drawForGroup(read, name == s.Stacks)
 	case name == s.Stacks:
@@ -96,9 +103,13 @@ func (s *Store) MustWait(index uint64, command []byte) bool {
 	return s.Model.MustWaitAt(index, command)
 }
 
-func (s *Store) Available(index uint64, queue string) (items [2]uint64, paused bool) {
+func (s *Store) Available(index uint64, queue string) workload.Supply {
 	k := s.Model.Stack(index, queue)
-	return [2]uint64{k.Size(), s.Model.Members(index, sortedQueue)}, k != nil && k.Paused
+	return workload.Supply{
+		Items: k.Size(), Reservable: k.Reservable(s.log.ContextAt(index).LogTime),
+		Paused: k != nil && k.Paused, Limited: s.limitOf(index, queue).IsSet(),
+		Members: s.Model.Members(index, sortedQueue),
+	}
 }
 
 func (s *Store) Queries() iter.Seq2[string, []byte] {
@@ -140,6 +151,7 @@ func (s *Store) Observe(command []byte, result *api.Result) {
 	s.markLease(result.Reply)
 	s.markJob(command, result.Reply)
 	s.markGroup(command, result.Reply)
+	s.markLimits(command, result)
 	s.markUpgrade()
 	s.markExpiredNames()
 	if isLuaScript(command) {
