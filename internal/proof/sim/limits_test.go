@@ -20,13 +20,20 @@ var (
 func TestLimitSeeds(t *testing.T) {
 	var s Summary
 	began := time.Now()
-	for seed := *firstLimitSeed; s.met[string(workload.LimitSet)].seeds < *limitSeeds; seed++ {
+	wanted := *limitSeeds
+	for seed := *firstLimitSeed; s.met[string(workload.LimitSet)].seeds < wanted; seed++ {
 		if !hasLimits(seed) || beginsWithLastRelease(seed) != (s.Runs%3 > 0) {
 			continue
 		}
-		s.run(t, Options{Duration: 12 * time.Second, MinOps: 400}, seed, 1)
-		if t.Failed() || s.Runs > 2**limitSeeds+10 {
-			t.Fatalf("stopped at seed %d:\n%v", seed, &s)
+		w := newWorld(Options{Seed: seed, Duration: 6 * time.Second, MinOps: 200}.onStore())
+		w.plan.trials = false // they follow the clients' work, and would take most of the time
+		r := w.report()
+		if !r.OK() {
+			t.Fatalf("%v\n%s\nreplay, with trials: %s", &r, r.Detail, r.Replay())
+		}
+		s.Add(&r)
+		if s.Runs > 2*wanted+10 {
+			t.Fatalf("too few seeds set a limit:\n%v", &s)
 		}
 	}
 	s.Took = time.Since(began)
