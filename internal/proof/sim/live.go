@@ -185,6 +185,9 @@ func (w *world) cureAll() {
 	for _, h := range w.hosts {
 		h.ill = false
 		w.cure(h)
+		if h.identity.Cluster == "" && h.isStranded() {
+			h.naming.waits = false
+		}
 		// Before the first election, a founder may be needed to form the cluster.
 		isLate := w.check.known[h.record.incarnation] && len(w.check.committed) > 0
 		if h.up && h.identity.Cluster == "" && !h.naming.waits && (h.joins || w.founded() || isLate) {
