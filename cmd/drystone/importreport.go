@@ -75,8 +75,8 @@ func formatLimitWarning(r *client.ImportReport) string {
 		return ""
 	}
 	count := len(r.Unlimited) + int(r.OtherUnlimited)
-	return fmt.Sprintf("warning: --replace ends the limit of %s, which the input lacks: %s\n  Workers "+
-		"take those jobs at full speed until you set it again with `drystone limit STACK`.\n",
+	return fmt.Sprintf("warning: --replace ends the limit of %s, which the input lacks: %s\n"+
+		"  Workers take those jobs at full speed until you set it again with `drystone limit STACK`.\n",
 		words.Plural(count, "existing stack"), formatObjects(r.Unlimited, count))
 }
 

@@ -33,3 +33,18 @@ func TestRateFlagNamesTheMistake(t *testing.T) {
 		}
 	}
 }
+
+// FuzzRate checks that each accepted rate is printed in a form that means the same.
+func FuzzRate(f *testing.F) {
+	f.Add("100", "min")
+	f.Add("7", "1h 30.5s")
+	f.Fuzz(func(t *testing.T, count, period string) {
+		var first, second rateFlag
+		if _, isValid := parsePeriod(period); !isValid || first.Set(count+"/"+period) != nil {
+			return
+		}
+		if err := second.Set(first.String()); err != nil || second != first {
+			t.Errorf("%+v is printed as %q, which is %+v, %v", first, first.String(), second, err)
+		}
+	})
+}

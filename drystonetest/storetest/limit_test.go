@@ -1,6 +1,11 @@
 package storetest
 
 import (
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,5 +54,42 @@ func TestWaitIdleWaitsForAFastRate(t *testing.T) {
 		if hasWork(q) != c.waits {
 			t.Errorf("%+v: WaitIdle waits: %t", c, !c.waits)
 		}
+	}
+}
+
+// The Python worker and the Sidekiq fetcher poll like this, without an idempotency key.
+func TestPollAtALimitWritesNothing(t *testing.T) {
+	t.Parallel()
+	s := New(t)
+	c := s.Client()
+	_, err := c.SetLimit(t.Context(), "q", client.QueueLimit{Concurrency: 1}, client.WriteOptions{})
+	check(t, err)
+	_, err = c.Push(t.Context(), "q", [][]byte{[]byte("a"), []byte("b")}, client.PushOptions{})
+	check(t, err)
+	_, err = c.Reserve(t.Context(), "q", client.ReserveOptions{Lease: day})
+	check(t, err)
+	// A revision is the number of the write, so it also counts the writes that change nothing.
+	countWrites := func() (op int) {
+		put, err := c.Put(t.Context(), "key", nil, client.PutOptions{})
+		check(t, err)
+		op, err = strconv.Atoi(strings.TrimPrefix(put.Revision, "r"))
+		check(t, err)
+		return op
+	}
+	before := countWrites()
+	for path, body := range map[string]string{
+		"/v1/stacks/q/reserve": `{"wait_ms":1}`, "/v1/reserve": `{"stacks":["q"],"wait_ms":1}`,
+	} {
+		url := "http://" + s.HTTPAddr() + path
+		response, err := http.Post(url, "application/json", strings.NewReader(body))
+		check(t, err)
+		reply, err := io.ReadAll(response.Body)
+		check(t, errors.Join(err, response.Body.Close()))
+		if !strings.Contains(string(reply), `"empty":true`) {
+			t.Errorf("%s answers %s", path, reply)
+		}
+	}
+	if writes := countWrites() - before - 1; writes != 0 {
+		t.Errorf("the polls have made %d writes", writes)
 	}
 }

@@ -178,7 +178,7 @@ func (c *Call) probe(ctx context.Context) {
 	switch {
 	case e != nil:
 		c.Fail(e)
-	case found(r.Reply): // a value has arrived after all
+	case found(r.Reply) && !c.isHeldBack(ctx): // a value has arrived after all
 		c.Result = Result{}
 		if c.protocol.OnWake != nil {
 			if refusal := c.protocol.OnWake(); refusal != "" {
@@ -188,6 +188,17 @@ func (c *Call) probe(ctx context.Context) {
 		}
 		c.execute(ctx)
 	}
+}
+
+// isHeldBack reports whether a pause or a limit keeps a reserve from the values that its probe has
+// found. Each poll of a waiting worker would otherwise end with a write that takes nothing.
+func (c *Call) isHeldBack(ctx context.Context) bool {
+	if !c.Operation.Pausable {
+		return false
+	}
+	o := api.ReadOptions{Kind: api.WaitQuery}
+	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), c.Encoded, o)
+	return r.Code == "" && !api.Ready(r.Reply)
 }
 
 // waitToWrite runs a blocking write of a service.

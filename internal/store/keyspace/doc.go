@@ -55,8 +55,8 @@
 //     3 on a list of returned items: slot (bytes), deliveries (v), value (bytes).
 //   - ages and jobs, version 8: before each database's records: the log time of the upgrade to
 //     cluster version 6, or 0 (v). After each slot: whether it has details (bool), and those
-//     (bytes). After each stack: 2 if paused, 4 if HTTP has used it, from version 10 on 8 if it has a
-//     limit (1); the time of its lowest run (v); a list of further runs: height, time (v); a list
+//     (bytes). After each stack: 2 if paused, 4 if HTTP has used it, from version 10 on 8 if it has
+//     a limit (1); the time of its lowest run (v); a list of further runs: height, time (v); a list
 //     of: height (v), and a `bytes` of a returned item's row and details.
 //   - a job, and details, version 8: ID (v), error (bytes), Unix time of its death, deliveries
 //     until then (v). Details add the log time since which the item waits (v). In a lease or
