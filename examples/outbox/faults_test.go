@@ -14,10 +14,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/outbox"
 )
 
 // relayVariable has the URL of a database, and turns the test binary into a relay for it.
@@ -39,7 +42,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	Relay{DB: db, Client: c, Lease: 2 * time.Second}.Run(context.Background())
+	outbox.Relay{DB: db, Client: c, Lease: 2 * time.Second}.Run(context.Background())
 }
 
 func startRelay(t *testing.T, database string, endpoints []string) (kill func()) {
@@ -78,8 +81,11 @@ const slowDeletes = `
 // orders shows which transactions have committed, even if the reply to a commit was lost.
 func testKills(t *testing.T, rounds, perRound int) {
 	db := startPostgres(t)
-	_, err := db.Exec(`CREATE TABLE orders (id integer PRIMARY KEY);` + slowDeletes)
+	_, err := db.Exec(outbox.Schema + `CREATE TABLE orders (id integer PRIMARY KEY);` + slowDeletes)
 	must(t, err)
+	pool, err := pgxpool.New(t.Context(), db.url)
+	must(t, err)
+	t.Cleanup(pool.Close)
 	cluster := proc.Start(t, proc.Options{Flags: []string{"--election", proc.DefaultElection}})
 	c, err := client.New(client.Options{Endpoints: cluster.URLs(), Timeout: proc.Timeout})
 	must(t, err)
@@ -103,6 +109,13 @@ func testKills(t *testing.T, rounds, perRound int) {
 		}
 	}
 
+	place := func(order int) error {
+		if order/2%2 == 0 { // each queue gets orders through both APIs
+			return placeWithPgx(t.Context(), pool, queues[order%2], order)
+		}
+		return placeWithSQL(t.Context(), db.DB, queues[order%2], order)
+	}
+
 	const writers = 5
 	var writing sync.WaitGroup
 	t.Cleanup(writing.Wait)
@@ -114,7 +127,7 @@ func testKills(t *testing.T, rounds, perRound int) {
 		for writer := range writers {
 			writing.Go(func() {
 				for id := round*perRound + writer; id < (round+1)*perRound; id += writers {
-					for placeOrder(t.Context(), db.DB, queues[id%2], id) != nil && t.Context().Err() == nil {
+					for place(id) != nil && t.Context().Err() == nil {
 						retries.Add(1)
 						time.Sleep(50 * time.Millisecond)
 					}
@@ -165,26 +178,50 @@ func testKills(t *testing.T, rounds, perRound int) {
 
 func isRolledBack(order int) bool { return order%10 == 0 }
 
-// placeOrder inserts an order with its job, unless an earlier attempt has committed.
-func placeOrder(ctx context.Context, db *sql.DB, q *client.Jobs[int], id int) error {
+// insertOrder adds no row if an earlier attempt has committed.
+const insertOrder = `INSERT INTO orders VALUES ($1) ON CONFLICT DO NOTHING`
+
+// placeWithSQL inserts an order with its job, in a transaction of database/sql.
+func placeWithSQL(ctx context.Context, db *sql.DB, q *client.Jobs[int], order int) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	result, err := tx.Exec(`INSERT INTO orders VALUES ($1) ON CONFLICT DO NOTHING`, id)
+	result, err := tx.Exec(insertOrder, order)
 	if err != nil {
 		return err
 	}
 	if inserted, err := result.RowsAffected(); inserted == 0 {
 		return err
 	}
-	if err := Add(ctx, tx, q, id, time.Time{}); err != nil {
+	if err := outbox.Enqueue(ctx, tx.ExecContext, q, order, options{}); err != nil {
 		return err
 	}
-	time.Sleep(time.Duration(id%13) * time.Millisecond) // so that commits are out of order
-	if isRolledBack(id) {
-		return tx.Rollback()
+	return commitLate(order, tx.Commit)
+}
+
+// placeWithPgx is placeWithSQL in a transaction of pgx.
+func placeWithPgx(ctx context.Context, pool *pgxpool.Pool, q *client.Jobs[int], order int) error {
+	tx, err := pool.Begin(ctx)
+	if err != nil {
+		return err
 	}
-	return tx.Commit()
+	defer func() { _ = tx.Rollback(ctx) }() // it fails after a commit
+	if result, err := tx.Exec(ctx, insertOrder, order); result.RowsAffected() == 0 {
+		return err
+	}
+	if err := outbox.Enqueue(ctx, tx.Exec, q, order, options{}); err != nil {
+		return err
+	}
+	return commitLate(order, func() error { return tx.Commit(ctx) })
+}
+
+// commitLate waits, so that commits are out of order. It leaves some orders to their rollback.
+func commitLate(order int, commit func() error) error {
+	time.Sleep(time.Duration(order%13) * time.Millisecond)
+	if isRolledBack(order) {
+		return nil
+	}
+	return commit()
 }

@@ -4,7 +4,6 @@ package outbox
 
 import (
 	"database/sql"
-	_ "embed"
 	"fmt"
 	"net/url"
 	"os"
@@ -21,13 +20,10 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-//go:embed schema.sql
-var schema string
-
 // nobody is the user and group that runs PostgreSQL in place of root, which it refuses.
 const nobody = 65534
 
-// postgres is a server with the table outbox. It listens only on a socket in its data directory.
+// postgres is a server that listens only on a socket in its data directory.
 type postgres struct {
 	*sql.DB
 	t                  *testing.T
@@ -69,8 +65,6 @@ func startPostgres(t *testing.T) *postgres {
 		_ = p.server.Wait()
 	})
 	p.start()
-	_, err = p.Exec(schema)
-	must(t, err)
 	return p
 }
 

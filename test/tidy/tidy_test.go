@@ -28,7 +28,7 @@ const module = "github.com/drystone-store/drystone/"
 // folder, and those of a folder with a lower rank.
 var ranks = map[string]int{
 	"raft": 1, "client": 1, // alone, each can be imported under the path that it had at first
-	"base":    2,
+	"base": 2, "outbox": 2,
 	"storage": 3,
 	"core":    4,
 	"store":   5, "service": 5,
@@ -45,10 +45,10 @@ var ranks = map[string]int{
 }
 
 // public are the packages that other programs, and so the examples, may import.
-var public = []string{".", "client", "drystonetest", "drystonetest/storetest", "raft"}
+var public = []string{".", "client", "drystonetest", "drystonetest/storetest", "outbox", "raft"}
 
 // stdlibOnly folders and packages import nothing from outside but golang.org/x/sys.
-var stdlibOnly = []string{"raft", "client", "base", "storage", "store", "service", "node",
+var stdlibOnly = []string{"raft", "client", "outbox", "base", "storage", "store", "service", "node",
 	"protocol", "core/api", "core/health", "core/host", "core/members", "core/membership",
 	"core/operation", "core/replica", "core/search", "core/statemachine",
 	"core/wire", "gateway/auth", "gateway/budget", "test/explore",
