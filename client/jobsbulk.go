@@ -176,6 +176,7 @@ func (b *bulk) sendBatch(ctx context.Context, pushes []bulkPush, bytes int, resu
 	[]Enqueued, error,
 ) {
 	var reply struct{ Results []PushedUnique }
+	reply.Results = make([]PushedUnique, 0, len(pushes))
 	meta, err := b.client.write(ctx, b.encodeBatch(pushes, bytes), WriteOptions{}, &reply)
 	if err != nil {
 		return results, err
@@ -218,8 +219,13 @@ func (b *bulk) encodeBatch(pushes []bulkPush, bytes int) call {
 // appendFields appends the JSON of a push without its opening brace.
 func (p bulkPush) appendFields(body []byte) []byte {
 	isBinary := func(value []byte) bool { return !utf8.Valid(value) }
-	if p.jobFields != (jobFields{}) || slices.ContainsFunc(p.values, isBinary) {
+	if slices.ContainsFunc(p.values, isBinary) {
 		return append(body, pushBody(p.values, "", p.jobFields)[len("{"):]...)
+	}
+	if p.jobFields != (jobFields{}) {
+		fields, _ := json.Marshal(p.jobFields) // it has only numbers and strings
+		body = append(body, fields[len("{"):len(fields)-len("}")]...)
+		body = append(body, ',')
 	}
 	body = append(body, `"values":[`...)
 	for _, value := range p.values {

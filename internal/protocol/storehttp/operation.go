@@ -123,6 +123,11 @@ func (q *parsedRequest) encode() []byte {
 	for _, v := range q.values {
 		size += binary.MaxVarintLen32 + len(v)
 	}
+	if txn, ok := q.argument.(*native.Txn); ok {
+		for _, step := range txn.Then {
+			size += len(step.Do) + len(step.Encoded) + binary.MaxVarintLen32
+		}
+	}
 	encoded := operation.AppendDatabase(make([]byte, 0, size), int(q.database))
 	return q.operation.Encode(encoded, q.argument)
 }

@@ -78,6 +78,7 @@ type stepForm struct {
 	defaults  reflect.Value     // what argument points to before a step is read
 	fields    []operation.Field // pointers to the fields of argument
 	names     []*string         // the same for those that are names
+	name      *string           // the name of the object among them, or nil
 	parsers   []webjson.Field
 
 	// Of the last step:
@@ -93,6 +94,7 @@ func newStepForm(o *execution.Operation, verb webjson.Field) *stepForm {
 	for _, f := range s.fields {
 		if f.In == operation.Path {
 			f.Name = nameField(o)
+			s.name = f.Value.(*string)
 		}
 		if name, ok := f.Value.(*string); ok && f.In != operation.Body {
 			s.names = append(s.names, name)

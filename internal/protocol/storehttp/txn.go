@@ -1,13 +1,13 @@
 package storehttp
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 	"github.com/drystone-store/drystone/internal/store/execution"
@@ -69,6 +69,7 @@ type stepReader struct {
 	do       string          // of the current step
 	given    []string        // its other fields
 	form     *stepForm       // of the previous step, or nil
+	encoded  []byte          // a buffer for the current step
 }
 
 func invalid(format string, args ...any) *gateway.Error {
@@ -144,7 +145,7 @@ func (sr *stepReader) read(r *webjson.Reader, s *native.Step) *gateway.Error {
 		return webjson.TooManyValues(native.MaxValues)
 	case sr.has("value") && sr.has("values"):
 		return invalid("The step has both value and values; send only one of them.")
-	case takesName(o) && operation.Name(a) == "":
+	case form.name != nil && *form.name == "":
 		return invalid("The field %s is missing or empty.", nameField(o))
 	case !setValues(declared, values):
 		return invalid("The step has no value.")
@@ -158,7 +159,8 @@ func (sr *stepReader) read(r *webjson.Reader, s *native.Step) *gateway.Error {
 	}
 	sr.version = max(sr.version, native.VersionOf(a))
 	sr.returnsValues = sr.returnsValues || o.Read || o.ReturnsValues
-	*s = native.Step{Do: o.Name, Encoded: o.Encode(nil, a)}
+	sr.encoded = o.Encode(sr.encoded[:0], a)
+	*s = native.Step{Do: o.Name, Encoded: bytes.Clone(sr.encoded)}
 	return nil
 }
 
