@@ -2,19 +2,9 @@ package load
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 )
-
-// Job is the argument of a job in a backlog. Every system stores it as JSON.
-type Job struct{ Value string }
-
-// NewBacklog returns a number of equal jobs.
-func NewBacklog(jobs int) []Job {
-	return slices.Repeat([]Job{{strings.Repeat("x", ValueBytes)}}, jobs)
-}
 
 // Drain describes how one worker finishes a backlog.
 type Drain struct {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-const backlogGroup = "backlog"
+const backlogGroup, kindsGroup = "backlog", "kinds"
 
 const (
 	// bulkWorkload enqueues bulkJobs with each call.
@@ -32,10 +33,22 @@ var backlogWorkloads = []string{
 	"drain/1/5ms", "drain/10/5ms", "drain/100/5ms", "drain/2000/5ms",
 }
 
-func isBacklog(workload string) bool { return slices.Contains(backlogWorkloads, workload) }
+// kindWorkloads are like backlogWorkloads, and end with a colon and a load.JobKind.
+var kindWorkloads = []string{
+	"enqueue:2KB", "drain/10/0ms:2KB", "drain/100/0ms:2KB", "enqueue:unique", "drain/100/0ms:unique",
+}
 
-func backlogRows() (all []row) {
-	for _, workload := range backlogWorkloads {
+func isBacklog(workload string) bool {
+	return slices.Contains(backlogWorkloads, workload) || slices.Contains(kindWorkloads, workload)
+}
+
+func splitKind(workload string) (plain string, _ load.JobKind) {
+	plain, kind, _ := strings.Cut(workload, ":")
+	return plain, load.JobKind(kind)
+}
+
+func backlogRows(workloads []string) (all []row) {
+	for _, workload := range workloads {
 		all = append(all, newRow(workload, describeBacklog(workload), throughput,
 			"drystone-backlog "+workload, "river "+workload))
 	}
@@ -49,10 +62,16 @@ func newDrain(workload string) (d load.Drain) {
 	return d
 }
 
+var kindTitles = map[load.JobKind]string{
+	load.LargeJobs: "jobs of 2 KB", load.UniqueJobs: "unique jobs",
+}
+
 // describeBacklog returns the title of a workload's row.
 func describeBacklog(workload string) string {
+	workload, kind := splitKind(workload)
+	jobs := kindTitles[kind]
 	if workload == bulkWorkload {
-		return "enqueue, " + formatNumber(bulkJobs) + " jobs at a time"
+		return "enqueue, " + formatNumber(bulkJobs) + " " + cmp.Or(jobs, "jobs") + " at a time"
 	}
 	d := newDrain(workload)
 	slots := "1 slot"
@@ -60,7 +79,7 @@ func describeBacklog(workload string) string {
 		slots = formatNumber(float64(d.Slots)) + " slots"
 	}
 	if d.JobTime == 0 {
-		return "drain, " + slots + ", empty jobs"
+		return "drain, " + slots + ", " + cmp.Or(jobs, "empty jobs")
 	}
 	return fmt.Sprintf("drain, %s, jobs of %d ms", slots, d.JobTime.Milliseconds())
 }
@@ -68,7 +87,7 @@ func describeBacklog(workload string) string {
 // backlog is a queue of a running system that is filled in bulk.
 type backlog struct {
 	clear   func() error
-	enqueue func(jobs int) error
+	enqueue func(load.Backlog) error
 	// drain returns the time from the worker's start until all results were confirmed.
 	drain func(load.Drain) (time.Duration, error)
 }
@@ -76,9 +95,12 @@ type backlog struct {
 // open returns the load of a workload, and sets the trial's step before each turn.
 func (b backlog) open(t *trial, workload string) load.Turn {
 	t.minTurn = time.Second
+	workload, kind := splitKind(workload)
 	if workload == bulkWorkload {
 		t.beforeTurn = func(time.Duration) error { return b.clear() }
-		return sumTurns(b.enqueueFor)
+		return sumTurns(func(length time.Duration) (load.Sample, error) {
+			return b.enqueueFor(kind, length)
+		})
 	}
 	d := newDrain(workload)
 	var last load.Sample
@@ -87,7 +109,7 @@ func (b backlog) open(t *trial, workload string) load.Turn {
 		if err := b.clear(); err != nil {
 			return err
 		}
-		return b.enqueue(d.Jobs)
+		return b.enqueue(load.Backlog{Jobs: d.Jobs, Kind: kind})
 	}
 	return sumTurns(func(time.Duration) (load.Sample, error) {
 		elapsed, err := b.drain(d)
@@ -96,10 +118,10 @@ func (b backlog) open(t *trial, workload string) load.Turn {
 	})
 }
 
-func (b backlog) enqueueFor(length time.Duration) (load.Sample, error) {
+func (b backlog) enqueueFor(kind load.JobKind, length time.Duration) (load.Sample, error) {
 	began := time.Now()
 	for jobs := bulkJobs; ; jobs += bulkJobs {
-		err := b.enqueue(bulkJobs)
+		err := b.enqueue(load.Backlog{Jobs: bulkJobs, Kind: kind})
 		if elapsed := time.Since(began); err != nil || elapsed >= length {
 			return newRate(jobs, elapsed), err
 		}
@@ -134,10 +156,19 @@ func (s *drystoneServer) openBacklog(ctx context.Context) (backlog, error) {
 			}
 			return err
 		},
-		enqueue: func(jobs int) error {
-			_, err := client.NewJobs[load.Job](c, queue).EnqueueMany(ctx, load.NewBacklog(jobs), nil)
+		enqueue: func(b load.Backlog) error {
+			var options func(load.Job) client.EnqueueOptions
+			if b.Kind == load.UniqueJobs {
+				options = keepName
+			}
+			_, err := client.NewJobs[load.Job](c, queue).EnqueueMany(ctx, b.NewJobs(), options)
 			return err
 		},
 		drain: s.worker.drainer(ctx),
 	}, err
+}
+
+// keepName has the options with which a relay of the outbox enqueues a job.
+func keepName(job load.Job) client.EnqueueOptions {
+	return client.EnqueueOptions{Unique: job.Name(), Keep: time.Hour}
 }

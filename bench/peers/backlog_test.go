@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"testing"
 	"time"
@@ -17,8 +18,8 @@ func TestBacklogCountsOnlyTheDrain(t *testing.T) {
 			waiting = 0
 			return nil
 		},
-		enqueue: func(jobs int) error {
-			waiting += jobs
+		enqueue: func(b load.Backlog) error {
+			waiting += b.Jobs
 			return nil
 		},
 		drain: func(d load.Drain) (time.Duration, error) {
@@ -59,6 +60,21 @@ func TestBacklogMustRunOnce(t *testing.T) {
 		}
 		if err := handler.Check(c.unfinished); (err == nil) != c.valid {
 			t.Errorf("%+v: the error is %v", c, err)
+		}
+	}
+}
+
+func TestBacklogHasTheJobsOfItsKind(t *testing.T) {
+	for kind, size := range map[load.JobKind]int{
+		load.PlainJobs: 140, load.LargeJobs: 2000, load.UniqueJobs: 140,
+	} {
+		jobs := load.Backlog{Jobs: 2, Kind: kind}.NewJobs()
+		encoded, err := json.Marshal(jobs[0])
+		if err != nil || len(encoded) < size || len(encoded) > size*21/20 {
+			t.Errorf("a job of the kind %q has %d bytes, %v; want %d", kind, len(encoded), err, size)
+		}
+		if differ := jobs[0].Name() != jobs[1].Name(); differ != (kind == load.UniqueJobs) {
+			t.Errorf("jobs of the kind %q have different names: %t", kind, differ)
 		}
 	}
 }

@@ -21,6 +21,29 @@ import (
 // is the database. The second is the program bench/river, which has the producers and workers.
 func measureRiver(ctx context.Context, t *trial) error {
 	database, program := t.nodes[0], t.nodes[1]
+	if err := t.startRiver(ctx, database, program); err != nil {
+		return err
+	}
+	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+		t.stopAfter(ctx, program)
+		if isBacklog(workload) {
+			return backlog{
+				clear:   func() error { return program.call(ctx, "Clear", struct{}{}, nil) },
+				enqueue: func(b load.Backlog) error { return program.call(ctx, "Enqueue", b, nil) },
+				drain:   program.drainer(ctx),
+			}.open(t, workload), nil
+		}
+		if isTransactions(workload) {
+			return t.openTransactions(ctx, program, workload, "")
+		}
+		_, producers := splitWorkload(workload)
+		return program.prepareTurns(ctx, producers)
+	}
+	return nil
+}
+
+// startRiver starts PostgreSQL and the program bench/river, and creates River's tables.
+func (t *trial) startRiver(ctx context.Context, database, program *node) error {
 	if err := t.startPostgres(ctx, database); err != nil {
 		return fmt.Errorf("%w (it needs PostgreSQL; see -postgres)", err)
 	}
@@ -29,29 +52,17 @@ func measureRiver(ctx context.Context, t *trial) error {
 	if err := program.start(); err != nil {
 		return err
 	}
-	err := t.await(ctx, "River's tables", func() bool {
+	return t.await(ctx, "River's tables", func() bool {
 		return program.call(ctx, "Migrate", struct{}{}, nil) == nil
 	})
-	if err != nil {
-		return err
-	}
-	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
-		t.clients.Go(func() {
-			<-ctx.Done()
-			// The workers would go on polling. If the program has ended, they do not.
-			_ = program.call(context.WithoutCancel(ctx), "Stop", struct{}{}, nil)
-		})
-		if isBacklog(workload) {
-			return backlog{
-				clear:   func() error { return program.call(ctx, "Clear", struct{}{}, nil) },
-				enqueue: func(jobs int) error { return program.call(ctx, "Enqueue", jobs, nil) },
-				drain:   program.drainer(ctx),
-			}.open(t, workload), nil
-		}
-		_, producers := splitWorkload(workload)
-		return program.prepareTurns(ctx, producers)
-	}
-	return nil
+}
+
+// stopAfter stops the workers of bench/river when ctx ends, or they would go on polling.
+func (t *trial) stopAfter(ctx context.Context, program *node) {
+	t.clients.Go(func() {
+		<-ctx.Done()
+		_ = program.call(context.WithoutCancel(ctx), "Stop", struct{}{}, nil) // it may have ended
+	})
 }
 
 // startPostgres creates a database in a node's directory, and serves it at the node's HTTP address.

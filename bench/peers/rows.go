@@ -46,7 +46,8 @@ const peersGroup, librariesGroup = "peers", "libraries"
 
 // defaultGroups have the rows that run unless -rows names others.
 var defaultGroups = []string{
-	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, scriptsGroup,
+	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, kindsGroup, transactionsGroup,
+	scriptsGroup,
 }
 
 var rows = slices.Concat(
@@ -85,7 +86,9 @@ var rows = slices.Concat(
 	),
 	inGroup(librariesGroup, libraryRows),
 	inGroup(jobsGroup, jobRows()),
-	inGroup(backlogGroup, backlogRows()),
+	inGroup(backlogGroup, backlogRows(backlogWorkloads)),
+	inGroup(kindsGroup, backlogRows(kindWorkloads)),
+	inGroup(transactionsGroup, transactionRows()),
 	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput,

@@ -15,17 +15,22 @@ func (n *Node) Clear(struct{}, *struct{}) error {
 	return n.producers.GetExecutor().Exec(context.Background(), "TRUNCATE river_job")
 }
 
-// Enqueue inserts a number of jobs with one call.
-func (n *Node) Enqueue(jobs int, _ *struct{}) error {
+// Enqueue inserts a backlog with one call.
+func (n *Node) Enqueue(b load.Backlog, _ *struct{}) error {
 	inserter, err := river.NewClient(n.producers, &river.Config{})
 	if err != nil {
 		return err
 	}
-	params := make([]river.InsertManyParams, jobs)
-	for i, j := range load.NewBacklog(jobs) {
-		params[i].Args = job(j)
+	params := make([]river.InsertManyParams, b.Jobs)
+	options := &river.InsertOpts{UniqueOpts: river.UniqueOpts{ByArgs: b.Kind == load.UniqueJobs}}
+	for i, j := range b.NewJobs() {
+		params[i] = river.InsertManyParams{Args: job(j), InsertOpts: options}
 	}
-	_, err = inserter.InsertManyFast(context.Background(), params)
+	if b.Kind == load.UniqueJobs { // InsertManyFast would fail at a duplicate
+		_, err = inserter.InsertMany(context.Background(), params)
+	} else {
+		_, err = inserter.InsertManyFast(context.Background(), params)
+	}
 	return err
 }
 

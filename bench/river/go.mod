@@ -8,6 +8,7 @@ replace (
 )
 
 require (
+	github.com/drystone-store/drystone v0.0.0
 	github.com/drystone-store/drystone/bench v0.0.0
 	github.com/jackc/pgx/v5 v5.11.0
 	github.com/riverqueue/river v0.51.2
@@ -16,7 +17,6 @@ require (
 
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0 // indirect
-	github.com/drystone-store/drystone v0.0.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.3 // indirect

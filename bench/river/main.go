@@ -1,5 +1,6 @@
 // Command river runs the producers and workers of River for the benchmark, which controls it by
-// RPC. It is a module of its own, so that the other programs build without River and pgx.
+// RPC. It also runs those of drystone's outbox. It is a module of its own, so that the other
+// programs build without River and pgx.
 package main
 
 import (
@@ -36,7 +37,9 @@ func main() {
 		log.Fatal("this program is a part of the benchmark; run: make bench-peers")
 	}
 	control, url := os.Args[1], os.Args[2]
-	node := &Node{producers: openPool(url), workers: openPool(url), stop: func() {}}
+	node := &Node{producerPool: openPool(url), workerPool: openPool(url), stop: func() {}}
+	node.producers = riverpgxv5.New(node.producerPool)
+	node.workers = riverpgxv5.New(node.workerPool)
 	if err := rpc.Register(node); err != nil {
 		log.Fatal(err)
 	}
@@ -47,19 +50,20 @@ func main() {
 	rpc.Accept(listener)
 }
 
-// openPool returns a driver with a pool of its own, which connects at its first use.
-func openPool(url string) *riverpgxv5.Driver {
+// openPool returns a pool, which connects at its first use.
+func openPool(url string) *pgxpool.Pool {
 	url += fmt.Sprint("&pool_max_conns=", poolConnections)
 	pool, err := pgxpool.New(context.Background(), url)
 	if err != nil {
 		log.Fatal(err)
 	}
-	return riverpgxv5.New(pool)
+	return pool
 }
 
 // Node has the methods that the benchmark calls by RPC.
 type Node struct {
-	producers, workers *riverpgxv5.Driver
+	producerPool, workerPool *pgxpool.Pool
+	producers, workers       *riverpgxv5.Driver // on those pools
 
 	queues  int
 	turn    load.Turn
@@ -86,20 +90,24 @@ func (n *Node) Migrate(struct{}, *struct{}) error {
 
 // Prepare starts so many producers, and the workers, on a new queue.
 func (n *Node) Prepare(producers int, _ *struct{}) error {
-	n.queues++
-	queue := fmt.Sprint("jobs", n.queues)
+	queue := n.nextQueue()
 	// The cooldown also limits how often an inserting client notifies the workers.
 	inserter, err := river.NewClient(n.producers, &river.Config{FetchCooldown: fetchCooldown})
 	if err != nil {
 		return err
 	}
 	push := func(ctx context.Context, _ int, value []byte) error {
-		_, err := inserter.Insert(ctx, job{string(value)}, &river.InsertOpts{Queue: queue})
+		_, err := inserter.Insert(ctx, job{Value: string(value)}, &river.InsertOpts{Queue: queue})
 		return err
 	}
 	work := func(ctx context.Context, handle func([]byte)) error { return n.work(ctx, queue, handle) }
 	n.turn, err = load.Jobs(n.renewContext(), producers, push, work, &n.running)
 	return err
+}
+
+func (n *Node) nextQueue() string {
+	n.queues++
+	return fmt.Sprint("jobs", n.queues)
 }
 
 // renewContext returns a context that the next call of Stop cancels.

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"sync"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/riverqueue/river"
+
+	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/outbox"
+)
+
+const (
+	createOrders = `CREATE TABLE IF NOT EXISTS orders (id bigserial PRIMARY KEY, producer integer)`
+	insertOrder  = `INSERT INTO orders (producer) VALUES ($1)`
+)
+
+// transactionalQueue is a queue whose jobs are enqueued in a transaction.
+type transactionalQueue struct {
+	enqueue func(ctx context.Context, tx pgx.Tx, value []byte) error
+	work    func(ctx context.Context, handle func(job []byte)) error
+}
+
+// PrepareTransactions starts producers that commit an order with each job, and their workers.
+func (n *Node) PrepareTransactions(t load.Transactions, _ *struct{}) error {
+	ctx := n.renewContext()
+	if _, err := n.producerPool.Exec(ctx, createOrders); err != nil {
+		return err
+	}
+	q, err := n.openQueue(ctx, t.Leader)
+	if err != nil {
+		return err
+	}
+	push := func(ctx context.Context, producer int, value []byte) error {
+		return pgx.BeginFunc(ctx, n.producerPool, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, insertOrder, producer); err != nil {
+				return err
+			}
+			return q.enqueue(ctx, tx, value)
+		})
+	}
+	if t.Producers == 1 {
+		n.turn, err = load.Jobs(ctx, t.Producers, push, q.work, &n.running)
+	} else {
+		n.turn = load.JobStream(ctx, t.Producers, push, q.work, &n.running)
+	}
+	return err
+}
+
+// openQueue returns a new queue of River, or of drystone if leader is not "".
+func (n *Node) openQueue(ctx context.Context, leader string) (transactionalQueue, error) {
+	if leader != "" {
+		return n.openOutbox(ctx, leader)
+	}
+	queue := n.nextQueue()
+	inserter, err := river.NewClient(n.producers, &river.Config{FetchCooldown: fetchCooldown})
+	return transactionalQueue{
+		enqueue: func(ctx context.Context, tx pgx.Tx, value []byte) error {
+			_, err := inserter.InsertTx(ctx, tx, job{Value: string(value)}, &river.InsertOpts{Queue: queue})
+			return err
+		},
+		work: func(ctx context.Context, handle func([]byte)) error { return n.work(ctx, queue, handle) },
+	}, err
+}
+
+// openOutbox returns a queue of drystone, whose work also runs one relay with its defaults.
+func (n *Node) openOutbox(ctx context.Context, leader string) (transactionalQueue, error) {
+	if _, err := n.producerPool.Exec(ctx, outbox.Schema); err != nil {
+		return transactionalQueue{}, err
+	}
+	c, err := client.New(client.Options{Endpoints: []string{leader}, Fixed: true})
+	if err != nil {
+		return transactionalQueue{}, err
+	}
+	jobs := client.NewJobs[load.Job](c, n.nextQueue())
+	return transactionalQueue{
+		enqueue: func(ctx context.Context, tx pgx.Tx, value []byte) error {
+			job := load.Job{Value: string(value)}
+			return outbox.Enqueue(ctx, tx.Exec, jobs, job, client.EnqueueOptions{})
+		},
+		work: func(ctx context.Context, handle func([]byte)) error {
+			defer c.Close()
+			return relayAndWork(ctx, n.workerPool, c, jobs, handle)
+		},
+	}, nil
+}
+
+func relayAndWork(ctx context.Context, pool *pgxpool.Pool, c *client.Client,
+	jobs *client.Jobs[load.Job], handle func([]byte),
+) error {
+	ctx, stopRelay := context.WithCancel(ctx)
+	var relay sync.WaitGroup
+	relay.Go(func() { outbox.Relay{DB: stdlib.OpenDBFromPool(pool), Client: c}.Run(ctx) })
+	defer relay.Wait()
+	defer stopRelay()
+	do := func(_ context.Context, j load.Job, _ *client.Job) error {
+		handle([]byte(j.Value))
+		return nil
+	}
+	return jobs.Work(ctx, do, client.WorkOptions{Concurrency: slots})
+}
