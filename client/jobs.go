@@ -141,7 +141,8 @@ func (q *Jobs[T]) Get(ctx context.Context, unique string) (JobStatus, error) {
 
 // Cancel deletes the job with a unique name while it is delayed, until its time or for a retry, and
 // frees the name. It returns false, and changes nothing, if no such job is delayed: a job that is
-// waiting, running or finished cannot be cancelled.
+// waiting, running or finished cannot be cancelled, and neither can a job that is still in an
+// outbox.
 func (q *Jobs[T]) Cancel(ctx context.Context, unique string) (cancelled bool, err error) {
 	r, err := q.client.CancelUnique(ctx, q.stack, unique, WriteOptions{})
 	if errors.Is(err, ErrNoSuchStack) {

@@ -24,10 +24,25 @@ type QueueLimit struct {
 	// Rate is the maximum number of deliveries in any period of Per, up to a million, or 0 for no
 	// maximum. Retries count too. The deliveries are spread evenly, with at most Rate/10+1 at once,
 	// and a backlog gets about nine tenths of Rate if Per is a second or more.
+	//
+	// Jobs start a little after their delivery, so a service may see up to Concurrency more in one
+	// period. To stay within a strict limit, set both, and subtract Concurrency from that limit.
 	Rate int
-	// Per is the period of Rate, up to 24 hours, and is rounded up to milliseconds. It must be 0 if,
-	// and only if, Rate is 0.
+	// Per is the period of Rate, from a millisecond to 24 hours, and is rounded up to milliseconds.
+	// It must be 0 if Rate is 0.
 	Per time.Duration
+}
+
+func (l QueueLimit) check() error {
+	switch {
+	case min(l.Concurrency, l.Rate) < 0 || max(l.Concurrency, l.Rate) > maxQueueLimit:
+		return invalidOptions("Concurrency and Rate must be from 0 to a million.")
+	case l.Rate > 0 && (l.Per < time.Millisecond || l.Per > maxRatePeriod):
+		return invalidOptions("Rate needs a Per from a millisecond to 24 hours, such as time.Second.")
+	case l.Rate == 0 && l.Per != 0:
+		return invalidOptions("Per needs a Rate above 0. To stop all deliveries, call Pause.")
+	}
+	return nil
 }
 
 type queueLimitJSON struct {
@@ -64,5 +79,8 @@ func (l *QueueLimit) UnmarshalJSON(data []byte) error {
 func (c *Client) SetLimit(
 	ctx context.Context, stack string, limit QueueLimit, o WriteOptions,
 ) (Meta, error) {
+	if err := limit.check(); err != nil {
+		return Meta{}, err
+	}
 	return c.write(ctx, postJSON(stackPath(stack)+"/limit", limit), o, nil)
 }

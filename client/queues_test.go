@@ -101,6 +101,15 @@ func testPause(t jobCase) {
 
 // Two workers with four slots each share a limit, and UntilEmpty waits for the jobs that it holds.
 func testLimit(t jobCase) {
+	for _, invalid := range []client.QueueLimit{
+		{Concurrency: -1}, {Rate: 1e6 + 1, Per: time.Second}, {Rate: 1}, {Rate: 1, Per: 1000},
+		{Rate: 1, Per: 25 * time.Hour}, {Per: time.Second},
+	} {
+		_, err := t.c.SetLimit(t.ctx, t.name, invalid, client.WriteOptions{})
+		if !errors.Is(err, client.ErrNotApplied) || !strings.Contains(err.Error(), "Rate") {
+			t.Errorf("%+v: %v", invalid, err)
+		}
+	}
 	limit := client.QueueLimit{Concurrency: 1, Rate: 5, Per: 50*time.Millisecond - 1}
 	t.ok(t.c.SetLimit(t.ctx, t.name, limit, client.WriteOptions{}))
 	limit.Per++

@@ -97,7 +97,7 @@ func TestMoveRefusesAnInvalidRelay(t *testing.T) {
 	db, c := new(sql.DB), new(client.Client)
 	for _, r := range []outbox.Relay{
 		{DB: db}, {Client: c}, {DB: db, Client: c, Keep: -1}, {DB: db, Client: c, Keep: tenYears + 1},
-		{DB: db, Client: c, Lease: -1},
+		{DB: db, Client: c, Lease: -1}, {DB: db, Client: c, Lease: 30},
 	} {
 		if _, err := r.Move(t.Context()); !errors.Is(err, client.ErrNotApplied) {
 			t.Errorf("Keep %v and Lease %v: %v", r.Keep, r.Lease, err)

@@ -49,7 +49,8 @@ func (r Relay) Run(ctx context.Context) {
 		wait := pollInterval
 		if err != nil && ctx.Err() == nil {
 			logger := cmp.Or(r.Logger, slog.Default())
-			logger.ErrorContext(ctx, "cannot move jobs from the outbox", "error", err)
+			logger.ErrorContext(ctx, "cannot move jobs from the outbox", "error", err,
+				"retry_within", cmp.Or(r.Lease, defaultLease))
 			wait = errorBackoff
 		}
 		if moved > 0 {
@@ -75,8 +76,8 @@ func (r Relay) Move(ctx context.Context) (moved int, err error) {
 		return 0, invalid("A Relay needs a DB and a Client.")
 	case r.Keep < 0 || r.Keep > maxDuration:
 		return 0, invalid("Relay.Keep must be between zero and ten years.")
-	case r.Lease < 0:
-		return 0, invalid("Relay.Lease must not be negative.")
+	case r.Lease != 0 && r.Lease < time.Millisecond:
+		return 0, invalid("Relay.Lease is %v; it must be a duration such as 30 * time.Second.", r.Lease)
 	}
 	r.Keep = cmp.Or(r.Keep, defaultKeep)
 	r.Lease = cmp.Or(r.Lease, defaultLease)

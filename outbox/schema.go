@@ -16,8 +16,8 @@ DECLARE
     callers_timeout text := current_setting('lock_timeout');
 BEGIN
     IF NOT columns @> '{id,stack,job,bytes,run_at,added_at,claim_at,error}' THEN
-        RAISE 'The table outbox exists, but is not that of drystone. Nothing was changed.'
-            USING HINT = 'Rename that table, or put another schema first in search_path.';
+        RAISE 'The table outbox exists, but is not that of drystone. Nothing was changed. '
+            'Rename that table, or give drystone a search_path without it.';
     END IF;
     IF columns @> '{unique_name,keep_ms,is_delay}' THEN
         RETURN;

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -30,7 +31,8 @@ limits.
 
 Jobs are spread evenly over the period, and a backlog gets about nine tenths of
 the rate. Retries count too. A crashed worker holds its place until its lease
-expires.`,
+expires. Jobs start a little after their delivery, so to stay within a strict
+limit, give both flags, and subtract the concurrency from that limit.`,
 		Example: `  drystone limit mails --concurrency 5 --rate 100/1m
   drystone limit mails
   drystone limit mails --none`,
@@ -53,7 +55,7 @@ expires.`,
 		},
 	}
 	c.Flags().IntVar(&concurrency, "concurrency", 0, "the maximum number of open leases")
-	c.Flags().Var(&rate, "rate", "the maximum number of deliveries in any period, such as 20/s")
+	c.Flags().Var(&rate, "rate", "the maximum deliveries in any period, such as 20/s, or none")
 	c.Flags().BoolVar(&none, "none", false, "remove both limits")
 	return c
 }
@@ -75,10 +77,19 @@ func setLimit(
 	ctx context.Context, c *cobra.Command, g *cli.Globals, cl *client.Client, name string,
 	limit client.QueueLimit,
 ) error {
+	before, _, err := cl.GetStack(ctx, name, client.ReadOptions{})
+	isMissing := errors.Is(err, client.ErrNoSuchStack)
+	if err != nil && !isMissing {
+		return err
+	}
 	meta, err := cl.SetLimit(ctx, name, limit, g.Write())
 	if err != nil {
 		return err
 	}
+	if isMissing && limit != (client.QueueLimit{}) {
+		c.PrintErrf("stack %q was created\n", name)
+	}
+	warnOfOmittedLimit(c, before.Limit)
 	write := g.RecordWrite(c, meta)
 	if g.JSON {
 		return cli.PrintJSON(c.OutOrStdout(), struct {
@@ -87,6 +98,18 @@ func setLimit(
 		}{limitJSON{limit}, write})
 	}
 	return printLimit(c, limit)
+}
+
+// warnOfOmittedLimit warns if a call with one of the two flags has removed the other limit.
+func warnOfOmittedLimit(c *cobra.Command, old client.QueueLimit) {
+	const warning = "warning: this has removed the other limit; to keep it, also give %s %v\n"
+	hasConcurrency, hasRate := c.Flags().Changed("concurrency"), c.Flags().Changed("rate")
+	if hasRate && !hasConcurrency && old.Concurrency > 0 {
+		c.PrintErrf(warning, "--concurrency", old.Concurrency)
+	}
+	if hasConcurrency && !hasRate && old.Rate > 0 {
+		c.PrintErrf(warning, "--rate", formatRate(old.Rate, old.Per))
+	}
 }
 
 type limitJSON struct {
