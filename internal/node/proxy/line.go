@@ -196,3 +196,9 @@ func reset(c net.Conn) {
 	}
 	c.Close()
 }
+
+// mayHaveLost reports whether the line has lost a message, or can lose the next one.
+func (l *Line) mayHaveLost() bool {
+	f, _ := l.faults()
+	return f.Loss > 0 || l.hasLost.Load()
+}

@@ -163,7 +163,7 @@ func (p *pair) write(to net.Conn, forward bool, waiting <-chan piece) bool {
 		// A tally relies on TCP. If it counted a lost message, the receiver would take its link for
 		// stalled from then on. It may overtake the messages that it counts, so this check comes
 		// after the wait.
-		if x.isTally && p.line.hasLost.Load() {
+		if x.isTally && p.line.mayHaveLost() {
 			x.bytes = wire.AppendTallyFrame(nil, 0)
 		}
 		if x.breaks || forward && p.cut.Load() {

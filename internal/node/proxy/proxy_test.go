@@ -187,7 +187,14 @@ func TestTallyIsZeroedOnlyAfterALoss(t *testing.T) {
 	say(t, dialer, wire.AppendTallyFrame(nil, 1))
 	expectTally("before a loss", 1)
 
-	lift := line.Impose(Faults{Loss: 1})
+	lift := line.Impose(Faults{Loss: 0.5})
+	say(t, dialer, wire.AppendTallyFrame(nil, 1))
+	expectTally("while its message may be lost", 0)
+	lift()
+	say(t, dialer, wire.AppendTallyFrame(nil, 1))
+	expectTally("after a fault that has lost nothing", 1)
+
+	lift = line.Impose(Faults{Loss: 1})
 	say(t, dialer, wire.AppendTallyFrame(nil, 2))
 	say(t, dialer, message(1))
 	<-lost
