@@ -148,12 +148,13 @@ func (c *stacks) refillTimer(l *List) uint64 {
 	return limiter.nextToken()
 }
 
-// countRefillTimer adds the timer of a stack if it needs one, or with -1 removes it.
-func (c *stacks) countRefillTimer(l *List, times int) {
-	if times > 0 {
-		moveTimer(&c.refillTimers, l.name, 0, c.refillTimer(l))
+// toggleRefillTimer updates the timer of a list that has got its first item, or lost its last.
+func (c *stacks) toggleRefillTimer(l *List) {
+	limiter := c.limiter(l)
+	if l.Size() > 0 {
+		moveTimer(&c.refillTimers, l.name, 0, limiter.nextToken())
 	} else {
-		moveTimer(&c.refillTimers, l.name, c.refillTimer(l), 0)
+		moveTimer(&c.refillTimers, l.name, limiter.nextToken(), 0)
 	}
 }
 
@@ -169,7 +170,7 @@ func (c *stacks) addLimiter(l *List, limiter limiter) {
 	row := r.Encoded()
 	c.limiters.Set(l.name, row)
 	c.sumLimiter(l.name, row, 1)
-	c.countRefillTimer(l, 1)
+	moveTimer(&c.refillTimers, l.name, 0, c.refillTimer(l))
 }
 
 // removeLimiter deletes the row of a list, if it has one. The list keeps its mark.
@@ -177,7 +178,7 @@ func (c *stacks) removeLimiter(l *List) {
 	if !l.Limited() {
 		return
 	}
-	c.countRefillTimer(l, -1)
+	moveTimer(&c.refillTimers, l.name, c.refillTimer(l), 0)
 	row, _ := c.limiters.Get(l.name)
 	c.sumLimiter(l.name, row, -1)
 	c.limiters.Delete(l.name)
