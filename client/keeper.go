@@ -34,6 +34,15 @@ type keeper struct {
 	sent time.Time // of the last confirmed request, by continuousNow
 }
 
+// renewalTime returns when the next renewal is due.
+func (k *keeper) renewalTime() time.Time { return k.after(1) }
+
+// renewalDeadline returns when the keeper gives up unless a renewal is confirmed.
+func (k *keeper) renewalDeadline() time.Time { return k.after(3) }
+
+// expiry returns the earliest time at which the cluster can end the lease or the lock.
+func (k *keeper) expiry() time.Time { return k.after(4) }
+
 // after returns the time at which some quarters of the TTL have passed, on Go's monotonic clock. A
 // suspension makes it earlier.
 func (k *keeper) after(quarters time.Duration) time.Time {
@@ -69,7 +78,7 @@ func (k *keeper) renewBy(ctx context.Context, deadline time.Time) error {
 // confirm renews before the work begins, if a renewal is due already. After a long poll or a
 // replayed reply, any part of the TTL may be left, or none.
 func (k *keeper) confirm(ctx context.Context, report func(error)) error {
-	if time.Now().Before(k.after(1)) {
+	if time.Now().Before(k.renewalTime()) {
 		return nil
 	}
 	for {
@@ -92,7 +101,7 @@ func (k *keeper) keep(parent context.Context) (held context.Context, stop func()
 	held, cancel := context.WithCancelCause(parent)
 	renewing, stopRenewing := context.WithCancel(context.WithoutCancel(parent))
 	done := make(chan struct{})
-	first := time.AfterFunc(min(time.Until(k.after(1)), suspensionCheck), func() {
+	first := time.AfterFunc(min(time.Until(k.renewalTime()), suspensionCheck), func() {
 		defer close(done)
 		cancel(k.renewUntilLost(renewing))
 	})
@@ -106,7 +115,7 @@ func (k *keeper) keep(parent context.Context) (held context.Context, stop func()
 
 func (k *keeper) renewUntilLost(ctx context.Context) error {
 	for k.awaitRenewal(ctx) {
-		switch err := k.renewBy(ctx, k.after(3)); {
+		switch err := k.renewBy(ctx, k.renewalDeadline()); {
 		case isTransient(err):
 			return fmt.Errorf("%w: the cluster did not confirm a renewal in time", k.lost)
 		case err == k.lost:
@@ -120,7 +129,7 @@ func (k *keeper) renewUntilLost(ctx context.Context) error {
 
 // awaitRenewal waits until a renewal is due. It returns false if ctx ends first.
 func (k *keeper) awaitRenewal(ctx context.Context) bool {
-	for left := time.Until(k.after(1)); left > 0; left = time.Until(k.after(1)) {
+	for left := time.Until(k.renewalTime()); left > 0; left = time.Until(k.renewalTime()) {
 		select {
 		case <-time.After(min(left, suspensionCheck)):
 		case <-ctx.Done():

@@ -24,7 +24,7 @@ func TestKeeperCountsFromSending(t *testing.T) {
 		held, stop := k.keep(t.Context())
 		defer stop()
 		<-held.Done()
-		ended, expiry, cause := time.Since(began), k.after(4).Sub(began), context.Cause(held)
+		ended, expiry, cause := time.Since(began), k.expiry().Sub(began), context.Cause(held)
 		if ended != 40*time.Second || expiry != 50*time.Second || !errors.Is(cause, ErrLockLost) {
 			t.Error(ended, expiry, cause)
 		}
@@ -54,7 +54,7 @@ func TestKeeperCountsSuspension(t *testing.T) {
 			held, stop := k.keep(t.Context())
 			defer stop()
 			<-time.After(15*time.Second + suspensionCheck)
-			lost, left := errors.Is(context.Cause(held), ErrLockLost), time.Until(k.after(4))
+			lost, left := errors.Is(context.Cause(held), ErrLockLost), time.Until(k.expiry())
 			if lost != wantLost || lost && left > 0 || !lost && left != 39*time.Second {
 				t.Errorf("after a suspension of %v: lost is %t, with %v left", suspension, lost, left)
 			}

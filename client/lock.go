@@ -187,7 +187,7 @@ func (l *Lock) Context() context.Context { return l.ctx }
 // Expiry returns the earliest time at which the lock can expire, on the local monotonic clock: one
 // TTL after the last confirmed renewal was sent. On Linux, a suspension of the machine makes it
 // earlier.
-func (l *Lock) Expiry() time.Time { return l.keeper.after(4) }
+func (l *Lock) Expiry() time.Time { return l.keeper.expiry() }
 
 // Unlock ends the lock's context and its renewals, and deletes the key. It takes at most the TTL or
 // Options.Timeout. It returns ErrLockLost if the key no longer has this holder's value. After any

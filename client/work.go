@@ -89,7 +89,7 @@ type Job struct {
 
 // Expiry returns the earliest time at which the job's lease can expire, on the local monotonic
 // clock: one lease after the last confirmed renewal was sent.
-func (j *Job) Expiry() time.Time { return j.keeper.after(4) }
+func (j *Job) Expiry() time.Time { return j.keeper.expiry() }
 
 // String names the job for a log, by its ID and its stack.
 func (j *Job) String() string {
