@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
 func newPushCommand(g *cli.Globals) *cobra.Command {
@@ -63,6 +64,9 @@ standard error. "drystone job" prints the state of the job.`,
 				return err
 			}
 			if err := checkUniqueFlags(c, unique, &o); err != nil {
+				return err
+			}
+			if err := checkTenYears(&o); err != nil {
 				return err
 			}
 			if c.Flags().Changed("at") {
@@ -147,4 +151,17 @@ func push(
 	delay := client.DelayOptions{PushOptions: o.PushOptions, Delay: o.Delay, At: o.At}
 	r, err := cl.PushDelayed(ctx, stack, values, delay)
 	return client.PushedUnique{Meta: r.Meta, Size: r.Size, IDs: r.IDs}, err
+}
+
+// checkTenYears refuses the durations that a node would refuse, but names their flags. The exit
+// status is that of the node's refusal.
+func checkTenYears(o *client.UniqueOptions) error {
+	const tenYears = keyspace.MaxDelayMs * time.Millisecond
+	switch {
+	case o.Delay > tenYears:
+		return cli.Errorf("--delay must be at most ten years; nothing was pushed")
+	case o.Keep > tenYears:
+		return cli.Errorf("--keep must be at most ten years; nothing was pushed")
+	}
+	return nil
 }

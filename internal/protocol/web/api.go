@@ -206,6 +206,8 @@ func (x *Exchange) noRoute() *gateway.Error {
 	}
 	if x.api.gateway.Application().IsService() {
 		e.Next = "Check the path. The service's operations are at " + x.operationPaths() + "."
+	} else if strings.HasPrefix(x.path, "/v1/queues/") {
+		e.Next = "A queue is a stack, so its routes begin with /v1/stacks/."
 	}
 	return e
 }

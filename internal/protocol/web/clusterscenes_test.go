@@ -135,6 +135,7 @@ var clusterScenes = []scene{
 	{"wrong_type_read", func(s *webtest.Service) { s.Reply = wrongType }, get("/v1/stacks/jobs/top")},
 	{"bad_name_empty", fine, get("/v1/stacks//top")},
 	{"not_found_slash", fine, asking("POST", "/v1/stacks/a/b/push", "")},
+	{"not_found_queue", fine, asking("POST", "/v1/queues/mails/push", "")},
 	{"unknown_error_code", fine, get("/errors/nonsense")},
 	{"broken_body", fine, func(f *apitest.Server) apitest.Reply {
 		return f.Raw("POST /v1/stacks/jobs/push HTTP/1.1\r\nHost: localhost\r\n" +
