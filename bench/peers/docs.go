@@ -20,9 +20,6 @@ const (
 	picturesDir     = "docs/pictures"
 )
 
-// zoneDrainBlock has the rates from the group zones, whose own block has the latencies.
-const zoneDrainBlock = "zones-drain"
-
 // charts has the file in picturesDir for each group that has a chart.
 var charts = map[string]string{
 	peersGroup: "performance.svg", librariesGroup: "performance-libraries.svg",
@@ -46,10 +43,6 @@ func writeDocs(root string, paths []string) error {
 			if c.isComplete() {
 				byName[c.name] = c
 			}
-			if c.isComplete() && c.isZoneDrain() { // another build is its only baseline
-				name, _, _ := strings.Cut(c.name, "@")
-				byName[name] = c
-			}
 		}
 		if r.Delays > 0 {
 			benchBlocks["delays"] = formatDelays(*r)
@@ -61,15 +54,12 @@ func writeDocs(root string, paths []string) error {
 	}
 	groups := map[string][]comparison{}
 	for _, row := range rows {
-		group := row.group
-		if row.isZoneDrain() {
-			group = zoneDrainBlock
-		}
-		if c, found := byName[row.name]; found {
-			groups[group] = append(groups[group], c)
+		// The drains in zones have no peer, and serve only to compare two builds.
+		if c, found := byName[row.name]; found && !row.isZoneDrain() {
+			groups[row.group] = append(groups[row.group], c)
 		}
 	}
-	for _, group := range append([]string{zoneDrainBlock}, defaultGroups...) {
+	for _, group := range defaultGroups {
 		if all := groups[group]; all != nil {
 			blocks[group] = formatBlock(formatRatios(all), formatCaptions(all))
 		}
@@ -210,10 +200,11 @@ func wrap(text string) string {
 var headlines = []struct{ row, title, peer string }{
 	{"drain/2000/0ms", "drain a backlog, 2,000 slots, empty jobs", "River"},
 	{"drain/10/5ms", "drain a backlog, 10 slots, jobs of 5 ms", "River"},
+	{"drain/100/0ms:2KB", "drain a backlog, 100 slots, jobs of 2 KB", "River"},
 	{bulkWorkload, "enqueue jobs in bulk", "River"},
 	{"jobs/river/64", "enqueue and run jobs, 64 producers", "River"},
 	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
-	{"push/256", "writes, 256 clients", "etcd"},
+	{"client/64", "writes with both Go clients, 64 callers", "etcd"},
 	// At the higher rates, etcd waits for the cores that all nodes share, which would flatter us.
 	{"zones/put/all/300", "median write in three simulated zones", "etcd"},
 	{"log/256", "writes in process, 256 callers", ""}, // the fastest library

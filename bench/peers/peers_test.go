@@ -261,7 +261,6 @@ func TestDocs(t *testing.T) {
 	for name, wanted := range map[string][]string{
 		performancePage: {
 			"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |",
-			"| 600/s | 400/s | " + string(released) + " | 1.50 |",
 		},
 		benchPage: {"| 51 ms |  |"},
 		readme: {
@@ -276,6 +275,9 @@ func TestDocs(t *testing.T) {
 				t.Errorf("after a separate run, %s lacks %q", name, want)
 			}
 		}
+	}
+	if strings.Contains(read(performancePage), "@0.9") {
+		t.Error("the performance page compares with an earlier release")
 	}
 	r.Scale = 0.1
 	must(r.save(saved))

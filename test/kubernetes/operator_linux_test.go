@@ -139,9 +139,15 @@ func (o *operator) expectRefusal(script, cause string) {
 }
 
 // manual returns the code blocks below a heading of the manual, without their prompts.
-func (o *operator) manual(heading string) (blocks []string) {
+func (o *operator) manual(heading string) []string {
 	o.t.Helper()
-	page, err := os.ReadFile(root + "/docs/operate/kubernetes.md")
+	return o.commandsOf("docs/operate/kubernetes.md", heading)
+}
+
+// commandsOf is manual for any page.
+func (o *operator) commandsOf(path, heading string) (blocks []string) {
+	o.t.Helper()
+	page, err := os.ReadFile(root + "/" + path)
 	must(o.t, err)
 	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
@@ -149,7 +155,7 @@ func (o *operator) manual(heading string) (blocks []string) {
 		blocks = append(blocks, strings.ReplaceAll(match[1], "\n$ ", "\n"))
 	}
 	if blocks == nil {
-		o.t.Fatalf("the manual has no commands under %q", heading)
+		o.t.Fatalf("%s has no commands under %q", path, heading)
 	}
 	return blocks
 }

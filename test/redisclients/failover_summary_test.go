@@ -8,18 +8,18 @@ import (
 	"testing"
 )
 
-// The README's table has the sums of the figures that failover.md records for each library.
-func TestTableOfReadme(t *testing.T) {
-	readme := readTable(t, "README.md", "library")[1:]
-	if len(readme) != len(drystoneLibraries) {
-		t.Fatalf("the README has %d libraries, want %d", len(readme), len(drystoneLibraries))
+// The first table of failover.md has the sums of the figures that it records for each event.
+func TestTableOfLibraries(t *testing.T) {
+	sums := readTable(t, "docs/internals/failover.md", "library")[1:]
+	if len(sums) != len(drystoneLibraries) {
+		t.Fatalf("the table has %d libraries, want %d", len(sums), len(drystoneLibraries))
 	}
 	for i, library := range drystoneLibraries {
 		lost, ranTwice := sumColumn(t, "drystone", library.name)
 		lostOnRedis, ranTwiceOnRedis := sumColumn(t, "Redis", library.name)
 		want := []string{library.name, lost, lostOnRedis, ranTwice, ranTwiceOnRedis}
-		if !slices.Equal(readme[i], want) {
-			t.Errorf("the README has %q, want %q", readme[i], want)
+		if !slices.Equal(sums[i], want) {
+			t.Errorf("the table has %q, want %q", sums[i], want)
 		}
 	}
 }

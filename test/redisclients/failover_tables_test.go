@@ -72,7 +72,7 @@ func (results failoverResults) sum(event, library string) (sum jobTotals) {
 	return sum
 }
 
-// print writes the tables of failover.md and of the README in Markdown.
+// print writes the tables of failover.md in Markdown.
 func (results failoverResults) print(w io.Writer) {
 	if runs := results.of("groups"); len(runs) > 0 {
 		events := slices.Concat(allEvents, []brokerEvent{remainingJobs})
@@ -88,7 +88,7 @@ func (results failoverResults) print(w io.Writer) {
 	printEventTable(w, "Redis", listLibraries, redis.eventRows(allEvents, listLibraries))
 
 	if len(drystone)+len(redis) > 0 {
-		fmt.Fprintf(w, "\nFor the README: %s jobs on drystone (runs: %d), %s on Redis (runs: %d).\n",
+		fmt.Fprintf(w, "\nFor the first table: %s jobs on drystone (runs: %d), %s on Redis (runs: %d).\n",
 			formatCount(drystone.sum("", "").acknowledged), len(drystone),
 			formatCount(redis.sum("", "").acknowledged), len(redis))
 		printLibraryTable(w, drystone, redis)
@@ -133,7 +133,7 @@ func printEventTable(w io.Writer, title string, libraries []jobLibrary, rows [][
 	printMarkdown(w, append(header, "lost in each run", "failed enqueues"), rows)
 }
 
-// printLibraryTable writes the README's table. A library that has not run on a system gets a dash.
+// printLibraryTable writes the sums. A library that has not run on a system gets a dash.
 func printLibraryTable(w io.Writer, drystone, redis failoverResults) {
 	var rows [][]string
 	for _, library := range drystoneLibraries {

@@ -118,7 +118,7 @@ func (v *View) Status() api.Status {
 			s.Role = "learner"
 		}
 	}
-	// The applier may have told more lately than the loop: what is applied is committed and durable.
+	// The applier's report may be newer than the loop's. An applied entry is committed and durable.
 	s.Commit, s.Durable = max(uint64(r.Commit), at.Point.Index), max(uint64(r.Durable), at.Point.Index)
 	s.FirstIndex, s.LastIndex = uint64(r.FirstIndex), max(uint64(r.LastIndex), at.Point.Index)
 	s.SnapshotIndex, s.WALBytes, s.StaleMs = uint64(r.SnapshotIndex), v.Disk.LogBytes, v.StaleMs
@@ -189,7 +189,7 @@ func (v *View) Members(of raft.Members) (rows []api.MemberStatus) {
 	return rows
 }
 
-// Member is what the node says of a member: with what it knows of its log, if it leads.
+// Member returns a member's status. On the leader, it includes the replication progress.
 func (v *View) Member(of raft.Members, id raft.NodeID) api.MemberStatus {
 	m := v.member(uint64(id), of.IsVoter(id))
 	m.Responding = !v.isSilent(id)

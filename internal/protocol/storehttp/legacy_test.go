@@ -34,7 +34,7 @@ func TestLegacyRoutes(t *testing.T) {
 		{"/sPop", "1", 204, ""},
 		{"/sPush", "1,10", 200, "1\n"},
 		{"/sPush", "1,20,30", 200, "2\n"},
-		{"/sCreate", "1", 200, "1\n"}, // B7: erases nothing
+		{"/sCreate", "1", 200, "1\n"}, // it erases nothing
 		{"/sSize", "1", 200, "2\n"},
 		{"/sTop", "1", 200, "20,30\n"},
 		{"/sPop", "1", 200, "20,30\n"},

@@ -47,10 +47,10 @@ func TestSeedCalls(t *testing.T) {
 	seedCall(t, at(1), "/sPush", "1,10", 200, "1\n")
 	seedCall(t, at(2), "/sPush", "1,20", 200, "2\n")
 	seedCall(t, at(3), "/sTop", "1", 200, "20\n")
-	// B7: creating a stack that exists does not erase it.
+	// Creating a stack that exists does not erase it.
 	seedCall(t, at(4), "/sCreate", "1", 200, "1\n")
 	seedCall(t, at(0), "/sSize", "1", 200, "2\n")
-	// B4: the value reaches the client.
+	// The value reaches the client.
 	h := seedCall(t, at(1), "/sPop", "1", 200, "20\n")
 	if h.Get("Deprecation") == "" || !strings.Contains(h.Get("Link"), "/v1/stacks/1") {
 		t.Errorf("Deprecation %q, Link %q", h.Get("Deprecation"), h.Get("Link"))
@@ -59,7 +59,7 @@ func TestSeedCalls(t *testing.T) {
 	if code, body, _ := e2e.Get(at(2) + "/v1/stacks/1"); code != 200 || !strings.Contains(body, `"size":1`) {
 		t.Errorf("GET /v1/stacks/1: %d %s", code, body)
 	}
-	// B5: bodies that crashed the original.
+	// These bodies crashed the original.
 	for _, bad := range []string{"", "1", ",", "1,", ",10"} {
 		seedCall(t, at(3), "/sPush", bad, 400, "*")
 	}
@@ -73,7 +73,7 @@ func TestSeedCalls(t *testing.T) {
 	}
 }
 
-// TestManyPushes tests B2 and B5: no update is lost, with one client or with eight, and there is no
+// TestManyPushes checks that no update is lost, with one client or with eight, and that there is no
 // limit of 100 items.
 func TestManyPushes(t *testing.T) {
 	t.Parallel()
@@ -95,8 +95,8 @@ func TestManyPushes(t *testing.T) {
 	e2e.WaitEqual(t, c.URLs())
 }
 
-// TestRepeatedRequest tests B1: a request that is repeated with the same key is executed once, and
-// has the same answer, on any node and also after the leader was killed.
+// TestRepeatedRequest checks that a retry with the same key is executed once, and has the same
+// answer, on any node and also after the leader was killed.
 func TestRepeatedRequest(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
@@ -126,8 +126,8 @@ func TestRepeatedRequest(t *testing.T) {
 	}
 }
 
-// TestNoQuorum tests B3 and B8: a node without a majority acknowledges no write, answers every
-// request and returns no old data. A write that it refused as not applied is never applied.
+// TestNoQuorum checks that a node without a majority acknowledges no write, answers every request
+// and returns no old data. A write that it refused as not applied is never applied.
 func TestNoQuorum(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 3})
@@ -189,7 +189,7 @@ func TestNoQuorum(t *testing.T) {
 	}
 }
 
-// TestEmpty tests B6: a pop from an empty stack has an answer, and repeating it adds no log entry.
+// TestEmpty checks that a pop from an empty stack has an answer, and its retry adds no log entry.
 func TestEmpty(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 1})
@@ -210,7 +210,7 @@ func TestEmpty(t *testing.T) {
 	}
 }
 
-// TestSeedCommandLines tests S0.1, S0.2, S0.3, S0.5, and the part of B9 by which a directory keeps
+// TestSeedCommandLines checks that the first command lines still work, and that a directory keeps
 // its membership. It runs the single node of the original README and then the five of the Procfile,
 // in one working directory. The command lines are the original ones except for the ports, since
 // other tests run at the same time.
