@@ -215,9 +215,10 @@ func TestDocs(t *testing.T) {
 	page := read(performancePage)
 	for _, c := range r.comparisons() {
 		cells := strings.Join(c.cells()[2:], " | ")
-		if c.isInZones() && !c.isZoneDrain() {
-			if !strings.Contains(page, c.title+" | drystone") {
-				t.Errorf("the page lacks the row %s", c.name)
+		if c.isInZones() {
+			// The drains in zones only compare two builds, so the page leaves them out.
+			if has := strings.Contains(page, c.title+" | "); has == c.isZoneDrain() {
+				t.Errorf("the page has the row %s: %t", c.name, has)
 			}
 			continue
 		}
