@@ -46,7 +46,8 @@ func (e *Editor) AppendOffers(dst []statemachine.Offer, ifFilled bool) []statema
 			continue
 		}
 		toGroups := false
-		if e.Select(offer.database); ifFilled && offer.Class != GroupWaitClass {
+		e.Select(offer.database)
+		if ifFilled && offer.Class != GroupWaitClass {
 			o := e.Find(offer.Name)
 			if o.Size == 0 || o.Value != nil {
 				continue
