@@ -45,7 +45,7 @@ func writeDocs(root string, paths []string) error {
 			}
 		}
 		if r.Delays > 0 {
-			benchBlocks["delays"] = formatDelays(*r)
+			blocks["delays"] = formatDelays(*r)
 		}
 		if m, ok := r.fitModel(); ok {
 			benchBlocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
@@ -84,7 +84,7 @@ func writeDocs(root string, paths []string) error {
 		blocks[group] = "\n\n" + image + blocks[group]
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
-		benchBlocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
+		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
 	}
 	if err := replaceBlocks(filepath.Join(root, performancePage), blocks); err != nil {
 		return err

@@ -222,12 +222,8 @@ func TestDocs(t *testing.T) {
 			}
 			continue
 		}
-		text := page
-		if c.group == "large" || c.group == "elections" {
-			text = read(benchPage)
-		}
-		if c.group != "nodes" && !strings.Contains(text, c.title+" | "+c.cells()[1]+" | "+cells) &&
-			!strings.Contains(text, "\n|  |  | "+cells) {
+		if c.group != "nodes" && !strings.Contains(page, c.title+" | "+c.cells()[1]+" | "+cells) &&
+			!strings.Contains(page, "\n|  |  | "+cells) {
 			t.Errorf("the page lacks the row %s", c.name)
 		}
 	}
@@ -261,9 +257,8 @@ func TestDocs(t *testing.T) {
 	must(writeDocs(root, []string{saved}))
 	for name, wanted := range map[string][]string{
 		performancePage: {
-			"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |",
+			"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |", "| 51 ms |  |",
 		},
-		benchPage: {"| 51 ms |  |"},
 		readme: {
 			"\n| enqueue jobs in bulk | 100,000/s | River: 50,000/s | 2.0 |\n",
 			"| 0.25 ms | etcd: 1 ms | 4.0 |", "| 9,000/s | dragonboat: 1,000/s | 9.0 |",
