@@ -63,8 +63,14 @@ func TestTortureRun(t *testing.T) {
 		drystone.recording.leaders.length > 0`)
 	p.show(`drystone.player.paused = true; drystone.tab = "numbers"
 		drystone.seek(drystone.recording.faults[0].at + 100)`)
-	p.wait("dead node", `drystone.scene.nodes.some((n) => n.life === "down")`)
 	p.wait("reason", `document.querySelector("#ring .summary").textContent.includes("kill -9 of")`)
+
+	// A surviving node reports the death, which takes longer than 100 ms on a busy machine.
+	p.wait("report of a death", `memory = [...drystone.recording.states.values()].flat()
+		.filter((s) => s.up === false && s.at > drystone.recording.faults[0].at - 100)
+		.sort((a, b) => a.at - b.at)[0]`)
+	p.show(`drystone.seek(Math.max(memory.at + 1, drystone.recording.faults[0].at + 100))`)
+	p.wait("dead node", `drystone.scene.nodes.some((n) => n.id === memory.node && n.life === "down")`)
 	p.picture("torture.png", "")
 }
 
