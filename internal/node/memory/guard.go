@@ -17,7 +17,8 @@ import (
 //   - 2 × (old state + new state + 1.1 × log) + 96 MB for a follower that restores a snapshot. Here
 //     the log is the part after that snapshot.
 //
-// TestSnapshotUnderLoad in test/e2e/limits checks these bounds.
+// TestSnapshotUnderLoad in test/e2e/limits checks these bounds. While a node has its ballast, it
+// holds up to ballastBytes of garbage in addition.
 
 // Guard follows the memory limit of the process, and reports how much of it the heap takes.
 type Guard struct {

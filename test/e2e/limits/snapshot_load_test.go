@@ -37,6 +37,8 @@ func TestSnapshotUnderLoad(t *testing.T) {
 			"--snapshot-entries", fmt.Sprint(snapshotEntries), "--snapshot-bytes", "64KiB",
 			"--trailing-bytes", "64KiB",
 		},
+		// This is Go's default. Setting it turns off the ballast, which the bounds do not include.
+		Env: []string{"GOGC=100"},
 	})}
 	f.away = f.c.Followers()[0]
 	f.away.Kill()
