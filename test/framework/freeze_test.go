@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/base/warning"
@@ -72,7 +73,7 @@ func mustOpenWord(t *testing.T, o drystone.Options, encode func(io.Writer, strin
 
 func (w *word) set(t *testing.T, state string) {
 	t.Helper()
-	if _, err := w.log.Propose(t.Context(), []byte(state)); err != nil {
+	if _, err := w.log.Propose(within(t, time.Minute), []byte(state)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -201,7 +202,7 @@ func startSetter[S any](
 	}
 	t.Cleanup(func() { n.Close() })
 	return n, func(state string) {
-		if _, err := write.Call(t.Context(), n, state); err != nil {
+		if _, err := write.Call(within(t, time.Minute), n, state); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -270,7 +271,8 @@ func checkFailedEncoder(t *testing.T, start starter, failure, flag string) {
 	n, set := start(t, o)
 	set(failure)
 	if flag == "" {
-		if err := n.Backup(t.Context(), io.Discard); !strings.Contains(fmt.Sprint(err), "encode it") {
+		err := n.Backup(within(t, time.Minute), io.Discard)
+		if !strings.Contains(fmt.Sprint(err), "encode it") {
 			t.Errorf("a backup returns %v", err)
 		}
 	}

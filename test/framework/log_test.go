@@ -520,6 +520,10 @@ func TestLogProposeAllocations(t *testing.T) {
 		for range log.Committed() {
 		}
 	}()
+	// On a busy disk, the start can take longer than the default timeout of a proposal.
+	if err := log.Sync(within(t, 2*time.Minute)); err != nil {
+		t.Fatal(err)
+	}
 	// Many callers share an entry, whose own allocations then count little.
 	const callers, each, limit = 256, 8, 4
 	command := make([]byte, 128)

@@ -115,9 +115,9 @@ func newJobs() *jobs {
 
 func (s *jobs) start(_ int, o drystone.Options) (*drystone.Node, error) { return s.app.Start(o) }
 
-// The test runs in real time, because a client calls over HTTP. It is not parallel, because three
-// writes must end within a lease of 100 ms.
+// The test runs in real time, because a client calls over HTTP.
 func TestCallJobQueue(t *testing.T) {
+	t.Parallel()
 	s := newJobs()
 	c := onTCP.newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 		o.HTTP = "127.0.0.1:0"
@@ -156,7 +156,7 @@ func TestCallJobQueue(t *testing.T) {
 	got := make(chan taken)
 	for _, n := range nodes {
 		go func() {
-			job, err := s.take.Call(ctx, n, 100*time.Millisecond)
+			job, err := s.take.Call(ctx, n, time.Minute)
 			if err != nil {
 				t.Error(err)
 			}
@@ -177,12 +177,15 @@ func TestCallJobQueue(t *testing.T) {
 		t.Errorf("took %q", all)
 	}
 
-	// No job is finished in time, so the timer returns the jobs although nothing is written.
-	for again := ""; len(again) < 3; {
+	// These jobs are not finished in time, so the timer returns them although nothing is written.
+	for i, name := range []string{"d", "e", "f"} {
+		must(remote.Write(ctx, "add", name, nil))
+		_, err := s.take.Call(ctx, nodes[i], 100*time.Millisecond)
+		must(err)
 		job, err := s.take.Call(ctx, remote, time.Minute)
 		must(err)
-		if again += job.Job; strings.Count(again, job.Job) > 1 {
-			t.Fatalf("took %q again", again)
+		if job.Job != name {
+			t.Fatalf("took %q after the lease of %q", job.Job, name)
 		}
 	}
 	for _, through := range []drystone.Caller{nodes[0], remote} {
