@@ -211,10 +211,11 @@ func TestSilentStrangerIsCutOff(t *testing.T) {
 		if d := time.Since(began); d != 5*time.Second {
 			t.Errorf("cut off after %v", d)
 		}
-		h.tr.Close()
+		synctest.Wait() // the transport counts the failure after it has closed the connection
 		if s := h.tr.Stats(); s.FailedHandshakes != 1 {
 			t.Errorf("%+v", s)
 		}
+		h.tr.Close()
 	})
 }
 
