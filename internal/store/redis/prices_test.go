@@ -29,6 +29,10 @@ func TestRefusalNamesTheSettingThatLiftsIt(t *testing.T) {
 	add := redis.SetMembers{
 		Typed: redis.Typed{Name: "small", Type: keyspace.Set}, Elements: make([][]byte, 1000),
 	}
+	maxAllocated := uint64(16 << 20)
+	if slow.RaceEnabled {
+		maxAllocated *= 2 // slices.Grow then allocates its new elements twice
+	}
 	for i, c := range []struct {
 		request any
 		limit   redis.Limit
@@ -63,9 +67,10 @@ func TestRefusalNamesTheSettingThatLiftsIt(t *testing.T) {
 			runtime.ReadMemStats(&start)
 			before, r := s.X.Checkpoint(), s.Execute(c.request)
 			runtime.ReadMemStats(&end)
+			spent := end.TotalAlloc - start.TotalAlloc
 			if got := redis.LimitOf(&r); got != want {
 				t.Errorf("request %d reached the limit %q, want %q", i, got, want)
-			} else if spent := end.TotalAlloc - start.TotalAlloc; want != "" && spent > 16<<20 {
+			} else if want != "" && spent > maxAllocated {
 				t.Errorf("request %d allocated %d bytes before its refusal", i, spent)
 			}
 			s.X.RollBack(before)
