@@ -38,8 +38,9 @@ const insertWithOptions = `
 // clock. Unique and Delay need the columns that [Schema] adds to a table of release 0.10.
 //
 // A job without Unique is enqueued once, within the bounds of [Relay.Keep]. A job with Unique is
-// deduplicated only by that name. If a relay stops during its batch, such a job is enqueued again,
-// unless its Keep outlasts the relay's lease and the outage.
+// deduplicated only by that name. If a relay stops during its batch, misses a reply or cannot
+// delete the row, such a job is enqueued again, unless its Keep outlasts the relay's lease and the
+// outage.
 //
 // Enqueue returns [client.ErrNotApplied], and leaves the transaction untouched, if the job cannot
 // be encoded as JSON, if the options are invalid or have WriteOptions, or if a name has a NUL or is

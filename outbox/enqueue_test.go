@@ -75,6 +75,13 @@ func TestEnqueueAcceptsTheLargestInput(t *testing.T) {
 	}
 }
 
+func TestEnqueueRoundsKeepUp(t *testing.T) {
+	args, err := enqueue("q", 1, options{Unique: "a", Keep: time.Nanosecond}, nil)
+	if err != nil || args[len(args)-1] != int64(1) {
+		t.Errorf("executed with %v, and returned %v; want a keep_ms of 1", args, err)
+	}
+}
+
 type stateError string
 
 func (stateError) Error() string      { return "refused" }

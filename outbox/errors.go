@@ -9,8 +9,9 @@ import (
 
 // These are values of PostgreSQL's SQLSTATE.
 const (
-	undefinedTable  = "42P01"
-	undefinedColumn = "42703"
+	undefinedTable       = "42P01"
+	undefinedColumn      = "42703"
+	serializationFailure = "40001"
 )
 
 // invalid returns the error for a mistake of the caller, which matches client.ErrNotApplied.
@@ -23,11 +24,17 @@ func invalid(format string, args ...any) error {
 
 // explain wraps an error of the database. If the table is missing or too old, it names the remedy.
 func explain(what string, err error) error {
-	var cause interface{ SQLState() string } // the errors of pgx and lib/pq have this method
-	if errors.As(err, &cause) {
-		if state := cause.SQLState(); state == undefinedTable || state == undefinedColumn {
-			return fmt.Errorf("%s: %w; execute outbox.Schema first", what, err)
-		}
+	if state := sqlState(err); state == undefinedTable || state == undefinedColumn {
+		return fmt.Errorf("%s: %w; execute outbox.Schema first", what, err)
 	}
 	return fmt.Errorf("%s: %w", what, err)
+}
+
+// sqlState returns the SQLSTATE of an error of the database, or "".
+func sqlState(err error) string {
+	var cause interface{ SQLState() string } // the errors of pgx and lib/pq have this method
+	if errors.As(err, &cause) {
+		return cause.SQLState()
+	}
+	return ""
 }

@@ -31,9 +31,10 @@ type Relay struct {
 	Client *client.Client
 
 	// Keep is how long drystone keeps the name of a job that has no Unique of its own, after the job
-	// is due. Within that time, a row that is sent twice is enqueued once, so Keep must outlast Lease
-	// plus any outage of the relays or the database. Each kept name counts about 136 bytes towards
-	// the quota. Zero means an hour, and the maximum is ten years.
+	// is due. Within that time, a row that is sent twice is enqueued once, so Keep must outlast the
+	// time that a row may stay in the table: Lease, a backlog, and any outage, partition or time at
+	// the quota. Each kept name counts about 136 bytes towards the quota. Zero means an hour, and the
+	// maximum is ten years.
 	Keep time.Duration
 	// Lease is the timeout of a batch, after which any relay retries its rows. Zero means 30 s.
 	Lease time.Duration
@@ -42,7 +43,8 @@ type Relay struct {
 }
 
 // Run moves jobs until ctx ends, and polls an empty table every 100 ms. It logs each error of
-// [Relay.Move], and tries again. Close DB and Client only after Run has returned.
+// [Relay.Move], and tries again. After ctx has ended, it takes up to 5 s to delete the rows that
+// drystone has confirmed. Close DB and Client only after Run has returned.
 func (r Relay) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		moved, err := r.Move(ctx)

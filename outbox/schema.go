@@ -3,9 +3,10 @@ package outbox
 // Schema is one SQL statement that creates the table outbox, or extends the table of release 0.10
 // and keeps its rows. Any number of hosts may execute it at each start.
 //
-// On a current table, it blocks no insert. To extend a table, it waits for the transactions that
-// use the table, and meanwhile delays each insert by at most 200 ms. It fails, and changes nothing,
-// if an unrelated table has the name.
+// On a current table, it blocks no insert. To extend a table, it needs a moment at which all
+// transactions that use the table end within 750 ms. It retries every 2 s until then, and delays
+// each insert by at most those 750 ms. It fails, and changes nothing, if an unrelated table has the
+// name.
 //
 // The table is a stored format, which later releases only extend. A row with only stack and job is
 // valid, so a program in any language can insert one.
@@ -55,7 +56,7 @@ BEGIN
     END IF;
 
     -- While ALTER TABLE waits for a long transaction or a dump, all inserts wait behind it.
-    PERFORM set_config('lock_timeout', '200ms', true);
+    PERFORM set_config('lock_timeout', '750ms', true);
     WHILE existing IS NOT NULL AND 3 > (
         SELECT count(*) FROM pg_attribute
         WHERE attrelid = existing AND attname IN ('unique_name', 'keep_ms', 'is_delay')
@@ -65,7 +66,7 @@ BEGIN
                 ADD IF NOT EXISTS keep_ms bigint, ADD IF NOT EXISTS is_delay boolean;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
-            PERFORM pg_sleep(1);
+            PERFORM pg_sleep(2);
         END;
     END LOOP;
     PERFORM set_config('lock_timeout', callers_timeout, true);

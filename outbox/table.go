@@ -33,6 +33,9 @@ type row struct {
 
 const cannotRead = "cannot read the outbox, whose jobs stay there"
 
+// deleteGrace is how long a delete may take after the lease or the relay's context has ended.
+const deleteGrace = 5 * time.Second
+
 func openTable(ctx context.Context, db *sql.DB, lease time.Duration) (table, error) {
 	ctx, cancel := context.WithTimeout(ctx, lease)
 	defer cancel()
@@ -73,12 +76,13 @@ const leaseRows = `
 // resolves to the column of the outer query. PostgreSQL resolves the names again after a migration,
 // so a running relay sees the new columns at once, and the result keeps its type.
 //
-// keep_ms is bounded so that it fits a time.Duration, and stays invalid if it was invalid.
+// keep_ms is bounded so that it fits a time.Duration, and stays invalid if it was invalid. A plain
+// job returns no timestamp, because some settings of DateStyle keep a driver from reading one.
 const readRows = `
-	SELECT batch.*, clock_timestamp()
+	SELECT batch.*, CASE WHEN batch.is_delay THEN clock_timestamp() END
 	FROM (SELECT NULL::text AS unique_name, NULL::bigint AS keep_ms, false AS is_delay) absent,
 	LATERAL (
-		SELECT id, job, run_at, is_delay IS TRUE, coalesce(unique_name, ''),
+		SELECT id, job, run_at, is_delay IS TRUE AS is_delay, coalesce(unique_name, ''),
 			greatest(-1, least(coalesce(keep_ms, 0), 1000000000000))
 		FROM outbox WHERE id = ANY($1::uuid[])
 	) batch ORDER BY array_position($1::uuid[], id)`
@@ -115,15 +119,14 @@ func (t table) read(ctx context.Context, ids string) (batch []row, err error) {
 }
 
 func scanRow(rows *sql.Rows) (job row, err error) {
-	var runAt sql.NullTime
+	var runAt, now sql.NullTime
 	var isDelay bool
 	var keepMs int64
-	var now time.Time
 	err = rows.Scan(&job.id, (*[]byte)(&job.RawMessage), &runAt, &isDelay, &job.options.Unique,
 		&keepMs, &now)
 	job.options.Keep = time.Duration(keepMs) * time.Millisecond
 	if isDelay { // the cluster's clock may differ from that of the database
-		job.options.Delay = runAt.Time.Sub(now)
+		job.options.Delay = runAt.Time.Sub(now.Time)
 	} else {
 		job.options.At = runAt.Time
 	}
@@ -139,18 +142,36 @@ func (t table) markInvalid(ctx context.Context, job row, reason string) error {
 	return nil
 }
 
+// delete removes the rows of enqueued jobs. It goes on for deleteGrace after ctx has ended.
+// Otherwise a batch that outlasts its lease would be sent from its start, again and again.
 func (t table) delete(ctx context.Context, jobs []row) error {
 	if len(jobs) == 0 {
 		return nil
 	}
+	ctx, cancel := withGrace(ctx, deleteGrace)
+	defer cancel()
 	ids := make([]string, len(jobs))
 	for i, job := range jobs {
 		ids[i] = job.id
 	}
 	const statement = `DELETE FROM outbox WHERE id = ANY($1::uuid[])`
-	_, err := t.db.ExecContext(ctx, t.sizeComment+statement, "{"+strings.Join(ids, ",")+"}")
-	if err != nil {
-		return explain("cannot delete the rows of enqueued jobs, which will be sent again", err)
+	for {
+		_, err := t.db.ExecContext(ctx, t.sizeComment+statement, "{"+strings.Join(ids, ",")+"}")
+		if err == nil {
+			return nil
+		}
+		if sqlState(err) != serializationFailure {
+			return explain("cannot delete the rows of enqueued jobs, which will be sent again", err)
+		}
 	}
-	return nil
+}
+
+// withGrace returns a context that ends some time after ctx.
+func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	return extended, func() {
+		stop()
+		cancel()
+	}
 }

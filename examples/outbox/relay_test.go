@@ -41,7 +41,8 @@ func newFixture(t *testing.T, db *sql.DB) fixture {
 
 func TestRelay(t *testing.T) {
 	t.Parallel()
-	db := startPostgres(t).DB
+	server := startPostgres(t)
+	db := server.DB
 	_, err := db.Exec(outbox.Schema)
 	must(t, err)
 	for name, test := range map[string]func(fixture){
@@ -50,6 +51,7 @@ func TestRelay(t *testing.T) {
 		"FailedDelete": testFailedDelete, "DistantTime": testDistantTime,
 		"Worker": testWorker, "ForbiddenStack": testForbiddenStack, "At": testAt,
 		"Unique": testUnique, "Deprecated": testDeprecated, "Log": testLog, "Burst": testBurst,
+		"DateStyle": func(f fixture) { testDateStyle(f, server.url) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, db)
@@ -78,9 +80,10 @@ func testAt(f fixture) {
 	f.expectJobs("mails", "reminder")
 }
 
+// testInvalidRows has a keep_ms of 2^58, which would overflow to zero nanoseconds.
 func testInvalidRows(f fixture) {
 	f.exec(`INSERT INTO outbox (stack, job, run_at, unique_name, keep_ms) VALUES
-		('mails', '"time"', '11000-01-01', NULL, NULL), ('mails', '"keep"', NULL, 'k', 9e18),
+		('mails', '"time"', '11000-01-01', NULL, NULL), ('mails', '"keep"', NULL, 'k', 2^58),
 		('mails', '"name"', NULL, repeat('x', 257), NULL)`)
 	f.add("mails", "a", strings.Repeat("x", 2000), "b")
 	f.limitValues(1024)
@@ -100,6 +103,16 @@ func testDistantTime(f fixture) {
 	must(f.T, f.begin("mails", options{At: time.Now().AddDate(-2000, 0, 0)}, "past").Commit())
 	f.move(2, nil)
 	f.expectJobs("mails", "past")
+}
+
+// testDateStyle moves a plain job with settings under which pgx cannot read a timestamp.
+func testDateStyle(f fixture, url string) {
+	db, err := sql.Open("pgx", url+"&default_query_exec_mode=exec&datestyle=German")
+	must(f.T, err)
+	defer db.Close()
+	f.DB = db
+	f.add("mails", "job")
+	f.move(1, nil)
 }
 
 // testWorker drives the relay as the guide does.

@@ -21,7 +21,8 @@ func TestSchema(t *testing.T) {
 	db := startPostgres(t).DB
 	for name, test := range map[string]func(fixture){
 		"ManyHosts": testManyHosts, "OldTable": testOldTable, "UnrelatedTable": testUnrelatedTable,
-		"LongTransaction": testLongTransaction,
+		"LongTransaction": testLongTransaction, "BusyTable": testBusyTable,
+		"LockTimeout": testLockTimeout,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, db)
@@ -94,14 +95,49 @@ func testLongTransaction(f fixture) {
 	f.exec(schemaOfRelease10)
 	long := f.begin("mails", options{}, "long")
 	waitForHosts := f.startHosts()
-	poll.Succeeds(f.T, "Schema waits for the table", func() error {
-		const query = `SELECT 1 FROM pg_locks WHERE relation = 'outbox'::regclass AND NOT granted`
-		return f.DB.QueryRow(query).Scan(new(int))
-	})
+	f.awaitBlockedSchema()
 	f.add("mails", "short")
 	must(f.T, long.Commit())
 	waitForHosts()
 	must(f.T, f.begin("mails", options{Unique: "a"}, "named").Commit())
 	f.move(3, nil)
 	f.expectJobs("mails", "long", "short", "named")
+}
+
+func (f fixture) awaitBlockedSchema() {
+	poll.Succeeds(f.T, "Schema waits for the table", func() error {
+		const query = `SELECT 1 FROM pg_locks WHERE relation = 'outbox'::regclass AND NOT granted`
+		return f.DB.QueryRow(query).Scan(new(int))
+	})
+}
+
+// testBusyTable has, at each attempt of Schema, a transaction that lasts another 300 ms.
+func testBusyTable(f fixture) {
+	f.exec(schemaOfRelease10)
+	open := f.begin("mails", options{}, "job")
+	defer f.startHosts()()
+	defer func() { must(f.T, open.Rollback()) }()
+	for range 10 {
+		f.awaitBlockedSchema()
+		time.Sleep(300 * time.Millisecond)
+		must(f.T, open.Commit())
+		open = f.begin("mails", options{}, "job") // its insert waits for the attempt
+		if _, err := f.DB.Exec(`SELECT is_delay FROM outbox`); err == nil {
+			return
+		}
+	}
+	f.Error("Schema has not extended the table")
+}
+
+// testLockTimeout executes Schema in a migration that has a lock_timeout of its own.
+func testLockTimeout(f fixture) {
+	migration := f.begin("mails", options{})
+	_, err := migration.Exec(`SET LOCAL lock_timeout = '7s'; ` + outbox.Schema)
+	must(f.T, err)
+	var timeout string
+	must(f.T, migration.QueryRow(`SHOW lock_timeout`).Scan(&timeout))
+	must(f.T, migration.Commit())
+	if timeout != "7s" {
+		f.Errorf("lock_timeout is %s after Schema, want 7s", timeout)
+	}
 }
