@@ -39,8 +39,8 @@ const insertWithOptions = `
 //
 // A job without Unique is enqueued once, within the bounds of [Relay.Keep]. A job with Unique is
 // deduplicated only by that name. If a relay stops during its batch, misses a reply or cannot
-// delete the row, such a job is enqueued again, unless its Keep outlasts the relay's lease and the
-// outage.
+// delete the row, such a job may be enqueued again, unless its Keep outlasts the relay's lease and
+// the outage.
 //
 // Enqueue returns [client.ErrNotApplied], and leaves the transaction untouched, if the job cannot
 // be encoded as JSON, if the options are invalid or have WriteOptions, or if a name has a NUL or is
