@@ -138,7 +138,14 @@ func TestReleasedServiceJobs09(t *testing.T) {
 
 // The test of release 0.10 covers Repeat, EnqueueMany and CancelAndFree. It also pins the times and
 // names of periodic runs: hosts of two releases share a series during a deploy.
-func TestReleasedServiceJobs10(t *testing.T) { runReleasedJobsTest(t, proc.Release10) }
+func TestReleasedServiceJobs10(t *testing.T) {
+	slow.Nightly(t)
+	runReleasedJobsTest(t, proc.Release10)
+}
+
+// The test of release 0.11 covers SetLimit and QueueLimit. Its test on package outbox needs
+// PostgreSQL, and so runs in examples/outbox.
+func TestReleasedServiceJobs11(t *testing.T) { runReleasedJobsTest(t, proc.Release11) }
 
 func runReleasedJobsTest(t *testing.T, release string) {
 	t.Parallel()

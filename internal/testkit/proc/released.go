@@ -47,8 +47,9 @@ const (
 	Release08 = "af606132"
 	Release09 = "0a2101fe"
 	Release10 = "5fb5d2ad"
+	Release11 = "f6975a0a"
 
-	latestRelease = Release10
+	latestRelease = Release11
 )
 
 var building sync.Mutex

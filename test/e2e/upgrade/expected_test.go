@@ -85,6 +85,9 @@ type expected struct {
 
 	// From release 0.10 on.
 	V11 *expectedV11
+
+	// From release 0.11 on.
+	V12 *expectedV12
 }
 
 // recordedPoint identifies the state after an entry.
@@ -141,6 +144,9 @@ func readExpected(t *testing.T, dir string) *expected {
 func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	last := c.Nodes[len(c.Nodes)-1]
 	want.checkDeadlines(t, last)
+	if want.V12 != nil {
+		want.V12.checkDeadlines(t, last)
+	}
 	for _, n := range c.Nodes {
 		if id := e2e.NodeStatus(t, n).ClusterID; (id == want.Cluster) == want.restored {
 			t.Errorf("node %d is in cluster %s, and the data is from %s", n.ID, id, want.Cluster)
@@ -170,6 +176,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	}
 	if want.V11 != nil {
 		want.V11.check(t, c, want.restored)
+	}
+	if want.V12 != nil {
+		want.V12.check(t, c, want.restored, want.dir)
 	}
 	e2e.WaitEqual(t, c.URLs())
 }

@@ -16,6 +16,8 @@ func TestFoundingBeside09(t *testing.T) { foundBeside(t, proc.Release09) }
 
 func TestFoundingBeside10(t *testing.T) { foundBeside(t, proc.Release10) }
 
+func TestFoundingBeside11(t *testing.T) { foundBeside(t, proc.Release11) }
+
 func foundBeside(t *testing.T, release string) {
 	t.Parallel()
 	old := proc.ReleasedAt(t, release).Binary

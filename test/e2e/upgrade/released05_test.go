@@ -23,7 +23,7 @@ import (
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
 func TestReleasedExports05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.10 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.11 have these kinds of data too
 	exportsReleased(t, proc.Release05)
 }
 
@@ -43,7 +43,7 @@ func exportsReleased(t *testing.T, release string) {
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.10 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.11 have these kinds of data too
 	importsReleased(t, proc.Release05)
 }
 
@@ -82,6 +82,9 @@ func importsReleased(t *testing.T, release string) {
 		if want.V11 != nil {
 			want.V11.Queues.check(t, n, true, lost...)
 		}
+		if want.V12 != nil {
+			want.V12.Limits.withoutLimits().checkImported(t, n, lost...)
+		}
 	})
 	t.Run("details", func(t *testing.T) {
 		n := importAll(t, "details.jsonl")
@@ -105,6 +108,9 @@ func importsReleased(t *testing.T, release string) {
 		if want.V11 != nil {
 			want.V11.Queues.check(t, n, true, neverExported...)
 			want.V11.checkImportedNames(t, n, dir)
+		}
+		if want.V12 != nil {
+			want.V12.Limits.withFullBuckets().checkImported(t, n, neverExported...)
 		}
 	})
 }
@@ -186,7 +192,7 @@ func (want *expectedV6) checkQueues(t *testing.T, n *proc.Node, leasesEnded bool
 // leases have ended, as after a restore or an import, their jobs must be waiting.
 func (queue recordedQueue) check(t *testing.T, n *proc.Node, name string, leasesEnded bool,
 	lost []string) recordedQueue {
-	if leasesEnded {
+	if leasesEnded && len(queue.Leases) > 0 {
 		queue.Row = maps.Clone(queue.Row)
 		queue.Row["waiting"] = queue.Row["waiting"].(float64) + queue.Row["reserved"].(float64)
 		queue.Row["reserved"] = 0.0

@@ -17,12 +17,12 @@ import (
 )
 
 func TestReleasedExports06(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.10 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.11 have these kinds of data too
 	exportsReleased(t, proc.Release06)
 }
 
 func TestReleasedImports06(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.10 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.11 have these kinds of data too
 	importsReleased(t, proc.Release06)
 }
 
@@ -96,11 +96,6 @@ func (want *expectedV7) checkDeadLetters(t *testing.T, n *proc.Node, lost ...str
 // must report the groups that it had reached before.
 func (want *expectedV7) resumeImports(t *testing.T, n *proc.Node, dir string) {
 	for _, i := range want.Imports {
-		command := exec.CommandContext(t.Context(), proc.Binary(t), "import", filepath.Join(dir, i.File),
-			"--merge", "--json", "--endpoints", n.HTTP, "--timeout", "1m")
-		var warnings strings.Builder
-		command.Stderr = &warnings
-		out, err := command.Output()
 		var got struct {
 			Resumed bool
 			Groups  []struct {
@@ -108,9 +103,7 @@ func (want *expectedV7) resumeImports(t *testing.T, n *proc.Node, dir string) {
 				Pending, Finished, Hidden uint64
 			}
 		}
-		if err != nil || json.Unmarshal(out, &got) != nil {
-			t.Fatalf("the import of %s: %v: %s%s", i.File, err, out, &warnings)
-		}
+		out := importFile(t, n, filepath.Join(dir, i.File), "--merge", &got)
 		groups := map[string][3]uint64{}
 		for _, g := range got.Groups {
 			groups[g.Group] = [3]uint64{g.Pending, g.Finished, g.Hidden}
@@ -120,4 +113,17 @@ func (want *expectedV7) resumeImports(t *testing.T, n *proc.Node, dir string) {
 		}
 		wantRedis(t, n, i.Length, []any{"XLEN", i.Stream})
 	}
+}
+
+// importFile runs an import with a flag, decodes its report, and returns the report's text.
+func importFile(t *testing.T, n *proc.Node, path, flag string, report any) []byte {
+	command := exec.CommandContext(t.Context(), proc.Binary(t), "import", path, flag, "--json",
+		"--endpoints", n.HTTP, "--timeout", "1m")
+	var warnings strings.Builder
+	command.Stderr = &warnings
+	out, err := command.Output()
+	if err != nil || json.Unmarshal(out, report) != nil {
+		t.Fatalf("the import of %s: %v: %s%s", path, err, out, &warnings)
+	}
+	return out
 }

@@ -84,7 +84,13 @@ func TestReleasedData09(t *testing.T) {
 
 // TestReleasedData10 is the same for release 0.10, which adds freed names, the count of kept names,
 // and cancels that delete several jobs.
-func TestReleasedData10(t *testing.T) { opensReleased(t, proc.Release10) }
+func TestReleasedData10(t *testing.T) {
+	slow.Nightly(t) // as for release 0.7
+	opensReleased(t, proc.Release10)
+}
+
+// TestReleasedData11 is the same for release 0.11, which adds the limits of queues.
+func TestReleasedData11(t *testing.T) { opensReleased(t, proc.Release11) }
 
 func opensReleased(t *testing.T, release string) {
 	for _, engine := range []string{"native", "etcd"} {
@@ -108,7 +114,7 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.10 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.11 have these kinds of data too
 	restoresReleased(t, proc.Release05)
 }
 
@@ -132,7 +138,12 @@ func TestReleasedBackups09(t *testing.T) {
 	restoresReleased(t, proc.Release09)
 }
 
-func TestReleasedBackups10(t *testing.T) { restoresReleased(t, proc.Release10) }
+func TestReleasedBackups10(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release10)
+}
+
+func TestReleasedBackups11(t *testing.T) { restoresReleased(t, proc.Release11) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

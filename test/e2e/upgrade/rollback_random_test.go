@@ -63,9 +63,14 @@ POST stacks/l/nack {"lease":<lease>,"error":"<v>"}; POST stacks/l/requeue {"job"
 POST stacks/l/nack {"lease":<lease>,"error":"<v>","dead":true}; POST stacks/l/resume {}
 POST stacks/l/cancel {"job":<lease>}`, -1)
 
+	// These patterns are drawn only from version 12 on.
+	heldRequests12 = regexp.MustCompile(`; |\n`).Split(`POST stacks/<s>/limit {}
+POST stacks/<s>/limit {"rate":<rate>,"per_ms":<ms>}; POST stacks/l/limit {"concurrency":<n>}
+POST stacks/l/limit {"rate":<rate>,"per_ms":60000}`, -1)
+
 	heldWords = map[string]string{
 		"loop":   "for i = 1, ARGV[1] do redis.call(unpack(ARGV, 2)) end",
-		"offset": "0|9|20000|600000", "runs": "1|3|10|30|100",
+		"offset": "0|9|20000|600000", "runs": "1|3|10|30|100", "rate": "1|23|500",
 		"k": "a|a|b|b|\xff\x00|l|d", "s": "l|l|l|m|l.dead|\xfe|a|" + strings.Repeat("n", 512),
 		"v": "|1|1|x|1.5|" + strings.Repeat("long", 300), "n": "0|1|2|-1|100", "ms": "1|30|60000",
 		"float": "0.1|-2.5|1e300|1e-300", "type": "list|string|hash|none", "end": "top|bottom",
@@ -136,6 +141,11 @@ func TestRollbackRandom10(t *testing.T) {
 	swapWithRelease(t, proc.Release10, 11)
 }
 
+func TestRollbackRandom11(t *testing.T) {
+	t.Parallel()
+	swapWithRelease(t, proc.Release11, 12)
+}
+
 // swapWithRelease founds the cluster with this build, if its hold gives the release's version.
 func swapWithRelease(t *testing.T, release string, version uint64) {
 	old := proc.ReleasedAt(t, release).Binary
@@ -163,6 +173,9 @@ func swapReleases(t *testing.T, founder, old string, version uint64) (held, othe
 	if version >= 6 {
 		r.commands = slices.Concat(heldCommands, heldCommands6)
 		r.requests = slices.Concat(heldRequests, heldRequests6)
+	}
+	if version >= 12 {
+		r.requests = slices.Concat(r.requests, heldRequests12)
 	}
 	held, other = c.Node(1), c.Node(2)
 	for round := 0; round < *heldRounds && !t.Failed(); round++ {
