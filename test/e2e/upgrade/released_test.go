@@ -42,9 +42,6 @@ func TestReleasedData(t *testing.T) {
 	}
 }
 
-// The tests below have TTLs and leases that end up to 50 s after the start. So they start their
-// nodes before they call t.Parallel, and that time passes while other tests run.
-
 // TestReleasedData02: today's nodes start from the data of release 0.2, and have everything that
 // its snapshots and logs held.
 func TestReleasedData02(t *testing.T) { opensReleased(t, proc.Release02) }
@@ -93,12 +90,14 @@ func TestReleasedData10(t *testing.T) {
 func TestReleasedData11(t *testing.T) { opensReleased(t, proc.Release11) }
 
 func opensReleased(t *testing.T, release string) {
+	t.Parallel()
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
 			if release == proc.Release05 && engine == "etcd" ||
 				release == proc.Release06 && engine == "native" {
 				slow.Nightly(t) // other releases cover these formats and kinds of data
 			}
+			t.Parallel()
 			dir := t.TempDir()
 			proc.ReleasedData(t, release, engine, dir)
 			want := readExpected(t, dir)
@@ -106,7 +105,6 @@ func opensReleased(t *testing.T, release string) {
 			want.startAndCheck(t, proc.Options{Dir: dir, Flags: []string{"--engine", engine}}, dir)
 		})
 	}
-	t.Parallel()
 }
 
 func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
@@ -147,6 +145,7 @@ func TestReleasedBackups11(t *testing.T) { restoresReleased(t, proc.Release11) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {
+	t.Parallel()
 	dir := t.TempDir()
 	proc.ReleasedBackups(t, release, dir)
 	want := readExpected(t, dir)
@@ -158,6 +157,7 @@ func restoresReleased(t *testing.T, release string) {
 		"before time":  {subfolder, "--before", want.Mistake.Time},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			home := t.TempDir()
 			e2e.WantExit(t, 0, append([]string{"restore", "--dir", filepath.Join(home, "node-1")},
 				source...)...)
@@ -165,6 +165,7 @@ func restoresReleased(t *testing.T, release string) {
 		})
 	}
 	t.Run("with the mistake", func(t *testing.T) {
+		t.Parallel()
 		e2e.WithRestored(t, proc.Options{Nodes: 1}, []string{subfolder}, func(url string) {
 			if got := e2e.Items(t, url, "jobs"); len(got) != 1 || got[0] != "after the mistake" {
 				t.Errorf("the stack jobs holds %q", got)
@@ -172,6 +173,7 @@ func restoresReleased(t *testing.T, release string) {
 		})
 	})
 	t.Run("restored directory", func(t *testing.T) {
+		t.Parallel()
 		home := t.TempDir()
 		if err := os.Rename(filepath.Join(dir, "restored"), filepath.Join(home, "node-2")); err != nil {
 			t.Fatal(err)
@@ -179,21 +181,17 @@ func restoresReleased(t *testing.T, release string) {
 		want.startAndCheck(t, proc.Options{Dir: home}, dir)
 	})
 	t.Run("restored cluster", func(t *testing.T) {
+		t.Parallel()
 		c := want.startAndCheck(t, proc.Options{Dir: filepath.Join(dir, "restored-cluster")}, dir)
 		if id := e2e.NodeStatus(t, c.Node(2)).ClusterID; id != want.RestoredCluster {
 			t.Errorf("the cluster is %s, and was %s", id, want.RestoredCluster)
 		}
 	})
-	t.Parallel()
 }
 
-// startAndCheck starts a cluster, and compares it with all of the expected state. It calls
-// t.Parallel. archive is the directory with the tokens file.
+// startAndCheck starts a cluster, and compares it with all of the expected state. archive is the
+// directory with the tokens file.
 func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string) *proc.Cluster {
-	awaitsExpiry := want.V5 == nil // from release 0.4 on, the deadlines are too far off
-	if !awaitsExpiry {
-		t.Parallel()
-	}
 	// A repair would hide a directory that today's node cannot read.
 	o.RESP, o.Flags = true, append(o.Flags, "--self-repair=false")
 	var plain []string
@@ -207,8 +205,7 @@ func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string
 	}
 	c.WaitReady()
 	want.check(t, c)
-	if awaitsExpiry {
-		t.Parallel()
+	if want.V5 == nil { // from release 0.4 on, the deadlines are too far off
 		want.checkExpiry(t, c)
 	}
 	if want.Tokens != nil {
