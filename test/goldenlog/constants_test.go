@@ -90,7 +90,7 @@ func textOf(node ast.Node) string {
 func TestReleasedConstantsKeepTheirValues(t *testing.T) {
 	slow.Long(t)
 	current := constants()
-	for _, version := range released() {
+	for _, version := range released(t) {
 		for line := range strings.Lines(string(must(os.ReadFile(pathOf(version, "constants"))))) {
 			if line = strings.TrimSpace(line); !slices.Contains(current, line) {
 				t.Errorf("version %d has %s. Put the change behind the next version. Edit %s "+

@@ -103,8 +103,12 @@ func pathOf(version uint64, extension string) string {
 	return fmt.Sprintf("testdata/version%d.%s", version, extension)
 }
 
-// released returns the versions that must have a recording.
-func released() (versions []uint64) {
+// released returns the versions that must have a recording. The recordings are a module of their
+// own, which keeps them out of the download of this one. In the module cache, the test is skipped.
+func released(t *testing.T) (versions []uint64) {
+	if _, err := os.Stat("testdata"); err != nil {
+		slow.Lacks(t, "the data of the releases, which only a clone has")
+	}
 	for v := uint64(api.ScriptsSince); v <= api.ReleasedVersion; v++ {
 		versions = append(versions, v)
 	}
@@ -125,7 +129,7 @@ func entriesOf(version uint64) iter.Seq[*entry] {
 
 func TestReleasedEntriesKeepTheirEffect(t *testing.T) {
 	slow.Long(t)
-	for _, version := range released() {
+	for _, version := range released(t) {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			if version == 8 {
 				slow.Nightly(t) // version 9 has the same commands and effects
@@ -159,7 +163,7 @@ func replay(t *testing.T, version uint64) {
 // A command that the recording never calls must be unknown to the scripts of its version.
 func TestNewCommandsHaveAVersion(t *testing.T) {
 	slow.Long(t)
-	for _, version := range released() {
+	for _, version := range released(t) {
 		p, recorded := newPlayer(version), map[string]bool{}
 		for e := range entriesOf(version) {
 			if e.Setup {
