@@ -68,8 +68,8 @@ func (l *QueueLimit) UnmarshalJSON(data []byte) error {
 
 // SetLimit replaces both limits of a stack, and creates the stack if it is missing. The zero
 // QueueLimit removes the limits. A stack at its limit counts as empty for all reserves, so workers
-// wait, or serve their later stacks. A change applies at once and ends no lease, and a new rate may
-// allow one further burst.
+// wait, or serve their later stacks. A change applies at once and ends no lease. From cluster
+// version 13 on, a changed rate allows no further burst.
 //
 // Setting the same rate again resets nothing, so every host may call SetLimit at its start. That
 // also overwrites a change by an operator. GetStack and ListQueues return the limit that holds.

@@ -174,19 +174,74 @@ func TestLimitHasATimerOnlyWhileItHoldsAnItemBack(t *testing.T) {
 	}
 }
 
-func TestLimitKeepsItsBucketUnlessTheRateChanges(t *testing.T) {
-	for limit, mustWait := range map[keyspace.Limit]bool{
-		hourly: true,
-		{Concurrency: 9, Rate: 1, PerMs: hourly.PerMs}: true,
-		{Rate: 2, PerMs: hourly.PerMs}:                 false,
-		{Rate: 1, PerMs: 1000}:                         false,
+func TestLimitKeepsAnEmptyBucketWhenItChanges(t *testing.T) {
+	for _, c := range []struct {
+		limit             keyspace.Limit
+		mustWait, atOlder bool
+	}{
+		{hourly, true, true},
+		{keyspace.Limit{Concurrency: 9, Rate: 1, PerMs: hourly.PerMs}, true, true},
+		{keyspace.Limit{Rate: 2, PerMs: hourly.PerMs}, true, false},
+		{keyspace.Limit{Rate: 1, PerMs: 1000}, true, false},
+		{keyspace.Limit{Concurrency: 9}, false, false},
 	} {
-		r := newLimitRig(t, hourly)
-		r.play("push 2, reserve 1")
-		r.request(native.SetLimit{Stack: "q", Limit: limit})
-		if r.mustWait() != mustWait {
-			t.Errorf("%+v: must wait: %t", limit, !mustWait)
+		for version, mustWait := range map[uint64]bool{
+			api.InheritTokensSince: c.mustWait, api.InheritTokensSince - 1: c.atOlder,
+		} {
+			r := newLimitRig(t, hourly)
+			r.ctx.Version = version
+			r.play("push 2, reserve 1")
+			r.request(native.SetLimit{Stack: "q", Limit: c.limit})
+			if r.mustWait() != mustWait {
+				t.Errorf("%+v at version %d: must wait: %t", c.limit, version, !mustWait)
+			}
 		}
+	}
+}
+
+func TestLimitInheritsTheTokensThatFit(t *testing.T) {
+	const day = keyspace.MaxPerMs
+	daily := func(rate uint64) keyspace.Limit { return keyspace.Limit{Rate: rate, PerMs: day} }
+	for _, c := range []struct {
+		first      keyspace.Limit
+		story      string
+		later      []keyspace.Limit
+		deliveries int // after all changes together
+	}{
+		{daily(1000), "reserve 200", []keyspace.Limit{daily(900), daily(800), daily(500)}, 0},
+		{daily(1000), "reserve 200", []keyspace.Limit{daily(keyspace.MaxLimit)}, 0},
+		{daily(1000), "reserve 91", []keyspace.Limit{daily(500), daily(2000)}, 10},
+		{daily(1000), "reserve 1", []keyspace.Limit{daily(100)}, 11},
+		{daily(100), "reserve 1", []keyspace.Limit{{Rate: 1000, PerMs: 1}}, 10},
+		{daily(keyspace.MaxLimit), "reserve 1", []keyspace.Limit{daily(999_999)}, 200},
+		// The older rate has brought back one token in 96 s, although no entry has refilled its bucket.
+		{daily(1000), "reserve 100, pass 200000", []keyspace.Limit{daily(500)}, 3},
+		{keyspace.Limit{Concurrency: 500}, "reserve 200", []keyspace.Limit{daily(100)}, 11},
+		{daily(1000), "reserve 200", []keyspace.Limit{{}, daily(100)}, 11},
+	} {
+		r := newLimitRig(t, c.first)
+		r.play("push 900, " + c.story)
+		before := len(r.leases)
+		for _, limit := range c.later {
+			r.request(native.SetLimit{Stack: "q", Limit: limit})
+			r.Store = restored(t, r.Snapshot())
+			if limit.IsSet() {
+				r.play("reserve 200")
+			}
+		}
+		if got := len(r.leases) - before; got != c.deliveries {
+			t.Errorf("%+v: got %d deliveries", c, got)
+		}
+	}
+}
+
+// Hosts that disagree about a rate may change it more often than a token arrives.
+func TestLimitInheritsTheFractionOfAToken(t *testing.T) {
+	r := newLimitRig(t, keyspace.Limit{Rate: 1, PerMs: 1000})
+	r.play("push 2, reserve 1, pass 750")
+	r.request(native.SetLimit{Stack: "q", Limit: keyspace.Limit{Rate: 1, PerMs: 2000}})
+	if got, want := r.Due(), r.ctx.LogTime+500; got != want {
+		t.Errorf("the next token is due at %d, want %d", got, want)
 	}
 }
 

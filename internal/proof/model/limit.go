@@ -1,6 +1,8 @@
 package model
 
 import (
+	"math/big"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
@@ -44,10 +46,14 @@ func (s *Stack) setLimit(c native.SetLimit, ctx *Context) (*Stack, execution.Rep
 		return nil, execution.Reply{}
 	}
 	now := s.clone()
-	if l.Rate != now.Limit.Rate || l.PerMs != now.Limit.PerMs {
-		now.FullAtTick = 0
-	}
+	was := now.Limit
 	now.Limit = l
+	if l.Rate != was.Rate || l.PerMs != was.PerMs {
+		now.FullAtTick = 0
+		if ctx.Version >= api.InheritTokensSince && l.Rate > 0 && was.Rate > 0 {
+			now.fill(s.tokensAt(ctx.LogTime), ctx.LogTime)
+		}
+	}
 	now.Transient = now.Transient && !now.isLimited()
 	now.recordEvent(ctx, false)
 	return now, execution.Reply{Size: now.Size(), Limit: l}
@@ -56,6 +62,22 @@ func (s *Stack) setLimit(c native.SetLimit, ctx *Context) (*Stack, execution.Rep
 func (s *Stack) isLimited() bool { return s.Limit != keyspace.Limit{} }
 
 func (s *Stack) ticksPerMs() uint64 { return s.Limit.Rate - s.Limit.Rate/10 }
+
+// tokensAt returns the exact content of the bucket at a log time. The stack needs a rate.
+func (s *Stack) tokensAt(logTime uint64) *big.Rat {
+	lackingTicks := s.FullAtTick - min(s.FullAtTick, logTime*s.ticksPerMs())
+	lacking := big.NewRat(int64(lackingTicks), int64(s.Limit.PerMs))
+	return lacking.Sub(big.NewRat(int64(s.Limit.Rate/10+1), 1), lacking)
+}
+
+// fill sets the content of the bucket of a stack that may be changed. It drops the tokens that do
+// not fit, and rounds the time until the bucket is full up to a whole tick.
+func (s *Stack) fill(tokens *big.Rat, logTime uint64) {
+	ticks := new(big.Int).Mul(tokens.Num(), big.NewInt(int64(s.Limit.PerMs)))
+	heldTicks := ticks.Div(ticks, tokens.Denom()).Uint64()
+	fullTicks := (s.Limit.Rate/10 + 1) * s.Limit.PerMs
+	s.FullAtTick = logTime*s.ticksPerMs() + fullTicks - min(fullTicks, heldTicks)
+}
 
 // countDelivery takes a token for the newest lease of a stack that may be changed.
 func (s *Stack) countDelivery(ctx *Context) {

@@ -130,13 +130,14 @@ const (
 	KeptUpgraded Mark = "kept names upgraded" // names were kept when version 10 ended
 
 	LimitSet         Mark = "limit set"
-	LimitUpgraded    Mark = "limit upgraded" // it was set in a cluster that has had version 11
+	LimitUpgraded    Mark = "limit upgraded" // a rate was changed after an upgrade from version 12
 	LimitRemoved     Mark = "limit removed"
 	LimitInTxn       Mark = "limit in txn"
 	LimitRenamed     Mark = "limit renamed"
 	LimitPaused      Mark = "limit paused"       // a reserve met a pause and a limit
 	LimitBelowLeases Mark = "limit below leases" // it was set while more leases were open
 	RateChanged      Mark = "rate changed"
+	RateInherited    Mark = "rate inherited" // it was changed while its bucket was empty
 	RateKept         Mark = "rate kept"      // it was set again while its bucket was empty
 	RateExhausted    Mark = "rate exhausted" // a period had all the deliveries of a rate with a burst
 	HeldByLeases     Mark = "held by leases" // a reserve got none of the items
@@ -159,6 +160,6 @@ var Marks = []Mark{
 	FoundReserved, FoundWaiting, FoundDelayed, FoundDone, FoundDead, FoundRemoved, FoundNone,
 	WorkerListed, CountsListed, CountsBegun, NameFreed, KeptListed, KeptUpgraded,
 	LimitSet, LimitUpgraded, LimitRemoved, LimitInTxn, LimitRenamed, LimitPaused, LimitBelowLeases,
-	RateChanged, RateKept, RateExhausted, HeldByLeases, HeldByRate,
+	RateChanged, RateInherited, RateKept, RateExhausted, HeldByLeases, HeldByRate,
 	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,
 }

@@ -72,6 +72,16 @@ func (l *limiter) refill(now uint64) {
 	l.refilledAt = now
 }
 
+// inherit gives the bucket the tokens that an older bucket had at its last refill, as far as they
+// fit. It includes the fraction of the next token, so that frequent changes starve no stack. Both
+// limits need a rate.
+func (l *limiter) inherit(old *limiter) {
+	leftParts := old.burst()*old.PerMs - old.spentParts
+	fraction := leftParts % old.PerMs * l.PerMs / old.PerMs
+	l.spentParts = excess(l.burst()*l.PerMs, old.tokens()*l.PerMs+fraction)
+	l.refilledAt = old.refilledAt
+}
+
 // nextToken returns the log time at which an empty bucket has a token again. It returns 0 if the
 // bucket had a token at its last refill, or if the limit has no rate.
 func (l *limiter) nextToken() uint64 {

@@ -42,8 +42,9 @@ func (k *Keyspace) Reservable(l *List) uint64 {
 	return count
 }
 
-// SetLimit replaces the limit of a stack with a valid one, and ends List.Transient. A new rate
-// begins with a full bucket, and the same rate keeps its bucket.
+// SetLimit replaces the limit of a stack with a valid one, and ends List.Transient. A first rate
+// begins with a full bucket, the same rate keeps its bucket, and a changed rate inherits the tokens
+// that are left.
 func (e *Editor) SetLimit(l *List, limit Limit) {
 	old := e.stacks.limiter(l)
 	if limit == old.Limit {
@@ -53,6 +54,9 @@ func (e *Editor) SetLimit(l *List, limit Limit) {
 	if limit.Rate == old.Rate && limit.PerMs == old.PerMs {
 		next.spentParts = old.spentParts
 		next.refilledAt = old.refilledAt
+	} else if e.Rules.InheritsTokens && limit.Rate > 0 && old.Rate > 0 {
+		old.refill(e.Now)
+		next.inherit(&old)
 	}
 	e.stacks.removeLimiter(l)
 	l = e.setMarks(l, (l.marks&pausedMark).with(limitedMark, limit.IsSet()))

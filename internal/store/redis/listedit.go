@@ -260,5 +260,9 @@ func insertItem(x *Execution, ctx *statemachine.Context, c Insert) Reply {
 	case c.Below:
 		offset++
 	}
-	return edit(x, k, keyspace.Edit{Skip: offset, Value: c.Value, Insert: true})
+	r := edit(x, k, keyspace.Edit{Skip: offset, Value: c.Value, Insert: true})
+	if r.Code == execution.OK && x.Rules.InsertOffers {
+		x.Offer(k.Name(), 1) // the list was not empty, but its items may have woken too few requests
+	}
+	return r
 }

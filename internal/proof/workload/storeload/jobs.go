@@ -92,6 +92,6 @@ func (s *Store) markUpgrade() {
 			s.reachIf(k != nil && len(k.Kept) > 0, workload.KeptUpgraded)
 		}
 	}
-	s.hadVersion11 = s.hadVersion11 || s.log.Version == api.LimitsSince-1
+	s.hadVersion12 = s.hadVersion12 || s.log.Version == api.InheritTokensSince-1
 	s.version = s.log.Version
 }

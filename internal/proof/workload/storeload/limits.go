@@ -156,10 +156,13 @@ func (s *Store) markSetLimit(c native.SetLimit) {
 	was, now := s.limitOf(s.log.Index-1, c.Stack), c.Limit
 	k := s.Model.Stack(s.log.Index, c.Stack)
 	isSameRate := was.Rate == now.Rate && was.PerMs == now.PerMs
+	isRateChanged := was.Rate > 0 && now.Rate > 0 && !isSameRate
+	inherits := isRateChanged && s.log.Version >= api.InheritTokensSince
 	s.reachIf(now.IsSet(), workload.LimitSet)
-	s.reachIf(now.IsSet() && s.hadVersion11, workload.LimitUpgraded)
 	s.reachIf(was.IsSet() && !now.IsSet(), workload.LimitRemoved)
-	s.reachIf(was.Rate > 0 && now.Rate > 0 && !isSameRate, workload.RateChanged)
+	s.reachIf(isRateChanged, workload.RateChanged)
+	s.reachIf(inherits && s.hadVersion12, workload.LimitUpgraded)
+	s.reachIf(inherits && k.ThrottledUntil(s.log.LogTime) > 0, workload.RateInherited)
 	s.reachIf(isSameRate && k.ThrottledUntil(s.log.LogTime) > 0, workload.RateKept)
 	s.reachIf(now.Concurrency > 0 && k != nil && uint64(len(k.Leases)) > now.Concurrency,
 		workload.LimitBelowLeases)
