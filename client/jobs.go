@@ -22,7 +22,11 @@ type Jobs[T any] struct {
 
 // NewJobs returns the queue of jobs in a stack. It sends no request; the first job creates the
 // stack. Use one stack for each type of job.
+//
+// If T has fields, but no exported field, NewJobs logs a warning once for that type. It uses
+// Options.Logger, or else package log.
 func NewJobs[T any](c *Client, stack string) *Jobs[T] {
+	warnOfEmptyJobs(c, stack, reflect.TypeFor[T]())
 	return &Jobs[T]{client: c, stack: stack}
 }
 
