@@ -6,6 +6,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/search"
+	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -63,6 +64,30 @@ func (m *Membership) appendPeers(list []string, addresses ...string) []string {
 		}
 	}
 	return list
+}
+
+// isDialFrom reports whether a node of a cluster has sent a valid hello that is meant for this one.
+func (m *Membership) isDialFrom(cluster string, h wire.Hello) bool {
+	return h.Cluster == cluster && h.To == m.identity.Node && members.Valid(h.Incarnation, h.Peer)
+}
+
+// addDialer adds a dialer's address to a list that this node asks in turn, and in which it has
+// reached the position next. The new address follows that position, because the others may be out
+// of date.
+//
+// A dialer that has moved again replaces its own earlier address. So a removed member, which this
+// node cannot tell from a current one, takes one place in the list, and displaces no other address.
+func (m *Membership) addDialer(list []string, next int, h wire.Hello) []string {
+	if len(m.appendPeers(slices.Clip(list), h.Peer)) == len(list) {
+		return list
+	}
+	former, hasDialed := m.dialers[h.Incarnation]
+	m.dialers[h.Incarnation] = h.Peer
+	if at := slices.Index(list, former); hasDialed && at >= 0 {
+		list[at] = h.Peer
+		return list
+	}
+	return slices.Insert(list, min(next+1, len(list)), h.Peer)
 }
 
 // givenAddresses returns the addresses of --join, --cluster and Node.Bootstrap.

@@ -73,9 +73,13 @@ func (m *Membership) sendJoin(afterMs uint64) {
 	m.effects.Join = &JoinAttempt{Address: j.addresses[j.next], AfterMs: afterMs}
 }
 
-// onDialed makes a waiting node send its join request to a member that has dialed it.
+// onDialed makes a waiting node send its join request to a member that has dialed it. A node in a
+// repair adds that member to the addresses that it asks, because all members may have moved.
 func (m *Membership) onDialed(h wire.Hello) {
 	j, self := m.joining, m.identity.Node
+	if j != nil && m.repair != nil && m.isDialFrom(m.repair.Cluster, h) {
+		j.addresses = m.addDialer(j.addresses, j.next, h)
+	}
 	if j == nil || !j.isWaiting || m.hasStoredList() || h.Cluster == "" || self != 0 && h.To != self {
 		return
 	}

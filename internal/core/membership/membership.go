@@ -25,6 +25,7 @@ type Membership struct {
 
 	search       *search.Search
 	foreignCalls foreignCalls
+	dialers      map[string]string // the addresses that addDialer has added, by incarnation
 
 	// At most one of these is set. A member whose log is open has none.
 	bootstrap *storage.Bootstrap
@@ -91,6 +92,7 @@ func New(opened storage.Startup, c Config) *Membership {
 		config: c, identity: id, stored: id.Incarnation, repair: opened.Repair, left: id.Removed != "",
 		applied: members.ConfigurationOf(members.First(id)), rules: members.RulesOf(0),
 		outages: health.OutageLog{ElectionMs: c.ElectionMs}, search: search.New(),
+		dialers: make(map[string]string),
 	}
 	m.checkOwnAddress()
 	mustJoin := len(c.Join) > 0 || c.Hello.Features&wire.FeatureWaiting != 0

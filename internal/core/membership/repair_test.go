@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -87,6 +88,83 @@ func TestRepairOfOnlyMember(t *testing.T) {
 		fx := m.Effects()
 		if dialled && fx.Join.Address != "told:b" || !dialled && fx.Step.Stop == nil {
 			t.Errorf("dialled: %v; %+v", dialled, fx)
+		}
+	}
+}
+
+// repairingNodes returns node 1 before and after it has emptied its damaged directory. It knows
+// only the address "two", and its request to that address is under way.
+func repairingNodes() map[string]*Membership {
+	quarantined := checked(2, nil, storage.Finding{Damage: someDamage})
+	emptied := New(storage.Startup{
+		Identity: storage.Identity{Node: 1, Incarnation: who("e")},
+		Repair:   &storage.Repair{Cluster: quarantined.Hello().Cluster, Addresses: []string{"two"}},
+	}, Config{})
+	emptied.Begin()
+	return map[string]*Membership{"quarantined": quarantined, "emptied": emptied}
+}
+
+// dialFrom returns the hello of a node of m's cluster that dials from an address.
+func dialFrom(m *Membership, incarnation, address string) wire.Hello {
+	h := hello(2, incarnation)
+	h.Cluster = m.Hello().Cluster
+	h.Peer = address
+	return h
+}
+
+// askedAfter lets the request to an address fail, and all further ones. It returns the addresses
+// that the node asks until it is back at that one.
+func askedAfter(t *testing.T, m *Membership, first string) (asked []string) {
+	t.Helper()
+	for address := first; len(asked) <= maxAddresses; asked = append(asked, address) {
+		m.JoinAnswered(address, nil)
+		address = m.Effects().Join.Address
+		if address == first {
+			return asked
+		}
+	}
+	t.Fatalf("the node no longer asks %s, but %q", first, asked)
+	return nil
+}
+
+// TestRepairAsksMovedMembers: a node in a repair also asks the members that dial it. It ignores
+// other clusters, and a node that keeps moving takes only one place in its list.
+func TestRepairAsksMovedMembers(t *testing.T) {
+	for state, m := range repairingNodes() {
+		foreign := dialFrom(m, "f", "foreign")
+		foreign.Cluster = who("f")
+		outsider := dialFrom(m, "f", "outsider")
+		outsider.Cluster = ""
+		misdirected := dialFrom(m, "f", "misdirected")
+		misdirected.To = 3
+		dials := []wire.Hello{
+			foreign, outsider, misdirected, dialFrom(m, "f", ""), dialFrom(m, "f", "\xff"),
+		}
+		for i := range 2 * maxAddresses { // an earlier directory of node 2
+			dials = append(dials, dialFrom(m, "d", fmt.Sprint("removed:", i)))
+		}
+		dials = append(dials, dialFrom(m, "b", "moved"), dialFrom(m, "d", "removed"),
+			dialFrom(m, "b", "moved"))
+		for _, h := range dials {
+			if m.Check(1, h).Code == wire.HelloOK {
+				t.Fatalf("%s: the node accepts %+v", state, h)
+			}
+		}
+		if got, want := askedAfter(t, m, "two"), []string{"moved", "removed"}; !slices.Equal(got, want) {
+			t.Errorf("%s: the node asks %q, want %q", state, got, want)
+		}
+	}
+}
+
+func TestRepairBoundsItsAddresses(t *testing.T) {
+	for state, m := range repairingNodes() {
+		for i := range 2 * maxAddresses {
+			h := dialFrom(m, "b", fmt.Sprint("dialer:", i))
+			h.Incarnation = fmt.Sprintf("%032x", i)
+			m.Check(1, h)
+		}
+		if asked := askedAfter(t, m, "two"); len(asked) != maxAddresses-1 || len(m.dialers) > len(asked) {
+			t.Errorf("%s: %d further addresses, of %d dialers", state, len(asked), len(m.dialers))
 		}
 	}
 }

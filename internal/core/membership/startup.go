@@ -2,7 +2,6 @@ package membership
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -160,15 +159,10 @@ func (m *Membership) AwaitsDisk() bool {
 // which the damaged log may have lost.
 func (m *Membership) refuseDuringStartup(h wire.Hello) wire.HelloReply {
 	s, id := m.startup, &m.identity
-	if h.Cluster == id.Cluster && h.To == id.Node && members.Valid(h.Incarnation, h.Peer) {
+	if m.isDialFrom(id.Cluster, h) {
 		s.dialled = true
 		m.contact(h.Node).http = h.HTTP
-		// A new address is asked next, because the ones before it may be out of date.
-		before := len(s.addresses)
-		s.addresses = m.appendPeers(s.addresses, h.Peer)
-		if len(s.addresses) > before {
-			s.addresses = slices.Insert(s.addresses[:before], min(s.next+1, before), h.Peer)
-		}
+		s.addresses = m.addDialer(s.addresses, s.next, h)
 	}
 	if s.quarantine != nil {
 		return refuse(wire.HelloQuarantined, "its data directory is damaged")
