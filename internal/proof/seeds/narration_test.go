@@ -52,6 +52,7 @@ func TestNarrationFigure8(t *testing.T) {
 			}
 			expectInOrder(t, narration.String(),
 				`\(a\) S1 is the leader`, `is now stored on S1 and S2\.`,
+				`committed up to \d+ S1 \d[^(]* S5 \d`, // a row has only the paper's name
 				`\(b\) S1 crashes`, `S5 is elected leader of term \d by S3, S4 and S5`,
 				`\(c\) S5 crashes`, `stored on S1, S2, S3 and S4`, `but it is not committed`,
 				`S5 could still be elected`,

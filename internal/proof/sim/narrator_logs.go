@@ -190,11 +190,7 @@ func (n *narrator) drawLogs() {
 	row("index", func(i raft.Index) string { return fmt.Sprint(i) },
 		fmt.Sprintf("committed up to %d", len(n.world.check.committed)))
 	for _, h := range n.sortedHosts() {
-		head := n.name(h)
-		if n.paperName(h) != "" {
-			head += fmt.Sprintf(" (node %d)", h.id)
-		}
-		row(head, func(i raft.Index) string { return n.formatCell(h, i) }, formatState(h))
+		row(n.name(h), func(i raft.Index) string { return n.formatCell(h, i) }, formatState(h))
 	}
 	n.add("")
 }
