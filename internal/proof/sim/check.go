@@ -88,14 +88,12 @@ type record struct {
 	quarantined bool          // a start has asked for its replacement
 	discarded   bool          // its removal is committed, and its node has begun to empty it
 	repaired    bool          // it is the successor of a discarded one
-	// addressesAtRepair has the addresses that all machines had when a repair began the directory.
-	addressesAtRepair []string
-	repairEnded       bool      // and its node has ended the repair
-	nonVoter          bool      // it asks to join as a non-voter
-	added             bool      // a leader has looked at it for an operator's request to add it
-	rolledBack        bool      // it is an older copy of another one
-	removed           int64     // since when it says that it was removed; 0: it does not
-	lastTerm          raft.Term // in which it was then
+	repairEnded bool          // and its node has ended the repair
+	nonVoter    bool          // it asks to join as a non-voter
+	added       bool          // a leader has looked at it for an operator's request to add it
+	rolledBack  bool          // it is an older copy of another one
+	removed     int64         // since when it says that it was removed; 0: it does not
+	lastTerm    raft.Term     // in which it was then
 
 	image     *record  // the directory of which it is a copy, made before that had a cluster
 	announced []string // its incarnations so far, until it has a cluster

@@ -95,7 +95,6 @@ func (h *server) makeImage() {
 		twin := w.newHost(original.id)
 		twin.use(mem, &record{
 			node: twin.id, image: original.record.origin(), repaired: original.record.repaired,
-			addressesAtRepair: original.record.addressesAtRepair,
 		})
 		twin.takeFlags(&original)
 		w.trace.line(twin, "a new machine, with a copy of a data directory")

@@ -185,8 +185,8 @@ func (w *world) cureAll() {
 	for _, h := range w.hosts {
 		h.ill = false
 		w.cure(h)
-		if h.identity.Cluster == "" && h.isStranded() {
-			h.naming.waits = false
+		if h.record.repaired && h.isAtRecordedAddress() {
+			continue // the members dial it, so its repair must end without an operator
 		}
 		// Before the first election, a founder may be needed to form the cluster.
 		isLate := w.check.known[h.record.incarnation] && len(w.check.committed) > 0

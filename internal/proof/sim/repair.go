@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/members"
@@ -78,13 +79,11 @@ func (h *server) onStarted(what string, opened storage.Startup, err error) {
 	}
 }
 
-// isStranded reports whether all other members have moved since this machine began its repair. It
-// asks only at their former addresses, so its operator must give it the new ones.
-func (h *server) isStranded() bool {
-	w := h.world
-	return h.record.repaired && every(w.machinesOf(w.check.latest()), func(member *server) bool {
-		return member == h || !slices.Contains(h.record.addressesAtRepair, member.address)
-	})
+// isAtRecordedAddress reports whether the roster has this machine's address for its node ID.
+func (h *server) isAtRecordedAddress() bool {
+	roster := h.world.check.latest().Roster
+	held, _ := roster.Holder(uint64(h.id))
+	return cmp.Or(roster.Newest(uint64(h.id)).Peer, held.Peer) == h.address
 }
 
 // adopt takes the identity that a start has found. After a repair it is a new directory.
@@ -92,9 +91,6 @@ func (h *server) adopt(opened storage.Startup) {
 	id := opened.Identity
 	if r := h.record; r.discarded && r.incarnation != id.Incarnation {
 		h.record, h.disks.copy = &record{node: h.id, repaired: true}, nil
-		for _, other := range h.world.hosts {
-			h.record.addressesAtRepair = append(h.record.addressesAtRepair, other.address)
-		}
 	}
 	h.identity = id
 	if !opened.Unchecked { // or else it may be an older copy, which the check has yet to refuse
