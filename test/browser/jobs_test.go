@@ -19,7 +19,7 @@ func TestStuckJob(t *testing.T) {
 	p.queues("mail 0 1 0 0 0")
 	p.failJob("mail", "an earlier failure")
 	p.wait("a rate of failures only", `((cells) => cells[6].innerText === "0" &&
-		cells[7].innerText > 0)(document.querySelector(".overview tbody tr").cells)`)
+		parseInt(cells[7].innerText) === 1)(document.querySelector(".overview tbody tr").cells)`)
 
 	name := `<img src=x onerror="throw 1">&a=+#%` + strings.Repeat("W", 200)
 	worker := "<b>host</b>:" + strings.Repeat("7", 100)
@@ -56,14 +56,61 @@ func TestStuckJob(t *testing.T) {
 		document.querySelector(".jobs")?.innerText)`)
 
 	// The samples are seconds and counts. The worker hangs, and then the stack is created again.
+	// Before a full minute, the figure is a count with its span.
 	got := value[string](p, `import("./page/rates.js").then((m) =>
-		[[0, 500], [30, 510], [60, 540], [90, 540], [120, 540], [122, 1], [124, 2]].map(([s, done]) =>
-			m.sampleRates({ name: "samples", done, failed: 0 }, 1000 * s).doneRate).join())`)
-	if want := ",20,40,30,0,,30"; got != want {
+		[[0, 500], [12, 507], [30, 510], [60, 540], [90, 540], [120, 540], [122, 1], [124, 2], [212, 31]]
+			.map(([s, done]) => m.sampleRates({ name: "samples", done, failed: 0 }, 1000 * s))
+			.map((r) => r.partialMs ? r.doneRate + " in " + r.partialMs / 1000 : r.doneRate).join())`)
+	if want := ",7 in 12,10 in 30,40,30,0,,1 in 2,20"; got != want {
 		t.Errorf("the rates are %q, want %q", got, want)
 	}
 
 	checkStalls(p)
+}
+
+// The list shows a count with its time span, until it has sampled a queue for a minute.
+func TestRateBeginsAsCount(t *testing.T) {
+	t.Parallel()
+	url := cluster(t, 1)
+	store := connect(t, url)
+	limit := client.QueueLimit{Rate: 300, Per: time.Minute}
+	must(store.SetLimit(t.Context(), "mail", limit, client.WriteOptions{}))(t)
+	p := open(t, url+"#queues", 1400, 800)
+	p.says("limit 300 per minute")
+
+	// The test sets the times of all further samples, which begin long after the earlier ones.
+	p.run(`{
+		const call = drystone.source.call.bind(drystone.source);
+		start = Date.now() + 3600e3;
+		seconds = 0;
+		drystone.source.call = async (...args) => {
+			const received = start + 1000 * seconds, reply = await call(...args);
+			return Object.assign(reply, { received });
+		};
+	}`)
+	sampleAt := func(seconds int) {
+		t.Helper()
+		p.run(fmt.Sprint("seconds = ", seconds))
+		p.refresh()
+		p.wait("a sample", `(({ received, body }) => received === start + 1000 * seconds &&
+			Boolean(body.decoded))(drystone.memory.loaded.queues.reply)`)
+	}
+	sampleAt(0)
+	sampleAt(12) // so that no sample of the time 0 includes a job
+	finishJobs(t, store, "mail", 7)
+	pushInvoices(t, store, "mail", 1)
+	p.failJob("mail", "smtp: timeout")
+	for _, c := range []struct {
+		seconds     int
+		phone, wide string
+	}{
+		{12, `^1 dead,7 done in 12 s,1 failed in 12 s$`, `^0,0,0,1,7 in 12 s,1 in 12 s,0,`},
+		{70, `^1 dead,6 done/min,1 failed/min$`, `^0,0,0,1,6,1,0,`},
+	} {
+		sampleAt(c.seconds)
+		p.onBothScreens(func() { p.figures(map[int64]string{390: c.phone, 1400: c.wide}[p.width]) })
+		p.uncut(fmt.Sprint("rates-after-", c.seconds))
+	}
 }
 
 // checkStalls samples queues at six moments, and checks for how many seconds each is stalled.

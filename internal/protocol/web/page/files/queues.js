@@ -123,8 +123,13 @@ function Table({ app, rows }) {
 function Figure({ row, column, label, hidden }) {
   const isFailure = column === "dead" || column === "failedRate";
   const look = !row[column] ? "zero" : isFailure ? "why" : "";
-  return html`<td class=${`figure ${look}`} data-label=${label} hidden=${hidden}
-    title=${column === "kept" ? "Kept names of unique jobs" : null}>${formatFigure(row, column)}</td>`;
+  // In the first minute, a rate's column has a count, which needs its time span.
+  const spanMs = column.endsWith("Rate") && row[column] ? row.partialMs : undefined;
+  const result = isFailure ? "failed" : "done";
+  const span =
+    spanMs && html` <small><span class="result">${result} </span>in ${timeSpan(spanMs)}</small>`;
+  return html`<td class=${`figure ${look} ${span ? "count" : ""}`} data-label=${label} hidden=${hidden}
+    title=${column === "kept" ? "Kept names of unique jobs" : null}>${formatFigure(row, column)}${span}</td>`;
 }
 
 /** @param {{row:Queue}} p */

@@ -9,8 +9,9 @@ const minRepeatedFailures = 2;
 
 /**
  * @typedef {Object} Rates
- * @property {number} [doneRate]
- * @property {number} [failedRate]
+ * @property {number} [doneRate] jobs a minute, or their count while `partialMs` is set
+ * @property {number} [failedRate] like `doneRate`
+ * @property {number} [partialMs] the time that the samples span, if that is less than a minute
  * @property {{ms:number, done:number, failed:number}} [recent] the counts behind the rates
  * @property {number} [stalledMs] how long jobs have waited with none done, if that is too long
  */
@@ -23,8 +24,9 @@ const minRepeatedFailures = 2;
 const histories = new Map();
 
 /**
- * Records the counts of a queue, and returns its rates over the last minute, or since its first
- * sample. That sample itself gives no rates.
+ * Records the counts of a queue, and returns its rates over the last minute. Until a full minute is
+ * sampled, it returns the counts since the first sample instead: scaled to a minute, 7 jobs in 12 s
+ * would show as 35, although the queue's limit is 30. The first sample itself gives no figures.
  * @param {import("./queuerows.js").Queue} queue
  * @param {number} [at] in Unix milliseconds
  * @returns {Rates}
@@ -55,13 +57,20 @@ export function sampleRates(queue, at = Date.now()) {
   if (histories.size > maxQueues) histories.delete(histories.keys().next().value || "");
   const [first] = samples;
   if (at - first.at < minSpanMs) return {};
-  const rate = (/** @type {number} */ jobs) =>
-    jobs && Math.max(1, Math.round((jobs * minuteMs) / (at - first.at)));
   const recent = { ms: at - first.at, done: done - first.done, failed: failed - first.failed };
+  const partialMs = recent.ms < minuteMs ? recent.ms : undefined;
+  const rate = (/** @type {number} */ jobs) =>
+    partialMs ? jobs : jobs && Math.max(1, Math.round((jobs * minuteMs) / recent.ms));
   const limitMs = reserved && !recent.failed ? minStalledRunningMs : minStalledMs;
   const isStalled = needsWork && at - stalledSince >= limitMs && oldest_ms >= minStalledMs;
   const stalledMs = isStalled ? at - stalledSince : undefined;
-  return { doneRate: rate(recent.done), failedRate: rate(recent.failed), recent, stalledMs };
+  return {
+    doneRate: rate(recent.done),
+    failedRate: rate(recent.failed),
+    partialMs,
+    recent,
+    stalledMs,
+  };
 }
 
 /**
