@@ -71,3 +71,82 @@ func TestQueueLimit(t *testing.T) {
 	p.queues(name + " 0 3 0 0 0")
 	p.says("Set limit")
 }
+
+// Each button that deletes a stack warns of that stack's limit. The request for the limit neither
+// delays nor fails a deletion.
+func TestDeletionWarnsOfLimit(t *testing.T) {
+	t.Parallel()
+	url := cluster(t, 1)
+	store, ctx := connect(t, url), t.Context()
+	for name, limit := range map[string]client.QueueLimit{
+		"mail":      {Concurrency: 5, Rate: 30, Per: time.Minute},
+		"mail.dead": {Concurrency: 1},
+		"plain":     {},
+	} {
+		pushInvoices(t, store, name, 2)
+		must(store.SetLimit(ctx, name, limit, client.WriteOptions{}))(t)
+	}
+	p := open(t, url+"#queues?name=mail&tab=dead", 1400, 800)
+	goBack := func() {
+		t.Helper()
+		p.press("#question", "Go back")
+		p.wait("end of the dialog", `!document.querySelector("#question")`)
+	}
+	warns := func(picture, button, bounds string) {
+		t.Helper()
+		p.press(".detail", button)
+		p.says("This also removes the limit of " + bounds + ", so new jobs will run at full speed")
+		p.uncut(picture)
+		goBack()
+	}
+	isSilent := func(what string) {
+		t.Helper()
+		p.says("will be gone for good")
+		p.show("")
+		if value[bool](p, `document.querySelector("#question").innerText.includes("limit")`) {
+			t.Errorf("%s: the confirmation mentions a limit", what)
+		}
+	}
+	warns("delete-queue", "Delete queue", "5 at once and 30 per minute")
+	warns("delete-dead", "Delete dead jobs", "1 at once")
+
+	p.view("data")
+	p.press(".choice", "Stacks 3")
+	p.press(".list", "plain")
+	p.says("Set limit")
+	p.press(".detail", "Delete queue")
+	isSilent("a stack without a limit")
+	goBack()
+
+	openList := func(name string) {
+		t.Helper()
+		p.press(".objects", name)
+		p.wait("card of "+name,
+			fmt.Sprintf(`document.querySelector(".detail h2")?.innerText === %q`, name))
+	}
+	p.press(".choice", "All types")
+	openList("mail")
+	warns("delete-list", "Delete", "5 at once and 30 per minute")
+	openList("plain")
+	p.press(".detail", "Delete")
+	p.wait("reply about the list", `drystone.memory.loaded.limit.reply?.body.name === "plain"`)
+	isSilent("a list without a limit")
+	goBack()
+
+	p.run(`{
+		const call = drystone.source.call.bind(drystone.source);
+		const replies = {
+			"v1/stacks/mail": new Promise(() => {}),
+			"v1/stacks/mail.dead": Promise.resolve({ status: 503, body: null }),
+		};
+		drystone.source.call = (method, path, ...rest) => replies[path] || call(method, path, ...rest);
+	}`)
+	for i, name := range []string{"mail", "mail.dead"} {
+		openList(name)
+		p.press(".detail", "Delete")
+		isSilent("no reply about " + name)
+		p.press("#question", "Delete the list")
+		p.wait("a shorter list",
+			fmt.Sprint(`document.querySelectorAll(".objects .open").length === `, 2-i))
+	}
+}

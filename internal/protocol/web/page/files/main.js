@@ -153,7 +153,11 @@ export class App {
     );
   }
 
-  /** Asks before an action that destroys or disturbs something. @type {(action:string, text:any)=>Promise<boolean>} */
+  /**
+   * Asks before an action that destroys or disturbs something. If `text` is a function, each frame
+   * calls it, so that the open dialog can show data that arrives later.
+   * @type {(action:string, text:any)=>Promise<boolean>}
+   */
   confirm = (action, text) =>
     new Promise((answer) => {
       this.question?.answer(false);

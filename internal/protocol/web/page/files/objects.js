@@ -3,6 +3,7 @@ import { failure } from "./api.js";
 import { html } from "./html.js";
 import { Detail, load, loaded, may, Open, Pager, rowsOf, write } from "./listing.js";
 import { encodeName, pathOf } from "./names.js";
+import { LimitWarning, loadLimit } from "./queuelimit.js";
 import { expandable, number, shown, size, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -78,17 +79,12 @@ export function ObjectContent({ app, db, name, units, close }) {
     app.draw();
   };
   const remove = (/** @type {any} */ object) => async () => {
-    const hidden =
-      db === 0 && object.type === "list"
-        ? ", any that are reserved or delayed, and its kept names"
-        : "";
-    if (
-      !(await app.confirm(
-        `Delete the ${types[object.type].title}`,
-        html`${shown(name)} in database ${db} will be gone for good, with its ${amount(object)}${hidden}.`,
-      ))
-    )
-      return;
+    const isStack = db === 0 && object.type === "list";
+    const hidden = isStack ? ", any that are reserved or delayed, and its kept names" : "";
+    const text = () =>
+      html`${shown(name)} in database ${db} will be gone for good, with its ${amount(object)}${hidden}.
+        ${isStack && html`<${LimitWarning} limit=${loadLimit(app, name)} />`}`;
+    if (!(await app.confirm(`Delete the ${types[object.type].title}`, text))) return;
     const r = await write(app, "DELETE", path);
     if (!failure(r)) close();
     app.say(failure(r) || "Deleted.");

@@ -6,7 +6,7 @@ import { LengthChart, ResultCharts } from "./lengths.js";
 import { Detail, loaded, may, Pages, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { ObjectContent } from "./objects.js";
-import { LimitButton, LimitForm, LimitSummary } from "./queuelimit.js";
+import { LimitButton, LimitForm, LimitSummary, LimitWarning, loadLimit } from "./queuelimit.js";
 import { hasLimits, hasQueueDetails, hasUniqueJobs, loadGroup, loadQueue } from "./queuerows.js";
 import { hasHadWorker } from "./rates.js";
 import { number, plural, shown, timeSpan } from "./text.js";
@@ -197,7 +197,8 @@ function QueueActions({ app, row, close }) {
         kept !== 0 &&
         hasUniqueJobs(app) &&
         html` <b>This frees ${names}, so a job that has run can be pushed and run again.</b>`
-      }`;
+      }
+      <${LimitWarning} limit=${row.limit} />`;
     if (!(await app.confirm("Delete the queue", text))) return;
     const r = await write(app, "DELETE", pathOf("stacks", name));
     app.say(failure(r) || "Deleted.");
@@ -240,7 +241,9 @@ function DeadActions({ app, row: { name, dead = 0 } }) {
     app.say(`Requeued ${plural(moved, "job")}.`);
   };
   const remove = async () => {
-    const text = html`${plural(dead, "dead job")} of ${shown(name)} will be gone for good.`;
+    // The dead jobs are a stack too, which may have a limit of its own.
+    const text = () => html`${plural(dead, "dead job")} of ${shown(name)} will be gone for good.
+      <${LimitWarning} limit=${loadLimit(app, `${name}.dead`)} />`;
     if (!(await app.confirm("Delete the dead jobs", text))) return;
     app.say(failure(await write(app, "DELETE", pathOf("stacks", `${name}.dead`))) || "Deleted.");
   };

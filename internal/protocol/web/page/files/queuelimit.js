@@ -1,8 +1,9 @@
 // The limit of a queue: its description, and the form that changes it.
 import { failure } from "./api.js";
 import { html } from "./html.js";
-import { write } from "./listing.js";
+import { load, write } from "./listing.js";
 import { pathOf } from "./names.js";
+import { refreshMs } from "./queuerows.js";
 import { isAtConcurrency } from "./rates.js";
 import { number, plural, timeSpan } from "./text.js";
 
@@ -85,6 +86,22 @@ export function LimitSummary({ row }) {
     ${countdown && ` The next job may start in ${countdown}.`}
     ${waitsForLease && " The next job has to wait until a reserved job ends."}</span>`;
 }
+
+/** The warning before a stack is deleted, if it has a limit. @param {{limit?:Limit}} p */
+export function LimitWarning({ limit }) {
+  if (!limit) return null;
+  const bounds = formatBounds(limit).join(" and ");
+  return html`<b class="lost-limit">This also removes the limit of ${bounds}, so new jobs will run${" "}
+    at full speed until you set it again.</b>`;
+}
+
+/**
+ * Returns the limit of a stack in database 0. It returns undefined if the stack has none, and while
+ * the request is pending or fails, so that a confirmation never waits for its warning.
+ * @type {(app:App, name:string)=>Limit|undefined}
+ */
+export const loadLimit = (app, name) =>
+  load(app, "limit", pathOf("stacks", name), refreshMs)?.body?.limit;
 
 /**
  * Returns the draft of a queue's open form. It is part of the card's state, and ends with that.

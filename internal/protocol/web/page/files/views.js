@@ -70,8 +70,9 @@ export function Question({ app }) {
   };
   const show = (/** @type {any} */ e) =>
     e && !e.open && !e.dataset.shown && (e.dataset.shown = "true") && e.showModal();
+  const text = typeof q.text === "function" ? q.text() : q.text;
   return html`<dialog id="question" key=${q} ref=${show} onClose=${close} aria-labelledby="question-title">
-    <h2 id="question-title">${q.action}?</h2><p>${q.text}</p>
+    <h2 id="question-title">${q.action}?</h2><p>${text}</p>
     <form method="dialog" class="buttons"><button autofocus>Go back</button><button value="yes" class="danger">${q.action}</button></form>
   </dialog>`;
 }
