@@ -133,6 +133,54 @@ func TestLessonsOnPhone(t *testing.T) {
 	}
 }
 
+// On a phone, a request's words are next to their client and cover no node or stack, the count of
+// steps keeps its distance from the card's edge, and the log's entries show their values.
+func TestFirstLessonLayoutOnPhone(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1)+"#lesson=first", 390, 844)
+	p.do(chromedp.EmulateViewport(p.width, p.height))
+	check := func(step int) {
+		problems := value[[]string](p, `(() => {
+			const boxes = (css) => [...document.querySelectorAll(css)]
+				.filter((e) => e.checkVisibility()).map((e) => e.getBoundingClientRect());
+			const gap = (a, b) =>
+				Math.max(a.left - b.right, b.left - a.right, a.top - b.bottom, b.top - a.bottom);
+			const [client] = boxes(".client > rect"), [asks] = boxes(".asks"), [all] = boxes("#stage");
+			const words = boxes(".asks, .progress");
+			const [count] = boxes(".lesson header small"), [text] = boxes("#lesson-text");
+			return Object.entries({
+				"the request is far from its client": gap(asks, client) > 24,
+				"words leave the stage": words.some((w) => w.left < all.left || w.right > all.right),
+				"words cover a node or a stack":
+					words.some((w) => boxes(".node .body, .machine").some((b) => gap(w, b) < 0)),
+				"the count of steps is outside the card's padding": count.right > text.right + 0.5,
+			}).filter(([, holds]) => holds).map(([problem]) => problem);
+		})()`)
+		if len(problems) > 0 {
+			t.Errorf("step %d, %d × %d px: %q", step, p.width, p.height, problems)
+		}
+		p.picture(fmt.Sprintf("first-%d-%dx%d.png", step, p.width, p.height), "")
+	}
+	for i, step := range p.lessons()[0].Steps[:6] {
+		p.takeStep(step.Button, step.Button)
+		if i != 0 && i != 5 { // the client has a reply from one node, and then from three
+			continue
+		}
+		for _, size := range [][2]int64{{1400, 800}, {390, 664}, {390, 844}} {
+			p.width, p.height = size[0], size[1]
+			p.do(chromedp.EmulateViewport(p.width, p.height))
+			p.wait("stage", `((svg) => svg.clientHeight === stage.clientHeight &&
+				svg.clientWidth === stage.clientWidth)(document.querySelector("#ring svg"))`)
+			check(i + 1)
+		}
+	}
+	got := value[[]string](p, `[...document.querySelectorAll(".grid tbody tr:first-child bdi")]
+		.map((e) => e.textContent.trim())`)
+	if want := []string{`push "apple"`, `push "pear"`}; !slices.Equal(got, want) {
+		t.Errorf("the leader's log shows %q, want %q", got, want)
+	}
+}
+
 // inView checks that an element can be clicked without scrolling.
 func (p *tab) inView(selector string) {
 	p.Helper()

@@ -36,7 +36,7 @@ export const first = {
   model: true,
   uses: [],
   about: "Start here: several computers keep the same data, although one of them fails.",
-  label: (_, e) => (e.text || "").replace(" lesson", ""),
+  label: (_, e) => (e.text || "").replace(" drystone-lesson", ""),
   steps: [
     {
       button: "Push “apple”",

@@ -26,6 +26,33 @@ function progress({ event: e, phase }, scene) {
     : `waits for ${name(e.node)}`;
 }
 
+/** The space for a client's two lines on a narrow stage. `top` is relative to the first baseline. */
+const wordsBox = { charWidth: 6.4, top: -11, height: 30 };
+const clientHalfWidth = 27;
+
+/**
+ * Returns the position of a client's words: below the client, or above it if they would cover a
+ * node there. Only if a narrow ring has no space for either do they go to the stage's corner.
+ * @type {(client:Place, lines:string[], nodes:Place[], rim:number, narrow:boolean)=>Place & {anchor:string}}
+ */
+function placeWords(client, lines, nodes, rim, narrow) {
+  const below = { x: client.x, y: client.y + 28, anchor: "middle" };
+  if (!narrow) return below;
+  // Centred words could leave the stage if the client is at its edge.
+  if (client.x < 2 * clientHalfWidth)
+    return { x: client.x - clientHalfWidth, y: below.y, anchor: "start" };
+  const width = wordsBox.charWidth * Math.max(...lines.map((line) => line.length));
+  const above = { ...below, y: client.y - 35 };
+  const covers = (/** @type {Place} */ words, /** @type {Place} */ node) => {
+    const middle = words.y + wordsBox.top + wordsBox.height / 2;
+    const dx = Math.max(0, Math.abs(node.x - words.x) - width / 2);
+    const dy = Math.max(0, Math.abs(node.y - middle) - wordsBox.height / 2);
+    return Math.hypot(dx, dy) < rim;
+  };
+  const free = [below, above].find((words) => !nodes.some((node) => covers(words, node)));
+  return free || { x: 0, y: 12, anchor: "start" };
+}
+
 /** @param {{scene:Scene, exchanges:Exchange[], at:Map<number, Place>, place:Place, rim:number, narrow:boolean}} p */
 export function Client({ scene, exchanges, at, place, rim, narrow }) {
   const newest = exchanges.at(-1);
@@ -43,16 +70,19 @@ export function Client({ scene, exchanges, at, place, rim, narrow }) {
     return html`<g class=${`packet ${x.phase} ${tone}`} transform=${`translate(${p.x} ${p.y})`}>
       <rect x="-12" y="-9" width="24" height="18" rx="4" />${sign ? html`<text y="5">${sign}</text>` : html`<path d="M-8 -4 0 2 8 -4" />`}</g>`;
   };
-  const words = narrow ? { x: 0, y: 12 } : { x: place.x, y: place.y + 28 };
-  return html`<g class=${`client ${narrow ? "narrow" : ""}`} data-home=${newest.home}>
+  const request = requestLabel(printable(newest.text), narrow ? 21 : 28);
+  // The final reply decides the position, so that the words do not move while the request runs.
+  const lines = [request, progress({ ...newest, phase: "done" }, scene)];
+  const words = placeWords(place, lines, [...at.values()], rim, narrow);
+  return html`<g class="client" data-home=${newest.home}>
     ${exchanges.map((x) => html`<line class=${x.phase} x1=${place.x} y1=${place.y} x2=${toward(x, 1).x} y2=${toward(x, 1).y} />`)}
     ${
       !busy &&
-      html`<text class="asks" x=${words.x} y=${words.y}>${requestLabel(printable(newest.text), narrow ? 21 : 28)}</text>
-      <text class=${`progress ${newest.phase === "done" ? replyOf(newest.event)[1] : ""}`} x=${words.x} y=${words.y + 15}>${progress(newest, scene)}</text>
+      html`<text class="asks" x=${words.x} y=${words.y} text-anchor=${words.anchor}>${request}</text>
+      <text class=${`progress ${newest.phase === "done" ? replyOf(newest.event)[1] : ""}`} x=${words.x} y=${words.y + 15} text-anchor=${words.anchor}>${progress(newest, scene)}</text>
       ${exchanges.map(packet)}`
     }
-    <rect x=${place.x - 27} y=${place.y - 12} width="54" height="24" rx="7" />
+    <rect x=${place.x - clientHalfWidth} y=${place.y - 12} width=${2 * clientHalfWidth} height="24" rx="7" />
     <text class="who" x=${place.x} y=${place.y + 4.5}>${exchanges.length > 1 ? "clients" : "client"}</text>
   </g>`;
 }
