@@ -49,6 +49,35 @@ func TestClusterView(t *testing.T) {
 	p.everyLook("a member is down")
 }
 
+// The cards of the members fill their rows evenly.
+func TestMemberRows(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 5)+"#cluster", 1400, 900)
+	p.wait("five healthy members", `document.querySelectorAll(".member .badge.good").length === 5`)
+	p.uncut("members")
+	for _, c := range []struct {
+		width   int64
+		members int
+		want    string
+	}{
+		{1400, 3, "3"}, {1400, 4, "4"}, {1400, 5, "3,2"}, {1400, 6, "3,3"}, {1400, 7, "4,3"},
+		{1400, 9, "3,3,3"}, {1920, 5, "3,2"}, {1200, 4, "2,2"}, {1200, 5, "3,2"}, {390, 3, "1,1,1"},
+	} {
+		p.do(chromedp.EmulateViewport(c.width, p.height))
+		got := value[string](p, fmt.Sprintf(`((real) => {
+			const grid = real.cloneNode();
+			for (let i = 0; i < %d; i++) grid.append(real.firstElementChild.cloneNode(true));
+			real.after(grid);
+			const rows = Map.groupBy(grid.children, (e) => e.offsetTop);
+			grid.remove();
+			return [...rows.values()].map((row) => row.length).join();
+		})(document.querySelector(".members"))`, c.members))
+		if got != c.want {
+			t.Errorf("%d members, %d px: the rows have %s cards, want %s", c.members, c.width, got, c.want)
+		}
+	}
+}
+
 // A member that responds to the page but not to another member has not failed: the link has. A
 // warning that several members have is shown once.
 func TestClusterViewOfFailedLink(t *testing.T) {
