@@ -66,7 +66,8 @@ standard error. "drystone job" prints the state of the job.`,
 			if err := checkUniqueFlags(c, unique, &o); err != nil {
 				return err
 			}
-			if err := checkTenYears(&o); err != nil {
+			// With --json the node refuses the push, because a script needs its error and code.
+			if err := checkTenYears(&o); err != nil && !g.JSON {
 				return err
 			}
 			if c.Flags().Changed("at") {
