@@ -68,6 +68,29 @@ func TestTerminalSetsWidthOfHelp(t *testing.T) {
 	}
 }
 
+// A terminal gets each explanation wrapped and without Markdown. words.txtar checks a pipe.
+func TestTerminalGetsPlainExplanation(t *testing.T) {
+	for _, e := range app.API.ErrorTable() {
+		shown := onTerminal(t, "explain", string(e.Code))
+		if !strings.HasPrefix(shown, string(e.Code)+"\n") || strings.Contains(shown, "**") {
+			t.Errorf("%s is shown as:\n%s", e.Code, shown)
+		}
+		unwrapped := strings.Join(strings.Fields(shown), " ")
+		for _, want := range []string{
+			e.Title, "Cause: " + e.Cause, "Effect: " + e.Effect, "What to do: " + e.Next,
+		} {
+			if !strings.Contains(unwrapped, strings.Join(strings.Fields(want), " ")) {
+				t.Errorf("%s lacks %q:\n%s", e.Code, want, shown)
+			}
+		}
+		for line := range strings.SplitSeq(shown, "\n") {
+			if len([]rune(line)) > 200 {
+				t.Errorf("%s has a line that is wider than the terminal: %s", e.Code, line)
+			}
+		}
+	}
+}
+
 // No command sends control characters of a name or value to a terminal. A pipe gets them raw.
 func TestTerminalGetsNoControls(t *testing.T) {
 	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))

@@ -15,7 +15,9 @@ func newExplainCommand(g *cli.Globals) *cobra.Command {
 		Use:   "explain [CODE]",
 		Short: "Explain an error code, or list all codes",
 		Long: `Explain an error code: its cause, whether the request was applied, and what to
-do. Without CODE, list all error codes. This command needs no cluster.`,
+do. Without CODE, list all error codes. This command needs no cluster.
+
+A terminal gets the explanation as plain text, and a pipe or a file as Markdown.`,
 		Example: `  drystone explain
   drystone explain no_leader`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -36,7 +38,12 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 			if g.JSON {
 				return cli.PrintJSON(c.OutOrStdout(), explanationJSON(e))
 			}
-			_, err := fmt.Fprint(c.OutOrStdout(), g.App.Rebrand(e.Markdown()))
+			out := c.OutOrStdout()
+			text := g.App.Rebrand(e.Markdown()) // scripts may depend on this form
+			if cli.Terminal(out) != nil {
+				text = cli.WrapProse(out, g.App.Rebrand(formatExplanation(e)))
+			}
+			_, err := fmt.Fprint(out, text)
 			return err
 		},
 	}
@@ -52,6 +59,16 @@ do. Without CODE, list all error codes. This command needs no cluster.`,
 		return codes, cobra.ShellCompDirectiveNoFileComp
 	}
 	return c
+}
+
+// formatExplanation returns an explanation as paragraphs of plain text.
+func formatExplanation(e gateway.Explanation) string {
+	status := "No status"
+	if len(e.Statuses) > 0 {
+		status = "Status " + e.FormatStatuses(" or ")
+	}
+	return fmt.Sprintf("%s\n\n%s. %s, outcome %s.\n\nCause: %s\n\nEffect: %s\n\nWhat to do: %s\n",
+		e.Code, e.Title, status, e.FormatOutcomes(" or "), e.Cause, e.Effect, e.Next)
 }
 
 // unknownCodeError returns the error for an unknown code, and suggests similar codes.

@@ -28,6 +28,9 @@ func AddHelp(root *cobra.Command) {
 	}
 }
 
+// WrapProse wraps paragraphs to the width that the help would have in w.
+func WrapProse(w io.Writer, text string) string { return manual.WrapProse(text, helpWidth(w)) }
+
 func helpWidth(w io.Writer) int {
 	if f := Terminal(w); f != nil {
 		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {

@@ -15,7 +15,7 @@ func Help(c *cobra.Command, width int) string {
 	if c.HasAvailableSubCommands() {
 		usage += "  " + c.CommandPath() + " [command]\n"
 	}
-	sections := []string{wrapProse(cmp.Or(c.Long, c.Short), width), usage}
+	sections := []string{WrapProse(cmp.Or(c.Long, c.Short), width), usage}
 	if len(c.Aliases) > 0 {
 		sections = append(sections, "Aliases:\n  "+c.NameAndAliases()+"\n")
 	}
@@ -39,7 +39,7 @@ func Help(c *cobra.Command, width int) string {
 	addTable("Global Flags:", optionRows(globalOptions(c)))
 	if c.HasAvailableSubCommands() {
 		hint := `Use "` + c.CommandPath() + ` [command] --help" for more information about a command.`
-		sections = append(sections, wrapProse(hint, width))
+		sections = append(sections, WrapProse(hint, width))
 	}
 	return strings.Join(sections, "\n")
 }

@@ -72,7 +72,7 @@ func TestWrapProse(t *testing.T) {
 		{"long word", "a 0123456789abcdefg b", "a\n0123456789abcdefg\nb\n"},
 		{"not ASCII", "ééééééé ééééééé é", "ééééééé ééééééé\né\n"},
 	} {
-		if got := wrapProse(c.text, 15); got != c.want {
+		if got := WrapProse(c.text, 15); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}

@@ -43,9 +43,9 @@ func formatTable(rows []row, width int) string {
 	return b.String()
 }
 
-// wrapProse wraps a description to width. A paragraph that fits keeps its line breaks. An indented
+// WrapProse wraps a description to width. A paragraph that fits keeps its line breaks. An indented
 // line is a row of a table, which wraps within its second column, or else a command, which stays.
-func wrapProse(text string, width int) string {
+func WrapProse(text string, width int) string {
 	var b strings.Builder
 	isTooWide := func(line string) bool { return columns(line) > width }
 	for lines := strings.Split(strings.TrimRight(text, " \n"), "\n"); len(lines) > 0; {
