@@ -93,6 +93,9 @@ type Meta struct {
 	// UniqueNames is set only by Export. It counts the names of unique jobs and the kept names in the
 	// exported stacks. Without ExportOptions.Details, the export omits them.
 	UniqueNames uint64 `json:",omitempty"`
+	// LimitedStacks is set only by Export. It counts the exported stacks that have a QueueLimit.
+	// Without ExportOptions.Details, the export omits their limits. With release 0.11, it is 0.
+	LimitedStacks uint64 `json:",omitempty"`
 
 	status int
 	hasOp  bool // the node has sent Op, which may be 0

@@ -204,6 +204,8 @@ func (r *reply) setField(name, value string) bool {
 		r.expiresInMs = number()
 	case "Drystone-Index":
 		r.Index = number()
+	case "Drystone-Limited-Stacks":
+		r.LimitedStacks = number()
 	case "Drystone-Op":
 		r.Op, r.hasOp = number(), value != ""
 	case "Drystone-Request-Id":

@@ -34,7 +34,7 @@ data directory of a stopped node. It needs no server and is not changed, but all
 loaded into memory. --before leaves out that write or time, and everything after it;
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
 For an undo, add --details, which keeps the pauses and limits of stacks and the errors of jobs.
-Only --details keeps the names of unique jobs; an export that omits any prints a warning.
+Any export without it prints a warning if it omits a limit, or the name of a unique job.
 
 --format resp prints commands that build the same data in an empty Redis 7.0 or Valkey. Redis has
 no delayed items, so if there are any, it needs --delayed now or --delayed skip.
@@ -87,18 +87,18 @@ func withExport(
 	c *cobra.Command, args []string, g *cli.Globals, do func(exportFunc) error,
 ) (err error) {
 	hasDetails, _ := c.Flags().GetBool("details")
-	uniqueNames := 0
+	var inStacks export.StackCounts
 	defer func() {
-		if err == nil && !hasDetails && uniqueNames > 0 {
-			c.PrintErrln("warning: the export omits the unique names of jobs, so an import would not " +
-				"prevent their duplicates\n  To keep the names, export JSON lines with --details.")
+		if err == nil && !hasDetails {
+			warnOfOmissions(c, inStacks)
 		}
 	}()
 	if len(args) == 0 {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 			return do(func(w io.Writer, filter export.Filter) error {
 				meta, err := cl.Export(ctx, w, client.ExportOptions(filter))
-				uniqueNames = int(meta.UniqueNames)
+				inStacks.UniqueNames = int(meta.UniqueNames)
+				inStacks.Limits = int(meta.LimitedStacks)
 				return err
 			})
 		})
@@ -114,7 +114,7 @@ func withExport(
 	}
 	var counts export.DetailCounts
 	err = do(func(w io.Writer, filter export.Filter) (err error) {
-		uniqueNames = view.(export.Moment).CountUniqueNames(filter)
+		inStacks = view.(export.Moment).CountInStacks(filter)
 		counts, err = view.(export.Moment).WriteAndCount(w, filter)
 		return err
 	})
@@ -122,6 +122,20 @@ func withExport(
 		c.PrintErr(formatOmittedDetails(counts))
 	}
 	return err
+}
+
+// warnOfOmissions warns of the limits and unique names that an export without --details omits.
+func warnOfOmissions(c *cobra.Command, counts export.StackCounts) {
+	// With --before, formatOmittedDetails has already reported the limits.
+	if counts.Limits > 0 && !c.Flags().Changed("before") {
+		c.PrintErrf("warning: the export omits the limit of %s, so after an import, workers would "+
+			"take those jobs at full speed\n  To keep limits, export JSON lines with --details.\n",
+			words.Plural(counts.Limits, "stack"))
+	}
+	if counts.UniqueNames > 0 {
+		c.PrintErrln("warning: the export omits the unique names of jobs, so an import would not " +
+			"prevent their duplicates\n  To keep the names, export JSON lines with --details.")
+	}
 }
 
 // formatOmittedDetails returns the warning of an undo without --details, or "" if it omits nothing.

@@ -146,3 +146,22 @@ func formatQueueNotes(q client.Queue) string {
 	}
 	return strings.Join(notes, " ")
 }
+
+// warnOfDeletedLimits warns of the limits that a write has ended by deleting the named stacks.
+func warnOfDeletedLimits(c *cobra.Command, before *stackLookup, names []string, write client.Meta) {
+	for _, name := range names {
+		stack := before.get(name)
+		// A retry under --key gets the index of the earlier deletion, and leaves a newer stack alone.
+		if stack.Limit == (client.QueueLimit{}) || stack.index >= write.Index {
+			continue
+		}
+		c.PrintErrf("warning: deleting stack %q has ended its limit (%s), so workers take new jobs at "+
+			"full speed\n  To set it again, run `drystone limit STACK` with those values.\n",
+			name, formatLimit(stack.Limit))
+	}
+}
+
+// formatLimit returns a limit as the table of queues shows it, such as "concurrency=5 rate=1/1s".
+func formatLimit(limit client.QueueLimit) string {
+	return formatQueueNotes(client.Queue{Limit: limit})
+}

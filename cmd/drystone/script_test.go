@@ -19,6 +19,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	lookupWait = proc.Timeout // so that a busy machine changes no message
 	testscript.Main(slow.Package(m), map[string]func(){"drystone": main})
 }
 

@@ -60,11 +60,14 @@ func newStackDelete(g *cli.Globals) *cobra.Command {
 		Args:  cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
+				before := lookUpStacks(ctx, cl, args, client.ReadOptions{})
+				defer before.cancel()
 				meta, err := cl.DeleteStack(ctx, args[0], g.Write())
 				if err != nil {
 					return err
 				}
 				w := g.RecordWrite(c, meta)
+				warnOfDeletedLimits(c, before, args, meta)
 				if g.JSON {
 					return cli.PrintJSON(c.OutOrStdout(), struct {
 						Deleted bool `json:"deleted"`

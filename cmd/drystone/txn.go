@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,10 +49,18 @@ For bytes that are not UTF-8, write a step's values in base64 with
 					Results   []json.RawMessage `json:"results"`
 				}
 				o := client.CallOptions{WriteOptions: g.Write(), Meta: &meta}
+				deleted := slices.Concat(deletedStacks(branches.Then), deletedStacks(branches.Else))
+				before := lookUpStacks(ctx, cl, deleted, client.ReadOptions{})
+				defer before.cancel()
 				if err := cl.With(o).Write(ctx, "txn", text, &out); err != nil {
 					return err
 				}
 				w := g.RecordWrite(c, meta)
+				steps := branches.Then
+				if !out.Succeeded {
+					steps = branches.Else
+				}
+				warnOfDeletedLimits(c, before, deletedStacks(steps), meta)
 				if g.JSON {
 					return cli.PrintJSON(c.OutOrStdout(), struct {
 						Succeeded bool              `json:"succeeded"`
@@ -58,10 +68,8 @@ For bytes that are not UTF-8, write a step's values in base64 with
 						cli.WriteMeta
 					}{out.Succeeded, out.Results, w})
 				}
-				steps := branches.Then
 				if !out.Succeeded {
 					c.PrintErrln(`a condition is false, so the "else" branch ran`)
-					steps = branches.Else
 				}
 				for i, result := range out.Results[:min(len(steps), len(out.Results))] {
 					if err := steps[i].print(c, result); err != nil {
@@ -80,6 +88,27 @@ type txnSteps struct{ Then, Else []txnStep }
 type txnStep struct {
 	Do, Stack, Unique string
 	NameEncoding      string `json:"name_encoding"`
+}
+
+// stackName returns the name of the step's stack, or "" if it has none.
+func (s txnStep) stackName() string {
+	if name, err := base64.StdEncoding.DecodeString(s.Stack); err == nil && s.NameEncoding != "" {
+		return string(name)
+	}
+	return s.Stack
+}
+
+// deletedStacks returns the stacks that steps delete without setting their limit afterwards.
+func deletedStacks(steps []txnStep) []string {
+	deleted := map[string]bool{}
+	for _, s := range steps {
+		if s.Stack != "" && (s.Do == "delete" || s.Do == "deleteStack") {
+			deleted[s.stackName()] = true
+		} else if s.Do == "limit" {
+			delete(deleted, s.stackName())
+		}
+	}
+	return slices.Sorted(maps.Keys(deleted))
 }
 
 // readTxn reads a transaction, and checks that it is valid JSON. The cluster validates the rest.
@@ -111,9 +140,7 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	if err := errors.Join(json.Unmarshal(reply, &r), json.Unmarshal(reply, &has)); err != nil {
 		return err
 	}
-	if name, err := base64.StdEncoding.DecodeString(s.Stack); err == nil && s.NameEncoding != "" {
-		s.Stack = string(name)
-	}
+	s.Stack = s.stackName()
 	if r.Lease > 0 {
 		printLease(c, s.Stack, r.Lease, r.Deliveries, r.Job)
 	}
@@ -158,7 +185,9 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	case has.Cancelled != nil:
 		lines = [][]byte{has.Cancelled}
 	case r.Empty && s.Stack == "":
-		c.PrintErrln("the stacks are empty")
+		c.PrintErrln("the stacks are empty, paused or at their limits")
+	case r.Empty && s.Do == "reserve": // a read could not find out which: later steps may change it
+		c.PrintErrf("stack %q is empty, paused or at its limit\n", s.Stack)
 	case r.Empty:
 		c.PrintErrf("stack %q is empty\n", s.Stack)
 	case r.Value != nil:

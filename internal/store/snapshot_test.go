@@ -151,7 +151,7 @@ func TestSnapshotOfJobsIsIsolatedFromLaterCommands(t *testing.T) {
 			s.request(native.Reserve{Stack: "q", LeaseMs: 100})
 		}
 		describe := func(m export.Moment) string {
-			return fmt.Sprint(exported(m), m.CountUniqueNames(export.Filter{}), bytesOf(m.Data))
+			return fmt.Sprint(exported(m), m.CountInStacks(export.Filter{}), bytesOf(m.Data))
 		}
 		view := s.moment()
 		want := describe(view)

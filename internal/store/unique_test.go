@@ -257,7 +257,7 @@ func TestUniqueImportAndExport(t *testing.T) {
 		t.Errorf("a job precedes its kept name:\n%s", &detailed)
 	}
 	s.play("lpop q, reserve, ack")
-	if names, state := m.CountUniqueNames(export.Filter{}), s.stateOf("n"); names != 4 ||
+	if names, state := m.CountInStacks(export.Filter{}).UniqueNames, s.stateOf("n"); names != 4 ||
 		state != "done" {
 		t.Errorf("the export has %d names, and the acknowledged job is %q", names, state)
 	}

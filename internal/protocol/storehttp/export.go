@@ -38,8 +38,12 @@ func serveExport(x *web.Exchange) {
 	x.SetNumber("Drystone-Index", result.Index)
 	x.SetNumber("Drystone-Term", result.Term)
 	x.SetNumber("Drystone-Op", result.Op)
-	if names := moment.CountUniqueNames(filter); names > 0 {
-		x.SetNumber("Drystone-Unique-Names", uint64(names))
+	counts := moment.CountInStacks(filter)
+	if counts.UniqueNames > 0 {
+		x.SetNumber("Drystone-Unique-Names", uint64(counts.UniqueNames))
+	}
+	if counts.Limits > 0 {
+		x.SetNumber("Drystone-Limited-Stacks", uint64(counts.Limits))
 	}
 	content := x.Gateway().Spool(&exportContent{moment, filter, x.Gateway()})
 	result.View = nil // so that the spool can free it

@@ -16,11 +16,17 @@ var keptNames = &list{"kept", (*lineWriter).writeKept}
 
 func (e element) isUnique() bool { return e.unique.name != "" }
 
-// CountUniqueNames counts the unique jobs and the kept names of the stacks that a filter selects.
-// An export has them only with Filter.Details.
-func (m Moment) CountUniqueNames(f Filter) (count int) {
+// StackCounts counts details of stacks that an export has only with Filter.Details.
+type StackCounts struct {
+	UniqueNames int // unique jobs and kept names
+	Limits      int // stacks that have a limit
+}
+
+// CountInStacks counts the details of the stacks that a filter selects. It visits each stack once,
+// and none of its items, so a response can have the counts in its header.
+func (m Moment) CountInStacks(f Filter) (counts StackCounts) {
 	if f.Type != "" && f.Type != "stack" {
-		return 0
+		return counts
 	}
 	var data keyspace.Editor
 	data.Replace(m.Data, false)
@@ -34,12 +40,16 @@ func (m Moment) CountUniqueNames(f Filter) (count int) {
 			if !f.selects(o.Name) {
 				break
 			}
-			if !data.Expired(o.Expires) {
-				count += data.UniqueNames(o.List)
+			if data.Expired(o.Expires) {
+				continue
+			}
+			counts.UniqueNames += data.UniqueNames(o.List)
+			if o.List.Limited() {
+				counts.Limits++
 			}
 		}
 	}
-	return count
+	return counts
 }
 
 // nameOf returns the name of a job, if the export has names.

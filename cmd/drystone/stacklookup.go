@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+// lookupWait is the longest time by which a stackLookup delays its command. Tests change it.
+var lookupWait = 300 * time.Millisecond
+
+// maxLookupReads is the number of reads that a stackLookup has in flight at most.
+const maxLookupReads = 8
+
+// stackLookup reads stacks only to improve a message. It ignores errors, because the command must
+// have the same outcome without it.
+type stackLookup struct {
+	cancel context.CancelFunc // ends the reads that are still in flight
+
+	mu    sync.Mutex
+	found map[string]foundStack
+}
+
+type foundStack struct {
+	client.Stack
+	index uint64 // the log index that the read reflects
+}
+
+// lookUpStacks reads the named stacks, and returns when it has all replies, or after lookupWait.
+// Slower reads go on until the caller cancels them: on a slow link, they still arrive before the
+// reply to the command's next request.
+func lookUpStacks(
+	ctx context.Context, cl *client.Client, names []string, o client.ReadOptions,
+) *stackLookup {
+	ctx, cancel := context.WithCancel(ctx)
+	l := &stackLookup{cancel: cancel, found: map[string]foundStack{}}
+	queue := make(chan string, len(names))
+	for _, name := range names {
+		queue <- name
+	}
+	close(queue)
+	var readers sync.WaitGroup
+	for range min(len(names), maxLookupReads) {
+		readers.Go(func() {
+			for name := range queue {
+				l.read(ctx, cl, name, o)
+			}
+		})
+	}
+	done := make(chan struct{})
+	go func() {
+		readers.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-time.After(lookupWait):
+	}
+	return l
+}
+
+func (l *stackLookup) read(
+	ctx context.Context, cl *client.Client, name string, o client.ReadOptions,
+) {
+	stack, meta, err := cl.GetStack(ctx, name, o)
+	if err != nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.found[name] = foundStack{stack, meta.Index}
+}
+
+// get returns a stack, or the zero value if it is missing, or its read has not succeeded.
+func (l *stackLookup) get(name string) foundStack {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.found[name]
+}
