@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
@@ -37,7 +40,8 @@ Run "drystone ack" once the job is done. If the lease expires first, the job
 returns to the stack, so it is not lost when a worker crashes. "drystone work"
 does all of this for you, oldest job first.
 
-The exit status is 4 if the stack is empty or does not exist.`,
+The exit status is 4 if the stack is empty, paused or at its limit, or does not
+exist.`,
 		Example: `  drystone reserve jobs --bottom --wait 1m
   drystone reserve jobs --bottom --lease 5m --max-deliveries 3
   drystone reserve urgent bulk --count 10 --backoff 1s --json
@@ -70,14 +74,17 @@ The exit status is 4 if the stack is empty or does not exist.`,
 					if err != nil {
 						return err
 					}
-					return printBatch(c, g, args, r)
+					if err := printBatch(c, g, r); err != nil || len(r.Items) > 0 {
+						return err
+					}
+					return noJobError(ctx, cl, args, r.Meta, formatNoneWaiting(args))
 				}
 				r, err := cl.Reserve(ctx, args[0], o)
 				if err == nil {
 					err = printReserved(c, g, args[0], r)
 				}
 				if err == nil && r.Empty {
-					return cli.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
+					return noJobError(ctx, cl, args, r.Meta, fmt.Sprintf("stack %q is empty", args[0]))
 				}
 				return err
 			})
@@ -99,6 +106,31 @@ The exit status is 4 if the stack is empty or does not exist.`,
 	c.Flags().DurationVar(&o.MaxBackoff, "max-backoff", 0, "upper limit of the backoff (default 1h)")
 	cli.ZeroMeansDefault(c.Flags(), "max-backoff")
 	return withDetailsFlag(c, "the job ID, after the lease")
+}
+
+// noJobError returns the failure of a reserve that got no job. The reply to a reserve does not
+// distinguish an empty stack from a pause or a limit, so noJobError reads the stacks. Its text is
+// ifEmpty unless it finds jobs that are held back.
+func noJobError(
+	ctx context.Context, cl *client.Client, names []string, reserve client.Meta, ifEmpty string,
+) error {
+	// A stale read costs no round trip to the other nodes.
+	lookup := lookUpStacks(ctx, cl, names, client.ReadOptions{Stale: true, MinIndex: reserve.Index})
+	defer lookup.cancel()
+	var reasons []string
+	for i, name := range names {
+		stack := lookup.get(name)
+		if stack.Size == 0 || slices.Contains(names[:i], name) {
+			continue
+		}
+		waiting := fmt.Sprintf("stack %q has %s", name, words.Plural(int(stack.Size), "waiting job"))
+		if stack.Paused {
+			reasons = append(reasons, waiting+", but is paused")
+		} else if stack.Limit != (client.QueueLimit{}) {
+			reasons = append(reasons, waiting+", but is at its limit ("+formatLimit(stack.Limit)+")")
+		}
+	}
+	return cli.NotFound(cmp.Or(strings.Join(reasons, "; "), ifEmpty))
 }
 
 func printReserved(c *cobra.Command, g *cli.Globals, stack string, r client.Reserved) error {

@@ -11,24 +11,22 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// printBatch prints the result of a reserve with --count or several stacks. It returns a failure
-// with exit status 4 if there was no item.
-func printBatch(
-	c *cobra.Command, g *cli.Globals, stacks []string, r client.ReservedBatch,
-) (err error) {
-	if w := g.RecordWrite(c, r.Meta); g.JSON {
-		err = printBatchJSON(c, r.Items, w)
-	} else {
-		err = printReservedItems(c, r.Items)
+// printBatch prints the result of a reserve with --count or several stacks.
+func printBatch(c *cobra.Command, g *cli.Globals, r client.ReservedBatch) error {
+	w := g.RecordWrite(c, r.Meta)
+	if g.JSON {
+		return printBatchJSON(c, r.Items, w)
 	}
-	if err != nil || len(r.Items) > 0 {
-		return err
-	}
+	return printReservedItems(c, r.Items)
+}
+
+// formatNoneWaiting returns the message of such a reserve if all its stacks are empty.
+func formatNoneWaiting(stacks []string) string {
 	var quoted []string
 	for _, s := range stacks {
 		quoted = append(quoted, strconv.Quote(s))
 	}
-	return cli.NotFound(fmt.Sprintf("no value is waiting in %s", words.List(quoted)))
+	return fmt.Sprintf("no value is waiting in %s", words.List(quoted))
 }
 
 func printReservedItems(c *cobra.Command, items []client.ReservedItem) error {
