@@ -55,7 +55,7 @@ func (x *Exchange) allowOrigin(origin []string) bool {
 }
 
 var exposedHeaders = []string{"ETag, Idempotency-Replayed, Drystone-Index, Drystone-Prefix, " +
-	"Drystone-Role"}
+	"Drystone-Role, Drystone-Limited-Stacks, Drystone-Unique-Names"}
 
 // advertisedOrigin matches an HTTP address that a member has advertised. Nothing else may get into
 // a header.
