@@ -128,9 +128,13 @@ func withExport(
 func warnOfOmissions(c *cobra.Command, counts export.StackCounts) {
 	// With --before, formatOmittedDetails has already reported the limits.
 	if counts.Limits > 0 && !c.Flags().Changed("before") {
-		c.PrintErrf("warning: the export omits the limit of %s, so after an import, workers would "+
+		limits := "limits"
+		if counts.Limits == 1 {
+			limits = "limit"
+		}
+		c.PrintErrf("warning: the export omits the %s of %s, so after an import, workers would "+
 			"take those jobs at full speed\n  To keep limits, export JSON lines with --details.\n",
-			words.Plural(counts.Limits, "stack"))
+			limits, words.Plural(counts.Limits, "stack"))
 	}
 	if counts.UniqueNames > 0 {
 		c.PrintErrln("warning: the export omits the unique names of jobs, so an import would not " +

@@ -114,6 +114,9 @@ exist.`,
 func noJobError(
 	ctx context.Context, cl *client.Client, names []string, reserve client.Meta, ifEmpty string,
 ) error {
+	if reserve.Replayed {
+		return cli.NotFound(ifEmpty) // the present state does not explain an earlier reply
+	}
 	// A stale read costs no round trip to the other nodes.
 	lookup := lookUpStacks(ctx, cl, names, client.ReadOptions{Stale: true, MinIndex: reserve.Index})
 	defer lookup.cancel()
@@ -124,10 +127,14 @@ func noJobError(
 			continue
 		}
 		waiting := fmt.Sprintf("stack %q has %s", name, words.Plural(int(stack.Size), "waiting job"))
-		if stack.Paused {
+		limit := stack.Limit
+		switch {
+		case stack.Paused:
 			reasons = append(reasons, waiting+", but is paused")
-		} else if stack.Limit != (client.QueueLimit{}) {
-			reasons = append(reasons, waiting+", but is at its limit ("+formatLimit(stack.Limit)+")")
+		case limit.Concurrency > 0 && stack.Reserved >= uint64(limit.Concurrency):
+			reasons = append(reasons, waiting+", but is at its limit ("+formatLimit(limit)+")")
+		case limit.Rate > 0: // the read shows no tokens, and the jobs may have come after the reserve
+			reasons = append(reasons, waiting+", but may be at its limit ("+formatLimit(limit)+")")
 		}
 	}
 	return cli.NotFound(cmp.Or(strings.Join(reasons, "; "), ifEmpty))

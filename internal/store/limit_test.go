@@ -235,6 +235,20 @@ func TestLimitInheritsTheTokensThatFit(t *testing.T) {
 	}
 }
 
+// The time of a bucket's last refill is in the state's hash, so a limit without a rate has none.
+func TestLimitWithoutARateInheritsNothing(t *testing.T) {
+	var hashes []uint64
+	for _, version := range []uint64{api.InheritTokensSince - 1, api.InheritTokensSince} {
+		r := newLimitRig(t, hourly)
+		r.ctx.Version = version
+		r.play("push 2, reserve 1, pass 5, allow 3")
+		hashes = append(hashes, r.Hash())
+	}
+	if hashes[0] != hashes[1] {
+		t.Errorf("the hashes are %x", hashes)
+	}
+}
+
 // Hosts that disagree about a rate may change it more often than a token arrives.
 func TestLimitInheritsTheFractionOfAToken(t *testing.T) {
 	r := newLimitRig(t, keyspace.Limit{Rate: 1, PerMs: 1000})
