@@ -2,12 +2,14 @@
 //
 // If a program commits an order and then enqueues its receipt, a crash in between loses the job.
 // With an outbox, [Enqueue] inserts the job into a table, in the order's transaction. A [Relay]
-// then moves the committed rows to drystone, and [Schema] creates the table.
+// then moves the committed rows to drystone, and [Schema] creates the table. For a table with
+// another name than outbox, use [SchemaOf], [EnqueueInto] and [Relay.Table].
 //
 // A relay leases a batch of rows, enqueues their jobs, and deletes the rows that drystone has
 // confirmed. If it crashes before the delete, any relay sends the rows again after the lease. Each
 // job has a unique name, so drystone ignores the duplicate for as long as it keeps that name.
 //
 // The package works with any driver for database/sql, and with the transactions of pgx. It needs
-// PostgreSQL 13 or later, and is tested with 15. docs/guides/outbox.md is the guide.
+// PostgreSQL 13 or later, and is tested with 13, 15 and 18.
+// docs/guides/outbox.md is the guide.
 package outbox

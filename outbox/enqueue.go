@@ -19,12 +19,12 @@ const (
 )
 
 // insertPlain fits the table of release 0.10 too.
-const insertPlain = `INSERT INTO outbox (stack, job, run_at) VALUES ($1, $2, $3)`
+const insertPlain = `INSERT INTO {table} (stack, job, run_at) VALUES ($1, $2, $3)`
 
 // insertWithOptions counts a delay from clock_timestamp(). The result of now() would be the start
 // of the transaction, and not the time of the insert.
 const insertWithOptions = `
-	INSERT INTO outbox (stack, job, run_at, is_delay, unique_name, keep_ms)
+	INSERT INTO {table} (stack, job, run_at, is_delay, unique_name, keep_ms)
 	VALUES ($1, $2, coalesce($3, clock_timestamp() + make_interval(secs => $4)), $5,
 		nullif($6, ''), $7)`
 
@@ -38,7 +38,7 @@ const insertWithOptions = `
 // clock. Unique and Delay need the columns that [Schema] adds to a table of release 0.10.
 //
 // A job without Unique is enqueued once, within the bounds of [Relay.Keep]. A job with Unique is
-// deduplicated only by that name. If a relay stops during its batch, misses a reply or cannot
+// deduplicated only by that name. If a relay crashes during its batch, misses a reply or cannot
 // delete the row, such a job may be enqueued again, unless its Keep outlasts the relay's lease and
 // the outage.
 //
@@ -47,6 +47,25 @@ const insertWithOptions = `
 // not UTF-8. Any other error wraps that of exec; roll the transaction back then.
 func Enqueue[T, R any](ctx context.Context, exec func(context.Context, string, ...any) (R, error),
 	q *client.Jobs[T], job T, o client.EnqueueOptions,
+) error {
+	return insert(ctx, exec, defaultName, q, job, o)
+}
+
+// EnqueueInto is like [Enqueue], for a table that [SchemaOf] has created. It also returns
+// [client.ErrNotApplied], and leaves the transaction untouched, if the table's name is invalid.
+func EnqueueInto[T, R any](ctx context.Context,
+	exec func(context.Context, string, ...any) (R, error),
+	table string, q *client.Jobs[T], job T, o client.EnqueueOptions,
+) error {
+	name, err := parseName(table)
+	if err != nil {
+		return err
+	}
+	return insert(ctx, exec, name, q, job, o)
+}
+
+func insert[T, R any](ctx context.Context, exec func(context.Context, string, ...any) (R, error),
+	table tableName, q *client.Jobs[T], job T, o client.EnqueueOptions,
 ) error {
 	if err := check(q.Stack(), o); err != nil {
 		return err
@@ -57,16 +76,17 @@ func Enqueue[T, R any](ctx context.Context, exec func(context.Context, string, .
 	}
 	at := sql.NullTime{Time: o.At.UTC(), Valid: !o.At.IsZero()}
 	if o.Unique == "" && o.Delay <= 0 {
-		_, err = exec(ctx, insertPlain, q.Stack(), encoded, at)
+		_, err = exec(ctx, table.expand(insertPlain), q.Stack(), encoded, at)
 	} else {
 		delay := sql.NullFloat64{Float64: o.Delay.Seconds(), Valid: o.Delay > 0}
 		keepMs := (o.Keep + time.Millisecond - 1).Milliseconds()
-		_, err = exec(ctx, insertWithOptions, q.Stack(), encoded, at, delay, delay.Valid, o.Unique,
-			keepMs)
+		_, err = exec(ctx, table.expand(insertWithOptions), q.Stack(), encoded, at, delay,
+			delay.Valid, o.Unique, keepMs)
 	}
 	if err != nil {
-		return explain("cannot insert the job into the outbox, so roll the transaction back", err)
+		return table.explain("cannot insert the job into the outbox, so roll the transaction back", err)
 	}
+	reportInsert(table)
 	return nil
 }
 

@@ -23,11 +23,14 @@ func invalid(format string, args ...any) error {
 }
 
 // explain wraps an error of the database. If the table is missing or too old, it names the remedy.
-func explain(what string, err error) error {
-	if state := sqlState(err); state == undefinedTable || state == undefinedColumn {
+func (n tableName) explain(what string, err error) error {
+	if state := sqlState(err); state != undefinedTable && state != undefinedColumn {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	if n == defaultName {
 		return fmt.Errorf("%s: %w; execute outbox.Schema first", what, err)
 	}
-	return fmt.Errorf("%s: %w", what, err)
+	return fmt.Errorf("%s: %w; execute the result of outbox.SchemaOf(%q) first", what, err, n)
 }
 
 // sqlState returns the SQLSTATE of an error of the database, or "".

@@ -17,15 +17,19 @@ const (
 	defaultKeep  = time.Hour
 	defaultLease = 30 * time.Second
 
-	// A relay that has moved nothing waits for pollInterval, or for errorBackoff after an error.
-	pollInterval = 100 * time.Millisecond
+	// errorBackoff is the wait after an error, if the relay has moved nothing.
 	errorBackoff = time.Second
+
+	// After a stop, a batch may still be sent for sendGrace. After a stop or the end of the lease, its
+	// rows may still be deleted, marked or given back for cleanupGrace.
+	sendGrace    = time.Second
+	cleanupGrace = 5 * time.Second
 )
 
 // Relay moves the jobs of committed rows to drystone. Any number of relays may share a table, on
 // any hosts. It also works on the table of release 0.10.
 type Relay struct {
-	// DB is the database with the table outbox. For a pool of pgx, use stdlib.OpenDBFromPool.
+	// DB is the database with the table. For a pool of pgx, use stdlib.OpenDBFromPool.
 	DB *sql.DB
 	// Client needs a token that may write to all stacks in the table.
 	Client *client.Client
@@ -40,58 +44,85 @@ type Relay struct {
 	Lease time.Duration
 	// Logger gets the errors of Run. Nil means slog.Default().
 	Logger *slog.Logger
+	// Table is the table's name, as for [SchemaOf]. Empty means outbox.
+	Table string
 }
 
-// Run moves jobs until ctx ends, and polls an empty table every 100 ms. It logs each error of
-// [Relay.Move], and tries again. After ctx has ended, it takes up to 5 s to delete the rows that
-// drystone has confirmed. Close DB and Client only after Run has returned.
+// Run moves jobs until ctx ends. It polls an empty table every 100 ms, and sooner after an
+// [Enqueue] in its own process. It logs each error of [Relay.Move], and tries again.
+//
+// After ctx has ended, it takes up to 5 s to finish its batch, or to give the rows back. Close DB
+// and Client only after Run has returned.
 func (r Relay) Run(ctx context.Context) {
+	t, err := r.prepare()
+	if err != nil {
+		for ctx.Err() == nil {
+			r.log(ctx, err)
+			sleep(ctx, errorBackoff)
+		}
+		return
+	}
+	p := newPoller(t.name)
+	defer p.close()
 	for ctx.Err() == nil {
-		moved, err := r.Move(ctx)
-		wait := pollInterval
+		moved, err := r.move(ctx, t)
 		if err != nil && ctx.Err() == nil {
-			logger := cmp.Or(r.Logger, slog.Default())
-			logger.ErrorContext(ctx, "cannot move jobs from the outbox", "error", err,
-				"retry_within", cmp.Or(r.Lease, defaultLease))
-			wait = errorBackoff
+			r.log(ctx, err)
 		}
-		if moved > 0 {
-			continue
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
+		if err != nil && moved == 0 {
+			sleep(ctx, errorBackoff)
+		} else {
+			p.wait(ctx, moved)
 		}
 	}
+}
+
+func (r Relay) log(ctx context.Context, err error) {
+	cmp.Or(r.Logger, slog.Default()).ErrorContext(ctx, "cannot move jobs from the outbox",
+		"error", err, "retry_within", cmp.Or(r.Lease, defaultLease))
 }
 
 // Move moves one batch of each stack, so that a stack that fails or has a backlog blocks no other.
-// A batch has at most 128 rows, and 4 MiB plus one row.
+// A batch has at most 128 rows, and 4 MiB plus one row. If ctx ends, Move treats its batch as
+// [Relay.Run] does, and begins no other.
 //
 // It returns the number of jobs that drystone has confirmed, including duplicates, and also with an
-// error. The error joins those of all stacks. Their rows stay in the table, and are retried after
-// Lease. A row whose job drystone refuses as invalid is marked in the column error instead, and is
-// skipped until that is NULL again.
+// error. The error joins those of all stacks. Their rows stay in the table, and any relay may retry
+// them after half a second. The rows of a stack that is forbidden, or whose name holds another
+// type, wait for the whole Lease. A row whose job drystone refuses as invalid is marked in the
+// column error instead, and is skipped until that is NULL again.
 func (r Relay) Move(ctx context.Context) (moved int, err error) {
-	switch {
-	case r.DB == nil || r.Client == nil:
-		return 0, invalid("A Relay needs a DB and a Client.")
-	case r.Keep < 0 || r.Keep > maxDuration:
-		return 0, invalid("Relay.Keep must be between zero and ten years.")
-	case r.Lease != 0 && r.Lease < time.Millisecond:
-		return 0, invalid("Relay.Lease is %v; it must be a duration such as 30 * time.Second.", r.Lease)
-	}
-	r.Keep = cmp.Or(r.Keep, defaultKeep)
-	r.Lease = cmp.Or(r.Lease, defaultLease)
-	t, err := openTable(ctx, r.DB, r.Lease)
+	t, err := r.prepare()
 	if err != nil {
 		return 0, err
 	}
-	var failures error
-	for stack := ""; ; {
-		stack, err = t.nextStack(ctx, stack)
-		if err != nil || stack == "" {
-			return moved, errors.Join(failures, err)
+	return r.move(ctx, t)
+}
+
+// prepare checks the fields, sets their defaults, and returns the table. It sends no statement.
+func (r *Relay) prepare() (t *table, err error) {
+	switch {
+	case r.DB == nil || r.Client == nil:
+		return nil, invalid("A Relay needs a DB and a Client.")
+	case r.Keep < 0 || r.Keep > maxDuration:
+		return nil, invalid("Relay.Keep must be between zero and ten years.")
+	case r.Lease != 0 && r.Lease < time.Millisecond:
+		return nil, invalid("Relay.Lease is %v; it must be a duration such as 30 * time.Second.", r.Lease)
+	}
+	r.Keep = cmp.Or(r.Keep, defaultKeep)
+	r.Lease = cmp.Or(r.Lease, defaultLease)
+	t = &table{db: r.DB, name: defaultName, lease: r.Lease}
+	if r.Table != "" {
+		t.name, err = parseName(r.Table)
+	}
+	return t, err
+}
+
+func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
+	stacks, failures := t.listStacks(ctx)
+	for _, stack := range stacks {
+		if ctx.Err() != nil {
+			return moved, errors.Join(failures, t.name.explain(cannotRead, ctx.Err()))
 		}
 		count, err := r.moveBatch(ctx, t, stack)
 		moved += count
@@ -99,29 +130,50 @@ func (r Relay) Move(ctx context.Context) (moved int, err error) {
 			failures = errors.Join(failures, fmt.Errorf("stack %q: %w", stack, err))
 		}
 	}
+	return moved, failures
 }
 
-// moveBatch enqueues a batch, marks its invalid rows, and deletes the confirmed rows.
-func (r Relay) moveBatch(ctx context.Context, t table, stack string) (moved int, failures error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Lease)
+// moveBatch enqueues a batch, marks its invalid rows, and deletes the confirmed rows. It gives back
+// the rows that remain.
+func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved int, failures error) {
+	// A request that a stop cancelled could still take effect, and its retry could then double a job.
+	ctx, cancel := withGrace(stop, sendGrace, r.Lease)
 	defer cancel()
-	batch, err := t.claim(ctx, stack)
-	if err != nil {
+	// Without a grace, a batch that outlasts its lease would be sent from its start, again and again.
+	cleanup, cancelCleanup := withGrace(stop, cleanupGrace, max(r.Lease, r.Lease+cleanupGrace))
+	defer cancelCleanup()
+
+	claimed, err := t.claim(ctx, stack)
+	if len(claimed.ids) == 0 {
 		return 0, err
+	}
+	batch, err := t.read(ctx, claimed)
+	if err != nil {
+		return 0, errors.Join(t.name.explain(cannotRead, err), t.release(cleanup, claimed))
 	}
 	for len(batch) > 0 {
 		confirmed, err := client.NewJobs[row](r.Client, stack).EnqueueMany(ctx, batch, r.optionsOf)
 		moved += len(confirmed)
-		failures = errors.Join(failures, err, t.delete(ctx, batch[:len(confirmed)]))
+		failures = errors.Join(failures, err, t.delete(cleanup, idsOf(batch[:len(confirmed)])))
 		refusal, isRefused := errors.AsType[*client.Error](err)
+		if isRefused && isLasting(refusal) {
+			return moved, failures
+		}
 		if !isRefused || refusal.Step <= len(confirmed) { // no unconfirmed job is to blame
-			break
+			claimed.ids = idsOf(batch[len(confirmed):])
+			return moved, errors.Join(failures, t.release(cleanup, claimed))
 		}
 		at := refusal.Step - 1
-		failures = errors.Join(failures, t.markInvalid(ctx, batch[at], refusal.Detail))
+		failures = errors.Join(failures, t.markInvalid(cleanup, batch[at], refusal.Detail))
 		batch = slices.Delete(batch, at, at+1)[len(confirmed):]
 	}
 	return moved, failures
+}
+
+// isLasting reports whether a refusal concerns one stack, and lasts until an operator acts. Such
+// rows keep their lease, because each error delays the other stacks by errorBackoff.
+func isLasting(refusal *client.Error) bool {
+	return refusal.Code == "forbidden" || refusal.Code == "wrong_type"
 }
 
 func (r Relay) optionsOf(job row) client.EnqueueOptions {
@@ -131,4 +183,14 @@ func (r Relay) optionsOf(job row) client.EnqueueOptions {
 		o.Keep = r.Keep
 	}
 	return o
+}
+
+// withGrace returns a context that ends some time after ctx, or after a timeout if that is sooner.
+func withGrace(ctx context.Context, grace, timeout time.Duration) (context.Context, func()) {
+	extended, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	return extended, func() {
+		stop()
+		cancel()
+	}
 }

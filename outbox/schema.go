@@ -1,12 +1,14 @@
 package outbox
 
+import "strings"
+
 // Schema is one SQL statement that creates the table outbox, or extends the table of release 0.10
 // and keeps its rows. Any number of hosts may execute it at each start.
 //
 // On a current table, it blocks no insert. To extend a table, it needs a moment at which all
 // transactions that use the table end within 750 ms. It retries every 2 s until then, and delays
 // each insert by at most those 750 ms. It fails, and changes nothing, if an unrelated table has the
-// name.
+// name; use [SchemaOf] then.
 //
 // The table is a stored format, which later releases only extend. A row with only stack and job is
 // valid, so a program in any language can insert one.
@@ -18,7 +20,7 @@ DECLARE
 BEGIN
     IF NOT columns @> '{id,stack,job,bytes,run_at,added_at,claim_at,error}' THEN
         RAISE 'The table outbox exists, but is not that of drystone. Nothing was changed. '
-            'Rename that table, or give drystone a search_path without it.';
+            'Give drystone a table of another name, with outbox.SchemaOf.';
     END IF;
     IF columns @> '{unique_name,keep_ms,is_delay}' THEN
         RETURN;
@@ -71,3 +73,22 @@ BEGIN
     END LOOP;
     PERFORM set_config('lock_timeout', callers_timeout, true);
 END $$;`
+
+// SchemaOf returns a statement like [Schema] for a table of another name. Pass the same name to
+// [EnqueueInto] and in [Relay.Table]. Several such tables can share a schema.
+//
+// The name is "name" or "schema.name", and that schema must exist. Each part has only lower-case
+// letters, digits and _. The name has at most 55 bytes, because its index is called name_pending,
+// and the schema at most 63. For any other name, SchemaOf returns client.ErrNotApplied.
+func SchemaOf(table string) (string, error) {
+	name, err := parseName(table)
+	if err != nil {
+		return "", err
+	}
+	return strings.NewReplacer(
+		"to_regclass('outbox')", "to_regclass('"+name.sql+"')",
+		"The table outbox", "The table "+table,
+		"TABLE outbox", "TABLE "+name.sql,
+		"INDEX outbox_pending ON outbox", `INDEX "`+name.table+indexSuffix+`" ON `+name.sql,
+	).Replace(Schema), nil
+}

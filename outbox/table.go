@@ -12,16 +12,23 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// table executes the statements of one Relay.Move.
+// table executes the statements of one call of Relay.Run or Relay.Move.
 //
 // Drivers such as pgx prepare each statement once, and PostgreSQL keeps its plan until the next
 // ANALYZE. The outbox is usually almost empty, so such a plan scans the whole table, which makes a
 // relay 30 times slower after a burst. Each statement therefore begins with a comment that changes
 // when the table has grown fourfold. To a driver, it is then a new statement.
 type table struct {
-	db          *sql.DB
-	sizeComment string
-	lease       time.Duration // of a claim, and the timeout of the statements before it
+	db        *sql.DB
+	name      tableName
+	lease     time.Duration // of a claim, and the timeout of the statement before it
+	sizeClass int           // the table had fewer than 4^sizeClass bytes at the last poll
+}
+
+// claim is the lease of a batch.
+type claim struct {
+	ids      []string
+	endsAtUs int64 // Unix time, on the database's clock
 }
 
 // row is a row that a relay has claimed.
@@ -33,77 +40,66 @@ type row struct {
 
 const cannotRead = "cannot read the outbox, whose jobs stay there"
 
-// deleteGrace is how long a delete may take after the lease or the relay's context has ended.
-const deleteGrace = 5 * time.Second
-
-func openTable(ctx context.Context, db *sql.DB, lease time.Duration) (table, error) {
-	ctx, cancel := context.WithTimeout(ctx, lease)
-	defer cancel()
-	var bytes uint64
-	if err := db.QueryRowContext(ctx, `SELECT pg_relation_size('outbox')`).Scan(&bytes); err != nil {
-		return table{}, explain(cannotRead, err)
-	}
-	return table{db, fmt.Sprintf("/* size %d */ ", bits.Len64(bytes)/2), lease}, nil
+// text returns a statement as the driver gets it.
+func (t *table) text(statement string) string {
+	return fmt.Sprintf("/* size %d */ %s", t.sizeClass, t.name.expand(statement))
 }
 
-// nextStack returns the first stack after the given one that has a valid row, or "".
-func (t table) nextStack(ctx context.Context, after string) (stack string, err error) {
+// listStacks returns the stacks that have a row to claim. That takes one statement, or another if
+// the table has outgrown its size class.
+func (t *table) listStacks(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.lease)
 	defer cancel()
-	const query = `SELECT coalesce(min(stack), '') FROM outbox WHERE stack > $1 AND error IS NULL`
-	if err := t.db.QueryRowContext(ctx, t.sizeComment+query, after).Scan(&stack); err != nil {
-		return "", explain(cannotRead, err)
+	for {
+		maxBytes := int64(1)<<(2*t.sizeClass) - 1
+		stacks, bytes, err := t.listStacksIfSmall(ctx, maxBytes)
+		if err != nil {
+			return nil, t.name.explain(cannotRead, err)
+		}
+		t.sizeClass = (bits.Len64(uint64(bytes)) + 1) / 2
+		if bytes <= maxBytes {
+			return stacks, nil
+		}
 	}
-	return stack, nil
 }
 
-// leaseRows leases up to 128 rows, and stops after the row that reaches 4 MiB. It keeps no cursor,
-// because transactions commit out of order.
-const leaseRows = `
-	WITH oldest AS (
-		SELECT id, bytes, claim_at FROM outbox
-		WHERE stack = $1 AND error IS NULL AND claim_at <= now()
-		ORDER BY claim_at LIMIT 128 FOR UPDATE SKIP LOCKED
-	), sized AS (
-		SELECT id, sum(bytes) OVER (ORDER BY claim_at, id) - bytes AS bytes_before FROM oldest
-	), claimed AS (
-		UPDATE outbox SET claim_at = now() + make_interval(secs => $2) FROM sized
-		WHERE outbox.id = sized.id AND bytes_before < 4 * 1024 * 1024 RETURNING sized.*
-	)
-	SELECT array_agg(id ORDER BY bytes_before)::text FROM claimed`
-
-// readRows works on both formats of the table. A column that the table of release 0.10 lacks
-// resolves to the column of the outer query. PostgreSQL resolves the names again after a migration,
-// so a running relay sees the new columns at once, and the result keeps its type.
-//
-// keep_ms is bounded so that it fits a time.Duration, and stays invalid if it was invalid. A plain
-// job returns no timestamp, because some settings of DateStyle keep a driver from reading one.
-const readRows = `
-	SELECT batch.*, CASE WHEN batch.is_delay THEN clock_timestamp() END
-	FROM (SELECT NULL::text AS unique_name, NULL::bigint AS keep_ms, false AS is_delay) absent,
-	LATERAL (
-		SELECT id, job, run_at, is_delay IS TRUE AS is_delay, coalesce(unique_name, ''),
-			greatest(-1, least(coalesce(keep_ms, 0), 1000000000000))
-		FROM outbox WHERE id = ANY($1::uuid[])
-	) batch ORDER BY array_position($1::uuid[], id)`
-
-// claim leases the oldest rows of a stack, and returns them. A second statement reads the jobs, so
-// that a relay that hangs in the middle of a long result holds no row locks.
-func (t table) claim(ctx context.Context, stack string) ([]row, error) {
-	var ids sql.NullString
-	err := t.db.QueryRowContext(ctx, t.sizeComment+leaseRows, stack, t.lease.Seconds()).Scan(&ids)
-	var batch []row
-	if err == nil && ids.Valid {
-		batch, err = t.read(ctx, ids.String)
-	}
+func (t *table) listStacksIfSmall(ctx context.Context, maxBytes int64) (
+	stacks []string, bytes int64, err error,
+) {
+	rows, err := t.db.QueryContext(ctx, t.text(listStacks), maxBytes)
 	if err != nil {
-		return nil, explain(cannotRead, err)
+		return nil, 0, err
 	}
-	return batch, nil
+	defer rows.Close()
+	for rows.Next() {
+		var stack sql.NullString
+		if err := rows.Scan(&bytes, &stack); err != nil {
+			return nil, 0, err
+		}
+		if stack.Valid {
+			stacks = append(stacks, stack.String)
+		}
+	}
+	return stacks, bytes, rows.Err()
 }
 
-func (t table) read(ctx context.Context, ids string) (batch []row, err error) {
-	rows, err := t.db.QueryContext(ctx, t.sizeComment+readRows, ids)
+// claim leases the oldest rows of a stack. It does not return their jobs, so that a relay that
+// hangs in the middle of a long result holds no row locks.
+func (t *table) claim(ctx context.Context, stack string) (c claim, err error) {
+	var ids sql.NullString
+	result := t.db.QueryRowContext(ctx, t.text(claimRows), stack, t.lease.Seconds())
+	if err := result.Scan(&ids, &c.endsAtUs); err != nil {
+		return claim{}, t.name.explain(cannotRead, err)
+	}
+	if ids.Valid {
+		c.ids = strings.Split(strings.Trim(ids.String, "{}"), ",")
+	}
+	return c, nil
+}
+
+// read returns the rows of a claim, in their order.
+func (t *table) read(ctx context.Context, c claim) (batch []row, err error) {
+	rows, err := t.db.QueryContext(ctx, t.text(readRows), formatArray(c.ids))
 	if err != nil {
 		return nil, err
 	}
@@ -119,59 +115,67 @@ func (t table) read(ctx context.Context, ids string) (batch []row, err error) {
 }
 
 func scanRow(rows *sql.Rows) (job row, err error) {
-	var runAt, now sql.NullTime
 	var isDelay bool
+	var runAtMs sql.NullInt64
 	var keepMs int64
-	err = rows.Scan(&job.id, (*[]byte)(&job.RawMessage), &runAt, &isDelay, &job.options.Unique,
-		&keepMs, &now)
+	err = rows.Scan(&job.id, (*[]byte)(&job.RawMessage), &isDelay, &runAtMs, &job.options.Unique,
+		&keepMs)
 	job.options.Keep = time.Duration(keepMs) * time.Millisecond
 	if isDelay { // the cluster's clock may differ from that of the database
-		job.options.Delay = runAt.Time.Sub(now.Time)
-	} else {
-		job.options.At = runAt.Time
+		job.options.Delay = time.UnixMilli(runAtMs.Int64).Sub(time.UnixMilli(0)) // Sub saturates
+	} else if runAtMs.Valid {
+		job.options.At = time.UnixMilli(runAtMs.Int64)
 	}
 	return job, err
 }
 
-// markInvalid makes the relays skip a row, and records why.
-func (t table) markInvalid(ctx context.Context, job row, reason string) error {
-	const statement = `UPDATE outbox SET error = $1 WHERE id = $2`
-	if _, err := t.db.ExecContext(ctx, t.sizeComment+statement, reason, job.id); err != nil {
-		return explain("cannot mark an invalid row, which will be tried again", err)
+// markInvalid makes the relays skip a row, and records why. It returns an error that names the row.
+func (t *table) markInvalid(ctx context.Context, job row, reason string) error {
+	if err := t.exec(ctx, markRow, reason, job.id); err != nil {
+		return t.name.explain("cannot mark the invalid row "+job.id+", which will be tried again", err)
+	}
+	return fmt.Errorf("row %s is invalid, and is skipped until its column error is NULL", job.id)
+}
+
+// delete removes the rows of enqueued jobs.
+func (t *table) delete(ctx context.Context, ids []string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	if err := t.exec(ctx, deleteRows, formatArray(ids)); err != nil {
+		return t.name.explain("cannot delete the rows of enqueued jobs, which will be sent again", err)
 	}
 	return nil
 }
 
-// delete removes the rows of enqueued jobs. It goes on for deleteGrace after ctx has ended.
-// Otherwise a batch that outlasts its lease would be sent from its start, again and again.
-func (t table) delete(ctx context.Context, jobs []row) error {
-	if len(jobs) == 0 {
+// release lets any relay retry the rows of a claim soon.
+func (t *table) release(ctx context.Context, c claim) error {
+	if len(c.ids) == 0 {
 		return nil
 	}
-	ctx, cancel := withGrace(ctx, deleteGrace)
-	defer cancel()
-	ids := make([]string, len(jobs))
-	for i, job := range jobs {
-		ids[i] = job.id
+	if err := t.exec(ctx, releaseRows, formatArray(c.ids), c.endsAtUs); err != nil {
+		return t.name.explain("cannot give back the rows, which will be retried after their lease", err)
 	}
-	const statement = `DELETE FROM outbox WHERE id = ANY($1::uuid[])`
+	return nil
+}
+
+// exec executes a statement, and retries it after a serialization failure.
+func (t *table) exec(ctx context.Context, statement string, args ...any) error {
 	for {
-		_, err := t.db.ExecContext(ctx, t.sizeComment+statement, "{"+strings.Join(ids, ",")+"}")
-		if err == nil {
-			return nil
-		}
+		_, err := t.db.ExecContext(ctx, t.text(statement), args...)
 		if sqlState(err) != serializationFailure {
-			return explain("cannot delete the rows of enqueued jobs, which will be sent again", err)
+			return err
 		}
 	}
 }
 
-// withGrace returns a context that ends some time after ctx.
-func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
-	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
-	return extended, func() {
-		stop()
-		cancel()
+func idsOf(jobs []row) []string {
+	ids := make([]string, len(jobs))
+	for i, job := range jobs {
+		ids[i] = job.id
 	}
+	return ids
 }
+
+// formatArray returns IDs as the text of a PostgreSQL array, which any driver can send.
+func formatArray(ids []string) string { return "{" + strings.Join(ids, ",") + "}" }

@@ -50,13 +50,7 @@ func (f fixture) stallAfter(passed int64, onStall func()) outbox.Relay {
 		<-f.Context().Done()
 	}))
 	f.Cleanup(link.Close)
-	o := client.Options{Endpoints: []string{link.URL}, Fixed: true, Timeout: time.Hour}
-	c, err := client.New(o)
-	must(f.T, err)
-	f.Cleanup(func() { c.Close() })
-	relay := f.Relay
-	relay.Client = c
-	return relay
+	return f.relayWith(client.Options{Endpoints: []string{link.URL}, Fixed: true, Timeout: time.Hour})
 }
 
 // testHalfConfirmed ends a batch in its second request. Its jobs have names without Keep, so a row

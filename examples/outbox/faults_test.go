@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -23,50 +24,60 @@ import (
 	"github.com/drystone-store/drystone/outbox"
 )
 
-// relayVariable has the URL of a database, and turns the test binary into a relay for it.
-const relayVariable = "TEST_OUTBOX_DATABASE"
-
 func TestMain(m *testing.M) {
-	if os.Getenv(relayVariable) == "" {
-		// Only the main module has all dependencies of the node, which package proc builds.
-		if err := os.Chdir("../.."); err != nil {
-			log.Fatal(err)
-		}
-		os.Exit(proc.Main(m))
-	}
-	db, err := sql.Open("pgx", os.Getenv(relayVariable))
-	if err != nil {
+	// Only the main module has all dependencies of the node, which package proc builds.
+	if err := os.Chdir("../.."); err != nil {
 		log.Fatal(err)
 	}
-	c, err := client.New(client.Options{Endpoints: os.Args[1:]})
-	if err != nil {
-		log.Fatal(err)
-	}
-	outbox.Relay{DB: db, Client: c, Lease: 2 * time.Second}.Run(context.Background())
+	os.Exit(proc.Main(m))
 }
 
-func startRelay(t *testing.T, database string, endpoints []string) (kill func()) {
-	cmd := exec.Command("/proc/self/exe", endpoints...)
-	cmd.Env = []string{relayVariable + "=" + database}
+// buildRelay returns the program testdata/relay, built with the package outbox of a source tree.
+func buildRelay(t *testing.T, tree string) string {
+	slow.Long(t)
+	source, err := filepath.Abs("examples/outbox/testdata/relay/main.go")
+	must(t, err)
+	program := filepath.Join(t.TempDir(), "relay")
+	build := exec.Command("go", "build", "-C", filepath.Join(tree, "examples/outbox"), "-o", program,
+		source)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v: %s", err, out)
+	}
+	return program
+}
+
+// startRelay returns a function that sends the relay a signal, and waits until it has ended.
+func startRelay(t *testing.T, program, database string, endpoints []string) (end func(os.Signal)) {
+	cmd := exec.Command(program, endpoints...)
+	cmd.Env = []string{"TEST_OUTBOX_DATABASE=" + database}
 	cmd.Stderr = t.Output()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(t, cmd.Start())
-	kill = sync.OnceFunc(func() {
-		_ = cmd.Process.Kill()
+	end = func(signal os.Signal) {
+		_ = cmd.Process.Signal(signal)
 		_ = cmd.Wait()
-	})
-	t.Cleanup(kill)
-	return kill
+	}
+	t.Cleanup(func() { end(syscall.SIGKILL) })
+	return end
 }
 
 func TestKillsSmall(t *testing.T) {
 	t.Parallel()
-	testKills(t, 3, 100)
+	relay := buildRelay(t, ".")
+	testKills(t, 4, 100, relay, relay, relay)
 }
 
 func TestKillsFull(t *testing.T) {
 	slow.Nightly(t)
-	testKills(t, 40, 250)
+	relay := buildRelay(t, ".")
+	testKills(t, 40, 250, relay, relay, relay)
+}
+
+// Relays of two releases share a table during a deploy.
+func TestKillsBesideRelease11(t *testing.T) {
+	t.Parallel()
+	released := buildRelay(t, proc.ReleasedAt(t, proc.Release11).Source)
+	testKills(t, 4, 250, released, buildRelay(t, "."))
 }
 
 // slowDeletes widens the gap between an enqueue and the commit of its delete, for the kills to hit.
@@ -77,9 +88,10 @@ const slowDeletes = `
 		'BEGIN PERFORM nextval(''deletes''), pg_sleep(0.05); RETURN NULL; END';
 	CREATE TRIGGER delay BEFORE DELETE ON outbox EXECUTE FUNCTION delay()`
 
-// testKills kills the relays, PostgreSQL or the leader in each round of transactions. The table
-// orders shows which transactions have committed, even if the reply to a commit was lost.
-func testKills(t *testing.T, rounds, perRound int) {
+// testKills stops the relays, or kills them, PostgreSQL or the leader, in each round of
+// transactions. The table orders shows which transactions have committed, even if the reply to a
+// commit was lost.
+func testKills(t *testing.T, rounds, perRound int, programs ...string) {
 	db := startPostgres(t)
 	_, err := db.Exec(outbox.Schema + `CREATE TABLE orders (id integer PRIMARY KEY);` + slowDeletes)
 	must(t, err)
@@ -91,9 +103,17 @@ func testKills(t *testing.T, rounds, perRound int) {
 	must(t, err)
 	defer c.Close()
 	queues := []*client.Jobs[int]{client.NewJobs[int](c, "even"), client.NewJobs[int](c, "odd")}
-	var relays [3]func()
-	for i := range relays {
-		relays[i] = startRelay(t, db.url, cluster.URLs())
+	relays := make([]func(os.Signal), len(programs))
+	for i, program := range programs {
+		relays[i] = startRelay(t, program, db.url, cluster.URLs())
+	}
+	kills := map[string]int{}
+	restartRelays := func(signal os.Signal) {
+		for i, end := range relays {
+			end(signal)
+			kills["relay "+signal.String()]++
+			relays[i] = startRelay(t, programs[i], db.url, cluster.URLs())
+		}
 	}
 	query := func(statement string) (n int) {
 		poll.Succeeds(t, statement, func() error { return db.QueryRow(statement).Scan(&n) })
@@ -120,7 +140,6 @@ func testKills(t *testing.T, rounds, perRound int) {
 	var writing sync.WaitGroup
 	t.Cleanup(writing.Wait)
 	var retries atomic.Int64
-	kills := map[string]int{}
 	for round := range rounds {
 		const countDeletes = `SELECT last_value + is_called::int FROM deletes`
 		before := query(countDeletes)
@@ -135,13 +154,9 @@ func testKills(t *testing.T, rounds, perRound int) {
 			})
 		}
 		poll.Eventually(t, "a relay deletes rows", func() bool { return query(countDeletes) > before })
-		switch round % 3 {
+		switch round % 4 {
 		case 0:
-			for i, kill := range relays {
-				kill()
-				kills["relay"]++
-				relays[i] = startRelay(t, db.url, cluster.URLs())
-			}
+			restartRelays(syscall.SIGKILL)
 		case 1:
 			db.kill()
 			kills["PostgreSQL"]++
@@ -149,6 +164,8 @@ func testKills(t *testing.T, rounds, perRound int) {
 		case 2:
 			cluster.WaitLeader().Restart()
 			kills["leader"]++
+		case 3:
+			restartRelays(syscall.SIGTERM)
 		}
 		writing.Wait()
 		takeJobs()

@@ -3,6 +3,7 @@
 package outbox
 
 import (
+	"cmp"
 	"database/sql"
 	"fmt"
 	"net/url"
@@ -40,7 +41,8 @@ func must(t *testing.T, err error) {
 
 func startPostgres(t *testing.T) *postgres {
 	slow.Long(t)
-	servers, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres") // the pattern is valid
+	programs := cmp.Or(os.Getenv("TEST_POSTGRES"), "/usr/lib/postgresql/*/bin")
+	servers, _ := filepath.Glob(programs + "/postgres") // an invalid pattern matches nothing
 	if servers == nil {
 		slow.Lacks(t, "postgresql")
 	}
@@ -68,8 +70,20 @@ func startPostgres(t *testing.T) *postgres {
 	return p
 }
 
+// open returns a further pool of connections, which is closed when the test ends.
+func open(t *testing.T, url string) *sql.DB {
+	db, err := sql.Open("pgx", url)
+	must(t, err)
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+// command returns one of PostgreSQL's programs, or the program with an absolute path.
 func (p *postgres) command(program string, args ...string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(p.programs, program), args...)
+	if !filepath.IsAbs(program) {
+		program = filepath.Join(p.programs, program)
+	}
+	cmd := exec.Command(program, args...)
 	cmd.Dir = p.dir
 	cmd.Env = []string{"PGDATA=" + p.dir}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGQUIT}

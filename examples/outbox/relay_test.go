@@ -22,6 +22,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/drystonetest/storetest"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/outbox"
 )
@@ -50,8 +51,10 @@ func TestRelay(t *testing.T) {
 		"BadStack": testBadStack, "HungRelay": testHungRelay, "LargeRows": testLargeRows,
 		"FailedDelete": testFailedDelete, "DistantTime": testDistantTime,
 		"Worker": testWorker, "ForbiddenStack": testForbiddenStack, "At": testAt,
-		"Unique": testUnique, "Deprecated": testDeprecated, "Log": testLog, "Burst": testBurst,
-		"DateStyle": func(f fixture) { testDateStyle(f, server.url) },
+		"Unique": testUnique, "Deprecated": testDeprecated, "Log": testLog,
+		"MarkedRow":    testMarkedRow,
+		"DurableClaim": func(f fixture) { testDurableClaim(f, server.url) },
+		"DateStyle":    func(f fixture) { testDateStyle(f, server.url) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, db)
@@ -105,14 +108,33 @@ func testDistantTime(f fixture) {
 	f.expectJobs("mails", "past")
 }
 
-// testDateStyle moves a plain job with settings under which pgx cannot read a timestamp.
+// testDateStyle has settings under which pgx cannot read a timestamp.
 func testDateStyle(f fixture, url string) {
-	db, err := sql.Open("pgx", url+"&default_query_exec_mode=exec&datestyle=German")
-	must(f.T, err)
-	defer db.Close()
-	f.DB = db
-	f.add("mails", "job")
-	f.move(1, nil)
+	for _, style := range []string{"German", "SQL,DMY", "Postgres,MDY"} {
+		f := newFixture(f.T, open(f.T, url+"&default_query_exec_mode=exec&timezone=Asia/Tokyo"+
+			"&datestyle="+style))
+		f.add("mails", "plain")
+		must(f.T, f.begin("mails", options{Delay: time.Hour}, "delayed").Commit())
+		must(f.T, f.begin("mails", options{At: f.store.Now().Add(2 * time.Hour)}, "dated").Commit())
+		f.move(3, nil)
+		f.store.Advance(30 * time.Minute)
+		for _, job := range []string{"plain", "delayed", "dated"} {
+			f.expectJobs("mails", job)
+			f.store.Advance(time.Hour)
+		}
+	}
+}
+
+// testMarkedRow needs the row's ID in the error, which Run logs.
+func testMarkedRow(f fixture) {
+	var id string
+	const insert = `INSERT INTO outbox (stack, job, run_at, is_delay)
+		VALUES ('mails', '1', '294276-01-01', true) RETURNING id`
+	must(f.T, f.DB.QueryRow(insert).Scan(&id))
+	if _, err := f.Move(f.Context()); err == nil || !strings.Contains(err.Error(), "row "+id) {
+		f.Errorf("the error is %v", err)
+	}
+	f.expectRows("error IS NOT NULL", 1)
 }
 
 // testWorker drives the relay as the guide does.
@@ -288,31 +310,47 @@ func testLog(f fixture) {
 	}
 }
 
-// testBurst counts the rows that a relay scans, after it has planned for an almost empty table.
-func testBurst(f fixture) {
-	f.DB.SetMaxOpenConns(1) // so that one connection has the plans and the counters
-	defer f.DB.SetMaxOpenConns(0)
-	f.add("mails", "a", "b", "c")
-	f.exec(`VACUUM ANALYZE outbox`)
-	f.move(3, nil)
-	for range 8 { // PostgreSQL keeps a plan from the sixth execution on
-		f.add("mails", "a")
+// testDurableClaim records the setting under which each claim commits.
+func testDurableClaim(f fixture, url string) {
+	f.exec(`CREATE TABLE commits (setting text);
+		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			INSERT INTO commits VALUES (current_setting('synchronous_commit'));
+			RETURN NULL;
+		END $$;
+		CREATE CONSTRAINT TRIGGER note AFTER UPDATE ON outbox INITIALLY DEFERRED
+			FOR EACH ROW EXECUTE FUNCTION note()`)
+	defer f.exec(`DROP FUNCTION note CASCADE; DROP TABLE commits`)
+	for setting, want := range map[string]string{"off": "local", "remote_apply": "remote_apply"} {
+		f.DB = open(f.T, url+"&synchronous_commit="+setting)
+		f.DB.SetMaxOpenConns(1)
+		f.add("mails", "job")
 		f.move(1, nil)
+		var got, afterwards string
+		const query = `DELETE FROM commits RETURNING setting, current_setting('synchronous_commit')`
+		must(f.T, f.DB.QueryRow(query).Scan(&got, &afterwards))
+		if got != want || afterwards != setting {
+			f.Errorf("under %s, a claim commits with %s, and leaves %s", setting, got, afterwards)
+		}
 	}
-	const burst = 100_000 // so many that a new plan uses the indexes
-	f.exec(fmt.Sprintf(`INSERT INTO outbox (stack, job) SELECT 'mails', '1'
-		FROM generate_series(1, %d)`, burst))
-	countScanned := func() (rows int) {
-		f.exec(`SELECT pg_stat_force_next_flush()`)
-		const query = `SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = 'outbox'`
-		must(f.T, f.DB.QueryRow(query).Scan(&rows))
-		return rows
+}
+
+// run runs a relay until the test ends, or until stop is called.
+func (f fixture) run(relay outbox.Relay) (stop func()) {
+	ctx, cancel := context.WithCancel(f.Context())
+	var running sync.WaitGroup
+	running.Go(func() { relay.Run(ctx) })
+	f.Cleanup(running.Wait)
+	return func() {
+		cancel()
+		running.Wait()
 	}
-	before := countScanned()
-	f.move(128, nil)
-	if scanned := countScanned() - before; scanned >= burst/2 {
-		f.Errorf("a batch has scanned %d rows", scanned)
-	}
+}
+
+func (f fixture) awaitEmpty(table string) {
+	poll.Eventually(f.T, "the table is empty", func() (isEmpty bool) {
+		must(f.T, f.DB.QueryRow(`SELECT count(*) = 0 FROM `+table).Scan(&isEmpty))
+		return isEmpty
+	})
 }
 
 func (f fixture) exec(statement string) {

@@ -79,7 +79,8 @@ func testOldTable(f fixture) {
 func testUnrelatedTable(f fixture) {
 	f.exec(`CREATE TABLE outbox (id serial, payload text)`)
 	if _, err := f.DB.Exec(outbox.Schema); err == nil ||
-		!strings.Contains(err.Error(), "not that of drystone") {
+		!strings.Contains(err.Error(), "not that of drystone") ||
+		!strings.Contains(err.Error(), "outbox.SchemaOf") {
 		f.Errorf("the error is %v", err)
 	}
 	var columns int

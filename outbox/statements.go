@@ -1,0 +1,84 @@
+package outbox
+
+// The statements of a relay. tableName.expand replaces {table}.
+//
+// Their plans must use an index for a large table, whatever the statistics say. If ANALYZE has last
+// seen an empty table, as it usually has, PostgreSQL expects one row at any size. It would then
+// read all rows for min(stack), and compare all pairs of rows for a join, so they have neither.
+
+// hasID selects the rows whose IDs are in the array $1. The subquery hides the array's length from
+// the planner, which would otherwise scan 30,000 rows rather than look up 128.
+const hasID = `id = ANY((SELECT $1::uuid[])::uuid[])`
+
+// listStacks returns the table's size in bytes, with each stack that has a row to claim, or with
+// NULL. It reads one row of each stack. If the size is above $1, it reads no row.
+//
+// A recursive query would hide a table of the same name, so its name is not a valid tableName.
+const listStacks = `
+	WITH RECURSIVE "table size" AS (
+		SELECT pg_relation_size('{table}') AS bytes
+	), "first rows" AS (
+		(SELECT stack, claim_at FROM {table}
+		WHERE error IS NULL AND (SELECT bytes FROM "table size") <= $1::bigint
+		ORDER BY stack, claim_at LIMIT 1)
+		UNION ALL
+		SELECT later.* FROM "first rows", LATERAL (
+			SELECT stack, claim_at FROM {table} WHERE error IS NULL AND stack > "first rows".stack
+			ORDER BY stack, claim_at LIMIT 1
+		) later
+	)
+	SELECT bytes, stack FROM "table size" LEFT JOIN "first rows" ON claim_at <= now()`
+
+// claimRows leases up to 128 rows of the stack $1 for $2 seconds, and stops after the row that
+// reaches 4 MiB. It returns their IDs, and the end of the lease in Unix microseconds. It keeps no
+// cursor, because transactions commit out of order.
+//
+// Its commit waits for the disk even if synchronous_commit is off. That also flushes the earlier
+// commits of its rows, which a crash could otherwise undo after their jobs were sent.
+const claimRows = `
+	WITH oldest AS (
+		SELECT id, bytes, claim_at FROM {table}
+		WHERE stack = $1 AND error IS NULL AND claim_at <= now()
+		ORDER BY claim_at LIMIT 128 FOR UPDATE SKIP LOCKED
+	), sized AS (
+		SELECT id, sum(bytes) OVER (ORDER BY claim_at, id) - bytes AS bytes_before FROM oldest
+	), batch AS (
+		SELECT array_agg(id ORDER BY bytes_before) AS ids, now() + make_interval(secs => $2) AS ends_at
+		FROM sized WHERE bytes_before < 4 * 1024 * 1024
+	), claimed AS (
+		UPDATE {table} SET claim_at = (SELECT ends_at FROM batch)
+		WHERE id = ANY((SELECT ids FROM batch)::uuid[])
+	)
+	SELECT ids::text, (extract(epoch FROM ends_at) * 1000000)::bigint FROM batch
+	WHERE set_config('synchronous_commit',
+		replace(current_setting('synchronous_commit'), 'off', 'local'), true) IS NOT NULL`
+
+// readRows works on both formats of the table. A column that the table of release 0.10 lacks
+// resolves to the column of the outer query. PostgreSQL resolves the names again after a migration,
+// so a running relay sees the new columns at once, and the result keeps its type.
+//
+// It returns run_at in milliseconds, because some settings of DateStyle keep a driver from reading
+// a timestamp: a delay as the time that remains, and any other as Unix time. keep_ms is bounded so
+// that it fits a time.Duration, and stays invalid if it was invalid.
+const readRows = `
+	SELECT batch.*
+	FROM (SELECT NULL::text AS unique_name, NULL::bigint AS keep_ms, false AS is_delay) absent,
+	LATERAL (
+		SELECT id, job, is_delay IS TRUE,
+			ceil(1000 * (extract(epoch FROM run_at) -
+				CASE WHEN is_delay THEN extract(epoch FROM clock_timestamp()) ELSE 0 END))::bigint,
+			coalesce(unique_name, ''), greatest(-1, least(coalesce(keep_ms, 0), 1000000000000))
+		FROM {table} WHERE ` + hasID + `
+	) batch ORDER BY array_position($1::uuid[], id)`
+
+// releaseRows shortens the lease that ends at $2, as claimRows has returned it. A row with another
+// claim_at belongs to another relay by now. The remaining 500 ms are less than errorBackoff, so a
+// healthy relay retries the rows before the one that has failed.
+const releaseRows = `
+	UPDATE {table} SET claim_at = least(claim_at, now() + interval '500 ms')
+	WHERE ` + hasID + ` AND (extract(epoch FROM claim_at) * 1000000)::bigint = $2::bigint`
+
+const (
+	markRow    = `UPDATE {table} SET error = $1 WHERE id = $2`
+	deleteRows = `DELETE FROM {table} WHERE ` + hasID
+)
