@@ -43,10 +43,17 @@ ifdef AGAINST
 	$(UNPACK) && $(GO) build -C "$$tree" -trimpath -o '$(CURDIR)/$(OTHER)' ./cmd/drystone && \
 	  (cd "$$tree/bench" && rm -rf library load node worker) && \
 	  cp -R bench/library bench/load bench/node bench/worker "$$tree/bench" && \
-	  $(GO) build -C "$$tree/bench" -trimpath -o '$(CURDIR)/$(OTHER).node' ./node
+	  $(GO) build -C "$$tree/bench" -trimpath -o '$(CURDIR)/$(OTHER).node' ./node && \
+	  if [ -d "$$tree/outbox" ] && [ -n '$(AGAINST_OUTBOX)' ]; then \
+	    rm -rf "$$tree/bench/river" && cp -R bench/river "$$tree/bench" && \
+	    $(GO) build -C "$$tree/bench/river" -trimpath -o '$(CURDIR)/$(OTHER).river' .; \
+	  fi
 endif
 
 .PHONY: bench-against
+
+# The program with the commit's outbox also has River, which takes minutes to compile.
+bench-peers: AGAINST_OUTBOX = 1
 
 bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 20 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node

@@ -12,7 +12,8 @@ import (
 
 func declareAgainstFlag(o *options) {
 	flag.StringVar(&o.against, "against", "", "comma-separated other drystone binaries, which take "+
-		"turns with ours; workers and the rows in process use BINARY.node, a build of bench/node")
+		"turns with ours; workers and the rows in process use BINARY.node, a build of bench/node, "+
+		"and the outbox uses BINARY.river, a build of bench/river")
 }
 
 // against returns the plan with other drystone binaries as peers. Each experiment and row of
@@ -71,6 +72,7 @@ func withBinaries(experiments []experiment, binaries, suffixes []string) (all []
 				o := *t.options
 				o.drystone = binaries[i]
 				o.nodeProgram = binaries[i] + ".node"
+				o.river = binaries[i] + ".river"
 				o.profileDir = ""
 				t.options = &o
 				return e.run(ctx, t)
