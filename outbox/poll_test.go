@@ -149,3 +149,21 @@ func TestPollerGetsTheInsertsOfItsTableUntilItIsClosed(t *testing.T) {
 		}
 	}
 }
+
+// An insert during a poll may commit after it, also if that poll has found a backlog.
+func TestPollerExpectsTheRowOfAnInsertDuringAPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPoller(defaultName)
+		defer p.close()
+		timeWait := func(moved int) time.Duration {
+			start := time.Now()
+			p.wait(t.Context(), moved)
+			return time.Since(start)
+		}
+		reportInsert(defaultName)
+		waits := []time.Duration{timeWait(128), timeWait(0), timeWait(128), timeWait(0)}
+		if want := []time.Duration{0, 2 * minCommitWait, 0, pollInterval}; !slices.Equal(waits, want) {
+			t.Errorf("the waits are %v, want %v", waits, want)
+		}
+	})
+}

@@ -129,6 +129,9 @@ func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("stack %q: %w", stack, err))
 		}
+		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "unauthenticated" {
+			break // each further stack would only have a batch claimed and given back
+		}
 	}
 	return moved, failures
 }
@@ -186,9 +189,18 @@ func (r Relay) optionsOf(job row) client.EnqueueOptions {
 }
 
 // withGrace returns a context that ends some time after ctx, or after a timeout if that is sooner.
+// It ends with the same error as ctx, because callers tell a deadline from a shutdown by that.
 func withGrace(ctx context.Context, grace, timeout time.Duration) (context.Context, func()) {
+	deadline, hasDeadline := ctx.Deadline()
+	if hasDeadline && time.Until(deadline) < timeout-grace {
+		timeout = time.Until(deadline) + grace
+	}
 	extended, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	stop := context.AfterFunc(ctx, func() {
+		if !hasDeadline || ctx.Err() == context.Canceled {
+			time.AfterFunc(grace, cancel)
+		}
+	})
 	return extended, func() {
 		stop()
 		cancel()

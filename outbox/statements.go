@@ -65,8 +65,10 @@ const readRows = `
 	FROM (SELECT NULL::text AS unique_name, NULL::bigint AS keep_ms, false AS is_delay) absent,
 	LATERAL (
 		SELECT id, job, is_delay IS TRUE,
-			ceil(1000 * (extract(epoch FROM run_at) -
-				CASE WHEN is_delay THEN extract(epoch FROM clock_timestamp()) ELSE 0 END))::bigint,
+			CASE WHEN is_delay
+				THEN ceil(1000 * (extract(epoch FROM run_at) - extract(epoch FROM clock_timestamp())))
+				ELSE floor(round(1000000 * extract(epoch FROM run_at)) / 1000)
+			END::bigint,
 			coalesce(unique_name, ''), greatest(-1, least(coalesce(keep_ms, 0), 1000000000000))
 		FROM {table} WHERE ` + hasID + `
 	) batch ORDER BY array_position($1::uuid[], id)`

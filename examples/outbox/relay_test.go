@@ -104,7 +104,9 @@ func testInvalidRows(f fixture) {
 func testDistantTime(f fixture) {
 	must(f.T, f.begin("mails", options{At: time.Now().AddDate(7000, 0, 0)}, "future").Commit())
 	must(f.T, f.begin("mails", options{At: time.Now().AddDate(-2000, 0, 0)}, "past").Commit())
-	f.move(2, nil)
+	last := time.Date(9999, 12, 31, 23, 59, 59, 999_900_000, time.UTC)
+	must(f.T, f.begin("mails", options{At: last}, "last").Commit())
+	f.move(3, nil)
 	f.expectJobs("mails", "past")
 }
 

@@ -4,11 +4,14 @@ package outbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -24,6 +27,7 @@ func TestRelease(t *testing.T) {
 	for name, test := range map[string]func(fixture){
 		"Refusals": testRefusals, "StopInAStall": testStopInAStall, "FailedRead": testFailedRead,
 		"StopBeforeTheSend": testStopBeforeTheSend, "LaterClaim": testLaterClaim,
+		"Deadline": testDeadline, "RevokedToken": testRevokedToken, "SlowDelete": testSlowDelete,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, db)
@@ -58,7 +62,7 @@ func (f fixture) relayWith(o client.Options) outbox.Relay {
 func testRefusals(f fixture) {
 	f.add("mails", "a", "b")
 	for code, released := range map[string]int{
-		"quota_exceeded": 2, "unauthorized": 2, "forbidden": 0, "wrong_type": 0,
+		"no_space": 2, "unauthenticated": 2, "forbidden": 0, "wrong_type": 0,
 	} {
 		if _, err := f.refusedWith(code).Move(f.Context()); err == nil {
 			f.Fatalf("%s: no error", code)
@@ -133,4 +137,55 @@ func testLaterClaim(f fixture) {
 		stop()
 	}).Run(ctx)
 	f.expectRows(isReleased, 0)
+}
+
+// testDeadline needs an error by which a caller can tell an outage from a shutdown.
+func testDeadline(f fixture) {
+	f.add("mails", "held")
+	f.add("reports", "next")
+	ctx, cancel := context.WithTimeout(f.Context(), 500*time.Millisecond)
+	defer cancel()
+	_, err := f.stallAfter(0, func() {}).Move(ctx)
+	if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		f.Errorf("the error is %v", err)
+	}
+}
+
+// testRevokedToken bounds the work of a relay that can move nothing: a batch in each second.
+func testRevokedToken(f fixture) {
+	f.add("mails", "a")
+	f.add("reports", "b")
+	relay := f.refusedWith("unauthenticated")
+	ctx, stop := context.WithCancel(f.Context())
+	lines := 0
+	log := &cancelOnWrite{cancel: func() {
+		lines++
+		if lines == 3 {
+			stop()
+		}
+	}}
+	relay.Logger = slog.New(slog.NewTextHandler(log, nil))
+	start := time.Now()
+	relay.Run(ctx)
+	if took := time.Since(start); took < 2*time.Second || strings.Count(log.String(), "stack ") != 3 {
+		f.Errorf("after %v, the log is %s", took, log)
+	}
+	f.expectRows(isReleased, 2)
+}
+
+// testSlowDelete has a delete that ends after the lease. On a busy machine, the send may miss the
+// lease too, so the test has several attempts.
+func testSlowDelete(f fixture) {
+	f.exec(`CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN PERFORM pg_sleep(1); RETURN NULL; END';
+		CREATE TRIGGER delay BEFORE DELETE ON outbox EXECUTE FUNCTION delay()`)
+	defer f.exec(`DROP FUNCTION delay CASCADE`)
+	f.Lease = 900 * time.Millisecond
+	poll.Eventually(f.T, "a relay deletes a row after its lease", func() bool {
+		f.exec(`TRUNCATE outbox`)
+		f.add("mails", "job")
+		moved, err := f.Move(f.Context())
+		return moved == 1 && err == nil
+	})
+	f.expectRows("true", 0)
 }
