@@ -57,18 +57,18 @@ const claimRows = `
 // resolves to the column of the outer query. PostgreSQL resolves the names again after a migration,
 // so a running relay sees the new columns at once, and the result keeps its type.
 //
-// It returns run_at in milliseconds, because some settings of DateStyle keep a driver from reading
-// a timestamp: a delay as the time that remains, and any other as Unix time. keep_ms is bounded so
-// that it fits a time.Duration, and stays invalid if it was invalid.
+// It returns run_at as numbers, because some settings of DateStyle keep a driver from reading a
+// timestamp: the milliseconds that remain, the Unix second, and the microseconds within that. One
+// number would be a rounded float in PostgreSQL 13. keep_ms is bounded so that it fits a
+// time.Duration, and stays invalid if it was invalid.
 const readRows = `
 	SELECT batch.*
 	FROM (SELECT NULL::text AS unique_name, NULL::bigint AS keep_ms, false AS is_delay) absent,
 	LATERAL (
 		SELECT id, job, is_delay IS TRUE,
-			CASE WHEN is_delay
-				THEN ceil(1000 * (extract(epoch FROM run_at) - extract(epoch FROM clock_timestamp())))
-				ELSE floor(round(1000000 * extract(epoch FROM run_at)) / 1000)
-			END::bigint,
+			ceil(1000 * (extract(epoch FROM run_at) - extract(epoch FROM clock_timestamp())))::bigint,
+			extract(epoch FROM date_trunc('second', run_at))::bigint,
+			extract(microseconds FROM run_at)::bigint % 1000000,
 			coalesce(unique_name, ''), greatest(-1, least(coalesce(keep_ms, 0), 1000000000000))
 		FROM {table} WHERE ` + hasID + `
 	) batch ORDER BY array_position($1::uuid[], id)`

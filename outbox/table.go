@@ -116,15 +116,15 @@ func (t *table) read(ctx context.Context, c claim) (batch []row, err error) {
 
 func scanRow(rows *sql.Rows) (job row, err error) {
 	var isDelay bool
-	var runAtMs sql.NullInt64
+	var remainingMs, second, microseconds sql.NullInt64
 	var keepMs int64
-	err = rows.Scan(&job.id, (*[]byte)(&job.RawMessage), &isDelay, &runAtMs, &job.options.Unique,
-		&keepMs)
+	err = rows.Scan(&job.id, (*[]byte)(&job.RawMessage), &isDelay, &remainingMs, &second,
+		&microseconds, &job.options.Unique, &keepMs)
 	job.options.Keep = time.Duration(keepMs) * time.Millisecond
 	if isDelay { // the cluster's clock may differ from that of the database
-		job.options.Delay = time.UnixMilli(runAtMs.Int64).Sub(time.UnixMilli(0)) // Sub saturates
-	} else if runAtMs.Valid {
-		job.options.At = time.UnixMilli(runAtMs.Int64)
+		job.options.Delay = time.UnixMilli(remainingMs.Int64).Sub(time.UnixMilli(0)) // Sub saturates
+	} else if second.Valid {
+		job.options.At = time.Unix(second.Int64, 1000*microseconds.Int64)
 	}
 	return job, err
 }

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -52,6 +53,7 @@ func TestRelay(t *testing.T) {
 		"FailedDelete": testFailedDelete, "DistantTime": testDistantTime,
 		"Worker": testWorker, "ForbiddenStack": testForbiddenStack, "At": testAt,
 		"Unique": testUnique, "Deprecated": testDeprecated, "Log": testLog,
+		"ExactTime":    testExactTime,
 		"MarkedRow":    testMarkedRow,
 		"DurableClaim": func(f fixture) { testDurableClaim(f, server.url) },
 		"DateStyle":    func(f fixture) { testDateStyle(f, server.url) },
@@ -123,6 +125,31 @@ func testDateStyle(f fixture, url string) {
 		for _, job := range []string{"plain", "delayed", "dated"} {
 			f.expectJobs("mails", job)
 			f.store.Advance(time.Hour)
+		}
+	}
+}
+
+// testExactTime reads the request, because a time that is rounded down would make a job early.
+func testExactTime(f fixture) {
+	for _, at := range []string{
+		"1969-12-31T23:59:59.000001Z", "2038-06-01T00:00:07.0009Z", "9999-12-31T23:59:59.999999Z",
+	} {
+		f.exec(`TRUNCATE outbox; INSERT INTO outbox (stack, job, run_at) VALUES ('m', '1', '` + at + `')`)
+		bodies := make(chan []byte, 1)
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				body, _ := io.ReadAll(r.Body) // a part would fail the test
+				bodies <- body
+			}
+			refuse(w, "forbidden")
+		}))
+		defer node.Close()
+		relay := f.relayWith(client.Options{Endpoints: []string{node.URL}, Fixed: true})
+		if _, err := relay.Move(f.Context()); len(bodies) == 0 {
+			f.Fatalf("no request was sent: %v", err)
+		}
+		if body := string(<-bodies); !strings.Contains(body, `"at":"`+at+`"`) {
+			f.Errorf("%s is sent as %s", at, body)
 		}
 	}
 }

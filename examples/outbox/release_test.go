@@ -42,12 +42,16 @@ const isReleased = `claim_at <= now() + interval '1 second'`
 // refusedWith returns a relay whose node refuses every request with a code.
 func (f fixture) refusedWith(code string) outbox.Relay {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusConflict)
-		fmt.Fprintf(w, `{"code":%q,"status":409,"outcome":"not_applied"}`, code)
+		refuse(w, code)
 	}))
 	f.Cleanup(node.Close)
 	return f.relayWith(client.Options{Endpoints: []string{node.URL}, Fixed: true})
+}
+
+func refuse(w http.ResponseWriter, code string) {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(http.StatusConflict)
+	fmt.Fprintf(w, `{"code":%q,"status":409,"outcome":"not_applied"}`, code)
 }
 
 func (f fixture) relayWith(o client.Options) outbox.Relay {
