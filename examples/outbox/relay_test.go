@@ -13,6 +13,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -131,16 +133,19 @@ func testDateStyle(f fixture, url string) {
 
 // testExactTime reads the request, because a time that is rounded down would make a job early.
 func testExactTime(f fixture) {
+	store := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: f.store.HTTPAddr()})
 	for _, at := range []string{
 		"1969-12-31T23:59:59.000001Z", "2038-06-01T00:00:07.0009Z", "9999-12-31T23:59:59.999999Z",
 	} {
 		f.exec(`TRUNCATE outbox; INSERT INTO outbox (stack, job, run_at) VALUES ('m', '1', '` + at + `')`)
 		bodies := make(chan []byte, 1)
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodPost {
-				body, _ := io.ReadAll(r.Body) // a part would fail the test
-				bodies <- body
+			if r.Method != http.MethodPost {
+				store.ServeHTTP(w, r)
+				return
 			}
+			body, _ := io.ReadAll(r.Body) // a part would fail the test
+			bodies <- body
 			refuse(w, "forbidden")
 		}))
 		defer node.Close()
