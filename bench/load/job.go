@@ -1,17 +1,27 @@
 package load
 
 import (
-	"crypto/rand"
+	cryptorand "crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
 // Job is the argument of a job in a backlog. Every system stores it as JSON.
 type Job struct {
 	Value string
+	Order *Order      `json:",omitempty"`
 	Lines []OrderLine `json:",omitempty"`
+}
+
+// Order has the fields in which large jobs differ, besides Job.Value. PostgreSQL compresses and
+// indexes equal jobs at less than half the cost.
+type Order struct {
+	ID, Payment, Customer, Email, Street, Postcode, Phone string
+	Number, Cents, PlacedAt, Warehouse                    int64
 }
 
 // OrderLine is a part of a large job, so that the job's JSON is nested as in real programs.
@@ -27,13 +37,13 @@ type JobKind string
 // The kinds of jobs.
 const (
 	PlainJobs  JobKind = ""       // equal jobs, with a Value of ValueBytes
-	LargeJobs  JobKind = "2KB"    // equal jobs, with 2 KB of nested JSON
+	LargeJobs  JobKind = "2KB"    // 2 KB of nested JSON, with a dozen values of their own
 	UniqueJobs JobKind = "unique" // like PlainJobs, but each has a random Name
 )
 
 const (
 	nameBytes  = 36 // as long as a UUID
-	orderLines = 17
+	orderLines = 14
 )
 
 // Name returns the unique name of a job of the kind UniqueJobs.
@@ -52,12 +62,46 @@ func (b Backlog) NewJobs() []Job {
 		job.Lines = newOrderLines()
 	}
 	jobs := slices.Repeat([]Job{job}, b.Jobs)
-	if b.Kind == UniqueJobs {
+	switch b.Kind {
+	case UniqueJobs:
 		for i := range jobs {
 			jobs[i].Value = randomName() + job.Value[nameBytes:]
 		}
+	case LargeJobs:
+		r := rand.New(rand.NewPCG(1, largeBacklogs.Add(1)))
+		for i := range jobs {
+			jobs[i].Value = randomText(r, ValueBytes)
+			jobs[i].Order = newOrder(r)
+		}
 	}
 	return jobs
+}
+
+// largeBacklogs seeds the backlogs of large jobs, so that they differ, and are equal in each run.
+var largeBacklogs atomic.Uint64
+
+func newOrder(r *rand.Rand) *Order {
+	return &Order{
+		ID:        randomText(r, nameBytes),
+		Payment:   randomText(r, nameBytes),
+		Customer:  randomText(r, 24),
+		Email:     randomText(r, 16) + "@example.com",
+		Street:    randomText(r, 32),
+		Postcode:  randomText(r, 6),
+		Phone:     randomText(r, 12),
+		Number:    1e9 + r.Int64N(9e9),
+		Cents:     1e4 + r.Int64N(9e4),
+		PlacedAt:  1.8e12 + r.Int64N(1e10),
+		Warehouse: 100 + r.Int64N(900),
+	}
+}
+
+func randomText(r *rand.Rand, bytes int) string {
+	text := make([]byte, bytes)
+	for i := range text {
+		text[i] = 'a' + byte(r.IntN(26))
+	}
+	return string(text)
 }
 
 func newOrderLines() (lines []OrderLine) {
@@ -72,6 +116,6 @@ func newOrderLines() (lines []OrderLine) {
 
 func randomName() string {
 	var random [nameBytes / 2]byte
-	rand.Read(random[:])
+	cryptorand.Read(random[:])
 	return hex.EncodeToString(random[:])
 }

@@ -73,8 +73,13 @@ func TestBacklogHasTheJobsOfItsKind(t *testing.T) {
 		if err != nil || len(encoded) < size || len(encoded) > size*21/20 {
 			t.Errorf("a job of the kind %q has %d bytes, %v; want %d", kind, len(encoded), err, size)
 		}
-		if differ := jobs[0].Name() != jobs[1].Name(); differ != (kind == load.UniqueJobs) {
+		if differ := jobs[0].Name() != jobs[1].Name(); differ != (kind != load.PlainJobs) {
 			t.Errorf("jobs of the kind %q have different names: %t", kind, differ)
 		}
+	}
+	large := load.Backlog{Jobs: 2, Kind: load.LargeJobs}
+	first, second := large.NewJobs(), large.NewJobs()
+	if *first[0].Order == *first[1].Order || *first[0].Order == *second[0].Order {
+		t.Errorf("the order %+v is repeated", first[0].Order)
 	}
 }
