@@ -58,6 +58,16 @@ func (p *place) value() (value []byte, found bool) {
 	return p.page.records[p.valueAt:p.end], true
 }
 
+// hasGapFor reports whether the place is that of a missing key, and k would lie in the same gap: at
+// or above that key, and below the next record of the page.
+func (p *place) hasGapFor(k string) bool {
+	if p.page == nil || p.at != p.end || p.at == len(p.page.records) || k < p.key {
+		return false
+	}
+	next, _, _ := split(p.page.records[p.at:])
+	return k < string(next)
+}
+
 // page holds records: the lengths of key and value, as varints, and both. They are in the order of
 // their keys.
 type page struct {
@@ -87,6 +97,9 @@ func (m *Packed) DropIndex() { m.index = nil }
 
 // Get returns the value of k, and whether there is one. It is valid until the next change.
 func (m *Packed) Get(k string) (value []byte, found bool) {
+	if m.isSought(k) {
+		return m.sought.value()
+	}
 	var at place
 	m.search(k, &at)
 	return at.value()
@@ -137,7 +150,9 @@ func (m *Packed) searchIndex(k string, at *place) {
 
 // placeOf returns the place of k, for a change.
 func (m *Packed) placeOf(k string) *place {
-	if !m.isSought(k) {
+	if m.sought.hasGapFor(k) {
+		m.sought.key = k
+	} else if !m.isSought(k) {
 		m.search(k, &m.sought)
 	}
 	return &m.sought
@@ -205,6 +220,23 @@ func (m *Packed) First() []byte {
 			k, _, _ := split(p.records)
 			return k
 		}
+	}
+	return nil
+}
+
+// LocateFrom returns the lowest key ≥ from, or nil. It is valid until the next change. Like Locate,
+// it remembers the place, so that a key which is then set below the result needs no search.
+func (m *Packed) LocateFrom(from string) []byte {
+	if at := m.placeOf(from); at.page != nil && at.at < len(at.page.records) {
+		k, _, _ := split(at.page.records[at.at:])
+		return k
+	}
+	return m.firstFrom(from)
+}
+
+func (m *Packed) firstFrom(from string) []byte {
+	for k := range m.From(from) {
+		return k
 	}
 	return nil
 }

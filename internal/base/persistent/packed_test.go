@@ -33,6 +33,12 @@ func TestPackedIsAMapOfItsMoment(t *testing.T) {
 			size := rapid.SampledFrom([]int{0, 10, 10, 100, 300, 2000}).Draw(t, "size")
 			for i := range burst {
 				k := fmt.Sprintf("k%04d", ((at+i*step)%3000+3000)%3000)
+				if i%3 == 0 { // the remembered place is that of a key just below k, or further away
+					from := k[:len(k)-i%4]
+					if got, want := m.LocateFrom(from), m.firstFrom(from); !bytes.Equal(got, want) {
+						t.Fatalf("LocateFrom(%s) is %q, want %q", from, got, want)
+					}
+				}
 				if add {
 					v := strings.Repeat(string(rune('a'+i%26)), i%(size+1))
 					m.Set(k, []byte(v))

@@ -175,6 +175,9 @@ func (c *stacks) countLeaseName(stack string, lease uint64, job Job, times int) 
 
 // reservedJob returns the first reserved job of a name.
 func (k *Keyspace) reservedJob(stack, name string) (JobStatus, bool) {
+	if k.stacks.leaseNames.Len() == 0 {
+		return JobStatus{}, false
+	}
 	rest, found := findByPrefix(&k.stacks.leaseNames.Packed, leaseNamePrefix(stack, name))
 	if !found {
 		return JobStatus{}, false

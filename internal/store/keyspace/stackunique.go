@@ -74,11 +74,32 @@ func (e *Editor) NameHolder(l *List, name string) (id uint64, found bool) {
 	if job, found := e.reservedJob(l.name, name); found && job.Keeps {
 		return job.ID, true
 	}
+	if l.epoch >= e.stacks.undo.frozenAt && l.isNewName(name) {
+		return 0, false
+	}
 	if job, found := l.queuedJob(name); found {
 		return job.ID, true
 	}
 	kept, found := e.keptName(l, name)
 	return kept.job, found
+}
+
+// isNewName reports whether a list that no fork shares has no job and no kept name with a name. The
+// maps remember where it would be, which saves the push of that name their searches.
+func (l *List) isNewName(name string) bool {
+	if l.WaitingNames() > 0 {
+		prefix := string(namePrefix(name))
+		if next := l.jobs.names.keys.LocateFrom(prefix); strings.HasPrefix(string(next), prefix) {
+			return false
+		}
+	}
+	if l.kept != nil {
+		if _, isKept := l.kept.byName.Locate(name); isKept {
+			return false
+		}
+	}
+	_, isDelayed := l.delayedJob(name)
+	return !isDelayed
 }
 
 // queuedJob returns a waiting job of a name, or else a delayed one.
