@@ -87,6 +87,7 @@ type txnSteps struct{ Then, Else []txnStep }
 
 type txnStep struct {
 	Do, Stack, Unique string
+	Uniques           []string
 	NameEncoding      string `json:"name_encoding"`
 }
 
@@ -136,7 +137,11 @@ func readTxn(g *cli.Globals, c *cobra.Command, arg string) (
 // print prints a step's reply in the format of the corresponding command.
 func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	var r client.Result
-	var has struct{ Values, Revision, Size, Cancelled json.RawMessage }
+	var has struct {
+		Values, Revision, Size, Cancelled json.RawMessage
+
+		Duplicates []struct{ Position, Job uint64 }
+	}
 	if err := errors.Join(json.Unmarshal(reply, &r), json.Unmarshal(reply, &has)); err != nil {
 		return err
 	}
@@ -146,6 +151,12 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	}
 	if r.Duplicate {
 		reportDuplicate(c, s.Stack, s.Unique, r.Job)
+	}
+	for _, d := range has.Duplicates {
+		if d.Position < uint64(len(s.Uniques)) {
+			c.PrintErrf("duplicate: job %d of stack %q has the name %q, so that value was left out\n",
+				d.Job, s.Stack, s.Uniques[d.Position])
+		}
 	}
 	if r.Freed {
 		reportFreed(c, s.Stack, s.Unique)

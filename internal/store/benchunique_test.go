@@ -37,6 +37,38 @@ func BenchmarkUnique(b *testing.B) {
 	}
 }
 
+// BenchmarkBulkUnique reports the time for each job of a push with the most
+// names, into a stack that has many waiting jobs with kept names. Run it with -benchtime 100x.
+func BenchmarkBulkUnique(b *testing.B) {
+	for _, jobs := range []int{100_000, 1_000_000} {
+		b.Run(fmt.Sprint("names=", jobs), func(b *testing.B) {
+			s := newCurrentStore(b)
+			push := native.Push{Stack: "q", Values: valuesOf(native.MaxUniques, 140), KeepMs: 3_600_000}
+			pushed := 0
+			encodeNext := func() []byte {
+				push.Uniques = nil
+				for range push.Values {
+					push.Uniques = append(push.Uniques, scatteredName(pushed)+"-0000-0000-000000000")
+					pushed++
+				}
+				return overHTTP(push)
+			}
+			for pushed < jobs {
+				s.pass(1)
+				s.write(encodeNext())
+			}
+			for b.Loop() {
+				b.StopTimer()
+				command := encodeNext()
+				b.StartTimer()
+				s.pass(1)
+				s.write(command)
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(pushed-jobs), "ns/job")
+		})
+	}
+}
+
 func measureUnique(b *testing.B, jobs int, keepMs uint64) {
 	const timed = 50_000
 	s := newUniqueStore(b)

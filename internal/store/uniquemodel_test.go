@@ -56,9 +56,15 @@ func withUniqueFields(r *rand.Rand, version uint64, command native.Command) nati
 	name := oneOf(r, modelJobNames...)
 	switch c := command.(type) {
 	case native.Push:
+		c.KeepMs = oneOf[uint64](r, 0, 0, 10, 300, 9000)
+		if version >= api.UniquesSince && r.IntN(2) == 0 {
+			for range c.Values {
+				c.Uniques = append(c.Uniques, oneOf(r, modelJobNames...))
+			}
+			return c
+		}
 		c.Values = c.Values[max(0, len(c.Values)-1):]
 		c.Unique = name
-		c.KeepMs = oneOf[uint64](r, 0, 0, 10, 300, 9000)
 		return c
 	case native.Cancel:
 		return oneOf(r, native.Cancel{Stack: c.Stack, Unique: name, Free: r.IntN(3) == 0},
@@ -84,6 +90,9 @@ func TestUniqueJobsFollowTheModel(t *testing.T) {
 			}
 			if i == 400 {
 				r.ctx.Version = api.FreeSince
+			}
+			if i == 600 {
+				r.ctx.Version = api.UniquesSince
 			}
 			r.begin(oneOf[uint64](r.Rand, 0, 10, 300), false)
 			name := oneOf(r.Rand, stacks...)

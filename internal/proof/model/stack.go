@@ -75,6 +75,9 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 		now.Transient = false
 		return now, execution.Reply{Size: s.Size()}
 	case native.Push:
+		if len(c.Uniques) > 0 {
+			return s.pushUniques(c, ctx)
+		}
 		if c.Unique != "" || c.KeepMs > 0 {
 			return s.pushUnique(c, ctx)
 		}

@@ -114,6 +114,47 @@ func (s *Stack) pushUnique(c native.Push, ctx *Context) (*Stack, execution.Reply
 	return now, r
 }
 
+// pushUniques does one unique push for each value, once it has checked that none of them fails.
+func (s *Stack) pushUniques(c native.Push, ctx *Context) (*Stack, execution.Reply) {
+	isInvalid := func(name string) bool { return !acceptsUnique(ctx, name) }
+	if ctx.Version < api.UniquesSince || c.Unique != "" || c.KeepMs > keyspace.MaxKeepMs ||
+		len(c.Uniques) != len(c.Values) || len(c.Uniques) > 500 ||
+		slices.ContainsFunc(c.Uniques, isInvalid) {
+		return s, refuse(execution.BadRequest)
+	}
+	if _, r := s.push(c, ctx); r.Code != execution.OK {
+		return s, r
+	}
+	all := execution.Reply{Created: s == nil}
+	var added []uint64
+	var duplicates []execution.Row
+	for i, name := range c.Uniques {
+		one := c
+		one.Uniques = nil
+		one.Unique = name
+		one.Values = c.Values[i : i+1]
+		var r execution.Reply
+		s, r = s.pushUnique(one, ctx)
+		all.Delayed += r.Delayed
+		if r.Duplicate {
+			duplicates = append(duplicates, execution.Row{Size: uint64(i), Number: r.Job})
+		} else {
+			added = append(added, r.Job)
+		}
+	}
+	all.Size = s.Size()
+	if added != nil {
+		all.Job = added[0]
+	}
+	if all.Delayed > 0 {
+		all.FirstID = added[0]
+	}
+	if duplicates != nil {
+		all.Page = &execution.Page{Rows: duplicates}
+	}
+	return s, all
+}
+
 // finish records that the job of a lease was acknowledged.
 func (s *Stack) finish(ctx *Context, l Lease) {
 	if ctx.Version >= api.JobCountsSince {

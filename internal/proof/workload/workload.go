@@ -129,6 +129,11 @@ const (
 	KeptListed   Mark = "kept names listed"
 	KeptUpgraded Mark = "kept names upgraded" // names were kept when version 10 ended
 
+	UniquesMixed    Mark = "uniques mixed"    // a push added some of its values, and left others out
+	UniquesRepeated Mark = "uniques repeated" // it had a name twice
+	UniquesDelayed  Mark = "uniques delayed"
+	UniquesUpgraded Mark = "uniques upgraded" // it came after an upgrade from version 12
+
 	LimitSet         Mark = "limit set"
 	LimitUpgraded    Mark = "limit upgraded" // a rate was changed after an upgrade from version 12
 	LimitRemoved     Mark = "limit removed"
@@ -159,6 +164,7 @@ var Marks = []Mark{
 	Duplicate, DuplicateOfDone, PushedDuringRun, NameKept, NameExpired, NameCancelled, RetryCancelled,
 	FoundReserved, FoundWaiting, FoundDelayed, FoundDone, FoundDead, FoundRemoved, FoundNone,
 	WorkerListed, CountsListed, CountsBegun, NameFreed, KeptListed, KeptUpgraded,
+	UniquesMixed, UniquesRepeated, UniquesDelayed, UniquesUpgraded,
 	LimitSet, LimitUpgraded, LimitRemoved, LimitInTxn, LimitRenamed, LimitPaused, LimitBelowLeases,
 	RateChanged, RateInherited, RateKept, RateExhausted, HeldByLeases, HeldByRate,
 	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,

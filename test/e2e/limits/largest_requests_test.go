@@ -91,6 +91,10 @@ func largestField(
 		if f.In == operation.Query && (o.Read || past) { // in a write, it allows only one item
 			return strings.Repeat("x", keyspace.MaxUniqueBytes+more), keyspace.MaxUniqueBytes
 		}
+	case *native.UniqueNames: // it allows fewer values, and has TestUniquesFromManyClients
+		if past {
+			return "[" + repeated(`"x"`, native.MaxUniques+1) + "]", native.MaxUniques
+		}
 	case *operation.Delay, *native.Keep:
 		if past && f.In == operation.Body { // otherwise the other requests would find no items
 			return fmt.Sprint(f.Most + 1), int(f.Most)

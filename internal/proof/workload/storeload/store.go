@@ -28,7 +28,7 @@ type Store struct {
 	version uint64 // of the cluster, at the last call of Observe
 	index   uint64 // of the log, likewise
 
-	hadVersion12 bool // a command was applied while a changed rate still got a full bucket
+	hadVersion12 bool // a command was applied under cluster version 12
 }
 
 // New returns the workload of one run.

@@ -24,8 +24,7 @@ func (s *Store) drawUniqueFields(a operation.Argument) {
 	switch c := a.(type) {
 	case *native.Push:
 		if s.Below(5) < 2 {
-			c.Values = c.Values[:1]
-			c.Unique = pick(s, pick(s, uniqueNames...), s.drawUniqueName(c.Stack))
+			s.drawNames(c)
 			c.KeepMs = pick(s, uint64(0), 0, 1, 300, 3000, 10_000, 20_000)
 		}
 	case *native.Cancel:
@@ -41,6 +40,19 @@ func (s *Store) drawUniqueFields(a operation.Argument) {
 		c.Worker = s.drawWorker()
 	case *native.ReserveMany:
 		c.Each.Worker = s.drawWorker()
+	}
+}
+
+// drawNames gives a push either one value with a name, or a name for each value.
+func (s *Store) drawNames(c *native.Push) {
+	draw := func() string { return pick(s, pick(s, uniqueNames...), s.drawUniqueName(c.Stack)) }
+	if s.log.Version < api.UniquesSince || s.Below(2) == 0 {
+		c.Values = c.Values[:1]
+		c.Unique = draw()
+		return
+	}
+	for range c.Values {
+		c.Uniques = append(c.Uniques, draw())
 	}
 }
 
@@ -80,6 +92,13 @@ var stateMarks = map[keyspace.JobState]workload.Mark{
 
 // markPush notes what a unique push has met in its stack.
 func (s *Store) markPush(c *native.Push, r execution.Reply) {
+	if len(c.Uniques) > 1 {
+		isRepeated := len(slices.Compact(slices.Sorted(slices.Values(c.Uniques)))) < len(c.Uniques)
+		s.reachIf(r.Job > 0 && len(r.Rows()) > 0, workload.UniquesMixed)
+		s.reachIf(r.Job > 0 && isRepeated, workload.UniquesRepeated)
+		s.reachIf(r.Delayed > 1, workload.UniquesDelayed)
+		s.reachIf(s.hadVersion12, workload.UniquesUpgraded)
+	}
 	k := s.Model.Stack(s.log.Index, c.Stack)
 	if c.Unique == "" || k == nil {
 		return

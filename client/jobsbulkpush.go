@@ -1,0 +1,97 @@
+package client
+
+import (
+	"encoding/json"
+	"slices"
+	"unicode/utf8"
+)
+
+// bulkPush is a step of a request of EnqueueMany. It has neighbouring jobs whose options are equal,
+// apart from their names. Either all of them have a name, or none has.
+type bulkPush struct {
+	jobFields // of the first job
+	values    [][]byte
+	names     []string
+}
+
+// bulkResult is the JSON of the reply to a bulkPush.
+type bulkResult struct {
+	Job        uint64
+	Duplicate  bool
+	Delayed    []uint64
+	Duplicates []struct {
+		Position int
+		Job      uint64
+	}
+}
+
+// hasUniques reports whether the push needs the field uniques. A single name goes into the field
+// unique, which older clusters have too.
+func (p bulkPush) hasUniques() bool { return len(p.names) > 1 }
+
+// accepts reports whether a job with these fields can be added.
+func (p *bulkPush) accepts(j jobFields, usesUniques bool) bool {
+	if j.Unique == "" {
+		return j == p.jobFields
+	}
+	j.Unique = p.Unique
+	return usesUniques && p.Unique != "" && j == p.jobFields
+}
+
+func (p *bulkPush) add(j bulkJob) {
+	p.values = append(p.values, j.value)
+	if j.Unique != "" {
+		p.names = append(p.names, j.Unique)
+	}
+}
+
+// appendFields appends the JSON of a push without its opening brace.
+func (p bulkPush) appendFields(body []byte) []byte {
+	if p.hasUniques() {
+		names, _ := json.Marshal(p.names) // any string can be encoded
+		body = append(body, `"uniques":`...)
+		body = append(body, names...)
+		body = append(body, ',')
+		p.Unique = ""
+	}
+	isBinary := func(value []byte) bool { return !utf8.Valid(value) }
+	if slices.ContainsFunc(p.values, isBinary) {
+		return append(body, pushBody(p.values, "", p.jobFields)[len("{"):]...)
+	}
+	if p.jobFields != (jobFields{}) {
+		fields, _ := json.Marshal(p.jobFields) // it has only numbers and strings
+		body = append(body, fields[len("{"):len(fields)-len("}")]...)
+		body = append(body, ',')
+	}
+	body = append(body, `"values":[`...)
+	for _, value := range p.values {
+		body = append(body, '"')
+		for _, c := range value {
+			if c == '"' || c == '\\' { // compact JSON has no control characters
+				body = append(body, '\\')
+			}
+			body = append(body, c)
+		}
+		body = append(body, `",`...)
+	}
+	return append(body[:len(body)-len(",")], "]}"...)
+}
+
+// appendResults appends a result for each job of the push.
+func (p bulkPush) appendResults(results []Enqueued, r bulkResult, meta Meta) []Enqueued {
+	for i := range p.values {
+		result := Enqueued{Meta: meta, Job: r.Job, Duplicate: r.Duplicate}
+		switch {
+		case len(r.Duplicates) > 0 && r.Duplicates[0].Position == i:
+			result.Job = r.Duplicates[0].Job
+			result.Duplicate = true
+			r.Duplicates = r.Duplicates[1:]
+		case p.hasUniques():
+			r.Job++ // the jobs that were added have consecutive IDs
+		case i < len(r.Delayed):
+			result.Job = r.Delayed[i]
+		}
+		results = append(results, result)
+	}
+	return results
+}
