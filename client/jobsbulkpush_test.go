@@ -17,7 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-// uniquesLink is a transport that counts transactions, and can act like a cluster before version 13.
+// uniquesLink is a transport that counts transactions, and can act like an older cluster.
 type uniquesLink struct {
 	isOld        atomic.Bool
 	losesReply   atomic.Bool // of the next transaction; the cluster is old from then on

@@ -16,8 +16,8 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// enqueueRound enqueues 150 new jobs, among which the first one comes again, and checks the results.
-// It uses a new client, which has yet to learn whether the cluster has the field uniques.
+// enqueueRound enqueues 150 new jobs, among which the first one comes again, and checks the
+// results. It uses a new client, which has yet to learn whether the cluster has the field uniques.
 func enqueueRound(t *testing.T, endpoints []string, round int) error {
 	c, err := client.New(client.Options{Endpoints: endpoints, Timeout: proc.Timeout})
 	if err != nil {
@@ -70,7 +70,8 @@ func TestUniquesThroughTheUpgradeFrom11(t *testing.T) {
 	load.Go(func() {
 		for round := 0; !isStopped.Load(); round++ {
 			first := round % len(endpoints)
-			if err := enqueueRound(t, slices.Concat(endpoints[first:], endpoints[:first]), round); err != nil {
+			rotated := slices.Concat(endpoints[first:], endpoints[:first])
+			if err := enqueueRound(t, rotated, round); err != nil {
 				t.Errorf("round %d: %v", round, err)
 				return
 			}
@@ -82,7 +83,9 @@ func TestUniquesThroughTheUpgradeFrom11(t *testing.T) {
 	wantReplies := func(want string) {
 		t.Helper()
 		target := rounds.Load() + 4
-		poll.Eventually(t, "the load goes on", func() bool { return rounds.Load() >= target || t.Failed() })
+		poll.Eventually(t, "the load goes on", func() bool {
+			return rounds.Load() >= target || t.Failed()
+		})
 		for _, n := range c.Nodes {
 			_, body, _ := e2e.CallJSON(t, "POST", e2e.Route(n, "stacks", "direct")+"/push", client.NewKey(),
 				`{"values":["1","2"],"uniques":["a","a"]}`)
