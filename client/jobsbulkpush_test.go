@@ -34,6 +34,9 @@ func (l *uniquesLink) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	if l.isOld.Load() && bytes.Contains(body, []byte(`"uniques":`)) {
 		l.denied.Add(1)
+		if l.losesReply.Swap(false) {
+			return nil, io.ErrUnexpectedEOF
+		}
 		w := httptest.NewRecorder()
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusBadRequest)
@@ -137,5 +140,35 @@ func TestEnqueueManySendsNoStepsAfterAnUnknownOutcome(t *testing.T) {
 	if !errors.Is(err, client.ErrUnknown) || e.Unconfirmed != 200 || len(results) > 0 ||
 		link.sent.Load() != 1 {
 		t.Errorf("%d results after %d transactions: %v", len(results), link.sent.Load(), err)
+	}
+}
+
+func TestEnqueueManyOutlastsALostRefusalOfUniques(t *testing.T) {
+	t.Parallel()
+	c, link := clientWithUniquesLink(t, true)
+	link.losesReply.Store(true)
+	results, err := client.NewJobs[int](c, "jobs").EnqueueMany(t.Context(), numbersBelow(200),
+		namedByValue)
+	isDuplicate := func(r client.Enqueued) bool { return r.Duplicate }
+	if err != nil || len(results) != 200 || slices.ContainsFunc(results, isDuplicate) ||
+		len(popAll(t, c, "jobs")) != 200 {
+		t.Errorf("%d results: %v", len(results), err)
+	}
+}
+
+// Each byte of these names takes six in JSON, so the names alone fill a request.
+func TestEnqueueManyCountsNamesInTheSizeOfARequest(t *testing.T) {
+	t.Parallel()
+	for _, isOld := range []bool{false, true} {
+		c, _ := clientWithUniquesLink(t, isOld)
+		setSetting(t, c, "max_value_bytes", 1024)
+		jobs := client.NewJobs[int](c, strings.Repeat("<", 500))
+		named := func(n int) client.EnqueueOptions {
+			return client.EnqueueOptions{Unique: fmt.Sprint(strings.Repeat("<", 253), n)}
+		}
+		results, err := jobs.EnqueueMany(t.Context(), numbersBelow(300), named)
+		if err != nil || len(results) != 300 {
+			t.Errorf("old=%t: %d results: %v", isOld, len(results), err)
+		}
 	}
 }
