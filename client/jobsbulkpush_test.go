@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -22,9 +23,14 @@ type uniquesLink struct {
 	isOld        atomic.Bool
 	losesReply   atomic.Bool // of the next transaction; the cluster is old from then on
 	sent, denied atomic.Int64
+	onFence      func() // if it is set, it is called in place of a fence
 }
 
 func (l *uniquesLink) RoundTrip(r *http.Request) (*http.Response, error) {
+	if l.onFence != nil && strings.HasSuffix(r.URL.Path, "/fence") {
+		l.onFence()
+		return nil, io.ErrUnexpectedEOF
+	}
 	if r.URL.Path != "/v1/txn" {
 		return http.DefaultTransport.RoundTrip(r)
 	}
@@ -153,6 +159,19 @@ func TestEnqueueManyOutlastsALostRefusalOfUniques(t *testing.T) {
 	if err != nil || len(results) != 200 || slices.ContainsFunc(results, isDuplicate) ||
 		len(popAll(t, c, "jobs")) != 200 {
 		t.Errorf("%d results: %v", len(results), err)
+	}
+}
+
+func TestEnqueueManyReportsACancellationDuringItsFence(t *testing.T) {
+	t.Parallel()
+	c, link := clientWithUniquesLink(t, true)
+	link.losesReply.Store(true)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	link.onFence = cancel
+	_, err := client.NewJobs[int](c, "jobs").EnqueueMany(ctx, numbersBelow(200), namedByValue)
+	if !errors.Is(err, context.Canceled) || !errors.Is(err, client.ErrUnknown) {
+		t.Errorf("the error is %v", err)
 	}
 }
 
