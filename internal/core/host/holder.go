@@ -15,7 +15,9 @@ import (
 // The node that receives the request may have missed a replacement, so it first gets the leader's
 // list of members. If the holder there is not the one that it knew, that holder may also have
 // joined while the request waited. The request then means it only if the leader has known it for
-// longer than that wait, and does not hear from it.
+// longer than that wait, and does not hear from it. A node that knew no holder has no such comparison,
+// so its request spares only a holder that responds, and is newer than the wait. A silent one may
+// be a lost member: after a restart, the leader has known every holder for only a moment.
 
 // holderSearch is the search for the holder that a replacement means.
 type holderSearch struct {
@@ -24,6 +26,7 @@ type holderSearch struct {
 
 	index  uint64 // of the leader's list; never until that has come
 	isLost bool   // the holder in that list is silent, and older than the request
+	isNew  bool   // that holder responds, and is newer than the request
 }
 
 // pinHolder begins the search. The request times out if there is no list.
@@ -38,7 +41,10 @@ func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 		}
 		responds := func(m api.MemberStatus) bool { return m.ID == node && m.Responding }
 		p.index = list.Index
-		p.isLost = list.HeldMs[node] > h.now-p.arrivedAt && !slices.ContainsFunc(list.Members, responds)
+		heldMs, hasAge := list.HeldMs[node] // a leader of an older release sends none
+		isResponding := slices.ContainsFunc(list.Members, responds)
+		p.isLost = heldMs > h.now-p.arrivedAt && !isResponding
+		p.isNew = hasAge && heldMs < h.now-p.arrivedAt && isResponding
 	})
 }
 
@@ -52,7 +58,8 @@ func (r *adminRelay) finishPinning(h *Host, s *raft.Status) {
 	r.request.Incarnation = held.Incarnation
 	r.pin = nil
 	switch {
-	case isMember && p.known != "" && p.known != held.Incarnation && !p.isLost:
+	case isMember && p.known != "" && p.known != held.Incarnation && !p.isLost,
+		isMember && p.known == "" && p.isNew:
 		r.reply = new(members.RefuseNewHolder(node).Reply())
 	case hasHolder || isMember:
 		return
