@@ -135,8 +135,8 @@ func replace(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *R
 
 // RefuseNewHolder refuses to replace an incarnation that the caller cannot have meant.
 func RefuseNewHolder(node uint64) *Refusal {
-	return Refuse(api.CodeMemberExists, "node %d has joined since the replacement was requested, "+
-		"and stays: request it again only if this data directory is lost too", node)
+	return Refuse(api.CodeMemberExists, "node %d may have joined since the replacement was "+
+		"requested, and stays: request it again only if this data directory is lost too", node)
 }
 
 // repair decides a damaged node's request to be replaced. Its conditions are stricter than those of
