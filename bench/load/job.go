@@ -18,7 +18,7 @@ type Job struct {
 }
 
 // Order has the fields in which large jobs differ, besides Job.Value. PostgreSQL compresses and
-// indexes equal jobs at less than half the cost.
+// indexes equal jobs at a much lower cost.
 type Order struct {
 	ID, Payment, Customer, Email, Street, Postcode, Phone string
 	Number, Cents, PlacedAt, Warehouse                    int64
