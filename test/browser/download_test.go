@@ -59,6 +59,8 @@ func TestExport(t *testing.T) {
 	}
 	wantSaved(53)
 	p.do(chromedp.SendKeys(chromedp.CSS(".search input"), "shop/a&"+kb.Enter))
+	p.wait("the result of the search", `document.body.innerText.includes("shop/a&1") &&
+		!/shop\/a\s/.test(document.body.innerText)`)
 	wantSaved(51)
 	p.press(".choice", "All types")
 	p.wait("all types", `Boolean(document.querySelector(".objects"))`)
