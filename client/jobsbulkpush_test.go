@@ -27,7 +27,7 @@ type uniquesLink struct {
 }
 
 func (l *uniquesLink) RoundTrip(r *http.Request) (*http.Response, error) {
-	if l.onFence != nil && strings.HasSuffix(r.URL.Path, "/fence") {
+	if strings.HasSuffix(r.URL.Path, "/fence") && l.onFence != nil {
 		l.onFence()
 		return nil, io.ErrUnexpectedEOF
 	}
