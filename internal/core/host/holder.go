@@ -15,9 +15,10 @@ import (
 // The node that receives the request may have missed a replacement, so it first gets the leader's
 // list of members. If the holder there is not the one that it knew, that holder may also have
 // joined while the request waited. The request then means it only if the leader has known it for
-// longer than that wait, and does not hear from it. A node that knew no holder has no such comparison,
-// so its request spares only a holder that responds, and is newer than the wait. A silent one may
-// be a lost member: after a restart, the leader has known every holder for only a moment.
+// longer than that wait, and does not hear from it. A node that knew no holder has no such
+// comparison, so its request spares only a holder that responds, and is newer than the wait. A
+// silent one may be a lost member: after a restart, the leader has known every holder for only a
+// moment.
 
 // holderSearch is the search for the holder that a replacement means.
 type holderSearch struct {
