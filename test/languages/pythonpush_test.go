@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/drystone-store/drystone/test/e2e"
@@ -54,5 +55,24 @@ func TestPythonPush(t *testing.T) {
 	defer mu.Unlock()
 	if remotes["child"] == remotes["parent"] || remotes["thread"] == remotes["parent"] {
 		t.Errorf("a connection was shared: %v", remotes)
+	}
+}
+
+// After one push has left a node that hangs, other threads and forked children avoid that node too.
+func TestPythonPushSharesFailover(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	var hungRequests atomic.Int64
+	hung := q.startProxy(func(exchange) {
+		hungRequests.Add(1)
+		<-t.Context().Done()
+	})
+	// On a busy machine, a push may time out at the real node too. It must not wrap around then.
+	endpoints := hung + strings.Repeat(","+q.node.HTTP, 20)
+	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + endpoints}, "testdata/threadproducer.py")
+	w.wantExit(0)
+	q.awaitCounts(counts{Waiting: 8})
+	if got := hungRequests.Load(); got != 1 {
+		t.Errorf("%d pushes waited for the node that hangs, want 1", got)
 	}
 }
