@@ -1,0 +1,26 @@
+"""Job queues on drystone, a replicated store that loses no acknowledged job.
+
+    client = drystone.Client()
+    mails = drystone.Queue(client, "mails")
+    mails.enqueue({"to": "anna"})
+    mails.work(send)  # calls send(value, job) for each job
+
+The public names are those of __all__. The package logs through logging.getLogger("drystone").
+"""
+
+from ._client import Client
+from ._errors import GiveUp, LeaseLostError, RefusedError, RetryAfter, UnknownOutcomeError
+from ._lease import Job
+from ._queue import Enqueued, Queue
+
+__all__ = [
+    "Client",
+    "Enqueued",
+    "GiveUp",
+    "Job",
+    "LeaseLostError",
+    "Queue",
+    "RefusedError",
+    "RetryAfter",
+    "UnknownOutcomeError",
+]

@@ -1,0 +1,222 @@
+"""Retries a request, and fails over between the nodes of a cluster."""
+
+import http.client
+import json
+import logging
+import os
+import random
+import re
+import socket
+import ssl
+import time
+import urllib.parse
+import uuid
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any
+
+from ._arguments import to_ms
+from ._connection import Attempt, Pool
+from ._errors import RefusedError, UnknownOutcomeError
+from ._settings import Endpoint, Settings
+
+TIMEOUT_SECONDS = 3.0  # A node has this long to commit a request.
+MAX_TIMEOUT_SECONDS = 60.0  # the most that a node accepts
+WRITE_SECONDS = 30.0  # A caller's write is retried this long.
+MIN_RETRY_SECONDS = 0.05  # the first backoff between attempts, which then doubles
+MAX_RETRY_SECONDS = 1.0
+NO_TLS_REASONS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")  # by OpenSSL's version
+
+log = logging.getLogger("drystone")
+jitter = random.SystemRandom()  # It leaves the program's seeded sequence alone.
+
+
+@dataclass
+class Request:
+    path: str
+    body: dict[str, Any] | bytes = b""  # JSON, or the raw bytes of a value
+    query: dict[str, str] = field(default_factory=dict)
+    method: str = "POST"
+    key: str | None = None  # With an idempotency key, the attempts take effect once.
+    wait: float = 0.0  # the seconds for which the node may wait for a job
+    timeout: float = field(default_factory=lambda: TIMEOUT_SECONDS)
+
+
+@dataclass
+class Reply:
+    body: dict[str, Any]
+    sent_at: float  # the time.monotonic() at which the successful attempt began
+
+
+class RequestError(Exception):
+    """An attempt has failed. Its outcome is not_applied, applied or unknown."""
+
+    def __init__(self, message: str, outcome: str, is_transient: bool, code: str | None = None):
+        super().__init__(message)
+        self.outcome = outcome
+        self.is_transient = is_transient  # The request may succeed later, or at another node.
+        self.code = code
+        self.needs_more_time = code == "body_timeout"
+
+
+class Cluster:
+    """Sends requests to the node that has replied last. Threads and forked children share it."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self.pool = Pool(settings)
+        self.current = 0  # the position of the endpoint at which the next request begins
+
+    def __reduce__(self) -> tuple[type["Cluster"], tuple[Settings]]:
+        """Give a process that multiprocessing spawns the settings, without the connections."""
+        return Cluster, (self.settings,)
+
+    def write(self, request: Request, subject: str, advice: str) -> Reply:
+        """Send a request with a key, or raise RefusedError or UnknownOutcomeError.
+
+        subject names the request in an error's message, and advice says how to go on after an
+        unknown outcome.
+        """
+        assert request.key is not None
+        deadline = time.monotonic() + WRITE_SECONDS
+        failures: list[RequestError] = []
+
+        def give_up() -> bool:
+            full_nodes = sum(failure.code == "no_space" for failure in failures)
+            return time.monotonic() >= deadline or full_nodes >= len(self.settings.endpoints)
+
+        try:
+            reply = self.send(request, give_up, failures.append)
+        except RequestError as error:
+            failures.append(error)
+        else:
+            if reply is not None:
+                return reply
+
+        # The refusal of a retry does not undo an earlier attempt. Only an applied error is final.
+        last = failures[-1]
+        reported = last
+        if last.is_transient:  # A node's reason says more than the silence of another node.
+            reported = next((failure for failure in reversed(failures) if failure.code), last)
+        if last.outcome == "applied" or all(f.outcome == "not_applied" for f in failures):
+            raise RefusedError(f"{subject} was refused: {reported}", reported.code) from None
+        message = f"{subject} has an unknown outcome, so {advice}: {reported}"
+        raise UnknownOutcomeError(message, request.key) from None
+
+    def send(
+        self,
+        request: Request,
+        give_up: Callable[[], bool],
+        on_retry: Callable[[RequestError], None] = lambda error: None,
+    ) -> Reply | None:
+        """Retry a request until it succeeds, or return None if give_up() is true after a failure.
+
+        It raises RequestError if a retry would fail too. on_retry receives the other errors.
+        """
+        endpoints = self.settings.endpoints
+        position = self.current
+        timeout = request.timeout
+        backoff = MIN_RETRY_SECONDS
+        while True:
+            try:
+                reply = self.attempt(endpoints[position], request, timeout)
+            except RequestError as error:
+                if not error.is_transient:
+                    raise
+                log.warning("%s %s failed: %s", request.method, request.path, error)
+                on_retry(error)
+                if error.needs_more_time:
+                    timeout = min(4 * timeout, MAX_TIMEOUT_SECONDS)
+            else:
+                self.current = position
+                return reply
+            self.pool.discard(endpoints[position])
+            following = (position + 1) % len(endpoints)
+            if self.current == position:
+                self.current = following
+            position = following
+            if give_up():
+                return None
+            time.sleep(jitter.uniform(backoff / 2, backoff))
+            backoff = min(2 * backoff, MAX_RETRY_SECONDS)
+
+    def attempt(self, endpoint: Endpoint, request: Request, timeout: float) -> Reply:
+        """Send a request once, or raise RequestError."""
+        attempt = self.prepare(request, timeout)
+        sent_at = time.monotonic()
+        try:
+            status, content = self.pool.send(endpoint, attempt)
+        except (OSError, http.client.HTTPException) as error:
+            raise classify_exception(endpoint, attempt, error) from None
+        return Reply(parse_response(endpoint, status, content), sent_at)
+
+    def prepare(self, request: Request, timeout: float) -> Attempt:
+        worker = re.sub("[^!-~]", "?", f"{socket.gethostname()}:{os.getpid()}")
+        headers = {"Drystone-Timeout": f"{to_ms(timeout)}ms", "Drystone-Worker": worker}
+        if self.settings.token:
+            headers["Authorization"] = f"Bearer {self.settings.token}"
+        if request.key is not None:
+            headers["Idempotency-Key"] = request.key
+        if isinstance(request.body, bytes):
+            headers["Content-Type"] = "application/octet-stream"
+            body = request.body
+        else:
+            headers["Content-Type"] = "application/json"
+            body = json.dumps(request.body).encode()
+        target = request.path
+        if request.query:
+            target += "?" + urllib.parse.urlencode(request.query)
+        # A healthy node replies within its wait and its timeout. A node that takes longer hangs.
+        return Attempt(request.method, target, headers, body, request.wait + timeout * 4 / 3)
+
+
+def classify_exception(endpoint: Endpoint, attempt: Attempt, error: Exception) -> RequestError:
+    """Return the error of an attempt that has got no response."""
+    reason = (error.reason or "") if isinstance(error, ssl.SSLError) else ""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        mistake = f": {error.verify_message}. Check DRYSTONE_CA, or the argument ca."
+    elif reason in NO_TLS_REASONS and not attempt.may_have_arrived:
+        mistake = " does not use TLS. Use http://."
+    elif re.search("ALERT_.*(CERTIFICATE|UNKNOWN_CA)", reason):
+        mistake = (
+            f" requires a valid client certificate ({reason}). "
+            "Check DRYSTONE_CLIENT_CERT, or the argument client_cert."
+        )
+    else:
+        outcome = "unknown" if attempt.may_have_arrived else "not_applied"
+        cause = repr(error) if isinstance(error, http.client.BadStatusLine) else str(error)
+        failure = RequestError(f"{endpoint.url}: {cause}", outcome, is_transient=True)
+        failure.needs_more_time = attempt.has_begun_upload
+        return failure
+    return RequestError(endpoint.url + mistake, "not_applied", is_transient=False)
+
+
+def parse_response(endpoint: Endpoint, status: int, content: bytes) -> dict[str, Any]:
+    """Return the body of a node's successful response, or raise RequestError."""
+    try:
+        value = json.loads(content)
+    except ValueError:
+        value = None
+    body: dict[str, Any] = value if isinstance(value, dict) else {}
+    if status == 200 and ("size" in body or "items" in body):  # Each of our routes has one of them.
+        return body
+
+    code = body.get("code")
+    if isinstance(code, str):
+        message = f"{endpoint.url}: {code}: {body.get('detail', '')} {body.get('next', '')}".strip()
+    else:  # A proxy or another program has replied.
+        code = None
+        message = f"{endpoint.url}: unexpected reply with status {status}: {content[:200]!r}"
+    outcome = body.get("outcome", "not_applied" if 400 <= status < 500 else "unknown")
+    # Without an idempotency key, an unknown outcome has the status 409.
+    is_transient = status in (408, 429) or status >= 500 or code == "outcome_unknown"
+    raise RequestError(message, outcome, is_transient, code)
+
+
+def stack_path(stack: str, operation: str = "") -> str:
+    path = "/v1/stacks/" + urllib.parse.quote(stack, safe="")
+    return f"{path}/{operation}" if operation else path
+
+
+def new_key() -> str:
+    return str(uuid.uuid4())

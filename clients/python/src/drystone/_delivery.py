@@ -1,0 +1,121 @@
+"""Runs one delivery of a job, and reports its result to the cluster."""
+
+import os
+import sys
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+from ._arguments import MAX_DELAY, to_ms
+from ._cluster import log
+from ._errors import GiveUp, LeaseLostError, RetryAfter
+from ._handlers import Runner
+from ._lease import Lease
+from ._timeout import Watchdog
+
+MAX_REASON_CHARACTERS = 1024  # The cluster stores only the first KiB.
+
+
+class Delivery:
+    def __init__(
+        self,
+        lease: Lease,
+        timeout: float | None,
+        is_stopping: Callable[[], bool],
+        passes_interrupt: bool,
+    ) -> None:
+        """passes_interrupt says that a KeyboardInterrupt comes from Ctrl-C, and ends the worker."""
+        self.lease = lease
+        self.is_stopping = is_stopping
+        self.passes_interrupt = passes_interrupt
+        self.runner = Runner()
+        self.watchdog = Watchdog(timeout, lease, self.runner)
+
+    def run(self, call_handler: Callable[[], object]) -> None:
+        """Run the job under its lease. It raises RefusedError if the result cannot be reported."""
+        pid = os.getpid()
+        try:
+            self.lease.start_renewals()
+            with self.watchdog.watching():
+                error = self.call(call_handler)
+                if os.getpid() != pid:  # A child that the job has forked must not become a worker.
+                    raise SystemExit(0) if error is None else error
+                timeout_reason = self.watchdog.reason
+                if error is not None or timeout_reason:
+                    self.runner.cancel_remaining_tasks()
+        finally:
+            if os.getpid() == pid:
+                self.lease.released.set()
+
+        if isinstance(error, KeyboardInterrupt) and self.passes_interrupt:
+            if not self.watchdog.has_failed_job:
+                self.lease.end("nack", {"count": False}, may_give_up=lambda: True)
+            raise error
+        if self.watchdog.has_failed_job:
+            log.warning("%s has ended at last, and its result is ignored", self.lease)
+        elif timeout_reason:
+            self.fail({"error": timeout_reason}, error)
+        elif error is None:
+            self.lease.end("ack", {}, self.is_stopping)
+        elif isinstance(unwrap(error), LeaseLostError) and not self.lease.remaining():
+            self.lease.report_loss(describe(unwrap(error)))
+        else:
+            self.fail(nack_fields(unwrap(error)), error)
+
+    def call(self, call_handler: Callable[[], object]) -> BaseException | None:
+        """Run the handler, and return its exception.
+
+        The watchdog may raise at any point of the inner try, also in its finally.
+        """
+        try:
+            try:
+                self.watchdog.may_raise = True
+                self.runner.run(call_handler())
+            finally:
+                self.watchdog.may_raise = False
+        except BaseException as error:  # also SystemExit and asyncio.CancelledError
+            return error
+        return None
+
+    def fail(self, fields: dict[str, Any], error: BaseException | None) -> None:
+        message = "%s failed in delivery %d: %r"
+        details = (self.lease, self.lease.job.deliveries, fields["error"])
+        if "delay_ms" in fields:
+            log.info(message, *details)
+        else:
+            try:
+                log.error(message, *details, exc_info=error)
+            except BaseException:  # A traceback runs the exception's own code, which may be broken.
+                log.error(message, *details)
+        self.lease.end("nack", fields, self.is_stopping)
+
+
+def nack_fields(error: BaseException) -> dict[str, Any]:
+    fields: dict[str, Any] = {"error": describe(error)}
+    if isinstance(error, GiveUp):
+        fields["dead"] = True
+    elif isinstance(error, RetryAfter):
+        fields["delay_ms"] = to_ms(min(max(error.delay, timedelta(milliseconds=1)), MAX_DELAY))
+    return fields
+
+
+def unwrap(error: BaseException) -> BaseException:
+    """Return the first exception of a group, as a TaskGroup raises, if all have the same type."""
+    if sys.version_info >= (3, 11):
+        if isinstance(error, BaseExceptionGroup):  # noqa: F821 (new in Python 3.11)
+            errors = [unwrap(inner) for inner in error.exceptions]
+            if len(set(map(type, errors))) == 1:
+                return errors[0]
+    return error
+
+
+def describe(error: BaseException) -> str:
+    """Return the text that the cluster stores with a failed job."""
+    reason = type(error).__name__
+    try:
+        if message := str(error):
+            reason = f"{reason}: {message}"
+    except BaseException:  # Its __str__ is broken.
+        pass
+    # The cluster refuses text that is not valid Unicode.
+    return reason[:MAX_REASON_CHARACTERS].encode(errors="replace").decode()

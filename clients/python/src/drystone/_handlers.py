@@ -1,0 +1,127 @@
+"""Runs what a handler returns: calling an async def or a generator function runs nothing."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import functools
+import inspect
+import threading
+import time
+from collections.abc import AsyncGenerator, Awaitable, Generator
+from typing import Any
+
+from ._cluster import log
+
+CLEANUP_SECONDS = 3.0  # The cancelled tasks of a failed job have this long to end.
+
+
+class Runner:
+    """Runs the result of one call of a handler to its end.
+
+    All jobs of a thread share its event loop, because a loop for each job would break the
+    connection pools that jobs share.
+    """
+
+    def __init__(self) -> None:
+        self.loop: asyncio.AbstractEventLoop | None = None  # None until the job has used one
+        self.earlier: set[asyncio.Task[Any]] = set()  # the loop's tasks from before this job
+        self.task: asyncio.Future[Any] | None = None  # the job's task, while the loop runs
+
+    def run(self, result: object) -> None:
+        """Examine the result, because a partial, a decorator or an object hides the handler."""
+        if inspect.isawaitable(result):
+            value = self.run_in_loop(result)
+            if value is not result:  # Awaiting a connection pool often returns the pool.
+                self.run(value)
+        elif isinstance(result, concurrent.futures.Future):
+            try:
+                self.run(result.result())
+            finally:
+                result.cancel()  # After a timeout, a call that is still queued must not begin.
+        elif isinstance(result, Generator):
+            with contextlib.closing(result):
+                for step in result:
+                    self.run(step)
+        elif isinstance(result, AsyncGenerator):
+            self.run_in_loop(exhaust(result))
+        elif inspect.isroutine(result) or isinstance(result, functools.partial):
+            raise TypeError(
+                f"the handler returned {result!r} without calling it; check its decorators"
+            )
+
+    def run_in_loop(self, work: Awaitable[object]) -> object:
+        loop = work.get_loop() if isinstance(work, asyncio.Future) else get_thread_loop()
+        if loop is not self.loop:
+            self.loop = loop
+            self.earlier = asyncio.all_tasks(loop)
+            if isinstance(work, asyncio.Future):  # The handler has already created its tasks.
+                self.earlier = set(filter(has_started, self.earlier))
+        self.task = asyncio.ensure_future(work, loop=loop)
+        try:
+            return loop.run_until_complete(self.task)
+        finally:
+            self.task = None
+
+    def cancel(self, timeout: float) -> bool:
+        """Cancel the coroutine from another thread.
+
+        It returns False if no coroutine runs, or if the loop is blocked for timeout seconds.
+        """
+        task = self.task
+        if task is None:
+            return False
+        is_cancelled = threading.Event()
+
+        def cancel_in_loop(task: asyncio.Future[Any]) -> None:
+            task.cancel()
+            is_cancelled.set()
+
+        with contextlib.suppress(RuntimeError):  # The handler has closed the loop.
+            task.get_loop().call_soon_threadsafe(cancel_in_loop, task)
+        return is_cancelled.wait(timeout)
+
+    def cancel_remaining_tasks(self) -> None:
+        """End the tasks that a failed job has started, such as the other steps of a gather.
+
+        They would otherwise stay in the loop, and resume during a later job without their lease.
+        """
+        loop = self.loop
+        if loop is None or loop.is_closed() or loop.is_running():
+            return
+        tasks = asyncio.all_tasks(loop) - self.earlier
+        if tasks:
+            log.warning("cancelling the tasks that a failed job has left: %r", tasks)
+        for task in tasks:
+            task.cancel()
+        deadline = time.monotonic() + CLEANUP_SECONDS
+        while tasks and (timeout := deadline - time.monotonic()) > 0:
+            with contextlib.suppress(SystemExit, RuntimeError):  # A task may stop the loop.
+                loop.run_until_complete(asyncio.wait(tasks, timeout=timeout))
+            tasks = asyncio.all_tasks(loop) - self.earlier
+        if tasks:
+            log.error("these tasks ignore their cancellation, and will go on: %r", tasks)
+
+
+async def exhaust(steps: AsyncGenerator[object, None]) -> None:
+    async with contextlib.aclosing(steps):
+        async for step in steps:
+            if inspect.isawaitable(step):
+                await step
+
+
+def get_thread_loop() -> asyncio.AbstractEventLoop:
+    """Return the thread's event loop, which the program may have set, or else a new one."""
+    with contextlib.suppress(RuntimeError, DeprecationWarning):  # The thread has no loop.
+        loop = asyncio.get_event_loop()
+        if not loop.is_closed():
+            return loop
+    loop = asyncio.new_event_loop()
+    asyncio.set_event_loop(loop)
+    return loop
+
+
+def has_started(task: asyncio.Task[Any]) -> bool:
+    coroutine = task.get_coro()
+    if not inspect.iscoroutine(coroutine):
+        return True
+    return inspect.getcoroutinestate(coroutine) != inspect.CORO_CREATED

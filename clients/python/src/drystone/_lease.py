@@ -1,0 +1,131 @@
+"""A delivered job, and the lease under which it runs."""
+
+import math
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any
+
+from . import _cluster
+from ._arguments import to_ms
+from ._cluster import Cluster, Request, RequestError, log, new_key, stack_path
+from ._errors import LeaseLostError, RefusedError
+
+RENEWALS_PER_LEASE = 3  # This leaves two thirds of a lease for a failover.
+MIN_RENEWAL_TIMEOUT_SECONDS = 1.0
+LEASE_ENDED_CODES = ("lease_lost", "no_such_stack")  # Leases end with their stack.
+
+
+@dataclass(kw_only=True)
+class Job:
+    """One delivery of a job. A test of a handler may construct one, whose lease never ends."""
+
+    id: int
+    """The job's ID, which is the same in each delivery."""
+    stack: str
+    """The name of the job's queue."""
+    unique: str | None = None
+    """The unique name with which the job was enqueued."""
+    deliveries: int = 1
+    """How often the job has been delivered, including this time."""
+    lease: int = 0
+    """The lease's ID. Later leases have higher IDs, so it can serve as a fencing token."""
+
+    _expiry: float = field(default=math.inf, init=False, repr=False, compare=False)
+    _end_reason: str = field(default="", init=False, repr=False, compare=False)
+
+    def check_lease(self) -> None:
+        """Raise LeaseLostError if the lease may have ended, or the job has exceeded its timeout.
+
+        It sends no request. Call it between the steps of a long job.
+        """
+        if self._end_reason:
+            raise LeaseLostError(self._end_reason)
+        if time.monotonic() >= self._expiry:
+            raise LeaseLostError("the lease could not be renewed in time")
+
+
+class Lease:
+    """Renews and ends the lease of one delivery."""
+
+    def __init__(self, cluster: Cluster, job: Job, seconds: float, reserved_at: float) -> None:
+        self.cluster = cluster
+        self.job = job
+        self.seconds = seconds
+        self.released = threading.Event()  # The job needs no further renewal.
+        self.is_lost = False
+        job._expiry = reserved_at + seconds
+
+    def __str__(self) -> str:
+        return f"job {self.job.id} of {self.job.stack!r}"
+
+    def remaining(self) -> float:
+        """Return the seconds for which the lease is certain to last."""
+        return 0.0 if self.is_lost else max(0.0, self.job._expiry - time.monotonic())
+
+    def until_renewal(self) -> float:
+        return self.remaining() - self.seconds * (1 - 1 / RENEWALS_PER_LEASE)
+
+    def revoke(self, reason: str) -> None:
+        """Make check_lease fail from now on."""
+        self.job._end_reason = self.job._end_reason or reason
+
+    def start_renewals(self) -> None:
+        """Renew from a thread until the lease is released, because a job can block its thread."""
+
+        def run() -> None:
+            while not self.is_lost and not self.released.wait(max(0.0, self.until_renewal())):
+                self.renew(self.released.is_set)
+
+        threading.Thread(target=run, name="drystone-renewal", daemon=True).start()
+
+    def renew(self, give_up: Callable[[], bool]) -> None:
+        """Renew the lease once. A duplicate is harmless, so the request needs no key."""
+        request = Request(
+            stack_path(self.job.stack, "extend"),
+            {"lease": self.job.lease, "lease_ms": to_ms(self.seconds)},
+            # A node that hangs must leave time for another one.
+            timeout=min(
+                max(self.seconds / 4, MIN_RENEWAL_TIMEOUT_SECONDS), _cluster.TIMEOUT_SECONDS
+            ),
+        )
+        try:
+            reply = self.cluster.send(request, give_up)
+        except RequestError as error:
+            if not self.released.is_set():  # Otherwise the ack has overtaken this renewal.
+                log.warning("cannot renew the lease of %s: %s", self, error)
+            self.is_lost = True
+            self.revoke(f"the lease has ended: {error}")
+            return
+        if reply is not None:
+            self.job._expiry = reply.sent_at + self.seconds
+
+    def end(self, operation: str, fields: dict[str, Any], may_give_up: Callable[[], bool]) -> None:
+        """Send an ack or a nack, and log it if the lease was lost.
+
+        It retries through an outage, until the lease has expired and may_give_up() is true. It
+        raises RefusedError if no retry can help.
+        """
+        self.released.set()
+        request = Request(
+            stack_path(self.job.stack, operation),
+            {"lease": self.job.lease, **fields},
+            key=new_key(),  # Without it, the retry of a success would get lease_lost.
+        )
+        try:
+            reply = self.cluster.send(request, lambda: may_give_up() and not self.remaining())
+        except RequestError as error:
+            if error.code not in LEASE_ENDED_CODES:
+                message = f"the {operation} of {self} was refused, so it may run again: {error}"
+                raise RefusedError(message, error.code) from None
+            self.report_loss(str(error))
+            return
+        if reply is None:
+            self.report_loss(f"no node confirmed the {operation}, so the job may run again")
+        elif reply.body.get("dead_blocked"):
+            dead_letters = self.job.stack + ".dead"
+            log.error("%s will be retried, because %r cannot be a stack", self, dead_letters)
+
+    def report_loss(self, reason: str) -> None:
+        log.warning("lost lease %d of %s: %s", self.job.lease, self, reason)

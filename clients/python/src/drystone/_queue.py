@@ -1,0 +1,274 @@
+"""The public queue: it checks its arguments, and encodes and decodes values."""
+
+import asyncio
+import contextlib
+import inspect
+import json
+import re
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime, timedelta, timezone
+from typing import Any, Generic, TypeVar, overload
+
+from ._arguments import check_count, check_duration, to_ms
+from ._client import Client
+from ._cluster import Request, new_key, stack_path
+from ._delivery import describe
+from ._errors import GiveUp
+from ._lease import Job
+from ._signals import is_main_thread, stop_on_signal
+from ._worker import Worker
+
+T = TypeVar("T")
+
+ZERO = timedelta()
+MILLISECOND = timedelta(milliseconds=1)
+MIN_LEASE = timedelta(milliseconds=100)
+DEFAULT_MAX_BACKOFF = timedelta(minutes=10)
+
+
+@dataclass(frozen=True)
+class Enqueued:
+    """The result of Queue.enqueue."""
+
+    job: int | None
+    """The job's ID, or for a duplicate the ID of the job that has the name.
+
+    It is None for a job without a name that is due at once.
+    """
+    duplicate: bool
+    """The unique name was taken, so nothing was added. The first value and time stay."""
+
+
+def encode_json(value: object) -> str:
+    # NaN is not JSON, so a worker in another language could not read it.
+    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+
+
+class Queue(Generic[T]):
+    """A queue whose jobs have the type T. Threads and child processes may share it.
+
+    name is the stack that holds the jobs, and has 1 to 512 bytes. The first job creates it.
+
+    A job is stored as plain JSON. For another type or format, pass encode, which returns a str or
+    bytes, and decode, which receives bytes.
+    """
+
+    @overload
+    def __init__(
+        self: "Queue[Any]", client: Client, name: str, *, encode: Callable[[Any], str | bytes] = ...
+    ) -> None: ...
+
+    @overload
+    def __init__(
+        self,
+        client: Client,
+        name: str,
+        *,
+        encode: Callable[[T], str | bytes] = ...,
+        decode: Callable[[bytes], T],
+    ) -> None: ...
+
+    def __init__(
+        self,
+        client: Client,
+        name: str,
+        *,
+        encode: Callable[[T], str | bytes] = encode_json,
+        decode: Callable[[bytes], T] = json.loads,
+    ) -> None:
+        if not isinstance(client, Client) or not isinstance(name, str):
+            raise TypeError('Queue takes a Client and a str, as in Queue(Client(), "mails")')
+        if not 1 <= len(name.encode()) <= 512:
+            raise ValueError("the name of a queue must have 1 to 512 bytes")
+        if not callable(encode) or not callable(decode):  # Every job would become a dead letter.
+            raise TypeError("encode and decode must be functions")
+        self._cluster = client._cluster
+        self._name = name
+        self._encode = encode
+        self._decode = decode
+
+    def __repr__(self) -> str:
+        return f"<drystone.Queue {self._name!r}>"
+
+    def enqueue(
+        self,
+        value: T,
+        *,
+        delay: timedelta | None = None,
+        at: datetime | None = None,
+        unique: str | None = None,
+        keep: timedelta | None = None,
+        key: str | None = None,
+    ) -> Enqueued:
+        """Add one job. It blocks, so a coroutine calls it with asyncio.to_thread.
+
+        delay or at postpones the job. delay is at most ten years, and at needs a time zone. With a
+        negative delay, or a time that has passed, the job is due at once.
+
+        unique names the job, in at most 256 bytes. While a job of that name is waiting or delayed,
+        nothing is added. With keep, the name also stays taken until keep after the job is due.
+
+        The call retries for 30 s under one idempotency key, so the job is enqueued once. key
+        replaces that random key, and is printable ASCII. After RefusedError, this call has enqueued
+        nothing. After UnknownOutcomeError, call again with key=error.key. TypeError, ValueError and
+        the errors of encode are raised before anything is sent.
+        """
+        query = format_time(delay, at) | format_name(unique, keep)
+        if key is None:
+            key = new_key()
+        if not isinstance(key, str) or not re.fullmatch("[!-~]([ -~]*[!-~])?", key):
+            raise ValueError(f"key must be printable ASCII without outer spaces, not {key!r}")
+        data = self._encode(value)
+        if not isinstance(data, (str, bytes, bytearray)):
+            raise TypeError(f"encode must return a str or bytes, not {type(data).__name__}")
+        body = data.encode() if isinstance(data, str) else bytes(data)
+
+        request = Request(stack_path(self._name, "push"), body, query, key=key)
+        reply = self._cluster.write(request, "the job", f"retry with key={key!r}").body
+        job = reply.get("job") or next(iter(reply.get("delayed", [])), None)
+        return Enqueued(job or None, reply.get("duplicate", False))
+
+    def set_limit(
+        self,
+        *,
+        concurrency: int | None = None,
+        rate: int | None = None,
+        per: timedelta | None = None,
+    ) -> None:
+        """Replace both limits of the queue, for all of its workers. No arguments remove them.
+
+        At most concurrency jobs run at once, and at most rate jobs start in any period of per. Both
+        numbers are at most a million, and per is at most a day. Setting the same limits again
+        changes nothing, so the call is safe to repeat after RefusedError or UnknownOutcomeError.
+        """
+        fields = {
+            "concurrency": check_count("concurrency", concurrency),
+            "rate": check_count("rate", rate),
+            "per_ms": 0 if per is None else to_ms(check_duration("per", per, MILLISECOND)),
+        }
+        if (rate is None) != (per is None):
+            raise ValueError("rate and per need each other, as in rate=5, per=timedelta(seconds=1)")
+        request = Request(stack_path(self._name, "limit"), fields, key=new_key())
+        self._cluster.write(request, "the limit", "set it again")
+
+    def work(
+        self,
+        handler: Callable[[T, Job], object],
+        *,
+        timeout: timedelta | None = None,
+        lease: timedelta = timedelta(seconds=30),
+        max_deliveries: int | None = 20,
+        backoff: timedelta = timedelta(seconds=1),
+        max_backoff: timedelta | None = None,
+        until_empty: bool = False,
+        stop: threading.Event | None = None,
+    ) -> None:
+        """Call handler(value, job) for each job, oldest first, and one at a time.
+
+        handler is a def or an async def. A return acknowledges the job. An exception is stored with
+        the job, which is retried; see also GiveUp and RetryAfter. A value that does not decode
+        becomes a dead letter. A job can run twice, so a second run must be harmless.
+
+        timeout         fails a job after this time. A coroutine is cancelled, and a function in the
+                        main thread gets an exception. A job that goes on loses its lease after 3 s.
+        lease           is the time after which the job of a crashed worker is retried, at least
+                        100 ms. A thread renews it while the job runs.
+        max_deliveries  makes a job a dead letter after this many failures. None sets no limit.
+        backoff         is the longest wait before the first retry. It doubles with each failure.
+        max_backoff     caps that wait. The default is 10 minutes, or backoff if that is longer.
+        until_empty     returns once no job is waiting, reserved or delayed in an unpaused queue.
+        stop            returns once this event is set, and the running job has finished.
+
+        Without stop, and in the main thread, SIGTERM and Ctrl-C let the running job finish, and a
+        second signal kills the process. The earlier signal handlers are put back on return.
+
+        It outlasts failovers and outages, and raises RefusedError if no retry can help.
+        """
+        check_handler(handler)
+        if timeout is not None:
+            check_duration("timeout", timeout, MILLISECOND)
+        check_duration("lease", lease, MIN_LEASE)
+        check_duration("backoff", backoff, ZERO)
+        if max_backoff is None:
+            max_backoff = max(DEFAULT_MAX_BACKOFF, backoff)
+        check_duration("max_backoff", max_backoff, ZERO)
+        deliveries = check_count("max_deliveries", max_deliveries)
+
+        def handle(data: bytes, job: Job) -> object:
+            try:
+                value = self._decode(data)
+            except Exception as error:
+                raise GiveUp(f"the value does not decode: {describe(error)}") from error
+            return handler(value, job)
+
+        with contextlib.ExitStack() as cleanup:
+            if stop is None and is_main_thread():
+                is_stopping = cleanup.enter_context(stop_on_signal())
+            else:
+                is_stopping = (stop or threading.Event()).is_set
+            worker = Worker(
+                cluster=self._cluster,
+                stack=self._name,
+                handle=handle,
+                timeout=None if timeout is None else timeout.total_seconds(),
+                lease=lease.total_seconds(),
+                backoff=min(backoff, max_backoff).total_seconds(),
+                max_backoff=max_backoff.total_seconds(),
+                max_deliveries=deliveries,
+                until_empty=until_empty,
+                is_stopping=is_stopping,
+                passes_interrupt=stop is not None and is_main_thread(),
+            )
+            worker.run()
+
+
+def format_time(delay: timedelta | None, at: datetime | None) -> dict[str, str]:
+    """Return the parameters of a push that postpone its job."""
+    if delay is not None and at is not None:
+        raise ValueError("pass either delay or at, not both")
+    if delay is not None:
+        return {"delay": f"{to_ms(max(check_duration('delay', delay), ZERO))}ms"}
+    if at is None:
+        return {}
+    if not isinstance(at, datetime):
+        raise TypeError(f"at must be a datetime.datetime with a time zone, not {at!r}")
+    if at.utcoffset() is None:
+        raise ValueError("at needs a time zone, as in datetime(…, tzinfo=timezone.utc)")
+    return {"at": at.astimezone(timezone.utc).isoformat()}
+
+
+def format_name(unique: str | None, keep: timedelta | None) -> dict[str, str]:
+    """Return the parameters of a push that name its job."""
+    if keep is not None:
+        check_duration("keep", keep, ZERO)
+    if unique is None:
+        if keep is not None:
+            raise ValueError("keep needs a name in unique")
+        return {}
+    if not isinstance(unique, str):
+        raise TypeError(f"unique must be a str that names the job, not {unique!r}")
+    if not 1 <= len(unique.encode()) <= 256:
+        raise ValueError("unique must have 1 to 256 bytes; use a hash of a longer name")
+    return {"unique": unique, "keep": f"{to_ms(keep)}ms"} if keep else {"unique": unique}
+
+
+def check_handler(handler: Callable[..., object]) -> None:
+    """Refuse a handler that would fail every job."""
+    try:
+        inspect.signature(handler, follow_wrapped=False).bind("value", "job")
+    except TypeError as error:
+        raise TypeError(f"the handler must take the arguments (value, job): {error}") from None
+    except ValueError:  # A function in C may have no signature.
+        pass
+    if not inspect.iscoroutinefunction(handler):
+        return
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return
+    raise RuntimeError(
+        "work blocks, and runs an async handler in an event loop of its own. Call it outside of "
+        "a coroutine, or use asyncio.to_thread(queue.work, handler, stop=event)."
+    )
