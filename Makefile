@@ -153,11 +153,14 @@ fix-page: ## format the page's scripts; needs npm
 
 .PHONY: prettier fix-page
 
-PYTHON_FILES = examples/python/worker.py $(wildcard test/languages/testdata/*.py)
+PYTHON_FILES = clients/python/src/drystone examples/python/worker.py $(wildcard test/languages/testdata/*.py)
 
-python: # lint and type-check the Python worker; needs flake8 and mypy
-	flake8 --max-line-length 100 $(PYTHON_FILES)
-	mypy --strict --cache-dir /dev/null $(PYTHON_FILES)
+python: # lint and type-check the Python package and the example worker; needs flake8 and mypy
+	flake8 --max-line-length 100 $(PYTHON_FILES) clients/python/tests
+	mypy --strict --cache-dir /dev/null $(PYTHON_FILES) clients/python/tests/typed_program.py
+
+test-python: # the Python package's own tests, which need no node
+	PYTHONPATH=clients/python/src python3 -B -m unittest discover -s clients/python/tests
 
 RUBY_FILES = examples/sidekiq/lease_fetch.rb test/languages/testdata/sidekiq_app.rb
 
@@ -206,5 +209,5 @@ module: ## give the module a path of your own; MODULE=example.com/me/drystone
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible help build quick check lint style fix golden test test-slow stress nightly race browser pictures recordings types python ruby workflows sim reach tears explore mutants fuzz module help-bench
+.PHONY: dist site reproducible help build quick check lint style fix golden test test-slow stress nightly race browser pictures recordings types python test-python ruby workflows sim reach tears explore mutants fuzz module help-bench
 .DEFAULT_GOAL := help
