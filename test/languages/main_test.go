@@ -1,6 +1,6 @@
-// Package languages tests programs in other languages against real nodes: the worker in
-// examples/python, the fetcher in examples/sidekiq, and clients that are generated from
-// /openapi.json. The generated clients and the long runs are nightly:
+// Package languages tests programs in other languages against real nodes: the package in
+// clients/python, the worker in examples/python, the fetcher in examples/sidekiq, and clients that
+// are generated from /openapi.json. The generated clients and the long runs are nightly:
 //
 //	TEST_SLOW=1 TEST_NIGHTLY=1 go test ./test/languages -v
 package languages

@@ -20,10 +20,11 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// The unchanged example takes text and binary jobs in order of priority, over TLS and with a token.
-// It reports in words each mistake that a retry cannot fix.
-func TestPythonExample(t *testing.T) {
-	t.Parallel()
+// An unchanged client takes text and binary jobs, over TLS and with a token. The example takes its
+// stacks in order of priority. Both report in words each mistake that a retry cannot fix.
+func TestPythonConfiguration(t *testing.T) { forEachPython(t, testConfiguration) }
+
+func testConfiguration(t *testing.T, py python) {
 	certs := proc.NewCerts(t)
 	secure := proc.StartSecure(t, proc.Options{Nodes: 1}, certs).Node(1)
 	plain := startQueue(t).node
@@ -34,59 +35,79 @@ func TestPythonExample(t *testing.T) {
 	}
 	env := []string{"DRYSTONE_ENDPOINTS=" + secure.HTTP, "DRYSTONE_TOKEN=" + certs.Token,
 		"DRYSTONE_CA=" + filepath.Join(certs.Dir, "ca.pem")}
-	w := startExample(t, env, "jobs/a b?", "jobs")
-	w.awaitLog(`jobs/a b?: b''` + "\n" + `jobs: b'\xc3\xa9'` + "\n" + `jobs: b'\xff\x00'` + "\n")
-	w.stop()
-	w.rejectLog("lost lease")
+	printed := map[string]string{
+		"jobs/a b?": `jobs/a b?: b''` + "\n",
+		"jobs":      `jobs: b'\xc3\xa9'` + "\n" + `jobs: b'\xff\x00'` + "\n",
+	}
+	for stacks := range slices.Chunk([]string{"jobs/a b?", "jobs"}, py.maxStacks) {
+		w := py.start(t, env, append([]string{py.program}, stacks...)...)
+		var want strings.Builder
+		for _, stack := range stacks {
+			want.WriteString(printed[stack])
+		}
+		w.awaitLog(want.String())
+		w.stop()
+		w.rejectLog("lost lease")
+	}
 	queue{t, secure, c}.awaitCounts(counts{Done: 2})
 
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
-	wants := map[*worker]string{}
-	for mistake, want := range map[string]string{
-		"DRYSTONE_TOKEN=wrong":                     "unauthenticated: ",
-		"DRYSTONE_CA=":                             "tls_required: ",
-		"DRYSTONE_CA=missing.pem":                  "cannot load DRYSTONE_CA from missing.pem",
-		"DRYSTONE_CA=" + otherCA(t):                "Check DRYSTONE_CA",
-		"DRYSTONE_ENDPOINTS=" + plain.HTTP:         "does not use TLS",
-		"DRYSTONE_ENDPOINTS=" + other.URL:          "unexpected reply with status 404",
-		"DRYSTONE_ENDPOINTS=127.0.0.1:port":        "DRYSTONE_ENDPOINTS is invalid",
-		"DRYSTONE_ENDPOINTS=redis://" + plain.HTTP: "DRYSTONE_ENDPOINTS is invalid",
+	missing := filepath.Join(t.TempDir(), "missing.pem")
+	type message struct{ prefix, detail string }
+	refused := func(detail string) message { return message{py.refusal, detail} }
+	invalid := func(detail string) message { return message{py.invalidSetting, detail} }
+	wants := map[*worker]message{}
+	for mistake, want := range map[string]message{
+		"DRYSTONE_TOKEN=wrong":                     refused("unauthenticated: "),
+		"DRYSTONE_CA=":                             refused("tls_required: "),
+		"DRYSTONE_CA=" + missing:                   invalid("cannot load DRYSTONE_CA from " + missing),
+		"DRYSTONE_CA=" + otherCA(t):                refused("Check DRYSTONE_CA"),
+		"DRYSTONE_ENDPOINTS=" + plain.HTTP:         refused("does not use TLS"),
+		"DRYSTONE_ENDPOINTS=" + other.URL:          refused("unexpected reply with status 404"),
+		"DRYSTONE_ENDPOINTS=127.0.0.1:port":        invalid("DRYSTONE_ENDPOINTS is invalid"),
+		"DRYSTONE_ENDPOINTS=redis://" + plain.HTTP: invalid("DRYSTONE_ENDPOINTS is invalid"),
 	} {
-		wants[startExample(t, append(slices.Clone(env), mistake), "jobs")] = want
+		wants[py.start(t, append(slices.Clone(env), mistake), py.program, "jobs")] = want
 	}
 	e2e.MustCall(t, "PUT", plain.URL()+"/v1/kv/color", "put", `{"value":"red"}`)
-	w = startExample(t, []string{"DRYSTONE_ENDPOINTS=" + plain.HTTP}, "color")
-	wants[w] = "wrong_type: " // which has the status 409, like outcome_unknown
+	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + plain.HTTP}, py.program, "color")
+	wants[w] = refused("wrong_type: ") // which has the status 409, like outcome_unknown
 	for w, want := range wants {
 		w.wantExit(1)
-		w.awaitLog(want)
-		w.rejectLog("Traceback")
+		log := strings.TrimSpace(w.log())
+		last := log[strings.LastIndex(log, "\n")+1:]
+		if !strings.HasPrefix(last, want.prefix) || !strings.Contains(last, want.detail) {
+			t.Errorf("the last line is %q, want %q and then %q", last, want.prefix, want.detail)
+		}
+		if got := strings.Count(log, "Traceback"); got > 1 || (got == 1) != py.raises {
+			t.Errorf("the message %q comes with %d tracebacks", last, got)
+		}
 	}
 }
 
 func otherCA(t *testing.T) string { return filepath.Join(proc.NewCerts(t).Dir, "ca.pem") }
 
 // A failed job is retried after a backoff, and its last failure is recorded.
-func TestPythonFailedJob(t *testing.T) {
-	t.Parallel()
+func TestPythonFailedJob(t *testing.T) { forEachPython(t, testFailedJob) }
+
+func testFailedJob(t *testing.T, py python) {
 	q := startQueue(t)
 	q.push("fail once")
-	w := startWorker(t, `{"BACKOFF_SECONDS":0.01}`, q.node.HTTP)
+	w := py.startWorker(t, `{"BACKOFF_SECONDS":0.01}`, q.node.HTTP)
 	w.awaitLog(finished("fail once") + "2")
 	w.stop()
 
 	q.push("fail once")
-	startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.HTTP)
+	py.startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.HTTP)
 	q.awaitCounts(counts{Done: 1, Failed: 2, Dead: 1})
-	if dead := q.node.Get("/v1/stacks/jobs/dead"); !strings.Contains(dead, "ValueError: no mailbox") {
-		t.Errorf("the dead letter lacks its error: %s", dead)
-	}
+	q.wantDeadError("ValueError: no mailbox")
 }
 
 // The worker leaves a node that hangs, and then a node that dies during a job.
-func TestPythonFailover(t *testing.T) {
-	t.Parallel()
+func TestPythonFailover(t *testing.T) { forEachPython(t, testFailover) }
+
+func testFailover(t *testing.T, py python) {
 	cluster := e2e.StartUpgraded(t, proc.Options{})
 	q := newQueue(t, cluster.WaitLeader())
 	followers := cluster.Followers()
@@ -95,7 +116,7 @@ func TestPythonFailover(t *testing.T) {
 
 	followers[0].Pause()
 	const settings = `{"TIMEOUT_SECONDS":1,"POLL_SECONDS":0.1}`
-	w := startWorker(t, settings, followers[0].HTTP, followers[1].HTTP, q.node.HTTP)
+	w := py.startWorker(t, settings, followers[0].HTTP, followers[1].HTTP, q.node.HTTP)
 	w.awaitLog(followers[0].URL() + ": timed out")
 	w.awaitLog(started(job))
 
@@ -108,8 +129,9 @@ func TestPythonFailover(t *testing.T) {
 
 // Each kind of request loses a reply, and then gets each status that allows a retry. Only an ack or
 // a nack has an idempotency key, which its retries keep.
-func TestPythonRetries(t *testing.T) {
-	t.Parallel()
+func TestPythonRetries(t *testing.T) { forEachPython(t, testRetries) }
+
+func testRetries(t *testing.T, py python) {
 	q := startQueue(t)
 	statuses := []int{408, 429, 502, 409}
 	var mu sync.Mutex
@@ -141,7 +163,7 @@ func TestPythonRetries(t *testing.T) {
 	job, finish := newLongJob(t)
 	q.push("reserved in vain", job, "fail once")
 	const settings = `{"RENEWAL_SECONDS":0.05,"LEASE_SECONDS":600,"BACKOFF_SECONDS":0}`
-	w := startWorker(t, settings, proxy)
+	w := py.startWorker(t, settings, proxy)
 	poll.Eventually(t, "a renewal succeeds", func() bool { return len(keysOf("extend")) > attempts })
 	finish()
 	q.awaitCounts(counts{Reserved: 1, Done: 2, Failed: 1})
@@ -166,12 +188,13 @@ func TestPythonRetries(t *testing.T) {
 }
 
 // A job that runs for longer than its lease is delivered once.
-func TestPythonRenewal(t *testing.T) {
-	t.Parallel()
+func TestPythonRenewal(t *testing.T) { forEachPython(t, testRenewal) }
+
+func testRenewal(t *testing.T, py python) {
 	q := startQueue(t)
 	job, finish := newLongJob(t)
 	q.push(job)
-	w := startWorker(t, `{"LEASE_SECONDS":3,"RENEWAL_SECONDS":0.1}`, q.node.HTTP)
+	w := py.startWorker(t, `{"LEASE_SECONDS":3,"RENEWAL_SECONDS":0.1}`, q.node.HTTP)
 	w.awaitLog(started(job))
 	pid := fmt.Sprint(":", w.command.Process.Pid)
 	if got := q.lease().Worker; !strings.HasSuffix(got, pid) {
@@ -186,8 +209,9 @@ func TestPythonRenewal(t *testing.T) {
 }
 
 // However a lease is lost, the worker reports it and takes the next job.
-func TestPythonLostLease(t *testing.T) {
-	t.Parallel()
+func TestPythonLostLease(t *testing.T) { forEachPython(t, testLostLease) }
+
+func testLostLease(t *testing.T, py python) {
 	giveUp := func(q queue) {
 		_, err := q.client.NackWith(q.t.Context(), "jobs", q.lease().ID, client.NackOptions{Dead: true})
 		must(q.t, err)
@@ -197,7 +221,7 @@ func TestPythonLostLease(t *testing.T) {
 		q := startQueue(t)
 		job, _ := newLongJob(t)
 		q.push(job, "next")
-		w := startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
+		w := py.startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
 		w.awaitLog(started(job))
 		giveUp(q)
 		w.awaitLog("lost lease")
@@ -208,7 +232,7 @@ func TestPythonLostLease(t *testing.T) {
 		q := startQueue(t)
 		job, finish := newLongJob(t)
 		q.push(job, "next")
-		w := startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":300}`, q.node.HTTP)
+		w := py.startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":300}`, q.node.HTTP)
 		w.awaitLog(started(job))
 		giveUp(q)
 		finish()
@@ -220,7 +244,7 @@ func TestPythonLostLease(t *testing.T) {
 		q := startQueue(t)
 		job, _ := newLongJob(t)
 		q.push(job)
-		w := startWorker(t, `{"LEASE_SECONDS":1,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
+		w := py.startWorker(t, `{"LEASE_SECONDS":1,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
 		w.awaitLog(started(job))
 		q.node.Kill()
 		w.awaitLog("lost lease")
@@ -230,14 +254,15 @@ func TestPythonLostLease(t *testing.T) {
 	})
 }
 
-func TestPythonStop(t *testing.T) {
-	t.Parallel()
+func TestPythonStop(t *testing.T) { forEachPython(t, testStop) }
+
+func testStop(t *testing.T, py python) {
 	t.Run("the running job finishes", func(t *testing.T) {
 		t.Parallel()
 		q := startQueue(t)
 		job, finish := newLongJob(t)
 		q.push(job, "next")
-		w := startWorker(t, "{}", q.node.HTTP)
+		w := py.startWorker(t, "{}", q.node.HTTP)
 		w.awaitLog(started(job))
 		w.beginStop(syscall.SIGINT)
 		finish()
@@ -249,7 +274,7 @@ func TestPythonStop(t *testing.T) {
 		q := startQueue(t)
 		job, _ := newLongJob(t)
 		q.push(job)
-		w := startWorker(t, "{}", q.node.HTTP)
+		w := py.startWorker(t, "{}", q.node.HTTP)
 		w.awaitLog(started(job))
 		w.beginStop(syscall.SIGTERM)
 		must(t, w.command.Process.Signal(syscall.SIGTERM))
@@ -272,7 +297,7 @@ func TestPythonStop(t *testing.T) {
 			}
 			x.forward(x)
 		})
-		w := startWorker(t, `{"TIMEOUT_SECONDS":60}`, proxy)
+		w := py.startWorker(t, `{"TIMEOUT_SECONDS":60}`, proxy)
 		poll.Eventually(t, "the worker polls", func() bool { return pollBody.Load() != nil })
 		w.beginStop(syscall.SIGTERM)
 		close(release)
@@ -298,42 +323,45 @@ func TestPythonStop(t *testing.T) {
 			x.forward(x)
 		})
 		q.push("job")
-		w := startWorker(t, `{"LEASE_SECONDS":1}`, proxy)
+		w := py.startWorker(t, `{"LEASE_SECONDS":1}`, proxy)
 		w.awaitLog("ack failed")
 		w.stop()
 		w.awaitLog("the job may run again")
 
 		q.node.Kill()
-		w = startWorker(t, "{}", q.node.HTTP)
+		w = py.startWorker(t, "{}", q.node.HTTP)
 		w.awaitLog("reserve failed")
 		w.stop()
 	})
 }
 
-func TestPythonLeavesCutOffNode(t *testing.T) {
-	t.Parallel()
+func TestPythonLeavesCutOffNode(t *testing.T) { forEachPython(t, testLeavesCutOffNode) }
+
+func testLeavesCutOffNode(t *testing.T, py python) {
 	q := startQueue(t)
 	q.push("job")
-	startWorker(t, "{}", q.startStickyBalancer()).awaitLog(finished("job"))
+	py.startWorker(t, "{}", q.startStickyBalancer()).awaitLog(finished("job"))
 }
 
 // An exception that is not an Exception, such as that of sys.exit, fails only its job.
-func TestPythonJobExits(t *testing.T) {
-	t.Parallel()
+func TestPythonJobExits(t *testing.T) { forEachPython(t, testJobExits) }
+
+func testJobExits(t *testing.T, py python) {
 	q := startQueue(t)
 	q.push("exit", "cancel", "next")
-	w := startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.URL())
+	w := py.startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.URL())
 	w.awaitLog(finished("next"))
 	w.awaitLog("SystemExit: 0")
 	q.awaitCounts(counts{Done: 1, Failed: 2, Dead: 2})
 }
 
 // A job's child dies of SIGTERM, and does not turn into a second worker when it exits or fails.
-func TestPythonJobForks(t *testing.T) {
-	t.Parallel()
+func TestPythonJobForks(t *testing.T) { forEachPython(t, testJobForks) }
+
+func testJobForks(t *testing.T, py python) {
 	q := startQueue(t)
 	q.push("terminate children", "let children exit")
-	w := startWorker(t, "{}", q.node.URL())
+	w := py.startWorker(t, "{}", q.node.URL())
 	q.awaitCounts(counts{Done: 2})
 	w.rejectLog("stopping")
 	w.stop()

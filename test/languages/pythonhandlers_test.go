@@ -7,15 +7,16 @@ import (
 )
 
 // Whatever kind of callable the handler is, a job is acknowledged only after it has run.
-func TestPythonHandlerKinds(t *testing.T) {
-	t.Parallel()
+func TestPythonHandlerKinds(t *testing.T) { forEachPython(t, testHandlerKinds) }
+
+func testHandlerKinds(t *testing.T, py python) {
 	failing := []string{"error", "cancel", "exit", "exit in task", "error in thread", "not called"}
 	succeeding := []string{"coroutine", "nested coroutine", "partial", "callable", "awaitable",
 		"future", "generator", "async generator", "own loop"}
 	q := startQueue(t)
 	q.push(failing...)
 	q.push(succeeding...)
-	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/handlers.py", "jobs")
+	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/handlers.py", "jobs")
 	q.awaitCounts(counts{Done: len(succeeding), Failed: len(failing), Dead: len(failing)})
 	for _, job := range succeeding {
 		w.awaitLog("ran " + job + ".")
@@ -26,8 +27,9 @@ func TestPythonHandlerKinds(t *testing.T) {
 
 // The tasks of a failed job end before its nack. The tasks of an earlier job survive, even those
 // that it has started during the failed job.
-func TestPythonFailedJobLeavesNoTask(t *testing.T) {
-	t.Parallel()
+func TestPythonFailedJobLeavesNoTask(t *testing.T) { forEachPython(t, testFailedJobLeavesNoTask) }
+
+func testFailedJobLeavesNoTask(t *testing.T, py python) {
 	failing := []string{"future", "error", "cancel", "exit", "subtask", "exit in cleanup",
 		"generator", "async generator", "use the pool"}
 	q := startQueue(t)
@@ -43,7 +45,7 @@ func TestPythonFailedJobLeavesNoTask(t *testing.T) {
 		x.forward(x)
 	})
 	env := []string{"DRYSTONE_ENDPOINTS=" + proxy}
-	running.Store(startPython(t, env, "testdata/leftovers.py", "jobs"))
+	running.Store(py.start(t, env, "testdata/leftovers.py", "jobs"))
 	q.push(failing[0], "open the pool") // The first job finds a loop that the worker has never run.
 	q.push(failing[1:]...)
 	q.push("last")
@@ -51,21 +53,19 @@ func TestPythonFailedJobLeavesNoTask(t *testing.T) {
 }
 
 // An error that cannot be formatted fails only its job, and the dead letter names its type.
-func TestPythonUnprintableError(t *testing.T) {
-	t.Parallel()
+func TestPythonUnprintableError(t *testing.T) { forEachPython(t, testUnprintableError) }
+
+func testUnprintableError(t *testing.T, py python) {
 	failing := []string{"number", "exit", "cancel", "interrupt", "recursion", "fields"}
 	q := startQueue(t)
 	q.push(failing...)
 	q.push("next")
-	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/errors.py", "jobs")
+	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/errors.py", "jobs")
 	w.awaitLog("ran next.")
 	q.awaitCounts(counts{Done: 1, Failed: len(failing), Dead: len(failing)})
-	dead := q.node.Get("/v1/stacks/jobs/dead")
 	for _, want := range []string{
 		"NumberError", "RaisingError", "RecursiveError", "FieldsError: no mailbox",
 	} {
-		if !strings.Contains(dead, want) {
-			t.Errorf("the dead letters lack %q: %s", want, dead)
-		}
+		q.wantDeadError(want)
 	}
 }

@@ -13,8 +13,9 @@ import (
 
 // A push enqueues its job once, and reports a refusal only if no attempt can have enqueued the job.
 // An idempotency key lists what the proxy does with each attempt; producer.py checks the outcomes.
-func TestPythonPush(t *testing.T) {
-	t.Parallel()
+func TestPythonPush(t *testing.T) { forEachPython(t, testPush) }
+
+func testPush(t *testing.T, py python) {
 	q := startQueue(t)
 	e2e.MustCall(t, "PUT", q.node.URL()+"/v1/kv/color", "put", `{"value":"red"}`)
 	var mu sync.Mutex
@@ -45,7 +46,7 @@ func TestPythonPush(t *testing.T) {
 			x.forward(x)
 		}
 	})
-	startPython(t, []string{"DRYSTONE_ENDPOINTS=" + proxy}, "testdata/producer.py").wantExit(0)
+	py.start(t, []string{"DRYSTONE_ENDPOINTS=" + proxy}, "testdata/producer.py").wantExit(0)
 
 	const want = `"values":["/wA=","/wA=","/wA=","/wA=","w6k="]`
 	if got := q.node.Get("/v1/stacks/jobs/items"); !strings.Contains(got, want) {
@@ -53,14 +54,18 @@ func TestPythonPush(t *testing.T) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if remotes["child"] == remotes["parent"] || remotes["thread"] == remotes["parent"] {
-		t.Errorf("a connection was shared: %v", remotes)
+	if remotes["child"] == remotes["parent"] {
+		t.Errorf("a child has used its parent's connection: %v", remotes)
+	}
+	if got := remotes["thread"] == remotes["parent"]; got != py.poolsConnections {
+		t.Errorf("two threads have used one connection: %v, want %v", got, py.poolsConnections)
 	}
 }
 
 // After one push has left a node that hangs, other threads and forked children avoid that node too.
-func TestPythonPushSharesFailover(t *testing.T) {
-	t.Parallel()
+func TestPythonPushSharesFailover(t *testing.T) { forEachPython(t, testPushSharesFailover) }
+
+func testPushSharesFailover(t *testing.T, py python) {
 	q := startQueue(t)
 	var hungRequests atomic.Int64
 	hung := q.startProxy(func(exchange) {
@@ -69,7 +74,7 @@ func TestPythonPushSharesFailover(t *testing.T) {
 	})
 	// On a busy machine, a push may time out at the real node too. It must not wrap around then.
 	endpoints := hung + strings.Repeat(","+q.node.HTTP, 20)
-	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + endpoints}, "testdata/threadproducer.py")
+	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + endpoints}, "testdata/threadproducer.py")
 	w.wantExit(0)
 	q.awaitCounts(counts{Waiting: 8})
 	if got := hungRequests.Load(); got != 1 {

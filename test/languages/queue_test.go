@@ -10,6 +10,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -62,6 +63,14 @@ func (q queue) awaitCounts(want counts) {
 	poll.Eventually(q.t, fmt.Sprintf("the queue has %+v", want), func() bool {
 		return q.counts() == want
 	}, poll.Report(func() any { return q.counts() }))
+}
+
+// wantDeadError fails the test unless the error of a dead letter contains a string.
+func (q queue) wantDeadError(want string) {
+	q.t.Helper()
+	if dead := q.node.Get("/v1/stacks/jobs/dead"); !strings.Contains(dead, want) {
+		q.t.Errorf("the dead letters lack the error %q: %s", want, dead)
+	}
 }
 
 // lease returns the queue's only lease.

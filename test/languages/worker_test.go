@@ -11,11 +11,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-const exampleDir = "../../examples/python"
 
 // worker is a process of the Python worker or of Sidekiq. It ends with the test.
 type worker struct {
@@ -23,28 +20,6 @@ type worker struct {
 	command *exec.Cmd
 	logPath string // the file with its standard output and error
 	exited  chan struct{}
-}
-
-// startWorker starts the example with the handler of testdata/testworker.py, on the stack "jobs".
-// settings is a JSON object that replaces constants of the example.
-func startWorker(t *testing.T, settings string, endpoints ...string) *worker {
-	env := []string{"TEST_SETTINGS=" + settings, "DRYSTONE_ENDPOINTS=" + strings.Join(endpoints, ",")}
-	return startPython(t, env, "testdata/testworker.py", "jobs")
-}
-
-// startExample starts the example as a user would.
-func startExample(t *testing.T, env []string, stacks ...string) *worker {
-	return startPython(t, env, append([]string{exampleDir + "/worker.py"}, stacks...)...)
-}
-
-func startPython(t *testing.T, env []string, args ...string) *worker {
-	t.Helper()
-	slow.Needs(t, "python3")
-	command := exec.Command("python3", args...)
-	command.Env = append(os.Environ(), "PYTHONPATH="+exampleDir, "PYTHONDONTWRITEBYTECODE=1",
-		"PYTHONUNBUFFERED=", "DRYSTONE_TOKEN=", "DRYSTONE_CA=")
-	command.Env = append(command.Env, env...)
-	return startProcess(t, command, args[0], exampleDir+"/worker.py")
 }
 
 // startProcess starts a worker that consists of the given scripts.

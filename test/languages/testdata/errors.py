@@ -3,7 +3,7 @@
 import asyncio
 from typing import Any, NoReturn
 
-import worker
+from adapter import Job, client
 
 
 class NumberError(Exception):
@@ -38,11 +38,11 @@ ERRORS = {
 }
 
 
-def handle(job: worker.Job) -> None:
+def handle(job: Job) -> None:
     if job.value in ERRORS:
         raise ERRORS[job.value]
     print(f"ran {job.value.decode()}.", flush=True)
 
 
-worker.MAX_DELIVERIES = 1
-worker.main(handle)
+client.configure(MAX_DELIVERIES=1)
+client.work(handle)

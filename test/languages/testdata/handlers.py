@@ -1,4 +1,4 @@
-"""The example worker, with handlers whose call does not run the job. A job's value selects one."""
+"""A worker with handlers whose call does not run the job. A job's value selects one."""
 
 import asyncio
 import concurrent.futures
@@ -6,43 +6,43 @@ import functools
 from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from typing import Any
 
-import worker
+from adapter import Job, client
 
 loops = set()
 
 
-def report(job: worker.Job) -> None:
+def report(job: Job) -> None:
     print(f"ran {job.value.decode()}.", flush=True)
 
 
-async def handle(job: worker.Job) -> None:
+async def handle(job: Job) -> None:
     await asyncio.sleep(0)
     loops.add(asyncio.get_running_loop())
     assert len(loops) == 1, "jobs do not share their event loop"
     report(job)
 
 
-def generate(job: worker.Job) -> Iterator[None]:
+def generate(job: Job) -> Iterator[None]:
     yield
     report(job)
 
 
-async def generate_async(job: worker.Job) -> AsyncIterator[None]:
+async def generate_async(job: Job) -> AsyncIterator[None]:
     yield
     await handle(job)
 
 
-async def return_coroutine(job: worker.Job) -> object:
+async def return_coroutine(job: Job) -> object:
     return handle(job)
 
 
 class CallableObject:
-    async def __call__(self, job: worker.Job) -> None:
+    async def __call__(self, job: Job) -> None:
         await handle(job)
 
 
 class AwaitableObject:
-    def __init__(self, job: worker.Job) -> None:
+    def __init__(self, job: Job) -> None:
         self.job = job
 
     def __await__(self) -> Generator[Any, None, object]:
@@ -54,12 +54,12 @@ async def throw(error: BaseException) -> None:
     raise error
 
 
-async def exit_in_task(job: worker.Job) -> None:
+async def exit_in_task(job: Job) -> None:
     asyncio.create_task(throw(SystemExit(0)))
     await handle(job)
 
 
-HANDLERS: dict[bytes, Callable[[worker.Job], object]] = {
+HANDLERS: dict[bytes, Callable[[Job], object]] = {
     b"own loop": lambda job: asyncio.run(asyncio.to_thread(report, job)),
     b"coroutine": handle,
     b"nested coroutine": return_coroutine,
@@ -78,5 +78,5 @@ HANDLERS: dict[bytes, Callable[[worker.Job], object]] = {
     b"not called": lambda job: handle,
 }
 
-worker.MAX_DELIVERIES = 1
-worker.main(lambda job: HANDLERS[job.value](job))
+client.configure(MAX_DELIVERIES=1)
+client.work(lambda job: HANDLERS[job.value](job))

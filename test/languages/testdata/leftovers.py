@@ -7,7 +7,7 @@ import asyncio
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 
-import worker
+from adapter import client
 
 requests: "asyncio.Queue[asyncio.Future[None]]" = asyncio.Queue()
 pool: "list[asyncio.Task[None]]" = []
@@ -104,6 +104,6 @@ HANDLERS: dict[str, Callable[[str], object]] = {
 }
 
 asyncio.set_event_loop(asyncio.new_event_loop())
-worker.MAX_DELIVERIES = 1
-worker.TIMEOUT_SECONDS = 60  # The test counts nacks, so a slow node must not cause a retry.
-worker.main(lambda job: HANDLERS[job.value.decode()](job.value.decode()))
+# The test counts nacks, so a slow node must not cause a retry.
+client.configure(MAX_DELIVERIES=1, TIMEOUT_SECONDS=60)
+client.work(lambda job: HANDLERS[job.value.decode()](job.value.decode()))

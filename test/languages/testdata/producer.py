@@ -4,15 +4,15 @@ import os
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
-import worker
+from adapter import client
 
 
 def outcome(stack: str, key: str | None = None) -> str:
     try:
-        worker.push(stack, b"\xff\x00", key=key)
-    except worker.RefusedError:
+        client.push(stack, b"\xff\x00", key=key)
+    except client.RefusedError:
         return "refused"
-    except worker.UnknownOutcomeError as error:
+    except client.UnknownOutcomeError as error:
         assert error.key == key
         return "unknown"
     except ValueError:
@@ -20,7 +20,7 @@ def outcome(stack: str, key: str | None = None) -> str:
     return "pushed"
 
 
-worker.push("jobs", "é")  # The proxy loses the first reply.
+client.push("jobs", "é")  # The proxy loses the first reply.
 assert outcome("jobs", "a\nb") == "invalid"
 assert outcome("jobs", 17) == "invalid"  # type: ignore[arg-type]
 assert outcome("color") == "refused"
@@ -30,17 +30,18 @@ assert outcome("jobs", "lose,403") == "unknown"
 assert outcome("jobs", "lose,403") == "pushed"
 assert outcome("jobs", "502,403") == "unknown"
 
-# A child process and another thread have their own connections.
+# The test examines the connections of a child process and of another thread.
 if os.fork() == 0:
     os._exit(outcome("jobs", "child") != "pushed")
 assert os.wait()[1] == 0
 assert ThreadPoolExecutor().submit(outcome, "jobs", "thread").result() == "pushed"
 assert outcome("jobs", "parent") == "pushed"
 
-worker.PUSH_SECONDS = 0
+client.configure(PUSH_SECONDS=0)
 assert outcome("jobs", "no_leader") == "refused"
 assert outcome("jobs", "502") == "unknown"
 with socket.socket() as closed:  # A port without a listener refuses connections.
     closed.bind(("127.0.0.1", 0))
     os.environ["DRYSTONE_ENDPOINTS"] = f"127.0.0.1:{closed.getsockname()[1]}"
+    client.reconnect()
     assert ThreadPoolExecutor().submit(outcome, "jobs").result() == "refused"

@@ -1,18 +1,14 @@
-"""The example worker, with a handler that a test controls through the values of jobs.
-
-TEST_SETTINGS is a JSON object that replaces constants of the worker, such as LEASE_SECONDS.
-"""
+"""A worker with a handler that a test controls through the values of jobs."""
 
 import asyncio
 import hashlib
-import json
 import multiprocessing
 import os
 import signal
 import sys
 import time
 
-import worker
+from adapter import Job, client
 
 
 def terminate_children() -> None:
@@ -33,7 +29,7 @@ def let_children_exit() -> None:
         assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == status
 
 
-def handle(job: worker.Job) -> None:
+def handle(job: Job) -> None:
     digest = hashlib.sha256(job.value).hexdigest()
     print("started", digest, job.deliveries, flush=True)
     if job.value == b"fail once" and job.deliveries == 1:
@@ -53,7 +49,4 @@ def handle(job: worker.Job) -> None:
     print("finished", digest, job.deliveries, flush=True)
 
 
-for name, value in json.loads(os.environ["TEST_SETTINGS"]).items():
-    assert hasattr(worker, name), name
-    setattr(worker, name, value)
-worker.main(handle)
+client.work(handle)

@@ -4,19 +4,19 @@ import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import worker
+from adapter import client
 
-worker.TIMEOUT_SECONDS = 1
+client.configure(TIMEOUT_SECONDS=1)
 
 
 def push_in_new_thread() -> None:
     with ThreadPoolExecutor() as executor:
-        executor.submit(worker.push, "jobs", "job").result()
+        executor.submit(client.push, "jobs", "job").result()
 
 
 def push_together(barrier: threading.Barrier) -> None:
     barrier.wait()
-    worker.push("jobs", "job")
+    client.push("jobs", "job")
 
 
 push_in_new_thread()  # Only this push waits for the first node, which hangs.
@@ -24,7 +24,7 @@ push_in_new_thread()
 with ThreadPoolExecutor(4) as threads:
     list(threads.map(push_together, 4 * [threading.Barrier(4)]))
 if os.fork() == 0:
-    worker.push("jobs", "job")
+    client.push("jobs", "job")
     os._exit(0)
 assert os.wait()[1] == 0
-worker.push("jobs", "job")
+client.push("jobs", "job")

@@ -1,0 +1,93 @@
+"""One interface to the example worker and to the package. TEST_CLIENT selects either as `client`.
+
+Settings have the names of the example's constants, such as LEASE_SECONDS. TEST_SETTINGS may hold a
+JSON object of them.
+"""
+
+import json
+import logging
+import os
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+import drystone
+import worker
+from drystone import _cluster, _lease, _worker
+
+
+@dataclass
+class Job:
+    value: bytes
+    deliveries: int
+    check_lease: Callable[[], None]
+
+
+class Example:
+    RefusedError = worker.RefusedError
+    UnknownOutcomeError = worker.UnknownOutcomeError
+
+    def configure(self, **settings: float) -> None:
+        for name, value in settings.items():
+            replace(worker, name, value)
+
+    def reconnect(self) -> None:
+        """Let new threads read DRYSTONE_ENDPOINTS again, which those of the example always do."""
+
+    def push(self, stack: str, value: bytes | str, key: str | None = None) -> None:
+        worker.push(stack, value, key=key)
+
+    def work(self, handler: Callable[[Job], object]) -> None:
+        """Run the jobs of the stack that the command line names."""
+        worker.main(lambda job: handler(Job(job.value, job.deliveries, job.check_lease)))
+
+
+class Package:
+    RefusedError = drystone.RefusedError
+    UnknownOutcomeError = drystone.UnknownOutcomeError
+
+    def __init__(self) -> None:
+        self.options: dict[str, Any] = {}  # the arguments of work
+        self.client = drystone.Client()
+
+    def configure(self, **settings: float) -> None:
+        for name, value in settings.items():
+            if name == "MAX_DELIVERIES":
+                self.options["max_deliveries"] = value
+            elif name == "LEASE_SECONDS":
+                self.options["lease"] = timedelta(seconds=value)
+            elif name == "BACKOFF_SECONDS":
+                self.options["backoff"] = timedelta(seconds=value)
+            elif name == "RENEWAL_SECONDS":
+                replace(_lease, "RENEWALS_PER_LEASE", settings["LEASE_SECONDS"] / value)
+            elif name == "POLL_SECONDS":
+                replace(_worker, name, value)
+            elif name == "PUSH_SECONDS":
+                replace(_cluster, "WRITE_SECONDS", value)
+            else:
+                replace(_cluster, name, value)
+
+    def reconnect(self) -> None:
+        self.client = drystone.Client()
+
+    def push(self, stack: str, value: bytes | str, key: str | None = None) -> None:
+        data = value.encode() if isinstance(value, str) else value
+        drystone.Queue(self.client, stack, encode=bytes).enqueue(data, key=key)
+
+    def work(self, handler: Callable[[Job], object]) -> None:
+        logging.basicConfig(format="%(asctime)s %(message)s")
+        drystone.Queue(self.client, sys.argv[1], decode=bytes).work(
+            lambda value, job: handler(Job(value, job.deliveries, job.check_lease)), **self.options
+        )
+
+
+def replace(module: object, name: str, value: float) -> None:
+    assert hasattr(module, name), name
+    setattr(module, name, value)
+
+
+CLIENTS: dict[str, type[Example] | type[Package]] = {"example": Example, "package": Package}
+client = CLIENTS[os.environ["TEST_CLIENT"]]()
+client.configure(**json.loads(os.environ.get("TEST_SETTINGS", "{}")))

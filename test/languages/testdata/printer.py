@@ -1,0 +1,13 @@
+"""A user's program for the package, without any setting. It prints jobs as the example does."""
+
+import sys
+
+import drystone
+
+
+def handle(value: bytes, job: drystone.Job) -> None:
+    print(f"{job.stack}: {value!r}", flush=True)
+
+
+(stack,) = sys.argv[1:]
+drystone.Queue(drystone.Client(), stack, decode=bytes).work(handle)
