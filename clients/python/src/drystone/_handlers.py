@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import contextvars
 import functools
 import inspect
 import threading
@@ -14,6 +15,9 @@ from ._cluster import log
 
 CLEANUP_SECONDS = 3.0  # The cancelled tasks of a failed job have this long to end.
 
+# Identifies the job for which code runs. Tasks and callbacks inherit it from their creator.
+owner: contextvars.ContextVar[object] = contextvars.ContextVar("drystone_job", default=None)
+
 
 class Runner:
     """Runs the result of one call of a handler to its end.
@@ -24,8 +28,10 @@ class Runner:
 
     def __init__(self) -> None:
         self.loop: asyncio.AbstractEventLoop | None = None  # None until the job has used one
-        self.earlier: set[asyncio.Task[Any]] = set()  # the loop's tasks from before this job
+        self.earlier: set[asyncio.Task[Any]] = set()  # the tasks that are not this job's
         self.task: asyncio.Future[Any] | None = None  # the job's task, while the loop runs
+        self.identity = object()
+        owner.set(self.identity)
 
     def run(self, result: object) -> None:
         """Examine the result, because a partial, a decorator or an object hides the handler."""
@@ -58,9 +64,34 @@ class Runner:
                 self.earlier = set(filter(has_started, self.earlier))
         self.task = asyncio.ensure_future(work, loop=loop)
         try:
-            return loop.run_until_complete(self.task)
+            return self.complete(loop, self.task)
         finally:
             self.task = None
+
+    def complete(self, loop: asyncio.AbstractEventLoop, work: Awaitable[object]) -> object:
+        """Run the loop until work is done.
+
+        Meanwhile an earlier task, such as a pool's, may start tasks. They join self.earlier.
+        """
+        factory: Any = loop.get_task_factory()
+
+        def create(loop: asyncio.AbstractEventLoop, code: Any, /, **options: Any) -> Any:
+            if factory:
+                task = factory(loop, code, **options)
+            else:
+                task = asyncio.Task(code, loop=loop, **options)
+            if owner.get() is not self.identity:
+                self.earlier.add(task)
+                task.add_done_callback(self.earlier.discard)
+            return task
+
+        loop.set_task_factory(create)
+        ours = loop.get_task_factory()
+        try:
+            return loop.run_until_complete(work)
+        finally:
+            if loop.get_task_factory() is ours:  # The job may have installed its own.
+                loop.set_task_factory(factory)
 
     def cancel(self, timeout: float) -> bool:
         """Cancel the coroutine from another thread.
@@ -96,7 +127,7 @@ class Runner:
         deadline = time.monotonic() + CLEANUP_SECONDS
         while tasks and (timeout := deadline - time.monotonic()) > 0:
             with contextlib.suppress(SystemExit, RuntimeError):  # A task may stop the loop.
-                loop.run_until_complete(asyncio.wait(tasks, timeout=timeout))
+                self.complete(loop, asyncio.wait(tasks, timeout=timeout))
             tasks = asyncio.all_tasks(loop) - self.earlier
         if tasks:
             log.error("these tasks ignore their cancellation, and will go on: %r", tasks)
