@@ -1,0 +1,152 @@
+"""Retries, failover, connections, and the outcome that a caller hears."""
+
+import os
+import socket
+import threading
+
+import drystone
+from drystone import _cluster, _connection
+from scripted import HANG, LOSE, TestCase, problem
+
+LARGE = "x" * (3 * _connection.CHUNK_BYTES)
+NO_LEADER = problem(503, "no_leader")
+FORBIDDEN = problem(403, "forbidden")
+UNKNOWN = problem(504, "outcome_unknown", "unknown")
+
+
+class OutcomeTest(TestCase):
+    def test_attempts_share_a_key_and_calls_do_not(self):
+        transient = [LOSE, NO_LEADER, UNKNOWN, problem(409, "outcome_unknown", "unknown")]
+        transient += [(status, b"<html>") for status in (408, 429, 500, 502)]
+        self.node.script("push", *transient)
+        self.queue.enqueue(1)
+        self.queue.enqueue(1)
+        self.queue.enqueue(1, key="order 17")
+        *first, second, third = [request.key for request in self.node.requests]
+        self.assertEqual(first, (len(transient) + 1) * [first[0]])
+        self.assertNotIn(second, [first[0], None])
+        self.assertEqual(third, "order 17")
+
+    def test_refusals(self):
+        for code, responses in [
+            ("forbidden", [FORBIDDEN]),
+            ("forbidden", [NO_LEADER, FORBIDDEN]),
+            ("wrong_type", [LOSE, problem(409, "wrong_type", "applied")]),
+            (None, [(404, b"not found")]),
+        ]:
+            self.node.script("push", *responses)
+            with self.subTest(responses), self.assertRaises(drystone.RefusedError) as caught:
+                self.queue.enqueue(1)
+            self.assertEqual(caught.exception.code, code)
+
+    def test_unknown_outcomes(self):
+        for responses in [
+            [LOSE, FORBIDDEN],
+            [UNKNOWN, NO_LEADER, FORBIDDEN],
+            [(502, b"<html>"), FORBIDDEN],
+            [(200, b"<html>")],
+            [(200, {"ok": True})],
+        ]:
+            self.node.script("push", *responses)
+            with self.subTest(responses), self.assertRaises(drystone.UnknownOutcomeError) as caught:
+                self.queue.enqueue(1)
+            self.assertEqual(caught.exception.key, self.node.requests[-1].key)
+
+    def test_end_of_the_retries(self):
+        self.tune(_cluster, WRITE_SECONDS=0)
+        self.node.script("push", NO_LEADER, LOSE)
+        self.assertRaisesRegex(drystone.RefusedError, "no_leader", self.queue.enqueue, 1)
+        self.assertRaises(drystone.UnknownOutcomeError, self.queue.enqueue, 1)
+        self.assertRaises(drystone.RefusedError, self.queue_at(self.closed_address()).enqueue, 1)
+
+    def test_full_cluster_refuses_after_each_node_was_asked(self):
+        other = self.start_node()
+        queue = self.queue_at(self.node.address, other.address)
+        self.node.defaults["push"] = problem(429, "no_space")
+        queue.enqueue(1)
+        other.defaults["push"] = problem(429, "no_space")
+        self.assertRaisesRegex(drystone.RefusedError, "no_space", queue.enqueue, 1)
+        self.assertEqual((len(self.node.requests), len(other.requests)), (2, 2))
+
+    def test_full_cluster_refuses_although_a_node_is_down(self):
+        self.node.defaults["push"] = problem(429, "no_space")
+        queue = self.queue_at(self.node.address, self.closed_address())
+        self.assertRaisesRegex(drystone.RefusedError, "no_space", queue.enqueue, 1)
+
+
+class LargeValueTest(TestCase):
+    def test_value_arrives_whole(self):
+        self.queue.enqueue(LARGE)
+        self.assertEqual([request.fields for request in self.node.requests], [LARGE])
+
+    def test_refusal_comes_before_the_upload(self):
+        self.node.script("expect", LOSE, problem(413, "value_too_large"))
+        with self.assertRaisesRegex(drystone.RefusedError, "value_too_large"):
+            self.queue.enqueue("x" * (40 << 20))
+
+    def test_lost_reply_is_an_unknown_outcome(self):
+        self.node.script("push", LOSE, FORBIDDEN)
+        self.assertRaises(drystone.UnknownOutcomeError, self.queue.enqueue, LARGE)
+
+    def test_slow_upload_gets_more_time(self):
+        for value, failure in [(1, problem(408, "body_timeout")), (LARGE, LOSE)]:
+            self.node.requests.clear()
+            self.node.script("push", NO_LEADER, failure)
+            self.queue.enqueue(value)
+            timeouts = [request.headers["Drystone-Timeout"] for request in self.node.requests]
+            self.assertEqual(timeouts, ["20000ms", "20000ms", "60000ms"])
+
+
+class ConnectionTest(TestCase):
+    def test_only_the_first_call_waits_for_a_node_that_hangs(self):
+        self.tune(_cluster, TIMEOUT_SECONDS=1.0)
+        hung = self.start_node()
+        hung.defaults["push"] = HANG
+        queue = self.queue_at(hung.address, self.closed_address(), self.node.address)
+        for value in range(5):
+            thread = threading.Thread(target=queue.enqueue, args=(value,))
+            thread.start()
+            thread.join()
+        self.assertEqual([request.fields for request in hung.requests], [0])
+        self.assertEqual([request.fields for request in self.node.requests], [0, 1, 2, 3, 4])
+
+    def test_call_after_a_failed_call_begins_at_the_next_node(self):
+        self.tune(_cluster, WRITE_SECONDS=0)
+        queue = self.queue_at(self.closed_address(), self.node.address)
+        self.assertRaises(drystone.RefusedError, queue.enqueue, 1)
+        queue.enqueue(1)
+
+    def test_connection_is_reused_until_it_fails(self):
+        self.queue.enqueue(1)
+        self.node.script("push", NO_LEADER)
+        self.queue.enqueue(2)
+        first, failed, retry = [request.port for request in self.node.requests]
+        self.assertEqual(first, failed)
+        self.assertNotEqual(failed, retry)
+
+    def test_closed_idle_connection_causes_no_unknown_outcome(self):
+        self.queue.enqueue(1)
+        self.node.connections[0].shutdown(socket.SHUT_RDWR)
+        self.node.script("push", FORBIDDEN)
+        self.assertRaises(drystone.RefusedError, self.queue.enqueue, 2)
+
+    def test_old_idle_connection_is_not_reused(self):
+        self.tune(_connection, MAX_IDLE_SECONDS=-1)
+        self.queue.enqueue(1)
+        self.queue.enqueue(2)
+        self.assertEqual(len(self.node.connections), 2)
+
+    def test_forked_child_has_its_own_connection(self):
+        self.queue.enqueue("parent")
+        child = os.fork()
+        if child == 0:
+            try:
+                self.queue.enqueue("child")
+            finally:
+                os._exit(0)
+        os.waitpid(child, 0)
+        self.queue.enqueue("parent")
+        before, forked, after = self.node.requests
+        self.assertEqual(before.port, after.port)
+        self.assertNotEqual(before.port, forked.port)
+        self.assertTrue(forked.headers["Drystone-Worker"].endswith(f":{child}"))
