@@ -37,6 +37,8 @@ jobs:
           go-version: 1.26.x
           check-latest: true
           cache: false
+      - name: Install the tools that build the wheel and the gem
+        run: sudo bash .ci/install-packages python3-setuptools python3-wheel ruby
       - run: make dist VERSION="${GITHUB_REF_NAME#v}"
       - name: Publish the files, with the first section of the release notes
         env:

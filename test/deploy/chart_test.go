@@ -187,6 +187,24 @@ func TestChartVersionRises(t *testing.T) {
 	}
 }
 
+// The Python package and the gem have the chart's version, and so that of their release.
+func TestClientVersionsMatchChart(t *testing.T) {
+	versionIn := func(file string) string {
+		pattern := regexp.MustCompile(`(?m)^(?:  spec\.)?version(?::| =) "?([^"\n]+)`)
+		match := pattern.FindStringSubmatch(readFile(t, root, file))
+		if match == nil {
+			t.Fatalf("%s has no version", file)
+		}
+		return match[1]
+	}
+	want := versionIn("deploy/chart/Chart.yaml")
+	for _, file := range []string{
+		"clients/python/pyproject.toml", "examples/drystone-sidekiq.gemspec",
+	} {
+		expect(t, "the version in "+file, versionIn(file), want)
+	}
+}
+
 func TestChartRefusesValues(t *testing.T) {
 	t.Parallel()
 	slow.Needs(t, "helm")

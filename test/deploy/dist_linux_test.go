@@ -90,10 +90,15 @@ func TestReproducible(t *testing.T) {
 	t.Log("\n" + sums)
 	expect(t, "the second checksums", readFile(t, home, "second tree/dist/SHA256SUMS"), sums)
 	checked := run(t, filepath.Join(first, "dist"), "sha256sum", "--check", "--strict", "SHA256SUMS")
-	if got, want := strings.Count(checked, ": OK"), 2*len(architectures())+1; got != want {
+	// TestWheel and TestGem check that the files which depend on installed tools are listed.
+	clients, err := filepath.Glob(filepath.Join(first, "dist", "drystone-*"))
+	must(t, err)
+	want := 2*len(architectures()) + 1 + len(clients)
+	if got := strings.Count(checked, ": OK"); got != want {
 		t.Errorf("SHA256SUMS lists %d files, want %d", got, want)
 	}
-	expect(t, "git status after make dist", git(t, first, "status", "--porcelain"), "")
+	expect(t, "git status after make dist",
+		git(t, first, "status", "--porcelain", "--ignored"), "!! dist/")
 }
 
 func TestTarball(t *testing.T) {

@@ -1,9 +1,11 @@
 // Command dist builds the files of a release: for each architecture a tar archive and a Debian
-// package, one OCI image archive, and SHA256SUMS. Run it with `make dist`. With -image, as in
-// `make image`, it builds only an image to load into a local container engine.
+// package, one OCI image archive, the Python wheel, the gem for Sidekiq, and SHA256SUMS. Run it
+// with `make dist`. With -image, as in `make image`, it builds only an image to load into a local
+// container engine.
 //
-// The output depends only on the sources, the version, the commit's time and the Go release. It
-// does not depend on the path of the tree, the clock, the user, the umask or the time zone.
+// The output depends only on the sources, the version, the commit's time and the releases of Go,
+// setuptools, wheel and RubyGems. It does not depend on the path of the tree, the clock, the user,
+// the umask or the time zone.
 package main
 
 import (
@@ -73,7 +75,10 @@ func (r *release) build(out string, archs []string) error {
 	if err != nil {
 		return err
 	}
-	outputs := map[string][]byte{}
+	outputs, err := r.packClients(scratch)
+	if err != nil {
+		return err
+	}
 	for _, arch := range archs {
 		name := fmt.Sprintf("drystone_%s_linux_%s", r.version, arch)
 		if outputs[name+".tar.gz"], err = r.packTarball(name, c, arch); err != nil {
@@ -99,7 +104,7 @@ func replaceOutputs(dir string, outputs map[string][]byte) error {
 	}
 	previous, _ := os.ReadFile(filepath.Join(dir, sumsFile)) // absent in a first run
 	for _, name := range append(strings.Fields(string(previous)), sumsFile) {
-		if name != sumsFile && !strings.HasPrefix(name, "drystone_") {
+		if name != sumsFile && !strings.HasPrefix(name, "drystone") {
 			continue
 		}
 		err := os.Remove(filepath.Join(dir, filepath.Base(name)))
