@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import functools
 
+import drystone
 from drystone import _handlers
 from scripted import LoopTestCase, ack, nack, throw
 
@@ -61,6 +62,7 @@ class KindsTest(LoopTestCase):
                 (lambda: throw_async(ValueError()), "ValueError"),
                 (lambda: throw_async(SystemExit(0)), "SystemExit"),
                 (lambda: threads.submit(throw, ValueError()), "ValueError"),
+                (lambda: drystone.GiveUp("returned"), "GiveUp: returned"),
                 (lambda: throw_async, "without calling it"),
                 (lambda: functools.partial(throw_async), "without calling it"),
             ]:

@@ -57,7 +57,8 @@ class OutcomeTest(TestCase):
         self.node.script("push", NO_LEADER, LOSE)
         self.assertRaisesRegex(drystone.RefusedError, "no_leader", self.queue.enqueue, 1)
         self.assertRaises(drystone.UnknownOutcomeError, self.queue.enqueue, 1)
-        self.assertRaises(drystone.RefusedError, self.queue_at(self.closed_address()).enqueue, 1)
+        queue = self.queue_at(self.closed_address())
+        self.assertRaisesRegex(drystone.RefusedError, "no node has replied", queue.enqueue, 1)
 
     def test_full_cluster_refuses_after_each_node_was_asked(self):
         other = self.start_node()

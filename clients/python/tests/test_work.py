@@ -71,7 +71,7 @@ class ReserveTest(TestCase):
         async def main():
             self.drain(handle, 1)
 
-        self.assertRaisesRegex(RuntimeError, "to_thread", asyncio.run, main())
+        self.assertRaisesRegex(RuntimeError, "ordinary code", asyncio.run, main())
         self.assertEqual(self.node.requests, [])
 
     def test_outage_is_outlasted(self):
@@ -139,6 +139,18 @@ class ResultTest(TestCase):
                 lease = self.node.leases
                 self.assertEqual(results[-2:], [nack(lease - 1, **fields), ack(lease)])
         self.assertIn("Traceback", self.log())
+
+    def test_log_says_what_becomes_of_a_failed_job(self):
+        for error, max_deliveries, consequence in [
+            (ValueError(), 2, "will be retried"),
+            (ValueError(), None, "will be retried"),
+            (ValueError(), 1, "becomes a dead letter"),
+            (drystone.RetryAfter(SECOND), 1, "becomes a dead letter"),
+            (drystone.GiveUp(), 2, "becomes a dead letter"),
+        ]:
+            self.records.clear()
+            self.drain(lambda value, job: throw(error), 1, max_deliveries=max_deliveries)
+            self.assertIn(f"job 7 of 'mails' failed in delivery 1, and {consequence}", self.log())
 
     def test_retry_after_needs_a_timedelta(self):
         self.assertRaises(TypeError, drystone.RetryAfter, 30)

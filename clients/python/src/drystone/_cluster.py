@@ -95,12 +95,10 @@ class Cluster:
 
         # The refusal of a retry does not undo an earlier attempt. Only an applied error is final.
         last = failures[-1]
-        reported = last
-        if last.is_transient:  # A node's reason says more than the silence of another node.
-            reported = next((failure for failure in reversed(failures) if failure.code), last)
+        cause, code = explain(failures)
         if last.outcome == "applied" or all(f.outcome == "not_applied" for f in failures):
-            raise RefusedError(f"{subject} was refused: {reported}", reported.code) from None
-        message = f"{subject} has an unknown outcome, so {advice}: {reported}"
+            raise RefusedError(f"{subject} was not stored: {cause}", code) from None
+        message = f"{subject} may have been stored, so {advice}: {cause}"
         raise UnknownOutcomeError(message, request.key) from None
 
     def send(
@@ -168,6 +166,15 @@ class Cluster:
             target += "?" + urllib.parse.urlencode(request.query)
         # A healthy node replies within its wait and its timeout. A node that takes longer hangs.
         return Attempt(request.method, target, headers, body, request.wait + timeout * 4 / 3)
+
+
+def explain(failures: list[RequestError]) -> tuple[str, str | None]:
+    """Return why a call has failed, and the cluster's error code."""
+    for failure in reversed(failures):  # A node's reason says more than another node's silence.
+        if failure.code or not failure.is_transient:
+            return str(failure), failure.code
+    advice = "Check that the cluster runs, and check DRYSTONE_ENDPOINTS."
+    return f"no node has replied ({failures[-1]}). {advice}", None
 
 
 def classify_exception(endpoint: Endpoint, attempt: Attempt, error: Exception) -> RequestError:

@@ -3,6 +3,7 @@
 import os
 import sys
 from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
@@ -16,20 +17,26 @@ from ._timeout import Watchdog
 MAX_REASON_CHARACTERS = 1024  # The cluster stores only the first KiB.
 
 
+@dataclass(frozen=True)
+class Options:
+    """The arguments of Queue.work, with durations in seconds."""
+
+    timeout: float | None
+    lease: float
+    backoff: float
+    max_backoff: float
+    max_deliveries: int  # 0 for no limit
+    until_empty: bool
+    is_stopping: Callable[[], bool]
+    passes_interrupt: bool  # A KeyboardInterrupt comes from Ctrl-C, and ends the worker.
+
+
 class Delivery:
-    def __init__(
-        self,
-        lease: Lease,
-        timeout: float | None,
-        is_stopping: Callable[[], bool],
-        passes_interrupt: bool,
-    ) -> None:
-        """passes_interrupt says that a KeyboardInterrupt comes from Ctrl-C, and ends the worker."""
+    def __init__(self, lease: Lease, options: Options) -> None:
         self.lease = lease
-        self.is_stopping = is_stopping
-        self.passes_interrupt = passes_interrupt
+        self.options = options
         self.runner = Runner()
-        self.watchdog = Watchdog(timeout, lease, self.runner)
+        self.watchdog = Watchdog(options.timeout, lease, self.runner)
 
     def run(self, call_handler: Callable[[], object]) -> None:
         """Run the job under its lease. It raises RefusedError if the result cannot be reported."""
@@ -47,7 +54,7 @@ class Delivery:
             if os.getpid() == pid:
                 self.lease.released.set()
 
-        if isinstance(error, KeyboardInterrupt) and self.passes_interrupt:
+        if isinstance(error, KeyboardInterrupt) and self.options.passes_interrupt:
             if not self.watchdog.has_failed_job:
                 self.lease.end("nack", {"count": False}, may_give_up=lambda: True)
             raise error
@@ -56,7 +63,7 @@ class Delivery:
         elif timeout_reason:
             self.fail({"error": timeout_reason}, error)
         elif error is None:
-            self.lease.end("ack", {}, self.is_stopping)
+            self.lease.end("ack", {}, self.options.is_stopping)
         elif isinstance(unwrap(error), LeaseLostError) and not self.lease.remaining():
             self.lease.report_loss(describe(unwrap(error)))
         else:
@@ -78,16 +85,19 @@ class Delivery:
         return None
 
     def fail(self, fields: dict[str, Any], error: BaseException | None) -> None:
-        message = "%s failed in delivery %d: %r"
-        details = (self.lease, self.lease.job.deliveries, fields["error"])
-        if "delay_ms" in fields:
+        deliveries = self.lease.job.deliveries
+        is_dead = "dead" in fields or 0 < self.options.max_deliveries <= deliveries
+        message = "%s failed in delivery %d, and %s: %r"
+        consequence = "becomes a dead letter" if is_dead else "will be retried"
+        details = (self.lease, deliveries, consequence, fields["error"])
+        if "delay_ms" in fields and not is_dead:
             log.info(message, *details)
         else:
             try:
                 log.error(message, *details, exc_info=error)
             except BaseException:  # A traceback runs the exception's own code, which may be broken.
                 log.error(message, *details)
-        self.lease.end("nack", fields, self.is_stopping)
+        self.lease.end("nack", fields, self.options.is_stopping)
 
 
 def nack_fields(error: BaseException) -> dict[str, Any]:

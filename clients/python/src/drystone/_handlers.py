@@ -12,6 +12,7 @@ from collections.abc import AsyncGenerator, Awaitable, Generator
 from typing import Any
 
 from ._cluster import log
+from ._errors import GiveUp, RetryAfter
 
 CLEANUP_SECONDS = 3.0  # The cancelled tasks of a failed job have this long to end.
 
@@ -50,6 +51,8 @@ class Runner:
                     self.run(step)
         elif isinstance(result, AsyncGenerator):
             self.run_in_loop(exhaust(result))
+        elif isinstance(result, (GiveUp, RetryAfter)):  # A return would acknowledge the job.
+            raise result
         elif inspect.isroutine(result) or isinstance(result, functools.partial):
             raise TypeError(
                 f"the handler returned {result!r} without calling it; check its decorators"

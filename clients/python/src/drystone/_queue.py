@@ -14,7 +14,7 @@ from typing import Any, Generic, TypeVar, overload
 from ._arguments import check_count, check_duration, to_ms
 from ._client import Client
 from ._cluster import Request, new_key, stack_path
-from ._delivery import describe
+from ._delivery import Options, describe
 from ._errors import GiveUp
 from ._lease import Job
 from ._signals import is_main_thread, stop_on_signal
@@ -42,8 +42,11 @@ class Enqueued:
 
 
 def encode_json(value: object) -> str:
-    # NaN is not JSON, so a worker in another language could not read it.
-    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+    try:
+        # NaN is not JSON, so a worker in another language could not read it.
+        return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+    except TypeError as error:
+        raise TypeError(f"{error}. For such values, pass encode and decode to Queue.") from None
 
 
 class Queue(Generic[T]):
@@ -208,10 +211,7 @@ class Queue(Generic[T]):
                 is_stopping = cleanup.enter_context(stop_on_signal())
             else:
                 is_stopping = (stop or threading.Event()).is_set
-            worker = Worker(
-                cluster=self._cluster,
-                stack=self._name,
-                handle=handle,
+            options = Options(
                 timeout=None if timeout is None else timeout.total_seconds(),
                 lease=lease.total_seconds(),
                 backoff=min(backoff, max_backoff).total_seconds(),
@@ -221,7 +221,7 @@ class Queue(Generic[T]):
                 is_stopping=is_stopping,
                 passes_interrupt=stop is not None and is_main_thread(),
             )
-            worker.run()
+            Worker(self._cluster, self._name, handle, options).run()
 
 
 def format_time(delay: timedelta | None, at: datetime | None) -> dict[str, str]:
@@ -269,6 +269,6 @@ def check_handler(handler: Callable[..., object]) -> None:
     except RuntimeError:
         return
     raise RuntimeError(
-        "work blocks, and runs an async handler in an event loop of its own. Call it outside of "
-        "a coroutine, or use asyncio.to_thread(queue.work, handler, stop=event)."
+        "work blocks, and runs the thread's event loop itself. Call it from ordinary code, not "
+        "from a coroutine: replace asyncio.run(main()) with queue.work(handler)."
     )

@@ -8,7 +8,7 @@ from typing import Any
 
 from ._arguments import to_ms
 from ._cluster import Cluster, Reply, Request, RequestError, stack_path
-from ._delivery import Delivery
+from ._delivery import Delivery, Options
 from ._errors import RefusedError
 from ._lease import Job, Lease
 
@@ -20,24 +20,17 @@ class Worker:
     cluster: Cluster
     stack: str
     handle: Callable[[bytes, Job], object]
-    timeout: float | None  # This and the next three fields are in seconds.
-    lease: float
-    backoff: float
-    max_backoff: float
-    max_deliveries: int  # 0 for no limit
-    until_empty: bool
-    is_stopping: Callable[[], bool]
-    passes_interrupt: bool  # See Delivery.
+    options: Options
 
     def run(self) -> None:
         """Run jobs until the worker stops, or raise RefusedError."""
-        poll_seconds = min(POLL_SECONDS, self.lease / 4)  # The wait counts against the lease.
+        poll_seconds = min(POLL_SECONDS, self.options.lease / 4)  # The wait uses up the lease.
         try:
-            while not self.is_stopping():
-                if self.until_empty:
+            while not self.options.is_stopping():
+                if self.options.until_empty:
                     if self.take_job(wait=0.0):
                         continue
-                    if self.is_stopping() or self.is_empty():
+                    if self.options.is_stopping() or self.is_empty():
                         return
                 self.take_job(poll_seconds)
         except RequestError as error:
@@ -57,15 +50,15 @@ class Worker:
             deliveries=item["deliveries"],
             lease=item["lease"],
         )
-        lease = Lease(self.cluster, job, self.lease, reply.sent_at)
+        lease = Lease(self.cluster, job, self.options.lease, reply.sent_at)
         if lease.until_renewal() <= 0:  # The reply was slow, so the lease may have ended already.
-            lease.renew(self.is_stopping)
+            lease.renew(self.options.is_stopping)
         if lease.is_lost:
             lease.report_loss("it ended before the job had begun")
-        elif self.is_stopping():  # The job has arrived during the last poll.
-            lease.end("nack", {"count": False}, self.is_stopping)
+        elif self.options.is_stopping():  # The job has arrived during the last poll.
+            lease.end("nack", {"count": False}, self.options.is_stopping)
         else:
-            delivery = Delivery(lease, self.timeout, self.is_stopping, self.passes_interrupt)
+            delivery = Delivery(lease, self.options)
             delivery.run(functools.partial(self.handle, read_value(item), job))
         return True
 
@@ -80,19 +73,20 @@ class Worker:
         fields = {
             "stacks": [self.stack],
             "wait_ms": to_ms(wait),
-            "lease_ms": to_ms(self.lease),
-            "max_deliveries": self.max_deliveries,
+            "lease_ms": to_ms(self.options.lease),
+            "max_deliveries": self.options.max_deliveries,
         }
-        if self.backoff:
-            fields["backoff_ms"] = to_ms(self.backoff)
-            fields["max_backoff_ms"] = to_ms(self.max_backoff)
-        return self.cluster.send(Request("/v1/reserve", fields, wait=wait), self.is_stopping)
+        if self.options.backoff:
+            fields["backoff_ms"] = to_ms(self.options.backoff)
+            fields["max_backoff_ms"] = to_ms(self.options.max_backoff)
+        request = Request("/v1/reserve", fields, wait=wait)
+        return self.cluster.send(request, self.options.is_stopping)
 
     def is_empty(self) -> bool:
         """Report whether the stack has no waiting, reserved or delayed job, and is not paused."""
         request = Request(stack_path(self.stack), method="GET")
         try:
-            reply = self.cluster.send(request, self.is_stopping)
+            reply = self.cluster.send(request, self.options.is_stopping)
         except RequestError as error:
             if error.code == "no_such_stack":
                 return True
