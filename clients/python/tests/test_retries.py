@@ -1,12 +1,13 @@
 """Retries, failover, connections, and the outcome that a caller hears."""
 
 import os
+import signal
 import socket
 import threading
 
 import drystone
 from drystone import _cluster, _connection
-from scripted import HANG, LOSE, TestCase, problem
+from scripted import HANG, LOSE, TestCase, problem, throw
 
 LARGE = "x" * (3 * _connection.CHUNK_BYTES)
 NO_LEADER = problem(503, "no_leader")
@@ -124,6 +125,20 @@ class ConnectionTest(TestCase):
         first, failed, retry = [request.port for request in self.node.requests]
         self.assertEqual(first, failed)
         self.assertNotEqual(failed, retry)
+
+    def test_interrupted_call_leaves_its_reply_to_no_other_call(self):
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.getsignal(signal.SIGUSR1))
+        signal.signal(signal.SIGUSR1, lambda *_: throw(KeyboardInterrupt()))
+        main = threading.get_ident()
+        self.node.script("push", lambda: signal.pthread_kill(main, signal.SIGUSR1) or HANG)
+        self.assertRaises(KeyboardInterrupt, self.queue.enqueue, 1)
+        self.queue.enqueue(2)
+        self.assertNotIn("failed", self.log())
+
+    def test_failure_closes_the_other_connections_to_its_node(self):
+        self.node.script("push", lambda: self.queue.enqueue("inner") and NO_LEADER)
+        self.queue.enqueue("outer")
+        self.assertEqual(len({request.port for request in self.node.requests}), 3)
 
     def test_closed_idle_connection_causes_no_unknown_outcome(self):
         self.queue.enqueue(1)

@@ -45,6 +45,7 @@ class StopTest(TestCase):
             self.assertEqual(signal.getsignal(signal.SIGTERM), self.fail)
             self.assertEqual(signal.getsignal(signal.SIGINT), self.fail)
         self.assertEqual(self.node.results(), [ack(101), ack(102)])
+        self.drain(lambda *_: None)
         self.assertEqual(self.log().count("stopping"), 2)
 
     def test_with_an_event_the_program_keeps_its_signals(self):

@@ -45,6 +45,7 @@ class TimeoutTest(LoopTestCase):
 
         self.assertEqual(self.drain(handle, 1, timeout=timedelta(hours=1)), [ack()])
         self.assertEqual(signal.getsignal(signal.SIGURG), signal.SIG_DFL)
+        self.assertNotIn("drystone-timeout", str(threading.enumerate()))
 
     def test_function_is_interrupted_despite_its_except_clause(self):
         def handle(value, job):
@@ -106,3 +107,4 @@ class TimeoutTest(LoopTestCase):
 
         self.assertEqual(self.in_thread(self.drain, handle, 1, timeout=TIMEOUT), [TIMED_OUT])
         self.assertEqual(len(observed), 1)
+        self.assertIn("goes on without its lease", self.log())
