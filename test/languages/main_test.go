@@ -2,7 +2,7 @@
 // clients/python, the worker in examples/python, the fetcher in examples/sidekiq, and clients that
 // are generated from /openapi.json. The generated clients and the long runs are nightly:
 //
-//	TEST_SLOW=1 TEST_NIGHTLY=1 go test ./test/languages -v
+//	TEST_SLOW=1 TEST_NIGHTLY=1 go test ./test/languages -v -timeout 1h
 package languages
 
 import (

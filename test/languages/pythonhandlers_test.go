@@ -52,6 +52,15 @@ func testFailedJobLeavesNoTask(t *testing.T, py python) {
 	q.awaitCounts(counts{Done: 2, Failed: len(failing), Dead: len(failing)})
 }
 
+// Programs that were written for the released example may open their pool in a job that fails.
+func TestPythonExampleKeepsPoolOfFailedJob(t *testing.T) {
+	t.Parallel()
+	q := startQueue(t)
+	q.push("first", "second")
+	env := []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}
+	pythonExample.start(t, env, "testdata/lazypool.py", "jobs").awaitLog("the pool is open")
+}
+
 // An error that cannot be formatted fails only its job, and the dead letter names its type.
 func TestPythonUnprintableError(t *testing.T) { forEachPython(t, testUnprintableError) }
 

@@ -4,10 +4,14 @@ Each such task prints "ended NAME." when it has cleaned up. The job "last" check
 """
 
 import asyncio
+import os
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 
 from adapter import client
+
+# The package cancels the tasks of a failed job, and the example waits for them.
+STEP_SECONDS = 1000 if os.environ["TEST_CLIENT"] == "package" else 0.3
 
 requests: "asyncio.Queue[asyncio.Future[None]]" = asyncio.Queue()
 pool: "list[asyncio.Task[None]]" = []
@@ -27,7 +31,7 @@ async def open_pool(name: str) -> None:
 
 async def step(name: str) -> None:
     try:
-        await asyncio.sleep(1000)
+        await asyncio.sleep(STEP_SECONDS)
     finally:
         await asyncio.sleep(0.05)
         print(f"ended {name}.", flush=True)
@@ -52,15 +56,15 @@ async def fail_after_subtask(name: str) -> None:
     raise ValueError
 
 
-async def exit_on_cancellation() -> None:
+async def exit_at_end() -> None:
     try:
-        await asyncio.sleep(1000)
+        await asyncio.sleep(STEP_SECONDS)
     finally:
         sys.exit(0)
 
 
 async def exit_in_cleanup(name: str) -> None:
-    await asyncio.gather(exit_on_cancellation(), gather(name, ValueError()))
+    await asyncio.gather(exit_at_end(), gather(name, ValueError()))
 
 
 def fail_in_generator(name: str) -> Iterator[Awaitable[None]]:
