@@ -98,6 +98,15 @@ class LargeValueTest(TestCase):
             timeouts = [request.headers["Drystone-Timeout"] for request in self.node.requests]
             self.assertEqual(timeouts, ["20000ms", "20000ms", "60000ms"])
 
+    def test_silence_gives_more_time_unless_the_value_is_small(self):
+        self.tune(_cluster, TIMEOUT_SECONDS=0.5)
+        for value, timeouts in [(1, ["500ms", "500ms"]), (10_000 * "x", ["500ms", "2000ms"])]:
+            self.node.requests.clear()
+            self.node.script("push", HANG)
+            self.queue.enqueue(value)
+            asked = [request.headers["Drystone-Timeout"] for request in self.node.requests]
+            self.assertEqual(asked[:2], timeouts)
+
 
 class ConnectionTest(TestCase):
     def test_only_the_first_call_waits_for_a_node_that_hangs(self):

@@ -173,6 +173,12 @@ class ResultTest(TestCase):
         self.assertEqual(first, 3 * [first[0]])
         self.assertNotIn(second, [first[0], None])
 
+    def test_full_deduplication_table_does_not_stop_the_worker(self):
+        self.node.script("ack", problem(429, "table_full"))
+        self.drain(succeed, 1, 2)
+        has_key = [request.key is not None for request in self.node.received("ack")]
+        self.assertEqual(has_key, [True, False, True])
+
     def test_blocked_dead_letter_is_logged(self):
         self.node.script("nack", (200, {"size": 1, "dead_blocked": True}))
         self.drain(lambda value, job: throw(drystone.GiveUp()), 1)

@@ -14,5 +14,9 @@ async def handle(job: worker.Job) -> None:
     print("the pool is", "closed" if pool[0].done() else "open", flush=True)
 
 
-worker.LEASE_SECONDS = 1
+# A program's own test may run a handler's result outside of a job.
+loop = asyncio.new_event_loop()
+worker.run_to_end(loop.create_task(asyncio.sleep(0)))
+
+worker.TASK_SECONDS = 0.1
 worker.main(handle)

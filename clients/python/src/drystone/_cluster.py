@@ -22,7 +22,8 @@ from ._settings import Endpoint, Settings
 
 TIMEOUT_SECONDS = 3.0  # A node has this long to commit a request.
 MAX_TIMEOUT_SECONDS = 60.0  # the most that a node accepts
-WRITE_SECONDS = 30.0  # A caller's write is retried this long.
+WRITE_SECONDS = 30.0  # A caller's write begins no attempt after this time.
+SLOW_BODY_BYTES = 8 << 10  # On a slow link, a larger body may need more than TIMEOUT_SECONDS.
 MIN_RETRY_SECONDS = 0.05  # the first backoff between attempts, which then doubles
 MAX_RETRY_SECONDS = 1.0
 NO_TLS_REASONS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")  # by OpenSSL's version
@@ -193,7 +194,9 @@ def classify_exception(endpoint: Endpoint, attempt: Attempt, error: Exception) -
         outcome = "unknown" if attempt.may_have_arrived else "not_applied"
         cause = repr(error) if isinstance(error, http.client.BadStatusLine) else str(error)
         failure = RequestError(f"{endpoint.url}: {cause}", outcome, is_transient=True)
-        failure.needs_more_time = attempt.has_begun_upload
+        # A proxy may have buffered the body, so the sender cannot tell a slow link from a hang.
+        may_be_slow = isinstance(error, TimeoutError) and len(attempt.body) > SLOW_BODY_BYTES
+        failure.needs_more_time = attempt.has_begun_upload or may_be_slow and outcome == "unknown"
         return failure
     return RequestError(endpoint.url + mistake, "not_applied", is_transient=False)
 

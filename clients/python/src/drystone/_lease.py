@@ -113,8 +113,16 @@ class Lease:
             {"lease": self.job.lease, **fields},
             key=new_key(),  # Without it, the retry of a success would get lease_lost.
         )
+
+        def give_up() -> bool:
+            return may_give_up() and not self.remaining()
+
+        def on_retry(error: RequestError) -> None:
+            if error.code == "table_full":  # No key can be stored, and a lease ends once anyway.
+                request.key = None
+
         try:
-            reply = self.cluster.send(request, lambda: may_give_up() and not self.remaining())
+            reply = self.cluster.send(request, give_up, on_retry)
         except RequestError as error:
             if error.code not in LEASE_ENDED_CODES:
                 message = f"the {operation} of {self} was refused, so it may run again: {error}"

@@ -114,9 +114,12 @@ class Queue(Generic[T]):
         nothing is added. With keep, the name also stays taken until keep after the job is due.
 
         The call retries for 30 s under one idempotency key, so the job is enqueued once. key
-        replaces that random key, and is printable ASCII. After RefusedError, this call has enqueued
-        nothing. After UnknownOutcomeError, call again with key=error.key. TypeError, ValueError and
-        the errors of encode are raised before anything is sent.
+        replaces that random key, and is printable ASCII. A value above 8 KiB gets longer attempts
+        in case its link is slow, so that call can last for two minutes.
+
+        After RefusedError, this call has enqueued nothing. After UnknownOutcomeError, call again
+        with key=error.key. TypeError, ValueError and the errors of encode are raised before
+        anything is sent.
         """
         query = format_time(delay, at) | format_name(unique, keep)
         if key is None:

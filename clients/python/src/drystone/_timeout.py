@@ -51,7 +51,8 @@ class Watchdog:
                     thread.join()
 
     def watch(self, interrupt: Callable[[], None]) -> None:
-        if self.finished.wait(self.seconds):
+        assert self.seconds is not None
+        if self.finished.wait(min(self.seconds, threading.TIMEOUT_MAX)):
             return
         self.reason = f"the job exceeded its timeout of {self.seconds:g} s"
         self.lease.revoke(self.reason)
