@@ -107,6 +107,13 @@ class LargeValueTest(TestCase):
             asked = [request.headers["Drystone-Timeout"] for request in self.node.requests]
             self.assertEqual(asked[:2], timeouts)
 
+    def test_silence_gives_no_more_time_to_other_nodes(self):
+        self.tune(_cluster, TIMEOUT_SECONDS=0.5)
+        hung = self.start_node()
+        hung.defaults["push"] = HANG
+        self.queue_at(hung.address, self.node.address).enqueue(10_000 * "x")
+        self.assertEqual(self.node.requests[0].headers["Drystone-Timeout"], "500ms")
+
 
 class ConnectionTest(TestCase):
     def test_only_the_first_call_waits_for_a_node_that_hangs(self):

@@ -57,7 +57,8 @@ class RequestError(Exception):
         self.outcome = outcome
         self.is_transient = is_transient  # The request may succeed later, or at another node.
         self.code = code
-        self.needs_more_time = code == "body_timeout"
+        self.needs_more_time = code == "body_timeout"  # at all endpoints
+        self.may_need_more_time = False  # at this endpoint, unless it hangs
 
 
 class Cluster:
@@ -114,18 +115,21 @@ class Cluster:
         """
         endpoints = self.settings.endpoints
         position = self.current
-        timeout = request.timeout
+        timeouts = len(endpoints) * [request.timeout]
         backoff = MIN_RETRY_SECONDS
         while True:
             try:
-                reply = self.attempt(endpoints[position], request, timeout)
+                reply = self.attempt(endpoints[position], request, timeouts[position])
             except RequestError as error:
                 if not error.is_transient:
                     raise
                 log.warning("%s %s failed: %s", request.method, request.path, error)
                 on_retry(error)
+                longer = min(4 * timeouts[position], MAX_TIMEOUT_SECONDS)
                 if error.needs_more_time:
-                    timeout = min(4 * timeout, MAX_TIMEOUT_SECONDS)
+                    timeouts = len(endpoints) * [longer]
+                elif error.may_need_more_time:
+                    timeouts[position] = longer
             else:
                 self.current = position
                 return reply
@@ -194,9 +198,10 @@ def classify_exception(endpoint: Endpoint, attempt: Attempt, error: Exception) -
         outcome = "unknown" if attempt.may_have_arrived else "not_applied"
         cause = repr(error) if isinstance(error, http.client.BadStatusLine) else str(error)
         failure = RequestError(f"{endpoint.url}: {cause}", outcome, is_transient=True)
+        failure.needs_more_time = attempt.has_begun_upload
         # A proxy may have buffered the body, so the sender cannot tell a slow link from a hang.
-        may_be_slow = isinstance(error, TimeoutError) and len(attempt.body) > SLOW_BODY_BYTES
-        failure.needs_more_time = attempt.has_begun_upload or may_be_slow and outcome == "unknown"
+        is_silent = isinstance(error, TimeoutError) and attempt.may_have_arrived
+        failure.may_need_more_time = is_silent and len(attempt.body) > SLOW_BODY_BYTES
         return failure
     return RequestError(endpoint.url + mistake, "not_applied", is_transient=False)
 
