@@ -5,7 +5,7 @@ import time
 from datetime import timedelta
 
 import drystone
-from scripted import HANG, LOSE, TestCase, ack, problem
+from scripted import HANG, LOSE, TestCase, ack, nack, problem
 
 SHORT = timedelta(milliseconds=300)
 LEASE_LOST = problem(410, "lease_lost")
@@ -65,6 +65,14 @@ class LeaseTest(TestCase):
 
         self.assertEqual(self.drain(handle, "long", lease=SHORT), [])
         self.assertRegex(self.log(), "lost lease 101 .* could not be renewed in time")
+
+    def test_other_error_is_reported_although_the_lease_may_have_expired(self):
+        def handle(value, job):
+            self.node.defaults["extend"] = LOSE
+            self.await_condition(lambda: not holds_lease(job))
+            raise drystone.GiveUp
+
+        self.assertEqual(self.drain(handle, 1, lease=SHORT), [nack(error="GiveUp", dead=True)])
 
     def test_refused_ack_does_not_end_the_worker(self):
         self.node.script("ack", LEASE_LOST, problem(404, "no_such_stack"))
