@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -104,4 +105,27 @@ func TestLockThatFailsReleasesAPutThatBeatsItsFence(t *testing.T) {
 			t.Errorf("got %v, and the lock is held: %t", err, isHeld.Load())
 		}
 	})
+}
+
+func TestForgetWaitsOnlyForAPendingCopy(t *testing.T) {
+	node := inTurn(succeeds, succeeds, failsWith(504, codeOutcomeUnknown, OutcomeUnknown), succeeds)
+	withNodes(t, func(t *testing.T, c *Client) {
+		began := time.Now()
+		_, err := push(c, "answered")
+		if err := errors.Join(err, c.Forget(t.Context(), "answered")); err != nil {
+			t.Error(err)
+		}
+		wantTime(t, began, 0)
+
+		if _, err := push(c, "retried"); err != nil {
+			t.Error(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer time.AfterFunc(time.Second, cancel).Stop()
+		err = c.Forget(ctx, "retried")
+		isCancelled := errors.Is(err, context.Canceled) && errors.Is(err, &Error{Code: CodeCancelled})
+		if !errors.Is(err, ErrNotApplied) || !isCancelled {
+			t.Errorf("got %v, want a cancelled call that is not applied", err)
+		}
+	}, node.respond)
 }
