@@ -36,6 +36,12 @@ func (c *modelCaller) checkAdvice(call *callRecord) {
 	default:
 		shortest := c.retention - (call.ended - call.calls[0].began)
 		c.require(failure.RepeatWithin >= shortest, "RepeatWithin is the rest of the retention")
+		if n := len(call.executions); n > 0 && failure.RepeatWithin > 0 {
+			expiry := call.executions[n-1].at + c.retention
+			isNewWrite := !call.isRetry && len(call.calls) > 1
+			c.require(call.ended+failure.RepeatWithin <= expiry || isNewWrite,
+				"the key is stored until the end of RepeatWithin")
+		}
 		c.require(failure.RetrySafe || shortest < time.Second, "a stored key is safe to retry")
 		c.require(!failure.RetrySafe || failure.RepeatWithin > 0, "an expired key is unsafe to retry")
 	}

@@ -29,6 +29,14 @@ func (k *call) mustFence(err *Error) bool {
 // write was applied, an error with ErrNotApplied if it never will be, and cancelled itself if the
 // cluster does not answer in time.
 func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (reply, *Error) {
+	// The key may expire during the fence. A longer wait outlasts its key even without any fault.
+	if k.longPoll.wait < c.Retention() {
+		k.known = cancelled.known
+	}
+	defer func() {
+		cancelled.RepeatWithin = max(0, time.Until(cancelled.known))
+		cancelled.RetrySafe = cancelled.RetrySafe && !k.forgotten()
+	}()
 	ctx = context.WithoutCancel(ctx)
 	fencing, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()

@@ -285,3 +285,39 @@ func TestHungLookupDelaysNoCall(t *testing.T) {
 		wantTime(t, began, 2*slowLookup)
 	})
 }
+
+// A pop has lost its replies, and is cancelled shortly before its key expires.
+func TestCancelledPopOutlivesItsKey(t *testing.T) {
+	const status = `{"cluster_id":"c","node_id":1,"health":"ok",` +
+		`"settings":{"request_retention_ms":8000}}`
+	fenced := func(*http.Request) *http.Response { return told(200, `{"outcome":"fenced"}`) }
+	for name, row := range map[string]struct {
+		cancelAfter time.Duration
+		fence       responder
+		wantErr     error
+		wantWindow  time.Duration
+	}{
+		"fenced in time":      {6 * time.Second, after(time.Second, fenced), ErrNotApplied, 0},
+		"fenced too late":     {7500 * time.Millisecond, after(time.Second, fenced), ErrUnknown, 0},
+		"not fenced":          {5 * time.Second, silent, ErrUnknown, time.Second},
+		"not fenced, expired": {7 * time.Second, silent, ErrUnknown, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNodes(t, func(t *testing.T, c *Client) {
+				ctx, cancel := context.WithCancel(t.Context())
+				defer time.AfterFunc(row.cancelAfter, cancel).Stop()
+				_, err := c.Pop(ctx, "s", PopOptions{Wait: time.Second})
+				e, _ := errors.AsType[*Error](err)
+				isSafe := row.wantErr == ErrNotApplied || row.wantWindow > 0
+				if !errors.Is(err, row.wantErr) || e.RepeatWithin != row.wantWindow || e.RetrySafe != isSafe {
+					t.Errorf("got %v, RepeatWithin %v, RetrySafe %v", err, e.RepeatWithin, e.RetrySafe)
+				}
+			}, met(status, func(r *http.Request) *http.Response {
+				if strings.HasSuffix(r.URL.Path, fenceAction) {
+					return row.fence(r)
+				}
+				return nil
+			}))
+		})
+	}
+}
