@@ -29,13 +29,15 @@ func (k *call) mustFence(err *Error) bool {
 // write was applied, an error with ErrNotApplied if it never will be, and cancelled itself if the
 // cluster does not answer in time.
 func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (reply, *Error) {
-	// The key may expire during the fence. A longer wait outlasts its key even without any fault.
-	if k.longPoll.wait < c.Retention() {
-		k.known = cancelled.known
+	// The key may expire during the fence. A wait can also outlast a short retention without any
+	// fault, so that proves nothing for a longer wait, or for a call by name, whose wait is unknown.
+	expiring := k
+	if k.longPoll.wait < c.Retention() && !k.byName {
+		expiring.known = cancelled.known
 	}
 	defer func() {
 		cancelled.RepeatWithin = max(0, time.Until(cancelled.known))
-		cancelled.RetrySafe = cancelled.RetrySafe && !k.forgotten()
+		cancelled.RetrySafe = cancelled.RetrySafe && !expiring.forgotten()
 	}()
 	ctx = context.WithoutCancel(ctx)
 	fencing, cancel := context.WithTimeout(ctx, fenceTimeout)
@@ -43,6 +45,8 @@ func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (
 	fate, err := c.Fence(fencing, cancelled.RequestID)
 	switch {
 	case err != nil, fate.Outcome == OutcomeForgotten, k.forgotten():
+		return reply{}, cancelled
+	case fate.Outcome == OutcomeFenced && expiring.forgotten():
 		return reply{}, cancelled
 	case fate.Outcome == OutcomeFenced && len(fate.Result) == 0:
 		fenced := *cancelled

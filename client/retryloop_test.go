@@ -286,35 +286,56 @@ func TestHungLookupDelaysNoCall(t *testing.T) {
 	})
 }
 
-// A pop has lost its replies, and is cancelled shortly before its key expires.
-func TestCancelledPopOutlivesItsKey(t *testing.T) {
+// A waiting call has lost its replies, and is cancelled shortly before its key expires.
+func TestCancelledCallOutlivesItsKey(t *testing.T) {
 	const status = `{"cluster_id":"c","node_id":1,"health":"ok",` +
 		`"settings":{"request_retention_ms":8000}}`
-	fenced := func(*http.Request) *http.Response { return told(200, `{"outcome":"fenced"}`) }
+	finds := func(outcome string) responder {
+		return after(time.Second, func(*http.Request) *http.Response {
+			return told(200, `{"outcome":"`+outcome+`"}`)
+		})
+	}
+	const s, late = time.Second, 7500 * time.Millisecond
 	for name, row := range map[string]struct {
+		byName      bool
 		cancelAfter time.Duration
 		fence       responder
 		wantErr     error
 		wantWindow  time.Duration
 	}{
-		"fenced in time":      {6 * time.Second, after(time.Second, fenced), ErrNotApplied, 0},
-		"fenced too late":     {7500 * time.Millisecond, after(time.Second, fenced), ErrUnknown, 0},
-		"not fenced":          {5 * time.Second, silent, ErrUnknown, time.Second},
-		"not fenced, expired": {7 * time.Second, silent, ErrUnknown, 0},
+		"fenced in time":      {false, 6 * s, finds(OutcomeFenced), ErrNotApplied, 0},
+		"fenced too late":     {false, late, finds(OutcomeFenced), ErrUnknown, 0},
+		"still stored":        {false, late, finds(OutcomeApplied), nil, 0},
+		"a call by name":      {true, late, finds(OutcomeFenced), ErrNotApplied, 0},
+		"not fenced":          {false, 5 * s, silent, ErrUnknown, s},
+		"not fenced, expired": {false, 7 * s, silent, ErrUnknown, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
+			var wasFenced atomic.Bool
 			withNodes(t, func(t *testing.T, c *Client) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer time.AfterFunc(row.cancelAfter, cancel).Stop()
-				_, err := c.Pop(ctx, "s", PopOptions{Wait: time.Second})
-				e, _ := errors.AsType[*Error](err)
+				var err error
+				if row.byName {
+					err = c.Write(ctx, "take", nil, nil)
+				} else {
+					_, err = c.Pop(ctx, "s", PopOptions{Wait: time.Second})
+				}
+				if !errors.Is(err, row.wantErr) {
+					t.Errorf("got %v, want %v", err, row.wantErr)
+				}
 				isSafe := row.wantErr == ErrNotApplied || row.wantWindow > 0
-				if !errors.Is(err, row.wantErr) || e.RepeatWithin != row.wantWindow || e.RetrySafe != isSafe {
-					t.Errorf("got %v, RepeatWithin %v, RetrySafe %v", err, e.RepeatWithin, e.RetrySafe)
+				e, hasFailed := errors.AsType[*Error](err)
+				if hasFailed && (e.RepeatWithin != row.wantWindow || e.RetrySafe != isSafe) {
+					t.Errorf("RepeatWithin is %v, and RetrySafe %v", e.RepeatWithin, e.RetrySafe)
 				}
 			}, met(status, func(r *http.Request) *http.Response {
-				if strings.HasSuffix(r.URL.Path, fenceAction) {
+				switch {
+				case strings.HasSuffix(r.URL.Path, fenceAction):
+					wasFenced.Store(true)
 					return row.fence(r)
+				case wasFenced.Load():
+					return succeeds(r)
 				}
 				return nil
 			}))
