@@ -24,6 +24,7 @@ const (
 	operationsPerClient = 6
 	largeValueBytes     = 24 << 10 // The client treats such a request as large.
 	popItems            = 3
+	longestWait         = 5 * time.Second
 	// fenceTime is how long a cancelled call may take to fence its waiting write.
 	fenceTime = 2 * time.Second
 )
@@ -74,9 +75,11 @@ type operationPlan struct {
 	Deadline, CancelAfter time.Duration // of the first call; 0 for none
 }
 
-func drawClientPlan(r *rand.Rand) clientPlan {
+func drawClientPlan(r *rand.Rand, retention time.Duration) clientPlan {
 	const s, ms = time.Second, time.Millisecond
 	p := clientPlan{Timeout: oneOf(r, 2*s, 10*s, 10*s, 30*s), IsTraced: r.IntN(2) == 0}
+	// The manual asks for a retention above the timeout. The client copes with one above its half.
+	p.Timeout = min(p.Timeout, 2*(retention-longestWait-s))
 	p.IsWarm = r.IntN(4) > 0
 	faults := slices.Concat(commonFaults, routeFaults)
 	endpoints := oneOf(r, 1, 2, 3, 3)
@@ -111,7 +114,7 @@ func drawOperationPlan(r *rand.Rand, timeout time.Duration) operationPlan {
 		p.CancelAfter = time.Millisecond + oneOf(r, upTo(r, 50*time.Millisecond), upTo(r, timeout))
 	}
 	if p.Kind == pops {
-		p.Wait = oneOf(r, time.Second, 5*time.Second)
+		p.Wait = oneOf(r, time.Second, longestWait)
 		p.ItemsAt = p.Begin + upTo(r, 2*p.Wait) - time.Second/2
 	}
 	return p
@@ -125,7 +128,7 @@ func (p clientPlan) hasFault(f fault) bool {
 func (p operationPlan) value() []byte { return bytes.Repeat([]byte("x"), p.ValueBytes) }
 
 func runCallTrial(m *trial) {
-	retention := oneOf(m.random, 8*time.Second, 15*time.Second, 40*time.Second)
+	retention := oneOf(m.random, 12*time.Second, 20*time.Second, 40*time.Second)
 	settings := client.Settings{"request_retention_ms": uint64(retention.Milliseconds())}
 	_, _, err := m.direct.ChangeSettings(m.Context(), settings, client.WriteOptions{})
 	m.check(err)

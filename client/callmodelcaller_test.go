@@ -23,7 +23,7 @@ type modelCaller struct {
 }
 
 func newModelCaller(m *trial, name string, retention time.Duration) *modelCaller {
-	c := &modelCaller{trial: m, clientPlan: drawClientPlan(m.random), retention: retention}
+	c := &modelCaller{trial: m, clientPlan: drawClientPlan(m.random, retention), retention: retention}
 	m.locked(func() { m.record("%s: %+v", name, c.clientPlan) })
 	transport := routes{}
 	var endpoints []string

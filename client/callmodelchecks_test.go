@@ -61,7 +61,11 @@ func (c *modelCaller) checkCost(call *callRecord) {
 // checkProgress checks the result of a call that has had all of its time.
 func (c *modelCaller) checkProgress(call *callRecord) {
 	hasKey := call.Kind != reads && call.Identity != inSession && call.Identity != noKey
-	mayExpire := hasKey && (call.isRetry || c.retention < c.Timeout+call.Wait)
+	firstSent := call.began
+	if call.isRetry {
+		firstSent = call.calls[0].began
+	}
+	mayExpire := hasKey && call.ended-firstSent > c.retention-200*time.Millisecond
 	// A write without an identity cannot leave a node that holds it, or may have applied it.
 	isStuck := call.Kind != reads && call.Identity == noKey &&
 		(errors.Is(call.err, client.ErrUnknown) || c.hasFault(isCutOff))

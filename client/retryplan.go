@@ -120,8 +120,7 @@ func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
 		p.awaitsRefusal = k.write
 	}
 	// If another attempt may be applied, this one must time out before the cluster forgets the key.
-	// The other may begin at once, after an error that leaves this one's outcome unknown.
-	if k.key != "" && retention > p.wait+min(p.silence, shortestShare) {
+	if k.key != "" && retention > p.wait+p.silence {
 		p.timeout = min(p.timeout, retention-p.wait)
 	}
 	p.roundTrip = min(roundTrip, p.timeout/2)

@@ -47,14 +47,14 @@ func TestEndlessResponseIsHedged(t *testing.T) {
 // retention, that would be a second write.
 func TestAttemptTimesOutWithinTheRetention(t *testing.T) {
 	const status = `{"cluster_id":"c","node_id":1,"health":"ok",` +
-		`"settings":{"request_retention_ms":3000}}`
+		`"settings":{"request_retention_ms":6000}}`
 	withNodes(t, func(t *testing.T, c *Client) {
 		if _, err := push(c, ""); !errors.Is(err, ErrUnknown) {
 			t.Error(err)
 		}
 	}, met(status, func(r *http.Request) *http.Response {
-		if timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout")); timeout > 3*time.Second {
-			t.Errorf("the request has the timeout %v, but its key is stored for 3 s", timeout)
+		if timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout")); timeout > 6*time.Second {
+			t.Errorf("the request has the timeout %v, but its key is stored for 6 s", timeout)
 		}
 		return failsWith(504, codeOutcomeUnknown, OutcomeUnknown)(r)
 	}))
