@@ -198,12 +198,11 @@ func wrap(text string) string {
 
 // headlines are the rows of the README's table.
 var headlines = []struct{ row, title, peer string }{
-	{"drain/2000/0ms", "drain a backlog, 2,000 slots, empty jobs", "River"},
-	{"drain/10/5ms", "drain a backlog, 10 slots, jobs of 5 ms", "River"},
 	{"drain/100/0ms:2KB", "drain a backlog, 100 slots, jobs of 2 KB", "River"},
 	{bulkWorkload, "enqueue jobs in bulk", "River"},
 	{"jobs/river/64", "enqueue and run jobs, 64 producers", "River"},
 	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
+	{"transactions/1", "a lone job from a SQL transaction", "River"},
 	{"client/64", "writes with both Go clients, 64 callers", "etcd"},
 	// At the higher rates, etcd waits for the cores that all nodes share, which would flatter us.
 	{"zones/put/all/300", "median write in three simulated zones", "etcd"},

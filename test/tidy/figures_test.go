@@ -1,0 +1,48 @@
+package tidy
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// TestReadmeCountsLostJobs compares the README's losses in failovers with the tables of their page.
+func TestReadmeCountsLostJobs(t *testing.T) {
+	var onDrystone, onRedis, inOwnQueue int
+	var toKilledLeader []int // on drystone, and then on Redis
+	for _, line := range readLines(t, filepath.Join(root, "docs/internals/failover.md")) {
+		cells := strings.Split(strings.Trim(line, "| "), " | ")
+		switch {
+		case len(cells) == 5: // a library: lost on drystone and on Redis, and run twice on each
+			onDrystone += leadingNumber(cells[1])
+			onRedis += leadingNumber(cells[2])
+			if cells[0] == "drystone's queue" {
+				inOwnQueue = leadingNumber(cells[1])
+			}
+		case cells[0] == "leader killed" && len(cells) > 5:
+			var lost int
+			for _, library := range cells[2 : len(cells)-2] {
+				lost += leadingNumber(library)
+			}
+			toKilledLeader = append(toKilledLeader, lost)
+		}
+	}
+	if inOwnQueue != 0 || fmt.Sprint(toKilledLeader) != fmt.Sprint([]int{onDrystone, 0}) {
+		t.Errorf("the README's sentences no longer hold: drystone's queue lost %d jobs, and killed "+
+			"leaders cost %v", inOwnQueue, toKilledLeader)
+	}
+	want := fmt.Sprintf("lost %d on drystone, to a killed leader, and %d on Redis",
+		onDrystone, onRedis)
+	if !strings.Contains(strings.Join(readLines(t, filepath.Join(root, "README.md")), " "), want) {
+		t.Errorf("README.md lacks %q", want)
+	}
+}
+
+// leadingNumber returns the number with which a cell begins, or 0.
+func leadingNumber(cell string) int {
+	first, _, _ := strings.Cut(cell, " ")
+	number, _ := strconv.Atoi(strings.ReplaceAll(first, ",", ""))
+	return number
+}
