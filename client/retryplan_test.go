@@ -48,13 +48,16 @@ func TestEndlessResponseIsHedged(t *testing.T) {
 func TestAttemptTimesOutWithinTheRetention(t *testing.T) {
 	const status = `{"cluster_id":"c","node_id":1,"health":"ok",` +
 		`"settings":{"request_retention_ms":6000}}`
+	var expiry time.Time // of the key, if the first attempt was applied
 	withNodes(t, func(t *testing.T, c *Client) {
+		expiry = time.Now().Add(6 * time.Second)
 		if _, err := push(c, ""); !errors.Is(err, ErrUnknown) {
 			t.Error(err)
 		}
 	}, met(status, func(r *http.Request) *http.Response {
-		if timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout")); timeout > 6*time.Second {
-			t.Errorf("the request has the timeout %v, but its key is stored for 6 s", timeout)
+		timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
+		if left := time.Until(expiry); timeout > left {
+			t.Errorf("a request has the timeout %v, but its key may expire in %v", timeout, left)
 		}
 		return failsWith(504, codeOutcomeUnknown, OutcomeUnknown)(r)
 	}))
