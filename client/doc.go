@@ -1,6 +1,30 @@
-// Package client is the Go client of drystone, a replicated store for jobs and locks. It speaks
-// HTTP and uses only the standard library. [New] returns a [Client], which finds the other nodes
-// and retries calls through a failover. [OptionsFromEnv] reads its options from the environment.
+// Package client is the Go client of drystone, a replicated store for jobs and locks.
+//
+// Each task links to the declaration that has its example. A name in parentheses selects one of
+// several examples there.
+//
+//   - Enqueue a job, and run a worker: [Jobs]
+//   - Delay a job: [Jobs.Enqueue]
+//   - Enqueue many jobs at once: [Jobs.EnqueueMany]
+//   - Look up or cancel a unique job: [Jobs.Get], [Jobs.Cancel]
+//   - Run a periodic job: [Client.Repeat], [Every], [Daily]
+//   - Choose the time of a retry, or give up: [RetryAfter], [GiveUp]
+//   - Wait out another service's rate limit: [Jobs.Work] (RateLimit)
+//   - Stop a worker gracefully: [Jobs.Work] (GracefulStop)
+//   - Pass a request ID or a trace context to a job: [Jobs.Work] (RequestID)
+//   - Enqueue dead letters again: [Client.RequeueAll]
+//   - Test a job's function without a store: [IsGiveUp]
+//   - Use jobs that are not JSON: [Client.Work], [Client.PushUnique]
+//   - Hold a lock: [Client.Lock]
+//   - Find out whether a failed write took effect: [Error], [Client.Settle]
+//   - Deduplicate writes in a session: [Session]
+//   - Configure the client and its logging: [OptionsFromEnv], [Options]
+//
+// # Connecting
+//
+// The client speaks HTTP and uses only the standard library. [New] returns a [Client], which finds
+// the other nodes and retries calls through a failover. [OptionsFromEnv] reads its options from the
+// environment.
 //
 //	c, err := client.New(client.Options{Endpoints: []string{"127.0.0.1:12380"}})
 //	…
@@ -126,16 +150,9 @@
 // Retry-After header demands. That header delays other calls only if the node is overloaded or out
 // of service.
 //
-// An attempt that shows no sign of life for its share of the time, such as a third with three
-// endpoints, is followed by one at the next endpoint. For a read, or a write with an identity, the
-// first attempt stays open, and the first answer counts (hedging). So a call that needs up to half
-// of its timeout succeeds, whether the link, the disks or a lookup make it slow. Signs of life
-// delay the hedge, but prevent it only if the transfer will finish in time. A change of the members
-// and a [Caller]'s operation are never open at two nodes. After a refusal, the client begins no
-// attempt that has too little time left to learn its outcome.
-//
-// Hedges have a budget, so that they do not prolong an overload. While it is empty, a call leaves
-// only a node that does not answer a probe, and a renewal or fence still gets one hedge.
+// After a refusal, the client begins no attempt that has too little time left to learn its outcome.
+// If a node is slow or silent, the client may also send the request to the next one.
+// docs/reference/requests.md explains this under "Hedging in the Go client".
 //
 // A call outlives its context in one case. A proxy may keep a blocked write alive after its caller
 // has gone, and the write would take the next item. So if the context of a blocked [Client.Pop] or
