@@ -58,6 +58,7 @@ class ReserveTest(TestCase):
             (ValueError, succeed, {"timeout": 0 * SECOND}),
             (ValueError, succeed, {"lease": SECOND / 20}),
             (ValueError, succeed, {"backoff": -SECOND}),
+            (ValueError, succeed, {"max_backoff": -SECOND}),
             (ValueError, succeed, {"max_deliveries": 0}),
         ]:
             with self.subTest(options), self.assertRaises(error):
