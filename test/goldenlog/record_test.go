@@ -101,6 +101,9 @@ func (r *recorder) addLine(line string) {
 	case first == "lua128k":
 		e.ScriptBytes = 128 << 10
 		r.add(e, "script with little memory", evalOf(rest, admin, nil))
+	case first == "lua50M":
+		e.ScriptSteps = 50_000_000
+		r.add(e, "script with many steps", evalOf(rest, admin, nil))
 	case first == "http":
 		r.addWrite(e, "http", stepOf(rest).Encoded)
 	case first == "read":

@@ -34,6 +34,7 @@ type entry struct {
 	LaterMs uint64 `json:",omitempty"` // so much time passes first
 
 	ScriptBytes uint64 `json:",omitempty"` // if not 0, the setting max_script_bytes
+	ScriptSteps uint64 `json:",omitempty"` // if not 0, the setting max_script_steps
 }
 
 // player applies entries at one cluster version.
@@ -56,6 +57,9 @@ func (p *player) apply(e *entry) string {
 	}
 	if e.ScriptBytes > 0 {
 		ctx.Settings.MaxScriptBytes = e.ScriptBytes
+	}
+	if e.ScriptSteps > 0 {
+		ctx.Settings.MaxScriptSteps = e.ScriptSteps
 	}
 	if e.Trial {
 		ctx.Allowance = 4096
