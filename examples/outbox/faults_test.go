@@ -74,9 +74,13 @@ func TestKillsFull(t *testing.T) {
 }
 
 // Relays of two releases share a table during a deploy.
-func TestKillsBesideRelease11(t *testing.T) {
+func TestKillsBesideRelease11(t *testing.T) { testKillsBeside(t, proc.Release11) }
+
+func TestKillsBesideRelease12(t *testing.T) { testKillsBeside(t, proc.Release12) }
+
+func testKillsBeside(t *testing.T, release string) {
 	t.Parallel()
-	released := buildRelay(t, proc.ReleasedAt(t, proc.Release11).Source)
+	released := buildRelay(t, proc.ReleasedAt(t, release).Source)
 	testKills(t, 4, 250, released, buildRelay(t, "."))
 }
 

@@ -145,7 +145,13 @@ func TestReleasedServiceJobs10(t *testing.T) {
 
 // The test of release 0.11 covers SetLimit and QueueLimit. Its test on package outbox needs
 // PostgreSQL, and so runs in examples/outbox.
-func TestReleasedServiceJobs11(t *testing.T) { runReleasedJobsTest(t, proc.Release11) }
+func TestReleasedServiceJobs11(t *testing.T) {
+	slow.Nightly(t)
+	runReleasedJobsTest(t, proc.Release11)
+}
+
+// The test of release 0.12 covers Meta.LimitedStacks, many unique jobs, and a changed rate.
+func TestReleasedServiceJobs12(t *testing.T) { runReleasedJobsTest(t, proc.Release12) }
 
 func runReleasedJobsTest(t *testing.T, release string) {
 	t.Parallel()

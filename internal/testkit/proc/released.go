@@ -48,8 +48,9 @@ const (
 	Release09 = "0a2101fe"
 	Release10 = "5fb5d2ad"
 	Release11 = "f6975a0a"
+	Release12 = "1e5ccaae"
 
-	latestRelease = Release11
+	latestRelease = Release12
 )
 
 var building sync.Mutex

@@ -88,6 +88,9 @@ type expected struct {
 
 	// From release 0.11 on.
 	V12 *expectedV12
+
+	// From release 0.12 on.
+	V13 *expectedV13
 }
 
 // recordedPoint identifies the state after an entry.
@@ -179,6 +182,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	}
 	if want.V12 != nil {
 		want.V12.check(t, c, want.restored, want.dir)
+	}
+	if want.V13 != nil {
+		want.V13.check(t, c, want.restored)
 	}
 	e2e.WaitEqual(t, c.URLs())
 }

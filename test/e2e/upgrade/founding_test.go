@@ -18,6 +18,8 @@ func TestFoundingBeside10(t *testing.T) { foundBeside(t, proc.Release10) }
 
 func TestFoundingBeside11(t *testing.T) { foundBeside(t, proc.Release11) }
 
+func TestFoundingBeside12(t *testing.T) { foundBeside(t, proc.Release12) }
+
 func foundBeside(t *testing.T, release string) {
 	t.Parallel()
 	old := proc.ReleasedAt(t, release).Binary

@@ -9,12 +9,19 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-func TestReleasedExports11(t *testing.T) { exportsReleased(t, proc.Release11) }
+func TestReleasedExports11(t *testing.T) {
+	slow.Nightly(t) // the backups of release 0.12 have these kinds of data too
+	exportsReleased(t, proc.Release11)
+}
 
-func TestReleasedImports11(t *testing.T) { importsReleased(t, proc.Release11) }
+func TestReleasedImports11(t *testing.T) {
+	slow.Nightly(t) // the exports of release 0.12 have these kinds of data too
+	importsReleased(t, proc.Release11)
+}
 
 // expectedV12 is the data that needs cluster version 12.
 type expectedV12 struct {
@@ -54,12 +61,7 @@ func (want *expectedV12) check(t *testing.T, c *proc.Cluster, restored bool, dir
 	// The retries and imports come first, so that the reads show that they have changed no limit.
 	want.Replies.check(t, last)
 	want.resumeImports(t, last, dir)
-	for stack, queue := range want.Limits {
-		for _, n := range c.Nodes {
-			queue.checkReads(t, n, stack, restored)
-		}
-		queue.checkDeliveries(t, last, stack)
-	}
+	want.Limits.check(t, c, restored)
 	want.awaitTokens(t, last)
 }
 
@@ -130,6 +132,16 @@ func (want limitedQueues) withoutLimits() limitedQueues {
 		queues[stack] = limitedQueue{Queue: queue.Queue, Items: queue.Items}
 	}
 	return queues
+}
+
+// check compares the queues on each node, and reserves their jobs on the last.
+func (want limitedQueues) check(t *testing.T, c *proc.Cluster, restored bool) {
+	for stack, queue := range want {
+		for _, n := range c.Nodes {
+			queue.checkReads(t, n, stack, restored)
+		}
+		queue.checkDeliveries(t, c.Nodes[len(c.Nodes)-1], stack)
+	}
 }
 
 // checkImported checks a node that has imported the queues, except for the fields that are lost.

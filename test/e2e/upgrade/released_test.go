@@ -87,7 +87,14 @@ func TestReleasedData10(t *testing.T) {
 }
 
 // TestReleasedData11 is the same for release 0.11, which adds the limits of queues.
-func TestReleasedData11(t *testing.T) { opensReleased(t, proc.Release11) }
+func TestReleasedData11(t *testing.T) {
+	slow.Nightly(t) // as for release 0.7
+	opensReleased(t, proc.Release11)
+}
+
+// TestReleasedData12 is the same for release 0.12, which adds pushes with many unique names, and
+// the tokens that a changed rate inherits.
+func TestReleasedData12(t *testing.T) { opensReleased(t, proc.Release12) }
 
 func opensReleased(t *testing.T, release string) {
 	t.Parallel()
@@ -112,7 +119,7 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.11 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.12 have these kinds of data too
 	restoresReleased(t, proc.Release05)
 }
 
@@ -141,7 +148,12 @@ func TestReleasedBackups10(t *testing.T) {
 	restoresReleased(t, proc.Release10)
 }
 
-func TestReleasedBackups11(t *testing.T) { restoresReleased(t, proc.Release11) }
+func TestReleasedBackups11(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release11)
+}
+
+func TestReleasedBackups12(t *testing.T) { restoresReleased(t, proc.Release12) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

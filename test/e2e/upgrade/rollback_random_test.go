@@ -68,6 +68,12 @@ POST stacks/l/cancel {"job":<lease>}`, -1)
 POST stacks/<s>/limit {"rate":<rate>,"per_ms":<ms>}; POST stacks/l/limit {"concurrency":<n>}
 POST stacks/l/limit {"rate":<rate>,"per_ms":60000}`, -1)
 
+	// These patterns are drawn only from version 13 on.
+	heldRequests13 = []string{
+		`POST stacks/<s>/push {"values":["<v>","<v>"],"uniques":["<n>","<n>"]}`,
+		`POST stacks/l/push {"values":["a","b"],"uniques":["<n>","<n>"],"delay_ms":<ms>,"keep_ms":<ms>}`,
+	}
+
 	heldWords = map[string]string{
 		"loop":   "for i = 1, ARGV[1] do redis.call(unpack(ARGV, 2)) end",
 		"offset": "0|9|20000|600000", "runs": "1|3|10|30|100", "rate": "1|23|500",
@@ -146,6 +152,11 @@ func TestRollbackRandom11(t *testing.T) {
 	swapWithRelease(t, proc.Release11, 12)
 }
 
+func TestRollbackRandom12(t *testing.T) {
+	t.Parallel()
+	swapWithRelease(t, proc.Release12, 13)
+}
+
 // swapWithRelease founds the cluster with this build, if its hold gives the release's version.
 func swapWithRelease(t *testing.T, release string, version uint64) {
 	old := proc.ReleasedAt(t, release).Binary
@@ -176,6 +187,9 @@ func swapReleases(t *testing.T, founder, old string, version uint64) (held, othe
 	}
 	if version >= 12 {
 		r.requests = slices.Concat(r.requests, heldRequests12)
+	}
+	if version >= 13 {
+		r.requests = slices.Concat(r.requests, heldRequests13)
 	}
 	held, other = c.Node(1), c.Node(2)
 	for round := 0; round < *heldRounds && !t.Failed(); round++ {
