@@ -13,8 +13,11 @@ import (
 // field. A time in a key is returned in UTC.
 //
 // Values are shared with snapshots. If a value contains pointers, slices or Go maps, do not modify
-// it in place: call Set with a new value. Assigning a Map to a variable makes an independent copy,
-// so call Set and Delete on the Map in the state.
+// it in place: call Set with a new value. A Map inside a value is the exception: Get the value,
+// change that Map, and Set the value again.
+//
+// Do not copy a Map by assignment and then use both. Whether the two share later changes depends on
+// when the node takes a snapshot, so the nodes reach different states. Use [Map.Clone].
 type Map[K comparable, V any] struct{ rows exact.Map[K, V] }
 
 // Len returns the number of keys.
@@ -28,6 +31,12 @@ func (m *Map[K, V]) Set(k K, v V) { m.rows.Set(k, v) }
 
 // Delete removes k, and reports whether it was present.
 func (m *Map[K, V]) Delete(k K) bool { return m.rows.Delete(k) }
+
+// Clone returns an independent copy in constant time. Set and Delete on either Map leave the other
+// unchanged. The values are not copied, so their pointers, slices and Go maps stay shared. If both
+// Maps are in the state, each counts in full in a snapshot, against the quota, and in memory after
+// a restart.
+func (m *Map[K, V]) Clone() Map[K, V] { return Map[K, V]{m.rows.Clone()} }
 
 // All returns an iterator over the keys and values in ascending order of keys. The loop body may
 // modify the map: the iterator yields the entries as they were when the loop began.

@@ -24,12 +24,19 @@ import (
 // Inputs are generated as in Check. A changed rule is found only if an input reaches it, so use
 // [Inputs] to cover both sides of it.
 //
+// Upgrade also compares the types of the state and of the inputs. It logs a warning for each change
+// that could stop a node, whether or not a history runs into it; `go test -v` shows these.
+//
 // Keep the old release's functions, or a copy of them, for as long as you support upgrades from it.
 func Upgrade[Old, New any](
 	t *testing.T, from *drystone.App[Old], to *drystone.App[New], invariants ...func(*New) error,
 ) {
 	t.Helper()
 	before, after := underTest(from), underTest(to)
+	after.RoundsFloats = true
+	for _, finding := range after.TypeChanges(before) {
+		t.Log("warning: " + finding)
+	}
 	seen, seenLater := newTally(before), newTally(after)
 	seen.when, seenLater.when = "before the upgrade", "after the upgrade"
 	for _, o := range before.Operations {

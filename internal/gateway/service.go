@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // The operations of a service take and return JSON, in every protocol.
@@ -21,6 +22,10 @@ func (c *Call) SetInput(input []byte) *Error {
 	var err error
 	if c.Encoded, err = op.ParseInput(input); err == nil {
 		return nil
+	}
+	var refuser interface{ Refusal() *operation.Refusal }
+	if errors.As(err, &refuser) { // the JSON is valid, but the service cannot store its value
+		return refusalError(refuser.Refusal(), op.Read)
 	}
 	if unknown := new(jsonvalue.UnknownField); errors.As(err, &unknown) {
 		if e := c.gateway.InNewerRelease(op.Name, unknown.Name); e != nil {

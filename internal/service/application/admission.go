@@ -38,8 +38,11 @@ func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operatio
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
-		if o.Read || i.isFullySupported(o.Name) {
+		if o.Read {
 			return nil
+		}
+		if refused := i.panics.refuseWrite(); refused != nil || i.isFullySupported(o.Name) {
+			return refused
 		}
 		return refuseUnsupported(ask(append([]byte{kindSupport}, command...)))
 	}
@@ -67,20 +70,28 @@ func (m *Machine) querySupport(members []uint64, command []byte) []byte {
 
 // support checks whether all members can execute command. The first byte of the reply is the
 // verdict, such as supported or unsupported. Members need only have the input fields that are
-// non-zero in this command, because its encoding omits zero fields.
+// non-zero in this command, because its encoding omits zero fields. Likewise, their numbers need
+// only be wide enough for its values.
 func (m *Machine) support(members []uint64, command []byte) []byte {
 	d := codec.NewDecoder(command)
 	d.Byte()
 	name := d.String()
-	kind, fields, err := exact.Names(d.Take(uint64(d.Len())))
+	input := d.Take(uint64(d.Len()))
+	kind, fields, err := exact.Names(input)
 	o, features := m.app.Operation(name), append(fields, kind)
+	nodes := m.Members.membersWithout(members, name, features)
 	if err == nil && o != nil && m.Members.enabled(name, features) {
-		if m.Members.Known != nil && m.Members.enabled(name, o.features()) {
+		if m.Members.Known != nil && m.Members.enabled(name, o.features()) &&
+			m.Members.allPass(members, o, o.acceptsEveryInput) {
 			return []byte{fullySupported}
 		}
-		return []byte{supported}
+		accepts := func(other exact.Shape) bool { return o.input.Fits(input, other) }
+		if m.Members.allPass(members, o, accepts) {
+			return []byte{supported}
+		}
+		nodes = m.Members.membersFailing(members, name, o.shape, accepts)
 	}
-	switch nodes := m.Members.membersWithout(members, name, features); {
+	switch {
 	case len(nodes) > 0:
 		return append([]byte{unsupported}, words.Nodes(nodes)...)
 	case m.Members.Held:

@@ -31,6 +31,9 @@ type App struct {
 	// recovered, so they fail the test. And if the log has no wall-clock time yet, Context.Now is
 	// TestEpoch plus the log time.
 	UnderTest bool
+	// RoundsFloats lets this release read a float64 of an earlier release into a float32. Only
+	// drystonetest.Upgrade sets it, which logs such a change instead of failing.
+	RoundsFloats bool
 
 	newState  func() any
 	stateType *exact.Type // nil if package exact cannot save the state
@@ -57,7 +60,9 @@ type Operation struct {
 	// cannot be encoded as JSON; that error may wrap a drystone.Error.
 	Refuse func(error) *operation.Refusal
 
-	input *exact.Type // encodes an In for the log
+	input          *exact.Type // encodes an In for the log
+	shape          string      // the text of input.Shape()
+	hasOwnEncoding bool        // see exact.Type.HasOwnEncoding
 }
 
 // Context holds the exported fields of drystone.Context, which documents them.
@@ -82,12 +87,17 @@ func New[S any](name string) *App {
 // NewOperation returns a new operation. The caller must set its Do field. NewOperation fails if a
 // value of type In cannot be encoded for the log.
 func NewOperation[In, Out any](name string, read bool) (*Operation, error) {
-	input, err := exact.For[In]()
+	return newOperation(name, read, reflect.TypeFor[In](), reflect.TypeFor[Out]())
+}
+
+func newOperation(name string, read bool, in, out reflect.Type) (*Operation, error) {
+	input, err := exact.Of(in)
 	if err != nil {
 		return nil, err
 	}
 	return &Operation{
-		Name: name, Read: read, In: reflect.TypeFor[In](), Out: reflect.TypeFor[Out](), input: input,
+		Name: name, Read: read, In: in, Out: out,
+		input: input, shape: input.Shape().String(), hasOwnEncoding: input.HasOwnEncoding(),
 	}, nil
 }
 

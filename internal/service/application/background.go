@@ -50,13 +50,23 @@ func (i *Instance) reportLoop(ctx context.Context, n Node) {
 		status, _ = n.Status(ctx, 1) // the node has an ID once it has joined and applied an entry
 	}
 	Submit(ctx, n, i.App.Announcement(status.NodeID))
+	// The next start may be that of the fixed release, so the reports outlast ctx for a moment.
+	reporting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		i.panics.beginStop()
+		select {
+		case <-time.After(lastReportsTimeout):
+			cancel()
+		case <-reporting.Done():
+		}
+	})()
 	tick := time.Tick(startInterval)
 	for {
-		for _, id := range i.panics.drain() {
-			Submit(ctx, n, panicReport{id, status.NodeID}.command())
-		}
+		i.panics.report(reporting, n, status.NodeID)
 		select {
 		case <-ctx.Done():
+			i.panics.reportLast(reporting, n, status.NodeID)
 			return
 		case <-i.panics.added:
 		case <-tick:

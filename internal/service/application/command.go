@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
 // The first byte of a command or query is its kind. The values are stored in the log.
@@ -70,15 +71,20 @@ func (a *App) decode(encoded []byte) (o *Operation, in any, err error) {
 		return nil, nil, fmt.Errorf("this program has no operation %s", name)
 	}
 	in = o.input.New()
-	if err := o.input.Decode(input, in); err != nil {
+	decode := o.input.Decode
+	if a.RoundsFloats {
+		decode = o.input.DecodeRounding
+	}
+	if err := decode(input, in); err != nil {
 		return o, in, fmt.Errorf("%s: %w", name, err)
 	}
 	return o, in, nil
 }
 
-// Understands reports whether this release has the command's operation and every field of its
-// input. If not, the node stops, because its state would diverge from the other nodes'. A malformed
-// command counts as understood, because every release refuses it.
+// Understands reports whether this release has the command's operation, and can decode its input
+// without changing a value. If not, the node stops, because its state would diverge from the other
+// nodes'. A malformed command counts as understood, because every release refuses it, including the
+// release that wrote it.
 func (m *Machine) Understands(command []byte) bool {
 	if isControl(command) {
 		return true
@@ -94,9 +100,19 @@ func (m *Machine) Frees(command []byte) bool {
 	return isControl(command) || o != nil && o.Frees
 }
 
-// Lacks returns an error that names the missing operation or field of a command for which
-// Understands returned false.
+// Lacks returns an error that names the operation and the field of a command for which Understands
+// returned false.
 func (m *Machine) Lacks(command []byte) error {
-	_, _, err := m.app.decode(command)
-	return err
+	o, _, err := m.app.decode(command)
+	if err == nil || o == nil {
+		return err
+	}
+	return fmt.Errorf("%w. %s", err, changedTypeAdvice)
+}
+
+// refuseUndecodable returns the refusal of a command or query for which App.decode has failed.
+func refuseUndecodable(err error) *operation.Refusal {
+	return &operation.Refusal{
+		Status: 400, Code: "bad_command", Title: "The operation cannot be read", Detail: err.Error(),
+	}
 }

@@ -25,12 +25,12 @@
 // # Flow
 //
 // Before a call enters the log, the node that received it checks that every member's release can
-// execute it (admission.go). Machine.Apply then runs the operation, any upgrades that have become
-// possible, and the timer, each as a step (machine.go, releases.go, upgrade.go).
+// execute it (admission.go, shapes.go). Machine.Apply then runs the operation, any upgrades that
+// have become possible, and the timer, each as a step (machine.go, releases.go, upgrade.go).
 //
 // If a step panics, the machine restores its last checkpoint and replays the steps after it
 // (rollback.go). The node then reports the panic in the log, so that a later release, in which the
-// step would succeed, skips it as well (panics.go).
+// step would succeed, skips it as well (panics.go, panicqueue.go).
 //
 // The leader periodically starts a comparison, in which each node reports the hash of its state at
 // one log position. A node that differs from the majority stops (comparison.go).
@@ -49,8 +49,9 @@
 //
 // # Goroutines
 //
-//   - Announcements, panic reports and comparisons run in the background, and each submits one
-//     control command at a time (background.go: Run). They stop with the service's workers.
+//   - Announcements, panic reports and comparisons run in the background (background.go: Run).
+//     They stop with the service's workers.
+//   - A goroutine submits each panic report, up to 1,024 at a time (panicqueue.go: report).
 //   - A goroutine hashes a frozen copy of the state, and then ends
 //     (comparison.go: comparisonStatus).
 //
@@ -61,7 +62,8 @@
 // these:
 //
 //   - 1, the name of an operation (bytes), its input as a value.
-//   - 2, what a node's release of the service supports, as a value.
+//   - 2, what a node's release of the service supports, as a value. It has the JSON of an
+//     exact.Shape for each write.
 //   - 4, the text "it has panicked", and which write did so on which node, as a value.
 //   - 5, a node's hash of the state, as a value. From cluster version 4 on, node and op 0 with hash
 //     1 start a comparison of the results alone.

@@ -68,20 +68,38 @@ func (i *Instance) Operations() (all []*operation.Description) {
 			Name: o.Name, Summary: o.Help, Read: o.Read, Waits: o.Ready != nil, Frees: o.Frees,
 			Input: jsonvalue.Schema(o.In), Output: jsonvalue.Schema(o.Out),
 			Names: func([]byte) []string { return []string{o.Name} },
-			Admit: i.admitFunc(o), ParseInput: o.parseInput, FormatResult: FormatResult,
+			Admit: i.admitFunc(o), FormatResult: FormatResult,
+
+			ParseInput: func(json []byte) ([]byte, error) { return i.App.parseInput(o, json) },
 		})
 	}
 	return all
 }
 
-// parseInput converts a JSON input to the operation's command or query.
-func (o *Operation) parseInput(json []byte) ([]byte, error) {
+// parseInput converts a JSON input to the operation's command or query. It refuses an input that
+// this release cannot decode again. In the log, such a command would stop every node, or would be
+// refused now and executed by the release that fixes the type's UnmarshalBinary.
+func (a *App) parseInput(o *Operation, json []byte) ([]byte, error) {
 	in := o.input.New()
 	if err := jsonvalue.Read(json, in); err != nil {
 		return nil, err
 	}
-	return o.Encode(in), nil
+	encoded := o.Encode(in)
+	if o.hasOwnEncoding {
+		if _, _, err := a.decode(encoded); err != nil {
+			return nil, &inputError{refuseUndecodable(err)}
+		}
+	}
+	return encoded, nil
 }
+
+// inputError is an error of parseInput whose Refusal the gateway sends in place of bad_json.
+type inputError struct{ refusal *operation.Refusal }
+
+func (e *inputError) Error() string { return e.refusal.Detail }
+
+// Refusal returns the error for the caller.
+func (e *inputError) Refusal() *operation.Refusal { return e.refusal }
 
 // publishStatus copies the state's version and the progress of a rolling upgrade to the Instance,
 // where other goroutines can read them.

@@ -153,9 +153,7 @@ func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply [
 func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte {
 	o, in, err := m.app.decode(encoded)
 	if err != nil {
-		return refusalReply(&operation.Refusal{
-			Status: 400, Code: "bad_command", Title: "The operation cannot be read", Detail: err.Error(),
-		})
+		return refusalReply(refuseUndecodable(err))
 	}
 	out, refused := o.Do(m.state, m.context(ctx), in)
 	if refused != nil {

@@ -3,7 +3,6 @@ package application
 import (
 	"fmt"
 	"slices"
-	"sync"
 )
 
 // The caller of a write that panicked is told that nothing changed. That must remain true when a
@@ -120,30 +119,4 @@ func (m *Machine) skip(at position, id stepID) {
 	s := step{at: at, kind: stepSkipped, command: panicReport{thing: id}.command()}
 	m.replay(&s)
 	m.undo.steps = append(m.undo.steps, s)
-}
-
-// panicQueue passes the IDs of steps that panicked from the state machine to the goroutine that
-// reports them in the log.
-type panicQueue struct {
-	mu    sync.Mutex
-	steps []stepID
-	added chan struct{} // signals that steps is not empty; its capacity is 1
-}
-
-func (q *panicQueue) add(id stepID) {
-	q.mu.Lock()
-	q.steps = appendBounded(q.steps, id)
-	q.mu.Unlock()
-	select {
-	case q.added <- struct{}{}:
-	default:
-	}
-}
-
-// drain removes and returns all queued steps.
-func (q *panicQueue) drain() (steps []stepID) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	steps, q.steps = q.steps, nil
-	return steps
 }

@@ -69,7 +69,7 @@ func (h *history) step(n *replayer) {
 	}
 	n.Apply(&e.at, e.command)
 	n.applied++
-	for _, t := range n.instance.panics.drain() {
+	for _, t := range n.instance.panics.take() {
 		if p := (panicReport{t, n.id}); !n.Panics.has(p) {
 			h.write(p.command())
 		}
@@ -186,7 +186,7 @@ func TestPanicReportSkipsTimer(t *testing.T) {
 	m, ctx := app.NewMachine(), &statemachine.Context{Op: 1, Members: []uint64{1}}
 	m.Members.Timed = true
 	m.Apply(ctx, app.Operation("put").Encode(&pair{"k", "v"}))
-	reported := m.instance.panics.drain()
+	reported := m.instance.panics.take()
 	if len(reported) != 1 {
 		t.Fatalf("a panic of the timer is reported as %v", reported)
 	}
@@ -194,7 +194,7 @@ func TestPanicReportSkipsTimer(t *testing.T) {
 	m.Foresee(command)
 	ctx.Op++
 	m.Apply(ctx, command)
-	if more := m.instance.panics.drain(); len(more) > 0 {
+	if more := m.instance.panics.take(); len(more) > 0 {
 		t.Errorf("the report caused more panics: %v", more)
 	}
 	if !m.Panics.has(panicReport{reported[0], 1}) || len(m.prescanned) > 0 {
@@ -222,11 +222,5 @@ func TestPanicReportArrivesLate(t *testing.T) {
 	reported := panicReport{stepID{Op: m.Panics.Here[0].Op, Task: stepCommand}, 1}
 	if err := m.Panics.record(reported, []uint64{1}); err != nil {
 		t.Errorf("late report %v: %v", reported, err)
-	}
-	for op := range uint64(2 * maxPanics) {
-		m.instance.panics.add(stepID{Op: op})
-	}
-	if all := m.instance.panics.drain(); len(all) != maxPanics || all[0].Op != maxPanics {
-		t.Errorf("%d panics are queued, starting with %v", len(all), all[0])
 	}
 }

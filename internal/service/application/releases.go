@@ -23,7 +23,7 @@ type release struct {
 
 	// Operations maps each operation's name to its features: strings that describe the operation's
 	// input. Each list has the strings from Operation.features, and then the JSON name of each
-	// input field, prefixed with jsonPrefix.
+	// input field, prefixed with jsonPrefix. Further keys hold the shapes of the inputs (shapes.go).
 	Operations map[string][]string
 }
 
@@ -34,7 +34,8 @@ var releaseType = mustType[release]()
 
 // features describes the operation's input type as a list of strings: the kind of the type, and the
 // name and kind of each field, as package exact encodes them. Another release can decode every
-// input of this operation only if its own list contains all these strings.
+// input of this operation only if its own list contains all these strings. That is not sufficient:
+// see shapes.go.
 func (o *Operation) features() []string {
 	return append([]string{o.input.Kind()}, o.input.Fields()...)
 }
@@ -51,6 +52,9 @@ func (a *App) Announcement(node uint64) []byte {
 			features = append(features, jsonPrefix+name)
 		}
 		r.Operations[o.Name] = features
+		if !o.Read {
+			r.Operations[o.shapeKey()] = nil
+		}
 	}
 	return releaseType.Append([]byte{kindAnnounce}, &r)
 }
@@ -64,7 +68,8 @@ type releases struct {
 	// Counted holds the IDs of the members for which updateFeatures last ran. Setting it to nil
 	// forces updateFeatures to run again.
 	Counted []uint64
-	// Begun holds the features that the cluster has enabled, by operation name.
+	// Begun holds the features that the cluster has enabled, by operation name, and the shapes that
+	// the members had then.
 	Begun map[string][]string
 	// Known holds the features that calls may use now: Begun, without those that a member lacks,
 	// for example after a rollback. It is nil until a new cluster has chosen its initial version.
@@ -144,6 +149,9 @@ func (r *releases) updateFeatures(members []uint64) {
 	first, all := r.Common == 0, len(announced) == len(members)
 	if !first {
 		r.Known = intersect(r.Begun, announced)
+		if r.Held && r.Begun != nil && !hasShapes(r.Begun) {
+			addShapes(r.Begun, announced) // the hold has begun under drystone 0.12 or older
+		}
 	}
 	if len(announced) == 0 || first && !all && !r.Hasty || !first && (!all || r.Held) {
 		return
@@ -156,8 +164,9 @@ func (r *releases) updateFeatures(members []uint64) {
 		r.Version = slices.MinFunc(announced, func(a, b release) int { return a.Since - b.Since }).Since
 	}
 	if first || !r.upgradePending() {
-		r.Begun = intersect(announced[0].Operations, announced)
-		r.Known = r.Begun
+		r.Known = intersect(announced[0].Operations, announced)
+		r.Begun = maps.Clone(r.Known)
+		addShapes(r.Begun, announced)
 		r.Timed = r.Timed || !slices.ContainsFunc(announced, func(a release) bool { return !a.Timer })
 	}
 }
@@ -234,8 +243,12 @@ func (r *releases) describeMismatch(members []uint64) string {
 			if r.Told[nodes[0]].Operations[name] != nil {
 				missing = "all fields of " + name
 			}
-			return fmt.Sprintf("a release without %s runs on %s", missing, words.Nodes(nodes))
+			return formatMismatch(missing, nodes)
 		}
 	}
-	return ""
+	return r.describeShapeMismatch(members)
+}
+
+func formatMismatch(missing string, nodes []uint64) string {
+	return fmt.Sprintf("a release without %s runs on %s", missing, words.Nodes(nodes))
 }

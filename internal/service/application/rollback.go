@@ -89,7 +89,7 @@ func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []by
 			m.logStepPanic(s, value)
 			m.rollBack()
 			m.skip(s.at, id)
-			m.instance.panics.add(id)
+			m.queueReport(id)
 			reply, ok = nil, false
 		}
 	}()

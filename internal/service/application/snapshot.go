@@ -108,11 +108,14 @@ func (m *Machine) Restore(from io.Reader) error {
 	if err := m.app.checkCompatible(&h.Members); err != nil {
 		return err
 	}
-	if m.app.Restore != nil {
+	switch {
+	case m.app.Restore != nil:
 		if err = m.app.Restore(state, from); err == nil {
 			_, err = io.Copy(io.Discard, from) // reading to the end verifies the checksum
 		}
-	} else {
+	case m.app.RoundsFloats:
+		err = m.app.stateType.ReadRounding(from, state)
+	default:
 		err = m.app.stateType.Read(from, state)
 	}
 	if err != nil {

@@ -100,12 +100,16 @@ func (m *Machine) checkSince() error {
 		"`status` shows a snapshot; then start this release", version, m.app.Name, m.app.Since)
 }
 
+// changedTypeAdvice follows the error for data that this release's types cannot hold. The node
+// cannot tell whether an older or a newer release has written the data.
+const changedTypeAdvice = "If this release is the newer one, it must keep that field and its " +
+	"type: start the previous release again, and see App.Since"
+
 // explainMissingField adds api.ErrNeedsUpgrade and advice to a decoding error, if the cause is a
-// field that this release does not have.
+// field that this release does not have, or has with a type that cannot hold the stored value.
 func explainMissingField(err error) error {
 	if errors.Is(err, exact.ErrLacks) {
-		return fmt.Errorf("%w: %w. If this release is the newer one, it must keep that field: see "+
-			"App.Since", err, api.ErrNeedsUpgrade)
+		return fmt.Errorf("%w: %w. %s", err, api.ErrNeedsUpgrade, changedTypeAdvice)
 	}
 	return err
 }

@@ -58,6 +58,7 @@ func (b *builder) build(t reflect.Type, path string) (*Type, error) {
 // Part is a type that writes itself down, as Map does. Its methods are those of a pointer.
 type Part interface {
 	ExactKind(path string) (string, error) // its own kind, without that of its values
+	ExactKey() reflect.Type
 	ExactValue() reflect.Type
 	ExactZero() bool
 	Encode(*Encoder)
@@ -72,6 +73,10 @@ type Part interface {
 func (b *builder) part(t *Type, path string) error {
 	at := func(p unsafe.Pointer) Part { return reflect.NewAt(t.of, p).Interface().(Part) }
 	value, err := b.build(reflect.New(t.of).Interface().(Part).ExactValue(), path+"[]")
+	if err != nil {
+		return err
+	}
+	t.key, err = keyOf(reflect.New(t.of).Interface().(Part).ExactKey(), path)
 	if err != nil {
 		return err
 	}
@@ -148,17 +153,42 @@ func (b *builder) marshaler(t *Type, _ string) error {
 	t.encode = func(e *Encoder, p unsafe.Pointer) {
 		own := append(nil, p)
 		e.text(string(own))
+		if !e.readsBack || e.err != nil {
+			return
+		}
+		if err := t.unmarshal(own, t.make()); err != nil {
+			e.reject(fmt.Errorf("a value could not be restored from what its AppendBinary wrote: %w", err))
+		}
 	}
 	t.decode = func(d *Decoder, p unsafe.Pointer) {
-		if own := slices.Clone(d.Bytes()); d.Err() == nil {
-			if err := at(p).(unmarshaler).UnmarshalBinary(own); err != nil {
-				d.Fail(fmt.Errorf("%s.UnmarshalBinary failed: %w", t.of, err))
+		stored := d.Bytes()
+		if d.Err() != nil {
+			return
+		}
+		if err := t.unmarshal(slices.Clone(stored), p); err != nil {
+			d.reject(err)
+		} else if !d.stream && t.zero(p) {
+			if own, _ := zeroBytes(); string(stored) != own {
+				d.losses++
 			}
 		}
 	}
 	t.differ = func(_ *Pairs, p, q unsafe.Pointer) (string, bool) {
 		a, b := append(nil, p), append(nil, q)
 		return "", string(a) != string(b)
+	}
+	return nil
+}
+
+// unmarshal calls the UnmarshalBinary method of the value at p. It returns a panic as an error.
+func (t *Type) unmarshal(own []byte, p unsafe.Pointer) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("%s.UnmarshalBinary panicked: %v", t.of, value)
+		}
+	}()
+	if err := reflect.NewAt(t.of, p).Interface().(unmarshaler).UnmarshalBinary(own); err != nil {
+		return fmt.Errorf("%s.UnmarshalBinary failed: %w", t.of, err)
 	}
 	return nil
 }
@@ -181,7 +211,7 @@ func (b *builder) object(t *Type, path string) error {
 		if err != nil {
 			return err
 		}
-		t.fields = append(t.fields, &field{Type: of, name: f.Name, offset: f.Offset})
+		t.fields = append(t.fields, &field{Type: of, name: f.Name, offset: f.Offset, isHidden: wraps})
 	}
 	slices.SortFunc(t.fields, func(x, y *field) int { return strings.Compare(x.name, y.name) })
 	for at, f := range t.fields {

@@ -18,6 +18,11 @@ type Encoder struct {
 	anyOrder bool // only the length counts, so Go maps need not be sorted
 	err      error
 
+	// readsBack makes the encoding fail at a value that its own UnmarshalBinary refuses. A snapshot
+	// replaces the log, so a snapshot that cannot be read would lose the state.
+	readsBack bool
+	fault     fault
+
 	named []*field
 	next  int // the place in named of the field that probably comes next
 	met   map[met]uint64
@@ -86,9 +91,20 @@ func (e *Encoder) object(t *Type, p unsafe.Pointer) {
 			continue
 		}
 		e.name(f)
+		isSound := e.fault.cause == nil
 		f.encode(e, at)
+		if isSound {
+			e.fault.leave(f)
+		}
 	}
 	e.uint(0)
+}
+
+// reject fails the encoding with an error about one value. The error of Type.write then names the
+// value's field.
+func (e *Encoder) reject(err error) {
+	e.err = err
+	e.fault.cause = err
 }
 
 func (e *Encoder) name(f *field) {

@@ -4,7 +4,9 @@
 //
 // A value names its fields, so it outlives changes of its type. A field that is new is zero in old
 // data. Data with a field that the type does not have, or has as another kind, is refused. It is
-// never read without that field: the next writer would drop it for good.
+// never read without that field: the next writer would drop it for good. Nor is a number rounded, or
+// an array padded. A Shape describes a type to another release, so that a writer can find out
+// beforehand what that release would refuse.
 //
 // # Format
 //
@@ -19,7 +21,6 @@
 package exact
 
 import (
-	"fmt"
 	"io"
 	"reflect"
 	"slices"
@@ -36,6 +37,7 @@ type Type struct {
 	kind   string // as it stands in the data beside the name of a field; see kinds.go
 	parts  []*Type
 	fields []*field // of a struct, by name
+	key    *key     // of a Go map or a Part
 
 	zero   func(unsafe.Pointer) bool
 	encode func(*Encoder, unsafe.Pointer)
@@ -58,6 +60,8 @@ type field struct {
 	text   string // name and kind, as data has them
 	offset uintptr
 	at     int // in fields
+
+	isHidden bool // it is the one field of a struct around a Part, which messages leave out
 }
 
 var known = struct {
@@ -110,9 +114,16 @@ func Names(b []byte) (kind string, fields []string, err error) {
 }
 
 // Decode reads what Append wrote into the value at p, which must be zero. Nothing aliases b.
-func (t *Type) Decode(b []byte, p any) error {
+//
+// The error is codec.ErrMalformed only if the type that wrote b cannot read it either.
+func (t *Type) Decode(b []byte, p any) error { return t.decodeBytes(b, p, false) }
+
+// DecodeRounding is like Decode, but rounds a number that is too precise for a float32.
+func (t *Type) DecodeRounding(b []byte, p any) error { return t.decodeBytes(b, p, true) }
+
+func (t *Type) decodeBytes(b []byte, p any, rounds bool) error {
 	from := codec.NewDecoder(b)
-	d := &Decoder{source: &from}
+	d := &Decoder{source: &from, rounds: rounds}
 	t.expect(d)
 	for range from.Count(1) {
 		d.named = append(d.named, named{text: from.String()})
@@ -121,7 +132,7 @@ func (t *Type) Decode(b []byte, p any) error {
 	if n := len(d.named); n > 0 && d.named[n-1].of == nil {
 		d.malformed() // nothing in it has that name
 	}
-	return d.End()
+	return d.finish()
 }
 
 // Write writes the encoding of the value at p.
@@ -138,17 +149,24 @@ func (t *Type) write(e *Encoder, p unsafe.Pointer) (int64, error) {
 	}
 	t.encode(e, p)
 	e.flush()
-	return e.written, e.err
+	return e.written, e.fault.explain(e.err)
 }
 
 // Read reads what Write wrote into the value at p, which must be zero, and from to its end.
-func (t *Type) Read(from io.Reader, p any) error {
+func (t *Type) Read(from io.Reader, p any) error { return t.read(from, p, false) }
+
+// ReadRounding is like Read, but rounds a number that is too precise for a float32.
+func (t *Type) ReadRounding(from io.Reader, p any) error { return t.read(from, p, true) }
+
+func (t *Type) read(from io.Reader, p any, rounds bool) error {
 	d := newStreamDecoder(from)
-	if t.expect(d); d.extended {
+	d.rounds = rounds
+	t.expect(d)
+	if d.extended {
 		d.met = []met{{pointerOf(p), t, false}}
 	}
 	t.decode(d, pointerOf(p))
-	return d.End()
+	return d.finish()
 }
 
 // expect reads the kind of the data, which must be that of the type.
@@ -158,7 +176,7 @@ func (t *Type) expect(d *Decoder) {
 		kind, d.extended = strings.CutPrefix(kind, extended)
 	}
 	if d.Err() == nil && kind != t.kind {
-		d.Fail(fmt.Errorf("the stored data is %s, but %s is %s", words(kind), t.of, words(t.kind)))
+		d.mismatch("the stored data is %s, but %s is %s", words(kind), t.of, words(t.kind))
 	}
 }
 
@@ -184,6 +202,14 @@ func (t *Type) Fields() []string {
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// HasOwnEncoding reports whether a value may contain one that has its own encoding. Only then can
+// Decode refuse what Append has written from the same type.
+func (t *Type) HasOwnEncoding() bool {
+	return slices.ContainsFunc(t.within(), func(in *Type) bool {
+		return strings.HasPrefix(in.kind, kindOwn)
+	})
 }
 
 // within returns t and all types that its values may contain or refer to.

@@ -87,9 +87,10 @@ func (f *Frozen) Thaw() any {
 // to must not be split between a Map that is rebuilt and one that is not.
 func (c *copier) keeps(t *Type) bool { return c.frozen != nil && !c.affects[t] }
 
-// WriteTo writes the value for Type.Read. It fails if the value has a cycle that cannot be saved.
+// WriteTo writes the value for Type.Read. It fails if the value has a cycle that cannot be saved,
+// or a part that its own UnmarshalBinary refuses.
 func (f *Frozen) WriteTo(to io.Writer) (int64, error) {
-	e := &Encoder{to: to, copies: f.copies, zoneRules: true, extended: !f.Legacy}
+	e := &Encoder{to: to, copies: f.copies, zoneRules: true, extended: !f.Legacy, readsBack: true}
 	return f.of.write(e, f.value)
 }
 

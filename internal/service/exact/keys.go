@@ -95,7 +95,7 @@ func (k *key) at(v reflect.Value, i int) (*key, reflect.Value) {
 
 // place is where the row of a key is, as part of a path.
 func (k *key) place(text string) string {
-	v, _ := k.read(text)
+	v := k.read(text)
 	if v.Kind() == reflect.String {
 		return "[" + strconv.Quote(v.String()) + "]"
 	}
@@ -146,18 +146,45 @@ func (k *key) append(dst []byte, v reflect.Value) []byte {
 	return binary.BigEndian.AppendUint64(dst, v.Uint())
 }
 
-// read returns the key of a text; false: it is of none.
-func (k *key) read(text string) (reflect.Value, bool) {
+// fit is how well the numbers of a stored key fit the key's type. A higher value is worse.
+type fit int
+
+const (
+	fits fit = iota
+	rounded
+	overflows
+)
+
+// key returns the key of a stored text, and reports whether the text is well-formed. It fails the
+// decoder if the key's type cannot hold the key.
+func (d *Decoder) key(k *key, text string) (reflect.Value, bool) {
+	var worst fit
+	v, ok := k.parse(text, &worst)
+	if ok && (worst == overflows || worst == rounded && !d.rounds) {
+		d.mismatch("a stored key has a number that %s cannot hold", k.Type)
+	}
+	return v, ok
+}
+
+// read returns the key of a text that k.of has returned.
+func (k *key) read(text string) reflect.Value {
+	v, _ := k.parse(text, new(fit))
+	return v
+}
+
+// parse returns the key of a text, and reports whether the text is well-formed. It raises *worst
+// for a number that does not fit.
+func (k *key) parse(text string, worst *fit) (reflect.Value, bool) {
 	v := reflect.New(k.Type).Elem()
 	if k.Type.Kind() == reflect.String {
 		v.SetString(text)
 		return v, true
 	}
-	rest, ok := k.take(text, v)
+	rest, ok := k.take(text, v, worst)
 	return v, ok && rest == ""
 }
 
-func (k *key) take(text string, v reflect.Value) (rest string, ok bool) {
+func (k *key) take(text string, v reflect.Value, worst *fit) (rest string, ok bool) {
 	const sign = 1 << 63
 	if k.Type == timeType {
 		if len(text) < 12 {
@@ -188,7 +215,7 @@ func (k *key) take(text string, v reflect.Value) (rest string, ok bool) {
 		for i := 0; ok && i < k.length(); i++ {
 			part, at := k.at(v, i)
 			at = reflect.NewAt(at.Type(), unsafe.Pointer(at.UnsafeAddr())).Elem() // also if it has no export
-			rest, ok = part.take(rest, at)
+			rest, ok = part.take(rest, at, worst)
 		}
 		return rest, ok
 	case reflect.Bool:
@@ -209,18 +236,22 @@ func (k *key) take(text string, v reflect.Value) (rest string, ok bool) {
 		} else {
 			n = ^n
 		}
-		v.SetFloat(math.Float64frombits(n))
+		f := math.Float64frombits(n)
+		v.SetFloat(f)
+		if !sameFloat(v.Float(), f) {
+			*worst = max(*worst, rounded)
+		}
 		return text[8:], true
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		i := int64(n ^ sign)
 		if v.OverflowInt(i) {
-			return "", false
+			*worst = overflows
 		}
 		v.SetInt(i)
 		return text[8:], true
 	}
 	if v.OverflowUint(n) {
-		return "", false
+		*worst = overflows
 	}
 	v.SetUint(n)
 	return text[8:], true

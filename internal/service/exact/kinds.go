@@ -139,8 +139,11 @@ func words(kind string) string {
 func (b *builder) scalar(t *Type, _ string) error {
 	value := func(p unsafe.Pointer) reflect.Value { return reflect.NewAt(t.of, p).Elem() }
 	t.zero = func(p unsafe.Pointer) bool { return value(p).IsZero() }
-	tooLarge := func(d *Decoder, n any) {
-		d.Fail(fmt.Errorf("the stored value %v overflows %s", n, t.of))
+	tooLarge := func(d *Decoder, n any) { d.mismatch("the stored value %v overflows %s", n, t.of) }
+	tooPrecise := func(d *Decoder, n any) {
+		if !d.rounds {
+			d.mismatch("the stored value %v would be rounded in %s", n, t.of)
+		}
 	}
 	switch t.kind {
 	case kindBool:
@@ -185,7 +188,13 @@ func (b *builder) scalar(t *Type, _ string) error {
 	case kindFloat:
 		t.zero = func(p unsafe.Pointer) bool { return math.Float64bits(value(p).Float()) == 0 } // not -0
 		t.encode = func(e *Encoder, p unsafe.Pointer) { e.float(value(p).Float()) }
-		t.decode = func(d *Decoder, p unsafe.Pointer) { value(p).SetFloat(d.float()) }
+		t.decode = func(d *Decoder, p unsafe.Pointer) {
+			v, f := value(p), d.float()
+			v.SetFloat(f)
+			if !sameFloat(v.Float(), f) {
+				tooPrecise(d, f)
+			}
+		}
 	case kindComplex:
 		t.zero = func(p unsafe.Pointer) bool {
 			c := value(p).Complex()
@@ -197,7 +206,11 @@ func (b *builder) scalar(t *Type, _ string) error {
 			e.float(imag(c))
 		}
 		t.decode = func(d *Decoder, p unsafe.Pointer) {
-			value(p).SetComplex(complex(d.float(), d.float()))
+			v, c := value(p), complex(d.float(), d.float())
+			v.SetComplex(c)
+			if kept := v.Complex(); !sameFloat(real(kept), real(c)) || !sameFloat(imag(kept), imag(c)) {
+				tooPrecise(d, c)
+			}
 		}
 	case kindText:
 		t.zero = func(p unsafe.Pointer) bool { return *(*string)(p) == "" }
@@ -222,3 +235,6 @@ func (e *Encoder) float(f float64) {
 }
 
 func (d *Decoder) float() float64 { return math.Float64frombits(d.Uint64()) }
+
+// sameFloat reports whether two numbers are equal, or are both NaN.
+func sameFloat(a, b float64) bool { return a == b || math.IsNaN(a) && math.IsNaN(b) }

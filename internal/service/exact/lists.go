@@ -106,8 +106,11 @@ func (b *builder) list(t *Type, path string) error {
 		length, there := d.length()
 		v := reflect.NewAt(t.of, p).Elem()
 		switch {
-		case !list && (!there || length != uint64(t.of.Len())):
-			d.malformed()
+		case !list && !there:
+			d.mismatch("the stored value is a nil slice, but %s is an array", t.of)
+			return
+		case !list && length != uint64(t.of.Len()):
+			d.mismatch("the stored list has the length %d, which %s does not have", length, t.of)
 			return
 		case !there:
 			return
@@ -197,8 +200,12 @@ func (b *builder) pointer(t *Type, path string) error {
 	t.decode = func(d *Decoder, p unsafe.Pointer) {
 		*(*unsafe.Pointer)(p) = d.reference(to, false, func() unsafe.Pointer {
 			target := to.make()
+			index := len(d.met)
 			d.met = append(d.met, met{target, to, false})
 			to.decode(d, target)
+			if to.zero(target) {
+				d.markEmpty(index)
+			}
 			return target
 		})
 	}
@@ -242,6 +249,7 @@ func (b *builder) table(t *Type, path string) error {
 		return err
 	}
 	t.parts = []*Type{row}
+	t.key = key
 	at := func(p unsafe.Pointer) reflect.Value { return reflect.NewAt(t.of, p).Elem() }
 	type entry struct {
 		key   string
@@ -309,7 +317,7 @@ func (b *builder) table(t *Type, path string) error {
 			k := d.String()
 			value := reflect.New(t.of.Elem())
 			row.decode(d, value.UnsafePointer())
-			read, ok := key.read(k)
+			read, ok := d.key(key, k)
 			if !ok || i > 0 && (k < last || k == last && read.Equal(read)) { // NaN is not itself
 				d.malformed()
 				return

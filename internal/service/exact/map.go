@@ -58,6 +58,13 @@ func (m *Map[K, V]) Delete(k K) bool {
 	return btree.Delete(&m.own().Map, textOf(k))
 }
 
+// Clone returns a Map with the same content, in constant time. Changes of either leave the other
+// as it is.
+func (m *Map[K, V]) Clone() Map[K, V] {
+	m.Copied()
+	return *m
+}
+
 // All yields every key with its value, in ascending order. It shows the map as it was when the
 // loop began, also if the loop changes it.
 func (m *Map[K, V]) All() iter.Seq2[K, V] {
@@ -140,8 +147,7 @@ func keyFrom[K comparable](text string) K {
 		*at = text
 		return k
 	}
-	v, _ := mustKey[K]().read(text)
-	return v.Interface().(K)
+	return mustKey[K]().read(text).Interface().(K)
 }
 
 // A Map is a Part.
@@ -154,6 +160,9 @@ func (m *Map[K, V]) ExactKind(path string) (string, error) {
 	}
 	return kindMap + k.kind(), nil
 }
+
+// ExactKey is the type of its keys.
+func (m *Map[K, V]) ExactKey() reflect.Type { return reflect.TypeFor[K]() }
 
 // ExactValue is the type of its values.
 func (m *Map[K, V]) ExactValue() reflect.Type { return reflect.TypeFor[V]() }
@@ -182,7 +191,7 @@ func (m *Map[K, V]) Decode(d *Decoder) {
 		text := d.String()
 		var v V
 		row.decode(d, reflect.ValueOf(&v).UnsafePointer())
-		if _, ok := key.read(text); !ok || i > 0 && text <= last {
+		if _, ok := d.key(key, text); !ok || i > 0 && text <= last {
 			d.malformed()
 			return
 		}
@@ -193,7 +202,7 @@ func (m *Map[K, V]) Decode(d *Decoder) {
 
 // Copied lets neither side change what both have.
 func (m *Map[K, V]) Copied() {
-	if m.rows != nil {
+	if m.rows != nil && !m.rows.frozen { // frozen rows may be read elsewhere at the same time
 		m.rows.frozen = true
 	}
 }

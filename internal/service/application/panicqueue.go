@@ -1,0 +1,137 @@
+package application
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+)
+
+// A fixed release executes each write whose panic lacks its reports. So a node drops no report
+// while it can help it. It sends many at a time, refuses its callers' writes while too many are
+// waiting, and sends the last ones before it stops.
+
+const (
+	concurrentReports = 1024 // they share log entries
+
+	// A node refuses writes while it has reportBacklog unsent reports. The writes of other nodes can
+	// add more, up to maxQueuedReports, which take 24 MiB.
+	reportBacklog    = 10_000
+	maxQueuedReports = 1 << 20
+
+	// lastReportsTimeout is how long a node that stops waits for its last reports.
+	lastReportsTimeout = 3 * time.Second
+	// recentPanicTime is how long after a panic a node that stops expects further ones.
+	recentPanicTime = time.Minute
+)
+
+// panicQueue passes the IDs of steps that panicked from the state machine to the goroutine that
+// reports them in the log.
+type panicQueue struct {
+	mu      sync.Mutex
+	steps   []stepID
+	lastAdd time.Time
+	added   chan struct{} // signals that steps is not empty; its capacity is 1
+
+	length   atomic.Int64 // len(steps), which each write reads
+	isClosed atomic.Bool  // the node stops soon after a panic, and takes no more writes
+}
+
+// queueReport queues the report of a step that has panicked on this node.
+func (m *Machine) queueReport(id stepID) {
+	if !m.instance.panics.add(id) && m.log != nil {
+		m.log.Error("too many panics wait for their reports, so this one gets none: a release that "+
+			"fixes the panic without a new version may execute this write", "op", id.Op)
+	}
+}
+
+// add queues a step. It reports false if the queue is full.
+func (q *panicQueue) add(id stepID) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.lastAdd = time.Now()
+	if len(q.steps) == maxQueuedReports {
+		return false
+	}
+	q.steps = append(q.steps, id)
+	q.length.Add(1)
+	select {
+	case q.added <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+// take removes and returns the oldest steps, up to concurrentReports.
+func (q *panicQueue) take() []stepID {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	steps := q.steps[:min(len(q.steps), concurrentReports)]
+	q.steps = q.steps[len(steps):]
+	if len(q.steps) == 0 {
+		q.steps = nil // releases the array
+	}
+	q.length.Store(int64(len(q.steps)))
+	return steps
+}
+
+// report appends a report for each queued step to the log, until none is left or ctx is canceled.
+func (q *panicQueue) report(ctx context.Context, n Node, node uint64) {
+	for ctx.Err() == nil {
+		steps := q.take()
+		if len(steps) == 0 {
+			return
+		}
+		var wg sync.WaitGroup
+		for _, id := range steps {
+			wg.Go(func() { Submit(ctx, n, panicReport{id, node}.command()) })
+		}
+		wg.Wait()
+	}
+}
+
+// beginStop makes the node refuse writes if a step has panicked recently. The node goes on serving
+// for a moment after its last reports, and a write could otherwise panic in that time.
+func (q *panicQueue) beginStop() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.lastAdd.IsZero() && time.Since(q.lastAdd) < recentPanicTime {
+		q.isClosed.Store(true)
+	}
+}
+
+// reportLast sends the last reports of a node that stops.
+func (q *panicQueue) reportLast(ctx context.Context, n Node, node uint64) {
+	q.beginStop()
+	if q.isClosed.Load() {
+		// The node applies its writes in order. After this one, which changes nothing in a running
+		// cluster, the writes in flight have had their panics.
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: []byte{kindStart}})
+	}
+	q.report(ctx, n, node)
+}
+
+// refuseWrite returns the error for a caller's write if the node might be unable to report its
+// panic, and otherwise nil.
+func (q *panicQueue) refuseWrite() *operation.Refusal {
+	switch {
+	case q.isClosed.Load():
+		return &operation.Refusal{
+			Status: 503, Code: string(api.CodeDraining), Title: "The node is shutting down",
+			Detail: "The node is recording its last panics in the log, and then stops.",
+			Next:   "Retry at another node.",
+		}
+	case q.length.Load() >= reportBacklog:
+		return &operation.Refusal{
+			Status: 503, Code: string(api.CodeOverload), Title: "Too many writes have panicked",
+			Detail: "The node accepts writes again once it has recorded those panics in the log.",
+			Next:   "Retry after a backoff. The log of each node shows where the writes panic.",
+		}
+	}
+	return nil
+}

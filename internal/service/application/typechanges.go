@@ -1,0 +1,42 @@
+package application
+
+import (
+	"fmt"
+	"strings"
+)
+
+// TypeChanges compares the types of this release with those of an earlier one. It returns a message
+// for each change that may stop a node which reads the earlier release's log or snapshots, or which
+// compares its state with a node of that release.
+func (a *App) TypeChanges(old *App) (findings []string) {
+	for _, before := range old.Operations {
+		now := a.Operation(before.Name)
+		if now == nil || before.Read {
+			continue
+		}
+		for _, change := range before.input.Shape().ChangesTo(now.input.Shape()).Refused {
+			findings = append(findings, fmt.Sprintf("in the input of %s, %s: a node stops if its log "+
+				"has a call that the new type cannot hold", before.Name, change))
+		}
+	}
+	if old.stateErr != nil || a.stateErr != nil || old.Freeze != nil || a.Freeze != nil {
+		return findings
+	}
+	changes := old.stateType.Shape().ChangesTo(a.stateType.Shape())
+	for _, change := range changes.Refused {
+		findings = append(findings, fmt.Sprintf("in the state, %s: a node stops if its snapshot has "+
+			"a value that the new type cannot hold", change))
+	}
+	if len(changes.Split) > 0 {
+		findings = append(findings, fmt.Sprintf("in the state, a struct type is split at %s: a node "+
+			"stops if the old and the new type share a pointer or a Go map in its snapshot",
+			strings.Join(changes.Split, " and ")))
+	}
+	regrouped := append(changes.Split, changes.Merged...)
+	if len(regrouped) > 0 && a.Hash == nil && a.Version() == old.Version() {
+		findings = append(findings, fmt.Sprintf("in the state, a struct type is split or merged at "+
+			"%s, which changes the state's hash: declare a new version with App.Upgrade, or the new "+
+			"nodes stop as diverged", strings.Join(regrouped, " and ")))
+	}
+	return findings
+}
