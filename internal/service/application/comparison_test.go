@@ -163,3 +163,22 @@ func TestComparisonCountsOnlyVoters(t *testing.T) {
 		}
 	}
 }
+
+// A release that changes the hash replays the comparisons of the previous release.
+func TestComparisonReplayedByNextRelease(t *testing.T) {
+	r := newRollout(t)
+	r.ctx.Version = api.ClusterVersion
+	r.next.Hash = func(any) uint64 { return 2 }
+	addVersion(r.next)
+	r.start(r.old, 1, 2, 3)
+	r.apply(hashReport{}.command()...)
+	at := r.ctx.Op
+	for _, node := range r.ctx.Members {
+		r.apply(hashReport{node, at, 1}.command()...) // it panics if the node takes itself as diverged
+	}
+	r.start(r.next, 1, 2, 3)
+	r.apply(hashReport{}.command()...)
+	if r.m.comparedHash() != r.m.Hash() {
+		t.Error("after the rollout, the node takes no part in comparisons")
+	}
+}

@@ -42,7 +42,8 @@ func readRules(t *testing.T) map[string]rule {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(guide), "| change | in an input | in the state |\n|---|---|---|\n")
+	const heading = "| change | in an input | in the state |\n|---|---|---|\n"
+	_, table, _ := strings.Cut(string(guide), heading)
 	table, _, _ = strings.Cut(table, "\n\n")
 	rules := map[string]rule{}
 	for line := range strings.SplitSeq(table, "\n") {

@@ -258,8 +258,8 @@ func (r *drafter) fillScalar(v reflect.Value) {
 }
 
 // content returns a text that is equal for equal values, even if their types differ. A field that
-// is zero counts as absent, because it is zero in every type. So does a slice of zeros, which equals
-// an array that is zero.
+// is zero counts as absent, because it is zero in every type. So does a slice of zeros, which
+// equals an array that is zero.
 func content(p any) string {
 	facts := map[string]string{}
 	describeValue(facts, "", reflect.ValueOf(p).Elem())

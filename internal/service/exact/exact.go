@@ -4,8 +4,8 @@
 //
 // A value names its fields, so it outlives changes of its type. A field that is new is zero in old
 // data. Data with a field that the type does not have, or has as another kind, is refused. It is
-// never read without that field: the next writer would drop it for good. Nor is a number rounded, or
-// an array padded. A Shape describes a type to another release, so that a writer can find out
+// never read without that field: the next writer would drop it for good. Nor is a number rounded,
+// or an array padded. A Shape describes a type to another release, so that a writer can find out
 // beforehand what that release would refuse.
 //
 // # Format

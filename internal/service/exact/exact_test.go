@@ -375,9 +375,13 @@ func FuzzDecode(f *testing.F) {
 	f.Add(of.Append(nil, a))
 	f.Add(of.Append(nil, &all{}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var a all
+		var a, rounded all
+		roundingErr := of.DecodeRounding(b, &rounded)
 		if err := of.Decode(b, &a); err != nil {
 			return
+		}
+		if _, differ := of.Differ(&a, &rounded); differ || roundingErr != nil {
+			t.Errorf("%x is read differently with rounding: %v", b, roundingErr)
 		}
 		if again := of.Append(nil, &a); !bytes.Equal(again, b) {
 			t.Errorf("%x becomes %x", b, again)

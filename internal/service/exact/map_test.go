@@ -2,6 +2,7 @@ package exact
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 )
@@ -43,5 +44,34 @@ func TestTimesAsKeys(t *testing.T) {
 	}
 	if _, err := For[map[end]int](); err == nil {
 		t.Error("a Go map takes times as keys, and cannot be read back as it was")
+	}
+}
+
+// A clone and its original are independent, whichever changes first.
+func TestMapClone(t *testing.T) {
+	var original Map[int, int]
+	empty := original.Clone()
+	for k := range 1000 {
+		original.Set(k, k)
+	}
+	clone := original.Clone()
+	second := clone.Clone()
+	original.Set(1, -1)
+	clone.Delete(2)
+	clone.Set(3, -3)
+	get := func(m *Map[int, int]) (values [4]int) {
+		for k := 1; k < 4; k++ {
+			values[k], _ = m.Get(k)
+		}
+		values[0] = m.Len()
+		return values
+	}
+	got := [][4]int{get(&empty), get(&original), get(&clone), get(&second)}
+	want := [][4]int{{}, {1000, -1, 2, 3}, {999, 1, 0, -3}, {1000, 1, 2, 3}}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if allocations := testing.AllocsPerRun(10, func() { clone = original.Clone() }); allocations > 0 {
+		t.Errorf("a clone takes %v allocations", allocations)
 	}
 }
