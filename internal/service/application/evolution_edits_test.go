@@ -125,14 +125,27 @@ func editStruct(minFields int, do func(*revision, *draft)) edit {
 
 func unusedName(s *draft) string {
 	for _, name := range fieldNames {
-		if !slices.ContainsFunc(s.fields, func(f *draftField) bool { return f.name == name }) {
+		if !hasField(s, name) {
 			return name
 		}
 	}
 	return "Z"
 }
 
+func hasField(s *draft, name string) bool {
+	return slices.ContainsFunc(s.fields, func(f *draftField) bool { return f.name == name })
+}
+
+// giveField adds a field to s. It often has the name and the kind of a field in another struct.
 func (r *revision) giveField(s *draft) {
+	for _, slot := range slots(&r.root) {
+		for _, f := range (*slot).fields {
+			if f.of.leaf != nil && !hasField(s, f.name) && r.IntN(2) == 0 {
+				s.fields = append(s.fields, &draftField{f.name, &draft{leaf: f.of.leaf}})
+				return
+			}
+		}
+	}
 	r.structs = nil // the new field must not contain s
 	s.fields = append(s.fields, &draftField{unusedName(s), r.drawType(r.IntN(2))})
 }
@@ -155,8 +168,7 @@ func moveField(r *revision) bool {
 	source := *from
 	i := slices.IndexFunc(source.fields, isMovable)
 	to := r.slot(func(d *draft) bool {
-		hasName := func(f *draftField) bool { return f.name == source.fields[i].name }
-		return d.kind == reflect.Struct && !slices.ContainsFunc(d.fields, hasName)
+		return d.kind == reflect.Struct && !hasField(d, source.fields[i].name)
 	})
 	return to != nil && r.change(func() {
 		(*to).fields = append((*to).fields, source.fields[i])
