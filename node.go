@@ -146,16 +146,28 @@ func (a *App[S]) runWorkers(ctx context.Context, n *Node, instance *application.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(n.running, func() { cancel(nil) })()
-	var wg sync.WaitGroup
-	wg.Go(func() { instance.Run(ctx, n.server.Node()) })
+	// The framework's tasks outlast the workers, whose last writes may panic and need a report.
+	background, endBackground := context.WithCancel(context.WithoutCancel(ctx))
+	var tasks, workers sync.WaitGroup
+	tasks.Go(func() { instance.Run(background, n.server.Node()) })
+	tasks.Go(func() {
+		select {
+		case <-n.server.Done(): // a worker may never return
+			endBackground()
+		case <-background.Done():
+		}
+	})
 	for _, worker := range a.workers {
-		wg.Go(func() {
+		workers.Go(func() {
 			if err := worker(ctx, n); err != nil && ctx.Err() == nil {
 				cancel(fmt.Errorf("a worker of %s: %w", instance.App.Name, err))
 			}
 		})
 	}
-	wg.Wait()
+	<-ctx.Done()
+	workers.Wait()
+	endBackground()
+	tasks.Wait()
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		return cause
 	}

@@ -78,7 +78,13 @@ func (h *run) compare(what string, reads bool, do func(*application.Machine) []b
 			"operation with drystone.Write.", what, field)
 	}
 	if h.told != nil {
-		return h.told.same(what, h.reading, reply, h.saved(), do)
+		finding := h.told.same(what, h.reading, reply, h.saved(), do)
+		if finding == "" && h.isSplit && h.now.ContentHash() != h.told.now.ContentHash() {
+			return "after " + what + ", the state has another hash in the new release, which has split " +
+				"a struct type. Declare a new version with App.Upgrade(N, nil), or the new nodes stop " +
+				"as diverged."
+		}
+		return finding
 	}
 	if how := h.differs(other, reply, do); how != "" {
 		return fmt.Sprintf("%s is not deterministic: %s. %s", culprit(), how,

@@ -35,6 +35,7 @@ type run struct {
 	told  *run                  // does the same in another release; nil: there is none
 
 	calls   []string // what has changed something, before the step that is under way
+	isSplit bool     // told has split a struct type of the state, and declares no version
 	untimed bool     // the application's timer was replaced with one that does nothing
 	frozen  bool     // no time passes between the steps
 	reading bool     // that step is about a read

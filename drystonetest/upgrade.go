@@ -47,6 +47,7 @@ func Upgrade[Old, New any](
 		old, later := newRun(t, before, r, seen), newRun(t, after, r, seenLater)
 		old.upgrade()
 		old.told = later
+		old.isSplit = after.SplitsStateWithoutVersion(before)
 		for range 2 { // a node with the new release may begin with a snapshot of any time
 			later.now = later.restored(old.saved()())
 			old.steps(r.IntN(stepsMost / 2))

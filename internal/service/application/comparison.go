@@ -104,9 +104,11 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 		c.Hash = m.Results
 	case onlyResults:
 		c.Hash = m.Results
-	case len(ctx.Members) > 0 && m.Members.Told[ctx.Members[0]].Version != m.app.Version():
+	case m.app.Hash == nil && len(ctx.Members) > 0 &&
+		m.Members.Told[ctx.Members[0]].Version != m.app.Version():
 		// The members ran another release when the comparison started, and this node is replaying it.
-		// Its own hash of the same state could differ from theirs, so it computes none.
+		// Its types may give the same state another hash, so it computes none. App.Hash does not
+		// depend on the types, and reveals a write that this release executes differently.
 	case m.app.Hash == nil && m.app.Freeze == nil &&
 		(m.heapTight || m.copyTime() >= 2*slowCopyTime):
 	case m.app.Hash == nil && m.app.Freeze == nil:

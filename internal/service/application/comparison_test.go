@@ -164,21 +164,25 @@ func TestComparisonCountsOnlyVoters(t *testing.T) {
 	}
 }
 
-// A release that changes the hash replays the comparisons of the previous release.
+// A release with a new version replays a comparison of the previous release. Only its own Hash
+// function must still give the same result, because that reveals a changed write.
 func TestComparisonReplayedByNextRelease(t *testing.T) {
-	r := newRollout(t)
-	r.ctx.Version = api.ClusterVersion
-	r.next.Hash = func(any) uint64 { return 2 }
-	addVersion(r.next)
-	r.start(r.old, 1, 2, 3)
-	r.apply(hashReport{}.command()...)
-	at := r.ctx.Op
-	for _, node := range r.ctx.Members {
-		r.apply(hashReport{node, at, 1}.command()...) // it panics if the node takes itself as diverged
-	}
-	r.start(r.next, 1, 2, 3)
-	r.apply(hashReport{}.command()...)
-	if r.m.comparedHash() != r.m.Hash() {
-		t.Error("after the rollout, the node takes no part in comparisons")
+	for _, hasHash := range []bool{false, true} {
+		r := newRollout(t)
+		r.ctx.Version = api.ClusterVersion
+		if hasHash {
+			r.next.Hash = func(any) uint64 { return 2 }
+		}
+		addVersion(r.next)
+		r.start(r.old, 1, 2, 3)
+		r.apply(hashReport{}.command()...)
+		if takesPart := r.m.stateHash != nil || r.m.comparedHash() != 0; takesPart != hasHash {
+			t.Errorf("App.Hash is set: %v; the node compares its state: %v", hasHash, takesPart)
+		}
+		r.start(r.next, 1, 2, 3)
+		r.apply(hashReport{}.command()...)
+		if r.m.stateHash == nil && r.m.comparedHash() == 0 {
+			t.Error("after the rollout, the node takes no part in comparisons")
+		}
 	}
 }

@@ -39,12 +39,14 @@ var edits = map[string]edit{
 	"merge two struct types": reversed(either(splitAndShrink, splitExactly)),
 	"change the type of one": splitShared,
 	"remove a field":         editStruct(1, func(r *revision, s *draft) { r.takeField(s) }),
-	"rename a field": editStruct(1, func(r *revision, s *draft) {
-		pick(r.drafter, s.fields).name = unusedName(s)
-	}),
-	"move a field": moveField,
+	"rename a field": either(
+		editStruct(1, func(r *revision, s *draft) { pick(r.drafter, s.fields).name = unusedName(s) }),
+		replace(swap[struct{ Audit }, struct{ Trail }]()),
+	),
+	"widen the elements": replace(swap[[]level, []uint16](), swap[[]byte, []uint32]()),
+	"move a field":       moveField,
 	"change a kind": replace(
-		swap[int32, uint32](), swap[int64, string](), swap[[]byte, []uint16](), swap[string, []byte](),
+		swap[int32, uint32](), swap[int64, string](), swap[string, []byte](),
 		swap[int32, float64](), swap[bool, int8](), swap[[]int8, map[int8]int8](),
 		swap[map[string]int8, exact.Map[string, int8]](), swap[map[int8]bool, map[uint8]bool](),
 	),
@@ -54,8 +56,8 @@ var edits = map[string]edit{
 		swap[plainPoint, ownPoint](), swap[ownSpot, plainPoint](), swap[ownPoint, ownSpot](),
 	),
 	"add a field to a struct that only embeds": replace(swap[stamp, namedStamp]()),
-	"add a field to a struct that is the key": replace(
-		swap[map[shortKey]bool, map[longKey]bool](),
+	"add or reorder fields in a struct that is the key": replace(
+		swap[map[shortKey]bool, map[longKey]bool](), swap[map[longKey]bool, map[swappedKey]bool](),
 		swap[exact.Map[shortKey, bool], exact.Map[longKey, bool]](),
 	),
 }

@@ -247,13 +247,6 @@ func (e *evolution) restore(from *Machine, reader *App) (*Machine, error) {
 }
 
 func (e *evolution) checkSnapshots() {
-	hash := func(m *Machine) uint64 {
-		sum, err := m.app.stateType.Freeze(m.state).Hash()
-		if err != nil {
-			e.fail("the state has no hash: %v", err)
-		}
-		return sum
-	}
 	for range valuesPerCheck {
 		old := e.before.NewMachine()
 		old.state = e.drawValue(e.old)
@@ -266,7 +259,7 @@ func (e *evolution) checkSnapshots() {
 			}
 			continue
 		}
-		e.hashDiffers = e.hashDiffers || hash(old) != hash(upgraded)
+		e.hashDiffers = e.hashDiffers || old.ContentHash() != upgraded.ContentHash()
 		if _, err := e.restore(upgraded, e.before); err != nil && e.rule.state != forbidden {
 			e.fail("an old node cannot install the snapshot of a new one: %v", err)
 		}

@@ -64,6 +64,13 @@ type (
 	shortKey struct{ A int8 }
 	wideKey  struct{ A int64 }
 	longKey  struct{ A, B int8 }
+
+	swappedKey struct{ B, A int8 }
+	level      uint8
+
+	// These are embedded, and must be exported so that package reflect can set their fields.
+	Audit struct{ By string }
+	Trail struct{ By string }
 )
 
 func (p ownPoint) AppendBinary(b []byte) ([]byte, error) {

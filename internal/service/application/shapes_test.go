@@ -2,6 +2,7 @@ package application
 
 import (
 	"bytes"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -144,5 +145,17 @@ func TestShapeText(t *testing.T) {
 	announced := map[string][]string{want: nil, "shape of putter []": nil}
 	if got := shapesIn(announced, "put"); !slices.Equal(got, []string{o.shape}) {
 		t.Errorf("the shapes of put are %q", got)
+	}
+}
+
+// The types of a state do not matter if the service saves it by itself.
+func TestTypeChangesOfCustomSnapshots(t *testing.T) {
+	old, next, unsaved := New[basket[namedLine]]("a"), New[basket[plainLine]]("a"), New[func()]("a")
+	if len(next.TypeChanges(old)) == 0 {
+		t.Error("a removed field is not reported")
+	}
+	next.Freeze = func(any) io.WriterTo { return nil }
+	if findings := append(next.TypeChanges(old), unsaved.TypeChanges(old)...); len(findings) > 0 {
+		t.Errorf("got %q", findings)
 	}
 }

@@ -3,6 +3,8 @@ package application
 import (
 	"fmt"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/service/exact"
 )
 
 // TypeChanges compares the types of this release with those of an earlier one. It returns a message
@@ -19,10 +21,7 @@ func (a *App) TypeChanges(old *App) (findings []string) {
 				"has a call that the new type cannot hold", before.Name, change))
 		}
 	}
-	if old.stateErr != nil || a.stateErr != nil || old.Freeze != nil || a.Freeze != nil {
-		return findings
-	}
-	changes := old.stateType.Shape().ChangesTo(a.stateType.Shape())
+	changes := a.stateChanges(old)
 	for _, change := range changes.Refused {
 		findings = append(findings, fmt.Sprintf("in the state, %s: a node stops if its snapshot has "+
 			"a value that the new type cannot hold", change))
@@ -33,10 +32,35 @@ func (a *App) TypeChanges(old *App) (findings []string) {
 			strings.Join(changes.Split, " and ")))
 	}
 	regrouped := append(changes.Split, changes.Merged...)
-	if len(regrouped) > 0 && a.Hash == nil && a.Version() == old.Version() {
+	if len(regrouped) > 0 && a.comparesContentWith(old) {
 		findings = append(findings, fmt.Sprintf("in the state, a struct type is split or merged at "+
 			"%s, which changes the state's hash: declare a new version with App.Upgrade, or the new "+
 			"nodes stop as diverged", strings.Join(regrouped, " and ")))
 	}
 	return findings
+}
+
+// stateChanges compares the types of the state, unless a release saves the state by itself.
+func (a *App) stateChanges(old *App) exact.Changes {
+	if old.stateErr != nil || a.stateErr != nil || old.Freeze != nil || a.Freeze != nil {
+		return exact.Changes{}
+	}
+	return old.stateType.Shape().ChangesTo(a.stateType.Shape())
+}
+
+// comparesContentWith reports whether the nodes of both releases compare Machine.ContentHash.
+func (a *App) comparesContentWith(old *App) bool {
+	return a.Hash == nil && a.Version() == old.Version()
+}
+
+// SplitsStateWithoutVersion reports whether this release has split a struct type of the state,
+// although its nodes compare Machine.ContentHash with the nodes of the old release.
+func (a *App) SplitsStateWithoutVersion(old *App) bool {
+	return len(a.stateChanges(old).Split) > 0 && a.comparesContentWith(old)
+}
+
+// ContentHash returns the built-in hash of the whole state, or 0 if the state cannot be saved.
+func (m *Machine) ContentHash() uint64 {
+	hash, _ := m.app.stateType.Freeze(m.state).Hash()
+	return hash
 }
