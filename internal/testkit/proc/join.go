@@ -31,6 +31,9 @@ func (n *Node) Move() {
 // Upgrade gives a stopped node another binary, for its next start.
 func (n *Node) Upgrade(binary string) { n.binary = binary }
 
+// SetEnv replaces Options.Env for a stopped node, from its next start on.
+func (n *Node) SetEnv(env ...string) { n.env = env }
+
 // SetArgs replaces the command line of a stopped node, for a program that has no `serve`.
 func (n *Node) SetArgs(args ...string) { n.args = args }
 

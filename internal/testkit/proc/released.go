@@ -3,6 +3,7 @@ package proc
 import (
 	"archive/tar"
 	"compress/gzip"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -73,28 +74,70 @@ func buildReleased(root, commit string) (r Release, err error) {
 	if err := os.MkdirAll(cache, 0o700); err != nil {
 		return r, err
 	}
-	// Other processes may build it at the same time. The first to finish moves it into place.
+	// Other processes may build it at the same time. So the sources and the binary each move into
+	// place when they are complete.
 	temp, err := os.MkdirTemp(cache, "building-")
 	if err != nil {
 		return r, err
 	}
 	defer os.RemoveAll(temp)
-	if err := extractSource(root, commit, temp); err != nil {
+	source := filepath.Join(temp, "source")
+	if err := os.Mkdir(source, 0o700); err != nil {
 		return r, err
 	}
+	if err := extractSource(root, commit, source); err != nil {
+		return r, err
+	}
+	// Go's build cache depends on the directory of a package. So the sources get their final place
+	// first, and BuildService finds their packages compiled.
+	if err := os.Rename(source, home); err != nil && !errors.Is(err, os.ErrExist) {
+		return r, err
+	}
+	binary := filepath.Join(temp, "drystone")
+	if err := r.build("-o", binary, "./cmd/drystone"); err != nil {
+		return r, err
+	}
+	return r, os.Rename(binary, r.Binary)
+}
+
+// build runs `go build` in the release's sources, with the flags that compile them fastest.
+func (r Release) build(args ...string) error {
 	flags := "-gcflags=./...=-dwarf=false"
-	if commit != Release01 && commit != Release02 && commit != Release03 {
+	if r.Commit != Release01 && r.Commit != Release02 && r.Commit != Release03 {
 		flags += " -N -l" // optimizing its generic code takes minutes
 	}
-	build := exec.Command("go", "build", "-buildvcs=false", flags, "-o", "drystone", "./cmd/drystone")
-	build.Dir, build.Env = temp, append(os.Environ(), "GOGC=400") // both shorten the build
+	build := exec.Command("go", append([]string{"build", "-buildvcs=false", flags}, args...)...)
+	build.Dir = r.Source
+	build.Env = append(os.Environ(), "GOGC=400") // this shortens the build
 	if out, err := build.CombinedOutput(); err != nil {
-		return r, fmt.Errorf("%v: %s", err, out)
+		return fmt.Errorf("%v: %s", err, out)
 	}
-	if err := os.Rename(temp, home); err != nil && !errors.Is(err, os.ErrExist) {
-		return r, err
+	return nil
+}
+
+// BuildService builds a main package of one file as a part of the release's module, and returns the
+// path of the binary. It reuses the packages that were compiled for the release's own binary.
+func (r Release) BuildService(tb testing.TB, file string) string {
+	tb.Helper()
+	file, err := filepath.Abs(file)
+	if err != nil {
+		tb.Fatal(err)
 	}
-	return r, nil
+	// An overlay adds the file without changing the sources, which other tests share.
+	added := map[string]string{filepath.Join(r.Source, "testservice", "main.go"): file}
+	encoded, err := json.Marshal(map[string]any{"Replace": added})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	dir := tb.TempDir()
+	overlay, binary := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "service")
+	if err := os.WriteFile(overlay, encoded, 0o600); err != nil {
+		tb.Fatal(err)
+	}
+	if err := r.build("-overlay", overlay, "-ldflags=-w", "-o", binary, "./testservice"); err != nil {
+		tb.Fatalf("build %s with release %s: %v", file, r.Commit, err)
+	}
+	return binary
 }
 
 // Released returns the first release, built.
