@@ -223,9 +223,10 @@ type depotWithFloor struct {
 
 // route is a state in which the fields From and To have the same type if To is depot.
 type route[To any] struct {
-	From   depot
-	To     To
-	Counts map[string]int
+	From       depot
+	To         To
+	Counts     map[string]int
+	HasNewHash bool
 }
 
 // routeApp returns a release whose write stores the given value in route.To.
@@ -258,13 +259,19 @@ func TestUpgradeLoadSplitsStateType(t *testing.T) {
 	})
 }
 
-// A release may change App.Hash if it declares a version.
+// A release changes App.Hash as the guide says: it keeps the old hash until its upgrade function
+// has set a boolean in the state.
 func TestUpgradeLoadChangesHash(t *testing.T) {
 	checkRollWithNewHash(t, func() (before, after startRelease) {
 		first, second := routeApp(depot{City: "Rome"}), routeApp(depot{City: "Rome"})
 		first.Hash(func(s *route[depot]) uint64 { return uint64(len(s.Counts)) })
-		second.Hash(func(s *route[depot]) uint64 { return uint64(31*len(s.Counts) + 1) })
-		second.Upgrade(2, nil)
+		second.Hash(func(s *route[depot]) uint64 {
+			if !s.HasNewHash {
+				return uint64(len(s.Counts))
+			}
+			return uint64(31*len(s.Counts) + 1)
+		})
+		second.Upgrade(2, func(s *route[depot], _ *drystone.Context) { s.HasNewHash = true })
 		return first.Start, second.Start
 	})
 }
