@@ -35,7 +35,9 @@ type rollingCluster struct {
 	release startRelease
 }
 
-func newRollingCluster(t *testing.T, size int, first startRelease, flags ...string) *rollingCluster {
+func newRollingCluster(
+	t *testing.T, size int, first startRelease, flags ...string,
+) *rollingCluster {
 	c := &rollingCluster{release: first}
 	c.cluster = newCluster(t, size, func(_ int, o drystone.Options) (*drystone.Node, error) {
 		o.Flags = append([]string{"--self-repair=false"}, flags...)
