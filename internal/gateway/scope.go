@@ -79,11 +79,18 @@ func (c *Call) scopeForAdmin(ctx context.Context, unscoped api.RequestID) (strin
 	other, e := c.peek(ctx, unscoped)
 	if e == nil && other == api.FateAbsent && own != api.FateForeign && c.Operation == FenceRequest {
 		// The admin may mean either request, and both may still arrive, so fence both.
-		other, e = c.fenceUnscoped(ctx, unscoped)
+		other, e = c.fenceOther(ctx, unscoped)
+	}
+	if e == nil && other == api.FateForgotten && own == api.FateAbsent && c.Operation == FenceRequest {
+		// The answer is about the unscoped request, but the admin's own one may still arrive.
+		if own, e = c.fenceOther(ctx, id); e != nil || hasArrived(own) {
+			return id.Scope, e
+		}
 	}
 	switch {
 	case e != nil || other == api.FateForeign:
-	case hasArrived(other), own == api.FateForeign, own == api.FateForgotten,
+	case hasArrived(other), other == api.FateForgotten, // a forgotten write may have been applied
+		own == api.FateForeign, own == api.FateForgotten,
 		own == api.FateAbsent && c.Operation.Read && id.Session == 0:
 		return "", nil
 	}
@@ -112,8 +119,8 @@ func (c *Call) peek(ctx context.Context, id api.RequestID) (api.FateState, *Erro
 	}
 }
 
-// fenceUnscoped fences a request that was made without a token, and returns its status.
-func (c *Call) fenceUnscoped(ctx context.Context, id api.RequestID) (api.FateState, *Error) {
+// fenceOther fences a request in addition to the one that the call fences, and returns its status.
+func (c *Call) fenceOther(ctx context.Context, id api.RequestID) (api.FateState, *Error) {
 	r := c.submitUnscoped(ctx, api.Request{
 		Kind: api.FenceRequest, Command: api.EncodeRequestID(nil, id),
 	})
