@@ -68,15 +68,17 @@ func (c *Call) catchUpTo(ctx context.Context, version uint64) *Error {
 	return nil
 }
 
-// awaitVersion returns an error unless the cluster reaches version within Config.VersionTimeout.
-// The short wait helps in a cluster that has just formed or been upgraded, where the members are
-// about to raise the version.
+// awaitVersion returns an error unless the cluster reaches version within Config.VersionTimeout,
+// and before the call's deadline. The short wait helps in a cluster that has just formed or been
+// upgraded, where the members are about to raise the version.
 func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	g := c.gateway
 	if version <= g.clusterVersion.Load() {
 		return nil
 	}
-	short, cancel := context.WithTimeout(ctx, g.config.VersionTimeout)
+	// Leave a fifth of the call's time for catchUpTo, or for the call itself.
+	wait := min(g.config.VersionTimeout, time.Until(c.deadline)/5*4)
+	short, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	s, err := g.node.Status(short, 0)
 	if s.Health == api.HealthQuarantined {

@@ -185,6 +185,7 @@ func (x *Exchange) serve(route *Route) {
 		return
 	}
 	x.countPlain()
+	x.readTimeout() // Precheck may wait. Begin reports an invalid header later.
 	if x.Check(x.Call.Precheck(r.Context())) && x.checkWriteHeaders(route) {
 		e.handler(x)
 	}
