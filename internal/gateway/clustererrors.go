@@ -59,7 +59,8 @@ var clusterErrors = Table{{
 	Code: api.CodeNoLeader, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "No leader",
 	Cause: "No majority of the voters is reachable, or an election is in progress. Writes and " +
-		"linearizable reads need a leader.",
+		"linearizable reads need a leader. A node also refuses writes with a key for 3 s after " +
+		"its process was paused for more than half the retention.",
 	Effect: NoEffect,
 	Next: "Retry: an election takes a moment. If the error persists, restore enough nodes for " +
 		"a majority. `?consistency=stale` reads this node's local state.",

@@ -37,10 +37,13 @@ func (c *Call) submit(ctx context.Context, a *node.Attempt) {
 	c.gateway.node.Submit(c.cancellation(ctx), a)
 }
 
-// passesChecks checks the caller's permission, the cluster version and the quota, and reserves
-// memory for the reply. If a step fails, it sets the call's error and returns false.
+// passesChecks checks the caller's permission, the call's age, the cluster version and the quota,
+// and reserves memory for the reply. If a step fails, it sets the call's error and returns false.
 func (c *Call) passesChecks(ctx context.Context) bool {
 	e := c.authorize()
+	if e == nil {
+		e = c.checkPause()
+	}
 	if e == nil {
 		e = c.checkVersion(ctx)
 	}

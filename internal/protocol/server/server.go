@@ -316,7 +316,7 @@ func (e *ListenError) Unwrap() error { return e.Cause }
 const trimEvery = time.Second
 
 // healthEvery is how often the server polls the node's health, to publish it in the event stream
-// and to log new warnings.
+// and to log new warnings. The gateway detects a pause of the process by the same ticks.
 const healthEvery = 250 * time.Millisecond
 
 // run loads the node's data, and does periodic work until the server stops. It stops the server if
@@ -332,7 +332,9 @@ func (s *Server) run(served <-chan error, stopIfRemoved bool) {
 	for {
 		select {
 		case <-health.C:
-			if v, ok := s.gateway.FullStatus(); ok {
+			v, ok := s.gateway.FullStatus()
+			s.gateway.Tick(v.Settings.RequestRetentionMs)
+			if ok {
 				s.events.SetHealth(string(v.Health), v.Reason, answeringButUnavailable(&v))
 			}
 		case err := <-loaded:

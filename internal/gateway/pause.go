@@ -1,0 +1,73 @@
+package gateway
+
+import (
+	"cmp"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
+
+// While a node's process is paused, its kernel still receives requests. Their clients retry at
+// other nodes. If the pause outlasts the retention, the keys of those retries have expired when the
+// node reads the first copies, and the copies would take effect again. A request does not show its
+// age, so the node refuses all writes with a key for a moment after such a pause.
+//
+// With the default retention, a pause is long from 300 s on. The other half of the retention covers
+// the time that a copy needs to reach the node, and then the log.
+
+const (
+	// refusalAfterPause is how long a node refuses writes with a key after a long pause. It outlasts
+	// the 2.5 s for which one Redis command can hold up the rest of its pipeline.
+	refusalAfterPause = 3 * time.Second
+	// minLongPause keeps a very short retention from turning each delay of Tick into a pause.
+	minLongPause = 2 * time.Second
+)
+
+// pauseDetector detects long pauses of the process by the gaps between calls of Tick. Its times are
+// in nanoseconds since started.
+type pauseDetector struct {
+	started     time.Time
+	longPause   atomic.Int64 // the shortest gap that counts; 0 before the first Tick
+	tickedAt    atomic.Int64
+	refusalsEnd atomic.Int64 // the end of the refusals after the last long pause, or 0
+}
+
+// Tick records that the process is running. Call it several times a second, with the cluster's
+// setting request_retention_ms, or with 0 if that is not known. A gateway that is never ticked
+// detects no pause.
+func (g *Gateway) Tick(retentionMs uint64) {
+	p := &g.pauses
+	now := int64(time.Since(p.started))
+	if p.endsLongPause(now) {
+		p.refusalsEnd.Store(now + int64(refusalAfterPause))
+	}
+	p.tickedAt.Store(now)
+	retentionMs = cmp.Or(retentionMs, api.DefaultSettings().RequestRetentionMs)
+	halfMs := min(retentionMs/2, math.MaxInt64/uint64(time.Millisecond))
+	p.longPause.Store(int64(max(minLongPause, time.Duration(halfMs)*time.Millisecond)))
+}
+
+// endsLongPause reports whether a long pause lies between the last Tick and now.
+func (p *pauseDetector) endsLongPause(now int64) bool {
+	longPause := p.longPause.Load()
+	return longPause > 0 && now-p.tickedAt.Load() > longPause
+}
+
+// checkPause returns an error if the call is a write with a key, and may have waited during a long
+// pause. A write in a session needs no check, because its sequence number never becomes new again.
+func (c *Call) checkPause() *Error {
+	if c.identity.Key == "" || c.Operation.Read || c.caller.InProcess || c.gateway.IsDraining() {
+		return nil
+	}
+	p := &c.gateway.pauses
+	// The call may run before the first Tick after the pause.
+	isBeforeTick := p.endsLongPause(int64(time.Since(p.started)))
+	if !isBeforeTick && int64(c.arrivedAt.Sub(p.started)) >= p.refusalsEnd.Load() {
+		return nil
+	}
+	return NewError(api.CodeNoLeader, "The node has just resumed from a long pause, and cannot tell "+
+		"how old this request is. This attempt had no effect; an earlier one may have been applied.").
+		Advise("Retry with the same key, at another node or in 3 seconds.")
+}
