@@ -216,6 +216,7 @@ func TestConnectionLimit(t *testing.T) {
 			conns := p.connectMany(6)
 			conns[0].SetAuthenticated()
 			conns[0].SetIdle(true)
+			time.Sleep(time.Millisecond)
 			conns[1].SetAuthenticated()
 			conns[1].SetIdle(true)
 			p.connect()
