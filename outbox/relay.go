@@ -88,9 +88,10 @@ func (r Relay) log(ctx context.Context, err error) {
 //
 // It returns the number of jobs that drystone has confirmed, including duplicates, and also with an
 // error. The error joins those of all stacks. Their rows stay in the table, and any relay may retry
-// them after half a second. The rows of a stack that is forbidden, or whose name holds another
-// type, wait for the whole Lease. A row whose job drystone refuses as invalid is marked in the
-// column error instead, and is skipped until that is NULL again.
+// them after half a second. Rows that may fail again wait for the whole Lease, so that later rows
+// pass them: the rows of a stack that is forbidden or whose name holds another type, a row that
+// cannot be read, and rows that are refused for their size or content. A row whose job drystone
+// refuses as invalid is marked in the column error instead, and is skipped until that is NULL.
 func (r Relay) Move(ctx context.Context) (moved int, err error) {
 	t, err := r.prepare()
 	if err != nil {
@@ -137,7 +138,7 @@ func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
 }
 
 // moveBatch enqueues a batch, marks its invalid rows, and deletes the confirmed rows. It gives back
-// the rows that remain.
+// the rows that remain, unless they may be the cause of the failure.
 func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved int, failures error) {
 	// A request that a stop cancelled could still take effect, and its retry could then double a job.
 	ctx, cancel := withGrace(stop, sendGrace, r.Lease)
@@ -150,20 +151,18 @@ func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved in
 	if len(claimed.ids) == 0 {
 		return 0, err
 	}
-	batch, err := t.read(ctx, claimed)
+	batch, err := t.read(ctx, claimed.ids)
 	if err != nil {
-		return 0, errors.Join(t.name.explain(cannotRead, err), t.release(cleanup, claimed))
+		batch, claimed.ids, failures = t.readEach(ctx, claimed.ids)
+		failures = errors.Join(failures, t.release(cleanup, claimed))
 	}
 	for len(batch) > 0 {
 		confirmed, err := client.NewJobs[row](r.Client, stack).EnqueueMany(ctx, batch, r.optionsOf)
 		moved += len(confirmed)
 		failures = errors.Join(failures, err, t.delete(cleanup, idsOf(batch[:len(confirmed)])))
 		refusal, isRefused := errors.AsType[*client.Error](err)
-		if isRefused && isLasting(refusal) {
-			return moved, failures
-		}
 		if !isRefused || refusal.Step <= len(confirmed) { // no unconfirmed job is to blame
-			claimed.ids = idsOf(batch[len(confirmed):])
+			claimed.ids = idsOf(rowsToRelease(batch[len(confirmed):], err, stop.Err() != nil))
 			return moved, errors.Join(failures, t.release(cleanup, claimed))
 		}
 		at := refusal.Step - 1
@@ -171,12 +170,6 @@ func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved in
 		batch = slices.Delete(batch, at, at+1)[len(confirmed):]
 	}
 	return moved, failures
-}
-
-// isLasting reports whether a refusal concerns one stack, and lasts until an operator acts. Such
-// rows keep their lease, because each error delays the other stacks by errorBackoff.
-func isLasting(refusal *client.Error) bool {
-	return refusal.Code == "forbidden" || refusal.Code == "wrong_type"
 }
 
 func (r Relay) optionsOf(job row) client.EnqueueOptions {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/bits"
 	"strings"
@@ -46,7 +47,8 @@ func (t *table) text(statement string) string {
 }
 
 // listStacks returns the stacks that have a row to claim. That takes one statement, or another if
-// the table has outgrown its size class.
+// the table has outgrown its size class. With an error, it returns the stacks that it has read,
+// because PostgreSQL may be unable to send the name of a later stack.
 func (t *table) listStacks(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.lease)
 	defer cancel()
@@ -54,7 +56,7 @@ func (t *table) listStacks(ctx context.Context) ([]string, error) {
 		maxBytes := int64(1)<<(2*t.sizeClass) - 1
 		stacks, bytes, err := t.listStacksIfSmall(ctx, maxBytes)
 		if err != nil {
-			return nil, t.name.explain(cannotRead, err)
+			return stacks, t.name.explain(cannotRead, err)
 		}
 		t.sizeClass = (bits.Len64(uint64(bytes)) + 1) / 2
 		if bytes <= maxBytes {
@@ -97,9 +99,9 @@ func (t *table) claim(ctx context.Context, stack string) (c claim, err error) {
 	return c, nil
 }
 
-// read returns the rows of a claim, in their order.
-func (t *table) read(ctx context.Context, c claim) (batch []row, err error) {
-	rows, err := t.db.QueryContext(ctx, t.text(readRows), formatArray(c.ids))
+// read returns the rows with some IDs, in that order.
+func (t *table) read(ctx context.Context, ids []string) (batch []row, err error) {
+	rows, err := t.db.QueryContext(ctx, t.text(readRows), formatArray(ids))
 	if err != nil {
 		return nil, err
 	}
@@ -112,6 +114,27 @@ func (t *table) read(ctx context.Context, c claim) (batch []row, err error) {
 		batch = append(batch, job)
 	}
 	return batch, rows.Err()
+}
+
+// readEach reads rows one by one, after they could not be read together. It leaves out each row
+// that fails, and names it in the error. If the statement also fails without a row, the cause is
+// not in the rows. It then returns the remaining IDs as unread, and the caller gives them back.
+func (t *table) readEach(ctx context.Context, ids []string) (
+	batch []row, unread []string, failures error,
+) {
+	for i, id := range ids {
+		rows, err := t.read(ctx, []string{id})
+		if err == nil {
+			batch = append(batch, rows...)
+			continue
+		}
+		if _, errWithoutRow := t.read(ctx, nil); errWithoutRow != nil {
+			return batch, ids[i:], errors.Join(failures, t.name.explain(cannotRead, err))
+		}
+		failures = errors.Join(failures, fmt.Errorf(
+			"cannot read row %s, which is retried after each lease; correct or delete it: %w", id, err))
+	}
+	return batch, nil, failures
 }
 
 func scanRow(rows *sql.Rows) (job row, err error) {
