@@ -124,7 +124,12 @@ test-network: ## narrow and broken links, shaped by the kernel; ONLY=Failover
 	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 TEST_OWN_NETWORK=1 $(GO) test -count=1 -vet=off -timeout $(TEST_TIMEOUT) -v \
 	  -run '$(ONLY)' -exec 'unshare --net' ./test/network
 
-.PHONY: test-hosts test-kubernetes test-network
+# It needs a quiet machine. The part full-e2e runs this test with fewer clients and a longer timeout.
+test-uniques: # pushes of 500 unique jobs from 1,000 clients, at the default election timeout
+	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -vet=off -timeout $(TEST_TIMEOUT) -v \
+	  ./test/e2e/limits -run '^TestUniquesFromManyClients$$' -uniques.clients 1000 -uniques.election 300ms
+
+.PHONY: test-hosts test-kubernetes test-network test-uniques
 
 race: ## all packages with goroutines, with the race detector
 	@$(SUITE) raceall
