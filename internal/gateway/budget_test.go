@@ -3,6 +3,7 @@ package gateway_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -50,6 +51,11 @@ func TestBudgetOfReplies(t *testing.T) {
 	queues := func(s *stage) { s.options.QueuesForMemory = true }
 	scriptBytes := func(s *stage) { s.status.Settings.MaxScriptBytes = 128 << 20 }
 	predicted := predictsLargeReply(serviceWrite, "write")
+	smallEarlier := predictsReply(serviceWrite, "write", bigReply[:32<<10])
+	crowded := func(s *stage) {
+		budgetIsFull(s)
+		after(time.Second, notesHeld)(s)
+	}
 	playScenes(t, map[string]scene{
 		"small": {plainRead, nil, script{{"read", replies(bigReply[:32<<10])}}, "ok large"},
 		"largest": {plainRead, nil,
@@ -59,6 +65,13 @@ func TestBudgetOfReplies(t *testing.T) {
 			script{{"read", tooLarge}, {value, tooLarge}, {largest, tooLarge}}, "large_reply not_applied"},
 		"of a Redis write": {redisTake, given{scriptBytes}, script{{"write 32K", tooLarge},
 			{"write 1056K holding 1056K", tooLarge}, {"write any holding 32768K", succeeds}},
+			"ok logged done"},
+		"of a read, whatever a script may return": {plainRead, given{scriptBytes},
+			script{{"read", tooLarge}, {value, tooLarge}, {largest, succeeds}}, "ok done"},
+		"the smaller claim is released first": {plainRead, nil,
+			script{{"read", tooLarge}, {value, meanwhile(crowded, tooLarge)}},
+			"overload not_applied waited after 4.975s"},
+		"predicted to be small": {serviceWrite, given{smallEarlier}, script{{"write", succeeds}},
 			"ok logged done"},
 		"beside a body": {takingWrite, given{withBody},
 			script{{"write 32K holding 192K", tooLarge}, {"write 1056K holding 1248K", replies(bigReply)}},
@@ -112,6 +125,20 @@ func anotherRunsLong(d time.Duration) func(*stage) {
 	}
 }
 
+// queuesFor lets a long request with a body of 30 MiB wait for the turn for a while, behind the
+// call under test.
+func queuesFor(d time.Duration) func(*stage) {
+	return after(time.Millisecond, func(s *stage) {
+		ctx, cancel := context.WithTimeout(s.ctx, d)
+		defer cancel()
+		c := s.gateway.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
+		c.Operation = redisWrite
+		c.HoldBody(30 << 20)
+		c.Do(ctx)
+		c.Finish()
+	})
+}
+
 // A Redis write begins as a trial. Long requests run one at a time, with a pause after each.
 func TestBudgetOfLongRequests(t *testing.T) {
 	const trial, overload = "write any", "overload not_applied"
@@ -151,6 +178,13 @@ func TestBudgetOfLongRequests(t *testing.T) {
 			script{{"write 32K", long}, {"write", succeeds}}, "ok logged done"},
 		"overdrawn budget": {redisTake, given{othersHold(65 << 20)}, script{{"write 32K", long}},
 			overload + " after 9s"},
+		"overdrawn by a request behind it": {redisTake,
+			given{anotherRunsLong(time.Second), queuesFor(2 * time.Second)},
+			script{{"write 32K", long}, {"write any holding 92160K", long},
+				{"write holding 92160K", late(time.Second, succeeds)}}, "ok logged done after 2.5s"},
+		"overdrawn after a request has left the queue": {redisTake,
+			given{anotherRunsLong(time.Second), queuesFor(time.Second), othersHold(65 << 20)},
+			script{{"write 32K", long}, {"write any holding 92160K", long}}, overload + " after 9s"},
 		"briefly overdrawn budget": {redisTake, nil,
 			script{{"write 32K", meanwhile(othersHoldFor(150*time.Millisecond, 65<<20), long)},
 				{"write holding 16384K", succeeds}},
@@ -217,7 +251,9 @@ func TestBudgetOfInputs(t *testing.T) {
 	}
 	invalidated := func(s *stage) { s.gateway.InvalidateValueLimit() }
 	starting := func(s *stage) { s.status = api.Status{Health: api.HealthBootstrapping} }
-	op := serviceWrite
+	op, batch := serviceWrite, &operation.Description{RequestKind: api.CommandList}
+	halves := [][]byte{[]byte(huge[:3<<20]), []byte(huge[:3<<20])}
+	tiny := slices.Repeat([][]byte{{1}}, 32<<10) // the lengths do not count
 	playScenes(t, map[string]scene{
 		"large input":     {op, given{input(bigReply)}, nil, "ok holding 192K"},
 		"oversized input": {op, given{input(huge)}, nil, refused},
@@ -228,6 +264,12 @@ func TestBudgetOfInputs(t *testing.T) {
 			"overload not_applied after 4.975s"},
 		"large command": {op, given{command(huge[:48<<10])}, script{{"write holding 192K", echoes}},
 			"ok logged xxxxx holding 240K"},
+		"oversized batch": {batch, given{command(string(api.EncodeList(halves)))}, nil, refused},
+		"too many empty commands": {batch,
+			given{changedTo(1), invalidated, command(string(api.EncodeList(make([][]byte, 64<<10))))}, nil,
+			refused},
+		"largest batch": {batch, given{changedTo(1), invalidated, command(string(api.EncodeList(tiny)))},
+			script{{"write holding 256K", succeeds}}, "ok logged done holding 256K"},
 		"oversized command": {op, given{command(huge)}, nil, refused},
 		"command without memory": {op, given{budgetIsFull, command(bigReply)}, nil,
 			"overload not_applied after 4.975s"},
@@ -235,6 +277,23 @@ func TestBudgetOfInputs(t *testing.T) {
 		"oversized value": {op, given{value(1<<20 + 1)}, nil, refused},
 		"raised setting":  {op, given{changedTo(2 << 20), value(2 << 20)}, nil, "ok"},
 		"lowered setting": {op, given{changedTo(1), invalidated, value(2)}, nil, refused},
+		"known default":   {op, given{starting, value(1)}, nil, "ok"},
 		"unknown setting": {op, given{starting, value(2 << 20)}, nil, "bootstrapping not_applied"},
+	})
+}
+
+// A slot that was taken after a wait is released too.
+func TestBudgetOfFrozenStatesAfterAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		for _, release := range holdAll(t, s.gateway, gateway.ForBackup) {
+			time.AfterFunc(time.Second, release)
+			release, e := s.call().HoldFrozen(s.ctx, gateway.ForBackup, time.Minute)
+			if e != nil {
+				t.Fatal(e)
+			}
+			release()
+			expect(t, "free slots", []int{len(holdAll(t, s.gateway, gateway.ForBackup))}, 1)
+		}
 	})
 }

@@ -239,6 +239,18 @@ func TestConnectionLimit(t *testing.T) {
 			p.check(p.Usage().Open == 1, "connections without a token are open after 9 s")
 			p.check(len(p.anonymous) == 0 && p.anonymousCount == 0, "closed connections still count")
 		},
+		"flood from one machine": func(p *port) {
+			p.RequireTokens()
+			conns := p.connectMany(6)
+			p.check(len(p.anonymous) == 1, "one machine counts as several")
+			conns[0].source.connections--
+			conns[0].source = &source{connections: 1} // the oldest one comes from another machine
+			conns[5].Close()
+			p.check(len(p.anonymous) == 1, "a machine with connections is forgotten")
+			time.Sleep(2 * time.Second)
+			p.connectMany(2)
+			p.expectClosed(conns, 1, 5)
+		},
 		"accepting": func(p *port) {
 			conns := p.connectMany(8)
 			refused := p.socket()
@@ -312,6 +324,8 @@ func TestConnectionMemory(t *testing.T) {
 			c.SetAuthenticated()
 			p.expectCharged(300, 0)
 			p.check(!c.HoldsScarceMemory(), "300 KiB of 4 MiB are scarce")
+			c.HoldInput(free + 3<<20)
+			p.check(c.HoldsScarceMemory(), "3 of 4 MiB are not scarce")
 		},
 		"bodies": func(p *port) {
 			call := p.call(p.connect())
@@ -394,6 +408,10 @@ func TestConnectionMemory(t *testing.T) {
 			p.expectClosed(conns)
 			conns[1].HoldInput(3 << 20)
 			p.expectClosed(conns, 0)
+			p.check(p.Usage().Open == 1, "the closed connection still counts")
+		},
+		"write without blocking": func(p *port) {
+			p.check(p.connect().TryWrite([]byte("reply")) == 5, "an empty socket does not take a reply")
 		},
 		"handshake": func(p *port) {
 			c := p.connect()

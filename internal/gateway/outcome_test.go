@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/node"
 )
 
 // advising notes whether the error of a call gives a piece of advice.
@@ -52,6 +54,10 @@ func TestOutcomeUnknown(t *testing.T) {
 			safe + " after 9.95s"},
 		"panic after the write": {plainWrite, given{panicsAfterwards}, script{{"write", succeeds}},
 			unsafe},
+		"panic without a request ID": {plainWrite, given{panicsAfterwards},
+			script{{"write", leaderless}}, unsafe},
+		"panic after a wait": {serviceTake, given{panicsAfterwards},
+			script{{"write try blocking", notReady}}, "internal not_applied"},
 		"panic after a read": {plainRead, given{panicsAfterwards}, script{{"read", succeeds}},
 			"internal not_applied"},
 	})
@@ -205,6 +211,9 @@ func TestOutcomeOfFreezing(t *testing.T) {
 			} else {
 				backup, release, e = c.FreezeBackup(s.ctx)
 			}
+			if r := c.Result; r.LogTime > 0 {
+				s.note(fmt.Sprintf("at %d+%d", r.LogTime, r.Calendar))
+			}
 			if backup != nil {
 				s.note("frozen")
 			}
@@ -224,9 +233,16 @@ func TestOutcomeOfFreezing(t *testing.T) {
 		holdAll(s.t, s.gateway, gateway.ForBackup)
 		holdAll(s.t, s.gateway, gateway.ForExport)
 	}
+	timed := func(_ *stage, _ context.Context, a *node.Attempt) {
+		a.Read.Result = api.ReadResult{Index: 7, LogTime: 10, Calendar: 20}
+	}
 	stopped := func(s *stage) { s.freezeErr = io.ErrClosedPipe }
 	playScenes(t, map[string]scene{
-		"backup":           {op, given{backup}, caughtUp, "ok frozen"},
+		"backup": {op, given{backup}, caughtUp, "ok frozen"},
+		"backup, awaited": {op, given{awaitsResult, backup},
+			script{{"settings awaited", leaderless}}, "no_leader not_applied"},
+		"export, with the leader's time": {op, given{export},
+			script{{"settings", timed}, {"view stale from 7", succeeds}}, "ok done at 10+20"},
 		"backup, reader":   {op, given{reader, backup}, nil, "forbidden not_applied"},
 		"backup, no slot":  {op, given{busy, backup}, nil, "overload not_applied after 4.975s"},
 		"backup, shutdown": {op, given{stopped, backup}, caughtUp, "draining not_applied"},
@@ -298,4 +314,42 @@ func TestOutcomeWhenTheCallerLeaves(t *testing.T) {
 		"in process": {plainWrite, given{inProcess, leaving}, slow, cancelled},
 		"withdrawn":  {plainWrite, given{withdraws, leaving}, slow, cancelled},
 	})
+}
+
+func awaitsResult(s *stage) { s.call().AwaitsResult = true }
+
+// The node learns how long a caller waits for a result, and who gets a result that comes later. An
+// item whose reply was not delivered would otherwise be lost.
+func TestOutcomeThatComesLate(t *testing.T) {
+	putsBack := func(s *stage) { s.options.PutsBack = true }
+	follows := func(s *stage) { s.options.LateResult = func(api.Result) {} }
+	twice := doing(func(s *stage, c *gateway.Call) *gateway.Error {
+		c.Do(s.ctx)
+		return c.Do(s.ctx)
+	})
+	const done = "ok logged done"
+	playScenes(t, map[string]scene{
+		"awaited read":  {plainRead, given{awaitsResult}, script{{"read awaited", succeeds}}, "ok done"},
+		"awaited write": {plainWrite, given{awaitsResult}, script{{"write awaited", succeeds}}, done},
+		"late result":   {plainWrite, given{follows}, script{{"write followed", succeeds}}, done},
+		"returned item": {plainWrite, given{putsBack}, script{{"write putting back", succeeds}}, done},
+		"second attempt": {plainWrite, given{twice}, script{{"write", leaderless}, {"write", succeeds}},
+			done},
+	})
+}
+
+// A stored reply gives the result or the error that the first caller got.
+func TestOutcomeOfAStoredReply(t *testing.T) {
+	service := gateway.Application{Operations: []*operation.Description{serviceWrite}}
+	if result, e, ok := service.FormatStored(api.Result{Reply: []byte("1")}); !ok || e != nil ||
+		string(result) != "1" {
+		t.Errorf("a result gives %q, %v, %v", result, e, ok)
+	}
+	if _, e, ok := service.FormatStored(api.Result{Reply: []byte("error")}); !ok || e == nil ||
+		e.Code != "sold_out" || e.Outcome != gateway.NotApplied {
+		t.Errorf("a refusal gives %v, %v", e, ok)
+	}
+	if _, _, ok := new(gateway.Application).FormatStored(api.Result{}); ok {
+		t.Error("a reply of the store is taken for a service's")
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,7 @@ type stage struct {
 	t       *testing.T
 	gateway *gateway.Gateway
 	script  script
+	mu      sync.Mutex // orders the attempts of concurrent requests
 
 	status     api.Status
 	statusErr  error
@@ -57,6 +59,8 @@ type stage struct {
 	leave   context.CancelFunc
 	do      func(*gateway.Call) *gateway.Error
 	notes   []string // further facts for the outcome
+
+	observed []string // the calls that the metrics have counted
 }
 
 func newStage(t *testing.T) *stage {
@@ -75,6 +79,9 @@ func newStage(t *testing.T) *stage {
 		},
 		AtQuota: func() bool { return s.atQuota },
 		Freeze:  s.freeze,
+		Observe: func(name, outcome, code string, _ time.Duration, count int) {
+			s.observed = append(s.observed, fmt.Sprintf("%d %s:%s:%s", count, name, outcome, code))
+		},
 	})
 	return s
 }
@@ -96,6 +103,7 @@ func (scene scene) play(t *testing.T) {
 	s.script = scene.script
 	began := time.Now()
 	e := s.do(c)
+	synctest.Wait()
 	if got := s.outcome(e, time.Since(began)); got != scene.want {
 		t.Errorf("got %q, want %q (%v)", got, scene.want, e)
 	}
@@ -148,8 +156,8 @@ func wordIf(condition bool, word string) string {
 	return ""
 }
 
-// describe returns an attempt's kind, its scope, whether it blocks, its limit on the reply unless
-// that is api.SmallReply for a read or none for a write, and the memory that its call holds.
+// describe returns an attempt's kind, its scope, its options, its limit on the reply unless that
+// is api.SmallReply for a read or none for a write, and the memory that its call holds.
 func (s *stage) describe(a *node.Attempt) string {
 	r := &a.Request
 	text := map[api.RequestKind]string{api.FenceRequest: "fence", api.FreeRequest: "free"}[r.Kind]
@@ -173,12 +181,21 @@ func (s *stage) describe(a *node.Attempt) string {
 		scope = id.Scope
 	}
 	text += wordIf(scope != "", "as "+scope) + wordIf(r.Try, "try") + wordIf(a.Wait != nil, "blocking")
+	text += wordIf(a.AwaitsResult, "awaited") + wordIf(a.PutsBack, "putting back")
+	text += wordIf(a.LateResult != nil, "followed")
+	text += wordIf(operation.DatabaseOf(request) == 3, "in database 3")
 	text += wordIf(limit == api.AnyReply, "any")
 	text += wordIf(limit > 0 && limit < api.AnyReply, fmt.Sprintf("%dK", limit>>10))
 	return text + s.held()
 }
 
 func (s *stage) Submit(ctx context.Context, a *node.Attempt) {
+	s.nextAnswer(a)(s, ctx, a)
+}
+
+func (s *stage) nextAnswer(a *node.Attempt) answer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	got := s.describe(a)
 	if len(s.script) == 0 {
 		s.t.Fatalf("unexpected attempt %q", got)
@@ -188,7 +205,7 @@ func (s *stage) Submit(ctx context.Context, a *node.Attempt) {
 	if got != next.attempt {
 		s.t.Fatalf("got the attempt %q, want %q", got, next.attempt)
 	}
-	next.answer(s, ctx, a)
+	return next.answer
 }
 
 func (s *stage) Status(ctx context.Context, applied uint64) (api.Status, error) {

@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +49,7 @@ func TestWaitOfAPop(t *testing.T) {
 	onWake := func(code api.Code) func(*stage) {
 		return func(s *stage) { s.options.OnWake = func() api.Code { return code } }
 	}
+	inDatabase := func(s *stage) { s.call().Encoded = append(operation.AppendDatabase(nil, 3), 1) }
 	grouped := *blockingReserve
 	grouped.Awaited = func([]byte) []string { return []string{"stream"} }
 	grouped.WaitGroup = func([]byte) string { return "group" }
@@ -67,6 +69,9 @@ func TestWaitOfAPop(t *testing.T) {
 		"forbidden": {pop, given{calledBy("r", operation.Reader), waitsAMinute}, nil,
 			"forbidden not_applied"},
 		"timed out": {pop, waits, script{{blocks, timesOut}, {"read", empty}}, "ok empty after 1m0s"},
+		"timed out in another database": {pop, given{waitsAMinute, inDatabase},
+			script{{"write blocking in database 3 32K", notReady}, {"read in database 3", empty}},
+			"ok empty"},
 		"timed out without a leader": {pop, waits,
 			script{{blocks, timesOut}, {"read", atLimit(leaderless)}},
 			"no_leader not_applied after 1m9.95s"},
@@ -118,8 +123,12 @@ func TestWaitOfAStreamRead(t *testing.T) {
 
 // predictsLargeReply lets an earlier call of an operation have a reply of 64 KiB.
 func predictsLargeReply(op *operation.Description, attempt string) func(*stage) {
+	return predictsReply(op, attempt, bigReply)
+}
+
+func predictsReply(op *operation.Description, attempt, reply string) func(*stage) {
 	return func(s *stage) {
-		s.script = script{{attempt, replies(bigReply)}}
+		s.script = script{{attempt, replies(reply)}}
 		c := s.gateway.NewCall(s.caller)
 		c.Operation = op
 		c.Do(s.ctx)
@@ -182,7 +191,7 @@ func TestWaitOfAServiceRead(t *testing.T) {
 	const blocks, repeats = "read blocking", "read 1056K holding 1056K"
 	op := &operation.Description{Waits: true, Read: true}
 	op.FormatResult = func(reply []byte) ([]byte, *operation.Refusal) {
-		if text := string(reply); text == "early" || text == "own" {
+		if text := string(reply); strings.HasPrefix(text, "early") || text == "own" {
 			return nil, &operation.Refusal{Own: text == "own", Code: string(gateway.CodeNotReady)}
 		}
 		return nil, nil
@@ -193,7 +202,8 @@ func TestWaitOfAServiceRead(t *testing.T) {
 		"large reply": {op, nil, script{{blocks, tooLarge}, {repeats, replies(bigReply)}},
 			"ok large holding 64K"},
 		"no longer ready": {op, nil,
-			script{{blocks, tooLarge}, {repeats, replies("early")}, {blocks, succeeds}}, "ok done"},
+			script{{blocks, tooLarge}, {repeats, replies("early" + bigReply)}, {blocks, succeeds}},
+			"ok done"},
 		"the service's own not_ready": {op, nil, script{{blocks, replies("own")}},
 			"not_ready not_applied"},
 	})
@@ -234,6 +244,8 @@ func TestWaitForTheClusterVersion(t *testing.T) {
 		"quarantined":   {op, given{withHealth(api.HealthQuarantined)}, nil, "quarantined not_applied"},
 		"released route": {&operation.Description{MinVersion: 3}, given{atVersion(2)}, confirms,
 			"not_found not_applied after 2s"},
+		"first route with needs_upgrade": {&operation.Description{MinVersion: api.JobsSince},
+			given{atVersion(api.JobsSince - 1)}, confirms, refused + " after 2s"},
 		"lagging node": {op, given{older}, script{{"lookup", catchesUp}, {"write", succeeds}},
 			"ok logged done after 2s"},
 		"lagging node, cut off": {op, given{older}, script{{"lookup", leaderless}},

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -14,6 +15,7 @@ func TestAddTokenKeepsTheFileValid(t *testing.T) {
 	for name, content := range map[string]string{
 		"no final newline": bare,
 		"final comment":    bare + "\n# comment",
+		"UTF-16BE":         "\xfe\xff\x00" + strings.Join(strings.Split(bare, ""), "\x00"),
 		"UTF-16":           "\xff\xfe" + strings.Join(strings.Split(bare, ""), "\x00") + "\x00",
 	} {
 		path := filepath.Join(t.TempDir(), "tokens")
@@ -42,5 +44,29 @@ func TestAddTokenCreatesAPrivateFile(t *testing.T) {
 	if info, _ := os.Stat(path); err != nil || info.Mode() != 0o600 ||
 		string(content) != FileHeader+reader.Line(token) {
 		t.Errorf("%v, %q", err, content)
+	}
+}
+
+// No token is delivered if nodes could not load the file that has its line.
+func TestAddTokenRefusesAnUnusableFile(t *testing.T) {
+	dir := t.TempDir()
+	invalid, huge := filepath.Join(dir, "invalid"), filepath.Join(dir, "huge")
+	pipe := filepath.Join(dir, "pipe")
+	err := errors.Join(os.WriteFile(invalid, []byte("broken\n"), 0o600),
+		os.WriteFile(huge, []byte("#"), 0o600), os.Truncate(huge, maxFileBytes+1),
+		syscall.Mkfifo(pipe, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, cause := range map[string]string{
+		invalid: "line 1", huge: "larger than 64 MiB", pipe: "not a regular file", dir: "is a directory",
+	} {
+		err := AddToken(path, reader, func(string) error { return errors.New("delivered") })
+		if err == nil || !strings.Contains(err.Error(), cause) {
+			t.Errorf("%s: got %v, want %q", path, err, cause)
+		}
+	}
+	if _, err := ReadFile(pipe); err == nil || !strings.Contains(err.Error(), "cannot read "+pipe) {
+		t.Errorf("reading a pipe: %v", err)
 	}
 }

@@ -92,6 +92,77 @@ func TestSmallClaimsDoNotStarveALargeClaim(t *testing.T) {
 	})
 }
 
+func TestClaimThatGivesUpLetsTheNextOnePass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(1600)
+		holding(b, 1550)
+		ctx, giveUp := context.WithCancel(t.Context())
+		go holding(b, 0).Wait(ctx, 100)
+		synctest.Wait()
+		next := grow(t, holding(b, 0), 10)
+		giveUp()
+		if !next() {
+			t.Fatal("a claim that fits still waits")
+		}
+	})
+}
+
+// Waiting claims release nothing, so the oldest one overdraws if they hold all that is used. A
+// large claim that waits does not count as the one that may always run.
+func TestWaitingClaimsDoNotBlockEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(1600)
+		var claims []*Claim
+		for range 20 {
+			claims = append(claims, holding(b, 80))
+		}
+		first := grow(t, claims[0], 100)
+		for _, c := range claims[1:] {
+			if first() {
+				t.Fatal("a claim overdraws while another may still release its bytes")
+			}
+			grow(t, c, 100)
+		}
+		if !first() {
+			t.Fatal("all claims wait for each other")
+		}
+
+		b = New(1600)
+		holding(b, 100)
+		if large := grow(t, holding(b, 1000), 2000); !large() {
+			t.Fatal("a large claim waits for itself")
+		}
+	})
+}
+
+func TestReleasedClaimLosesItsPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(1600)
+		reused := holding(b, 0)
+		grow(t, reused, 100)
+		reused.Release()
+		hog := holding(b, 1600)
+		older, newer := grow(t, holding(b, 0), 100), grow(t, reused, 100)
+		hog.Set(1500)
+		if !older() || newer() {
+			t.Fatal("a released claim has passed an older one")
+		}
+	})
+}
+
+func TestGrowingNeverShrinksOrWaitsForHeldBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(1600)
+		holding(b, 1600)
+		c := holding(b, 100)
+		for _, total := range []int64{100, 50} {
+			if !c.Try(total) || !grow(t, c, total)() || c.Bytes() != 100 {
+				t.Errorf("a claim of 100 bytes cannot grow to %d, and has %d", total, c.Bytes())
+			}
+		}
+	})
+}
+
 func TestWaitWhileMoving(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(1600)
