@@ -185,6 +185,8 @@ func TestBudgetOfLongRequests(t *testing.T) {
 		"overdrawn after a request has left the queue": {redisTake,
 			given{anotherRunsLong(time.Second), queuesFor(time.Second), othersHold(65 << 20)},
 			script{{"write 32K", long}, {"write any holding 92160K", long}}, overload + " after 9s"},
+		"overdrawn by small claims": {redisTake, slices.Repeat(given{othersHold(1 << 20)}, 65),
+			script{{"write 32K", long}, {"write holding 16384K", succeeds}}, "ok logged done"},
 		"briefly overdrawn budget": {redisTake, nil,
 			script{{"write 32K", meanwhile(othersHoldFor(150*time.Millisecond, 65<<20), long)},
 				{"write holding 16384K", succeeds}},

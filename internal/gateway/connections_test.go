@@ -211,6 +211,14 @@ func TestConnectionLimit(t *testing.T) {
 			p.connectMany(2)
 			p.expectClosed(conns, 3)
 		},
+		"upload that has just begun": func(p *port) {
+			conns := p.connectMany(6)
+			conns[0].SetIdle(true)
+			conns[0].SetIdle(false)
+			conns[0].SetUploading(true)
+			p.connect()
+			p.expectClosed(conns)
+		},
 		"without a token": func(p *port) {
 			p.RequireTokens()
 			conns := p.connectMany(6)

@@ -173,6 +173,8 @@ func TestWaitOfAServiceWrite(t *testing.T) {
 			script{{blocks, losesResult}}, "outcome_unknown unknown"},
 		"member downgraded": {admitted, nil,
 			script{{"read", replies("current")}, {blocks, wakes(succeeds)}}, "needs_upgrade not_applied"},
+		"member downgraded, and a panic": {admitted, given{panicsAfterwards},
+			script{{"read", replies("current")}, {blocks, wakes(succeeds)}}, "internal not_applied"},
 		"large reply, ready": {op, given{predicted}, script{{tries, replies(bigReply)}},
 			"ok logged large holding 64K"},
 		"large reply, woken": {op, given{predicted},
@@ -262,4 +264,18 @@ func TestWaitForTheClusterVersion(t *testing.T) {
 		"service, older member": {admitted, nil, script{{"read", replies("older")}}, refused},
 		"service, cut off":      {admitted, nil, script{{"read", leaderless}}, "no_leader not_applied"},
 	})
+}
+
+// A wait that has ended leaves nothing behind in the context of its connection.
+func TestWaitReleasesItsContext(t *testing.T) {
+	s := newStage(t)
+	var waited context.Context
+	s.script = script{{"write try blocking", func(s *stage, ctx context.Context, a *node.Attempt) {
+		waited = ctx
+		succeeds(s, ctx, a)
+	}}}
+	s.call().Operation = serviceTake
+	if e := s.call().Do(s.ctx); e != nil || waited.Err() == nil {
+		t.Errorf("the call returns %v, and its context has the error %v", e, waited.Err())
+	}
 }

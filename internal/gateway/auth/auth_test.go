@@ -70,3 +70,10 @@ func FuzzParseTokens(f *testing.F) {
 		}
 	})
 }
+
+// A file in another encoding would otherwise count as empty, and revoke every token.
+func TestParseTokensRefusesUTF32(t *testing.T) {
+	if tokens, err := ParseTokens([]byte("\xff\xfe\x00\x00#\x00\x00\x00")); err == nil {
+		t.Errorf("got %d tokens and no error", len(tokens))
+	}
+}
