@@ -11,13 +11,19 @@ import (
 // the first page, so it has every change that a later read may or may not have seen. A key whose
 // value was read after such a change is noted with its revision, and its events up to that revision
 // are dropped. So no key goes back to an older value, and none of its changes comes twice.
+//
+// The stream of changes is opened right after the first page. A node's history of changes is shared
+// by all keys, and may no longer reach back to that page when the listing ends. An open stream does
+// not depend on that history.
 
 // listPage is how many names a listing asks for at a time.
 const listPage = 1000
 
-// list yields the keys with their values, then EventListed, and sets where the watch begins.
+// list yields the keys with their values, then EventListed, and then the changes. If it returns nil
+// and the caller wants more, the watch must go on with follow.
 func (w *watch) list(ctx context.Context) error {
 	var start uint64
+	var changes *watchBuffer
 	o := ListOptions{Prefix: w.prefix, Limit: listPage}
 	for first := true; first || o.After != ""; first = false {
 		page, err := untilAdmitted(ctx, func() (KeyList, error) { return w.client.ListKeys(ctx, o) })
@@ -29,6 +35,9 @@ func (w *watch) list(ctx context.Context) error {
 		}
 		if first {
 			start = page.Op
+			w.last = strconv.FormatUint(start, 10)
+			changes = w.followInBackground(ctx)
+			defer changes.stop()
 		}
 		// Any state from the page's on will do, and such a read needs no round trip to the leader.
 		recent := ReadOptions{Stale: true, MinIndex: page.Index}
@@ -49,8 +58,23 @@ func (w *watch) list(ctx context.Context) error {
 		}
 		o.After = page.Next
 	}
-	w.last = strconv.FormatUint(start, 10)
+	endedEarly := changes.isClosed()
 	w.emit(Event{ID: w.last, Type: EventListed})
+	for !w.left {
+		e, ok := changes.take()
+		switch {
+		case !ok && endedEarly: // the outage that has ended the stream may be over
+			w.last = changes.last
+			return nil
+		case !ok:
+			return changes.err
+		case ctx.Err() != nil:
+			w.heard = true
+			return nil // follow returns the context's error
+		case !w.wasListed(&e):
+			w.emit(e)
+		}
+	}
 	return nil
 }
 

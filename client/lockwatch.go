@@ -109,7 +109,11 @@ func (w *lockWatch) listen(ctx context.Context, seen Meta, own string) (gone boo
 		gone = e.Key == w.name && (e.Type != EventPut || own != "" && string(e.Value) != own)
 		return !gone
 	}
-	switch refused := stream.receive(ctx, seen.Endpoint, query, 3*heartbeat); {
+	e, refused := w.client.streamEndpoint(ctx, seen.Endpoint, true)
+	if refused == nil {
+		refused = stream.receive(ctx, e, query, 3*heartbeat)
+	}
+	switch {
 	case gone || ctx.Err() != nil:
 	case refused == nil:
 		w.client.pool.leave(seen.Endpoint, 0)

@@ -29,6 +29,10 @@ type WatchOptions struct {
 	// concurrent transaction may be partly visible until its events arrive. A delete or an expiry may
 	// name a key that was not listed. The listing takes one read for each key. List cannot be combined
 	// with After, and fails with ErrNeedsUpgrade at a node of release 0.2.
+	//
+	// During the listing, the watch already receives changes over a second connection, and buffers up
+	// to 16 MiB of them. So changes of other keys do not end it with ErrCompacted, however long the
+	// listing takes, unless the transport allows only one connection to a host.
 	List bool
 }
 
@@ -49,18 +53,24 @@ type Event struct {
 	Revision string // the revision that the change created
 }
 
-// watchSilence is after how long without a sign of life another node is asked. Nodes give one every
-// 15 seconds.
-const watchSilence = 40 * time.Second
+const (
+	// watchSilence is after how long without a sign of life another node is asked. Nodes give one at
+	// least every 15 seconds.
+	watchSilence = 40 * time.Second
+	// watchHeartbeat is how often a node checks that it is up to date, and ends the stream if it is
+	// not. Without heartbeats, a node keeps the stream as long as it makes any progress.
+	watchHeartbeat = 10 * time.Second
+)
 
 // Watch yields each change of a key once, in order. When a node fails, Watch resumes at another
-// node: at once, or after 40 seconds if the node only stops responding. While nodes are overloaded,
-// it backs off and retries.
+// node: at once, or after 40 seconds if the node only stops responding. It leaves a node that falls
+// behind the cluster, for example with a full disk, after about 30 seconds at most. While nodes are
+// overloaded, it backs off and retries.
 //
-// The sequence ends with an error: the context's error; an error that no node responds, after which
-// you can resume from the last event; a refusal by a node; a refusal by a proxy at every endpoint
-// that lasts for Options.Timeout; or ErrCompacted, if no node has all events since After, or the
-// cluster has not reached After.
+// The sequence ends with an error: the context's error; an error that no node responds or is up to
+// date, after which you can resume from the last event; a refusal by a node; a refusal by a proxy
+// at every endpoint that lasts for Options.Timeout; or ErrCompacted, if no node has all events
+// since After, or the cluster has not reached After.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := watch{
@@ -109,19 +119,13 @@ func (w *watch) follow(ctx context.Context) error {
 	c := w.client
 	foreign := map[string]time.Time{} // since when a proxy has refused this watch at each endpoint
 	for backoff := minBackoff; !w.left; backoff = min(2*backoff, maxBackoff) {
-		// This read finds a node that is well.
-		meta, err := untilAdmitted(ctx, func() (Meta, error) {
-			return c.read(ctx, "/v1/kv", url.Values{"limit": {"1"}}, ReadOptions{}, nil)
-		})
+		meta, err := w.findNode(ctx)
 		if e := new(Error); w.heard && ctx.Err() != nil && errors.As(err, &e) && e.Status == 0 {
 			e.Detail, e.Next = "The watch ended because its context is done.", "To resume, set After to "+
 				"the ID of the last event."
 		}
 		if err != nil {
 			return err
-		}
-		if w.last == "" && meta.hasOp { // so that nothing is missed while the watch is refused
-			w.last = strconv.FormatUint(meta.Op, 10)
 		}
 		before := w.last
 		refused := w.listen(ctx, meta.Endpoint)
@@ -133,6 +137,7 @@ func (w *watch) follow(ctx context.Context) error {
 			return nil
 		case refused != nil && refused.isFinal():
 			return refused
+		case ctx.Err() != nil: // the node is not at fault, and the next read returns the error
 		case refused != nil && refused.Status == http.StatusTooManyRequests:
 			c.pool.leave(refused.Endpoint, refused.retryAfter)
 		case w.last != before:
@@ -149,25 +154,50 @@ func (w *watch) follow(ctx context.Context) error {
 			c.pool.leave(meta.Endpoint, 0)
 		case refused == nil:
 			clear(foreign)
+			c.pool.leave(meta.Endpoint, 0)
+		default:
+			c.pool.leave(meta.Endpoint, 0)
 		}
 		backOff(ctx, 0, backoff)
 	}
 	return nil
 }
 
+// findNode returns the Meta of a read at a node that has applied all acknowledged writes. It also
+// sets the start of a watch that has none.
+//
+// A linearizable read alone does not find such a node, because a node that is behind forwards the
+// read to the leader. A stale read, like a watch, is served from the node's own state.
+func (w *watch) findNode(ctx context.Context) (Meta, error) {
+	read := func(o ReadOptions) (Meta, error) {
+		return untilAdmitted(ctx, func() (Meta, error) {
+			return w.client.read(ctx, "/v1/kv", url.Values{"limit": {"1"}}, o, nil)
+		})
+	}
+	current, err := read(ReadOptions{})
+	if err != nil {
+		return Meta{}, err
+	}
+	if w.last == "" && current.hasOp { // so that nothing is missed while the watch is refused
+		w.last = strconv.FormatUint(current.Op, 10)
+	}
+	return read(ReadOptions{Stale: true, MinIndex: current.Index})
+}
+
 // listenElsewhere asks the other nodes for events that one node does not have any more. If one of
 // them is overloaded, that is the error, because it may have the events.
 func (w *watch) listenElsewhere(ctx context.Context, compacted *Error) *Error {
-	result := compacted
+	result, before := compacted, w.last
 	for _, other := range w.client.Endpoints() {
 		if other == compacted.Endpoint {
 			continue
 		}
 		refused := w.listen(ctx, other)
-		if refused == nil {
+		// A node that is behind accepts an old position, but sends nothing after it.
+		if w.last != before || w.left || ctx.Err() != nil {
 			return nil
 		}
-		if refused.Status == http.StatusTooManyRequests {
+		if refused != nil && refused.Status == http.StatusTooManyRequests {
 			result = refused
 		}
 	}
@@ -193,13 +223,47 @@ func untilAdmitted[T any](ctx context.Context, read func() (T, error)) (T, error
 // listen passes on the events of one node, until it sends no more. An error says that it sends
 // none.
 func (w *watch) listen(ctx context.Context, endpoint string) *Error {
-	return w.receive(ctx, endpoint, url.Values{"prefix": {w.prefix}}, watchSilence)
+	e, refused := w.client.streamEndpoint(ctx, endpoint, false)
+	if refused != nil {
+		return refused
+	}
+	query := url.Values{"prefix": {w.prefix}, "heartbeat": {watchHeartbeat.String()}}
+	refused = w.receive(ctx, e, query, watchSilence)
+	if refused != nil && refused.Status == http.StatusBadRequest && refused.Code != CodeNotDrystone {
+		query.Del("heartbeat") // releases up to 0.4 refuse the parameter
+		refused = w.receive(ctx, e, query, watchSilence)
+	}
+	return refused
+}
+
+// streamEndpoint returns the endpoint with a URL, if it belongs to the client's cluster. A stream
+// does not pass through the retry loop, which makes this check for other requests. If trustsRecent
+// is true, an endpoint that has recently answered as a member is not asked again.
+func (c *Client) streamEndpoint(ctx context.Context, url string, trustsRecent bool) (
+	*endpoint, *Error,
+) {
+	e := c.pool.find(url)
+	if e == nil {
+		return nil, unreached(url, false, errors.New("it is no longer a member of the cluster"))
+	}
+	if trustsRecent && c.pool.isMember(e) {
+		return e, nil
+	}
+	err := c.verifyEndpoint(ctx, e, c.timeout)
+	if err == nil || err.lacksMajority {
+		return e, nil
+	}
+	if ctx.Err() == nil {
+		c.pool.failed(e, err)
+	}
+	return nil, err
 }
 
 // receive is listen with any parameters. It leaves a node that sends nothing for timeout.
 func (w *watch) receive(
-	ctx context.Context, endpoint string, query url.Values, timeout time.Duration,
+	ctx context.Context, e *endpoint, query url.Values, timeout time.Duration,
 ) *Error {
+	endpoint := e.url
 	ctx, cancel := context.WithCancel(mayDial(ctx))
 	defer cancel()
 	silence := time.AfterFunc(timeout, cancel)
@@ -214,7 +278,7 @@ func (w *watch) receive(
 	if w.last != "" {
 		r.Header.Set("Last-Event-ID", w.last)
 	}
-	reply, err := w.client.httpFor(w.client.pool.find(endpoint)).Do(r)
+	reply, err := w.client.httpFor(e).Do(r)
 	if err != nil {
 		return unreached(endpoint, false, err)
 	}
@@ -248,7 +312,9 @@ func (w *watch) receive(
 				w.last = id
 			}
 			if event.ID = w.last; event.Type != "" && !w.wasListed(&event) {
+				silence.Stop() // the caller's time is not the node's silence
 				w.emit(event)
+				silence.Reset(timeout)
 			}
 			event = Event{}
 		}
