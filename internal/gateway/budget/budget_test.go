@@ -227,3 +227,16 @@ func TestRandomClaims(t *testing.T) {
 		}
 	})
 }
+
+// A claim that is granted as its context ends keeps its bytes. The select in Wait chooses at
+// random, so the test repeats it.
+func TestClaimGrantedAtTheLastMoment(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 64 {
+		c := holding(New(1600), 0)
+		if err := c.Wait(ctx, 100); err != nil || c.Bytes() != 100 {
+			t.Fatalf("the claim has %d bytes, and the error %v", c.Bytes(), err)
+		}
+	}
+}
