@@ -3,6 +3,7 @@ package auth
 import (
 	"bytes"
 	"encoding/binary"
+	"io"
 	"os"
 	"syscall"
 	"unicode/utf16"
@@ -34,9 +35,7 @@ func AddToken(path string, grant Grant, deliver func(token string) error) error 
 		return err
 	}
 	token := NewToken()
-	if _, err = f.Write(continuation(content, grant.Line(token))); err == nil {
-		err = f.Sync()
-	}
+	err = writeDurably(f, continuation(content, grant.Line(token)))
 	if err == nil {
 		err = deliver(token)
 	}
@@ -44,6 +43,20 @@ func AddToken(path string, grant Grant, deliver func(token string) error) error 
 		_ = f.Truncate(int64(len(content))) // a line that stays grants nothing: nobody has its token
 	}
 	return err
+}
+
+// syncedWriter is the part of os.File that writeDurably needs.
+type syncedWriter interface {
+	io.Writer
+	Sync() error
+}
+
+// writeDurably returns nil only if data is on the disk.
+func writeDurably(f syncedWriter, data []byte) error {
+	if _, err := f.Write(data); err != nil {
+		return err
+	}
+	return f.Sync()
 }
 
 // continuation returns the bytes that add a line to a valid tokens file, in the file's encoding.

@@ -70,3 +70,22 @@ func TestAddTokenRefusesAnUnusableFile(t *testing.T) {
 		t.Errorf("reading a pipe: %v", err)
 	}
 }
+
+// failingFile fails its Write, its Sync or neither.
+type failingFile struct{ writeErr, syncErr error }
+
+func (f failingFile) Write(data []byte) (int, error) { return len(data), f.writeErr }
+func (f failingFile) Sync() error                    { return f.syncErr }
+
+// A token must not be delivered unless its line is on the disk.
+func TestWriteDurablyReportsEachFailure(t *testing.T) {
+	for f, want := range map[failingFile]error{
+		{}:                         nil,
+		{writeErr: syscall.ENOSPC}: syscall.ENOSPC,
+		{syncErr: syscall.EIO}:     syscall.EIO,
+	} {
+		if err := writeDurably(f, []byte("line")); !errors.Is(err, want) {
+			t.Errorf("%+v: got %v, want %v", f, err, want)
+		}
+	}
+}
