@@ -26,7 +26,9 @@ func (w *watch) list(ctx context.Context) error {
 	var changes *watchBuffer
 	o := ListOptions{Prefix: w.prefix, Limit: listPage}
 	for first := true; first || o.After != ""; first = false {
-		page, err := untilAdmitted(ctx, func() (KeyList, error) { return w.client.ListKeys(ctx, o) })
+		page, err := readBeside(ctx, changes, func() (KeyList, error) {
+			return w.client.ListKeys(ctx, o)
+		})
 		if err != nil {
 			return err
 		}
@@ -42,7 +44,9 @@ func (w *watch) list(ctx context.Context) error {
 		// Any state from the page's on will do, and such a read needs no round trip to the leader.
 		recent := ReadOptions{Stale: true, MinIndex: page.Index}
 		for _, k := range page.Keys {
-			v, err := untilAdmitted(ctx, func() (Value, error) { return w.client.Get(ctx, k.Key, recent) })
+			v, err := readBeside(ctx, changes, func() (Value, error) {
+				return w.client.Get(ctx, k.Key, recent)
+			})
 			if errors.Is(err, ErrNoSuchKey) || errors.Is(err, &Error{Code: codeWrongType}) {
 				continue // it was deleted since
 			}
@@ -58,12 +62,12 @@ func (w *watch) list(ctx context.Context) error {
 		}
 		o.After = page.Next
 	}
-	endedEarly := changes.isClosed()
 	w.emit(Event{ID: w.last, Type: EventListed})
 	for !w.left {
+		endedEarly := changes.isClosed()
 		e, ok := changes.take()
 		switch {
-		case !ok && endedEarly: // the outage that has ended the stream may be over
+		case !ok && (endedEarly || changes.yielded.Load()): // the cause of that end may be gone
 			w.last = changes.last
 			return nil
 		case !ok:

@@ -32,7 +32,8 @@ type WatchOptions struct {
 	//
 	// During the listing, the watch already receives changes over a second connection, and buffers up
 	// to 16 MiB of them. So changes of other keys do not end it with ErrCompacted, however long the
-	// listing takes, unless the transport allows only one connection to a host.
+	// listing takes. The exceptions are a transport with a MaxConnsPerHost below 256, and a wrapped
+	// transport over which a read takes more than a second.
 	List bool
 }
 
@@ -192,7 +193,12 @@ func (w *watch) listenElsewhere(ctx context.Context, compacted *Error) *Error {
 		if other == compacted.Endpoint {
 			continue
 		}
+		began := time.Now()
 		refused := w.listen(ctx, other)
+		if refused == nil && w.last == before && !w.left && time.Since(began) < watchHeartbeat {
+			// The connection broke before the node could show any progress.
+			refused = w.listen(ctx, other)
+		}
 		// A node that is behind accepts an old position, but sends nothing after it.
 		if w.last != before || w.left || ctx.Err() != nil {
 			return nil

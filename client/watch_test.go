@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -114,6 +115,13 @@ func TestWatchChoosesNode(t *testing.T) {
 		}
 		return healthy.stream(w, r)
 	}}
+	var wasCut atomic.Bool
+	cutOnce := watchedNode{"c", false, func(w http.ResponseWriter, r *http.Request) bool {
+		if !wasCut.Swap(true) {
+			return sendLines(w, r, ":\n\n")
+		}
+		return healthy.stream(w, r)
+	}}
 	for name, test := range map[string]struct {
 		nodes []watchedNode
 		code  string // of the error; "": the event of the healthy node
@@ -127,6 +135,7 @@ func TestWatchChoosesNode(t *testing.T) {
 
 		"compacted, foreign":          {[]watchedNode{compacted, foreign}, codeCompacted},
 		"compacted, foreign, healthy": {nodes: []watchedNode{compacted, foreign, healthy}},
+		"compacted, cut once":         {nodes: []watchedNode{compacted, cutOnce}},
 		"compacted, behind":           {[]watchedNode{compacted, stopped}, codeCompacted},
 		"compacted, behind, healthy":  {nodes: []watchedNode{compacted, stopped, healthy}},
 	} {
@@ -306,25 +315,83 @@ func TestWatchListEndsWithContext(t *testing.T) {
 	})
 }
 
-// With one connection to a host, an early stream would block the reads of the listing.
-func TestWatchListOverOneConnection(t *testing.T) {
-	overPipes(t, func(t *testing.T) {
-		n := watchedNode{"c", false, sendsPut("c")}.start(t)
-		h := httpOf(t)
-		h.Transport.(*http.Transport).MaxConnsPerHost = 1
-		c, err := New(Options{Endpoints: []string{n.URL}, HTTP: h})
-		if err != nil {
-			t.Fatal(err)
+// A stream may also fail after the listing, while the caller is busy with an event. The outage may
+// be over when the caller returns.
+func TestWatchListOutlastsOutageOfBusyCaller(t *testing.T) {
+	var isDown atomic.Bool
+	stream := func(w http.ResponseWriter, r *http.Request) bool {
+		switch {
+		case r.Header.Get("Last-Event-ID") == "9":
+			time.Sleep(time.Second) // the listing has ended by then
+			isDown.Store(true)
+			return sendLines(w, r, putEvent(10, "slow", ""))
+		case isDown.Load():
+			return fails(403, "forbidden", "not_applied")(w, r)
 		}
-		defer c.Close()
-		for e, err := range c.Watch(t.Context(), WatchOptions{List: true}) {
-			if err != nil {
+		return sendLines(w, r, putEvent(11, "next", ""))
+	}
+	nodes := []watchedNode{{"c", false, stream}}
+	watchNodes(t, nodes, func(ctx context.Context, t *testing.T, c *Client) {
+		for e, err := range c.Watch(ctx, WatchOptions{List: true}) {
+			switch {
+			case err != nil:
 				t.Fatal(err)
+			case e.Key == "slow":
+				time.Sleep(time.Minute)
+				isDown.Store(false)
+			case e.Key == "next":
+				return
 			}
-			if e.Key == "c" {
-				break
-			}
-			time.Sleep(time.Second)
 		}
 	})
+}
+
+// wrappedTransport hides the settings of a transport, as a tracing library's wrapper does.
+type wrappedTransport struct{ http.RoundTripper }
+
+// Under a limit on connections, an early stream must not block the reads of the listing.
+func TestWatchListUnderConnectionLimit(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit     int
+		isWrapped bool
+	}{
+		"one connection": {limit: 1},
+		"two watches":    {limit: 2},
+		"hidden limit":   {limit: 1, isWrapped: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			overPipes(t, func(t *testing.T) {
+				n := watchedNode{"c", false, sendsPut("c")}.start(t)
+				h := httpOf(t)
+				h.Transport.(*http.Transport).MaxConnsPerHost = c.limit
+				if c.isWrapped {
+					t.Cleanup(h.Transport.(*http.Transport).CloseIdleConnections)
+					h.Transport = wrappedTransport{h.Transport}
+				}
+				client, err := New(Options{Endpoints: []string{n.URL}, HTTP: h})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer client.Close()
+				var watches sync.WaitGroup
+				for range c.limit {
+					watches.Go(func() { listSlowlyUntil(t, client, "c") })
+				}
+				watches.Wait()
+			})
+		})
+	}
+}
+
+// listSlowlyUntil watches with List until a key has changed, and takes a second for each event.
+func listSlowlyUntil(t *testing.T, c *Client, key string) {
+	for e, err := range c.Watch(t.Context(), WatchOptions{List: true}) {
+		if err != nil {
+			t.Error(err)
+		}
+		if e.Key == key {
+			return
+		}
+		time.Sleep(time.Second)
+	}
 }

@@ -2,7 +2,10 @@ package client
 
 import (
 	"context"
+	"net/http"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 const (
@@ -11,12 +14,18 @@ const (
 	maxWatchBufferBytes = 16 << 20
 	// eventOverheadBytes is what a buffered event takes beside its key and its value.
 	eventOverheadBytes = 128
+	// maxListingStall is how long a read of a listing may take before the early stream gives up its
+	// connection, if the transport may have a hidden limit on connections.
+	maxListingStall = time.Second
 )
 
 // watchBuffer is a bounded queue of the changes that a goroutine receives for a watch.
 type watchBuffer struct {
 	cancel   context.CancelFunc
 	receiver sync.WaitGroup
+
+	mayStarve bool        // the transport is a wrapper, which hides any limit on connections
+	yielded   atomic.Bool // the stream was ended to free its connection
 
 	// The result of the receiver, to be read once take has returned false.
 	last string // the position that the stream has reached
@@ -35,7 +44,12 @@ func (w *watch) followInBackground(ctx context.Context) *watchBuffer {
 	b := &watchBuffer{last: w.last}
 	b.changed.L = &b.mu
 	ctx, b.cancel = context.WithCancel(ctx)
-	if cap(w.client.guards) == 0 { // a stream would leave no connection for the listing
+	switch w.client.http.Transport.(type) {
+	case nil, *transport, *http.Transport:
+	default:
+		b.mayStarve = true
+	}
+	if cap(w.client.guards) < maxGuards { // a stream might leave no connection for the listing
 		b.close()
 		return b
 	}
@@ -47,6 +61,19 @@ func (w *watch) followInBackground(ctx context.Context) *watchBuffer {
 		b.last = stream.last
 	})
 	return b
+}
+
+// readBeside runs a read of the listing beside the stream of b, which may be nil. If the read seems
+// to wait for the stream's connection, the stream ends, and the watch resumes after the listing.
+func readBeside[T any](ctx context.Context, b *watchBuffer, read func() (T, error)) (T, error) {
+	if b != nil && b.mayStarve {
+		stall := time.AfterFunc(maxListingStall, func() {
+			b.yielded.Store(true)
+			b.cancel()
+		})
+		defer stall.Stop()
+	}
+	return untilAdmitted(ctx, read)
 }
 
 func bufferedBytes(e *Event) int { return len(e.Key) + len(e.Value) + eventOverheadBytes }
