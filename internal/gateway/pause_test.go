@@ -92,3 +92,18 @@ func TestPauseRefusesOldCopies(t *testing.T) {
 		})
 	}
 }
+
+func TestPauseNeedsTicks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := gateway.New(resumedNode{}, gateway.Config{Application: storeapi.Application})
+		time.Sleep(time.Hour)
+		call := g.NewCall(gateway.Caller{Principal: gateway.Trusted})
+		defer call.Finish()
+		call.Encoded = native.Operations.Encode(nil, native.CreateStack{Stack: "s"})
+		call.Operation = &native.Operations.Write(call.Encoded).Description
+		call.SetIdempotencyKey("order-1")
+		if e := call.Do(t.Context()); e != nil {
+			t.Errorf("a gateway that was never ticked refuses a write: %+v", e)
+		}
+	})
+}
