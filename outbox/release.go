@@ -24,8 +24,11 @@ func rowsToRelease(unconfirmed []row, err error, isStopped bool) []row {
 	small := slices.DeleteFunc(slices.Clone(unconfirmed), func(job row) bool {
 		return len(job.RawMessage) > largeJobBytes
 	})
-	// A proxy may close the connection at a large request, and a narrow link may not carry it in time.
-	isCutOff := failure.Code == client.CodeNoAnswer || failure.Status == http.StatusRequestTimeout
+	// A proxy may close the connection at a large request, or fail to buffer it, and a narrow link may
+	// not carry it in time. Size is not the cause if the jobs were never sent.
+	isUnanswered := failure.Code == client.CodeNoAnswer && !errors.Is(err, client.ErrNotApplied)
+	isCutOff := isUnanswered || failure.Status == http.StatusRequestTimeout ||
+		failure.Status == http.StatusInternalServerError
 	switch {
 	case isCutOff && !isStopped:
 		return small
@@ -49,7 +52,7 @@ func isLasting(refusal *client.Error) bool {
 	switch refusal.Status {
 	case http.StatusBadRequest, http.StatusForbidden, http.StatusNotAcceptable,
 		http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType,
-		http.StatusUnprocessableEntity, http.StatusInternalServerError:
+		http.StatusUnprocessableEntity:
 		return true
 	}
 	return false

@@ -31,17 +31,22 @@ func TestReleaseLeavesOutTheRowsThatMayHaveCausedAFailure(t *testing.T) {
 		{client.CodeNoAnswer, 0, false, 2, "small"}, {client.CodeNoAnswer, 0, false, 1, "small"},
 		{client.CodeNoAnswer, 0, true, 2, all}, {"body_timeout", 408, false, 2, "small"},
 		{proxy, 413, false, 2, "small"}, {proxy, 413, false, 1, ""},
+		{"internal", 500, false, 2, "small"}, {proxy, 500, false, 2, "small"},
 
 		{"forbidden", 403, false, 2, ""}, {"wrong_type", 409, false, 2, ""},
-		{"bad_request", 400, false, 2, ""}, {"internal", 500, false, 2, ""},
+		{"bad_request", 400, false, 2, ""},
 		{proxy, 403, false, 2, ""}, {proxy, 406, false, 2, ""}, {proxy, 415, false, 2, ""},
-		{proxy, 422, false, 2, ""}, {proxy, 500, false, 2, ""},
+		{proxy, 422, false, 2, ""},
 	} {
 		err := &client.Error{Code: c.code, Status: c.status}
 		released := idsOf(rowsToRelease(batch[:c.rows], err, c.isStopped))
 		if got := strings.Join(released, " "); got != c.want {
 			t.Errorf("%+v: the released rows are %q", c, got)
 		}
+	}
+	unsent := &client.Error{Code: client.CodeNoAnswer, Outcome: client.OutcomeNotApplied}
+	if released := rowsToRelease(batch, unsent, false); len(released) != 2 {
+		t.Errorf("%d rows are released although none was sent", len(released))
 	}
 	if released := rowsToRelease(batch, errors.New("unexpected"), false); len(released) != 2 {
 		t.Errorf("%d rows are released after an error of another type", len(released))
