@@ -26,9 +26,7 @@ func (w *watch) list(ctx context.Context) error {
 	var changes *watchBuffer
 	o := ListOptions{Prefix: w.prefix, Limit: listPage}
 	for first := true; first || o.After != ""; first = false {
-		page, err := readBeside(ctx, changes, func() (KeyList, error) {
-			return w.client.ListKeys(ctx, o)
-		})
+		page, err := untilAdmitted(ctx, func() (KeyList, error) { return w.client.ListKeys(ctx, o) })
 		if err != nil {
 			return err
 		}
@@ -44,9 +42,7 @@ func (w *watch) list(ctx context.Context) error {
 		// Any state from the page's on will do, and such a read needs no round trip to the leader.
 		recent := ReadOptions{Stale: true, MinIndex: page.Index}
 		for _, k := range page.Keys {
-			v, err := readBeside(ctx, changes, func() (Value, error) {
-				return w.client.Get(ctx, k.Key, recent)
-			})
+			v, err := untilAdmitted(ctx, func() (Value, error) { return w.client.Get(ctx, k.Key, recent) })
 			if errors.Is(err, ErrNoSuchKey) || errors.Is(err, &Error{Code: codeWrongType}) {
 				continue // it was deleted since
 			}
@@ -67,8 +63,9 @@ func (w *watch) list(ctx context.Context) error {
 		endedEarly := changes.isClosed()
 		e, ok := changes.take()
 		switch {
-		case !ok && (endedEarly || changes.yielded.Load()): // the cause of that end may be gone
+		case !ok && endedEarly: // the outage that has ended the stream may be over
 			w.last = changes.last
+			w.heard = ctx.Err() != nil
 			return nil
 		case !ok:
 			return changes.err

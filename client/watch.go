@@ -32,8 +32,8 @@ type WatchOptions struct {
 	//
 	// During the listing, the watch already receives changes over a second connection, and buffers up
 	// to 16 MiB of them. So changes of other keys do not end it with ErrCompacted, however long the
-	// listing takes. The exceptions are a transport with a MaxConnsPerHost below 256, and a wrapped
-	// transport over which a read takes more than a second.
+	// listing takes. If Options.HTTP has a transport with a MaxConnsPerHost below 256, or one that is
+	// not an *http.Transport, the watch uses one connection, and lacks this protection.
 	List bool
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"net/http"
 	"sync"
-	"sync/atomic"
-	"time"
 )
 
 const (
@@ -14,18 +12,12 @@ const (
 	maxWatchBufferBytes = 16 << 20
 	// eventOverheadBytes is what a buffered event takes beside its key and its value.
 	eventOverheadBytes = 128
-	// maxListingStall is how long a read of a listing may take before the early stream gives up its
-	// connection, if the transport may have a hidden limit on connections.
-	maxListingStall = time.Second
 )
 
 // watchBuffer is a bounded queue of the changes that a goroutine receives for a watch.
 type watchBuffer struct {
 	cancel   context.CancelFunc
 	receiver sync.WaitGroup
-
-	mayStarve bool        // the transport is a wrapper, which hides any limit on connections
-	yielded   atomic.Bool // the stream was ended to free its connection
 
 	// The result of the receiver, to be read once take has returned false.
 	last string // the position that the stream has reached
@@ -44,12 +36,7 @@ func (w *watch) followInBackground(ctx context.Context) *watchBuffer {
 	b := &watchBuffer{last: w.last}
 	b.changed.L = &b.mu
 	ctx, b.cancel = context.WithCancel(ctx)
-	switch w.client.http.Transport.(type) {
-	case nil, *transport, *http.Transport:
-	default:
-		b.mayStarve = true
-	}
-	if cap(w.client.guards) < maxGuards { // a stream might leave no connection for the listing
+	if !w.client.hasSpareConnections() { // a stream might leave no connection for the listing
 		b.close()
 		return b
 	}
@@ -63,17 +50,14 @@ func (w *watch) followInBackground(ctx context.Context) *watchBuffer {
 	return b
 }
 
-// readBeside runs a read of the listing beside the stream of b, which may be nil. If the read seems
-// to wait for the stream's connection, the stream ends, and the watch resumes after the listing.
-func readBeside[T any](ctx context.Context, b *watchBuffer, read func() (T, error)) (T, error) {
-	if b != nil && b.mayStarve {
-		stall := time.AfterFunc(maxListingStall, func() {
-			b.yielded.Store(true)
-			b.cancel()
-		})
-		defer stall.Stop()
+// hasSpareConnections reports whether the client's transport is known to allow many connections to
+// one host. A wrapper may hide a limit.
+func (c *Client) hasSpareConnections() bool {
+	switch c.http.Transport.(type) {
+	case nil, *transport, *http.Transport:
+		return cap(c.guards) == maxGuards
 	}
-	return untilAdmitted(ctx, read)
+	return false
 }
 
 func bufferedBytes(e *Event) int { return len(e.Key) + len(e.Value) + eventOverheadBytes }
