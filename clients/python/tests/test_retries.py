@@ -4,6 +4,8 @@ import os
 import signal
 import socket
 import threading
+import time
+from datetime import timedelta
 
 import drystone
 from drystone import _cluster, _connection
@@ -13,6 +15,7 @@ LARGE = "x" * (3 * _connection.CHUNK_BYTES)
 NO_LEADER = problem(503, "no_leader")
 FORBIDDEN = problem(403, "forbidden")
 UNKNOWN = problem(504, "outcome_unknown", "unknown")
+ONCE = {"retry_for": timedelta()}
 
 
 class OutcomeTest(TestCase):
@@ -22,11 +25,11 @@ class OutcomeTest(TestCase):
         self.node.script("push", *transient)
         self.queue.enqueue(1)
         self.queue.enqueue(1)
-        self.queue.enqueue(1, key="order 17")
+        self.queue.enqueue(1, key="order-17")
         *first, second, third = [request.key for request in self.node.requests]
         self.assertEqual(first, (len(transient) + 1) * [first[0]])
         self.assertNotIn(second, [first[0], None])
-        self.assertEqual(third, "order 17")
+        self.assertEqual(third, "order-17")
 
     def test_refusals(self):
         for code, responses in [
@@ -37,7 +40,7 @@ class OutcomeTest(TestCase):
         ]:
             self.node.script("push", *responses)
             with self.subTest(responses), self.assertRaises(drystone.RefusedError) as caught:
-                self.queue.enqueue(1)
+                self.queue_at(self.node.address).enqueue(1)
             self.assertEqual(caught.exception.code, code)
 
     def test_unknown_outcomes(self):
@@ -50,16 +53,32 @@ class OutcomeTest(TestCase):
         ]:
             self.node.script("push", *responses)
             with self.subTest(responses), self.assertRaises(drystone.UnknownOutcomeError) as caught:
-                self.queue.enqueue(1)
+                self.queue_at(self.node.address).enqueue(1)
             self.assertEqual(caught.exception.key, self.node.requests[-1].key)
 
     def test_end_of_the_retries(self):
-        self.tune(_cluster, WRITE_SECONDS=0)
         self.node.script("push", NO_LEADER, LOSE)
-        self.assertRaisesRegex(drystone.RefusedError, "no_leader", self.queue.enqueue, 1)
-        self.assertRaises(drystone.UnknownOutcomeError, self.queue.enqueue, 1)
+        self.assertRaisesRegex(drystone.RefusedError, "no_leader", self.queue.enqueue, 1, **ONCE)
+        self.assertRaises(drystone.UnknownOutcomeError, self.queue.enqueue, 1, **ONCE)
         queue = self.queue_at(self.closed_address())
-        self.assertRaisesRegex(drystone.RefusedError, "no node has replied", queue.enqueue, 1)
+        with self.assertRaisesRegex(drystone.RefusedError, "no node has replied"):
+            queue.enqueue(1, **ONCE)
+
+    def test_no_attempt_begins_after_retry_for(self):
+        self.tune(_cluster, MIN_RETRY_SECONDS=600)
+        self.node.defaults.update(push=NO_LEADER, limit=NO_LEADER)
+        briefly = timedelta(milliseconds=50)
+        began = time.monotonic()
+        self.assertRaises(drystone.RefusedError, self.queue.enqueue, 1, retry_for=briefly)
+        self.assertRaises(drystone.RefusedError, self.queue.set_limit, retry_for=briefly)
+        self.assertTrue(0.1 <= time.monotonic() - began < 30)
+        self.assertEqual([request.operation for request in self.node.requests], ["push", "limit"])
+
+    def test_invalid_retry_for_sends_nothing(self):
+        for error, value in [(TypeError, 3), (ValueError, timedelta(seconds=-1))]:
+            self.assertRaises(error, self.queue.enqueue, 1, retry_for=value)
+            self.assertRaises(error, self.queue.set_limit, retry_for=value)
+        self.assertEqual(self.node.requests, [])
 
     def test_full_cluster_refuses_after_each_node_was_asked(self):
         other = self.start_node()
@@ -129,9 +148,8 @@ class ConnectionTest(TestCase):
         self.assertEqual([request.fields for request in self.node.requests], [0, 1, 2, 3, 4])
 
     def test_call_after_a_failed_call_begins_at_the_next_node(self):
-        self.tune(_cluster, WRITE_SECONDS=0)
         queue = self.queue_at(self.closed_address(), self.node.address)
-        self.assertRaises(drystone.RefusedError, queue.enqueue, 1)
+        self.assertRaises(drystone.RefusedError, queue.enqueue, 1, **ONCE)
         queue.enqueue(1)
 
     def test_connection_is_reused_until_it_fails(self):

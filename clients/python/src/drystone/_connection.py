@@ -23,11 +23,23 @@ class Attempt:
 
     method: str
     target: str  # the path and the query
-    headers: dict[str, str]
+    headers: dict[str, str]  # without the token, which only a Packet may contain
     body: bytes
     timeout: float  # the seconds for which the endpoint may make no progress
     has_begun_upload: bool = False  # The endpoint has asked for a large body.
     may_have_arrived: bool = False  # The whole request may have reached the endpoint.
+
+
+class Packet(bytes):
+    """Bytes that contain the token.
+
+    Error trackers record the variables of each frame, also within the module ssl, by their repr.
+    """
+
+    def __repr__(self) -> str:
+        return f"<{len(self)} bytes of a request>"
+
+    __str__ = __repr__
 
 
 @dataclass
@@ -39,6 +51,8 @@ class IdleConnection:
     def is_usable(self) -> bool:
         """Report whether this process may send a request, and the endpoint still listens."""
         if self.pid != os.getpid() or time.monotonic() - self.since > MAX_IDLE_SECONDS:
+            return False
+        if not isinstance(self.sock, socket.socket):  # gevent has replaced the class since.
             return False
         try:
             self.sock.setblocking(False)
@@ -59,7 +73,7 @@ class Pool:
             endpoint: collections.deque() for endpoint in settings.endpoints
         }
         weakref.finalize(self, close_idle, self.idle)
-        self.tls_version = self.stat_tls_files()
+        self.tls_version = self.read_tls_version()
         uses_tls = any(endpoint.uses_tls for endpoint in settings.endpoints)
         self.tls = load_tls(settings) if uses_tls else None
 
@@ -70,7 +84,7 @@ class Pool:
         try:
             sock.settimeout(attempt.timeout)
             with http.client.HTTPResponse(sock, method=attempt.method) as response:
-                write_request(sock, endpoint, attempt, response)
+                self.write_request(sock, endpoint, attempt, response)
                 response.begin()
                 content = response.read()
             # After an error, a load balancer should get the chance to choose another node.
@@ -109,7 +123,7 @@ class Pool:
 
     def refresh_tls(self) -> ssl.SSLContext:
         """Load renewed certificates. While a file is invalid, its last content stays in force."""
-        version = self.stat_tls_files()
+        version = self.read_tls_version()
         if version != self.tls_version:
             with contextlib.suppress(ValueError):
                 self.tls = load_tls(self.settings)
@@ -117,41 +131,52 @@ class Pool:
         assert self.tls is not None
         return self.tls
 
-    def stat_tls_files(self) -> list[tuple[int, int, int]]:
-        version = []
+    def read_tls_version(self) -> list[object]:
+        """Return a value that changes when the TLS context must be loaded again."""
+        # gevent replaces this class, and a context of the earlier class cannot wrap its sockets.
+        version: list[object] = [ssl.SSLContext]
         for path in (self.settings.ca, self.settings.client_cert):
             with contextlib.suppress(OSError):
                 status = os.stat(path)
                 version.append((status.st_ino, status.st_mtime_ns, status.st_size))
         return version
 
+    def write_request(
+        self,
+        sock: socket.socket,
+        endpoint: Endpoint,
+        attempt: Attempt,
+        response: http.client.HTTPResponse,
+    ) -> None:
+        """Send the request, except for a large body that the endpoint refuses in advance.
 
-def write_request(
-    sock: socket.socket, endpoint: Endpoint, attempt: Attempt, response: http.client.HTTPResponse
-) -> None:
-    """Send the request, except for a large body that the endpoint refuses in advance.
+        HTTPConnection cannot wait for "100 Continue". Without that wait, a node that refuses a very
+        large value would reset the connection, and its reason would be lost.
+        """
+        body = attempt.body
+        if len(body) <= CHUNK_BYTES:
+            attempt.may_have_arrived = True
+            sock.sendall(self.format_packet(endpoint, attempt, b"\r\n" + body))
+            return
 
-    HTTPConnection cannot wait for "100 Continue". Without that wait, a node that refuses a very
-    large value would reset the connection, and its reason would be lost.
-    """
-    body = attempt.body
-    is_large = len(body) > CHUNK_BYTES
-    headers = {"Host": endpoint.authority, "Content-Length": str(len(body)), **attempt.headers}
-    if is_large:
-        headers["Expect"] = "100-continue"
-    head = f"{attempt.method} {endpoint.prefix}{attempt.target} HTTP/1.1\r\n"
-    head += "".join(f"{name}: {value}\r\n" for name, value in headers.items()) + "\r\n"
-    if not is_large:
-        attempt.may_have_arrived = True
-        sock.sendall(head.encode() + body)
-        return
+        sock.sendall(self.format_packet(endpoint, attempt, b"Expect: 100-continue\r\n\r\n"))
+        if response.fp.peek().startswith(b"HTTP/1.1 100"):
+            attempt.has_begun_upload = True
+            for start in range(0, len(body), CHUNK_BYTES):  # The timeout applies to each chunk.
+                attempt.may_have_arrived = start + CHUNK_BYTES >= len(body)
+                sock.sendall(body[start:start + CHUNK_BYTES])
 
-    sock.sendall(head.encode())
-    if response.fp.peek().startswith(b"HTTP/1.1 100"):
-        attempt.has_begun_upload = True
-        for start in range(0, len(body), CHUNK_BYTES):  # The timeout applies to each chunk.
-            attempt.may_have_arrived = start + CHUNK_BYTES >= len(body)
-            sock.sendall(body[start:start + CHUNK_BYTES])
+    def format_packet(self, endpoint: Endpoint, attempt: Attempt, rest: bytes) -> Packet:
+        """Return the request's line and headers, followed by rest. No variable gets the token."""
+        head = (
+            f"{attempt.method} {endpoint.prefix}{attempt.target} HTTP/1.1\r\n"
+            f"Host: {endpoint.authority}\r\nContent-Length: {len(attempt.body)}\r\n"
+        )
+        for name, value in attempt.headers.items():
+            head += f"{name}: {value}\r\n"
+        if not self.settings.token:
+            return Packet(head.encode() + rest)
+        return Packet(f"{head}Authorization: Bearer {self.settings.token}\r\n".encode() + rest)
 
 
 def close_idle(idle: dict[Endpoint, collections.deque[IdleConnection]]) -> None:

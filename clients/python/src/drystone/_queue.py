@@ -13,7 +13,7 @@ from typing import Any, Generic, TypeVar, overload
 
 from ._arguments import check_count, check_duration, to_ms
 from ._client import Client
-from ._cluster import Request, new_key, stack_path
+from ._cluster import WRITE_SECONDS, Request, new_key, stack_path
 from ._delivery import Options, describe
 from ._errors import GiveUp
 from ._lease import Job
@@ -26,6 +26,7 @@ ZERO = timedelta()
 MILLISECOND = timedelta(milliseconds=1)
 MIN_LEASE = timedelta(milliseconds=100)
 DEFAULT_MAX_BACKOFF = timedelta(minutes=10)
+DEFAULT_RETRY_FOR = timedelta(seconds=WRITE_SECONDS)
 
 
 @dataclass(frozen=True)
@@ -104,6 +105,7 @@ class Queue(Generic[T]):
         unique: str | None = None,
         keep: timedelta | None = None,
         key: str | None = None,
+        retry_for: timedelta = DEFAULT_RETRY_FOR,
     ) -> Enqueued:
         """Add one job. It blocks, so a coroutine calls it with asyncio.to_thread.
 
@@ -113,26 +115,32 @@ class Queue(Generic[T]):
         unique names the job, in at most 256 bytes. While a job of that name is waiting or delayed,
         nothing is added. With keep, the name also stays taken until keep after the job is due.
 
-        The call retries for 30 s under one idempotency key, so the job is enqueued once. key
-        replaces that random key, and is printable ASCII. A value above 8 KiB gets longer attempts
-        in case its link is slow, so that call can last for two minutes.
+        The call retries under one idempotency key, so the job is enqueued once. key replaces that
+        random key, and has 1 to 128 printable ASCII characters without spaces.
+
+        No attempt begins after retry_for, and zero allows a single one. An attempt waits 4 s for a
+        node that hangs. A value above 8 KiB gets longer attempts in case its link is slow, so with
+        the default of 30 s that call can last for two minutes.
 
         After RefusedError, this call has enqueued nothing. After UnknownOutcomeError, call again
         with key=error.key. TypeError, ValueError and the errors of encode are raised before
         anything is sent.
         """
         query = format_time(delay, at) | format_name(unique, keep)
+        retry_seconds = check_duration("retry_for", retry_for, ZERO).total_seconds()
         if key is None:
             key = new_key()
+        # This check only keeps the header intact. The node refuses the other invalid keys.
         if not isinstance(key, str) or not re.fullmatch("[!-~]([ -~]*[!-~])?", key):
-            raise ValueError(f"key must be printable ASCII without outer spaces, not {key!r}")
+            raise ValueError(f"key must be printable ASCII without spaces, not {key!r}")
         data = self._encode(value)
         if not isinstance(data, (str, bytes, bytearray)):
             raise TypeError(f"encode must return a str or bytes, not {type(data).__name__}")
         body = data.encode() if isinstance(data, str) else bytes(data)
 
         request = Request(stack_path(self._name, "push"), body, query, key=key)
-        reply = self._cluster.write(request, "the job", f"retry with key={key!r}").body
+        advice = f"retry with key={key!r}"
+        reply = self._cluster.write(request, "the job", advice, retry_seconds).body
         job = reply.get("job") or next(iter(reply.get("delayed", [])), None)
         return Enqueued(job or None, reply.get("duplicate", False))
 
@@ -142,13 +150,16 @@ class Queue(Generic[T]):
         concurrency: int | None = None,
         rate: int | None = None,
         per: timedelta | None = None,
+        retry_for: timedelta = DEFAULT_RETRY_FOR,
     ) -> None:
         """Replace both limits of the queue, for all of its workers. No arguments remove them.
 
         At most concurrency jobs run at once, and at most rate jobs start in any period of per. Both
         numbers are at most a million, and per is at most a day. Setting the same limits again
         changes nothing, so the call is safe to repeat after RefusedError or UnknownOutcomeError.
+        No attempt begins after retry_for.
         """
+        retry_seconds = check_duration("retry_for", retry_for, ZERO).total_seconds()
         fields = {
             "concurrency": check_count("concurrency", concurrency),
             "rate": check_count("rate", rate),
@@ -157,7 +168,7 @@ class Queue(Generic[T]):
         if (rate is None) != (per is None):
             raise ValueError("rate and per need each other, as in rate=5, per=timedelta(seconds=1)")
         request = Request(stack_path(self._name, "limit"), fields, key=new_key())
-        self._cluster.write(request, "the limit", "set it again")
+        self._cluster.write(request, "the limit", "set it again", retry_seconds)
 
     def work(
         self,

@@ -54,11 +54,14 @@ def read_path(given: Path | None, variable: str) -> str:
     return os.path.abspath(path) if path else ""  # A job may change the working directory.
 
 
-def read_token(given: str | None) -> str:
-    token = os.environ.get("DRYSTONE_TOKEN", "") if given is None else given
+def read_token(token: str | None) -> str:
+    # Error trackers hide a variable by its name, so only the variable "token" may have the value.
+    source = "the token"
+    if token is None:
+        source = "DRYSTONE_TOKEN"
+        token = os.environ.get(source, "")
     token = token.strip(BYTE_ORDER_MARK).strip()
     if not re.fullmatch("[!-~]*", token):
-        source = "DRYSTONE_TOKEN" if given is None else "the token"
         raise ValueError(f"{source} must be printable ASCII without spaces")
     return token
 
