@@ -102,9 +102,12 @@ class TimeoutTest(LoopTestCase):
 
         def handle(value, job):
             self.await_condition(self.node.results)
-            self.await_condition(lambda: "drystone-renewal" not in str(threading.enumerate()))
+            renewals = len(self.node.received("extend"))
+            time.sleep(0.5)  # five periods of renewal; one renewal may have been on its way
+            self.assertLessEqual(len(self.node.received("extend")), renewals + 1)
             observed.append("the nack has arrived, and the renewals have ended")
 
-        self.assertEqual(self.in_thread(self.drain, handle, 1, timeout=TIMEOUT), [TIMED_OUT])
+        options = {"timeout": TIMEOUT, "lease": timedelta(seconds=0.3)}
+        self.assertEqual(self.in_thread(self.drain, handle, 1, **options), [TIMED_OUT])
         self.assertEqual(len(observed), 1)
         self.assertIn("goes on without its lease", self.log())

@@ -9,7 +9,9 @@ import ssl
 import time
 import weakref
 from dataclasses import dataclass
+from typing import Any
 
+from ._interrupt import Interrupt, InterruptibleReader
 from ._settings import Endpoint, Settings, load_tls
 
 MAX_IDLE_CONNECTIONS = 64  # for each endpoint
@@ -26,6 +28,8 @@ class Attempt:
     headers: dict[str, str]  # without the token, which only a Packet may contain
     body: bytes
     timeout: float  # the seconds for which the endpoint may make no progress
+    wait: float = 0.0  # the part of timeout in which the node may wait for a job
+    interrupt: Interrupt | None = None  # ends the wait for the response with Interrupted
     has_begun_upload: bool = False  # The endpoint has asked for a large body.
     may_have_arrived: bool = False  # The whole request may have reached the endpoint.
 
@@ -79,11 +83,14 @@ class Pool:
 
     def send(self, endpoint: Endpoint, attempt: Attempt) -> tuple[int, bytes]:
         """Return the response's status and body, or raise OSError or HTTPException."""
-        sock = self.take(endpoint) or self.connect(endpoint, attempt.timeout)
+        sock = self.take(endpoint) or self.connect(endpoint, attempt.timeout - attempt.wait)
         is_reusable = False
         try:
             sock.settimeout(attempt.timeout)
-            with http.client.HTTPResponse(sock, method=attempt.method) as response:
+            source: Any = sock
+            if attempt.interrupt is not None:
+                source = InterruptibleReader(sock, attempt.timeout, attempt.interrupt)
+            with http.client.HTTPResponse(source, method=attempt.method) as response:
                 self.write_request(sock, endpoint, attempt, response)
                 response.begin()
                 content = response.read()
