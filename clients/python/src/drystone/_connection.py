@@ -4,6 +4,7 @@ import collections
 import contextlib
 import http.client
 import os
+import re
 import socket
 import ssl
 import time
@@ -17,6 +18,7 @@ from ._settings import Endpoint, Settings, load_tls
 MAX_IDLE_CONNECTIONS = 64  # for each endpoint
 MAX_IDLE_SECONDS = 50.0  # Many proxies and firewalls drop a connection after a minute.
 CHUNK_BYTES = 64 << 10  # A larger body is announced first, and then sent in chunks of this size.
+CONTENT_LENGTH = re.compile(rb"\r\ncontent-length: ([0-9]{1,9})\r\n")
 
 
 @dataclass
@@ -92,6 +94,10 @@ class Pool:
                 source = InterruptibleReader(sock, attempt.timeout, attempt.interrupt)
             with http.client.HTTPResponse(source, method=attempt.method) as response:
                 self.write_request(sock, endpoint, attempt, response)
+                content = read_plain_success(response)
+                if content is not None:
+                    is_reusable = True
+                    return 200, content
                 response.begin()
                 content = response.read()
             # After an error, a load balancer should get the chance to choose another node.
@@ -184,6 +190,26 @@ class Pool:
         if not self.settings.token:
             return Packet(head.encode() + rest)
         return Packet(f"{head}Authorization: Bearer {self.settings.token}\r\n".encode() + rest)
+
+
+def read_plain_success(response: http.client.HTTPResponse) -> bytes | None:
+    """Return the body of a usual response, or consume nothing and return None.
+
+    HTTPResponse parses headers with the module email, which takes longer than the rest of a
+    request. A usual response needs none of that: it has the status 200 and a length, has arrived
+    whole, and keeps its connection open.
+    """
+    received = response.fp.peek()
+    if not received.startswith(b"HTTP/1.1 200 "):
+        return None
+    head, separator, body = received.partition(b"\r\n\r\n")
+    head = head.lower() + b"\r\n"
+    length = CONTENT_LENGTH.search(head)
+    if not separator or length is None or int(length[1]) != len(body):
+        return None
+    if b"transfer-encoding" in head or b"close" in head:
+        return None
+    return body  # The buffer that holds it is discarded with the response.
 
 
 def close_idle(idle: dict[Endpoint, collections.deque[IdleConnection]]) -> None:
