@@ -47,6 +47,16 @@ class TimeoutTest(LoopTestCase):
         self.assertEqual(signal.getsignal(signal.SIGURG), signal.SIG_DFL)
         self.assertNotIn("drystone-timeout", str(threading.enumerate()))
 
+    def test_jobs_share_one_watchdog_thread(self):
+        threads = []
+
+        def handle(value, job):
+            threads.extend(t for t in threading.enumerate() if t.name == "drystone-timeout")
+
+        self.drain(handle, 1, 2, 3, timeout=timedelta(hours=1))
+        self.assertEqual(threads, 3 * threads[:1])
+        self.assertEqual(len(threads), 3)
+
     def test_function_is_interrupted_despite_its_except_clause(self):
         def handle(value, job):
             with self.recording(), contextlib.suppress(Exception):

@@ -1,4 +1,8 @@
-"""Runs what a handler returns: calling an async def or a generator function runs nothing."""
+"""Runs a job to its end after its handler has returned.
+
+Calling an async def or a generator function does not run its body. The call only returns a
+coroutine or a generator, which the worker must run before it acknowledges the job.
+"""
 
 import asyncio
 import concurrent.futures
@@ -8,11 +12,12 @@ import functools
 import inspect
 import threading
 import time
-from collections.abc import AsyncGenerator, Awaitable, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any
 
 from ._cluster import log
 from ._errors import GiveUp, RetryAfter
+from ._loops import EventLoops
 
 CLEANUP_SECONDS = 3.0  # The cancelled tasks of a failed job have this long to end.
 
@@ -21,21 +26,27 @@ owner: contextvars.ContextVar[object] = contextvars.ContextVar("drystone_job", d
 
 
 class Runner:
-    """Runs the result of one call of a handler to its end.
+    """Runs the result of one call of a handler to its end."""
 
-    All jobs of a thread share its event loop, because a loop for each job would break the
-    connection pools that jobs share.
-    """
-
-    def __init__(self) -> None:
+    def __init__(self, loops: EventLoops) -> None:
+        self.loops = loops
         self.loop: asyncio.AbstractEventLoop | None = None  # None until the job has used one
         self.earlier: set[asyncio.Task[Any]] = set()  # the tasks that are not this job's
         self.task: asyncio.Future[Any] | None = None  # the job's task, while the loop runs
         self.identity = object()
         owner.set(self.identity)
 
+    def call(self, call_handler: Callable[[], object]) -> None:
+        """Call the handler, and run its result."""
+        self.loops.catch_up(self.loops.last)  # A def may use a pool, or start tasks, at once.
+        self.run(call_handler())
+
     def run(self, result: object) -> None:
-        """Examine the result, because a partial, a decorator or an object hides the handler."""
+        """Await or exhaust the result of a handler, if it is a coroutine, future or generator.
+
+        The result's type decides, and not the handler's: an async def that is wrapped in a
+        partial, a decorator or a callable object can look like an ordinary function.
+        """
         if inspect.isawaitable(result):
             value = self.run_in_loop(result)
             if value is not result:  # Awaiting a connection pool often returns the pool.
@@ -59,8 +70,10 @@ class Runner:
             )
 
     def run_in_loop(self, work: Awaitable[object]) -> object:
-        loop = work.get_loop() if isinstance(work, asyncio.Future) else get_thread_loop()
+        loop = work.get_loop() if isinstance(work, asyncio.Future) else self.loops.get()
         if loop is not self.loop:
+            if loop is not self.loops.last and not isinstance(work, asyncio.Future):
+                self.loops.catch_up(loop)
             self.loop = loop
             self.earlier = asyncio.all_tasks(loop)
             if isinstance(work, asyncio.Future):  # The handler has already created its tasks.
@@ -93,6 +106,7 @@ class Runner:
         try:
             return loop.run_until_complete(work)
         finally:
+            self.loops.record_run(loop)
             if loop.get_task_factory() is ours:  # The job may have installed its own.
                 loop.set_task_factory(factory)
 
@@ -141,17 +155,6 @@ async def exhaust(steps: AsyncGenerator[object, None]) -> None:
         async for step in steps:
             if inspect.isawaitable(step):
                 await step
-
-
-def get_thread_loop() -> asyncio.AbstractEventLoop:
-    """Return the thread's event loop, which the program may have set, or else a new one."""
-    with contextlib.suppress(RuntimeError, DeprecationWarning):  # The thread has no loop.
-        loop = asyncio.get_event_loop()
-        if not loop.is_closed():
-            return loop
-    loop = asyncio.new_event_loop()
-    asyncio.set_event_loop(loop)
-    return loop
 
 
 def has_started(task: asyncio.Task[Any]) -> bool:

@@ -17,7 +17,9 @@ from ._cluster import WRITE_SECONDS, Request, new_key, stack_path
 from ._delivery import Options, describe
 from ._errors import GiveUp
 from ._lease import Job
+from ._loops import EventLoops
 from ._signals import is_main_thread, stop_on_signal
+from ._timeout import WatchdogThread
 from ._worker import Worker
 
 T = TypeVar("T")
@@ -175,6 +177,7 @@ class Queue(Generic[T]):
         handler: Callable[[T, Job], object],
         *,
         timeout: timedelta | None = None,
+        kill_after: timedelta | None = None,
         lease: timedelta = timedelta(seconds=30),
         max_deliveries: int | None = 20,
         backoff: timedelta = timedelta(seconds=1),
@@ -190,6 +193,10 @@ class Queue(Generic[T]):
 
         timeout         fails a job after this time. A coroutine is cancelled, and a function in the
                         main thread gets an exception. A job that goes on loses its lease after 3 s.
+        kill_after      prints all stacks, and exits the process with status 1, if a job runs this
+                        long, even within a call into C. The job is retried after its lease, and
+                        that delivery counts. It needs the main thread, must exceed timeout, and
+                        replaces the program's own faulthandler.dump_traceback_later.
         lease           is the time after which the job of a crashed worker is retried, at least
                         100 ms. A thread renews it while the job runs.
         max_deliveries  makes a job a dead letter after this many failures. None sets no limit.
@@ -201,11 +208,16 @@ class Queue(Generic[T]):
         Without stop, and in the main thread, SIGTERM and Ctrl-C let the running job finish, and a
         second signal kills the process. The earlier signal handlers are put back on return.
 
+        Coroutines run in the thread's event loop. If the thread has none, work creates a loop, and
+        closes it on return.
+
         It outlasts failovers and outages, and raises RefusedError if no retry can help.
         """
         check_handler(handler)
         if timeout is not None:
             check_duration("timeout", timeout, MILLISECOND)
+        if kill_after is not None:
+            check_kill_after(kill_after, timeout)
         check_duration("lease", lease, MIN_LEASE)
         check_duration("backoff", backoff, ZERO)
         if max_backoff is None:
@@ -227,6 +239,7 @@ class Queue(Generic[T]):
                 is_stopping = (stop or threading.Event()).is_set
             options = Options(
                 timeout=None if timeout is None else timeout.total_seconds(),
+                kill_after=None if kill_after is None else kill_after.total_seconds(),
                 lease=lease.total_seconds(),
                 backoff=min(backoff, max_backoff).total_seconds(),
                 max_backoff=max_backoff.total_seconds(),
@@ -234,6 +247,8 @@ class Queue(Generic[T]):
                 until_empty=until_empty,
                 is_stopping=is_stopping,
                 passes_interrupt=stop is not None and is_main_thread(),
+                loops=cleanup.enter_context(contextlib.closing(EventLoops())),
+                watchdog_thread=cleanup.enter_context(contextlib.closing(WatchdogThread())),
             )
             Worker(self._cluster, self._name, handle, options).run()
 
@@ -266,6 +281,19 @@ def format_name(unique: str | None, keep: timedelta | None) -> dict[str, str]:
     if not 1 <= len(unique.encode()) <= 256:
         raise ValueError("unique must have 1 to 256 bytes; use a hash of a longer name")
     return {"unique": unique, "keep": f"{to_ms(keep)}ms"} if keep else {"unique": unique}
+
+
+def check_kill_after(kill_after: timedelta, timeout: timedelta | None) -> None:
+    check_duration("kill_after", kill_after, MILLISECOND)
+    if timeout is not None and kill_after <= timeout:
+        raise ValueError(
+            "kill_after must be longer than timeout, because both count from the start of the job"
+        )
+    if not is_main_thread():
+        raise ValueError(
+            "kill_after needs the main thread, because a process has only one such timer. "
+            "For several jobs at once, start more processes."
+        )
 
 
 def check_handler(handler: Callable[..., object]) -> None:

@@ -1,8 +1,11 @@
 """Ends a job that exceeds its timeout."""
 
 import contextlib
+import functools
 import os
+import queue
 import threading
+import time
 from collections.abc import Callable, Iterator
 from types import FrameType
 
@@ -10,14 +13,43 @@ from ._cluster import log
 from ._errors import RefusedError
 from ._handlers import Runner
 from ._lease import Lease
-from ._signals import interruptible
+from ._signals import interruptible, is_under_gevent, ticking
 
 BLOCKED_LOOP_SECONDS = 1.0  # A loop that is blocked this long gets an exception, like a function.
 GRACE_SECONDS = 3.0  # An interrupted job has this long to clean up under its lease.
+RESYNC_SECONDS = 1.0  # The CPU timer is set to the remaining time of a job this often.
 
 
 class JobTimeout(BaseException):
     """Interrupts a function. It is no Exception, so that a retry loop does not swallow it."""
+
+
+class WatchdogThread:
+    """Runs the watchdogs of one call of work in turn, so that a job starts no thread for it."""
+
+    def __init__(self) -> None:
+        self.pid = os.getpid()
+        self.watches: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
+        self.thread: threading.Thread | None = None  # None until a job has a timeout
+
+    def submit(self, watch: Callable[[], None]) -> None:
+        if self.thread is None:
+            thread = threading.Thread(target=self.run, name="drystone-timeout", daemon=True)
+            thread.start()
+            self.thread = thread
+        self.watches.put(watch)
+
+    def run(self) -> None:
+        while watch := self.watches.get():
+            try:
+                watch()
+            except Exception:  # Later jobs still need their timeout.
+                log.exception("cannot end a job after its timeout")
+
+    def close(self) -> None:
+        if self.thread is not None and os.getpid() == self.pid:
+            self.watches.put(None)
+            self.thread.join()
 
 
 class Watchdog:
@@ -27,35 +59,66 @@ class Watchdog:
         self.seconds = seconds
         self.lease = lease
         self.runner = runner
+        self.deadline = 0.0
+        self.job_thread = threading.get_ident()
         self.finished = threading.Event()
+        self.acting = threading.Lock()  # The watchdog holds it while it acts on the job.
         self.may_raise = False  # The job's thread is within the handler.
         self.reason = ""  # why the job has failed, once its time is over
         self.has_failed_job = False  # The watchdog has sent the nack.
 
     @contextlib.contextmanager
-    def watching(self) -> Iterator[None]:
+    def watching(self, thread: WatchdogThread) -> Iterator[None]:
         if self.seconds is None:
             yield
             return
         pid = os.getpid()
-        with interruptible(self.raise_timeout) as interrupt:
-            thread = threading.Thread(
-                target=self.watch, args=(interrupt,), name="drystone-timeout", daemon=True
-            )
-            thread.start()
+        self.deadline = time.monotonic() + self.seconds
+        with (
+            interruptible(self.raise_timeout) as interrupt,
+            ticking(self.tick, self.seconds) as set_ticks,
+        ):
             try:
+                thread.submit(functools.partial(self.watch, interrupt, set_ticks))
                 yield
             finally:
                 if os.getpid() == pid:  # A child that the job has forked has no such thread.
                     self.finished.set()
-                    thread.join()
+                    with self.acting:
+                        pass
 
-    def watch(self, interrupt: Callable[[], None]) -> None:
-        assert self.seconds is not None
-        if self.finished.wait(min(self.seconds, threading.TIMEOUT_MAX)):
-            return
+    def remaining(self) -> float:
+        return max(0.0, self.deadline - time.monotonic())
+
+    def watch(self, interrupt: Callable[[], None], set_ticks: Callable[[float], None]) -> None:
+        while not self.finished.wait(min(self.remaining(), RESYNC_SECONDS)):
+            with self.acting:
+                if self.finished.is_set():
+                    return
+                remaining = self.remaining()
+                set_ticks(remaining)  # A job that has waited has used less CPU time than real time.
+                if not remaining:
+                    self.end_job(interrupt)
+                    return
+
+    def tick(self, number: int, frame: FrameType | None) -> None:
+        """Let the watchdog's thread run while the job computes.
+
+        A regular expression keeps the global lock, but runs signal handlers, and running any Python
+        code passes the lock on. Under gevent that thread is a greenlet, which cannot run until the
+        job waits, so the tick itself interrupts the job.
+        """
+        is_in_job = self.may_raise and threading.get_ident() == self.job_thread
+        if is_under_gevent() and is_in_job and not self.remaining():
+            self.expire()
+            self.raise_timeout(number, frame)
+
+    def expire(self) -> None:
         self.reason = f"the job exceeded its timeout of {self.seconds:g} s"
         self.lease.revoke(self.reason)
+
+    def end_job(self, interrupt: Callable[[], None]) -> None:
+        self.expire()
         if not self.runner.cancel(BLOCKED_LOOP_SECONDS):
             interrupt()
         if self.finished.wait(GRACE_SECONDS):
