@@ -25,7 +25,7 @@ type cluster struct {
 	dir     string
 	timeout time.Duration // of await
 	nodes   []*node       // after findLeader, the leader is the first
-	worker  *node         // the program of package worker, if the workload has one
+	worker  *node         // the program of package worker, or queues.py; it may be nil
 	region  *zones.Region // nil unless the nodes are in simulated zones
 
 	wrapper     []string // a command that runs each node's command
@@ -162,7 +162,7 @@ func (c *cluster) processes() []*node {
 func (c *cluster) pids() (ids []int) {
 	for _, n := range c.processes() {
 		ids = append(ids, n.Process.ID())
-		if n.isPostgres {
+		if n.isPostgres || n == c.worker {
 			ids = append(ids, load.Children(n.Process.ID())...)
 		}
 	}
@@ -196,7 +196,7 @@ func (c *cluster) profile(ctx context.Context, name string, measure func() error
 	if len(c.nodes) > 1 {
 		profiled["follower"] = c.nodes[1]
 	}
-	if c.worker != nil {
+	if c.worker != nil && c.worker.control != "" {
 		profiled["worker"] = c.worker
 	}
 	for role, n := range profiled {

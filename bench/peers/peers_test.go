@@ -154,7 +154,7 @@ func madeUpResults() *results {
 		r.Rows = append(r.Rows, row.name)
 		for i, s := range append([]series{row.ours}, row.baselines...) {
 			r.Samples[standard.nameSamples(row, s)] = []load.Sample{
-				{Seconds: 1, PerSecond: 1e5 / float64(i+1), P50: 1, P99: 2, CPU: 3},
+				{Seconds: 1, PerSecond: 1e5 / float64(i+1), P50: 1, P99: 2, CPU: 3, Requests: 1},
 			}
 		}
 	}

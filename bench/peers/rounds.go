@@ -69,6 +69,9 @@ var contenders = append([]experiment{
 	{"drystone-backlog", 3, measureDrystoneJobs, slices.Concat(backlogWorkloads, kindWorkloads)},
 	{"drystone-outbox", 5, measureOutbox, transactionWorkloads},
 	{"nats", 3, measureNATS, jobWorkloads},
+	{"drystone-python", 3, measurePython, pythonWorkloads},
+	{"celery", 1, offerRedis(openPythonPeer).onRedis, pythonWorkloads},
+	{"rq", 1, offerRedis(openPythonPeer).onRedis, pythonWorkloads},
 	{"drystone-log", 3, drystoneLog.start, libraryWorkloads},
 	// These have clusters of their own: keys and stacks would burden the other workloads.
 	{"drystone-log-keyed", 3, drystoneLog.start, []string{"keyed/1024"}},

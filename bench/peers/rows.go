@@ -47,7 +47,7 @@ const peersGroup, librariesGroup = "peers", "libraries"
 // defaultGroups have the rows that run unless -rows names others.
 var defaultGroups = []string{
 	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, kindsGroup, transactionsGroup,
-	scriptsGroup,
+	scriptsGroup, pythonGroup,
 }
 
 var rows = slices.Concat(
@@ -90,6 +90,7 @@ var rows = slices.Concat(
 	inGroup(kindsGroup, backlogRows(kindWorkloads)),
 	inGroup(transactionsGroup, transactionRows()),
 	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
+	inGroup(pythonGroup, pythonRows()),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput,
 		ours: "drystone-items many", baselines: []series{"drystone-items few"},

@@ -1,0 +1,270 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/proof/launch"
+)
+
+// pythonGroup compares the Python package with Celery and RQ.
+const pythonGroup = "python"
+
+// pythonWorkloads are like backlogWorkloads. Each slot is a worker process.
+var pythonWorkloads = []string{"drain/1/0ms", "drain/4/0ms"}
+
+var requestsPerJob = metric{"", true, func(s load.Sample) float64 { return s.Requests }}
+
+//go:embed queues.py
+var pythonProgram []byte
+
+func pythonRows() []row {
+	var rates, requests []row
+	for _, workload := range pythonWorkloads {
+		processes := newDrain(workload).Slots
+		workers := fmt.Sprint(processes, " worker processes")
+		if processes == 1 {
+			workers = "1 worker process"
+		}
+		for _, peer := range []string{"celery", "rq"} {
+			r := newRow(fmt.Sprintf("python/%s/%d", peer, processes), "empty jobs, "+workers,
+				throughput, "drystone-python "+workload, peer+" "+workload)
+			r.long = true
+			rates = append(rates, r)
+			r.name += "/requests"
+			r.title = "requests for a job, " + workers
+			r.metric = requestsPerJob
+			requests = append(requests, r)
+		}
+	}
+	return append(rates, requests...)
+}
+
+// pythonQueue is the queue of a Python library on running servers.
+type pythonQueue struct {
+	*trial
+	library   string // its name in queues.py
+	addresses string
+	// countRequests returns the number of requests that the servers have received so far.
+	countRequests func() (float64, error)
+
+	enqueued int64 // the number of jobs since the workers' start
+}
+
+// measurePython gives the package the addresses of all nodes, beginning with the leader's.
+func measurePython(ctx context.Context, t *trial) error {
+	s := &drystoneServer{cluster: t.cluster}
+	if err := s.serve(ctx); err != nil {
+		return err
+	}
+	if err := s.warm(ctx); err != nil {
+		return err
+	}
+	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
+		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
+			return nil, err
+		}
+		var addresses []string
+		for _, n := range t.nodes {
+			addresses = append(addresses, n.HTTP)
+		}
+		q := &pythonQueue{
+			trial: t, library: "drystone", addresses: strings.Join(addresses, ","),
+			countRequests: func() (float64, error) { return countNodeRequests(ctx, addresses) },
+		}
+		return q.openDrain(ctx, workload)
+	}
+	return nil
+}
+
+// openPythonPeer opens the library after which the trial is named.
+func openPythonPeer(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
+	q := &pythonQueue{
+		trial: t, library: t.name, addresses: address,
+		countRequests: func() (float64, error) {
+			return sumMatches(redisReads, askRedis(t.nodes[0], []string{"INFO", "stats"}).Text)
+		},
+	}
+	return q.openDrain(ctx, workload)
+}
+
+// openDrain starts the workers of a workload. They stay up for all its turns, because their start
+// takes longer than a turn, and are paused while a backlog is enqueued.
+func (q *pythonQueue) openDrain(ctx context.Context, workload string) (load.Turn, error) {
+	if err := q.startWorkers(newDrain(workload).Slots); err != nil {
+		return nil, err
+	}
+	if err := q.enqueue(ctx, minBacklog); err != nil {
+		return nil, err
+	}
+	if err := q.awaitRuns(ctx); err != nil {
+		return nil, err
+	}
+	var jobs, requests float64
+	turn := backlog{
+		clear:   func() error { return q.signalWorkers(syscall.SIGSTOP) },
+		enqueue: func(b load.Backlog) error { return q.enqueue(ctx, b.Jobs) },
+		drain: func(d load.Drain) (time.Duration, error) {
+			elapsed, sent, err := q.drain(ctx)
+			jobs += float64(d.Jobs)
+			requests += sent
+			return elapsed, err
+		},
+	}.open(q.trial, workload)
+	isWarm := false
+	return func(length time.Duration) (load.Sample, error) {
+		sample, err := turn(length)
+		sample.Requests = requests / jobs
+		if !isWarm {
+			isWarm = true
+			jobs, requests = 0, 0
+		}
+		return sample, err
+	}, nil
+}
+
+// startWorkers replaces the workers of the previous workload.
+func (q *pythonQueue) startWorkers(processes int) error {
+	if q.worker != nil {
+		// After a kill, a node would still give a job to a worker's last poll until it has noticed.
+		if err := q.stopWorker(); err != nil {
+			return err
+		}
+		q.awaitIdle()
+	}
+	for name, content := range map[string][]byte{"queues.py": pythonProgram, "runs": nil} {
+		if err := os.WriteFile(filepath.Join(q.dir, name), content, 0o600); err != nil {
+			return err
+		}
+	}
+	program, err := launch.NewNode(starter, q.dir, uint64(len(q.nodes)+1))
+	if err != nil {
+		return err
+	}
+	// The cluster kills the program when it closes, and the program's children die with it.
+	command, err := q.newCommand(context.Background(), "work", processes)
+	if err != nil {
+		return err
+	}
+	q.worker = &node{Node: program}
+	return program.Start(command, nil)
+}
+
+// signalWorkers sends a signal to the process group of the worker program.
+func (q *pythonQueue) signalWorkers(signal syscall.Signal) error {
+	return syscall.Kill(-q.worker.Process.ID(), signal)
+}
+
+func (q *pythonQueue) newCommand(ctx context.Context, action string, count int) (*exec.Cmd, error) {
+	source, err := filepath.Abs(q.pythonPackage)
+	if err != nil {
+		return nil, err
+	}
+	command := exec.CommandContext(ctx, q.python, "-B", "queues.py", q.library, q.addresses, action,
+		strconv.Itoa(count))
+	command.Dir = q.dir
+	command.Env = []string{"PATH=" + os.Getenv("PATH"), "PYTHONPATH=" + source}
+	return command, nil
+}
+
+func (q *pythonQueue) enqueue(ctx context.Context, jobs int) error {
+	command, err := q.newCommand(ctx, "enqueue", jobs)
+	if err != nil {
+		return err
+	}
+	if output, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w (it needs -python with Celery and RQ): %s", err, output)
+	}
+	q.enqueued += int64(jobs)
+	return nil
+}
+
+// drain resumes the workers. It returns the time until all jobs have run, and the requests in it.
+func (q *pythonQueue) drain(ctx context.Context) (_ time.Duration, requests float64, _ error) {
+	before, err := q.countRequests()
+	if err != nil {
+		return 0, 0, err
+	}
+	began := time.Now()
+	if err := q.signalWorkers(syscall.SIGCONT); err != nil {
+		return 0, 0, err
+	}
+	if err := q.awaitRuns(ctx); err != nil {
+		return 0, 0, err
+	}
+	elapsed := time.Since(began)
+	after, err := q.countRequests()
+	return elapsed, after - before, err
+}
+
+// awaitRuns waits until there is a run for each job, and fails if there are more runs than jobs.
+func (q *pythonQueue) awaitRuns(ctx context.Context) error {
+	for {
+		runs, err := os.Stat(filepath.Join(q.dir, "runs"))
+		if err := errors.Join(err, q.checkRunning(), ctx.Err()); err != nil {
+			return err
+		}
+		if runs.Size() > q.enqueued {
+			return fmt.Errorf("%d jobs have run %d times", q.enqueued, runs.Size())
+		}
+		if runs.Size() == q.enqueued {
+			return nil
+		}
+		load.Sleep(ctx, 2*time.Millisecond)
+	}
+}
+
+var (
+	nodeRequests = regexp.MustCompile(`(?m)^drystone_requests_total\{.*\} (\S+)`)
+	// Redis reads a pipeline of commands at once, so a read is one request of a client.
+	redisReads = regexp.MustCompile(`(?m)^total_reads_processed:(\d+)`)
+)
+
+func countNodeRequests(ctx context.Context, addresses []string) (float64, error) {
+	var metrics strings.Builder
+	for _, address := range addresses {
+		request, err := http.NewRequestWithContext(ctx, "GET", "http://"+address+"/metrics", nil)
+		if err != nil {
+			return 0, err
+		}
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return 0, err
+		}
+		_, err = io.Copy(&metrics, response.Body)
+		response.Body.Close()
+		if err != nil {
+			return 0, err
+		}
+	}
+	return sumMatches(nodeRequests, metrics.String())
+}
+
+// sumMatches adds up the numbers that a pattern's first group matches. It fails if there are none.
+func sumMatches(pattern *regexp.Regexp, text string) (sum float64, _ error) {
+	matches := pattern.FindAllStringSubmatch(text, -1)
+	if matches == nil {
+		return 0, fmt.Errorf("the server's statistics have no line like %s", pattern)
+	}
+	for _, match := range matches {
+		number, err := strconv.ParseFloat(match[1], 64)
+		if err != nil {
+			return 0, err
+		}
+		sum += number
+	}
+	return sum, nil
+}
