@@ -127,8 +127,8 @@ func testFailover(t *testing.T, py python) {
 	q.awaitCounts(counts{Done: 1})
 }
 
-// Each kind of request loses a reply, and then gets each status that allows a retry. Only an ack or
-// a nack has an idempotency key, which its retries keep.
+// Each kind of request loses a reply, and then gets each status that allows a retry. A request's
+// retries keep its idempotency key. A reserve without a key leaves the first job leased.
 func TestPythonRetries(t *testing.T) { forEachPython(t, testRetries) }
 
 func testRetries(t *testing.T, py python) {
@@ -161,24 +161,36 @@ func testRetries(t *testing.T, py python) {
 	attempts := len(statuses) + 2
 
 	job, finish := newLongJob(t)
-	q.push("reserved in vain", job, "fail once")
+	q.push("first", job, "fail once")
 	const settings = `{"RENEWAL_SECONDS":0.05,"LEASE_SECONDS":600,"BACKOFF_SECONDS":0}`
 	w := py.startWorker(t, settings, proxy)
 	poll.Eventually(t, "a renewal succeeds", func() bool { return len(keysOf("extend")) > attempts })
 	finish()
-	q.awaitCounts(counts{Reserved: 1, Done: 2, Failed: 1})
+	keyless := []string{"extend"}
+	keyed := map[string]int{py.ack: 2, "nack": 1} // the number of requests, by operation
+	if py.usesSlot {
+		q.awaitCounts(counts{Done: 3, Failed: 1})
+		keyed[py.ack]++
+		got := keysOf("reserve")[:attempts]
+		if !strings.HasPrefix(got[0], "slot:") || len(slices.Compact(slices.Clone(got))) != 1 {
+			t.Errorf("the first reserve had the keys %q, want one slot key", got)
+		}
+	} else {
+		q.awaitCounts(counts{Reserved: 1, Done: 2, Failed: 1})
+		keyless = append(keyless, "reserve")
+		if lease := q.lease(); string(lease.Value) != "first" || lease.Deliveries != 1 {
+			t.Errorf("the lost reply has left the lease %+v", lease)
+		}
+	}
 	w.stop()
 	w.rejectLog("lost lease")
-	if lease := q.lease(); string(lease.Value) != "reserved in vain" || lease.Deliveries != 1 {
-		t.Errorf("the lost reply has left the lease %+v", lease)
-	}
 
-	for _, operation := range []string{"reserve", "extend"} {
+	for _, operation := range keyless {
 		if got := keysOf(operation); strings.Join(got, "") != "" {
 			t.Errorf("%s had the keys %q, want none", operation, got)
 		}
 	}
-	for operation, requests := range map[string]int{"ack": 2, "nack": 1} {
+	for operation, requests := range keyed {
 		got := keysOf(operation)
 		distinct := slices.Compact(slices.Clone(got))
 		if len(got) < attempts || len(distinct) != requests || slices.Contains(got, "") {
@@ -309,7 +321,8 @@ func testStop(t *testing.T, py python) {
 			WaitMs int `json:"wait_ms"`
 		}
 		must(t, json.Unmarshal(pollBody.Load().([]byte), &request))
-		if request.WaitMs == 0 || request.WaitMs > 1000 {
+		// TestPackageStopEndsPoll shows that a stop does not wait for a poll with a slot key.
+		if !py.usesSlot && (request.WaitMs == 0 || request.WaitMs > 1000) {
 			t.Errorf("a poll waits for %d ms, and a stop waits for the poll", request.WaitMs)
 		}
 	})
@@ -317,14 +330,14 @@ func testStop(t *testing.T, py python) {
 		t.Parallel()
 		q := startQueue(t)
 		proxy := q.startProxy(func(x exchange) {
-			if x.operation == "ack" {
+			if x.operation == "ack" || x.operation == py.ack {
 				panic(http.ErrAbortHandler)
 			}
 			x.forward(x)
 		})
 		q.push("job")
 		w := py.startWorker(t, `{"LEASE_SECONDS":1}`, proxy)
-		w.awaitLog("ack failed")
+		w.awaitLog(py.ack + " failed")
 		w.stop()
 		w.awaitLog("the job may run again")
 

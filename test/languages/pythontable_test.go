@@ -30,16 +30,21 @@ type python struct {
 	raises bool
 	// poolsConnections is true if a thread reuses the idle connections of other threads.
 	poolsConnections bool
+	// usesSlot is true if a reserve has a slot key, with which a stop can end a long poll.
+	usesSlot bool
+	// ack is the operation that acknowledges a job while the worker does not stop.
+	ack string
 }
 
 var (
 	pythonExample = python{
 		name: "example", program: exampleDir + "/worker.py", maxStacks: 2,
-		refusal: "the worker exits, because a retry would not help: ",
+		refusal: "the worker exits, because a retry would not help: ", ack: "ack",
 	}
 	pythonPackage = python{
 		name: "package", program: "testdata/printer.py", maxStacks: 1, poolsConnections: true,
 		refusal: "drystone._errors.RefusedError: ", invalidSetting: "ValueError: ", raises: true,
+		usesSlot: true, ack: "txn",
 	}
 	pythons = []python{pythonExample, pythonPackage}
 )

@@ -64,6 +64,10 @@ class Package:
                 replace(_lease, "RENEWALS_PER_LEASE", settings["LEASE_SECONDS"] / value)
             elif name == "POLL_SECONDS":
                 replace(_worker, name, value)
+            elif name == "TIMEOUT_SECONDS":
+                replace(_cluster, name, value)
+                replace(_worker, "STOP_SECONDS", value)
+                replace(_worker, "STOP_TIMEOUT_SECONDS", value)
             elif name == "PUSH_SECONDS":
                 replace(_cluster, "WRITE_SECONDS", value)
             else:
