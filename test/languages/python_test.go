@@ -148,7 +148,7 @@ func testRetries(t *testing.T, py python) {
 		case attempt > len(statuses):
 			x.forward(x)
 		case statuses[attempt-1] == http.StatusConflict:
-			http.Error(x, `{"code":"outcome_unknown"}`, http.StatusConflict)
+			http.Error(x, `{"code":"outcome_unknown","outcome":"unknown"}`, http.StatusConflict)
 		default:
 			http.Error(x, "<html>", statuses[attempt-1])
 		}

@@ -2,14 +2,25 @@
 
 import os
 import signal
+import subprocess
 import threading
 import time
 from datetime import timedelta
 
 from drystone import _cluster, _worker
 from scripted import HANG, LOSE, WAIT_SECONDS, TestCase, ack, nack, problem
+from test_endpoints import find_python_with_gevent
 
 EMPTY = 200, {"items": []}
+GEVENT_WORKER = """
+import gevent.monkey; gevent.monkey.patch_all()
+import datetime, signal, sys, threading, time, drystone
+stop = threading.Event()
+signal.signal(signal.SIGTERM, lambda *_: stop.set())
+queue = drystone.Queue(drystone.Client(sys.argv[1]), "mails")
+options = {"stop": stop, "lease": datetime.timedelta(seconds=3)}
+gevent.spawn(queue.work, lambda value, job: time.sleep(1.5), **options).get()
+"""
 
 
 class PollTest(TestCase):
@@ -45,13 +56,24 @@ class PollTest(TestCase):
         self.work(stop=None)
         self.assertEqual(self.polls(), [(1, 10000), (1, 0)])
 
+    def test_gevent_renews_and_ends_the_wait(self):
+        python = find_python_with_gevent()
+        if python is None:
+            self.skipTest("gevent is not installed")
+        self.node.script("reserve", self.node.job(1), lambda: worker.terminate() or HANG)
+        worker = subprocess.Popen([python, "-B", "-c", GEVENT_WORKER, self.node.address])
+        self.addCleanup(worker.kill)
+        self.assertEqual(worker.wait(WAIT_SECONDS), 0)
+        self.assertTrue(self.node.received("extend"))
+        self.assertEqual(self.polls(), [(1, 1000), (4, 1000), (4, 0)])
+
     def test_job_that_arrives_at_the_stop_returns_uncounted(self):
         self.node.script("reserve", self.stopping(HANG), self.node.job(1))
         self.work()
         self.assertEqual((self.ran, self.node.results()), ([], [nack(count=False)]))
 
     def test_stop_leaves_a_node_that_hangs(self):
-        self.tune(_worker, STOP_TIMEOUT_SECONDS=0.75)
+        self.tune(_worker, STOP_TIMEOUT_SECONDS=0.6)
         hung = self.start_node()
         hung.defaults["reserve"] = self.stopping(HANG)
         self.queue = self.queue_at(hung.address, self.node.address)
