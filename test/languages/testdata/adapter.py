@@ -50,6 +50,7 @@ class Package:
 
     def __init__(self) -> None:
         self.options: dict[str, Any] = {}  # the arguments of work
+        self.push_options: dict[str, Any] = {}  # the arguments of enqueue
         self.client = drystone.Client()
 
     def configure(self, **settings: float) -> None:
@@ -69,7 +70,7 @@ class Package:
                 replace(_worker, "STOP_SECONDS", value)
                 replace(_worker, "STOP_TIMEOUT_SECONDS", value)
             elif name == "PUSH_SECONDS":
-                replace(_cluster, "WRITE_SECONDS", value)
+                self.push_options["retry_for"] = timedelta(seconds=value)
             else:
                 replace(_cluster, name, value)
 
@@ -78,7 +79,7 @@ class Package:
 
     def push(self, stack: str, value: bytes | str, key: str | None = None) -> None:
         data = value.encode() if isinstance(value, str) else value
-        drystone.Queue(self.client, stack, encode=bytes).enqueue(data, key=key)
+        drystone.Queue(self.client, stack, encode=bytes).enqueue(data, key=key, **self.push_options)
 
     def work(self, handler: Callable[[Job], object]) -> None:
         logging.basicConfig(format="%(asctime)s %(message)s")
