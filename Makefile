@@ -158,7 +158,7 @@ fix-page: ## format the page's scripts; needs npm
 
 .PHONY: prettier fix-page
 
-PYTHON_FILES = bench/peers/queues.py clients/python/src/drystone examples/python/worker.py $(wildcard test/languages/testdata/*.py)
+PYTHON_FILES = bench/peers/queues.py clients/python/src/drystone $(wildcard examples/python/*.py) $(wildcard test/languages/testdata/*.py)
 
 python: # lint and type-check the Python package and the example worker; needs flake8 and mypy
 	flake8 --max-line-length 100 $(PYTHON_FILES) clients/python/tests

@@ -45,9 +45,9 @@ var clusterErrors = Table{{
 	Cause: "Replies are stored for --request-retention, so that a retry gets the original reply. " +
 		"They have reached --max-requests-bytes, and no reply is evicted before it expires.",
 	Effect: NoEffect,
-	Next: "Retry later. A common cause is a worker that gives each reserve an idempotency key, " +
-		"because the stored replies contain the jobs. Omit the key from reserve and extend, and from " +
-		"requests that you will not retry. " +
+	Next: "Retry later. A common cause is a worker that gives each reserve a random key, " +
+		"because the stored replies contain the jobs. Give a worker slot keys (slot:NAME:NUMBER), and " +
+		"omit the key from requests that you will not retry. " +
 		"`drystone settings set max-requests-bytes SIZE` raises the limit.",
 }, {
 	Code: CodeInternal, Statuses: []int{500}, Outcomes: notApplied,
