@@ -1,6 +1,7 @@
 // Package languages tests programs in other languages against real nodes: the package in
-// clients/python, the worker in examples/python, the fetcher in examples/sidekiq, and clients that
-// are generated from /openapi.json. The generated clients and the long runs are nightly:
+// clients/python, the workers in examples/python, the fetcher in examples/sidekiq, and clients that
+// are generated from /openapi.json. TestFaults holds them and Go's worker to the same promises. The
+// generated clients and the long runs are nightly:
 //
 //	TEST_SLOW=1 TEST_NIGHTLY=1 go test ./test/languages -v -timeout 1h
 package languages

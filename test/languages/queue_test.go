@@ -49,9 +49,12 @@ func (q queue) push(values ...string) {
 type counts struct{ Waiting, Reserved, Delayed, Dead, Done, Failed int }
 
 // counts returns the queue's counts, or zeros if the node does not report them.
-func (q queue) counts() counts {
+func (q queue) counts() counts { return q.countsOf("jobs") }
+
+// countsOf is like counts for another stack of the queue's node.
+func (q queue) countsOf(stack string) counts {
 	var reply struct{ Queues []counts }
-	err := json.Unmarshal([]byte(q.node.Get("/v1/queues?prefix=jobs")), &reply)
+	err := json.Unmarshal([]byte(q.node.Get("/v1/queues?prefix="+stack)), &reply)
 	if err != nil || len(reply.Queues) == 0 {
 		return counts{}
 	}
