@@ -16,6 +16,9 @@ import (
 var drystoneLibraries = slices.Concat([]jobLibrary{{
 	name: "drystone's queue", start: startOwnJobs, concurrency: 4, hasLeases: true,
 	backlog: []any{"own"}, stack: "own",
+}, {
+	name: "the Python package", start: startPackageJobs, concurrency: 2, hasLeases: true,
+	backlog: []any{"python"}, stack: "python",
 }}, jobLibraries, []jobLibrary{{
 	name: "Sidekiq with the fetcher", start: startFetcherJobs, concurrency: 8, hasLeases: true,
 	backlog: []any{"queue:default", "retry"}, stack: "queue:default",
@@ -75,10 +78,21 @@ func startOwnJobs(r *jobTrial, q *jobQueue) {
 	}
 }
 
-func startFetcherJobs(r *jobTrial, q *jobQueue) {
+// clientEnvironment returns the variables with which a program reaches the HTTP API.
+func (r *jobTrial) clientEnvironment() []string {
 	access := r.broker.server(0)
-	jobProgram{"/usr/bin/ruby", "failover_sidekiq.rb", 1}.startWith(r, q,
-		"FETCHER="+must(filepath.Abs("../../examples/sidekiq/lease_fetch.rb")),
-		"DRYSTONE_ENDPOINTS="+strings.Join(r.endpoints(), ","),
-		"DRYSTONE_TOKEN="+access.token, "DRYSTONE_CA="+access.ca)
+	return []string{"DRYSTONE_ENDPOINTS=" + strings.Join(r.endpoints(), ","),
+		"DRYSTONE_TOKEN=" + access.token, "DRYSTONE_CA=" + access.ca}
+}
+
+func startPackageJobs(r *jobTrial, q *jobQueue) {
+	environment := append(r.clientEnvironment(), "PYTHONDONTWRITEBYTECODE=1",
+		"PYTHONPATH="+must(filepath.Abs("../../clients/python/src")))
+	jobProgram{debianPython, "failover_package.py", q.concurrency}.startWith(r, q, environment...)
+}
+
+func startFetcherJobs(r *jobTrial, q *jobQueue) {
+	environment := append(r.clientEnvironment(),
+		"FETCHER="+must(filepath.Abs("../../examples/sidekiq/lease_fetch.rb")))
+	jobProgram{"/usr/bin/ruby", "failover_sidekiq.rb", 1}.startWith(r, q, environment...)
 }

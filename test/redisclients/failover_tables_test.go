@@ -182,9 +182,9 @@ func TestTablesSumTheRuns(t *testing.T) {
 		result("drystone-no-wait", 1, 50), result("redis", 1, 20), {system: "redis", run: 2},
 	}.print(&out)
 	for _, want := range []string{
-		"| rolling restart | 1,005 | 0 / 0 / 0 | 7 / 30 / 6 |",
+		"| rolling restart | 1,005 | 0 / 0 / 0 | 0 / 0 / 0 | 7 / 30 / 6 |",
 		"| 1, 2, 4 | 9 |\n",
-		"| rolling restart without `--resp-wait` | 335 | 0 / 0 / 0 | 50 / 10 / 2 |",
+		"| rolling restart without `--resp-wait` | 335 | 0 / 0 / 0 | 0 / 0 / 0 | 50 / 10 / 2 |",
 		"| rolling restart | 335 | 20 / 10 / 2 |",
 		"1,305 jobs on drystone (runs: 3)",
 		"|---|--:|--:|--:|--:|\n| drystone's queue | – | – | – | – |\n",

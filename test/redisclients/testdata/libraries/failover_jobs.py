@@ -1,4 +1,4 @@
-# The job and the producer of Celery and RQ, as jobProgram in failover_libraries_test.go describes them.
+# The job and the producer of the Python libraries. See jobProgram in failover_libraries_test.go.
 import os
 import random
 import sys
