@@ -9,9 +9,10 @@ The public names are those of __all__. The package logs through logging.getLogge
 """
 
 from ._client import Client
+from ._enqueued import Enqueued
 from ._errors import GiveUp, LeaseLostError, RefusedError, RetryAfter, UnknownOutcomeError
 from ._lease import Job
-from ._queue import Enqueued, Queue
+from ._queue import Queue
 
 __all__ = [
     "Client",

@@ -3,18 +3,20 @@
 from datetime import timedelta
 
 from ._arguments import check_duration
+from ._enqueued import Enqueued
 
 
 class RefusedError(Exception):
-    """This call has had no effect, and never will.
+    """This call has had no effect, and never will, apart from the jobs in confirmed.
 
     code is the cluster's error code, such as "value_too_large" or "unauthenticated". It is None if
-    no node has replied.
+    no node has replied. confirmed has the results of the leading jobs that enqueue_many has added.
     """
 
     def __init__(self, message: str, code: str | None = None) -> None:
         super().__init__(message)
         self.code = code
+        self.confirmed: list[Enqueued] = []
 
 
 class UnknownOutcomeError(Exception):
@@ -22,11 +24,17 @@ class UnknownOutcomeError(Exception):
 
     Repeat an enqueue with the same arguments and key=error.key, and the job is enqueued once. The
     cluster stores the key for 10 minutes, unless its setting request-retention was changed.
+
+    After enqueue_many, confirmed has the results of the leading jobs that are enqueued. The next
+    unconfirmed jobs are all enqueued if `drystone request --fence KEY` reports that their request
+    was applied without an error, and otherwise none is.
     """
 
     def __init__(self, message: str, key: str) -> None:
         super().__init__(message, key)  # pickle passes these arguments to the constructor
         self.key = key
+        self.confirmed: list[Enqueued] = []
+        self.unconfirmed = 1
 
     def __str__(self) -> str:
         return str(self.args[0])

@@ -6,18 +6,20 @@ import inspect
 import json
 import re
 import threading
-from collections.abc import Callable
-from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime, timedelta
 from typing import Any, Generic, TypeVar, overload
 
 from ._arguments import check_count, check_duration, to_ms
+from ._bulk import Bulk, BulkJob
 from ._client import Client
 from ._cluster import WRITE_SECONDS, Request, new_key, stack_path
 from ._delivery import Options, describe
+from ._enqueued import Enqueued
 from ._errors import GiveUp
 from ._lease import Job
 from ._loops import EventLoops
+from ._options import JobOptions
 from ._signals import is_main_thread, stop_on_signal
 from ._timeout import WatchdogThread
 from ._worker import Worker
@@ -29,19 +31,6 @@ MILLISECOND = timedelta(milliseconds=1)
 MIN_LEASE = timedelta(milliseconds=100)
 DEFAULT_MAX_BACKOFF = timedelta(minutes=10)
 DEFAULT_RETRY_FOR = timedelta(seconds=WRITE_SECONDS)
-
-
-@dataclass(frozen=True)
-class Enqueued:
-    """The result of Queue.enqueue."""
-
-    job: int | None
-    """The job's ID, or for a duplicate the ID of the job that has the name.
-
-    It is None for a job without a name that is due at once.
-    """
-    duplicate: bool
-    """The unique name was taken, so nothing was added. The first value and time stay."""
 
 
 def encode_json(value: object) -> str:
@@ -128,23 +117,61 @@ class Queue(Generic[T]):
         with key=error.key. TypeError, ValueError and the errors of encode are raised before
         anything is sent.
         """
-        query = format_time(delay, at) | format_name(unique, keep)
+        query = JobOptions(delay, at, unique, keep).to_query()
         retry_seconds = check_duration("retry_for", retry_for, ZERO).total_seconds()
         if key is None:
             key = new_key()
         # This check only keeps the header intact. The node refuses the other invalid keys.
         if not isinstance(key, str) or not re.fullmatch("[!-~]([ -~]*[!-~])?", key):
             raise ValueError(f"key must be printable ASCII without spaces, not {key!r}")
-        data = self._encode(value)
-        if not isinstance(data, (str, bytes, bytearray)):
-            raise TypeError(f"encode must return a str or bytes, not {type(data).__name__}")
-        body = data.encode() if isinstance(data, str) else bytes(data)
 
-        request = Request(stack_path(self._name, "push"), body, query, key=key)
+        request = Request(stack_path(self._name, "push"), self._to_bytes(value), query, key=key)
         advice = f"retry with key={key!r}"
         reply = self._cluster.write(request, "the job", advice, retry_seconds).body
         job = reply.get("job") or next(iter(reply.get("delayed", [])), None)
         return Enqueued(job or None, reply.get("duplicate", False))
+
+    def enqueue_many(
+        self,
+        values: Iterable[T],
+        *,
+        options: Callable[[T], Mapping[str, Any]] | None = None,
+        retry_for: timedelta = DEFAULT_RETRY_FOR,
+    ) -> list[Enqueued]:
+        """Add any number of jobs, in order, and return a result for each.
+
+        options(value) returns a dict with arguments of enqueue, except key and retry_for. Unique
+        jobs need cluster version 13.
+
+        It checks and encodes all jobs before it sends any, so after TypeError, ValueError or an
+        error of encode nothing is enqueued. It then sends one request at a time, each with up to
+        2,000 jobs, or 500 unique ones. retry_for applies to each request. Neighbours with equal
+        options, apart from unique, are fastest.
+
+        RefusedError and UnknownOutcomeError have confirmed, the results of the leading jobs that
+        are enqueued. After RefusedError no other job is. After UnknownOutcomeError, the next
+        error.unconfirmed jobs are either all enqueued, or none is. Jobs with unique and keep are
+        safe to enqueue again.
+        """
+        retry_seconds = check_duration("retry_for", retry_for, ZERO).total_seconds()
+        if isinstance(values, (str, bytes, Mapping)):  # Each character or key would become a job.
+            raise TypeError(f"values must be a list of jobs, not one {type(values).__name__}")
+        jobs = []
+        for position, value in enumerate(values):
+            try:
+                checked = read_options({} if options is None else options(value))
+                jobs.append(BulkJob(self._to_bytes(value), checked.unique, checked.to_fields()))
+            except Exception as error:
+                if hasattr(error, "add_note"):  # new in Python 3.11
+                    error.add_note(f"This concerns values[{position}]. No job was enqueued.")
+                raise
+        return Bulk(self._cluster, self._name, jobs, retry_seconds).send()
+
+    def _to_bytes(self, value: T) -> bytes:
+        data = self._encode(value)
+        if not isinstance(data, (str, bytes, bytearray)):
+            raise TypeError(f"encode must return a str or bytes, not {type(data).__name__}")
+        return data.encode() if isinstance(data, str) else bytes(data)
 
     def set_limit(
         self,
@@ -253,34 +280,16 @@ class Queue(Generic[T]):
             Worker(self._cluster, self._name, handle, options).run()
 
 
-def format_time(delay: timedelta | None, at: datetime | None) -> dict[str, str]:
-    """Return the parameters of a push that postpone its job."""
-    if delay is not None and at is not None:
-        raise ValueError("pass either delay or at, not both")
-    if delay is not None:
-        return {"delay": f"{to_ms(max(check_duration('delay', delay), ZERO))}ms"}
-    if at is None:
-        return {}
-    if not isinstance(at, datetime):
-        raise TypeError(f"at must be a datetime.datetime with a time zone, not {at!r}")
-    if at.utcoffset() is None:
-        raise ValueError("at needs a time zone, as in datetime(…, tzinfo=timezone.utc)")
-    return {"at": at.astimezone(timezone.utc).isoformat()}
-
-
-def format_name(unique: str | None, keep: timedelta | None) -> dict[str, str]:
-    """Return the parameters of a push that name its job."""
-    if keep is not None:
-        check_duration("keep", keep, ZERO)
-    if unique is None:
-        if keep is not None:
-            raise ValueError("keep needs a name in unique")
-        return {}
-    if not isinstance(unique, str):
-        raise TypeError(f"unique must be a str that names the job, not {unique!r}")
-    if not 1 <= len(unique.encode()) <= 256:
-        raise ValueError("unique must have 1 to 256 bytes; use a hash of a longer name")
-    return {"unique": unique, "keep": f"{to_ms(keep)}ms"} if keep else {"unique": unique}
+def read_options(given: object) -> JobOptions:
+    """Return the checked options of one job of enqueue_many."""
+    if not isinstance(given, Mapping):
+        raise TypeError(f"options must return a dict, such as {{'unique': name}}, not {given!r}")
+    if unknown := given.keys() - JobOptions.__annotations__:
+        known = ", ".join(JobOptions.__annotations__)
+        raise TypeError(f"options returned {unknown.pop()!r}, but a job has only these: {known}")
+    checked = JobOptions(**given)
+    checked.check_for_bulk()
+    return checked
 
 
 def check_kill_after(kill_after: timedelta, timeout: timedelta | None) -> None:

@@ -1,0 +1,75 @@
+"""Checks the options of a job, and converts them for a push."""
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta, timezone
+from typing import Any
+
+from ._arguments import MAX_DELAY, check_duration, to_ms
+
+ZERO = timedelta()
+
+
+@dataclass
+class JobOptions:
+    """The arguments that enqueue and enqueue_many share. Invalid ones raise an error."""
+
+    delay: timedelta | None = None
+    at: datetime | None = None
+    unique: str | None = None
+    keep: timedelta | None = None
+
+    def __post_init__(self) -> None:
+        self.check_time()
+        self.check_name()
+
+    def check_time(self) -> None:
+        if self.delay is not None and self.at is not None:
+            raise ValueError("pass either delay or at, not both")
+        if self.delay is not None:
+            check_duration("delay", self.delay)
+        if self.at is None:
+            return
+        if not isinstance(self.at, datetime):
+            raise TypeError(f"at must be a datetime.datetime with a time zone, not {self.at!r}")
+        if self.at.utcoffset() is None:
+            raise ValueError("at needs a time zone, as in datetime(…, tzinfo=timezone.utc)")
+
+    def check_name(self) -> None:
+        if self.keep is not None:
+            check_duration("keep", self.keep, ZERO)
+        if self.unique is None:
+            if self.keep is not None:
+                raise ValueError("keep needs a name in unique")
+            return
+        if not isinstance(self.unique, str):
+            raise TypeError(f"unique must be a str that names the job, not {self.unique!r}")
+        if not 1 <= len(self.unique.encode()) <= 256:
+            raise ValueError("unique must have 1 to 256 bytes; use a hash of a longer name")
+
+    def check_for_bulk(self) -> None:
+        """Refuse what a node would refuse only after it has taken the earlier jobs of a call."""
+        if max(self.delay or ZERO, self.keep or ZERO) > MAX_DELAY:
+            raise ValueError("delay and keep must be at most ten years")
+
+    def to_fields(self) -> dict[str, Any]:
+        """Return the JSON fields of a push, without the job's name."""
+        fields: dict[str, Any] = {}
+        if self.delay is not None:
+            fields["delay_ms"] = to_ms(max(self.delay, ZERO))
+        if self.at is not None:
+            fields["at"] = self.at.astimezone(timezone.utc).isoformat()
+        if self.keep:
+            fields["keep_ms"] = to_ms(self.keep)
+        return fields
+
+    def to_query(self) -> dict[str, str]:
+        """Return the parameters of a push with a raw body."""
+        query = {}
+        for name, value in self.to_fields().items():
+            if name.endswith("_ms"):
+                query[name.removesuffix("_ms")] = f"{value}ms"
+            else:
+                query[name] = str(value)
+        if self.unique is not None:
+            query["unique"] = self.unique
+        return query
