@@ -159,10 +159,14 @@ fix-page: ## format the page's scripts; needs npm
 .PHONY: prettier fix-page
 
 PYTHON_FILES = bench/peers/queues.py clients/python/src/drystone $(wildcard examples/python/*.py) $(wildcard test/languages/testdata/*.py)
+DJANGO_FILES = clients/python/src/drystone_django test/languages/testdata/django
+# Django has no type annotations.
+UNTYPED_DJANGO = --ignore-missing-imports --allow-subclassing-any --allow-untyped-decorators
 
 python: # lint and type-check the Python package and the example worker; needs flake8 and mypy
-	flake8 --max-line-length 100 $(PYTHON_FILES) clients/python/tests
+	flake8 --max-line-length 100 $(PYTHON_FILES) $(DJANGO_FILES) clients/python/tests
 	mypy --strict --cache-dir /dev/null $(PYTHON_FILES) clients/python/tests/typed_program.py
+	MYPYPATH=clients/python/src mypy --strict --cache-dir /dev/null $(UNTYPED_DJANGO) $(DJANGO_FILES)
 
 test-python: # the Python package's own tests, which need no node
 	PYTHONPATH=clients/python/src python3 -B -m unittest discover -s clients/python/tests

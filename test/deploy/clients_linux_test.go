@@ -38,7 +38,9 @@ func TestWheel(t *testing.T) {
 	tree, dir := releaseTree(t), t.TempDir()
 	run(t, dir, python, "-I", "-m", "pip", "install", "--no-index", "--no-compile", "--target=.",
 		clientPackage(t, "drystone-*-py3-none-any.whl"))
-	run(t, dir, "diff", "--recursive", filepath.Join(tree, "clients/python/src/drystone"), "drystone")
+	for _, name := range []string{"drystone", "drystone_django"} {
+		run(t, dir, "diff", "--recursive", filepath.Join(tree, "clients/python/src", name), name)
+	}
 	// Since version 77, setuptools puts the licence into a subdirectory.
 	licence := run(t, dir, "find", ".", "-path", "*.dist-info/*", "-name", "LICENSE")
 	expect(t, "the licence", readFile(t, dir, licence), readFile(t, tree, "LICENSE"))

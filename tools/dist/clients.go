@@ -29,11 +29,12 @@ setuptools.Distribution().get_command_class("bdist_wheel")`
 // Neither build uses a package index. The system's programs come first, so that a version manager
 // or a virtual environment on the PATH does not change the output.
 var clientPackages = []clientPackage{{
-	name:      "the wheel",
-	needs:     "python3 with setuptools 61 or later and wheel",
-	programs:  []string{"/usr/bin/python3", "python3"},
-	dir:       "clients/python",
-	sources:   []string{"pyproject.toml", "README.md", "src/drystone/*.py", "src/drystone/py.typed"},
+	name:     "the wheel",
+	needs:    "python3 with setuptools 61 or later and wheel",
+	programs: []string{"/usr/bin/python3", "python3"},
+	dir:      "clients/python",
+	sources: []string{"pyproject.toml", "README.md", "src/*/*.py", "src/*/py.typed",
+		"src/drystone_django/management/*.py", "src/drystone_django/management/commands/*.py"},
 	output:    "drystone-*.whl",
 	probeArgs: []string{"-I", "-c", probeSetuptools},
 	buildArgs: []string{"-I", "-c", `import setuptools.build_meta as m; m.build_wheel(".")`},

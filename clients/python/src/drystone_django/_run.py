@@ -1,0 +1,113 @@
+"""Runs a job as a Django task, with the signals and the care of connections that Django expects."""
+
+import contextlib
+import inspect
+import os
+import socket
+import traceback
+from typing import Any
+
+from asgiref.sync import ThreadSensitiveContext, sync_to_async
+from django import db
+from django.core.cache import close_caches
+from django.tasks import TaskContext, TaskResultStatus, signals
+from django.tasks.base import DEFAULT_TASK_PRIORITY, TaskError
+from django.utils import timezone
+from django.utils.json import normalize_json
+
+import drystone
+
+from ._backend import Backend
+from ._jobs import check_job, find_task, new_result
+
+
+def run_job(backend: Backend, value: Any, job: drystone.Job) -> object:
+    """Run a task, or return the coroutine that does, which Queue.work can cancel at its timeout."""
+    run = TaskRun(backend, value, job)
+    if inspect.iscoroutinefunction(run.result.task.func):
+        return run.call_async()
+    run.call()
+    return None
+
+
+class TaskRun:
+    """One delivery of a task."""
+
+    def __init__(self, backend: Backend, value: Any, job: drystone.Job) -> None:
+        check_job(value)
+        task = find_task(value["task"]).using(
+            backend=backend.alias, queue_name=job.stack, priority=DEFAULT_TASK_PRIORITY
+        )
+        now = timezone.now()
+        # Django counts the attempts by their workers, but a job does not record the earlier ones.
+        workers = (job.deliveries - 1) * [""] + [f"{socket.gethostname()}:{os.getpid()}"]
+        self.sender = type(backend)
+        self.result = new_result(
+            task,
+            value["id"],
+            value["args"],
+            value["kwargs"],
+            status=TaskResultStatus.RUNNING,
+            started_at=now,
+            last_attempted_at=now,
+            worker_ids=workers,
+        )
+        context = [TaskContext(task_result=self.result)] if task.takes_context else []
+        self.args = [*context, *self.result.args]
+
+    def call(self) -> None:
+        try:
+            self.begin()
+            self.keep_value(self.result.task.call(*self.args, **self.result.kwargs))
+        except BaseException as error:  # also the interruption at a timeout
+            self.fail(error)
+            raise
+        self.finish(TaskResultStatus.SUCCESSFUL)
+
+    async def call_async(self) -> None:
+        """Run the task like a request under ASGI, whose queries have a thread of their own."""
+        async with ThreadSensitiveContext():
+            try:
+                await sync_to_async(self.begin)()
+                self.keep_value(await self.result.task.acall(*self.args, **self.result.kwargs))
+            except BaseException as error:  # also the cancellation at a timeout
+                await sync_to_async(self.fail)(error)
+                raise
+            else:
+                await sync_to_async(self.finish)(TaskResultStatus.SUCCESSFUL)
+            finally:
+                await sync_to_async(db.connections.close_all)()  # Their thread is about to end.
+
+    def begin(self) -> None:
+        db.reset_queries()
+        db.close_old_connections()
+        signals.task_started.send_robust(self.sender, task_result=self.result)
+
+    def keep_value(self, value: object) -> None:
+        """Pass the task's return value to task_finished. Nothing stores it, so any will do."""
+        if inspect.isawaitable(value) or inspect.isgenerator(value) or inspect.isasyncgen(value):
+            raise TypeError(f"the task returned {value!r} without running it; check its decorators")
+        with contextlib.suppress(TypeError, ValueError, RecursionError):
+            self.update(_return_value=normalize_json(value))
+
+    def fail(self, error: BaseException) -> None:
+        db.connections.close_all()  # A timeout may have left a query running.
+        self.result.errors.append(
+            TaskError(
+                exception_class_path=f"{type(error).__module__}.{type(error).__qualname__}",
+                traceback="".join(traceback.format_exception(error)),
+            )
+        )
+        self.finish(TaskResultStatus.FAILED)
+
+    def finish(self, status: TaskResultStatus) -> None:
+        self.update(status=status, finished_at=timezone.now())
+        # A receiver that fails is logged, and must not make a successful task run again.
+        signals.task_finished.send_robust(self.sender, task_result=self.result)
+        db.close_old_connections()
+        close_caches()
+
+    def update(self, **fields: object) -> None:
+        """Change the frozen result in place, because the task's context refers to it."""
+        for name, value in fields.items():
+            object.__setattr__(self.result, name, value)
