@@ -224,6 +224,10 @@ func TestSidekiqBadEndpoints(t *testing.T) {
 	w.awaitLog("Check DRYSTONE_CA")
 	w.awaitLog("status 404")
 
+	// An endpoint that is down must not hide the mistake.
+	a.setEndpoints(notFound.URL, badGateway.URL)
+	a.startWorker("{}").wantExit(1)
+
 	a.setEndpoints(untrusted.URL, notFound.URL, badGateway.URL, a.cluster.Node(1).HTTP)
 	a.enqueue("default", "job")
 	w = a.startWorker("{}")
