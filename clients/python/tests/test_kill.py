@@ -68,6 +68,16 @@ class GlobalLockTest(ProgramTestCase):
             first_line="import gevent.monkey; gevent.monkey.patch_all()",
             python=pythons[:1],
         )
+        # A program may leave the module queue unpatched, if it passes its own event.
+        worker = self.run_program(
+            "import threading\n"
+            "drystone.Queue(drystone.Client(), 'mails').work(lambda *_: time.sleep(0.01), "
+            "until_empty=True, timeout=timedelta(seconds=100), stop=threading.Event())",
+            1,
+            first_line="import gevent.monkey; gevent.monkey.patch_all(queue=False)",
+            python=pythons[:1],
+        )
+        self.assertEqual((worker.returncode, self.node.results()[-1]), (0, ack(103)))
 
     def test_program_keeps_its_timers(self):
         worker = self.run_program("""

@@ -82,7 +82,7 @@ class CloseTest(LoopTestCase):
         self.drain(handle, 1, "own", 2)
         self.assertIs(self.loops[0], self.loops[1])
 
-    def test_tasks_and_generators_end_before_the_close(self):
+    def test_generators_end_before_the_close(self):
         kept = []
         ended = []
 
@@ -93,10 +93,36 @@ class CloseTest(LoopTestCase):
                 ended.append("generator")
 
         async def handle(value, job):
-            kept.extend([asyncio.create_task(asyncio.sleep(1000)), stream()])
-            await anext(kept[1])
+            kept.append(stream())
+            await anext(kept[0])
 
         asyncio.set_event_loop(None)
         self.assertEqual(self.drain(handle, 1), [ack()])
-        self.assertTrue(kept[0].cancelled())
         self.assertEqual(ended, ["generator"])
+
+    def test_loop_with_a_pool_serves_the_next_call(self):
+        async def connect():
+            return await asyncio.open_connection(*self.node.server_address)
+
+        async def start_task():
+            return asyncio.create_task(asyncio.sleep(1000))
+
+        for open_pool in (connect, start_task):
+            pools = []
+            self.loops.clear()
+
+            async def handle(value, job):
+                pools.append(await open_pool())
+                await self.record(value, job)
+
+            asyncio.set_event_loop(None)
+            self.drain(handle, 1)
+            self.drain(self.record, 2)
+            first, second = self.loops
+            self.assertIs(first, second)
+            if open_pool is connect:
+                pools[0][1].close()
+            else:
+                pools[0].cancel()
+            first.run_until_complete(asyncio.sleep(0))
+            first.close()

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._cluster import log
 
-CLOSE_SECONDS = 3.0  # Tasks, and then async generators, have this long to end before a close.
+CLOSE_SECONDS = 3.0  # Async generators have this long to end before a close.
 IDLE_SECONDS = 0.05  # A loop that has not run for this long catches up before the next job.
 CATCH_UP_ITERATIONS = 10  # With TLS, the end of a connection passes through several callbacks.
 
@@ -61,9 +61,11 @@ class EventLoops:
         loop = self.created
         if loop is None or loop.is_running():  # A job may have passed it to another thread.
             return
+        if not loop.is_closed() and is_in_use(loop):  # A later call of work may use its pools.
+            return
         try:
             if not loop.is_closed():
-                end_tasks(loop)
+                end_generators(loop)
         finally:
             loop.close()
             if find_thread_loop() is loop:
@@ -75,20 +77,22 @@ async def iterate(iterations: int) -> None:
         await asyncio.sleep(0)
 
 
-def end_tasks(loop: asyncio.AbstractEventLoop) -> None:
-    """Cancel the tasks that jobs have left, and close their async generators."""
+def is_in_use(loop: asyncio.AbstractEventLoop) -> bool:
+    """Report whether jobs have left tasks or connections in a loop, as a connection pool does."""
+    if asyncio.all_tasks(loop):
+        return True
+    # No public function lists the connections, so a loop such as uvloop counts as being in use.
+    transports = getattr(loop, "_transports", None)
+    return transports is None or not all(t.is_closing() for t in list(transports.values()))
 
-    def wait(tasks: set[asyncio.Task[Any]]) -> None:
-        with contextlib.suppress(SystemExit, RuntimeError):  # A task may stop the loop.
-            loop.run_until_complete(asyncio.wait(tasks, timeout=CLOSE_SECONDS))
 
-    if tasks := asyncio.all_tasks(loop):
-        for task in tasks:
-            task.cancel()
-        wait(tasks)
-    wait({loop.create_task(loop.shutdown_asyncgens())})
-    if tasks := asyncio.all_tasks(loop):
-        log.error("closing the event loop, although these tasks have not ended: %r", tasks)
+def end_generators(loop: asyncio.AbstractEventLoop) -> None:
+    """Close the async generators that jobs have left."""
+    closing = loop.create_task(loop.shutdown_asyncgens())
+    with contextlib.suppress(SystemExit, RuntimeError):  # A generator may stop the loop.
+        loop.run_until_complete(asyncio.wait([closing], timeout=CLOSE_SECONDS))
+    if not closing.done():
+        log.error("closing the event loop, although an async generator has not ended")
 
 
 def policy_state() -> Any:

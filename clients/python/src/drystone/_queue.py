@@ -236,7 +236,7 @@ class Queue(Generic[T]):
         second signal kills the process. The earlier signal handlers are put back on return.
 
         Coroutines run in the thread's event loop. If the thread has none, work creates a loop, and
-        closes it on return.
+        closes it on return, unless jobs have left tasks or connections in it.
 
         It outlasts failovers and outages, and raises RefusedError if no retry can help.
         """

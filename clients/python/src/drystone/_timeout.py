@@ -29,7 +29,8 @@ class WatchdogThread:
 
     def __init__(self) -> None:
         self.pid = os.getpid()
-        self.watches: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
+        # A SimpleQueue waits in C, which would block all greenlets unless it is patched too.
+        self.watches: queue.Queue[Callable[[], None] | None] = queue.Queue()
         self.thread: threading.Thread | None = None  # None until a job has a timeout
 
     def submit(self, watch: Callable[[], None]) -> None:
