@@ -100,6 +100,21 @@ class CloseTest(LoopTestCase):
         self.assertEqual(self.drain(handle, 1), [ack()])
         self.assertEqual(ended, ["generator"])
 
+    def test_loop_with_a_lock_serves_the_next_call(self):
+        lock = asyncio.Lock()
+
+        async def hold():
+            async with lock:
+                await asyncio.sleep(0)
+
+        async def handle(value, job):
+            await asyncio.gather(hold(), hold())  # Only a contended lock is bound to its loop.
+
+        asyncio.set_event_loop(None)
+        self.drain(handle, 1)
+        self.assertEqual(self.drain(handle, 2), [ack(101), ack(102)])
+        asyncio.get_event_loop().close()
+
     def test_loop_with_a_pool_serves_the_next_call(self):
         async def connect():
             return await asyncio.open_connection(*self.node.server_address)

@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import gc
+import inspect
 import os
 import sys
 import time
@@ -61,15 +63,16 @@ class EventLoops:
         loop = self.created
         if loop is None or loop.is_running():  # A job may have passed it to another thread.
             return
-        if not loop.is_closed() and is_in_use(loop):  # A later call of work may use its pools.
+        was_thread_loop = find_thread_loop() is loop
+        if was_thread_loop:
+            unset_thread_loop()  # Otherwise the thread itself would count as a user of the loop.
+        if loop.is_closed():
             return
-        try:
-            if not loop.is_closed():
+        if not is_in_use(loop):
+            with contextlib.closing(loop):
                 end_generators(loop)
-        finally:
-            loop.close()
-            if find_thread_loop() is loop:
-                unset_thread_loop()
+        elif was_thread_loop:  # A later call of work needs it for the same pools and locks.
+            asyncio.set_event_loop(loop)
 
 
 async def iterate(iterations: int) -> None:
@@ -78,12 +81,22 @@ async def iterate(iterations: int) -> None:
 
 
 def is_in_use(loop: asyncio.AbstractEventLoop) -> bool:
-    """Report whether jobs have left tasks or connections in a loop, as a connection pool does."""
-    if asyncio.all_tasks(loop):
+    """Report whether jobs have left tasks, connections or other objects that need this loop."""
+    if asyncio.all_tasks(loop) or any(is_bound(o, loop) for o in gc.get_referrers(loop)):
         return True
     # No public function lists the connections, so a loop such as uvloop counts as being in use.
     transports = getattr(loop, "_transports", None)
     return transports is None or not all(t.is_closing() for t in list(transports.values()))
+
+
+def is_bound(referrer: object, loop: asyncio.AbstractEventLoop) -> bool:
+    """Report whether an object keeps a loop as asyncio's locks and aiohttp's sessions do.
+
+    Depending on Python's version, the referrer is that object, or the dict of its attributes.
+    """
+    if type(referrer) is dict:
+        return referrer.get("_loop") is loop
+    return inspect.getattr_static(referrer, "_loop", None) is loop
 
 
 def end_generators(loop: asyncio.AbstractEventLoop) -> None:
