@@ -98,7 +98,7 @@ func TestDjangoBackend(t *testing.T) {
 	t.Parallel()
 	needDjango(t)
 	p := newDjangoProject(t, startQueue(t).node.HTTP)
-	w := startProcess(t, p.command("old", "backend_checks.py"))
+	w := startProcess(t, p.command("old", "-m", "unittest", "backend_checks"))
 	w.wantExit(0)
 	w.awaitLog("\nOK\n")
 }

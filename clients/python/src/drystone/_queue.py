@@ -156,6 +156,8 @@ class Queue(Generic[T]):
         retry_seconds = check_duration("retry_for", retry_for, ZERO).total_seconds()
         if isinstance(values, (str, bytes, Mapping)):  # Each character or key would become a job.
             raise TypeError(f"values must be a list of jobs, not one {type(values).__name__}")
+        if options is not None and not callable(options):
+            raise TypeError("options must be a function, as in options=lambda value: {...}")
         jobs = []
         for position, value in enumerate(values):
             try:
@@ -236,7 +238,7 @@ class Queue(Generic[T]):
         second signal kills the process. The earlier signal handlers are put back on return.
 
         Coroutines run in the thread's event loop. If the thread has none, work creates a loop, and
-        closes it on return, unless jobs have left tasks or connections in it.
+        closes it on return, unless jobs have left tasks, connections or locks in it.
 
         It outlasts failovers and outages, and raises RefusedError if no retry can help.
         """

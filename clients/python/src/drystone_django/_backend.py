@@ -83,6 +83,8 @@ class Backend(BaseTaskBackend):
 
 def check_importable(task: Task) -> None:
     """Refuse a task whose job would become a dead letter, because no worker could find it."""
+    if task.func.__module__ == "__main__":
+        raise InvalidTask("A worker could not find a task of __main__. Move it to a module.")
     try:
         find_task(task.module_path)
     except (ImportError, drystone.GiveUp) as error:

@@ -98,7 +98,9 @@ class TaskRun:
                 traceback="".join(traceback.format_exception(error)),
             )
         )
-        self.finish(TaskResultStatus.FAILED)
+        # Django mails each failure to ADMINS, but a task that postpones itself has not failed.
+        is_postponed = isinstance(error, drystone.RetryAfter)
+        self.finish(TaskResultStatus.READY if is_postponed else TaskResultStatus.FAILED)
 
     def finish(self, status: TaskResultStatus) -> None:
         self.update(status=status, finished_at=timezone.now())

@@ -5,7 +5,7 @@ import io
 import json
 import os
 import time
-import unittest
+import unittest.mock
 import urllib.request
 from datetime import datetime, timedelta
 from typing import Any
@@ -95,8 +95,8 @@ class BackendTest(unittest.TestCase):
     def test_stored_format_and_signals(self) -> None:
         result = add.enqueue(1, second=2)
         [stored] = call_node("GET", "stacks/default/items")["values"]
-        job = {"task": "__main__.add", "id": result.id, "args": [1], "kwargs": {"second": 2}}
-        self.assertEqual(json.loads(stored), job)
+        fields = {"id": result.id, "args": [1], "kwargs": {"second": 2}}
+        self.assertEqual(json.loads(stored), {"task": "backend_checks.add", **fields})
         self.work()
         self.assertEqual([status for status, _ in self.events], ["READY", "RUNNING", "SUCCESSFUL"])
         finished = self.events[-1][1]
@@ -107,7 +107,7 @@ class BackendTest(unittest.TestCase):
         self.work()
         self.assertEqual(calls, [(1, result.id), (2, result.id)])
         statuses = [status for status, _ in self.events]
-        self.assertEqual(statuses, ["READY", "RUNNING", "FAILED", "RUNNING", "SUCCESSFUL"])
+        self.assertEqual(statuses, ["READY", "RUNNING", "READY", "RUNNING", "SUCCESSFUL"])
         self.assertIs(self.events[2][1].errors[0].exception_class, drystone.RetryAfter)
 
     def test_deferred_task_waits(self) -> None:
@@ -127,16 +127,16 @@ class BackendTest(unittest.TestCase):
         self.assertEqual(calls, ["cancelled"])
 
     def test_only_declared_tasks_run(self) -> None:
-        paths = ["__main__.not_a_task", "os.abort", "unittest.__main__.main", "abort", ".os.abort"]
+        paths = ["backend_checks.not_a_task", "os.abort", "unittest.__main__.main", "abort", ".os"]
         jobs: list[object] = [{"task": p, "id": "1", "args": [], "kwargs": {}} for p in paths]
-        jobs += [[], {"task": "__main__.add", "id": "1", "args": "1", "kwargs": {}}]
+        jobs += [[], {"task": "backend_checks.add", "id": "1", "args": "1", "kwargs": {}}]
         self.queue.enqueue_many(jobs)
         self.work()  # Retries would take hours.
         self.assertEqual([error[:7] for error in self.take_dead_errors()], len(jobs) * ["GiveUp:"])
         self.assertEqual((calls, self.events), ([], []))
 
     def test_unknown_task_is_retried(self) -> None:
-        self.queue.enqueue({"task": "__main__.later", "id": "1", "args": [], "kwargs": {}})
+        self.queue.enqueue({"task": "backend_checks.later", "id": "1", "args": [], "kwargs": {}})
         self.work("--max-deliveries=2")
         self.assertEqual(call_node("GET", "stacks/default/dead")["dead"][0]["deliveries"], 2)
         self.assertIn("ImportError", self.take_dead_errors()[0])
@@ -158,6 +158,8 @@ class BackendTest(unittest.TestCase):
 
     def test_enqueue_refuses_what_no_worker_could_run(self) -> None:
         self.assertRaises(InvalidTask, task(not_a_task).enqueue)
+        with unittest.mock.patch.object(add.func, "__module__", "__main__"):
+            self.assertRaisesRegex(InvalidTask, "Move it to a module", add.enqueue, 1)
         self.assertRaises(InvalidTask, add.using, priority=1)
         self.assertRaises(TypeError, add.enqueue, object())
         self.assertRaises(NotImplementedError, add.get_result, "1")
@@ -182,7 +184,3 @@ class BackendTest(unittest.TestCase):
             (["--max-deliveries=-1"], "must not be negative"),
         ]:
             self.assertRaisesRegex(CommandError, message, self.work, *arguments)
-
-
-if __name__ == "__main__":
-    unittest.main()
