@@ -16,14 +16,15 @@ from django.utils import timezone
 from django.utils.json import normalize_json
 
 import drystone
+from drystone._delivery import unwrap
 
 from ._backend import Backend
 from ._jobs import check_job, find_task, new_result
 
 
-def run_job(backend: Backend, value: Any, job: drystone.Job) -> object:
+def run_job(backend: Backend, max_deliveries: int, value: Any, job: drystone.Job) -> object:
     """Run a task, or return the coroutine that does, which Queue.work can cancel at its timeout."""
-    run = TaskRun(backend, value, job)
+    run = TaskRun(backend, value, job, is_last=0 < max_deliveries <= job.deliveries)
     if inspect.iscoroutinefunction(run.result.task.func):
         return run.call_async()
     run.call()
@@ -33,8 +34,9 @@ def run_job(backend: Backend, value: Any, job: drystone.Job) -> object:
 class TaskRun:
     """One delivery of a task."""
 
-    def __init__(self, backend: Backend, value: Any, job: drystone.Job) -> None:
+    def __init__(self, backend: Backend, value: Any, job: drystone.Job, is_last: bool) -> None:
         check_job(value)
+        self.is_last = is_last  # A failure makes the job a dead letter.
         task = find_task(value["task"]).using(
             backend=backend.alias, queue_name=job.stack, priority=DEFAULT_TASK_PRIORITY
         )
@@ -99,7 +101,7 @@ class TaskRun:
             )
         )
         # Django mails each failure to ADMINS, but a task that postpones itself has not failed.
-        is_postponed = isinstance(error, drystone.RetryAfter)
+        is_postponed = isinstance(unwrap(error), drystone.RetryAfter) and not self.is_last
         self.finish(TaskResultStatus.READY if is_postponed else TaskResultStatus.FAILED)
 
     def finish(self, status: TaskResultStatus) -> None:

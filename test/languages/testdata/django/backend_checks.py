@@ -110,6 +110,11 @@ class BackendTest(unittest.TestCase):
         self.assertEqual(statuses, ["READY", "RUNNING", "READY", "RUNNING", "SUCCESSFUL"])
         self.assertIs(self.events[2][1].errors[0].exception_class, drystone.RetryAfter)
 
+    def test_postponement_fails_in_the_last_delivery(self) -> None:
+        fail_once.enqueue()
+        self.work("--max-deliveries=1")
+        self.assertEqual((self.events[-1][0], len(self.take_dead_errors())), ("FAILED", 1))
+
     def test_deferred_task_waits(self) -> None:
         for use_tz in (True, False):
             with override_settings(USE_TZ=use_tz, TIME_ZONE="Asia/Tokyo"):

@@ -64,7 +64,7 @@ class Command(BaseCommand):
                 self.stdout.write(f"Running the tasks of the queue {name!r}.")
                 self.stdout.flush()
             queue.work(
-                functools.partial(run_job, backend),
+                functools.partial(run_job, backend, options["max_deliveries"]),
                 timeout=timeout,
                 kill_after=kill_after,
                 max_deliveries=options["max_deliveries"] or None,
