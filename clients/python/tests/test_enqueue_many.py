@@ -98,3 +98,38 @@ class EnqueueManyTest(TestCase):
         self.node.script("txn", problem(400, "unknown_field"))
         with self.assertRaisesRegex(drystone.RefusedError, "cluster version 13"):
             self.queue.enqueue_many([1], options=lambda _: {"unique": "a"})
+
+
+class GroupTest(TestCase):
+    def test_enqueue_sends_the_group(self):
+        self.queue.enqueue(1, group="é &/", group_concurrency=1)
+        self.queue.enqueue(2, group="a", group_concurrency=0)
+        queries = [request.query for request in self.node.requests]
+        self.assertEqual(queries, [{"group": "é &/", "group_concurrency": "1"}, {"group": "a"}])
+
+    def test_each_group_has_its_own_push(self):
+        self.node.script("txn", (200, {"results": [{}, {}]}))
+        self.queue.enqueue_many(list("aab"), options=lambda name: {"group": name})
+        pushes = self.node.requests[0].fields["then"]
+        self.assertEqual([(p["group"], len(p["values"])) for p in pushes], [("a", 2), ("b", 1)])
+
+    def test_invalid_group_sends_nothing(self):
+        for error, options in [
+            (ValueError, {"group": ""}),
+            (ValueError, {"group": 129 * "é"}),
+            (TypeError, {"group": 7}),
+            (ValueError, {"group_concurrency": 1}),
+            (ValueError, {"group": "a", "group_concurrency": -1}),
+            (ValueError, {"group": "a", "group_concurrency": 1_000_001}),
+            (TypeError, {"group": "a", "group_concurrency": True}),
+        ]:
+            self.assertRaises(error, self.queue.enqueue, 1, **options)
+        self.assertEqual(self.node.requests, [])
+
+    def test_older_node_gets_no_push_without_the_group(self):
+        self.node.script("push", problem(400, "bad_parameter"))
+        self.node.script("txn", problem(400, "unknown_field"))
+        self.assertRaises(drystone.RefusedError, self.queue.enqueue, 1, group="a")
+        with self.assertRaisesRegex(drystone.RefusedError, "cluster version 14"):
+            self.queue.enqueue_many([1], options=lambda _: {"group": "a", "unique": "b"})
+        self.assertEqual(len(self.node.requests), 2)

@@ -4,9 +4,10 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from ._arguments import MAX_DELAY, check_duration, to_ms
+from ._arguments import MAX_DELAY, check_count, check_duration, to_ms
 
 ZERO = timedelta()
+MAX_GROUP_CONCURRENCY = 1_000_000
 
 
 @dataclass
@@ -17,10 +18,13 @@ class JobOptions:
     at: datetime | None = None
     unique: str | None = None
     keep: timedelta | None = None
+    group: str | None = None
+    group_concurrency: int | None = None
 
     def __post_init__(self) -> None:
         self.check_time()
         self.check_name()
+        self.check_group()
 
     def check_time(self) -> None:
         if self.delay is not None and self.at is not None:
@@ -46,13 +50,26 @@ class JobOptions:
         if not 1 <= len(self.unique.encode()) <= 256:
             raise ValueError("unique must have 1 to 256 bytes; use a hash of a longer name")
 
+    def check_group(self) -> None:
+        if self.group_concurrency != 0:  # As over HTTP, 0 sets no bound.
+            if check_count("group_concurrency", self.group_concurrency) > MAX_GROUP_CONCURRENCY:
+                raise ValueError("group_concurrency must be at most a million")
+        if self.group is None:
+            if self.group_concurrency:
+                raise ValueError("group_concurrency needs a name in group")
+            return
+        if not isinstance(self.group, str):
+            raise TypeError(f"group must be a str, such as str(customer.id), not {self.group!r}")
+        if not 1 <= len(self.group.encode()) <= 256:
+            raise ValueError("group must have 1 to 256 bytes; use a hash of a longer name")
+
     def check_for_bulk(self) -> None:
         """Refuse what a node would refuse only after it has taken the earlier jobs of a call."""
         if max(self.delay or ZERO, self.keep or ZERO) > MAX_DELAY:
             raise ValueError("delay and keep must be at most ten years")
 
     def to_fields(self) -> dict[str, Any]:
-        """Return the JSON fields of a push, without the job's name."""
+        """Return the JSON fields of a push, without the job's unique name."""
         fields: dict[str, Any] = {}
         if self.delay is not None:
             fields["delay_ms"] = to_ms(max(self.delay, ZERO))
@@ -60,6 +77,10 @@ class JobOptions:
             fields["at"] = self.at.astimezone(timezone.utc).isoformat()
         if self.keep:
             fields["keep_ms"] = to_ms(self.keep)
+        if self.group is not None:
+            fields["group"] = self.group
+        if self.group_concurrency:
+            fields["group_concurrency"] = self.group_concurrency
         return fields
 
     def to_query(self) -> dict[str, str]:

@@ -95,6 +95,8 @@ class Queue(Generic[T]):
         at: datetime | None = None,
         unique: str | None = None,
         keep: timedelta | None = None,
+        group: str | None = None,
+        group_concurrency: int | None = None,
         key: str | None = None,
         retry_for: timedelta = DEFAULT_RETRY_FOR,
     ) -> Enqueued:
@@ -105,6 +107,11 @@ class Queue(Generic[T]):
 
         unique names the job, in at most 256 bytes. While a job of that name is waiting or delayed,
         nothing is added. With keep, the name also stays taken until keep after the job is due.
+
+        group names the job's group, such as a customer, in at most 256 bytes. The groups of a queue
+        take turns. With group_concurrency, at most a million, the job starts only while fewer jobs
+        of its group run; with 1, the group runs in order. Before cluster version 14, a job with a
+        group gets RefusedError.
 
         The call retries under one idempotency key, so the job is enqueued once. key replaces that
         random key, and has 1 to 128 printable ASCII characters without spaces.
@@ -117,7 +124,7 @@ class Queue(Generic[T]):
         with key=error.key. TypeError, ValueError and the errors of encode are raised before
         anything is sent.
         """
-        query = JobOptions(delay, at, unique, keep).to_query()
+        query = JobOptions(delay, at, unique, keep, group, group_concurrency).to_query()
         retry_seconds = check_duration("retry_for", retry_for, ZERO).total_seconds()
         if key is None:
             key = new_key()
@@ -141,7 +148,7 @@ class Queue(Generic[T]):
         """Add any number of jobs, in order, and return a result for each.
 
         options(value) returns a dict with arguments of enqueue, except key and retry_for. Unique
-        jobs need cluster version 13.
+        jobs need cluster version 13, and groups 14.
 
         It checks and encodes all jobs before it sends any, so after TypeError, ValueError or an
         error of encode nothing is enqueued. It then sends one request at a time, each with up to
