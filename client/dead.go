@@ -18,20 +18,21 @@ type DeadItem struct {
 	Error      string // why the last delivery failed
 	FailedAt   time.Time
 	Unique     string // see Reserved.Unique
+	Group      string // see EnqueueOptions.Group; a requeued job joins the back of this group
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (d *DeadItem) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Job, Deliveries                uint64
-		Value, Encoding, Error, Unique string
-		FailedAt                       time.Time `json:"failed_at"`
+		Job, Deliveries                       uint64
+		Value, Encoding, Error, Unique, Group string
+		FailedAt                              time.Time `json:"failed_at"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	value, err := decoded(in.Value, in.Encoding)
-	*d = DeadItem{in.Job, value, in.Deliveries, in.Error, in.FailedAt, in.Unique}
+	*d = DeadItem{in.Job, value, in.Deliveries, in.Error, in.FailedAt, in.Unique, in.Group}
 	return err
 }
 

@@ -16,12 +16,22 @@ type DelayOptions struct {
 	At time.Time
 }
 
-// jobFields is the part of a push request that delays or names its values.
+// jobFields is the part of a push request that delays, names or groups its values.
 type jobFields struct {
 	DelayMs int64  `json:"delay_ms,omitempty"`
 	At      string `json:"at,omitempty"`
 	Unique  string `json:"unique,omitempty"`
 	KeepMs  int64  `json:"keep_ms,omitempty"`
+
+	// Every release refuses a JSON field that it lacks, so no node can drop the group.
+	Group            string `json:"group,omitempty"`
+	GroupConcurrency int    `json:"group_concurrency,omitempty"`
+}
+
+func (f jobFields) withGroup(name string, concurrency int) jobFields {
+	f.Group = name
+	f.GroupConcurrency = concurrency
+	return f
 }
 
 func delayFields(delay time.Duration, at time.Time) jobFields {
@@ -37,6 +47,8 @@ type Scheduled struct {
 	Meta
 	Size uint64   `json:"size"`    // the number of items, without the delayed ones
 	IDs  []uint64 `json:"delayed"` // one for each value, for Cancel; none if they were due at once
+
+	Parked uint64 `json:"parked,omitempty"` // as in Pushed
 }
 
 // PushDelayed is like Push, but the values are invisible until they are due. Without a delay, or
@@ -47,7 +59,10 @@ func (c *Client) PushDelayed(ctx context.Context, stack string, values [][]byte,
 	due := delayFields(o.Delay, o.At)
 	if due == (jobFields{}) {
 		r, err := c.Push(ctx, stack, values, o.PushOptions)
-		return Scheduled{Meta: r.Meta, Size: r.Size}, err
+		return Scheduled{Meta: r.Meta, Size: r.Size, Parked: r.Parked}, err
+	}
+	if err := checkGroup(o.Group, o.GroupConcurrency); err != nil {
+		return Scheduled{}, err
 	}
 	k := jsonPush(stack, values, o.PushOptions, due)
 	var out Scheduled
@@ -65,21 +80,22 @@ type DelayedItem struct {
 	Job        uint64        // see Reserved.Job
 	Error      string        // why its last delivery failed
 	Unique     string        // see Reserved.Unique
+	Group      string        // see EnqueueOptions.Group
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded value.
 func (d *DelayedItem) UnmarshalJSON(data []byte) error {
 	var in struct {
-		ID, Deliveries, Job            uint64
-		Value, Encoding, Error, Unique string
-		DueInMs                        int64 `json:"due_in_ms"`
+		ID, Deliveries, Job                   uint64
+		Value, Encoding, Error, Unique, Group string
+		DueInMs                               int64 `json:"due_in_ms"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	value, err := decoded(in.Value, in.Encoding)
 	dueIn := time.Duration(in.DueInMs) * time.Millisecond
-	*d = DelayedItem{in.ID, value, dueIn, in.Deliveries, in.Job, in.Error, in.Unique}
+	*d = DelayedItem{in.ID, value, dueIn, in.Deliveries, in.Job, in.Error, in.Unique, in.Group}
 	return err
 }
 

@@ -49,6 +49,9 @@
 // [Jobs.EnqueueMany] adds many jobs in few requests. [Client.Repeat] runs a periodic job, on a
 // schedule such as [Every] or [Daily].
 //
+// With [EnqueueOptions.Group], customers or accounts take turns, and each can have a limit or a
+// strict order. [Client.ListGroups] finds a group's backlog, and [Client.CancelGroup] deletes it.
+//
 // The worker holds a lease on each job, and renews it while the function runs. If the program
 // crashes, the lease expires and the job returns to its queue, so a job can run more than once.
 // Return [RetryAfter] to choose the time of the retry, or [GiveUp] if a retry cannot help. The job

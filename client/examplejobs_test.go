@@ -58,6 +58,34 @@ func ExampleClient_PushUnique() {
 	// waiting
 }
 
+func ExampleEnqueueOptions_group() {
+	c, stop := withMails()
+	defer stop()
+	ctx := context.Background()
+
+	type Mail struct{ Customer, To string }
+	mails := client.NewJobs[Mail](c, "mails")
+	for _, m := range []Mail{{"acme", "anna"}, {"acme", "ben"}, {"acme", "cleo"}, {"tiny", "dan"}} {
+		_, err := mails.Enqueue(ctx, m, client.EnqueueOptions{Group: m.Customer})
+		must(err)
+	}
+	largest, err := c.ListGroups(ctx, "mails", client.ListGroupsOptions{Largest: true})
+	must(err)
+	fmt.Println(largest.Groups[0].Name, "has", largest.Groups[0].Waiting, "waiting jobs")
+
+	send := func(ctx context.Context, m Mail, job *client.Job) error {
+		fmt.Println(m.Customer, "writes to", m.To)
+		return nil
+	}
+	must(mails.Work(ctx, send, client.WorkOptions{UntilEmpty: true}))
+	// Output:
+	// acme has 3 waiting jobs
+	// acme writes to anna
+	// tiny writes to dan
+	// acme writes to ben
+	// acme writes to cleo
+}
+
 func ExampleGiveUp() {
 	c, stop := withMails("to nobody")
 	defer stop()

@@ -47,6 +47,19 @@ type EnqueueOptions struct {
 	// Keep also takes the name while its job runs, and until Keep after the job is due, whatever
 	// becomes of the job. It requires Unique, and is at most ten years.
 	Keep time.Duration
+	// Group names the job's group, such as its customer, in at most MaxGroupBytes of UTF-8. The groups
+	// of a queue take turns, so that one group's backlog does not delay the others. A group has at
+	// most one job in the stack, and its other jobs are parked in the order of their arrival.
+	//
+	// A job without a group counts as a group of its own, so give all jobs of a queue a group, or
+	// none.
+	Group string
+	// GroupConcurrency lets the job start only while fewer jobs of its group are running. It requires
+	// Group, and is at most a million; 0 means no limit. Give all jobs of a group the same number.
+	//
+	// With 1, the job also waits for the group's retries, so the group runs in order. A dead letter
+	// lets its group go on, and a delayed job joins the back of its group when it is due.
+	GroupConcurrency int
 }
 
 const keepNeedsName = "Keep requires a name in Unique, which is empty."
@@ -64,8 +77,9 @@ type Enqueued struct {
 // Enqueue adds one job. A duplicate of a unique job is not an error.
 //
 // It returns ErrNotApplied if the value cannot be encoded as JSON, or if the options are invalid. A
-// unique job needs cluster version 10, and is ErrNeedsUpgrade before. After ErrUnknown, the job may
-// have been enqueued; a job with Unique and Keep is safe to enqueue again.
+// unique job needs cluster version 10, and a group needs 14; before, Enqueue adds nothing and
+// returns ErrNeedsUpgrade. After ErrUnknown, the job may have been enqueued; a job with Unique and
+// Keep is safe to enqueue again.
 func (q *Jobs[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enqueued, error) {
 	if o.Keep != 0 && o.Unique == "" {
 		return Enqueued{}, invalidOptions(keepNeedsName)
@@ -74,7 +88,9 @@ func (q *Jobs[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enque
 	if err != nil {
 		return Enqueued{}, err
 	}
-	push := PushOptions{WriteOptions: o.WriteOptions}
+	push := PushOptions{
+		WriteOptions: o.WriteOptions, Group: o.Group, GroupConcurrency: o.GroupConcurrency,
+	}
 	delay := max(0, o.Delay)
 	if o.Unique != "" {
 		unique := UniqueOptions{PushOptions: push, Delay: delay, At: o.At, Keep: o.Keep}

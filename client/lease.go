@@ -197,6 +197,7 @@ type Lease struct {
 	ExpiresIn  time.Duration // at the time of the read
 	Job        uint64        // see Reserved.Job
 	Unique     string        // see Reserved.Unique
+	Group      string        // see EnqueueOptions.Group
 	Worker     string        // see ReserveOptions.Worker
 	// Running is the time since the reserve, which Extend does not reset. It is 0 for a lease from
 	// before cluster version 10.
@@ -235,7 +236,8 @@ func (l *listReply) leases() (all []Lease) {
 		expiresIn := time.Duration(min(r.ExpiresInMs, maxMs)) * time.Millisecond
 		all = append(all, Lease{
 			ID: r.Lease, Value: []byte(r.Value), Deliveries: r.Deliveries, ExpiresIn: expiresIn, Job: r.Job,
-			Unique: r.Unique, Worker: r.Worker, Running: time.Duration(r.RunningMs) * time.Millisecond,
+			Unique: r.Unique, Group: r.Group, Worker: r.Worker,
+			Running: time.Duration(r.RunningMs) * time.Millisecond,
 		})
 	}
 	return all

@@ -14,15 +14,21 @@ const uniqueSince = 10
 // freeSince is the cluster version in which a cancel can free any kept name.
 const freeSince = 11
 
-// explainOlderRelease turns the error of a node that lacks unique jobs or free into needs_upgrade,
-// which an upgraded node of its cluster returns. The node's own advice is to send the body as a raw
-// value, which would push a plain job. An unknown outcome has another code, and stays.
+// explainOlderRelease turns the error of a node that lacks unique jobs, free or groups into
+// needs_upgrade, which an upgraded node of its cluster returns. The node's own advice is to send
+// the body as a raw value, which would push a plain job. An unknown outcome has another code, and
+// stays.
 func explainOlderRelease(k *call, e *Error) {
-	if e.Refused || e.Outcome != OutcomeNotApplied || !lacksUniqueJobs(k, e) {
+	if e.Refused || e.Outcome != OutcomeNotApplied {
 		return
 	}
 	version := uniqueSince
-	if k.usesFree || refusedField(e.Detail) == "free" {
+	switch {
+	case lacksGroups(k, e):
+		version = jobGroupsSince
+	case !lacksUniqueJobs(k, e):
+		return
+	case k.usesFree || refusedField(e.Detail) == "free":
 		version = freeSince
 	}
 	e.Code = codeNeedsUpgrade
@@ -40,9 +46,29 @@ func lacksUniqueJobs(k *call, e *Error) bool {
 	case "bad_parameter":
 		return k.usesUnique && strings.Contains(e.Detail, `parameter "order"`)
 	case "unknown_field":
-		return k.usesUnique || k.path == "/v1/txn" && refusesUniqueStep(k.body, e.Detail)
+		return k.usesUnique ||
+			k.path == "/v1/txn" && refusesStep(k.body, e.Detail, uniqueStepFields)
 	}
 	return false
+}
+
+func lacksGroups(k *call, e *Error) bool {
+	_, operation, _ := strings.Cut(strings.TrimPrefix(k.path, "/v1/stacks/"), "/")
+	switch {
+	case k.path == "/v1/txn":
+		return e.Code == "unknown_field" && refusesStep(k.body, e.Detail, groupStepFields)
+	case k.byName || !strings.HasPrefix(k.path, "/v1/stacks/"):
+		return false
+	case operation == "groups":
+		return e.Code == codeNotFound
+	}
+	var body struct{ Group string }
+	return e.Code == "unknown_field" && json.Unmarshal(k.body, &body) == nil && body.Group != ""
+}
+
+// groupStepFields is like uniqueStepFields, for jobGroupsSince.
+var groupStepFields = map[string][]string{
+	"group": {"push", "cancel"}, "group_concurrency": {"push"},
 }
 
 // uniqueStepFields has the step fields of uniqueSince and freeSince, with the operations that take
@@ -58,12 +84,12 @@ func refusedField(detail string) string {
 	return field
 }
 
-// refusesUniqueStep reports whether the detail of unknown_field names one of uniqueStepFields,
-// although the transaction has that field only where it belongs.
-func refusesUniqueStep(txn []byte, detail string) bool {
+// refusesStep reports whether the detail of unknown_field names one of stepFields, although the
+// transaction has that field only where it belongs.
+func refusesStep(txn []byte, detail string, stepFields map[string][]string) bool {
 	field := refusedField(detail)
 	var t Txn
-	if uniqueStepFields[field] == nil || json.Unmarshal(txn, &t) != nil {
+	if stepFields[field] == nil || json.Unmarshal(txn, &t) != nil {
 		return false
 	}
 	found := false
@@ -71,7 +97,7 @@ func refusesUniqueStep(txn []byte, detail string) bool {
 		if _, has := step[field]; !has {
 			continue
 		}
-		if do, _ := step["do"].(string); !slices.Contains(uniqueStepFields[field], do) {
+		if do, _ := step["do"].(string); !slices.Contains(stepFields[field], do) {
 			return false
 		}
 		found = true

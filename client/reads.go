@@ -31,22 +31,25 @@ type Stack struct {
 	Paused bool `json:"paused,omitempty"`
 	// Limit is the limit from SetLimit, or the zero value. Only GetStack sets it.
 	Limit QueueLimit `json:"limit,omitzero"`
+	// Parked is the number of jobs that wait outside the stack for the turn of their group, with the
+	// same rules as Reserved. See EnqueueOptions.Group.
+	Parked uint64 `json:"parked,omitempty"`
 }
 
 // UnmarshalJSON decodes a node's reply, including a base64-encoded name.
 func (s *Stack) UnmarshalJSON(data []byte) error {
 	var in struct {
-		Name, Encoding          string
-		Size, Reserved, Delayed uint64
-		Paused                  bool
-		Limit                   QueueLimit
+		Name, Encoding                  string
+		Size, Reserved, Delayed, Parked uint64
+		Paused                          bool
+		Limit                           QueueLimit
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	name, err := decoded(in.Name, in.Encoding)
 	if err == nil {
-		*s = Stack{string(name), in.Size, in.Reserved, in.Delayed, in.Paused, in.Limit}
+		*s = Stack{string(name), in.Size, in.Reserved, in.Delayed, in.Paused, in.Limit, in.Parked}
 	}
 	return err
 }
@@ -148,7 +151,7 @@ type listedRow struct {
 	Lease, Deliveries, Index, Job uint64
 	ExpiresInMs                   uint64 `json:"expires_in_ms"`
 	RunningMs                     uint64 `json:"running_ms"`
-	Unique, Worker                string
+	Unique, Group, Worker         string
 }
 
 // UnmarshalJSON takes the last name as text, or in base64 when the object says so.

@@ -24,12 +24,16 @@ type PushOptions struct {
 	WriteOptions
 	End       End
 	MustExist bool // fail with ErrNoSuchStack instead of creating the stack
+	// Group and GroupConcurrency apply to each value: see EnqueueOptions. A group excludes Bottom.
+	Group            string
+	GroupConcurrency int
 }
 
 // Pushed is the result of Push.
 type Pushed struct {
 	Meta
-	Size uint64 // the number of items after the push
+	Size   uint64 // the number of items after the push
+	Parked uint64 `json:",omitempty"` // after a push with a group: see Stack.Parked
 }
 
 // Push pushes values onto one end of a stack, in order, so the last value is popped first at that
@@ -37,14 +41,18 @@ type Pushed struct {
 func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o PushOptions) (
 	Pushed, error,
 ) {
+	if err := checkGroup(o.Group, o.GroupConcurrency); err != nil {
+		return Pushed{}, err
+	}
 	k := call{method: http.MethodPost, path: stackPath(stack) + "/push", query: url.Values{}}
 	if o.MustExist {
 		k.query.Set("create", "false")
 	}
-	if len(values) == 1 && (o.End == "" || o.End == Top) {
+	if len(values) == 1 && (o.End == "" || o.End == Top) && o.Group == "" {
 		k.body, k.contentType = values[0], bytesType
 	} else {
-		k.body, k.contentType = pushBody(values, o.End, jobFields{}), "application/json"
+		job := jobFields{}.withGroup(o.Group, o.GroupConcurrency)
+		k.body, k.contentType = pushBody(values, o.End, job), "application/json"
 	}
 	var out Pushed
 	meta, err := c.write(ctx, k, o.WriteOptions, &out)
@@ -56,7 +64,7 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 func jsonPush(stack string, values [][]byte, o PushOptions, job jobFields) call {
 	k := call{
 		method: http.MethodPost, path: stackPath(stack) + "/push", contentType: "application/json",
-		body: pushBody(values, o.End, job),
+		body: pushBody(values, o.End, job.withGroup(o.Group, o.GroupConcurrency)),
 	}
 	if o.MustExist {
 		k.query = url.Values{"create": {"false"}}

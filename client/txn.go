@@ -24,6 +24,7 @@ type Txn struct {
 //
 //	Fields{"key": "color", "revision": "r12"}
 //	Fields{"do": "put", "key": "color", "value": "red"}
+//	Fields{"do": "push", "stack": "mails", "values": []string{"hi"}, "group": "acme"}
 //
 // The field value is a string or a []byte, or a type based on one, and values is a slice of these.
 // Names and values may be any bytes. The field ttl and those that end in _ms may be a
@@ -165,7 +166,10 @@ type Result struct {
 	DeadItems         []DeadItem     // of dead
 	Queues            []Queue        // of queues
 	Leases            []Lease        // of leases
-	Moved, Left       uint64         // of requeue
+	Moved, Left       uint64         // of requeue; the cancel of a group also has Left
+	Removed           uint64         // of the cancel of a group
+	Parked            uint64         // of describe, and of a push with a group
+	Groups            []Group        // of groups
 	DeadBlocked       bool           // of nack; see ErrDeadBlocked
 	Paused            bool           // of describe, pause and resume
 	Limit             QueueLimit     // of describe and limit
@@ -190,6 +194,8 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Job, Moved, Left            uint64
 		DeadBlocked                 bool `json:"dead_blocked"`
 		Dead                        []DeadItem
+		Removed, Parked             uint64
+		Groups                      []Group
 		Unique, Error               string
 		State                       JobState
 		Duplicate                   bool
@@ -210,6 +216,7 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 		Paused: in.Paused, DeadItems: in.Dead, Queues: list.Queues, Leases: list.leases(),
 		Left: in.Left, DeadBlocked: in.DeadBlocked, Freed: in.Freed, Limit: in.Limit,
 		Unique: in.Unique, Duplicate: in.Duplicate, State: in.State, Error: in.Error,
+		Removed: in.Removed, Parked: in.Parked, Groups: in.Groups,
 	}
 	switch { // three operations have a field of this name
 	case len(in.Delayed) == 0:

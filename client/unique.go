@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -28,6 +29,8 @@ type PushedUnique struct {
 	Duplicate bool     `json:"duplicate"` // the name was taken, and nothing was added
 	Size      uint64   `json:"size"`      // the number of items, without the delayed ones
 	IDs       []uint64 `json:"delayed"`   // as in Scheduled
+
+	Parked uint64 `json:"parked,omitempty"` // as in Pushed
 }
 
 // PushUnique pushes a job with a name of 1 to MaxUniqueBytes of UTF-8, unless a job of that name is
@@ -38,7 +41,7 @@ type PushedUnique struct {
 func (c *Client) PushUnique(
 	ctx context.Context, stack, name string, value []byte, o UniqueOptions,
 ) (PushedUnique, error) {
-	if err := checkUniqueName(name); err != nil {
+	if err := cmp.Or(checkUniqueName(name), checkGroup(o.Group, o.GroupConcurrency)); err != nil {
 		return PushedUnique{}, err
 	}
 	// Every release refuses a JSON field that it lacks. So whichever node an attempt reaches, it

@@ -43,8 +43,8 @@ const insertWithOptions = `
 // the outage.
 //
 // Enqueue returns [client.ErrNotApplied], and leaves the transaction untouched, if the job cannot
-// be encoded as JSON, if the options are invalid or have WriteOptions, or if a name has a NUL or is
-// not UTF-8. Any other error wraps that of exec; roll the transaction back then.
+// be encoded as JSON, if the options are invalid or have WriteOptions or a Group, or if a name has
+// a NUL or is not UTF-8. Any other error wraps that of exec; roll the transaction back then.
 func Enqueue[T, R any](ctx context.Context, exec func(context.Context, string, ...any) (R, error),
 	q *client.Jobs[T], job T, o client.EnqueueOptions,
 ) error {
@@ -99,6 +99,9 @@ func check(stack string, o client.EnqueueOptions) error {
 		return invalid("Unique must be at most %d bytes of UTF-8, without NUL.", client.MaxUniqueBytes)
 	case o.WriteOptions != client.WriteOptions{}:
 		return invalid("WriteOptions must be zero, because the relay sends the job.")
+	case o.Group != "" || o.GroupConcurrency != 0:
+		return invalid("Group and GroupConcurrency must be zero, because relays keep no order. " +
+			"Enqueue a job with a group through client.Jobs.Enqueue.")
 	case o.Delay > 0 && !o.At.IsZero():
 		return invalid("Delay and At are both set; set only one.")
 	case o.Delay > maxDuration:
