@@ -18,8 +18,10 @@ import { decoded, expandable, localTime, number, shown, timeSpan } from "./text.
 
 /**
  * A row of leases, delayed or dead. An item from before cluster version 6 may have no job ID.
- * A job that was found by its name has no value, lease or ID of a delay.
- * @typedef {{value?:string, encoding?:string, deliveries:number, job?:number, unique?:string, error?:string, id?:number, lease?:number}} Job
+ * A job that was found by its name has no value, lease, group or ID of a delay. It has
+ * `mayHaveGroup` if its queue has parked jobs.
+ * @typedef {{value?:string, encoding?:string, deliveries:number, job?:number, unique?:string, error?:string, id?:number, lease?:number,
+ *   group?:string, mayHaveGroup?:boolean}} Job
  */
 
 const itemsShown = 20; // at a time; each may have a megabyte
@@ -146,12 +148,12 @@ export function Dead(p) {
 function actions(p, job, state) {
   /** @type {(title:string, act:(p:Stack, job:Job)=>void)=>any} */
   const button = (title, act) => html`<button type="button" key=${title}
-    class=${act === retry ? "" : "danger"} aria-label=${`${title}: job ${job.job || job.id}`}
+    class=${act === retry || act === runNow ? "" : "danger"} aria-label=${`${title}: job ${job.job || job.id}`}
     onClick=${() => act(p, job)}>${title}</button>`;
   return (
     {
       reserved: [button("Give up", job.lease ? giveUp : giveUpFound)],
-      delayed: [Boolean(job.job) && button("Run now", retry), button("Cancel", cancel)],
+      delayed: [Boolean(job.job) && button("Run now", runNow), button("Cancel", cancel)],
       dead: [button("Retry", retry), button("Delete", deleteDead)],
     }[state] || []
   );
@@ -182,7 +184,7 @@ export function FindJob({ app, row, unique, find }) {
 }
 
 /** @param {{app:App, row:import("./queuerows.js").Queue, unique:string}} p */
-function Found({ app, row: { name, kept }, unique }) {
+function Found({ app, row: { name, kept, parked }, unique }) {
   const path = pathOf("stacks", name, `/job?unique=${encodeName(unique)}`);
   const reply = load(app, "job", path, refreshMs);
   if (reply?.status === 404)
@@ -190,7 +192,11 @@ function Found({ app, row: { name, kept }, unique }) {
   return loaded(reply, (job) => {
     const { state } = job;
     const isKept = state === "done" || state === "removed";
-    const buttons = actions({ app, name }, { ...job, unique }, state);
+    const buttons = actions(
+      { app, name },
+      { ...job, unique, mayHaveGroup: Boolean(parked) },
+      state,
+    );
     // The reply does not show whether a dead job's name is kept.
     if ((isKept || (state === "dead" && kept)) && canFreeNames(app)) {
       buttons.push(html`<button type="button" class="danger"
@@ -235,6 +241,10 @@ function jobList({ app, name, pages }, route, describe, query = "") {
   );
 }
 
+/** Reports whether a job in the list of dead jobs on the screen has a group. @param {App} app */
+export const listsGroups = (app) =>
+  Boolean(app.memory.loaded?.jobs?.reply?.body.dead?.some((/** @type {Job} */ job) => job.group));
+
 /** @type {(job:Job, facts:any[])=>any} */
 function factList(job, facts) {
   const deliveries =
@@ -242,6 +252,7 @@ function factList(job, facts) {
     `${number(job.deliveries)} ${job.deliveries === 1 ? "delivery" : "deliveries"}`;
   const all = [
     job.job && `job ${job.job}`,
+    job.group && html`group ${shown(job.group)}`,
     job.unique && html`named ${shown(job.unique)}`,
     deliveries,
     ...facts,
@@ -250,7 +261,7 @@ function factList(job, facts) {
 }
 
 /** A worker's error keeps its lines and indentation, since it may be a stack trace. A long one scrolls. @param {string} text */
-const errorText = (text) =>
+export const errorText = (text) =>
   html`<code class="why" tabindex="0">${text
     .trimEnd()
     .replaceAll("\t", "  ")
@@ -264,6 +275,17 @@ const preview = (job) => shown(decoded(job.value ?? job.unique ?? "", job.encodi
 const keptNote = (job) =>
   job.unique ? " If its name is kept, the name stays taken, and a new push of it adds no job." : "";
 
+/** Returns what an action does to the order of a job's group, if it has one. @type {(job:Job, effect:string)=>any} */
+function groupNote(job, effect) {
+  if (!job.group && !job.mayHaveGroup) return null;
+  const subject = job.group
+    ? html`It is in the group ${shown(job.group)}.`
+    : "It may be in a group.";
+  return html`<span class="group-note">${subject} ${effect}</span>`;
+}
+
+const skipsJob = "The group’s later jobs will run without it.";
+
 /** @param {Job} job */
 const gone = (job) => `Nothing was changed: job ${job.job} is no longer dead or delayed.`;
 
@@ -271,11 +293,29 @@ const gone = (job) => `Nothing was changed: job ${job.job} is no longer dead or 
 const ended = (job) => `Nothing was changed: this run of job ${job.job} has ended already.`;
 
 /** @param {Stack} p @param {Job} job */
-async function retry({ app, name }, job) {
+const retry = (p, job) => requeue(p, job, false);
+
+/** @param {Stack} p @param {Job} job */
+const runNow = (p, job) => requeue(p, job, job.deliveries > 0);
+
+/**
+ * Makes a dead or delayed job wait again. The cluster keeps the job's group.
+ * @param {Stack} p
+ * @param {Job} job
+ * @param {boolean} keepsPlace whether it goes in front of its group's parked jobs, as a retry does
+ */
+async function requeue({ app, name }, job, keepsPlace) {
+  const note = groupNote(
+    job,
+    keepsPlace
+      ? "It goes in front of the group’s parked jobs."
+      : "It joins the back of the group, so the group’s waiting jobs run first.",
+  );
+  const when = note ? "in its turn" : "now";
   if (
     !(await app.confirm(
       "Run the job",
-      html`Job ${job.job}, ${preview(job)}, will go to the workers of ${shown(name)} now.`,
+      html`Job ${job.job}, ${preview(job)}, will go to the workers of ${shown(name)} ${when}.${note}`,
     ))
   )
     return;
@@ -288,7 +328,7 @@ async function giveUp({ app, name }, job) {
   if (
     !(await app.confirm(
       "Give up the job",
-      html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will become a dead job, which you can retry. Its worker notices when it next renews the lease.`,
+      html`Job ${job.job} of ${shown(name)}, ${preview(job)}, will become a dead job, which you can retry. Its worker notices when it next renews the lease.${groupNote(job, skipsJob)}`,
     ))
   )
     return;
@@ -323,7 +363,7 @@ async function cancel({ app, name }, job) {
   if (
     !(await app.confirm(
       "Cancel the job",
-      html`The delayed job ${preview(job)} of ${shown(name)} will be gone for good.${keptNote(job)}`,
+      html`The delayed job ${preview(job)} of ${shown(name)} will be gone for good.${keptNote(job)}${groupNote(job, skipsJob)}`,
     ))
   )
     return;

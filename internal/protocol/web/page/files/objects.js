@@ -3,8 +3,8 @@ import { failure } from "./api.js";
 import { html } from "./html.js";
 import { Detail, load, loaded, may, Open, Pager, rowsOf, write } from "./listing.js";
 import { encodeName, pathOf } from "./names.js";
-import { LimitWarning, loadLimit } from "./queuelimit.js";
-import { expandable, number, shown, size, timeSpan } from "./text.js";
+import { LimitWarning, loadStack } from "./queuelimit.js";
+import { expandable, number, plural, shown, size, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./listing.js").Pages} Pages */
@@ -81,9 +81,12 @@ export function ObjectContent({ app, db, name, units, close }) {
   const remove = (/** @type {any} */ object) => async () => {
     const isStack = db === 0 && object.type === "list";
     const hidden = isStack ? ", any that are reserved or delayed, and its kept names" : "";
-    const text = () =>
-      html`${shown(name)} in database ${db} will be gone for good, with its ${amount(object)}${hidden}.
-        ${isStack && html`<${LimitWarning} limit=${loadLimit(app, name)} />`}`;
+    const text = () => {
+      const { limit, parked = 0 } = isStack ? loadStack(app, name) : {};
+      return html`${shown(name)} in database ${db} will be gone for good, with its ${amount(object)}${hidden}.
+        ${parked > 0 && html`<b class="group-note">This also deletes ${plural(parked, "parked job")} of its groups.</b>`}
+        <${LimitWarning} limit=${limit} />`;
+    };
     if (!(await app.confirm(`Delete the ${types[object.type].title}`, text))) return;
     const r = await write(app, "DELETE", path);
     if (!failure(r)) close();

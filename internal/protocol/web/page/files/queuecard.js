@@ -1,12 +1,13 @@
 // The card of one queue: its age and length, its jobs, and the actions on all of them.
 import { failure } from "./api.js";
 import { html } from "./html.js";
-import { Dead, Delayed, FindJob, Items, Leases } from "./jobs.js";
+import { JobGroups, ParkedNote } from "./jobgroups.js";
+import { Dead, Delayed, FindJob, Items, Leases, listsGroups } from "./jobs.js";
 import { LengthChart, ResultCharts } from "./lengths.js";
 import { Detail, loaded, may, Pages, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { ObjectContent } from "./objects.js";
-import { LimitButton, LimitForm, LimitSummary, LimitWarning, loadLimit } from "./queuelimit.js";
+import { LimitButton, LimitForm, LimitSummary, LimitWarning, loadStack } from "./queuelimit.js";
 import { hasLimits, hasQueueDetails, hasUniqueJobs, loadGroup, loadQueue } from "./queuerows.js";
 import { hasHadWorker } from "./rates.js";
 import { number, plural, shown, timeSpan } from "./text.js";
@@ -56,6 +57,7 @@ export function StackCard({ app, db, name, close, selection, select }) {
       }</div>
     ${!redisOnly && may(app, "write") && html`<${LimitForm} app=${app} row=${row} />`}
     <div class="charts"><${LengthChart} queue=${row} /><${ResultCharts} queue=${row} /></div>
+    <${JobGroups} app=${app} row=${row} />
     ${
       !redisOnly
         ? html`<${Parts} app=${app} row=${row} selection=${selection} select=${select} />`
@@ -69,6 +71,9 @@ export function StackCard({ app, db, name, close, selection, select }) {
 function describeStall(row) {
   if (!row.stalledMs) return "";
   if (!hasHadWorker(row)) return "No worker has run a job of this queue yet. ";
+  if (row.parked === row.waiting) {
+    return `All waiting jobs are held back by their groups, and none was done for at least ${timeSpan(row.stalledMs)}. `;
+  }
   const state = row.reserved
     ? "Jobs are waiting, but"
     : "Jobs are waiting, but none is reserved, and";
@@ -141,6 +146,8 @@ function Parts({ app, row, selection, select }) {
     delayed: Delayed,
     dead: hasQueueDetails(app) ? Dead : null,
   }[m.part];
+  const count = row[part] || 0;
+  const listed = part === "waiting" ? count - (row.parked || 0) : count; // items omits parked jobs
   return html`${
     hasUniqueJobs(app) &&
     html`<${FindJob} app=${app} row=${row} unique=${unique}
@@ -158,12 +165,13 @@ function Parts({ app, row, selection, select }) {
         may(app, "write") &&
         html`<${DeadActions} app=${app} row=${row} />`
       }</div>
+    ${part === "waiting" && html`<${ParkedNote} row=${row} />`}
     ${
-      !row[m.part]
-        ? html`<p class="none">There are none.</p>`
+      listed === 0
+        ? count === 0 && html`<p class="none">There are none.</p>`
         : Jobs
           ? html`<${Jobs} app=${app} name=${name} pages=${m.pages} />`
-          : html`<${Items} app=${app} name=${m.part === "dead" ? `${name}.dead` : name} position=${m} count=${row[m.part]} />`
+          : html`<${Items} app=${app} name=${m.part === "dead" ? `${name}.dead` : name} position=${m} count=${listed} />`
     }`;
 }
 
@@ -215,12 +223,15 @@ function QueueActions({ app, row, close }) {
 }
 
 /** @param {{app:App, row:Queue}} p */
-function DeadActions({ app, row: { name, dead = 0 } }) {
+function DeadActions({ app, row: { name, dead = 0, parked } }) {
   const requeue = async () => {
+    const note =
+      (parked || listsGroups(app)) &&
+      html`<span class="group-note">A job with a group keeps it, and joins the back of that group.</span>`;
     if (
       !(await app.confirm(
         "Retry all",
-        html`Workers of ${shown(name)} will get ${plural(dead, "dead job")} again.`,
+        html`Workers of ${shown(name)} will get ${plural(dead, "dead job")} again.${note}`,
       ))
     )
       return;
@@ -243,7 +254,7 @@ function DeadActions({ app, row: { name, dead = 0 } }) {
   const remove = async () => {
     // The dead jobs are a stack too, which may have a limit of its own.
     const text = () => html`${plural(dead, "dead job")} of ${shown(name)} will be gone for good.
-      <${LimitWarning} limit=${loadLimit(app, `${name}.dead`)} />`;
+      <${LimitWarning} limit=${loadStack(app, `${name}.dead`).limit} />`;
     if (!(await app.confirm("Delete the dead jobs", text))) return;
     app.say(failure(await write(app, "DELETE", pathOf("stacks", `${name}.dead`))) || "Deleted.");
   };

@@ -96,12 +96,12 @@ export function LimitWarning({ limit }) {
 }
 
 /**
- * Returns the limit of a stack in database 0. It returns undefined if the stack has none, and while
- * the request is pending or fails, so that a confirmation never waits for its warning.
- * @type {(app:App, name:string)=>Limit|undefined}
+ * Returns the limit and the count of parked jobs of a stack in database 0. Both are missing while the
+ * request is pending or fails, so that a confirmation never waits for its warning.
+ * @type {(app:App, name:string)=>{limit?:Limit, parked?:number}}
  */
-export const loadLimit = (app, name) =>
-  load(app, "limit", pathOf("stacks", name), refreshMs)?.body?.limit;
+export const loadStack = (app, name) =>
+  load(app, "limit", pathOf("stacks", name), refreshMs)?.body || {};
 
 /**
  * Returns the draft of a queue's open form. It is part of the card's state, and ends with that.

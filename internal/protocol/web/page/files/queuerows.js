@@ -10,9 +10,10 @@ import { sampleRates } from "./rates.js";
 /** @typedef {{db:number, name:string, group?:string}} QueueName */
 
 /**
- * A row of v1/queues, with its rates. A figure that the cluster does not have is missing.
+ * A row of v1/queues, with its rates. A figure that the cluster does not have is missing. `waiting`
+ * includes `parked`, the jobs that are not in the stack until their group's turn.
  * @typedef {QueueName & {waiting:number, reserved?:number, delayed?:number, dead?:number, oldest_ms?:number, paused?:boolean,
- *   done?:number, failed?:number, kept?:number,
+ *   done?:number, failed?:number, kept?:number, parked?:number,
  *   limit?:import("./queuelimit.js").Limit, throttled_ms?:number} & import("./rates.js").Rates} Queue
  */
 
