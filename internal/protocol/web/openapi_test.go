@@ -28,6 +28,7 @@ var samples = map[string][]string{
 	"push": {
 		`POST /v1/stacks/full/push?create=false {"values":["1"]}`,
 		`POST /v1/stacks/full/push {"values":["1"]}`,
+		`POST /v1/stacks/full/push {"values":["1","2"],"group":"a","group_concurrency":1}`,
 	},
 	"pop":                    {`POST /v1/stacks/full/pop {"count":1}`},
 	"reserve":                {`POST /v1/stacks/full/reserve {"lease_ms":1000}`},
@@ -112,7 +113,7 @@ type day struct {
 	only    string // the one that can; "": all others do
 }
 
-const reads = "queues dead job " +
+const reads = "queues dead job groups " +
 	"listStacks describeStack top size items listKeys getKey getDecision watch " +
 	"leases delayed listDecisions browse listObjects readObject export checkImport " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"
