@@ -17,6 +17,8 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
+var noGroup keyspace.JobGroup
+
 type testStore struct{ keyspace.Editor }
 
 func newStore() *testStore {
@@ -59,9 +61,9 @@ func TestTimeLeft(t *testing.T) {
 	s.put("near", "", 101)
 	s.SetListDeadline(s.CreateStack("expired stack"), 100)
 	l := s.CreateStack("s")
-	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'c'}, {'d'}}, keyspace.LogClock, 300)
-	s.PushLater(ctx, l, keyspace.Bottom, [][]byte{{'b'}}, keyspace.WallClock, 5200)
-	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'a'}}, keyspace.LogClock, 50)
+	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'c'}, {'d'}}, keyspace.LogClock, 300, noGroup)
+	s.PushLater(ctx, l, keyspace.Bottom, [][]byte{{'b'}}, keyspace.WallClock, 5200, noGroup)
+	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'a'}}, keyspace.LogClock, 50, noGroup)
 	want := []string{
 		`{"type":"key","name":"far","ttl_ms":9007199254740991,"value":""}`,
 		`{"type":"key","name":"near","ttl_ms":1,"value":""}`,
@@ -163,8 +165,8 @@ func TestAbsoluteTimes(t *testing.T) {
 	s.put("far", "", keyspace.LongestTTL)
 	s.put("near", "", 101)
 	l := s.CreateStack("s")
-	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'b'}}, keyspace.WallClock, 5200)
-	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'a'}}, keyspace.LogClock, 50)
+	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'b'}}, keyspace.WallClock, 5200, noGroup)
+	s.PushLater(ctx, l, keyspace.Top, [][]byte{{'a'}}, keyspace.LogClock, 50, noGroup)
 	got := strings.Join(s.lines(100, Filter{AbsoluteTimes: true}), "\n")
 	for _, want := range []string{
 		`"expires_at":"9999-12-31T23:59:59.999Z"`, `"ttl_ms":1,"expires_at":"1970-01-01T00:00:05.101Z"`,

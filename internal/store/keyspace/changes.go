@@ -127,6 +127,7 @@ func (e *Editor) Succeed() {
 		l, _ := e.lease(name)
 		l.MaxDeliveries = 0
 		e.returnItem(name, l, 0)
+		e.PassTurns()
 	}
 	e.lastChange, e.gap = e.Op, true
 }

@@ -90,11 +90,13 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	}
 }
 
-// lease gives out an item of a list that Change has returned.
+// lease gives out an item of a list that Change has returned, and passes its group's turn.
 func (c *Reserve) lease(x *Execution, k *keyspace.List, id uint64) keyspace.Lease {
 	x.Effect.Took = true
-	return x.Reserve(k, c.End, id, keyspace.Lease{
+	lease := x.Reserve(k, c.End, id, keyspace.Lease{
 		Ends: x.Now + min(c.LeaseMs, keyspace.LongestTTL), MaxDeliveries: c.MaxDeliveries,
 		Backoff: c.Backoff, Worker: []byte(CutWorker(c.Worker)),
 	})
+	x.PassTurns()
+	return lease
 }

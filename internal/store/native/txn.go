@@ -85,6 +85,7 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 			x.ResetRoom()
 		}
 		r := doStep(x, ctx, step)
+		x.PassTurns()
 		x.Cost += r.Cost()
 		sum += r.ResultBytes()
 		if sum > execution.MaxReplyBytes && x.Rules.BoundedTxnResults || x.Overdrawn(0) {

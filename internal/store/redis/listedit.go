@@ -56,7 +56,7 @@ func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
 	}
 	if !mayTake(x, k, c.End, c.Skip+c.Count) ||
 		!x.ChargeBytes(execution.Stored, k.DetailBytes(c.Skip+c.Count)) ||
-		!chargeNewRuns(x, k, 1) {
+		!chargeNewRuns(x, k, 1) || !chargeTurns(x, k, c) {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
@@ -89,7 +89,9 @@ func trim(x *Execution, _ *statemachine.Context, c Trim) Reply {
 	offset, count := span(k, c.Start, c.Stop)
 	dropped := [...]uint64{keyspace.Top: offset, keyspace.Bottom: k.Size() - offset - count}
 	if !mayTake(x, k, keyspace.Top, dropped[keyspace.Top]) ||
-		!mayTake(x, k, keyspace.Bottom, dropped[keyspace.Bottom]) {
+		!mayTake(x, k, keyspace.Bottom, dropped[keyspace.Bottom]) ||
+		!chargeTurns(x, k, keyspace.Edit{End: keyspace.Top, Count: dropped[keyspace.Top]}) ||
+		!chargeTurns(x, k, keyspace.Edit{End: keyspace.Bottom, Count: dropped[keyspace.Bottom]}) {
 		return Reply{Code: execution.TooCostly}
 	}
 	k = x.Change(k)
@@ -218,10 +220,13 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 // setInPlace replaces the item above so many others in a list without slots.
 func setInPlace(x *Execution, k *keyspace.List, height uint64, item string) Reply {
 	if !x.ChargeWork(execution.Cost, keyspace.TouchCost+len(k.Above(height))+len(item)) ||
-		!chargeJobRewrite(x, k) {
+		!chargeJobRewrite(x, k) ||
+		!chargeTurns(x, k, keyspace.Edit{End: keyspace.Bottom, Skip: height, Count: 1}) {
 		return Reply{Code: execution.TooCostly}
 	}
-	x.SetItem(x.Change(k), int(height), item)
+	k = x.Change(k)
+	x.SetItem(k, int(height), item)
+	x.PassTurns()
 	return Reply{Size: k.Size()}
 }
 

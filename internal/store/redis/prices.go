@@ -34,6 +34,7 @@ const (
 	VisitSteps    = 10   // for each name that a scan visits; see also chargeVisit
 	SortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
 	drawSteps     = 80   // for each member of SPOP
+	turnSteps     = 600  // for each parked job that enters its list
 
 	runsPerStep = 3 // one step pays for copying this many runs; see chargeNewRuns
 
@@ -95,6 +96,20 @@ func chargeDeliveries(x *Execution, k *keyspace.List, items uint64) bool {
 	returned := k.Slots() + k.JobRows() + x.ReturnedItems(k.Name(), int(items))
 	records := min(returned, int(items)) + min(k.WaitingNames(), int(items))
 	return x.ChargeWork(execution.Steps, records*deliverySteps)
+}
+
+// chargeTurns charges for the parked jobs that enter a list after an edit. Each is written again,
+// and may be far larger than the job that the edit removes.
+func chargeTurns(x *Execution, k *keyspace.List, c keyspace.Edit) bool {
+	if k.Parked() == 0 {
+		return true
+	}
+	for bytes := range x.Successors(k, c) {
+		if !x.ChargeWork(execution.Steps, turnSteps) || !x.ChargeBytes(execution.Copied, bytes) {
+			return false
+		}
+	}
+	return true
 }
 
 // chargeNewRuns charges for adding count runs to the list k, which may be nil. A list records the
