@@ -35,7 +35,7 @@ export function JobGroups({ app, row }) {
   const item = (/** @type {JobGroup} */ group) =>
     html`<${GroupItem} key=${group.name} app=${app} row=${row} group=${group} />`;
   return html`<details class="job-groups" open>
-    <summary>Largest groups <small>by their parked jobs, up to ${groupsShown}</small></summary>
+    <summary>Largest groups <small>(up to ${groupsShown}, by parked jobs)</small></summary>
     ${loaded(load(app, "job groups", path, refreshMs), (body) => html`<ul>${body.groups.map(item)}</ul>`)}
   </details>`;
 }
@@ -82,10 +82,10 @@ function GroupItem({ app, row, group }) {
 async function cancelGroup(app, row, group) {
   const { name, parked = 0, delayed } = group;
   const lost = `${plural(parked, "parked job")} and ${plural(delayed, "delayed job")}`;
-  const text = html`${lost} of the group ${shown(name)} in ${shown(row.name)} will be gone for good,
+  const text = html`${lost} of the group <b>${shown(name)}</b> in ${shown(row.name)} will be gone for good,
     ${" "}with any that join them meanwhile. Delayed jobs include retries.
-    <span class="group-note"><b>The group’s reserved and dead jobs stay, and so does its next job if
-      ${" "}that is already in line.</b> Kept names stay taken.</span>`;
+    <span class="group-note">The group’s reserved and dead jobs stay, and so does its next job if
+      ${" "}that is already in line. Kept names stay taken.</span>`;
   if (!(await app.confirm("Cancel the group’s jobs", text))) return;
   const key = groupKey(row, group);
   cancelling.add(key);
