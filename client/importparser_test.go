@@ -42,7 +42,7 @@ func identify(t *testing.T, r io.Reader) (string, error) { return identifyAt(t, 
 func identifyAt(t *testing.T, r io.Reader, version uint64) (string, error) {
 	in, err := readImport(r, importLimits{
 		maxValueBytes: 10, noDetails: version < importDetailsSince,
-		noQueueLimits: version < queueLimitsSince,
+		noQueueLimits: version < queueLimitsSince, noGroups: version < jobGroupsSince,
 	})
 	if err != nil {
 		return "", err
@@ -179,6 +179,37 @@ func TestImportLimits(t *testing.T) {
 		{`"limit":5`, 12, "limit must be a JSON object"},
 	} {
 		line := `{"type":"stack","name":"jobs","items":[],` + c.fields + "}"
+		_, err := identifyAt(t, strings.NewReader(line), c.version)
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s at version %d: %v, want %s", line, c.version, err, c.want)
+		}
+	}
+}
+
+func TestImportJobGroups(t *testing.T) {
+	const item, delayed = `"items":["v"],"groups":`, `"delayed":[{"value":"v",`
+	for _, c := range []struct {
+		fields  string
+		version uint64
+		want    string
+	}{
+		{item + `[{"name":"a","concurrency":1000000}]`, 14, "<nil>"},
+		{item + `[{"name":"a"}]`, 13, "need cluster version 14"},
+		{item + `[null]`, 13, "<nil>"},
+		{item + `[]`, 14, "groups must have one"},
+		{item + `["a"]`, 14, "group must be a JSON object"},
+		{item + `[{}]`, 14, "a group's name"},
+		{item + `[{"name":""}]`, 14, "it must have 1 to 256"},
+		{item + `[{"name":"a","concurrency":1000001}]`, 14, "concurrency must be"},
+		{item + `[{"name":"a","limit":1}]`, 14, `unknown field "limit"`},
+		{item + `[{"name":"a","parked":true}]`, 14, "belongs in delayed"},
+		{item + `[{"name":"a"}],"db":1`, 14, "only database 0"},
+		{delayed + `"group":{"name":"a","parked":true},"unique":{"name":"u"}}]`, 14, "<nil>"},
+		{delayed + `"group":{"name":"a","retry":true},"delay_ms":5}]`, 14, "<nil>"},
+		{delayed + `"group":{"name":"a"}}]`, 14, "delay_ms"},
+		{delayed + `"group":{"name":"a","parked":true},"delay_ms":5}]`, 14, `field "delay_ms"`},
+	} {
+		line := `{"type":"stack","name":"jobs",` + c.fields + "}"
 		_, err := identifyAt(t, strings.NewReader(line), c.version)
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s at version %d: %v, want %s", line, c.version, err, c.want)
