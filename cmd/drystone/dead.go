@@ -24,6 +24,7 @@ func newDeadCommand(g *cli.Globals) *cobra.Command {
 		Long: `List the values of the dead-letter stack STACK.dead, oldest first. Each line has
 the job ID, the number of deliveries, the time of the last failure, its error,
 and the value, separated by tabs. An error with control characters is quoted.
+--json adds the unique name and the group.
 
 An item that was pushed there, or failed before cluster version 6, has the ID 0.`,
 		Example: `  drystone dead jobs
@@ -67,7 +68,8 @@ func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
 		Error      string  `json:"error"`
 		FailedAt   *string `json:"failed_at"`
 		Unique     string  `json:"unique,omitempty"`
-	}{d.Job, texts[0], encoding, d.Deliveries, d.Error, exact, d.Unique})
+		Group      string  `json:"group,omitempty"`
+	}{d.Job, texts[0], encoding, d.Deliveries, d.Error, exact, d.Unique, d.Group})
 }
 
 // errorCell formats a job's error as one field of a line, also in a pipe.
@@ -160,13 +162,18 @@ func printDeadLeft(c *cobra.Command, stack string, left uint64) {
 		words.Plural(int(left), "dead letter"), stack)
 }
 
-// incompleteRequeue explains the failure of a request after the first. The usual advice, to retry
-// the command with that request's idempotency key, does not apply.
 func incompleteRequeue(e *client.Error, r client.Requeued, asJSON bool) error {
+	return incompleteCommand(e, asJSON, fmt.Sprintf("The requeue is incomplete: it has moved at "+
+		"least %d of %d dead letters. Run it again, without --key, for the rest.", r.Moved,
+		r.Moved+r.Left))
+}
+
+// incompleteCommand explains the failure of a request after a command's first. The usual advice, to
+// retry the command with that request's idempotency key, does not apply, so next replaces it.
+func incompleteCommand(e *client.Error, asJSON bool, next string) error {
 	f := cli.Errorf("%s", strings.TrimSuffix(e.Detail, "."))
 	f.Status = cli.ExitUnknown
-	f.Next = fmt.Sprintf("The requeue is incomplete: it has moved at least %d of %d dead letters. "+
-		"Run it again, without --key, for the rest.", r.Moved, r.Moved+r.Left)
+	f.Next = next
 	if asJSON {
 		e.Next = f.Next
 		e.Outcome = client.OutcomeUnknown

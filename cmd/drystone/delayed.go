@@ -31,7 +31,7 @@ func newDelayedCommand(g *cli.Globals) *cobra.Command {
 		Long: `List the values of a stack that are not due yet, the earliest first. These come
 from push --delay or --at, and from retries with backoff. Each line has the ID,
 the number of deliveries, the time until it is due, and the value, separated by
-tabs.`,
+tabs. --json adds the unique name and the group.`,
 		Example: "  drystone delayed jobs",
 		Args:    cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -71,7 +71,10 @@ func printDelayed(c *cobra.Command, asJSON bool, d *client.DelayedItem) error {
 		Job        uint64 `json:"job,omitempty"`
 		Error      string `json:"error,omitempty"`
 		Unique     string `json:"unique,omitempty"`
-	}{d.ID, texts[0], encoding, d.DueIn.Milliseconds(), d.Deliveries, d.Job, d.Error, d.Unique})
+		Group      string `json:"group,omitempty"`
+	}{
+		d.ID, texts[0], encoding, d.DueIn.Milliseconds(), d.Deliveries, d.Job, d.Error, d.Unique, d.Group,
+	})
 }
 
 func formatIDs(ids []uint64) (lines [][]byte) {
@@ -83,11 +86,11 @@ func formatIDs(ids []uint64) (lines [][]byte) {
 
 func newCancelCommand(g *cli.Globals) *cobra.Command {
 	var job uint64
-	var unique string
+	var unique, group string
 	var free bool
 	c := &cobra.Command{
 		Use:   "cancel STACK [ID]",
-		Short: "Delete a delayed job or a dead letter",
+		Short: "Delete a delayed job, a dead letter or a group's backlog",
 		Long: `Delete a delayed value, by the ID that push or delayed printed. With --job in
 place of that ID, delete a dead or delayed job. With --unique, delete the
 delayed jobs of that name, and free the name. The exit status is 4 if nothing
@@ -98,11 +101,17 @@ cancelled by an ID. --unique with --free ends that. A waiting job still holds
 the name, and so does a running job that was pushed with --keep.
 
 The ID from push also finds a job that is delayed for a retry, so success does
-not prove that the job never ran.`,
+not prove that the job never ran.
+
+With --group, delete the parked and delayed jobs of that group, and print how
+many were deleted. It sends one atomic request for each 1,000 jobs or 16 MiB,
+until none is left. Running jobs, dead letters, kept names and the group's one
+job in the stack stay.`,
 		Example: `  drystone cancel jobs 12
   drystone cancel jobs --job 7
   drystone cancel mails --unique reminder-17
-  drystone cancel mails --unique receipt-17 --free`,
+  drystone cancel mails --unique receipt-17 --free
+  drystone cancel mails --group acme`,
 		Args: func(c *cobra.Command, args []string) error {
 			if free && !c.Flags().Changed("unique") {
 				return cli.Usagef("--free needs --unique, which gives the name to free")
@@ -110,12 +119,15 @@ not prove that the job never ran.`,
 			if c.Flags().Changed("job") {
 				return cmp.Or(cli.ExactArgs("STACK")(c, args), checkJobFlag(c, job))
 			}
-			if c.Flags().Changed("unique") {
+			if c.Flags().Changed("unique") || c.Flags().Changed("group") {
 				return cli.ExactArgs("STACK")(c, args)
 			}
 			return cli.ExactArgs("STACK", "ID")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) (err error) {
+			if c.Flags().Changed("group") {
+				return cancelGroup(c, g, args[0], group)
+			}
 			if free {
 				return cancelAndFree(c, g, args[0], unique)
 			}
@@ -148,7 +160,12 @@ not prove that the job never ran.`,
 		"delete the delayed jobs with this `NAME`, and free the name")
 	c.Flags().BoolVar(&free, "free", false,
 		"also stop keeping the name of --unique, whatever became of its job")
+	c.Flags().StringVar(&group, "group", "",
+		"delete the parked and delayed jobs of the group with this `NAME`")
 	c.MarkFlagsMutuallyExclusive("job", "unique")
+	c.MarkFlagsMutuallyExclusive("job", "group")
+	c.MarkFlagsMutuallyExclusive("unique", "group")
+	completeGroups(g, c)
 	return c
 }
 

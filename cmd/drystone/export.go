@@ -37,7 +37,8 @@ For an undo, add --details, which keeps the pauses and limits of stacks and the 
 Any export without it prints a warning if it omits a limit, or the name of a unique job.
 
 --format resp prints commands that build the same data in an empty Redis 7.0 or Valkey. Redis has
-no delayed items, so if there are any, it needs --delayed now or --delayed skip.
+no delayed items or parked jobs, so if there are any, it needs --delayed now or --delayed skip.
+It has no groups either, so their turns, limits and order are lost.
 
 The exit status is 0 only if the export is complete.`,
 		Example: `  drystone export --prefix shop/ > shop.jsonl

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,8 +24,8 @@ func (f *exportFormat) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&f.name, "format", "json",
 		"the `FORMAT`: json for drystone import, or resp for redis-cli --pipe")
 	c.Flags().StringVar(&f.delayed, "delayed", "",
-		"with --format resp, the `ACTION` for delayed items: 'now' pushes them without a "+
-			"delay, and 'skip' leaves them out")
+		"with --format resp, the `ACTION` for delayed items and parked jobs: 'now' pushes "+
+			"them at once, and 'skip' leaves them out")
 }
 
 func (f *exportFormat) validate(c *cobra.Command, filter export.Filter) error {
@@ -76,18 +77,31 @@ func printRESP(c *cobra.Command, args []string, g *cli.Globals, filter export.Fi
 
 func convertExport(c *cobra.Command, lines io.ReadSeeker, delayed string) error {
 	e, err := respexport.Scan(lines)
-	switch items := words.Plural(e.Delayed, "delayed item"); {
-	case err != nil:
+	if err != nil {
 		return cli.Errorf("cannot convert the export: %s", words.Cause(err))
-	case e.Delayed == 0:
+	}
+	var kinds, counts []string
+	if e.Delayed > 0 {
+		kinds = append(kinds, "delayed items")
+		counts = append(counts, words.Plural(e.Delayed, "delayed item"))
+	}
+	if e.Parked > 0 {
+		kinds = append(kinds, "parked jobs")
+		counts = append(counts, words.Plural(e.Parked, "parked job"))
+	}
+	switch items := strings.Join(counts, " and "); {
+	case len(counts) == 0:
+	case delayed == "now" && e.Parked > 0:
+		c.PrintErrf("warning: the export pushes %s at once, and Redis has no groups\n", items)
 	case delayed == "now":
 		c.PrintErrf("warning: the export pushes %s without the delay\n", items)
 	case delayed == "skip":
 		c.PrintErrf("warning: the export leaves out %s\n", items)
 	default:
-		return cli.Errorf("Redis has no delayed items, and the export has %d, the first in the "+
-			"stack %q", e.Delayed, e.FirstDelayed).WithNext("Nothing was written. Add --delayed now " +
-			"to push them at once, or --delayed skip to leave them out.")
+		f := cli.Errorf("Redis has no %s, and the export has %d, the first in the stack %q",
+			strings.Join(kinds, " or "), e.Delayed+e.Parked, e.FirstDelayed)
+		return f.WithNext("Nothing was written. Add --delayed now to push them at once, or " +
+			"--delayed skip to leave them out.")
 	}
 	return e.Write(c.OutOrStdout(), delayed == "now")
 }

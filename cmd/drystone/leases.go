@@ -17,7 +17,8 @@ func newLeasesCommand(g *cli.Globals) *cobra.Command {
 		Short: "List the reserved jobs of a stack",
 		Long: `List the reserved jobs of a stack, oldest first. Each line has the lease ID,
 the number of deliveries, the time until the lease expires, and the value,
-separated by tabs. --json adds the unique name, the worker and the running time.`,
+separated by tabs. --json adds the unique name, the group, the worker and the
+running time.`,
 		Example: "  drystone leases jobs",
 		Args:    cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -57,11 +58,12 @@ func printListedLease(c *cobra.Command, g *cli.Globals, l *client.Lease) error {
 		ExpiresInMs int64  `json:"expires_in_ms"`
 		Job         uint64 `json:"job,omitempty"`
 		Unique      string `json:"unique,omitempty"`
+		Group       string `json:"group,omitempty"`
 		Worker      string `json:"worker,omitempty"`
 		RunningMs   int64  `json:"running_ms,omitempty"`
 	}{
-		l.ID, texts[0], encoding, l.Deliveries, l.ExpiresIn.Milliseconds(), l.Job, l.Unique, l.Worker,
-		l.Running.Milliseconds(),
+		l.ID, texts[0], encoding, l.Deliveries, l.ExpiresIn.Milliseconds(), l.Job, l.Unique, l.Group,
+		l.Worker, l.Running.Milliseconds(),
 	})
 }
 

@@ -135,6 +135,9 @@ func printLimit(c *cobra.Command, limit client.QueueLimit) error {
 // formatQueueNotes returns the end of a queue's line in a table: its limits, and then its pause.
 func formatQueueNotes(q client.Queue) string {
 	var notes []string
+	if q.Parked > 0 {
+		notes = append(notes, fmt.Sprintf("parked=%d", q.Parked))
+	}
 	if q.Limit.Concurrency > 0 {
 		notes = append(notes, fmt.Sprintf("concurrency=%d", q.Limit.Concurrency))
 	}

@@ -93,7 +93,7 @@ func commands(g *cli.Globals) (all []*cobra.Command) {
 	group("queue", newLeaseCommands(g)...)
 	group("queue", newQueuesCommand(g), newLeasesCommand(g), newDeadCommand(g), newRequeueCommand(g))
 	group("queue", newPauseCommands(g)...)
-	group("queue", newLimitCommand(g))
+	group("queue", newLimitCommand(g), newGroupsCommand(g))
 	group("queue", newDelayedCommand(g), newJobCommand(g), newCancelCommand(g), newWorkCommand(g))
 	for _, o := range native.Operations.All {
 		if o.Command.Use != "" {

@@ -54,7 +54,7 @@ func addQuotedFlag(c *cobra.Command) {
 		for i := 0; takesName && i < countNames(c, args) && err == nil; i++ {
 			args[i], err = unquoteName(args[i])
 		}
-		for _, flag := range []string{"prefix", "after", "unique"} {
+		for _, flag := range []string{"prefix", "after", "unique", "group"} {
 			if f := c.Flags().Lookup(flag); f != nil && f.Changed && err == nil {
 				var name string
 				if name, err = unquoteName(f.Value.String()); err == nil {

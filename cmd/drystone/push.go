@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
@@ -36,13 +37,22 @@ time that has passed, they are pushed at once, and 0 is printed, which is no ID.
 With --unique, one VALUE is pushed unless a job of that name is waiting or
 delayed. With --keep, the name also stays taken while the job runs, and for the
 delay plus that time from the push. A duplicate is a success, with a note on
-standard error. "drystone job" prints the state of the job.`,
+standard error. "drystone job" prints the state of the job.
+
+With --group, the jobs take turns with the jobs of other groups, such as other
+customers. A group has at most one job in the stack. Its others are parked: the
+size leaves them out, and "drystone groups" counts them. Give all jobs of a
+stack a group, or none. With --group-concurrency N, a job starts only while
+fewer than N jobs of its group are running. With 1, it also waits for the
+group's retries, so the group runs in order.`,
 		Example: `  drystone push jobs one two
   printf 'any bytes' | drystone push jobs -
   ls | drystone push files --lines
   drystone push --key order-17 jobs once
   drystone push mails "to anna" --delay 10m
-  drystone push mails "order 17" --unique receipt-17 --keep 24h`,
+  drystone push mails "order 17" --unique receipt-17 --keep 24h
+  drystone push mails "to anna" --group acme
+  drystone push ledger "debit 5" --group acct-7 --group-concurrency 1`,
 		Args: func(c *cobra.Command, args []string) error {
 			if lines || end.null {
 				if len(args) > 1 {
@@ -64,6 +74,9 @@ standard error. "drystone job" prints the state of the job.`,
 				return err
 			}
 			if err := checkUniqueFlags(c, unique, &o); err != nil {
+				return err
+			}
+			if err := checkGroupFlags(c, &o.PushOptions, bottom); err != nil {
 				return err
 			}
 			// With --json the node refuses the push, because a script needs its error and code.
@@ -107,8 +120,9 @@ standard error. "drystone job" prints the state of the job.`,
 						Delayed   []uint64 `json:"delayed,omitempty"`
 						Job       uint64   `json:"job,omitempty"`
 						Duplicate bool     `json:"duplicate,omitempty"`
+						Parked    uint64   `json:"parked,omitempty"`
 						cli.WriteMeta
-					}{r.Size, r.IDs, r.Job, r.Duplicate, w})
+					}{r.Size, r.IDs, r.Job, r.Duplicate, r.Parked, w})
 				}
 				if r.Duplicate && (o.Delay > 0 || time.Until(o.At) > 0) {
 					r.IDs = []uint64{r.Job} // cancel takes it too
@@ -118,6 +132,10 @@ standard error. "drystone job" prints the state of the job.`,
 				}
 				if c.Flags().Changed("at") && len(values) > 0 && !r.Duplicate {
 					c.PrintErrln("warning: the time of --at has passed, so the values were pushed at once")
+				}
+				if r.Parked > 0 && cli.Terminal(c.OutOrStdout()) != nil {
+					c.PrintErrf("besides its size, stack %q has %s\n", args[0],
+						words.Plural(int(r.Parked), "parked job"))
 				}
 				if c.Flags().Changed("at") || c.Flags().Changed("delay") {
 					r.Size = 0 // a script would take the size for an ID
@@ -137,7 +155,11 @@ standard error. "drystone job" prints the state of the job.`,
 	c.Flags().StringVar(&unique, "unique", "", "add nothing if a job with this `NAME` is waiting or delayed")
 	c.Flags().DurationVar(&o.Keep, "keep", 0,
 		"keep the name of --unique taken for this long, even after the job is done")
+	c.Flags().StringVar(&o.Group, "group", "", "add the jobs to the group with this `NAME`")
+	c.Flags().IntVar(&o.GroupConcurrency, "group-concurrency", 0,
+		"run at most `N` jobs of --group at once, and with 1 in order (default no limit)")
 	c.MarkFlagsMutuallyExclusive("delay", "at")
+	completeGroups(g, c)
 	return c
 }
 
@@ -151,7 +173,7 @@ func push(
 	}
 	delay := client.DelayOptions{PushOptions: o.PushOptions, Delay: o.Delay, At: o.At}
 	r, err := cl.PushDelayed(ctx, stack, values, delay)
-	return client.PushedUnique{Meta: r.Meta, Size: r.Size, IDs: r.IDs}, err
+	return client.PushedUnique{Meta: r.Meta, Size: r.Size, IDs: r.IDs, Parked: r.Parked}, err
 }
 
 // checkTenYears refuses the durations that a node would refuse, but names their flags. The exit

@@ -24,6 +24,9 @@ wait of the oldest waiting job. A stack's line ends with its limits, and with
 "paused" if it is paused. --json adds the counts of done jobs, failed deliveries
 and kept names.
 
+WAITING includes the jobs that are parked until the turn of their group. The
+line then has their number, as in "parked=12"; see "drystone groups".
+
 A list that only Redis commands have used has "-" for RESERVED, DELAYED and
 DEAD: its job library stores those jobs elsewhere.
 
@@ -84,6 +87,7 @@ func printQueueJSON(c *cobra.Command, q client.Queue) error {
 		Encoding string  `json:"encoding,omitempty"`
 		DB       uint64  `json:"db"`
 		Waiting  uint64  `json:"waiting"`
+		Parked   uint64  `json:"parked,omitempty"`
 		Reserved *uint64 `json:"reserved,omitempty"`
 		Delayed  *uint64 `json:"delayed,omitempty"`
 		Dead     *uint64 `json:"dead,omitempty"`
@@ -97,7 +101,7 @@ func printQueueJSON(c *cobra.Command, q client.Queue) error {
 		ThrottledMs int64             `json:"throttled_ms,omitempty"`
 	}{
 		DB: q.DB, Waiting: q.Waiting, OldestMs: q.Oldest.Milliseconds(), Paused: q.Paused,
-		Limit: q.Limit, ThrottledMs: q.Throttled.Milliseconds(),
+		Limit: q.Limit, ThrottledMs: q.Throttled.Milliseconds(), Parked: q.Parked,
 	}
 	if row.Name, row.Encoding = jsonName(q.Name); !q.RedisOnly {
 		row.Reserved, row.Delayed, row.Dead = &q.Reserved, &q.Delayed, &q.Dead

@@ -123,14 +123,18 @@ func noJobError(
 	var reasons []string
 	for i, name := range names {
 		stack := lookup.get(name)
-		if stack.Size == 0 || slices.Contains(names[:i], name) {
+		if stack.Size+stack.Parked == 0 || slices.Contains(names[:i], name) {
 			continue
 		}
-		waiting := fmt.Sprintf("stack %q has %s", name, words.Plural(int(stack.Size), "waiting job"))
+		waiting := fmt.Sprintf("stack %q has %s", name,
+			words.Plural(int(stack.Size+stack.Parked), "waiting job"))
 		limit := stack.Limit
 		switch {
 		case stack.Paused:
 			reasons = append(reasons, waiting+", but is paused")
+		case stack.Size == 0:
+			reasons = append(reasons, fmt.Sprintf("stack %q has %s, whose groups wait for a running job "+
+				"or a retry", name, words.Plural(int(stack.Parked), "parked job")))
 		case limit.Concurrency > 0 && stack.Reserved >= uint64(limit.Concurrency):
 			reasons = append(reasons, waiting+", but is at its limit ("+formatLimit(limit)+")")
 		case limit.Rate > 0: // the read shows no tokens, and the jobs may have come after the reserve

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -86,9 +87,9 @@ For bytes that are not UTF-8, write a step's values in base64 with
 type txnSteps struct{ Then, Else []txnStep }
 
 type txnStep struct {
-	Do, Stack, Unique string
-	Uniques           []string
-	NameEncoding      string `json:"name_encoding"`
+	Do, Stack, Unique, Group string
+	Uniques                  []string
+	NameEncoding             string `json:"name_encoding"`
 }
 
 // stackName returns the name of the step's stack, or "" if it has none.
@@ -161,7 +162,10 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	if r.Freed {
 		reportFreed(c, s.Stack, s.Unique)
 	}
-	if r.Left > 0 {
+	if r.Left > 0 && s.Group != "" {
+		c.PrintErrf("%d jobs of group %q in stack %q remain; a new cancel deletes more\n", r.Left,
+			s.Group, s.Stack)
+	} else if r.Left > 0 {
 		printDeadLeft(c, s.Stack, r.Left)
 	}
 	if r.DeadBlocked {
@@ -187,6 +191,10 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 		reportPause(c, s.Stack, s.Do == "pause")
 	case s.Do == "limit":
 		return printLimit(c, r.Limit)
+	case s.Do == "groups":
+		return printGroups(c, false, r.Groups)
+	case s.Do == "cancel" && s.Group != "":
+		lines = [][]byte{fmt.Append(nil, r.Removed)}
 	case r.State != "":
 		return printJob(c, false, client.JobStatus{
 			Job: r.Job, State: r.State, Deliveries: r.Deliveries, Error: r.Error,

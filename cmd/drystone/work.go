@@ -47,8 +47,9 @@ After the first SIGTERM or Ctrl-C, the worker takes no more jobs and lets the
 running ones finish. The second, or the end of --drain-timeout, stops them and
 returns their jobs uncounted.
 
---until-empty also waits for delayed jobs, retries and the end of a pause, so
-workers that cron starts can pile up. Run the worker as a service instead.
+--until-empty also waits for delayed and parked jobs, retries and the end of a
+pause, so workers that cron starts can pile up. Run the worker as a service
+instead.
 
 ` + childProcessesHelp + `
 

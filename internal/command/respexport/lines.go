@@ -29,10 +29,16 @@ type line struct {
 
 	Value          string
 	Items, Members []string
-	Delayed        []struct{ Value, End string }
+	Delayed        []delayedItem
 	Fields, Scores [][2]string
 
 	streamFields
+}
+
+// delayedItem is a delayed item, or a parked job.
+type delayedItem struct {
+	Value, End string
+	Group      struct{ Parked bool }
 }
 
 // decode returns the bytes of one of the line's strings.

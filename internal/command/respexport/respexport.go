@@ -14,7 +14,8 @@ import (
 // Export is a complete export that has been read once.
 type Export struct {
 	Delayed      int    // the number of delayed items
-	FirstDelayed string // the name of the first stack with any
+	Parked       int    // the number of parked jobs
+	FirstDelayed string // the name of the first stack with either
 
 	lines   io.ReadSeeker
 	deleted map[object][]streamID // the pending entries that their stream no longer has
@@ -24,7 +25,14 @@ type Export struct {
 func Scan(lines io.ReadSeeker) (*Export, error) {
 	e := &Export{lines: lines, deleted: map[object][]streamID{}}
 	return e, eachLine(lines, func(l *line) error {
-		if e.Delayed += len(l.Delayed); e.Delayed > 0 && e.FirstDelayed == "" {
+		for _, item := range l.Delayed {
+			if item.Group.Parked {
+				e.Parked++
+			} else {
+				e.Delayed++
+			}
+		}
+		if len(l.Delayed) > 0 && e.FirstDelayed == "" {
 			e.FirstDelayed = l.Name
 		}
 		for _, p := range l.Pending {
@@ -36,7 +44,8 @@ func Scan(lines io.ReadSeeker) (*Export, error) {
 	}, `"delayed":[`, `"deleted":true`)
 }
 
-// Write writes the commands. Delayed items are pushed as if they were due, or else left out.
+// Write writes the commands. Delayed items and parked jobs are pushed as if they were due, or else
+// left out.
 func (e *Export) Write(w io.Writer, pushDelayed bool) error {
 	c := &converter{out: bufio.NewWriterSize(w, 64<<10), pushDelayed: pushDelayed, first: &line{}}
 	err := eachLine(e.lines, func(l *line) error {
