@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
@@ -38,7 +39,11 @@ func wantNoGroups(t *testing.T, n *proc.Node) {
 	wantRefusal(jobs.EnqueueMany(ctx, []int{1, 2}, func(i int) client.EnqueueOptions {
 		return client.EnqueueOptions{Group: "a", GroupConcurrency: 1, Unique: fmt.Sprint(i)}
 	}))
-	wantRefusal(c.ListGroups(ctx, "g", client.ListGroupsOptions{Largest: true}))
+	// In a mixed cluster, an upgraded node names the route in place of the version.
+	_, err = c.ListGroups(ctx, "g", client.ListGroupsOptions{Largest: true})
+	if !errors.Is(err, client.ErrNeedsUpgrade) {
+		t.Errorf("node %d: got %v for the list of groups, want ErrNeedsUpgrade", n.ID, err)
+	}
 	wantRefusal(c.CancelGroup(ctx, "g", "a", client.WriteOptions{}))
 	for _, command := range []string{
 		"push g v --group a --delay 1h",
@@ -66,9 +71,13 @@ func TestVersion14RefusesGroupsUntilTheUpgrade(t *testing.T) {
 	awaitClusterVersion(c, 13)
 	wantAllRefuse := func() {
 		c.WaitLeader()
+		var checks sync.WaitGroup // a refusal can take seconds
 		for _, n := range c.Nodes {
-			wantNoGroups(t, n)
+			checks.Go(func() {
+				t.Run(fmt.Sprint("node ", n.ID), func(t *testing.T) { wantNoGroups(t, n) })
+			})
 		}
+		checks.Wait()
 	}
 	e2e.Upgrade(t, c.Node(1))
 	e2e.Upgrade(t, c.Node(2))
