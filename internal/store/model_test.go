@@ -65,6 +65,9 @@ func drawArgument(t *rapid.T, o *execution.Operation) any {
 			*v = rapid.SampledFrom([]operation.Time{0, 0, 0, 0, 1<<40 + 200, 1<<40 + 900}).Draw(t, f.Name)
 		case *uint64:
 			isOptional := strings.HasSuffix(f.Name, "backoff_ms") || f.Name == "job"
+			if f.Name == "group_concurrency" { // without a group, it would make each push invalid
+				continue
+			}
 			if isOptional && rapid.Bool().Draw(t, "omitted") {
 				continue
 			}

@@ -23,10 +23,15 @@ type redisStore struct {
 	t       testing.TB
 	ctx     statemachine.Context
 	outcome statemachine.Outcome // of the last command or query
+
+	checksGroups bool // each command is followed by wantNoStalledGroup
 }
 
 func (s *redisStore) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	s.outcome = s.Store.Apply(ctx, command)
+	if s.checksGroups {
+		s.wantNoStalledGroup()
+	}
 	return s.outcome
 }
 

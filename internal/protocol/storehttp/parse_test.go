@@ -105,8 +105,8 @@ func FuzzUnique(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		var name native.UniqueName
-		if accepted := parseUnique(&name, text) == nil; accepted != keyspace.ValidUnique(text) {
+		var name string
+		if accepted := parseName("unique", &name, text) == nil; accepted != keyspace.ValidUnique(text) {
 			t.Errorf("%q as a name: accepted is %t", text, accepted)
 		}
 		var keep native.Keep

@@ -94,4 +94,9 @@
 //     concurrency, rate and period in ms (v each). A stack that has a limit keeps it.
 //   - the report: a codec.Record.Extension has a list of the replaced stacks whose limit has ended,
 //     and the count of other such stacks.
+//
+// Cluster version 14 adds the group of a job to the member of a stack's element in database 0. The
+// end has the bit 0x10. After the unique name and before the Unix time follow the group (bytes),
+// its concurrency (v), whether the job is a retry, and whether it is parked (bool each). A parked
+// job has no delay. Each job with a group uses up one op.
 package importer

@@ -84,12 +84,15 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 		if x.Rules.BoundedTxnResults {
 			x.ResetRoom()
 		}
+		enteredBefore := x.EnteredBytes
 		r := doStep(x, ctx, step)
 		x.PassTurns()
 		x.Cost += r.Cost()
 		sum += r.ResultBytes()
 		if sum > execution.MaxReplyBytes && x.Rules.BoundedTxnResults || x.Overdrawn(0) {
 			r.Code = execution.ResultsTooLarge
+		} else if enteredBefore >= maxEnteredBytes && x.EnteredBytes > enteredBefore {
+			r.Code = execution.TooManyTurns
 		}
 		if r.Code != execution.OK {
 			x.RollBack(before)

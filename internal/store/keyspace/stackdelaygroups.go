@@ -1,0 +1,65 @@
+package keyspace
+
+import (
+	"encoding/binary"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+	"github.com/drystone-store/drystone/internal/base/persistent"
+)
+
+// delayGroupsBytes is the overhead of a stack in which a delayed item has a group.
+const delayGroupsBytes = 768
+
+// delayGroups indexes the delayed items of one list by their groups. It is allocated apart, so that
+// a list without groups needs no memory for it.
+type delayGroups struct {
+	counts persistent.Packed // the number of items of each group
+	ids    persistent.Packed // a delayGroupPrefix and the ID as a key, for each item
+}
+
+// delayGroups returns the index of a list, or nil if no delayed item has a group.
+func (l *List) delayGroups() *delayGroups {
+	if l.delays == nil {
+		return nil
+	}
+	return l.delays.groups
+}
+
+func (g *delayGroups) fork() *delayGroups {
+	if g == nil {
+		return nil
+	}
+	return &delayGroups{counts: g.counts.Fork(), ids: g.ids.Fork()}
+}
+
+// delayGroupPrefix begins the keys of a group's retries, or the keys of its delayed pushes.
+func delayGroupPrefix(group string, isRetry bool) []byte {
+	return codec.AppendBool(namePrefix(group), isRetry)
+}
+
+// first returns the lowest ID of a group's retries, or of its delayed pushes, or 0. g may be nil.
+func (g *delayGroups) first(group string, isRetry bool) uint64 {
+	if g == nil {
+		return 0
+	}
+	id, found := findByPrefix(&g.ids, delayGroupPrefix(group, isRetry))
+	if !found {
+		return 0
+	}
+	return binary.BigEndian.Uint64(id)
+}
+
+// countInGroup adds an item that has a group to the index, or with -1 removes it.
+func (d *delays) countInGroup(item *Delayed, times int) {
+	if d.groups == nil {
+		d.groups = &delayGroups{}
+	}
+	group := item.Job.Group.Name
+	key := string(delayGroupPrefix(group, item.returns)) + idKey(item.ID)
+	setOrDelete(&d.groups.ids, key, nil, times)
+	countGroup(&d.groups.counts, group, times)
+	d.overhead += uint64(times * 3 * jobGroupBytes(group))
+	if d.groups.ids.Len() == 0 {
+		d.groups = nil
+	}
+}
