@@ -50,17 +50,32 @@ func (s *Stack) pushLater(c native.Push, ctx *Context) (*Stack, execution.Reply)
 	}
 	now, r.Size = s.clone(), s.Size()
 	for _, value := range c.Values {
-		d.Item, d.ID = Item{Value: value, End: c.End}, ctx.newID()
+		d.Item = Item{Value: value, End: c.End, Job: keyspace.Job{Group: c.Group}}
+		d.ID = ctx.newID()
 		now.Delayed = append(now.Delayed, d)
 		r.FirstID, r.Delayed = cmp.Or(r.FirstID, d.ID), r.Delayed+1
 	}
 	return now, r
 }
 
-func (s *Stack) cancel(id uint64) (*Stack, execution.Reply) {
+func (s *Stack) cancel(name string, id uint64) (*Stack, execution.Reply) {
 	now := s.clone()
-	now.Delayed = slices.DeleteFunc(now.Delayed, func(d Delayed) bool { return d.ID == id })
-	return now, execution.Reply{Delayed: uint64(len(s.Delayed) - len(now.Delayed))}
+	d, found := now.takeDelayed(id)
+	if !found {
+		return now, execution.Reply{}
+	}
+	now.passTurn(name, d.Item)
+	return now, execution.Reply{Delayed: 1}
+}
+
+func (s *Stack) takeDelayed(id uint64) (d Delayed, found bool) {
+	at := slices.IndexFunc(s.Delayed, func(d Delayed) bool { return d.ID == id })
+	if at < 0 {
+		return Delayed{}, false
+	}
+	d = s.Delayed[at]
+	s.Delayed = slices.Delete(s.Delayed, at, at+1)
+	return d, true
 }
 
 func (s *Stack) listDelayed(ctx *Context, q native.ListDelayed) execution.Reply {
@@ -81,7 +96,7 @@ func (s *Stack) listDelayed(ctx *Context, q native.ListDelayed) execution.Reply 
 		cursor[d.Clock] = d.Schedule
 		p.Rows = append(p.Rows, execution.Row{
 			Number: d.ID, Value: d.Value, Deliveries: d.Deliveries, Expires: d.dueAt(calendarOf(ctx)) - 1,
-			Job: d.jobID(ctx, d.ID), Error: d.Job.Error, Unique: d.Job.Unique,
+			Job: d.jobID(ctx, d.ID), Error: d.Job.Error, Unique: d.Job.Unique, Group: d.Job.Group.Name,
 		})
 	}
 	return execution.Reply{Page: p}
@@ -89,12 +104,12 @@ func (s *Stack) listDelayed(ctx *Context, q native.ListDelayed) execution.Reply 
 
 // Deliver returns the stack after its delayed item with an ID has fallen due.
 func (s *Stack) Deliver(ctx *Context, name string, id uint64) *Stack {
-	d := s.Delayed[slices.IndexFunc(s.Delayed, func(d Delayed) bool { return d.ID == id })]
-	now, _ := s.cancel(id)
+	now := s.clone()
+	d, _ := now.takeDelayed(id)
 	if d.Returns {
 		now.back(name, d.arriving(ctx, id), true)
 	} else {
-		now.add(name, d.arriving(ctx, id), d.End)
+		now.enqueue(name, d.arriving(ctx, id), d.End)
 	}
 	return now
 }

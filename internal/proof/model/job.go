@@ -110,7 +110,7 @@ func (s *Stack) delayOf(job uint64) uint64 {
 
 // requeued returns a dead letter as it begins to wait again.
 func (i Item) requeued(ctx *Context) Item {
-	job := keyspace.Job{Unique: i.Job.Unique, Keeps: i.Job.Keeps}
+	job := keyspace.Job{Unique: i.Job.Unique, Keeps: i.Job.Keeps, Group: i.Job.Group}
 	return Item{Value: i.Value, Job: job}.arriving(ctx, i.Job.ID)
 }
 
@@ -119,7 +119,7 @@ func (s *Store) requeueJob(ctx *Context, name string, job uint64) execution.Repl
 	if code := s.findQueue(ctx.Index, name); code != execution.OK {
 		return refuse(code)
 	} else if item, found := s.takeDead(ctx, name, job); found {
-		now.add(name, item.requeued(ctx), keyspace.Top)
+		now.enqueue(name, item.requeued(ctx), keyspace.Top)
 	} else if id := now.delayOf(job); id > 0 {
 		now = now.Deliver(ctx, name, id)
 	} else {
@@ -136,7 +136,7 @@ func (s *Store) cancelJob(ctx *Context, name string, job uint64) execution.Reply
 		return execution.Reply{Delayed: 1}
 	}
 	was := s.Stack(ctx.Index, name).clone()
-	now, r := was.cancel(was.delayOf(job))
+	now, r := was.cancel(name, was.delayOf(job))
 	if r.Delayed > 0 {
 		s.update(ctx, name, now)
 	}
@@ -174,7 +174,7 @@ func (s *Store) listDead(ctx *Context, q native.ListDead) execution.Reply {
 		last = at
 		p.Rows = append(p.Rows, execution.Row{
 			Value: item.Value, Number: job.ID, Deliveries: job.Attempts,
-			Error: job.Error, FailedAt: job.FailedAt, Unique: job.Unique,
+			Error: job.Error, FailedAt: job.FailedAt, Unique: job.Unique, Group: job.Group.Name,
 		})
 	}
 	return execution.Reply{Page: p}

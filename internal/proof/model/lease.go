@@ -29,9 +29,9 @@ func (s *Stack) reserve(c native.Reserve, ctx *Context) (*Stack, execution.Reply
 	case s.Reservable(ctx.LogTime) == 0:
 		return s, execution.Reply{}
 	case ctx.extraOps > 0:
-		return s.reserveAs(ctx.newID(), c, ctx)
+		return s.reserveAs(c.Stack, ctx.newID(), c, ctx)
 	}
-	return s.reserveAs(ctx.Op, c, ctx)
+	return s.reserveAs(c.Stack, ctx.Op, c, ctx)
 }
 
 // reserveMany has no bound on the bytes of its reply.
@@ -46,7 +46,7 @@ func (s *Store) reserveMany(ctx *Context, c native.ReserveMany) execution.Reply 
 	for _, name := range c.Stacks {
 		stack, r := s.Stack(ctx.Index, name), execution.Reply{}
 		for stack.Reservable(ctx.LogTime) > 0 && uint64(len(p.Rows)) < maxRows {
-			stack, r = stack.reserveAs(ctx.newID(), c.Each, ctx)
+			stack, r = stack.reserveAs(name, ctx.newID(), c.Each, ctx)
 			p.Rows = append(p.Rows, execution.Row{
 				Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries, Job: r.Job,
 				Unique: r.Unique,
@@ -59,7 +59,7 @@ func (s *Store) reserveMany(ctx *Context, c native.ReserveMany) execution.Reply 
 
 // reserveAs gives out an item of a stack that has some, under a lease ID.
 func (s *Stack) reserveAs(
-	id uint64, c native.Reserve, ctx *Context,
+	name string, id uint64, c native.Reserve, ctx *Context,
 ) (*Stack, execution.Reply) {
 	now, place := s.clone(), s.position(c.End)
 	now.markNative(ctx)
@@ -74,10 +74,15 @@ func (s *Stack) reserveAs(
 		l.Worker = cutWorker(c.Worker)
 		l.Began = max(1, ctx.LogTime)
 	}
+	if takesTurns(name, l.Item) {
+		now.LastDelivery = &GroupDelivery{Index: ctx.Index, Job: l.Item, Before: s}
+		l.WasReserved = true
+	}
 	l.Deliveries++
 	l.End, l.Place = c.End, place
 	now.lease(l)
 	now.countDelivery(ctx)
+	now.passTurn(name, l.Item)
 	return now, execution.Reply{
 		Size: now.Size(), Values: [][]byte{l.Value}, Lease: l.Number, Deliveries: l.Deliveries,
 		Job: l.jobID(ctx, id), Unique: l.Job.Unique,
@@ -143,6 +148,7 @@ func (s *Store) nack(ctx *Context, c native.Nack) execution.Reply {
 func (s *Store) giveBack(ctx *Context, c native.Nack) (deadBlocked bool) {
 	name, lease := c.Stack, c.Lease
 	now, _ := s.Stack(ctx.Index, name).settle(native.Ack{Lease: lease}, func(now *Stack, l Lease) {
+		defer now.passTurn(name, l.Item)
 		dead := name + ".dead"
 		there := s.things.At(ctx.Index, dead)
 		others, isStack := there.(*Stack)
@@ -183,8 +189,13 @@ func (s *Store) giveBack(ctx *Context, c native.Nack) (deadBlocked bool) {
 }
 
 // back puts an item back to the end from which it was taken, behind those that are back there and
-// had lain further out. It passes only items of one sort, and at most 100 that are in no slots.
+// had lain further out. It passes only items of one sort, and at most 100 that are in no slots. A
+// job with a group returns to its group instead.
 func (s *Stack) back(name string, item Item, slots bool) {
+	if takesTurns(name, item) {
+		s.rejoin(name, item)
+		return
+	}
 	var passed []Item
 	for len(s.Items) > 0 && (len(passed) < 100 || passed[0].InSlot) {
 		outer := s.Items[len(s.Items)-1]

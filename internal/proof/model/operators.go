@@ -78,7 +78,7 @@ func (s *Stack) listLeases(ctx *Context, q native.ListLeases) execution.Reply {
 			rows = append(rows, execution.Row{
 				Name: strconv.FormatUint(l.Number, 10), Number: l.Number, Value: l.Value,
 				Deliveries: l.Deliveries, Expires: l.Ends, Job: l.jobID(ctx, l.Number),
-				Unique: l.Job.Unique, Worker: l.Worker, Since: l.Began,
+				Unique: l.Job.Unique, Worker: l.Worker, Since: l.Began, Group: l.Job.Group.Name,
 			})
 		}
 	}
@@ -98,7 +98,7 @@ func (s *Store) requeue(ctx *Context, c native.Requeue) execution.Reply {
 	}
 	now, moved := was.clone(), min(c.Count, dead.Size(), native.MaxValues)
 	for range moved {
-		now.add(c.Stack, dead.take(keyspace.Bottom).requeued(ctx), keyspace.Top)
+		now.enqueue(c.Stack, dead.take(keyspace.Bottom).requeued(ctx), keyspace.Top)
 	}
 	if s.update(ctx, c.Stack, now); moved > 0 {
 		s.update(ctx, c.Stack+".dead", dead)

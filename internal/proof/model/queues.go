@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -70,14 +71,18 @@ func (s *Store) listQueues(ctx *Context, q native.ListQueues) execution.Reply {
 func (s *Store) queueRow(ctx *Context, database int, name string) execution.Row {
 	k := s.Stack(ctx.Index, name).clone()
 	row := execution.Row{
-		Name: name, Database: uint64(database), Size: k.Size(), Paused: k.Paused,
+		Name: name, Database: uint64(database), Paused: k.Paused,
+		Size: k.Size() + uint64(len(k.Parked)), Parked: uint64(len(k.Parked)),
 		Reserved: uint64(len(k.Leases)), Delayed: uint64(len(k.Delayed)),
 		Limit: k.Limit, ThrottledUntil: k.ThrottledUntil(ctx.LogTime),
 	}
 	if ctx.Version >= api.QueuesSince { // a stale read can see the time before the upgrade
 		since := min(k.at(keyspace.Top).Since, k.at(keyspace.Bottom).Since)
 		if ctx.Version >= api.OldestSince {
-			for _, item := range k.Items {
+			if k.Size() == 0 && len(k.Parked) > 0 {
+				since = k.Parked[0].Since
+			}
+			for _, item := range slices.Concat(k.Items, k.Parked) {
 				since = min(since, item.Since)
 			}
 		}

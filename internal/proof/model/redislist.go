@@ -112,19 +112,36 @@ func (r redisRules) pop(c native.Pop) execution.Reply {
 	}
 	return r.withList(c.Stack, func(s *Stack) execution.Reply {
 		var jobs []execution.TakenJob
-		rest := s.clone()
-		for i := range min(c.Count, s.Size()) {
-			if item := rest.take(c.End); item.Job != (keyspace.Job{}) || item.Deliveries > 0 {
-				jobs = append(jobs, execution.TakenJob{Index: i, Deliveries: item.Deliveries, Job: item.Job})
+		var reply execution.Reply
+		taken := s.takeMany(c.End, int(min(c.Count, s.Size())))
+		for i, item := range taken {
+			reply.Values = append(reply.Values, item.Value)
+			if job := withoutGroup(item.Job); job != (keyspace.Job{}) || item.Deliveries > 0 {
+				jobs = append(jobs, execution.TakenJob{Index: uint64(i), Deliveries: item.Deliveries, Job: job})
 			}
 		}
-		s, reply := s.pop(c)
+		s.passTurn(c.Stack, taken...)
+		reply.Size = s.Size()
 		r.reportTaken(&reply, s.Expires, s.Size() == 0, jobs)
 		if c.Count > 0 {
 			r.putList(c.Stack, s)
 		}
 		return reply
 	})
+}
+
+// takeMany takes items off an end, and returns them in that order.
+func (s *Stack) takeMany(end keyspace.End, count int) (taken []Item) {
+	for range count {
+		taken = append(taken, s.take(end))
+	}
+	return taken
+}
+
+// withoutGroup returns a job after a Redis command has removed or moved it.
+func withoutGroup(job keyspace.Job) keyspace.Job {
+	job.Group = keyspace.JobGroup{}
+	return job
 }
 
 // reportTaken adds the key's deadline and the jobs to the reply of a pop that has taken something.
@@ -144,12 +161,13 @@ func (r redisRules) move(c redis.Move) execution.Reply {
 			return refuse(code)
 		}
 		item := from.take(c.FromEnd)
+		from.passTurn(c.From, item)
 		if c.From == c.To {
 			to = from
 		} else {
 			r.putList(c.From, from)
 		}
-		to.add(c.To, Item{Value: item.Value, Job: item.Job}.arriving(r.ctx, 0), c.ToEnd)
+		to.add(c.To, Item{Value: item.Value, Job: withoutGroup(item.Job)}.arriving(r.ctx, 0), c.ToEnd)
 		return execution.Reply{Size: r.putList(c.To, to).Size, Values: [][]byte{item.Value}}
 	})
 }
@@ -158,7 +176,9 @@ func (r redisRules) editList(argument any) execution.Reply {
 	replace := func(name string, s *Stack, from, to int, value []byte) execution.Reply {
 		inherit := func(i Item) Item { return Item{Value: value, Since: i.Since, Detailed: i.Detailed} }
 		if from < to && !slices.ContainsFunc(s.Items, func(i Item) bool { return i.InSlot }) {
-			s.Items[len(s.Items)-to] = inherit(s.Items[len(s.Items)-to])
+			old := s.Items[len(s.Items)-to]
+			s.Items[len(s.Items)-to] = inherit(old)
+			s.passTurn(name, old)
 			return r.putList(name, s)
 		}
 		s.edit(name, from, to, func(passed, replaced []Item) []Item {
@@ -171,12 +191,9 @@ func (r redisRules) editList(argument any) execution.Reply {
 	case redis.Trim:
 		return r.withList(c.Stack, func(s *Stack) execution.Reply {
 			from, to := s.span(c.Start, c.Stop)
-			for range len(s.Items) - to {
-				s.take(keyspace.Bottom)
-			}
-			for range from {
-				s.take(keyspace.Top)
-			}
+			below := s.takeMany(keyspace.Bottom, len(s.Items)-to)
+			above := s.takeMany(keyspace.Top, from)
+			s.passTurn(c.Stack, slices.Concat(above, below)...)
 			return r.putList(c.Stack, s)
 		})
 	case redis.SetItem:
@@ -278,12 +295,10 @@ func (s *Stack) edit(name string, from, to int, change func(passed, items []Item
 	if below := len(s.Items) - to; below < outer {
 		end, outer = keyspace.Bottom, below
 	}
-	var taken []Item
-	for range outer + to - from {
-		taken = append(taken, s.take(end))
-	}
+	taken := s.takeMany(end, outer+to-from)
 	passed := taken[:outer:outer]
-	for _, item := range slices.Backward(append(passed, change(passed, taken[outer:])...)) {
+	for _, item := range slices.Backward(append(passed, change(passed, slices.Clone(taken[outer:]))...)) {
 		s.add(name, item, end)
 	}
+	s.passTurn(name, taken[outer:]...)
 }

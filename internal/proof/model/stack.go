@@ -17,6 +17,7 @@ type Stack struct {
 	Bottom  int64   // the position of the first item, which never changes while it lies there
 	Leases  []Lease // by their numbers
 	Delayed []Delayed
+	Parked  []Item // of all groups; those of one group are in the order of their turns
 
 	Kept         map[string]KeptName
 	Done, Failed uint64
@@ -29,6 +30,9 @@ type Stack struct {
 	Limit      keyspace.Limit
 	FullAtTick uint64 // when the bucket of its rate is full again; see limit.go
 	LastEvent  *LimitEvent
+
+	Arrivals     uint64 // how many jobs have joined a group
+	LastDelivery *GroupDelivery
 }
 
 // Item is a value on a stack.
@@ -43,6 +47,10 @@ type Item struct {
 	Job      keyspace.Job // its ID is 0 during the first lease or delay
 	Since    uint64       // the exact log time at which it began to wait
 	Detailed bool         // the quota counts its Job and Since
+
+	// These are set only for a job that takes turns with its group.
+	Arrival     uint64 // its number among the Stack.Arrivals
+	WasReserved bool   // since then, even if that delivery was not counted
 }
 
 // returned reports whether the item has an End and a Place.
@@ -75,21 +83,16 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 		now.Transient = false
 		return now, execution.Reply{Size: s.Size()}
 	case native.Push:
-		if len(c.Uniques) > 0 {
-			return s.pushUniques(c, ctx)
+		if c.Group != (keyspace.JobGroup{}) {
+			return s.pushInGroup(c, ctx)
 		}
-		if c.Unique != "" || c.KeepMs > 0 {
-			return s.pushUnique(c, ctx)
-		}
-		if len(c.Values) > native.MaxValues && ctx.Version >= api.BoundedSince {
-			return s, execution.Reply{Code: execution.TooManyValues}
-		}
-		now, r := s.pushLater(c, ctx)
-		if r.Code == execution.OK {
-			now.markNative(ctx)
-		}
-		return now, r
+		return s.pushAny(c, ctx)
+	case native.ListGroups:
+		return s, s.listGroups(ctx, c)
 	case native.Cancel:
+		if c.Group != "" {
+			return s.cancelGroup(c, ctx)
+		}
 		if c.Unique != "" || c.Free {
 			return s.cancelUnique(c, ctx)
 		}
@@ -121,6 +124,7 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 	case native.GetStack:
 		r := execution.Reply{Size: s.Size(), Reserved: uint64(len(s.Leases)), Limit: s.Limit}
 		r.Delayed, r.Paused = uint64(len(s.Delayed)), s.Paused
+		r.Parked = uint64(len(s.Parked))
 		if c.WithTop && r.Size > 0 {
 			r.Values = [][]byte{s.Items[r.Size-1].Value}
 		}
@@ -128,13 +132,16 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 	case native.Reserve:
 		return s.reserve(c, ctx)
 	case native.Cancel:
-		now, r := s.cancel(c.ID)
+		now, r := s.cancel(c.Stack, c.ID)
 		if r.Delayed == 0 && c.ID > 0 && ctx.Version >= api.CancelRetrySince {
-			return s.cancel(s.delayOf(c.ID))
+			return s.cancel(c.Stack, s.delayOf(c.ID))
 		}
 		return now, r
 	case native.Ack:
-		return s.settle(c, func(now *Stack, l Lease) { now.finish(ctx, l) })
+		return s.settle(c, func(now *Stack, l Lease) {
+			now.finish(ctx, l)
+			now.passTurn(c.Stack, l.Item)
+		})
 	case native.Extend:
 		return s.settle(c.Ack, func(now *Stack, l Lease) {
 			l.Ends = ctx.LogTime + min(c.LeaseMs, 1<<62)
@@ -144,10 +151,40 @@ func (s *Stack) Do(argument any, ctx *Context) (*Stack, execution.Reply) {
 	panic(fmt.Sprintf("the model has no %T", argument))
 }
 
+// pushAny executes a push of HTTP, with or without unique names and a delay.
+func (s *Stack) pushAny(c native.Push, ctx *Context) (*Stack, execution.Reply) {
+	if len(c.Uniques) > 0 {
+		return s.pushUniques(c, ctx)
+	}
+	if c.Unique != "" || c.KeepMs > 0 {
+		return s.pushUnique(c, ctx)
+	}
+	if len(c.Values) > native.MaxValues && ctx.Version >= api.BoundedSince {
+		return s, execution.Reply{Code: execution.TooManyValues}
+	}
+	now, r := s.pushLater(c, ctx)
+	if r.Code != execution.OK {
+		return now, r
+	}
+	if c.Group.Name != "" && r.Delayed == 0 {
+		now = s.clone()
+		for _, value := range c.Values {
+			item := Item{Value: value, Job: keyspace.Job{Group: c.Group}}
+			now.enqueue(c.Stack, item.arriving(ctx, ctx.newID()), c.End)
+		}
+		r.Size = now.Size()
+	}
+	now.markNative(ctx)
+	return now, r
+}
+
+// pop executes a pop of HTTP, which can also take the jobs that it lets in.
 func (s *Stack) pop(c native.Pop) (*Stack, execution.Reply) {
 	now, r := s.clone(), execution.Reply{}
-	for range min(c.Count, s.Size()) {
-		r.Values = append(r.Values, now.take(c.End).Value)
+	for uint64(len(r.Values)) < c.Count && now.Size() > 0 {
+		item := now.take(c.End)
+		now.passTurn(c.Stack, item)
+		r.Values = append(r.Values, item.Value)
 	}
 	r.Size = now.Size()
 	return now, r
@@ -176,6 +213,7 @@ func (s *Stack) clone() *Stack {
 	now := *s
 	now.Items, now.Leases = slices.Clone(s.Items), slices.Clone(s.Leases)
 	now.Delayed = slices.Clone(s.Delayed)
+	now.Parked = slices.Clone(s.Parked)
 	now.Kept = maps.Clone(s.Kept)
 	return &now
 }

@@ -66,7 +66,7 @@ func (s *Store) update(ctx *Context, name string, now Thing) {
 	b, isStack := now.(*Stack)
 	switch {
 	case now == was:
-	case wasStack && isStack && a.Size() == b.Size() &&
+	case wasStack && isStack && a.Size() == b.Size() && len(a.Parked) == len(b.Parked) &&
 		(a.Transient == b.Transient || b.Paused || b.isLimited() || len(b.Kept) > 0):
 		s.things.Set(ctx.Index, name, now)
 	default:
@@ -141,7 +141,7 @@ func (s *Store) write(
 		case native.ReserveMany:
 			return s.reserveMany(ctx, c)
 		case native.Cancel:
-			if c.Job > 0 && c.Unique == "" && !c.Free {
+			if c.Job > 0 && c.Unique == "" && !c.Free && c.Group == "" {
 				return s.cancelJob(ctx, c.Stack, c.Job)
 			}
 		case native.Requeue:

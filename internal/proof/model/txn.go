@@ -31,6 +31,7 @@ func (s *Store) txn(ctx *Context, c native.Txn) execution.Reply {
 		}
 		for _, row := range r.Rows() {
 			sum += len(row.Name) + len(row.Value) + len(row.Error) + len(row.Unique) + len(row.Worker)
+			sum += len(row.Group)
 		}
 		if sum > execution.MaxReplyBytes && ctx.Version >= api.BoundedSince {
 			r.Code = execution.ResultsTooLarge

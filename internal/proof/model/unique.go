@@ -30,7 +30,7 @@ func acceptsUnique(ctx *Context, name string) bool {
 func (s *Stack) jobsNamed(name string, state keyspace.JobState) (all []Item) {
 	switch s := s.clone(); state {
 	case keyspace.JobWaiting:
-		all = s.Items
+		all = slices.Concat(s.Items, s.Parked)
 	case keyspace.JobReserved:
 		for _, l := range s.Leases {
 			all = append(all, l.Item)
@@ -88,7 +88,7 @@ func (s *Stack) pushUnique(c native.Push, ctx *Context) (*Stack, execution.Reply
 		return s, execution.Reply{Duplicate: true, Job: holder, Size: s.Size()}
 	}
 	now, r := s.pushLater(c, ctx)
-	job := keyspace.Job{Unique: c.Unique, Keeps: c.KeepMs > 0}
+	job := keyspace.Job{Unique: c.Unique, Keeps: c.KeepMs > 0, Group: c.Group}
 	due := ctx.LogTime
 	if r.Delayed > 0 {
 		d := &now.Delayed[len(now.Delayed)-1]
@@ -101,7 +101,8 @@ func (s *Stack) pushUnique(c native.Push, ctx *Context) (*Stack, execution.Reply
 	} else {
 		r.Job = ctx.newID()
 		now = s.clone()
-		now.add(c.Stack, Item{Value: c.Values[0], Job: job}.arriving(ctx, r.Job), c.End)
+		now.enqueue(c.Stack, Item{Value: c.Values[0], Job: job}.arriving(ctx, r.Job), c.End)
+		r.Size = now.Size()
 	}
 	if job.Keeps {
 		if now.Kept == nil {
@@ -184,7 +185,7 @@ func (s *Stack) cancelUnique(c native.Cancel, ctx *Context) (*Stack, execution.R
 	jobs = jobs[:min(len(jobs), maxJobs)]
 	now := s
 	for _, item := range jobs {
-		now, _ = now.cancel(now.delayOf(item.Job.ID))
+		now, _ = now.cancel(c.Stack, now.delayOf(item.Job.ID))
 		if now.Kept[c.Unique].Job == item.Job.ID {
 			delete(now.Kept, c.Unique)
 		}

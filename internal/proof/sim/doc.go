@@ -101,6 +101,11 @@
 //   - Concurrency Limit: no reserve raises the open leases of a stack above its limit.
 //   - Rate Limit: since a stack's rate was last changed, no half-open period of log time has more
 //     deliveries than the rate. The check counts deliveries, and ignores the token bucket.
+//   - Group Order: the jobs of a group start in the order of their arrival. A job with a
+//     concurrency of 1 starts only when all earlier jobs of its group are gone.
+//   - Group Bound: a job starts only while its group has fewer leases than its concurrency.
+//   - Group Turn: a group has at most one job in the stack. If it has none, its leases or retries
+//     hold back its first parked job. So No Offer Lost covers the wake-ups of groups too.
 //   - Strict Wait: a service's blocking write runs only when it is ready, and no attempt starts in
 //     the last moment of its timeout.
 //   - Equal Draws: a request draws the same random numbers on every node, and no other request

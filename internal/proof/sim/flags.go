@@ -67,7 +67,7 @@ func (w *world) program(index int) (knows uint64) {
 	fromLastRelease := beginsWithLastRelease(w.Options.Seed)
 	if w.story == nil && (w.Options.Seed%3 == 0 || fromLastRelease) && chance.below(2) == 0 {
 		if fromLastRelease {
-			return api.ClusterVersion - 1
+			return w.plan.lastRelease()
 		}
 		return 1 + uint64(chance.below(api.ClusterVersion-1))
 	}
@@ -77,6 +77,17 @@ func (w *world) program(index int) (knows uint64) {
 // beginsWithLastRelease reports whether the old machines of a seed have the last release. Half of
 // these seeds have Redis clients.
 func beginsWithLastRelease(seed uint64) bool { return seed%9 == 0 || seed%9 == 5 }
+
+// lastRelease returns the cluster version of those old machines. A seed with limits and without
+// groups takes the last version whose limits have other rules, so that its upgrade changes them.
+func (p *plan) lastRelease() uint64 {
+	if p.limits && !p.jobGroups {
+		return api.InheritTokensSince - 1
+	}
+	return api.ClusterVersion - 1
+}
+
+func (h *server) hasOldRelease() bool { return h.knows < api.ClusterVersion }
 
 // upgrade may put the new program on a machine before it starts. Nobody brings an old one to a
 // cluster that is past it.

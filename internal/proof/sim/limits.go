@@ -1,7 +1,5 @@
 package sim
 
-import "github.com/drystone-store/drystone/internal/core/api"
-
 // The properties of the limits of a stack. Each reply of a node must equal that of the model, so
 // these checks of the model's history find the mistakes that the model shares with the store.
 const (
@@ -18,10 +16,15 @@ var (
 // that reserves stay unhindered in the others.
 func hasLimits(seed uint64) bool { return seed%11%4 == 2 }
 
-// addLimits lets clients set limits. Unless the plan has a focus, it also ensures that enough
-// clients write, and wait for one stack, to reach these limits.
+// addLimits lets clients set limits.
 func (p *plan) addLimits() {
 	p.limits = true
+	p.addWorkers()
+}
+
+// addWorkers ensures that enough clients write, and wait for one stack, to reach its limits and to
+// fill its groups. It leaves a plan with a focus as it is.
+func (p *plan) addWorkers() {
 	if p.focus == "" {
 		p.waits = max(p.waits, 300_000)
 		p.reads = min(p.reads, 200_000)
@@ -30,19 +33,20 @@ func (p *plan) addLimits() {
 }
 
 // planRollingUpgrade restarts the machines that have the last release with the new one, in the
-// second quarter of the faults. Random restarts seldom end an upgrade in time for any limit.
+// second quarter of the faults. Random restarts seldom end an upgrade in time for any limit or
+// group.
 func (w *world) planRollingUpgrade() {
-	if !w.plan.limits {
+	if !w.plan.limits && !w.plan.jobGroups {
 		return
 	}
 	chance := random{w.Options.Seed << 36}
 	quarter := w.Options.Duration.Microseconds() / 4
 	for _, h := range w.hosts {
-		if h.knows != api.ClusterVersion-1 {
+		if h.knows != w.plan.lastRelease() {
 			continue
 		}
 		w.always(chance.between(quarter, 2*quarter), func() {
-			if h.knows < api.ClusterVersion {
+			if h.hasOldRelease() {
 				h.installRelease()
 			}
 		})

@@ -105,6 +105,7 @@ type plan struct {
 	stacksOnly bool // nothing is done to keys and the like
 	groupsOnly bool // see workload.Config
 	limits     bool // likewise
+	jobGroups  bool // likewise
 	valueMax   int
 	keyed      int // chances in millionths: a write carries a key,
 	reads      int // an operation is a read,

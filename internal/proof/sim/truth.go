@@ -36,7 +36,8 @@ func newTruth(w *world) truth {
 	c := &w.clients
 	s := w.Options.Store(workload.Config{
 		Names: c.names, Stacks: w.plan.stacks, StacksOnly: w.plan.stacksOnly, Quota: w.hasQuota(),
-		GroupsOnly: w.plan.groupsOnly, Limits: w.plan.limits, Below: c.random.below, Value: c.value,
+		GroupsOnly: w.plan.groupsOnly, Limits: w.plan.limits, JobGroups: w.plan.jobGroups,
+		Below: c.random.below, Value: c.value,
 		Reach: func(m workload.Mark) { w.reach(storeMarks[m]) },
 	})
 	return truth{Log: s.Log(), store: s, world: w}
@@ -73,6 +74,7 @@ func (t *truth) apply(e *raft.Entry) {
 	done := t.Apply(entry.Stamp, entry.Raise, batches)
 	t.checkWallClock()
 	t.checkLimits()
+	t.checkJobGroups()
 	for _, r := range t.watched {
 		t.extend(r)
 	}

@@ -136,6 +136,7 @@ func (c *clients) checkQueues(h *server) {
 	}
 	supply := w.truth.store.Available(at, c.names[w.plan.stacks])
 	w.reachIf(supply.Paused && overtakes && supply.Items > 0, markPopOvertakes)
+	w.reachIf(awakeReserves < reserves && supply.Items == 0 && supply.Parked > 0, markParkedSleeps)
 	if supply.Limited && !supply.Paused {
 		w.reachIf(awakeReserves < reserves && supply.Items > 0 && supply.Reservable == 0, markLimitSleeps)
 		w.reachIf(reserves > 0 && waiting[0] > reserves, markLimitShared)

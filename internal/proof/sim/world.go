@@ -72,6 +72,9 @@ func newWorld(o Options) *world {
 	if hasLimits(o.Seed) && o.Application == nil {
 		p.addLimits()
 	}
+	if hasJobGroups(o.Seed) && o.Application == nil {
+		p.addJobGroups()
+	}
 	return newPlannedWorld(o, p, chance)
 }
 

@@ -42,6 +42,9 @@ type Store interface {
 	// CheckLimits returns an error for each kind of limit that a delivery of the last entry has
 	// exceeded. It counts leases and deliveries, and ignores the token bucket.
 	CheckLimits() (concurrency, rate error)
+	// CheckJobGroups returns an error for each property of groups that the last entry has violated:
+	// a job has overtaken another, has exceeded its concurrency, or has not got its turn.
+	CheckJobGroups() (order, bound, turn error)
 
 	// IsProvisional reports whether a reply leaves the command's idempotency key unused.
 	IsProvisional(command, reply []byte) bool
@@ -54,6 +57,7 @@ type Store interface {
 // Supply is what blocked requests could take.
 type Supply struct {
 	Items      uint64 // of the stack
+	Parked     uint64 // its jobs that wait for the turn of their group
 	Reservable uint64 // the items for which a reserve must be awake; at most 1 under a rate
 	Paused     bool
 	Limited    bool
@@ -68,6 +72,7 @@ type Config struct {
 	Quota      bool // the cluster has a small max_data_bytes
 	GroupsOnly bool // Redis clients use only consumer groups, if the cluster version has them
 	Limits     bool // clients limit the leases and the rates of stacks
+	JobGroups  bool // clients give most jobs a group
 
 	Below func(n int) int // draws from [0, n)
 	Value func() []byte   // draws a value that is unique in the run
@@ -148,6 +153,25 @@ const (
 	HeldByLeases     Mark = "held by leases" // a reserve got none of the items
 	HeldByRate       Mark = "held by rate"   // likewise
 
+	PushedInGroup      Mark = "pushed in group"
+	UniqueInGroup      Mark = "unique in group"
+	DelayedInGroup     Mark = "delayed in group"
+	JobGroupsUpgraded  Mark = "groups upgraded" // a push had a group after an upgrade from version 13
+	StartedUnbounded   Mark = "started at 0"    // a job with that concurrency was reserved
+	StartedInOrder     Mark = "started at 1"
+	StartedBounded     Mark = "started at 2+"
+	StartedBesideRetry Mark = "started by retry" // at 2 or more, while its group had a retry
+	RetriedFirst       Mark = "retried first"    // a job was reserved again, ahead of parked jobs
+	FullAtOne          Mark = "group full at 1"  // leases held back a parked job after an entry
+	FullAtSeveral      Mark = "group full at 2+"
+	HeldByRetry        Mark = "held by retry"
+	TurnByAck          Mark = "turn by ack" // a parked job entered in the entry of such a command
+	TurnByDeadLetter   Mark = "turn by dead job"
+	TurnByPop          Mark = "turn by pop"
+	TurnByRedis        Mark = "turn by Redis"
+	JobGroupCancelled  Mark = "group cancelled"
+	JobGroupListed     Mark = "group listed" // with parked jobs
+
 	GroupRead      Mark = "group read"    // a consumer got entries
 	GroupAwaited   Mark = "group awaited" // by a read that may block
 	GroupGone      Mark = "group gone"    // such a read found it deleted
@@ -167,5 +191,9 @@ var Marks = []Mark{
 	UniquesMixed, UniquesRepeated, UniquesDelayed, UniquesUpgraded,
 	LimitSet, LimitUpgraded, LimitRemoved, LimitInTxn, LimitRenamed, LimitPaused, LimitBelowLeases,
 	RateChanged, RateInherited, RateKept, RateExhausted, HeldByLeases, HeldByRate,
+	PushedInGroup, UniqueInGroup, DelayedInGroup, JobGroupsUpgraded,
+	StartedUnbounded, StartedInOrder, StartedBounded, StartedBesideRetry, RetriedFirst,
+	FullAtOne, FullAtSeveral, HeldByRetry, TurnByAck, TurnByDeadLetter, TurnByPop, TurnByRedis,
+	JobGroupCancelled, JobGroupListed,
 	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,
 }

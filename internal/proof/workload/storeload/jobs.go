@@ -93,5 +93,6 @@ func (s *Store) markUpgrade() {
 		}
 	}
 	s.hadVersion12 = s.hadVersion12 || s.log.Version == api.InheritTokensSince-1
+	s.hadVersion13 = s.hadVersion13 || s.log.Version == api.JobGroupsSince-1
 	s.version = s.log.Version
 }

@@ -19,7 +19,7 @@ import (
 // operationsOf returns the operations of HTTP that the clients of a run use.
 func operationsOf(c workload.Config) []*execution.Operation {
 	return slices.DeleteFunc(slices.Clone(native.Operations.All), func(o *execution.Operation) bool {
-		return o.Name == "limit" && !c.Limits
+		return o.Name == "limit" && !c.Limits || o.Name == "groups" && !c.JobGroups
 	})
 }
 
@@ -76,11 +76,7 @@ func (s *Store) drawRename(queue string) []byte {
 // newDeliveries yields the deliveries of limited stacks in the last entry, with each stack's name.
 func (s *Store) newDeliveries() iter.Seq2[string, *model.LimitEvent] {
 	return func(yield func(string, *model.LimitEvent) bool) {
-		for name, thing := range s.Model.All(s.log.Index) {
-			k, isStack := thing.(*model.Stack)
-			if !isStack {
-				continue
-			}
+		for name, k := range s.stacks() {
 			for e := k.LastEvent; e != nil && e.Index == s.log.Index; e = e.Previous {
 				if e.IsDelivery && !yield(name, e) {
 					return

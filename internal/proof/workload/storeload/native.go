@@ -33,6 +33,10 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 	var all []*execution.Operation
 	for _, o := range s.operations {
 		share, known := shares[o.Name]
+		if withGroups, differs := jobGroupShares[o.Name]; differs && s.usesJobGroups() {
+			share = withGroups
+			known = true
+		}
 		switch {
 		case o.Read != read, o.MinVersion > s.log.Version, o.MinVersion > 0 && s.StacksOnly:
 			continue
@@ -104,6 +108,9 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 		case *operation.Match:
 			*v = pick(s, operation.Anything, operation.Missing, operation.Present)
 		case *uint64:
+			if f.Name == "group_concurrency" { // see drawGroupFields
+				continue
+			}
 			if !strings.HasSuffix(f.Name, "backoff_ms") {
 				*v = s.number(o, f.Name, name)
 			} else if jobs {
@@ -129,6 +136,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 		}
 	}
 	s.drawUniqueFields(a)
+	s.drawGroupFields(a)
 	if c, isLimit := a.(*native.SetLimit); isLimit {
 		c.Limit = s.drawLimit(name)
 	}

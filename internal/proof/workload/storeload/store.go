@@ -29,6 +29,7 @@ type Store struct {
 	index   uint64 // of the log, likewise
 
 	hadVersion12 bool // a command was applied under cluster version 12
+	hadVersion13 bool // likewise
 }
 
 // New returns the workload of one run.
@@ -96,6 +97,7 @@ func (*Store) Awaited(command []byte) api.Wait {
 func (s *Store) Answer(index uint64, query []byte) []byte {
 	reply := s.Model.Query(s.log.ContextAt(index), query).Reply
 	s.markRows(reply)
+	s.markListedGroups(query, reply)
 	return reply
 }
 
@@ -105,11 +107,15 @@ func (s *Store) MustWait(index uint64, command []byte) bool {
 
 func (s *Store) Available(index uint64, queue string) workload.Supply {
 	k := s.Model.Stack(index, queue)
-	return workload.Supply{
+	supply := workload.Supply{
 		Items: k.Size(), Reservable: k.Reservable(s.log.ContextAt(index).LogTime),
 		Paused: k != nil && k.Paused, Limited: s.limitOf(index, queue).IsSet(),
 		Members: s.Model.Members(index, sortedQueue),
 	}
+	if k != nil {
+		supply.Parked = uint64(len(k.Parked))
+	}
+	return supply
 }
 
 func (s *Store) Queries() iter.Seq2[string, []byte] {
@@ -136,7 +142,7 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 				}
 			}
 		}
-		for _, o := range native.Operations.All {
+		for _, o := range s.operations {
 			for _, name := range s.Names {
 				isKnown := o.MinVersion < api.QueuesSince || o.MinVersion <= s.log.Version
 				if o.Read && isKnown && !yield(o.Name+" of "+name, s.encode(o, name)) {
@@ -152,6 +158,7 @@ func (s *Store) Observe(command []byte, result *api.Result) {
 	s.markJob(command, result.Reply)
 	s.markGroup(command, result.Reply)
 	s.markLimits(command, result)
+	s.markJobGroups(command, result)
 	s.markUpgrade()
 	s.markExpiredNames()
 	if isLuaScript(command) {

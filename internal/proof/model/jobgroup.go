@@ -1,0 +1,212 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// The model has no counts or indexes of the groups of jobs. A stack has one slice of parked jobs,
+// and each question about a group scans all jobs. Every job of a group is parked first, and enters
+// the stack only through passTurn.
+
+// GroupDelivery is a reserve of a job that has a group. No reply depends on these records. They are
+// the history by which the simulator checks that the model keeps each group's order and bound.
+type GroupDelivery struct {
+	Index  uint64
+	Job    Item
+	Before *Stack // it has the previous delivery
+}
+
+// GroupJobs holds the jobs of one group by their states.
+type GroupJobs struct {
+	InStack, Parked, Reserved []Item
+	Retries, DelayedPushes    []Delayed
+}
+
+// JobsOf returns the jobs of a group. The parked jobs are in the order of their turns.
+func (s *Stack) JobsOf(group string) (g GroupJobs) {
+	isOther := func(i Item) bool { return i.Job.Group.Name != group }
+	g.InStack = slices.DeleteFunc(slices.Clone(s.Items), isOther)
+	g.Parked = slices.DeleteFunc(slices.Clone(s.Parked), isOther)
+	for _, l := range s.Leases {
+		if !isOther(l.Item) {
+			g.Reserved = append(g.Reserved, l.Item)
+		}
+	}
+	for _, d := range s.Delayed {
+		if isOther(d.Item) {
+			continue
+		}
+		if d.Returns {
+			g.Retries = append(g.Retries, d)
+		} else {
+			g.DelayedPushes = append(g.DelayedPushes, d)
+		}
+	}
+	return g
+}
+
+// GroupNames returns the sorted names of the groups that have a job. s may be nil.
+func (s *Stack) GroupNames() (names []string) {
+	if s == nil {
+		return nil
+	}
+	for _, item := range slices.Concat(s.Items, s.Parked) {
+		names = append(names, item.Job.Group.Name)
+	}
+	for _, l := range s.Leases {
+		names = append(names, l.Job.Group.Name)
+	}
+	for _, d := range s.Delayed {
+		names = append(names, d.Job.Group.Name)
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
+}
+
+// takesTurns reports whether an item obeys a group in the stack of that name.
+func takesTurns(stack string, item Item) bool {
+	return item.Job.Group.Name != "" && !strings.HasSuffix(stack, ".dead")
+}
+
+// enqueue adds an item that arrives at an end, or behind the other jobs of its group.
+func (s *Stack) enqueue(name string, item Item, end keyspace.End) {
+	if !takesTurns(name, item) {
+		s.add(name, item, end)
+		return
+	}
+	s.Arrivals++
+	item.Arrival = s.Arrivals
+	s.Parked = append(s.Parked, item)
+	s.passTurn(name, item)
+}
+
+// rejoin parks a job that was reserved in front of the jobs that never were. Among the jobs that
+// have returned, the lowest ID is first.
+func (s *Stack) rejoin(name string, item Item) {
+	at := slices.IndexFunc(s.Parked, func(other Item) bool {
+		return !other.WasReserved || other.Job.ID > item.Job.ID
+	})
+	if at < 0 {
+		at = len(s.Parked)
+	}
+	item.End = 0
+	item.Place = 0
+	s.Parked = slices.Insert(s.Parked, at, item)
+	s.passTurn(name, item)
+}
+
+// passTurn lets the first parked job of each item's group enter the stack, if it may.
+func (s *Stack) passTurn(name string, items ...Item) {
+	for _, item := range items {
+		at := slices.IndexFunc(s.Parked, func(other Item) bool {
+			return other.Job.Group.Name == item.Job.Group.Name
+		})
+		if at >= 0 && s.mayEnter(s.Parked[at].Job.Group) {
+			s.add(name, s.Parked[at], keyspace.Top)
+			s.Parked = slices.Delete(s.Parked, at, at+1)
+		}
+	}
+}
+
+func (s *Stack) mayEnter(group keyspace.JobGroup) bool {
+	g := s.JobsOf(group.Name)
+	switch {
+	case len(g.InStack) > 0:
+		return false
+	case group.Concurrency == 0:
+		return true
+	case group.Concurrency == 1:
+		return len(g.Reserved)+len(g.Retries) == 0
+	}
+	return uint64(len(g.Reserved)) < group.Concurrency
+}
+
+func acceptsGroup(ctx *Context, name string) bool {
+	return ctx.Version >= api.JobGroupsSince && acceptsUnique(ctx, name)
+}
+
+// pushInGroup executes a push that has a group or a group's concurrency.
+func (s *Stack) pushInGroup(c native.Push, ctx *Context) (*Stack, execution.Reply) {
+	if !acceptsGroup(ctx, c.Group.Name) || c.Group.Concurrency > 1_000_000 || c.End != keyspace.Top {
+		return s, refuse(execution.BadRequest)
+	}
+	now, r := s.pushAny(c, ctx)
+	if r.Code == execution.OK {
+		r.Parked = uint64(len(now.Parked))
+	}
+	return now, r
+}
+
+// cancelGroup has no bound on the bytes that it deletes.
+func (s *Stack) cancelGroup(c native.Cancel, ctx *Context) (*Stack, execution.Reply) {
+	switch {
+	case !acceptsGroup(ctx, c.Group), c.ID > 0, c.Job > 0, c.Unique != "", c.Free:
+		return s, refuse(execution.BadRequest)
+	case s == nil:
+		return nil, refuse(execution.NoSuchStack)
+	}
+	const maxJobs = 1000
+	now, g := s.clone(), s.JobsOf(c.Group)
+	var removed uint64
+	now.Parked = slices.DeleteFunc(now.Parked, func(item Item) bool {
+		if item.Job.Group.Name != c.Group || removed == maxJobs {
+			return false
+		}
+		removed++
+		return true
+	})
+	for _, d := range slices.Concat(byID(g.DelayedPushes), byID(g.Retries)) {
+		if removed < maxJobs {
+			now, _ = now.cancel(c.Stack, d.ID)
+			removed++
+		}
+	}
+	now.passTurn(c.Stack, g.Parked[:min(1, len(g.Parked))]...)
+	g = now.JobsOf(c.Group)
+	left := len(g.Parked) + len(g.DelayedPushes) + len(g.Retries)
+	return now, execution.Reply{Moved: removed, Delayed: removed, Left: uint64(left)}
+}
+
+func byID(all []Delayed) []Delayed {
+	return slices.SortedFunc(slices.Values(all), func(a, b Delayed) int {
+		return cmp.Compare(a.ID, b.ID)
+	})
+}
+
+func (s *Stack) listGroups(ctx *Context, q native.ListGroups) execution.Reply {
+	if s == nil {
+		return refuse(execution.NoSuchStack)
+	}
+	var rows []execution.Row
+	for _, name := range s.GroupNames() {
+		if !strings.HasPrefix(name, q.Names.Prefix) || name <= q.Names.After {
+			continue
+		}
+		g := s.JobsOf(name)
+		row := execution.Row{
+			Name: name, Size: uint64(len(g.InStack) + len(g.Parked)), Parked: uint64(len(g.Parked)),
+			Reserved: uint64(len(g.Reserved)), Delayed: uint64(len(g.Retries) + len(g.DelayedPushes)),
+		}
+		if len(g.Retries) > 0 {
+			retry := byID(g.Retries)[0]
+			row.Job = retry.jobID(ctx, retry.ID)
+			row.Error = retry.Job.Error
+		}
+		rows = append(rows, row)
+	}
+	if q.Order == native.GroupsByName {
+		return page(ctx, rows, q.Names)
+	}
+	rows = slices.DeleteFunc(rows, func(row execution.Row) bool { return row.Parked == 0 })
+	slices.SortStableFunc(rows, func(a, b execution.Row) int {
+		return cmp.Compare(b.Parked, a.Parked)
+	})
+	return page(ctx, first(rows, limit(q.Names)), q.Names)
+}

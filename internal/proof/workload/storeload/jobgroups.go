@@ -1,0 +1,212 @@
+package storeload
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/proof/model"
+	"github.com/drystone-store/drystone/internal/proof/workload"
+	"github.com/drystone-store/drystone/internal/store"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+// jobGroups are few, so that each has a backlog. Some names are prefixes of others.
+var jobGroups = []keyspace.JobGroup{
+	{Name: "g", Concurrency: 1}, {Name: "g", Concurrency: 1}, {Name: "g\x00", Concurrency: 2},
+	{Name: "g1", Concurrency: 0}, {Name: "ğ", Concurrency: 1}, {Name: "h", Concurrency: 3},
+}
+
+// jobGroupShares replace some shares in a run with groups, so that workers take most of the jobs.
+var jobGroupShares = map[string]int{
+	"pop": 38, "reserve": 45, "reserveMany": 12, "ack": 20, "nack": 28, "cancel": 10, "groups": 60,
+}
+
+func (s *Store) usesJobGroups() bool {
+	return s.JobGroups && !s.StacksOnly && s.log.Version >= api.JobGroupsSince
+}
+
+// drawGroupFields may set the fields of groups, if the run and the cluster version have them.
+func (s *Store) drawGroupFields(a operation.Argument) {
+	if !s.usesJobGroups() {
+		return
+	}
+	switch c := a.(type) {
+	case *native.Push:
+		if s.Below(5) == 0 {
+			return
+		}
+		c.Group = pick(s, jobGroups...)
+		if s.Below(12) == 0 { // each job obeys only its own number
+			c.Group.Concurrency = uint64(s.Below(3))
+		}
+		if s.Below(20) > 0 { // the other end is refused
+			c.End = keyspace.Top
+		}
+	case *native.Cancel:
+		if s.Below(3) == 0 {
+			*c = native.Cancel{Stack: c.Stack, Group: pick(s, jobGroups...).Name}
+		}
+	case *native.ListGroups:
+		c.Names.Limit = pick(s, uint64(0), 0, 1, 2)
+		if c.Order == native.GroupsByName {
+			c.Names.Prefix = pick(s, "", "", "g", "h")
+			c.Names.After = pick(s, "", "", pick(s, jobGroups...).Name)
+		}
+	}
+}
+
+// stacks yields the stacks after the last entry, by name.
+func (s *Store) stacks() iter.Seq2[string, *model.Stack] {
+	return func(yield func(string, *model.Stack) bool) {
+		for name, thing := range s.Model.All(s.log.Index) {
+			if k, isStack := thing.(*model.Stack); isStack && !yield(name, k) {
+				return
+			}
+		}
+	}
+}
+
+func (s *Store) CheckJobGroups() (order, bound, turn error) {
+	for name, k := range s.stacks() {
+		d := k.LastDelivery
+		for ; d != nil && d.Index == s.log.Index; d = d.Before.LastDelivery {
+			g := d.Before.JobsOf(d.Job.Job.Group.Name)
+			if err := checkOrder(d.Job, g); err != nil {
+				order = fmt.Errorf("in %q, %w", name, err)
+			}
+			if err := checkBound(d.Job, g); err != nil {
+				bound = fmt.Errorf("in %q, %w", name, err)
+			}
+			s.markDelivery(d.Job, g)
+		}
+		if strings.HasSuffix(name, keyspace.DeadSuffix) { // there a group is only a label
+			continue
+		}
+		for _, group := range k.GroupNames() {
+			if err := s.checkTurn(k.JobsOf(group)); err != nil {
+				turn = fmt.Errorf("in %q, the group %q %w", name, group, err)
+			}
+		}
+	}
+	return order, bound, turn
+}
+
+// checkOrder checks the first delivery of a job against the jobs that its group had until then.
+// Each earlier job must have started, and with a concurrency of 1 it must be gone.
+func checkOrder(job model.Item, g model.GroupJobs) error {
+	if job.WasReserved {
+		return nil
+	}
+	others := slices.Concat(g.InStack, g.Parked, g.Reserved)
+	for _, retry := range g.Retries {
+		others = append(others, retry.Item)
+	}
+	for _, other := range others {
+		if other.Arrival < job.Arrival && (!other.WasReserved || job.Job.Group.Concurrency == 1) {
+			return fmt.Errorf("job %d overtakes job %d of the group %q",
+				job.Job.ID, other.Job.ID, job.Job.Group.Name)
+		}
+	}
+	return nil
+}
+
+// checkBound checks any delivery of a job against the jobs that its group had until then.
+func checkBound(job model.Item, g model.GroupJobs) error {
+	group := job.Job.Group
+	if group.Concurrency > 0 && uint64(len(g.Reserved)) >= group.Concurrency {
+		return fmt.Errorf("job %d with a concurrency of %d starts beside %d others of the group %q",
+			job.Job.ID, group.Concurrency, len(g.Reserved), group.Name)
+	}
+	return nil
+}
+
+// checkTurn checks that a group has at most one job in the stack, and none only for a reason.
+func (s *Store) checkTurn(g model.GroupJobs) error {
+	if len(g.InStack) > 1 {
+		return fmt.Errorf("has %d jobs in the stack", len(g.InStack))
+	}
+	if len(g.InStack) > 0 || len(g.Parked) == 0 {
+		return nil
+	}
+	places := g.Parked[0].Job.Group.Concurrency
+	isFull := places > 0 && uint64(len(g.Reserved)) >= places
+	awaitsRetry := places == 1 && len(g.Retries) > 0
+	s.reachIf(isFull && places == 1, workload.FullAtOne)
+	s.reachIf(isFull && places > 1, workload.FullAtSeveral)
+	s.reachIf(awaitsRetry, workload.HeldByRetry)
+	if !isFull && !awaitsRetry {
+		return fmt.Errorf("has stalled: nothing holds back its parked job %d", g.Parked[0].Job.ID)
+	}
+	return nil
+}
+
+func (s *Store) markDelivery(job model.Item, g model.GroupJobs) {
+	places := job.Job.Group.Concurrency
+	s.reachIf(places == 0, workload.StartedUnbounded)
+	s.reachIf(places == 1, workload.StartedInOrder)
+	s.reachIf(places > 1, workload.StartedBounded)
+	s.reachIf(places > 1 && len(g.Retries) > 0, workload.StartedBesideRetry)
+	s.reachIf(job.WasReserved && len(g.Parked) > 0, workload.RetriedFirst)
+}
+
+// markJobGroups notes what a command has done with the groups of a stack.
+func (s *Store) markJobGroups(command []byte, result *api.Result) {
+	r, err := execution.DecodeReply(result.Reply)
+	isDone := err == nil && result.Outcome == api.Applied && !result.Replayed && r.Code == execution.OK
+	if !s.usesJobGroups() || !isDone {
+		return
+	}
+	o := store.WriteOf(command)
+	if execution.IsRedis(o) {
+		s.reachIf(s.hasJobEntered(), workload.TurnByRedis)
+		return
+	}
+	a, _ := o.Decode(command) // the command has succeeded
+	switch c := a.(type) {
+	case *native.Push:
+		if c.Group.Name != "" && !r.Duplicate {
+			s.Reach(workload.PushedInGroup)
+			s.reachIf(r.Job > 0, workload.UniqueInGroup)
+			s.reachIf(r.Delayed > 0, workload.DelayedInGroup)
+			s.reachIf(s.hadVersion13, workload.JobGroupsUpgraded)
+		}
+	case *native.Cancel:
+		s.reachIf(c.Group != "" && r.Moved > 0, workload.JobGroupCancelled)
+	case *native.Ack:
+		s.reachIf(s.hasJobEntered(), workload.TurnByAck)
+	case *native.Nack:
+		s.reachIf(c.Dead && s.hasJobEntered(), workload.TurnByDeadLetter)
+	case *native.Pop:
+		s.reachIf(s.hasJobEntered(), workload.TurnByPop)
+	}
+}
+
+func (s *Store) markListedGroups(query, reply []byte) {
+	if o := store.ReadOf(query); o != nil && o.Name == "groups" {
+		r, _ := execution.DecodeReply(reply) // the model has encoded it
+		hasParked := func(row execution.Row) bool { return row.Parked > 0 }
+		s.reachIf(slices.ContainsFunc(r.Rows(), hasParked), workload.JobGroupListed)
+	}
+}
+
+// hasJobEntered reports whether the last entry has moved a parked job into its stack.
+func (s *Store) hasJobEntered() bool {
+	for name, k := range s.stacks() {
+		was := s.Model.Stack(s.log.Index-1, name)
+		if was == nil || was == k {
+			continue
+		}
+		for _, parked := range was.Parked {
+			if slices.ContainsFunc(k.Items, func(i model.Item) bool { return i.Job.ID == parked.Job.ID }) {
+				return true
+			}
+		}
+	}
+	return false
+}
