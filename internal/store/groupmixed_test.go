@@ -27,3 +27,28 @@ func TestUniqueNameFindsItsOldestJobWhileParked(t *testing.T) {
 		t.Errorf("a push is a duplicate of job %d, want %d", got, oldest)
 	}
 }
+
+func TestRequeueOfMixedJobsWakesALimitedStack(t *testing.T) {
+	for _, groups := range [][]string{{"", "g"}, {"g", ""}, {"", "g", ""}} {
+		s := newUniqueStore(t)
+		s.ctx.Version = api.JobGroupsSince
+		s.write(overHTTP(native.SetLimit{Stack: "q", Limit: keyspace.Limit{Concurrency: 1}}))
+		for _, name := range groups {
+			group := keyspace.JobGroup{Name: name}
+			s.write(overHTTP(native.Push{Stack: "q", Values: values("v"), Group: group}))
+			lease := s.write(overHTTP(native.Reserve{Stack: "q", LeaseMs: 500})).Lease
+			s.write(overHTTP(native.Nack{Stack: "q", Lease: lease, Dead: true}))
+		}
+
+		s.write(overHTTP(native.Requeue{Stack: "q", Count: 3}))
+		var pops, reserves int
+		for _, offer := range s.outcome.Offers {
+			pops += offer.Count
+			reserves += offer.Room
+		}
+		if pops != len(groups) || reserves != 1 {
+			t.Errorf("groups %q: the requeue wakes %d pops and %d reserves, want %d and 1",
+				groups, pops, reserves, len(groups))
+		}
+	}
+}
