@@ -7,6 +7,7 @@
 package languages
 
 import (
+	"log"
 	"os"
 	"testing"
 
@@ -15,6 +16,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if len(os.Args) == 5 && os.Args[1] == goWorkerMode {
+		log.Fatal(runGoWorker(os.Args[2], os.Args[3], os.Args[4]))
+	}
 	slow.Overlap()
 	os.Exit(proc.Main(slow.Package(m)))
 }
