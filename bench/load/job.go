@@ -36,17 +36,22 @@ type JobKind string
 
 // The kinds of jobs.
 const (
-	PlainJobs  JobKind = ""       // equal jobs, with a Value of ValueBytes
-	LargeJobs  JobKind = "2KB"    // 2 KB of nested JSON, with a dozen values of their own
-	UniqueJobs JobKind = "unique" // like PlainJobs, but each has a random Name
+	PlainJobs  JobKind = ""            // equal jobs, with a Value of ValueBytes
+	LargeJobs  JobKind = "2KB"         // 2 KB of nested JSON, with a dozen values of their own
+	UniqueJobs JobKind = "unique"      // like PlainJobs, but each has a random Name
+	FewGroups  JobKind = "10-groups"   // like PlainJobs, but Name is one of 10 groups
+	ManyGroups JobKind = "1000-groups" // the same with 1,000 groups
 )
+
+// Groups returns the number of groups over which a backlog is spread evenly, or 0 for none.
+func (k JobKind) Groups() int { return map[JobKind]int{FewGroups: 10, ManyGroups: 1000}[k] }
 
 const (
 	nameBytes  = 36 // as long as a UUID
 	orderLines = 14
 )
 
-// Name returns the unique name of a job of the kind UniqueJobs.
+// Name returns the unique name of a job of the kind UniqueJobs, or the name of its group.
 func (j Job) Name() string { return j.Value[:nameBytes] }
 
 // Backlog describes the jobs of one bulk enqueue.
@@ -66,6 +71,11 @@ func (b Backlog) NewJobs() []Job {
 	case UniqueJobs:
 		for i := range jobs {
 			jobs[i].Value = randomName() + job.Value[nameBytes:]
+		}
+	case FewGroups, ManyGroups:
+		for i := range jobs {
+			group := i * b.Kind.Groups() / len(jobs)
+			jobs[i].Value = fmt.Sprintf("%0*d%s", nameBytes, group, job.Value[nameBytes:])
 		}
 	case LargeJobs:
 		r := rand.New(rand.NewPCG(1, largeBacklogs.Add(1)))

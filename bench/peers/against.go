@@ -17,7 +17,8 @@ func declareAgainstFlag(o *options) {
 }
 
 // against returns the plan with other drystone binaries as peers. Each experiment and row of
-// drystone is followed by a copy for each binary, whose name ends with @ and the file's name.
+// drystone is followed by a copy for each binary, whose name ends with @ and the file's name. A
+// binary that lacks groups gets no copy of their rows.
 func (p plan) against(binaries []string) (plan, error) {
 	var suffixes []string
 	for _, binary := range binaries {
@@ -29,7 +30,16 @@ func (p plan) against(binaries []string) (plan, error) {
 		}
 		suffixes = append(suffixes, suffix)
 	}
-	return p.withBuilds(binaries, suffixes), nil
+	p = p.withBuilds(binaries, suffixes)
+	for i, binary := range binaries {
+		needsGroups := func(r row) bool {
+			return r.ours.system() == groupsSystem && strings.HasSuffix(r.name, suffixes[i])
+		}
+		if slices.ContainsFunc(p.rows, needsGroups) && !hasGroups(binary) {
+			p.rows = slices.DeleteFunc(p.rows, needsGroups)
+		}
+	}
+	return p, nil
 }
 
 // withSavedBuilds returns the plan with the other builds that the rows of a saved run name. It can

@@ -17,6 +17,8 @@ import (
 const backlogGroup, kindsGroup = "backlog", "kinds"
 
 const (
+	backlogQueue = "backlog"
+
 	// bulkWorkload enqueues bulkJobs with each call.
 	bulkWorkload = "enqueue"
 	bulkJobs     = 10_000
@@ -39,7 +41,7 @@ var kindWorkloads = []string{
 }
 
 func isBacklog(workload string) bool {
-	return slices.Contains(backlogWorkloads, workload) || slices.Contains(kindWorkloads, workload)
+	return slices.Contains(slices.Concat(backlogWorkloads, kindWorkloads, groupDrains), workload)
 }
 
 func splitKind(workload string) (plain string, _ load.JobKind) {
@@ -64,6 +66,7 @@ func newDrain(workload string) (d load.Drain) {
 
 var kindTitles = map[load.JobKind]string{
 	load.LargeJobs: "jobs of 2 KB", load.UniqueJobs: "unique jobs",
+	load.FewGroups: "10 groups", load.ManyGroups: "1,000 groups",
 }
 
 // describeBacklog returns the title of a workload's row.
@@ -143,29 +146,32 @@ func (n *node) drainer(ctx context.Context) func(load.Drain) (time.Duration, err
 // openBacklog starts a worker program. This program enqueues, since older clients lack EnqueueMany.
 // All workloads use one queue, so that the next workload clears the jobs of bulkWorkload.
 func (s *drystoneServer) openBacklog(ctx context.Context) (backlog, error) {
-	const queue = "backlog"
-	if err := s.startWorker(ctx, queue); err != nil {
+	if err := s.startWorker(ctx, backlogQueue); err != nil {
 		return backlog{}, err
 	}
 	c, err := s.newClient(ctx, s.nodes[0], client.DefaultTimeout)
 	return backlog{
-		clear: func() error {
-			_, err := c.DeleteStack(ctx, queue, client.WriteOptions{})
-			if errors.Is(err, client.ErrNoSuchStack) {
-				return nil
-			}
-			return err
-		},
+		clear: func() error { return deleteBacklog(ctx, c) },
 		enqueue: func(b load.Backlog) error {
 			var options func(load.Job) client.EnqueueOptions
 			if b.Kind == load.UniqueJobs {
 				options = keepName
+			} else if b.Kind.Groups() > 0 {
+				options = groupByName
 			}
-			_, err := client.NewJobs[load.Job](c, queue).EnqueueMany(ctx, b.NewJobs(), options)
+			_, err := client.NewJobs[load.Job](c, backlogQueue).EnqueueMany(ctx, b.NewJobs(), options)
 			return err
 		},
 		drain: s.worker.drainer(ctx),
 	}, err
+}
+
+func deleteBacklog(ctx context.Context, c *client.Client) error {
+	_, err := c.DeleteStack(ctx, backlogQueue, client.WriteOptions{})
+	if errors.Is(err, client.ErrNoSuchStack) {
+		return nil
+	}
+	return err
 }
 
 // keepName has the options with which a relay of the outbox enqueues a job.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/bench/worker"
@@ -94,6 +95,9 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 		}
 		if err := t.findLeader(ctx, func(n *node) bool { return s.leads(ctx, n) }); err != nil {
 			return nil, err
+		}
+		if slices.Contains(groupWaits, workload) {
+			return s.openWait(ctx, t, workload)
 		}
 		if isBacklog(workload) {
 			b, err := s.openBacklog(ctx)

@@ -67,6 +67,8 @@ var contenders = append([]experiment{
 	{"beanstalkd", 1, measureBeanstalkd, jobWorkloads},
 	{"drystone-work", 3, measureDrystoneJobs, jobWorkloads},
 	{"drystone-backlog", 3, measureDrystoneJobs, slices.Concat(backlogWorkloads, kindWorkloads)},
+	{groupsSystem, 3, measureDrystoneJobs, slices.Concat(groupDrains, []string{longWait})},
+	{groupsSystem + "-short", 3, measureDrystoneJobs, []string{shortWait}},
 	{"drystone-outbox", 5, measureOutbox, transactionWorkloads},
 	{"nats", 3, measureNATS, jobWorkloads},
 	{"drystone-python", 3, measurePython, pythonWorkloads},

@@ -46,8 +46,8 @@ const peersGroup, librariesGroup = "peers", "libraries"
 
 // defaultGroups have the rows that run unless -rows names others.
 var defaultGroups = []string{
-	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, kindsGroup, transactionsGroup,
-	scriptsGroup, pythonGroup,
+	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, kindsGroup, groupsGroup,
+	transactionsGroup, scriptsGroup, pythonGroup,
 }
 
 var rows = slices.Concat(
@@ -88,6 +88,7 @@ var rows = slices.Concat(
 	inGroup(jobsGroup, jobRows()),
 	inGroup(backlogGroup, backlogRows(backlogWorkloads)),
 	inGroup(kindsGroup, backlogRows(kindWorkloads)),
+	inGroup(groupsGroup, groupRows()),
 	inGroup(transactionsGroup, transactionRows()),
 	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
 	inGroup(pythonGroup, pythonRows()),
