@@ -105,8 +105,8 @@ var errorTable = gateway.Table{{
 	Code: codeResultsTooLarge, Statuses: []int{413}, Outcomes: notApplied,
 	Title: "Transaction results exceed 16 MiB",
 	Cause: "The values and names in the results of one transaction are limited to 16 MiB in " +
-		"total.",
+		"total. So are the parked jobs of groups that its steps let into their stacks.",
 	Effect: "No step was applied. The error's field `step` identifies the step that exceeded " +
 		"the limit.",
-	Next: "Read or pop less in one transaction.",
+	Next: "Read, pop or acknowledge less in one transaction.",
 }}
