@@ -199,6 +199,9 @@ func TestGroupsNeverParkInADeadLetterStack(t *testing.T) {
 	s.write(s.importOf("q.dead", importer.Merge, s.exportedJobs("q")))
 	s.request(orderedPush("q.dead", "a", values("4")))
 	s.request(native.DeleteStack{Stack: "q"})
+	if r := s.do(redis.Rename{From: "q.dead", To: "q"}); r.Code != execution.Refused {
+		t.Errorf("a RENAME that releases the whole group replies %+v", r)
+	}
 	s.request(native.Requeue{Stack: "q", Count: 9})
 	s.wantItems("q", "1", 0)
 	if got := s.drain("q"); got != "1 2 3 4" {
@@ -280,6 +283,21 @@ func TestGroupCostEndsAPop(t *testing.T) {
 	popped := s.request(native.Pop{Stack: "q", Count: largeJobs, End: keyspace.Bottom}).Values
 	if len(popped) != 16 || s.outcome.Cost < 16*largeJobBytes {
 		t.Errorf("a pop takes %d jobs, and costs %d", len(popped), s.outcome.Cost)
+	}
+}
+
+func TestGroupCostUndoesATransactionOfManySmallTurns(t *testing.T) {
+	s := newGroupStore(t)
+	for range 3 {
+		s.request(orderedPush("q", "a", make([][]byte, 10_000)))
+	}
+	pop := native.Pop{Stack: "q", Count: 10_000, End: keyspace.Bottom}
+	hash := s.Hash()
+	if r := s.write(txnOf(pop, pop, pop)); r.Code != execution.TooManyTurns || s.Hash() != hash {
+		t.Errorf("with 30,000 turns the code is %d", r.Code)
+	}
+	if r := s.write(txnOf(pop, pop)); r.Code != execution.OK {
+		t.Errorf("with 20,000 turns the code is %d", r.Code)
 	}
 }
 

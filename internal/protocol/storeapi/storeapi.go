@@ -139,8 +139,8 @@ func replyError(
 		return errorTable.Error(codeResultsTooLarge,
 			"The results exceed 16 MiB in total, the limit of one transaction. No step was applied.")
 	case execution.TooManyTurns:
-		return errorTable.Error(codeResultsTooLarge, "The steps let more than 16 MiB of parked jobs "+
-			"into their stacks. No step was applied. Send fewer steps in each transaction.")
+		return errorTable.Error(codeResultsTooLarge, "The steps let more than 20,000 parked jobs, or "+
+			"16 MiB of them, into their stacks. No step was applied. Send fewer steps at a time.")
 	case execution.ResultsWithheld:
 		return gateway.ResultsWithheld("Before cluster version 4, a transaction is applied " +
 			"regardless of the size of its results.")

@@ -84,14 +84,14 @@ func txn(x *Execution, ctx *statemachine.Context, c Txn) Reply {
 		if x.Rules.BoundedTxnResults {
 			x.ResetRoom()
 		}
-		enteredBefore := x.EnteredBytes
+		enteredBefore, wasAtLimit := x.EnteredJobs, hasUsedUpTurns(x)
 		r := doStep(x, ctx, step)
 		x.PassTurns()
 		x.Cost += r.Cost()
 		sum += r.ResultBytes()
 		if sum > execution.MaxReplyBytes && x.Rules.BoundedTxnResults || x.Overdrawn(0) {
 			r.Code = execution.ResultsTooLarge
-		} else if enteredBefore >= maxEnteredBytes && x.EnteredBytes > enteredBefore {
+		} else if wasAtLimit && x.EnteredJobs > enteredBefore {
 			r.Code = execution.TooManyTurns
 		}
 		if r.Code != execution.OK {
