@@ -297,7 +297,8 @@ func (s *Stack) edit(name string, from, to int, change func(passed, items []Item
 	}
 	taken := s.takeMany(end, outer+to-from)
 	passed := taken[:outer:outer]
-	for _, item := range slices.Backward(append(passed, change(passed, slices.Clone(taken[outer:]))...)) {
+	changed := change(passed, slices.Clone(taken[outer:]))
+	for _, item := range slices.Backward(append(passed, changed...)) {
 		s.add(name, item, end)
 	}
 	s.passTurn(name, taken[outer:]...)
