@@ -296,9 +296,11 @@ func TestGroupCostUndoesATransactionOfManySmallTurns(t *testing.T) {
 	if r := s.write(txnOf(pop, pop, pop)); r.Code != execution.TooManyTurns || s.Hash() != hash {
 		t.Errorf("with 30,000 turns the code is %d", r.Code)
 	}
-	if r := s.write(txnOf(pop, pop)); r.Code != execution.OK {
+	s.request(native.Push{Stack: "plain", Values: values("1", "2", "3")})
+	if r := s.write(txnOf(pop, pop, native.Pop{Stack: "plain", Count: 2})); r.Code != execution.OK {
 		t.Errorf("with 20,000 turns the code is %d", r.Code)
 	}
+	s.wantItems("plain", "1", 0)
 }
 
 func TestGroupCostEndsABatchReserve(t *testing.T) {
