@@ -39,9 +39,16 @@ func checkRollToNestedField(t *testing.T, released, current string) {
 	c := newParcelCluster(t)
 	c.startAll(parcelRelease{released, "split", oftenCompared})
 	load := c.startLoad()
-	for _, binary := range []string{current, released, current} {
+	for _, step := range []struct {
+		binary string
+		flags  []string
+	}{
+		{current, []string{"--hold-upgrades"}}, // a rollback needs the old cluster version
+		{released, nil},
+		{current, nil},
+	} {
 		for _, n := range c.Nodes {
-			c.restart(n, parcelRelease{binary, "split", oftenCompared})
+			c.restart(n, parcelRelease{step.binary, "split", oftenCompared}, step.flags...)
 			c.awaitProgress(load)
 			for _, other := range c.Nodes {
 				if s := other.WaitStatus("its status", anyStatus); s.Lacks != "" {
