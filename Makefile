@@ -137,8 +137,8 @@ race: ## all packages with goroutines, with the race detector
 browser: ## the page in a real browser; needs Chromium
 	@$(SUITE) browser
 
-pictures: ## retake the screenshots in docs/pictures; needs Chromium
-	cd test/browser && $(GO) test -count=1 -run '^Test(LiveCluster|SiteLessons|Partition|ClusterView|ConcurrentEdit|DeadLetters)$$' . -pictures ../../docs/pictures
+pictures: ## retake the screenshots in docs/pictures; needs Chromium and six minutes
+	cd test/browser && $(GO) test -count=1 -run '^Test(LiveCluster|SiteLessons|Partition|ClusterView|ConcurrentEdit|HistoryOfOpenQueue)$$' . -pictures ../../docs/pictures
 	rm -f docs/pictures/*.png
 
 recordings: ## record the page's "Break a rule" again

@@ -183,7 +183,7 @@ func TestFoundJobActions(t *testing.T) {
 		p.press(".found", button)
 		p.press("#question", confirmation)
 	}
-	const hasBar = `document.querySelector(".curve.%s path").getBBox().height > 0`
+	const hasBar = `document.querySelector(".curve.%s path")?.getBBox().height > 0`
 	offers("waiting", "")
 	finishJobs(t, store, "mail", 3)
 	p.wait("bar of done jobs", fmt.Sprintf(hasBar, "done"))

@@ -3,7 +3,6 @@ package browser
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -90,38 +89,6 @@ func finishJobs(t *testing.T, store *client.Client, queue string, count int) {
 	}
 }
 
-// pictureOfQueues takes the README's first picture. It adds queues to fill the list, and deletes
-// them afterwards.
-func (p *tab) pictureOfQueues(t *testing.T, store *client.Client) {
-	if *pictures == "" {
-		return
-	}
-	sizes := map[string]int{"exports": 12, "invoices": 87, "payments": 9, "reminders": 240,
-		"reports": 6, "search-index": 655, "thumbnails": 315, "webhooks": 41}
-	for name, size := range sizes {
-		finishJobs(t, store, name, 1)
-		pushInvoices(t, store, name, size)
-		for range size % 5 {
-			must(store.Reserve(t.Context(), name, client.ReserveOptions{Lease: time.Hour}))(t)
-		}
-	}
-	for round := range 14 { // the workers of all queues but one finish jobs
-		for _, name := range append(slices.Collect(maps.Keys(sizes)), "mail") {
-			if name != "thumbnails" {
-				finishJobs(t, store, name, 2+round*round%7)
-			}
-		}
-		time.Sleep(time.Second)
-	}
-	p.says("none done for")
-	p.press("thead", "waiting") // the open queue comes first
-	defer p.press("thead", "waiting")
-	(&tab{TB: t, ctx: p.ctx, width: 1280, height: 720}).picture("queues.webp", "")
-	for name := range sizes {
-		must(store.DeleteStack(t.Context(), name, client.WriteOptions{}))(t)
-	}
-}
-
 // Among the queues of all databases, an operator finds three failed jobs and their causes, retries
 // one, deletes one, and pauses the queue.
 func TestDeadLetters(t *testing.T) {
@@ -180,7 +147,7 @@ func TestDeadLetters(t *testing.T) {
 	pushInvoices(t, store, "mail", 500)
 	p.queues(bull, celery, "mail 0 1,496 1 0 3")
 	p.says("peak 1,496")
-	p.wait("rising line", `document.querySelector(".curve path + path").getBBox().height > 20`)
+	p.wait("rising line", `document.querySelector(".curve path + path")?.getBBox().height > 20`)
 	p.wait("the oldest waiting job first", `/^1\s.*invoice/s.test(
 		document.querySelector(".detail tbody tr")?.innerText)`)
 	p.uncut("waiting")
@@ -190,7 +157,6 @@ func TestDeadLetters(t *testing.T) {
 	p.says("line 12\nKeyError: 'address'")
 	p.wait("date with its year", `((e) => e.innerText.includes(new Date(e.dateTime).getFullYear()) &&
 		Math.abs(Date.parse(e.dateTime) - Date.now()) < 3600e3)(document.querySelector(".jobs time"))`)
-	p.pictureOfQueues(t, store)
 	p.uncut("dead")
 	p.accessible("dead jobs")
 

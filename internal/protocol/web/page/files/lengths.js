@@ -1,14 +1,18 @@
-// The lengths and results of queues since the page was opened, and their charts.
-import { html } from "./html.js";
-import { localTime, number, timeSpan } from "./text.js";
+// The samples of queues: the node's history of an open queue, and the counts that the page polls.
 
 /** @typedef {import("./queuerows.js").Queue} Queue */
-/** @typedef {{at:number, waiting:number, done?:number, failed?:number}} Sample */
+
+/**
+ * `at` is in Unix milliseconds on the browser's clock. Only the page's own samples have `gapMs`.
+ * @typedef {{at:number, waiting:number, done?:number, failed?:number, gapMs?:number}} Sample
+ */
 
 export const maxQueues = 1000;
 const maxSteps = 300; // of one history; its step doubles when it has more
-const maxBars = 40;
-const minBarMs = 1500; // the list and the card take their samples at almost the same time
+const hourMs = 3_600_000;
+const nodeGapMs = 40_000;
+export const nodeStepMs = 15_000;
+export const clockErrorMs = 2000; // between the node's samples and the page's, after decodeHistory
 export const gapMs = 90_000; // a hidden tab's timers may run only once a minute
 
 /** The peak of each step, and the last sample. The queue that had items least recently is first. @type {Map<string, {queue:Queue, since:number, stepMs:number, peaks:Sample[], last:Sample}>} */
@@ -20,6 +24,7 @@ export const queueKey = ({ db, name, group }) => JSON.stringify([db, name, group
 /** @param {Queue} queue @param {number} [at] in Unix milliseconds */
 export function recordLength(queue, at = Date.now()) {
   const key = queueKey(queue);
+  /** @type {Sample} */
   const last = { at, waiting: queue.waiting, done: queue.done, failed: queue.failed };
   const h = histories.get(key) || { queue, since: at, stepMs: 500, peaks: [], last };
   if (at < h.last.at) return;
@@ -48,62 +53,39 @@ export function recordMissing(rows, prefix, at) {
   }
 }
 
-/** The line has a gap where the page took no samples. @param {{queue:Queue}} p */
-export function LengthChart({ queue }) {
-  const h = histories.get(queueKey(queue));
-  if (!h) return null;
-  const samples = [...h.peaks, h.last];
-  const peak = Math.max(...samples.map((s) => s.waiting));
-  /** @type {{x:number, y:number}[][]} */
-  const runs = [];
-  samples.forEach((s, i) => {
-    if (i === 0 || s.at - samples[i - 1].at > gapMs + 2 * h.stepMs) runs.push([]);
-    const x =
-      i === samples.length - 1
-        ? 300
-        : Math.round((300 * (s.at - h.since)) / (h.last.at - h.since || 1));
-    runs.at(-1)?.push({ x, y: Math.round(98 - (90 * s.waiting) / (peak || 1)) });
-  });
-  const lines = runs.map((run) => `M${run.map(({ x, y }) => `${x} ${y}`).join("L")}`);
-  return html`<figure class="curve"><figcaption><span>Waiting, since ${localTime(h.since)}</span><b>peak ${number(peak)}</b></figcaption>
-    <svg viewBox="0 0 300 100" preserveAspectRatio="none" aria-hidden="true">
-      <path class="area" d=${lines.map((line, i) => `${line}V100H${runs[i][0].x}Z`).join("")} /><path d=${lines.join("")} /></svg></figure>`;
+/**
+ * Returns the samples of a node's history, moved to the browser's clock. A node without that route
+ * has none.
+ * @param {import("./api.js").Reply} reply
+ * @returns {Sample[]}
+ */
+export function decodeHistory({ body, headers, received = Date.now() }) {
+  /** @type {(Omit<Sample, "at"> & {at:string})[]} */
+  const samples = body?.samples || [];
+  const last = Date.parse(samples.at(-1)?.at || "");
+  // Date has whole seconds. The browser hides it after a failover, since the origin then differs.
+  const sent = Date.parse(headers?.get("Date") || "") + 500;
+  const skewMs = received - Math.max(last, sent || Math.min(received, last + nodeStepMs));
+  const shiftMs = Math.abs(skewMs) < clockErrorMs / 2 ? 0 : skewMs;
+  return samples.map((s) => ({ ...s, at: Date.parse(s.at) + shiftMs }));
 }
 
+/** Reports whether samples are missing between two neighbours. @type {(a:Sample, b:Sample)=>boolean} */
+export const isGap = (a, b) => b.at - a.at > Math.min(a.gapMs ?? nodeGapMs, b.gapMs ?? nodeGapMs);
+
 /**
- * The rates of done and of failed jobs, on one scale, and over the same time as the length.
- * @param {{queue:Queue}} p
+ * Merges the node's samples of a queue with the page's, which extend them to the present. Where
+ * both overlap, only the node's have totals: the error of the clocks would distort a rate.
+ * @type {(queue:Queue, past:Sample[])=>Sample[]}
  */
-export function ResultCharts({ queue }) {
+export function samplesOf(queue, past) {
   const h = histories.get(queueKey(queue));
-  if (!h || queue.done === undefined) return null;
-  const spanMs = h.last.at - h.since;
-  const x = (/** @type {Sample} */ s) => (300 * (s.at - h.since)) / spanMs;
-  /** @type {{left:number, right:number, done:number, failed:number}[]} */
-  const bars = [];
-  let [from] = h.peaks;
-  for (const to of [...h.peaks, h.last]) {
-    const ms = to.at - from.at;
-    if (ms < (to === h.last ? minBarMs : Math.max(minBarMs, spanMs / maxBars))) continue;
-    // A count falls if the stack was deleted and created again.
-    const rate = (/** @type {"done"|"failed"} */ result) =>
-      Math.max(0, (to[result] || 0) - (from[result] || 0)) / ms;
-    bars.push({ left: x(from), right: x(to), done: rate("done"), failed: rate("failed") });
-    from = to;
-  }
-  const peak = Math.max(...bars.flatMap((bar) => [bar.done, bar.failed]));
-  const { recent } = queue;
-  /** @type {(result:"done"|"failed", title:string)=>any} */
-  const chart = (result, title) => {
-    const shapes = bars
-      .filter((bar) => bar[result] > 0)
-      .map((bar) => `M${bar.left} 100V${97 - (89 * bar[result]) / peak}H${bar.right}V100Z`);
-    const lately = recent ? `${number(recent[result])} in ${timeSpan(recent.ms)}` : "…";
-    return html`<figure class=${`curve ${result}`}>
-      <figcaption><span>${title}: ${lately}</span><b>${number(queue[result] || 0)} in all</b>
-      </figcaption>
-      <svg viewBox="0 0 300 100" preserveAspectRatio="none" aria-hidden="true">
-        <path d=${shapes.join("")} /></svg></figure>`;
-  };
-  return [chart("done", "Done"), chart("failed", "Failed")];
+  if (!h) return past;
+  const own = [...new Set([...h.peaks, h.last])].map((s) => {
+    const overlaps =
+      s.at > past[0]?.at - clockErrorMs && s.at < past[past.length - 1].at + clockErrorMs;
+    return { ...(overlaps ? { at: s.at, waiting: s.waiting } : s), gapMs: gapMs + 2 * h.stepMs };
+  });
+  const since = past.length > 0 ? h.last.at - hourMs : 0;
+  return [...past, ...own.filter((s) => s.at >= since)].sort((a, b) => a.at - b.at);
 }

@@ -3,12 +3,18 @@ import { failure } from "./api.js";
 import { html } from "./html.js";
 import { JobGroups, ParkedNote } from "./jobgroups.js";
 import { Dead, Delayed, FindJob, Items, Leases, listsGroups } from "./jobs.js";
-import { LengthChart, ResultCharts } from "./lengths.js";
 import { Detail, loaded, may, Pages, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { ObjectContent } from "./objects.js";
+import { Charts } from "./queuecharts.js";
 import { LimitButton, LimitForm, LimitSummary, LimitWarning, loadStack } from "./queuelimit.js";
-import { hasLimits, hasQueueDetails, hasUniqueJobs, loadGroup, loadQueue } from "./queuerows.js";
+import {
+  hasLimits,
+  hasQueueDetails,
+  hasUniqueJobs,
+  loadGroup,
+  loadOpenQueue,
+} from "./queuerows.js";
 import { hasHadWorker } from "./rates.js";
 import { number, plural, shown, timeSpan } from "./text.js";
 
@@ -38,7 +44,7 @@ const parts = [
 
 /** @param {{app:App, db:number, name:string, close:()=>void} & Selector} p */
 export function StackCard({ app, db, name, close, selection, select }) {
-  const { reply, row, exists } = loadQueue(app, { db, name });
+  const { reply, row, exists, past } = loadOpenQueue(app, { db, name });
   const redisOnly = row.dead === undefined && hasQueueDetails(app);
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>${loaded(
     reply,
@@ -56,7 +62,7 @@ export function StackCard({ app, db, name, close, selection, select }) {
         html`<${QueueActions} app=${app} row=${row} close=${close} />`
       }</div>
     ${!redisOnly && may(app, "write") && html`<${LimitForm} app=${app} row=${row} />`}
-    <div class="charts"><${LengthChart} queue=${row} /><${ResultCharts} queue=${row} /></div>
+    <${Charts} app=${app} queue=${row} past=${past} />
     <${JobGroups} app=${app} row=${row} />
     ${
       !redisOnly
@@ -117,7 +123,7 @@ export function GroupCard({ app, db, name, group, row: listed, close }) {
     : `has a lag of ${number(row.waiting)}, and ${number(row.reserved || 0)} pending`;
   return html`<${Detail} app=${app} title=${shown(name)} close=${close}>
     ${loaded(reply, () => html`<p class="none">The group ${shown(group)} ${state}.</p>`)}
-    ${row && html`<${LengthChart} queue=${row} />`}
+    ${row && html`<${Charts} app=${app} queue=${row} />`}
     <p class="none">The stream, which all its groups share:</p>
     <${ObjectContent} app=${app} db=${db} name=${name} close=${close} /><//>`;
 }

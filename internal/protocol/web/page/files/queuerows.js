@@ -1,9 +1,9 @@
 // Loads the counts of queues, and records their lengths and rates.
-import { recordLength, recordMissing } from "./lengths.js";
+import { decodeHistory, nodeStepMs, recordLength, recordMissing } from "./lengths.js";
 import { load, Pages, rowsOf } from "./listing.js";
 import { Live } from "./live.js";
 import { encodeName, nameOf, pathOf } from "./names.js";
-import { sampleRates } from "./rates.js";
+import { prependHistory, ratesOf, sampleRates } from "./rates.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./api.js").Reply} Reply */
@@ -86,9 +86,11 @@ function loadRows(app, slot, path) {
     for (const row of body.decoded) {
       row.group &&= nameOf(row.group, row.encoding);
       recordLength(row, reply.received);
-      Object.assign(row, sampleRates(row, reply.received));
+      sampleRates(row, reply.received);
     }
   }
+  // The history of the open queue may have arrived since the reply.
+  for (const row of body.decoded) Object.assign(row, ratesOf(row));
   return { reply, rows: body.decoded };
 }
 
@@ -108,7 +110,7 @@ export function loadQueues(app) {
 }
 
 /** Loads one queue. A missing one is empty, since Redis deletes a list with its last item. @type {(app:App, which:QueueName, slot?:string)=>{reply:Reply|null, row:Queue, exists:boolean}} */
-export function loadQueue(app, { db, name }, slot = "queue") {
+function loadQueue(app, { db, name }, slot = "queue") {
   const route = hasQueueDetails(app) ? `queues?after=${db}:` : "browse?type=stack";
   const { reply, rows } = loadRows(app, slot, `v1/${route}&limit=1&prefix=${encodeName(name)}`);
   const found = rows.find((row) => sameQueue(row, { db, name }));
@@ -121,6 +123,30 @@ export function loadQueue(app, { db, name }, slot = "queue") {
     if (dead?.status === 200) Object.assign(row, { reserved: 0, delayed: 0, dead: dead.body.size });
   }
   return { reply, row, exists: Boolean(found) };
+}
+
+/**
+ * Loads a queue with its history. Call it only for an open queue: a node with too many queues
+ * prefers to sample those whose history is requested.
+ * @type {(app:App, which:QueueName)=>ReturnType<typeof loadQueue> & {past:import("./lengths.js").Sample[]}}
+ */
+export function loadOpenQueue(app, { db, name }) {
+  const queue = loadQueue(app, { db, name });
+  const path = pathOf("stacks", name, `/history?db=${db}`);
+  const reply = app.source instanceof Live && load(app, "history", path, nodeStepMs);
+  if (app.memory.history?.path !== path) {
+    app.memory.history = { path, past: [] };
+    app.memory.chartAt = undefined;
+  }
+  // After an error, such as the 404 of a node of release 0.12, the last history stays.
+  const m = app.memory.history;
+  if (reply && reply.status === 200 && reply !== m.reply && queue.reply?.status === 200) {
+    m.reply = reply;
+    m.past = decodeHistory(reply);
+    prependHistory(queue.row, m.past);
+    Object.assign(queue.row, ratesOf(queue.row));
+  }
+  return { ...queue, past: m.past };
 }
 
 /**
