@@ -11,6 +11,7 @@
 //     after a change (peercheck.go: checkPeers).
 //   - Serve the Redis port, with one goroutine for each connection (resp.go: serveRESP).
 //   - Reload the tokens file when its content changes (tokens.go: follow).
+//   - Run the tasks of the routes, such as the sampling of queues (server.go: Start).
 //   - Poll the size of the heap (heap.go: watchHeap).
 package server
 
@@ -247,6 +248,9 @@ func Start(c Config) (*Server, error) {
 	}
 	if len(c.QueueMetrics) > 0 {
 		go s.queues.poll()
+	}
+	for _, task := range s.api.Tasks() {
+		go task(s.done)
 	}
 	go s.watchHeap(memory.NewGuard(c.FitCollector), c.Embedded)
 	go s.run(served, c.Embedded)

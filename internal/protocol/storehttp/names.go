@@ -6,6 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 )
 
@@ -86,13 +87,13 @@ func decodeNameLists(fields []operation.Field, encoding string) *gateway.Error {
 
 // readName reads the name in the path. If that is "-", the query parameter name may replace it:
 // browsers and many HTTP libraries remove the segments "." and "..", even if percent-encoded.
-func (q *parsedRequest) readName() (string, bool) {
-	name, ok := q.Name(0)
+func readName(x *web.Exchange) (string, bool) {
+	name, ok := x.Name(0)
 	if !ok || name != "-" {
 		return name, ok
 	}
-	if given, found := q.TakeParameter("name"); found {
-		return given, q.Check(gateway.CheckName(given))
+	if given, found := x.TakeParameter("name"); found {
+		return given, x.Check(gateway.CheckName(given))
 	}
 	return name, true
 }

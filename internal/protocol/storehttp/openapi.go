@@ -22,6 +22,8 @@ var (
 	watchDocument []byte
 	//go:embed export.json
 	exportDocument []byte
+	//go:embed history.json
+	historyDocument []byte
 )
 
 // OpenAPI returns the store's part of /openapi.json, for web.API.Describe.
@@ -32,7 +34,7 @@ func OpenAPI() []byte {
 	}
 	describeImport(&generated)
 	return openapi.Merge(stacksDocument, keysDocument, txnDocument, watchDocument, exportDocument,
-		generated.JSON())
+		historyDocument, generated.JSON())
 }
 
 // signature derives an operation's parameters, body and responses from its declaration.

@@ -136,7 +136,7 @@ func (q *parsedRequest) encode() []byte {
 func (q *parsedRequest) readPath() (ok bool) {
 	for _, f := range q.fields {
 		if f.In == operation.Path {
-			q.name, ok = q.readName()
+			q.name, ok = readName(q.Exchange)
 			*f.Value.(*string) = q.name
 			return ok && q.Check(q.Call.AuthorizeName(q.name))
 		}

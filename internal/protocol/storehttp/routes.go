@@ -26,6 +26,7 @@ func Routes(a *web.API) {
 		AddOperation(a, o)
 	}
 	addWatch(a)
+	addHistory(a)
 	addLegacyRoutes(a)
 	a.Handle(exportOperation.Route, exportOperation, serveExport)
 	addImport(a)

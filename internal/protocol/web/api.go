@@ -63,6 +63,7 @@ type API struct {
 
 	operations []*operation.Description // of all routes, but for the placeholders
 
+	tasks        []Task
 	documents    []func() []byte // generate the application's parts of /openapi.json
 	formatStored StoredFormatter
 	writeTimeout time.Duration // see defaultWriteTimeout
@@ -135,6 +136,15 @@ func (a *API) Handle(route string, op *operation.Description, h Handler) *Route 
 
 // Operations returns the named operations that the API serves, once for each of their routes.
 func (a *API) Operations() []*operation.Description { return a.operations }
+
+// Task is background work that a route needs. It returns soon after stop is closed.
+type Task func(stop <-chan struct{})
+
+// AddTask adds a task, which the server runs on a goroutine. Call it from Config.Routes.
+func (a *API) AddTask(task Task) { a.tasks = append(a.tasks, task) }
+
+// Tasks returns the tasks that the routes have added.
+func (a *API) Tasks() []Task { return a.tasks }
 
 // ServeHTTP serves one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {

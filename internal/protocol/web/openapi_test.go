@@ -74,6 +74,7 @@ var samples = map[string][]string{
 	"profile":                {"GET /debug/pprof/none", "GET /debug/pprof/profile?seconds=61"},
 	"backup":                 {"GET /v1/backup"},
 	"export":                 {"GET /v1/export", "GET /v1/export?prefix=f&type=key&db=0"},
+	"history":                {"GET /v1/stacks/full/history", "GET /v1/stacks/full/history?db=1"},
 	"drystone.backup":        {"GET /v1/drystone.backup"},
 	"livez":                  {"GET /livez"},
 	"readyz":                 {"GET /readyz"},
@@ -113,7 +114,7 @@ type day struct {
 	only    string // the one that can; "": all others do
 }
 
-const reads = "queues dead job groups " +
+const reads = "queues dead job groups history " +
 	"listStacks describeStack top size items listKeys getKey getDecision watch " +
 	"leases delayed listDecisions browse listObjects readObject export checkImport " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"

@@ -28,6 +28,17 @@ func (k *Keyspace) JobCounts(stack string) JobCounts {
 	return JobCounts{}
 }
 
+// StacksWithJobCounts returns the first names of stacks on which a lease has ended, up to a limit.
+func (k *Keyspace) StacksWithJobCounts(limit int) (names []string) {
+	for name := range k.stacks.counts.All() {
+		if len(names) == limit {
+			break
+		}
+		names = append(names, string(name))
+	}
+	return names
+}
+
 func (e *Editor) addCounts(stack string, n JobCounts) {
 	if e.Rules.JobCounts {
 		old := e.JobCounts(stack)

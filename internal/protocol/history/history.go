@@ -1,0 +1,233 @@
+// Package history keeps the last hour of each queue's counts in the memory of one node.
+//
+// A round samples all tracked queues with one read of the local state, so it causes neither a peer
+// message nor a log entry. A node that is not up to date skips the round. That leaves a gap, where
+// a sample would show the node's catching up as a peak of work.
+//
+// # Goroutines
+//
+// [Table.Run] takes the samples, on a goroutine of the server.
+package history
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/store/native"
+)
+
+const (
+	// Interval is the time between two rounds.
+	Interval = 15 * time.Second
+	// Span is how long a sample is kept.
+	Span = time.Hour
+	// MaxQueues is the number of queues that have a history. With their names, they take at most 8 MB.
+	MaxQueues = 1000
+
+	maxRounds = int(Span/Interval) + 1
+)
+
+// Sample has the counts of a queue at one time.
+type Sample struct {
+	At           time.Time // on this node's wall clock
+	Waiting      uint64
+	HasTotals    bool // otherwise Done and Failed are 0
+	Done, Failed uint64
+}
+
+// Table has the histories of a node. The zero value is empty. It is safe for concurrent use.
+type Table struct {
+	mu     sync.Mutex
+	rounds []time.Time // oldest first
+	queues map[native.QueueName]*series
+	// requested has the untracked names that were looked at since the last round. They get a series
+	// only if they exist, so that mistyped names displace no history.
+	requested map[native.QueueName]uint64
+	lookups   uint64 // the number of calls of Look, which orders them
+}
+
+// series is the history of one queue.
+type series struct {
+	// points has one point for each of the last rounds. The times are in Table.rounds.
+	points []point
+
+	lastLookup uint64 // the value of Table.lookups at its last Look, or 0
+	missing    int    // the number of consecutive rounds, up to the last, in which it did not exist
+	hasWorkers bool
+}
+
+// point is a sample without its time.
+type point struct{ waiting, done, failed uint64 }
+
+// noTotals in point.done marks a sample without totals. A flag would add a third to the memory.
+const noTotals = math.MaxUint64
+
+// Look returns the history of a queue, oldest first, and prefers the queue from now on.
+func (t *Table) Look(name native.QueueName, now time.Time) []Sample {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lookups++
+	s := t.queues[name]
+	if s == nil {
+		t.request(name)
+		return nil
+	}
+	s.lastLookup = t.lookups
+
+	samples := make([]Sample, 0, len(s.points))
+	for i, at := range t.rounds[len(t.rounds)-len(s.points):] {
+		if now.Sub(at) <= Span {
+			samples = append(samples, s.points[i].sampleAt(at))
+		}
+	}
+	return samples
+}
+
+func (p point) sampleAt(at time.Time) Sample {
+	if p.done == noTotals {
+		return Sample{At: at, Waiting: p.waiting}
+	}
+	return Sample{At: at, Waiting: p.waiting, HasTotals: true, Done: p.done, Failed: p.failed}
+}
+
+func (t *Table) request(name native.QueueName) {
+	if t.requested == nil {
+		t.requested = map[native.QueueName]uint64{}
+	}
+	if len(t.requested) < MaxQueues {
+		t.requested[cloneName(name)] = t.lookups
+	}
+}
+
+// cloneName detaches a name from the URL or the command that it is a part of.
+func cloneName(name native.QueueName) native.QueueName {
+	return native.QueueName{Database: name.Database, Name: strings.Clone(name.Name)}
+}
+
+// names returns the queues that the next round must read.
+func (t *Table) names() []native.QueueName {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	names := make([]native.QueueName, 0, len(t.queues)+len(t.requested))
+	for name := range t.queues {
+		names = append(names, name)
+	}
+	for name := range t.requested {
+		names = append(names, name)
+	}
+	return names
+}
+
+// candidate is a queue that competes for a place in the table.
+type candidate struct {
+	*series
+	sample *native.QueueSample
+}
+
+// record adds a round. The samples must include each tracked queue, ahead of the new ones.
+func (t *Table) record(at time.Time, samples []native.QueueSample) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	candidates := t.rank(samples)
+	for i, c := range candidates {
+		name := c.sample.QueueName
+		if i >= MaxQueues || c.missing >= maxRounds {
+			delete(t.queues, name)
+			continue
+		}
+		if t.queues[name] == nil {
+			t.track(name, c.series)
+		}
+		c.add(c.sample)
+	}
+	if len(t.queues) == 0 {
+		t.rounds = nil
+		return
+	}
+	t.addRound(at)
+}
+
+// rank returns the tracked queues and the existing new ones, with the preferred ones first. Among
+// equals, a tracked queue keeps its place.
+func (t *Table) rank(samples []native.QueueSample) []candidate {
+	candidates := make([]candidate, 0, len(samples))
+	for i := range samples {
+		sample := &samples[i]
+		lookup := t.requested[sample.QueueName]
+		delete(t.requested, sample.QueueName)
+		s := t.queues[sample.QueueName]
+		if s == nil && !sample.Exists {
+			continue
+		}
+		if s == nil {
+			s = &series{lastLookup: lookup}
+		}
+		s.hasWorkers = sample.Done > 0 || sample.Failed > 0
+		s.missing++
+		if sample.Exists {
+			s.missing = 0
+		}
+		candidates = append(candidates, candidate{s, sample})
+	}
+	if len(candidates) > MaxQueues {
+		slices.SortStableFunc(candidates, compareCandidates)
+	}
+	return candidates
+}
+
+// compareCandidates prefers the queue that was looked at last, then an existing queue or the one
+// that vanished last, and then a queue with workers.
+func compareCandidates(a, b candidate) int {
+	order := cmp.Or(cmp.Compare(b.lastLookup, a.lastLookup), cmp.Compare(a.missing, b.missing))
+	switch {
+	case order != 0 || a.hasWorkers == b.hasWorkers:
+		return order
+	case a.hasWorkers:
+		return -1
+	}
+	return 1
+}
+
+func (t *Table) track(name native.QueueName, s *series) {
+	if t.queues == nil {
+		t.queues = map[native.QueueName]*series{}
+	}
+	t.queues[cloneName(name)] = s
+}
+
+// add appends a sample. If a total has fallen, the stack is a new one, so the history begins again.
+func (s *series) add(sample *native.QueueSample) {
+	if n := len(s.points); n > 0 {
+		last := s.points[n-1]
+		if last.done != noTotals && (sample.Done < last.done || sample.Failed < last.failed) {
+			s.points = s.points[:0]
+		}
+	}
+	if len(s.points) == maxRounds {
+		s.points = slices.Delete(s.points, 0, 1)
+	}
+	p := point{sample.Waiting, sample.Done, sample.Failed}
+	if !sample.ShowsTotals {
+		p.done = noTotals
+	}
+	s.points = append(s.points, p)
+}
+
+// addRound appends the time of a round. If the wall clock was set back, it moves the earlier rounds
+// back too, so that the samples stay in order.
+func (t *Table) addRound(at time.Time) {
+	if n := len(t.rounds); n > 0 && !at.After(t.rounds[n-1]) {
+		step := at.Add(-Interval).Sub(t.rounds[n-1])
+		for i := range t.rounds {
+			t.rounds[i] = t.rounds[i].Add(step)
+		}
+	}
+	if len(t.rounds) == maxRounds {
+		t.rounds = slices.Delete(t.rounds, 0, 1)
+	}
+	t.rounds = append(t.rounds, at)
+}
