@@ -20,7 +20,9 @@ type historySample struct {
 }
 
 // awaitHistory returns the samples of a stack once the newest one is later than a time.
-func awaitHistory(t *testing.T, n *proc.Node, token, stack string, after time.Time) []historySample {
+func awaitHistory(
+	t *testing.T, n *proc.Node, token, stack string, after time.Time,
+) []historySample {
 	t.Helper()
 	var reply struct{ Samples []historySample }
 	poll.Eventually(t, "a new sample of "+stack, func() bool {
