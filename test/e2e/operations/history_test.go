@@ -2,6 +2,7 @@ package operations
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -36,13 +37,14 @@ func awaitHistory(
 	return reply.Samples
 }
 
-// One follower is paused until it needs a snapshot, and another one restarts. Both are away for two
-// of the leader's samples. Neither has a sample of that time, or of its outdated state.
+// One follower is paused until it needs a snapshot, and another one restarts. Both are away for more
+// than one interval. Neither has a sample of that time, or of its outdated state.
 func TestHistoryHasGapsAfterRestartAndSnapshot(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 5, Flags: e2e.ShortLogFlags})
 	leader, paused, restarted := c.WaitLeader(), c.Followers()[0], c.Followers()[1]
-	e2e.MustCall(t, "POST", leader.URL()+"/v1/stacks/mails/push", "first", `{"values":["a"]}`)
+	pushURL := leader.URL() + "/v1/stacks/mails/push"
+	e2e.MustCall(t, "POST", pushURL, "job-1", `{"values":["a"]}`)
 	pushedAt := time.Now()
 	awaitHistory(t, restarted, "", "mails", pushedAt)
 	awaitHistory(t, paused, "", "mails", pushedAt)
@@ -53,10 +55,10 @@ func TestHistoryHasGapsAfterRestartAndSnapshot(t *testing.T) {
 	lastIndex := e2e.NodeStatus(t, leader).LastIndex
 	jobs := uint64(1)
 	for e2e.NodeStatus(t, leader).FirstIndex < lastIndex+2000 {
-		load := &e2e.Load{Stack: "mails", URLs: []string{leader.URL()}, PushesPerClient: 250, Clients: 2}
-		load.Start(t)
-		load.Running.Wait()
-		jobs += 500
+		for range 100 {
+			jobs++
+			e2e.MustCall(t, "POST", pushURL, fmt.Sprint("job-", jobs), `{"values":["a"]}`)
+		}
 	}
 	awaitHistory(t, leader, "", "mails", leftAt.Add(20*time.Second))
 	returnedAt := time.Now()
