@@ -60,9 +60,49 @@ func TestHistoryCountsAMissingListAsEmpty(t *testing.T) {
 func TestHistoryHasAQueueWithOnlyDeadLetters(t *testing.T) {
 	withNode(t, func(n *testNode) {
 		n.push("mails.dead", 1)
-		n.look(0, "mails")
+		n.push(".dead", 2)
+		n.eval("redis.call('select', 1) redis.call('rpush', 'list.dead', 1)")
 		n.rounds(1)
 		n.want(0, "mails", "0/0/0")
+		n.want(0, ".dead", "2/0/0")
+		n.want(1, "list.dead", "1")
+
+		// The dead-letter stack itself has no row among the queues, so it is sampled only on request.
+		n.want(0, "mails.dead", "")
+		n.rounds(1)
+		n.want(0, "mails.dead", "1/0/0")
+	})
+}
+
+func TestHistoryCountsAnExpiredListAsEmpty(t *testing.T) {
+	withNode(t, func(n *testNode) {
+		n.eval("redis.call('rpush', 'q', 1) redis.call('pexpire', 'q', 10)")
+		n.rounds(1)
+		n.ctx.LogTime += 10
+		n.rounds(1)
+		n.want(0, "q", "1 0")
+	})
+}
+
+func TestHistoryFindsTheQueuesOfEachDatabase(t *testing.T) {
+	withNode(t, func(n *testNode) {
+		n.push("native", 1)
+		n.eval("redis.call('select', 3) redis.call('rpush', 'list', 1)")
+		n.rounds(1)
+		n.want(0, "native", "1/0/0")
+		n.want(3, "list", "1")
+	})
+}
+
+func TestHistoryFindsAWorkedQueueAfterAQueueOfAnotherDatabase(t *testing.T) {
+	withNode(t, func(n *testNode) {
+		n.eval("redis.call('select', 3) redis.call('rpush', 'list', 1)")
+		n.rounds(1)
+		n.createStacks("plain", MaxQueues)
+		n.push("worked", 1)
+		n.failJob("worked")
+		n.rounds(1)
+		n.want(0, "worked", "1/0/1")
 	})
 }
 
@@ -123,6 +163,7 @@ func TestHistoryForgetsAQueueThatIsMissingForAnHour(t *testing.T) {
 func TestRunLeavesAGapWhileTheNodeIsNotUpToDate(t *testing.T) {
 	for name, disturb := range map[string]func(*testNode){
 		"behind":  func(n *testNode) { n.isBehind = true },
+		"stale":   func(n *testNode) { n.staleMs = 2001 },
 		"late":    func(n *testNode) { n.queryDelay = 3 * time.Second },
 		"refused": func(n *testNode) { n.queryCode = api.CodeOverload },
 	} {
@@ -139,6 +180,7 @@ func TestRunLeavesAGapWhileTheNodeIsNotUpToDate(t *testing.T) {
 				disturb(n)
 				runFor(40 * time.Second)
 				n.isBehind = false
+				n.staleMs = 2000
 				n.queryDelay = 0
 				n.queryCode = ""
 				runFor(20 * time.Second)

@@ -27,6 +27,7 @@ type testNode struct {
 	ctx   statemachine.Context
 
 	isBehind    bool
+	staleMs     uint64
 	queryDelay  time.Duration
 	queryCode   api.Code
 	lastSampled int // the number of queues that the last query has read
@@ -55,7 +56,7 @@ func (n *testNode) QueryLocal(_ context.Context, _ time.Duration, query []byte) 
 		n.t.Error("the query has changed the state")
 	}
 	n.lastSampled = len(view.([]native.QueueSample))
-	return api.ReadResult{View: view}
+	return api.ReadResult{View: view, StaleMs: n.staleMs}
 }
 
 // rounds waits for an Interval and takes a sample, so many times.

@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// roundTimeout bounds a round, and so the error of a sample's time.
-const roundTimeout = 2 * time.Second
+// maxTimeError bounds the duration of a round, and the age of the state that it reads.
+const maxTimeError = 2 * time.Second
 
 // Node is the node whose queues are sampled: a *gateway.Gateway, or a fake in tests.
 type Node interface {
@@ -39,10 +39,12 @@ func (t *Table) sample(node Node) {
 	if node.CheckReady(ctx) != nil {
 		return
 	}
-	result := node.QueryLocal(ctx, roundTimeout, native.EncodeSampleQuery(t.names()))
+	result := node.QueryLocal(ctx, maxTimeError, native.EncodeSampleQuery(t.names()))
 	samples, ok := result.View.([]native.QueueSample)
+	// A node stays ready for two election timeouts without a leader's message, which may be long.
+	isStale := result.StaleMs > uint64(maxTimeError.Milliseconds())
 	// The process may also have been paused since the check.
-	if !ok || time.Since(start) > roundTimeout {
+	if !ok || isStale || time.Since(start) > maxTimeError {
 		return
 	}
 	t.record(start.Round(0), samples)

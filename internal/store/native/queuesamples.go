@@ -84,7 +84,9 @@ func SampleQueues(x *Execution, ctx *statemachine.Context, names []QueueName) []
 				return samples
 			}
 			left--
-			add(QueueName{database, stack.Name})
+			if name, isListed := queueOf(x, stack.Name, ""); isListed {
+				add(QueueName{database, name})
+			}
 		}
 	}
 	return samples
