@@ -5,16 +5,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // serveHistory replaces the node's replies to requests for a history. The samples are an expression
-// for an array of [seconds ago, waiting, done, failed], or null for a 404. The clock of that node
-// is three hours behind the browser's.
+// for an array of [seconds ago, waiting, done, failed, held], or null for a 404. The clock of that
+// node is three hours behind the browser's.
 func (p *tab) serveHistory(samples string) {
 	p.Helper()
 	p.wait("page", "window.drystone")
@@ -30,7 +32,7 @@ func (p *tab) serveHistory(samples string) {
 			const received = Date.now();
 			const headers = new Headers({ Date: new Date(received - behindMs).toUTCString() });
 			return { status: 200, received, headers, body: { samples: samples.map(
-				([ago, waiting, done, failed]) => ({ waiting, done, failed,
+				([ago, waiting, done, failed, held]) => ({ waiting, done, failed, held,
 					at: new Date(served - behindMs - 1000 * ago).toISOString() })) } };
 		};
 	}`, samples))
@@ -113,6 +115,48 @@ func TestHistoryOfOpenQueue(t *testing.T) {
 	if *pictures != "" {
 		p.close()
 		pictureOfQueues(t)
+	}
+}
+
+// The stall of a queue begins after its pause. A swipe across a chart leaves no sample picked.
+func TestHistoryAfterPauseAndSwipe(t *testing.T) {
+	t.Parallel()
+	url := cluster(t, 1)
+	store := connect(t, url)
+	finishJobs(t, store, "mail", 5)
+	pushInvoices(t, store, "mail", 7)
+	p := open(t, url+"#queues", 1400, 800)
+	p.serveHistory(`Array.from({ length: 80 }, (_, i) => [1200 - 15 * i, 7, 5, 0, i < 58])`)
+	p.press(".list", "mail")
+	p.wait("stall since the resume", `/none done for [5-9] min/.test(
+		document.querySelector(".overview .badge")?.innerText)`)
+
+	must(chromedp.Call(p.ctx, emulation.SetTouchEmulationEnabled,
+		emulation.SetTouchEmulationEnabledParams{Enabled: true}))(t)
+	p.swipe(".plot", 60)
+	p.charts(`^Waiting: 7,\d\d:\d\d:\d\d,`)
+	// The browser ignores a tap that ends the momentum of a swipe.
+	poll.Eventually(t, "a tap elsewhere ends the pick", func() bool {
+		p.swipe(".detail h2", 0)
+		return value[bool](p, "!drystone.memory.chartAt")
+	}, poll.Every(500*time.Millisecond))
+	p.charts(`^Waiting: 7,peak 7,`)
+}
+
+// swipe touches an element, moves the finger to the right by so many pixels, and lifts it.
+func (p *tab) swipe(selector string, pixels float64) {
+	p.Helper()
+	at := value[[]float64](p, fmt.Sprintf(`((b) => [b.x + 10, b.y + 8])(
+		document.querySelector(%q).getBoundingClientRect())`, selector))
+	events := []input.DispatchTouchEventParams{
+		{Type: "touchStart", TouchPoints: []*input.TouchPoint{{X: at[0], Y: at[1]}}},
+		{Type: "touchMove", TouchPoints: []*input.TouchPoint{{X: at[0] + pixels, Y: at[1]}}},
+		{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}},
+	}
+	for _, event := range events {
+		if _, err := chromedp.Call(p.ctx, input.DispatchTouchEvent, event); err != nil {
+			p.Fatal(err)
+		}
 	}
 }
 

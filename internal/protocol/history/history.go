@@ -35,6 +35,7 @@ const (
 type Sample struct {
 	At           time.Time // on this node's wall clock
 	Waiting      uint64
+	Held         bool // see native.QueueSample
 	HasTotals    bool // otherwise Done and Failed are 0
 	Done, Failed uint64
 }
@@ -63,8 +64,11 @@ type series struct {
 // point is a sample without its time.
 type point struct{ waiting, done, failed uint64 }
 
-// noTotals in point.done marks a sample without totals. A flag would add a third to the memory.
-const noTotals = math.MaxUint64
+// The flags of a sample are inside its counts, because fields would add a third to the memory.
+const (
+	heldBit  = 1 << 63        // in point.waiting
+	noTotals = math.MaxUint64 // in point.done
+)
 
 // Look returns the history of a queue, oldest first, and prefers the queue from now on.
 func (t *Table) Look(name native.QueueName, now time.Time) []Sample {
@@ -88,10 +92,13 @@ func (t *Table) Look(name native.QueueName, now time.Time) []Sample {
 }
 
 func (p point) sampleAt(at time.Time) Sample {
-	if p.done == noTotals {
-		return Sample{At: at, Waiting: p.waiting}
+	s := Sample{At: at, Waiting: p.waiting &^ heldBit, Held: p.waiting&heldBit != 0}
+	if p.done != noTotals {
+		s.HasTotals = true
+		s.Done = p.done
+		s.Failed = p.failed
 	}
-	return Sample{At: at, Waiting: p.waiting, HasTotals: true, Done: p.done, Failed: p.failed}
+	return s
 }
 
 func (t *Table) request(name native.QueueName) {
@@ -211,6 +218,9 @@ func (s *series) add(sample *native.QueueSample) {
 		s.points = slices.Delete(s.points, 0, 1)
 	}
 	p := point{sample.Waiting, sample.Done, sample.Failed}
+	if sample.Held {
+		p.waiting |= heldBit
+	}
 	if !sample.ShowsTotals {
 		p.done = noTotals
 	}

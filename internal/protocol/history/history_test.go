@@ -106,6 +106,28 @@ func TestHistoryFindsAWorkedQueueAfterAQueueOfAnotherDatabase(t *testing.T) {
 	})
 }
 
+func TestHistoryMarksAPauseAndAWaitForTheRate(t *testing.T) {
+	withNode(t, func(n *testNode) {
+		queue := native.CreateStack{Stack: "q"}
+		n.push("q", 3)
+		for _, c := range []native.Command{
+			native.Pause{CreateStack: queue},
+			native.Resume{CreateStack: queue},
+			native.SetLimit{Stack: "q", Limit: keyspace.Limit{Rate: 1, PerMs: 60_000}},
+			native.Reserve{Stack: "q", LeaseMs: 600_000},
+			// A worker that holds all leases may hang, so the rate is no excuse then.
+			native.SetLimit{Stack: "q", Limit: keyspace.Limit{Rate: 1, PerMs: 60_000, Concurrency: 1}},
+			native.SetLimit{Stack: "q", Limit: keyspace.Limit{Rate: 1, PerMs: 60_000, Concurrency: 2}},
+		} {
+			n.write(c)
+			n.rounds(1)
+		}
+		n.ctx.LogTime += 61_000
+		n.rounds(1)
+		n.want(0, "q", "3/0/0(held) 3/0/0 3/0/0 2/0/0(held) 2/0/0 2/0/0(held) 2/0/0")
+	})
+}
+
 func TestHistoryBeginsAgainWhenATotalFalls(t *testing.T) {
 	withNode(t, func(n *testNode) {
 		for name, endJob := range map[string]func(string){"a": n.finishJob, "b": n.failJob} {

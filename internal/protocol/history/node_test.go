@@ -128,6 +128,9 @@ func (n *testNode) want(database int, name, want string) {
 		if s.HasTotals {
 			text += fmt.Sprintf("/%d/%d", s.Done, s.Failed)
 		}
+		if s.Held {
+			text += "(held)"
+		}
 		samples = append(samples, text)
 	}
 	if got := strings.Join(samples, " "); got != want {

@@ -51,6 +51,9 @@ func appendHistory(dst []byte, samples []history.Sample) []byte {
 			dst = webjson.AppendNumber(dst, `,"done":`, s.Done)
 			dst = webjson.AppendNumber(dst, `,"failed":`, s.Failed)
 		}
+		if s.Held {
+			dst = append(dst, `,"held":true`...)
+		}
 		dst = append(dst, '}')
 	}
 	return append(dst, "]}\n"...)

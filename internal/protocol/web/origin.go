@@ -54,8 +54,8 @@ func (x *Exchange) allowOrigin(origin []string) bool {
 	return false
 }
 
-var exposedHeaders = []string{"ETag, Idempotency-Replayed, Drystone-Index, Drystone-Prefix, " +
-	"Drystone-Role, Drystone-Limited-Stacks, Drystone-Unique-Names"}
+var exposedHeaders = []string{"Date, ETag, Idempotency-Replayed, Drystone-Index, " +
+	"Drystone-Prefix, Drystone-Role, Drystone-Limited-Stacks, Drystone-Unique-Names"}
 
 // advertisedOrigin matches an HTTP address that a member has advertised. Nothing else may get into
 // a header.

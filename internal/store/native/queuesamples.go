@@ -24,6 +24,7 @@ type QueueSample struct {
 	QueueName
 	Exists                bool // the stack or its dead-letter stack; otherwise all counts are 0
 	ShowsTotals           bool // ListQueues has a row with Done and Failed
+	Held                  bool // a pause, or the rate alone, holds the jobs back
 	Waiting, Done, Failed uint64
 }
 
@@ -102,8 +103,10 @@ func sampleQueue(x *Execution, n QueueName) QueueSample {
 		return QueueSample{QueueName: n}
 	}
 	row := queueRow(x, n.Name)
+	isAtConcurrency := row.Limit.Concurrency > 0 && row.Reserved >= row.Limit.Concurrency
+	waitsForRate := row.ThrottledUntil > x.Now && !isAtConcurrency
 	return QueueSample{
-		QueueName: n, Exists: true, ShowsTotals: row.HasCounts,
+		QueueName: n, Exists: true, ShowsTotals: row.HasCounts, Held: row.Paused || waitsForRate,
 		Waiting: row.Size, Done: row.Done, Failed: row.Failed,
 	}
 }

@@ -37,8 +37,8 @@ func awaitHistory(
 	return reply.Samples
 }
 
-// One follower is paused until it needs a snapshot, and another one restarts. Both are away for more
-// than one interval. Neither has a sample of that time, or of its outdated state.
+// One follower is paused until it needs a snapshot, and another one restarts. Both miss at least
+// one round. Neither has a sample of that time, or of its outdated state.
 func TestHistoryHasGapsAfterRestartAndSnapshot(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 5, Flags: e2e.ShortLogFlags})

@@ -4,7 +4,7 @@
 
 /**
  * `at` is in Unix milliseconds on the browser's clock. Only the page's own samples have `gapMs`.
- * @typedef {{at:number, waiting:number, done?:number, failed?:number, gapMs?:number}} Sample
+ * @typedef {{at:number, waiting:number, done?:number, failed?:number, held?:boolean, gapMs?:number}} Sample
  */
 
 export const maxQueues = 1000;
@@ -62,10 +62,9 @@ export function recordMissing(rows, prefix, at) {
 export function decodeHistory({ body, headers, received = Date.now() }) {
   /** @type {(Omit<Sample, "at"> & {at:string})[]} */
   const samples = body?.samples || [];
-  const last = Date.parse(samples.at(-1)?.at || "");
-  // Date has whole seconds. The browser hides it after a failover, since the origin then differs.
+  // Date has whole seconds. If a proxy has removed it, the clocks are taken to agree.
   const sent = Date.parse(headers?.get("Date") || "") + 500;
-  const skewMs = received - Math.max(last, sent || Math.min(received, last + nodeStepMs));
+  const skewMs = received - (sent || received);
   const shiftMs = Math.abs(skewMs) < clockErrorMs / 2 ? 0 : skewMs;
   return samples.map((s) => ({ ...s, at: Date.parse(s.at) + shiftMs }));
 }

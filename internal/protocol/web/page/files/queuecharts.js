@@ -64,6 +64,11 @@ export function Charts({ app, queue, past = [] }) {
     const { left, width } = e.currentTarget.getBoundingClientRect();
     pick(since + (spanMs * (e.clientX - left)) / width);
   };
+  // A swipe would not focus the chart by itself, and so no blur would end its pick.
+  const onPress = (/** @type {any} */ e) => {
+    e.currentTarget.focus({ preventScroll: true });
+    onPointer(e);
+  };
   const onKey = (/** @type {KeyboardEvent} */ e) => {
     const last = samples.length - 1;
     const to = { ArrowLeft: position - 1, ArrowRight: position + 1, Home: 0, End: last }[e.key];
@@ -83,7 +88,8 @@ export function Charts({ app, queue, past = [] }) {
     <div class="plot" role="slider" tabindex="0" aria-label=${`Time in the chart of ${kind} jobs`}
       aria-valuemax=${samples.length - 1} aria-valuenow=${position}
       aria-valuetext=${`${caption}, ${clock(samples[position].at, true)}`}
-      onPointerDown=${onPointer} onPointerMove=${onPointer} onPointerLeave=${onLeave}
+      onPointerDown=${onPress} onPointerMove=${onPointer} onPointerLeave=${onLeave}
+      onPointerCancel=${() => pick(undefined)}
       onKeyDown=${onKey} onBlur=${() => pick(undefined)}>
       <svg viewBox="0 0 300 100" preserveAspectRatio="none" aria-hidden="true">${shapes}
         ${picked && html`<line x1=${x(picked.at)} x2=${x(picked.at)} y2="100" />`}</svg>

@@ -140,9 +140,12 @@ export function loadOpenQueue(app, { db, name }) {
   }
   // After an error, such as the 404 of a node of release 0.12, the last history stays.
   const m = app.memory.history;
-  if (reply && reply.status === 200 && reply !== m.reply && queue.reply?.status === 200) {
+  if (reply && reply.status === 200 && reply !== m.reply) {
     m.reply = reply;
     m.past = decodeHistory(reply);
+  }
+  // New counts need the history too, because they may have replaced samples from before a sleep.
+  if (queue.reply?.status === 200) {
     prependHistory(queue.row, m.past);
     Object.assign(queue.row, ratesOf(queue.row));
   }

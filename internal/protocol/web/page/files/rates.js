@@ -21,7 +21,7 @@ const minRepeatedFailures = 2;
 /**
  * From `stalledSince` on, each sample had waiting jobs that neither a pause nor a rate excused, and
  * showed no progress. `mayBeOlder` is set if that stall has lasted since the page's first sample.
- * @typedef {{at:number, waiting:number, done:number, failed:number, stalledSince?:number, mayBeOlder?:boolean}} Sample
+ * @typedef {{at:number, waiting:number, done:number, failed:number, held?:boolean, stalledSince?:number, mayBeOlder?:boolean}} Sample
  */
 
 /** The queue that was sampled least recently is first. @type {Map<string, Sample[]>} */
@@ -80,9 +80,9 @@ export function prependHistory(queue, past) {
   const samples = histories.get(queueKey(queue));
   const last = samples?.at(-1);
   if (!samples || !last) return;
-  for (const { at, waiting, done = Infinity, failed = Infinity } of past.toReversed()) {
+  for (const { at, waiting, held, done = Infinity, failed = Infinity } of past.toReversed()) {
     const [next] = samples;
-    const sample = { at, waiting, done, failed };
+    const sample = { at, waiting, held, done, failed };
     if (at > next.at - clockErrorMs) continue;
     if (isGap(sample, next) || done > next.done || failed > next.failed) break;
     samples.unshift(sample);
@@ -92,11 +92,11 @@ export function prependHistory(queue, past) {
       (s, i) =>
         !samples[i - 1]?.waiting ||
         samples[i - 1].done !== s.done ||
+        // Neither a pause nor a rate is a stall, but a rate must not hide jobs that keep failing.
+        (samples[i - 1].held && samples[i - 1].failed === s.failed) ||
         wasPopped(samples[i - 1], s, queue),
     );
-    // The history does not record waits for a rate. Such a wait lasts at most one period.
-    const since = samples[start].at + (queue.limit?.per_ms || 0);
-    last.stalledSince = Math.min(last.stalledSince, since);
+    last.stalledSince = Math.min(last.stalledSince, samples[start].at);
   }
   trim(samples, last.at);
 }
