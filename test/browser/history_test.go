@@ -131,6 +131,24 @@ func TestHistoryAfterPauseAndSwipe(t *testing.T) {
 	p.wait("stall since the resume", `/none done for [5-9] min/.test(
 		document.querySelector(".overview .badge")?.innerText)`)
 
+	// A slow rate excuses the wait of a healthy queue, but not of one whose jobs all fail.
+	p.run(`import("./page/rates.js").then(({ prependHistory, ratesOf, sampleRates }) => {
+		stalls = [0, 0.75].map((failuresPerStep) => {
+			const failed = (step) => Math.floor(step * failuresPerStep);
+			const past = Array.from({ length: 80 }, (_, i) =>
+				({ at: 15e3 * i, waiting: 7, done: 5, failed: failed(i), held: true }));
+			const queue = { db: 0, name: "rate " + failuresPerStep, waiting: 7, done: 5,
+				failed: failed(80), oldest_ms: 1200e3, throttled_ms: 5000 };
+			for (const at of [1200e3, 1201e3]) {
+				sampleRates(queue, at);
+				prependHistory(queue, past);
+			}
+			return Math.floor((ratesOf(queue).stalledMs || 0) / 60e3);
+		});
+	})`)
+	p.wait("stalls under a rate", "window.stalls")
+	p.holds("stall of 19 minutes for the failing queue alone", `stalls.join() === "0,19"`)
+
 	must(chromedp.Call(p.ctx, emulation.SetTouchEmulationEnabled,
 		emulation.SetTouchEmulationEnabledParams{Enabled: true}))(t)
 	p.swipe(".plot", 60)

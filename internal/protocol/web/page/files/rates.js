@@ -59,12 +59,24 @@ export function sampleRates(queue, at = Date.now()) {
   );
   const waitsForRate = Boolean(queue.throttled_ms) && !keepsFailing && !isAtConcurrency(queue);
   const needsWork = waiting > 0 && !paused && !waitsForRate;
-  samples.push({ at, waiting, done, failed, ...(needsWork && { stalledSince, mayBeOlder }) });
+  /** @type {Sample} */
+  const sample = { at, waiting, done, failed, held: waitsForRate };
+  if (needsWork) sample.stalledSince = stalledSince;
+  // The history may yet show that the jobs of a queue that waits for its rate keep failing.
+  if (waiting > 0 && !paused) sample.mayBeOlder = mayBeOlder;
+  samples.push(sample);
   trim(samples, at);
   histories.delete(key);
   histories.set(key, samples);
   if (histories.size > maxQueues) histories.delete(histories.keys().next().value || "");
   return ratesOf(queue);
+}
+
+/** Reports whether several jobs have failed in the minute up to the last sample. @param {Sample[]} samples */
+function hasRepeatedFailures(samples) {
+  const last = samples[samples.length - 1];
+  const first = samples.findLast((s) => last.at - s.at >= minuteMs) || samples[0];
+  return last.failed - first.failed >= minRepeatedFailures;
 }
 
 /** Drops the samples that the minute before `at` does not need. @type {(samples:Sample[], at:number)=>void} */
@@ -93,7 +105,7 @@ export function prependHistory(queue, past) {
         !samples[i - 1]?.waiting ||
         samples[i - 1].done !== s.done ||
         // Neither a pause nor a rate is a stall, but a rate must not hide jobs that keep failing.
-        (samples[i - 1].held && samples[i - 1].failed === s.failed) ||
+        (samples[i - 1].held && !hasRepeatedFailures(samples.slice(0, i + 1))) ||
         wasPopped(samples[i - 1], s, queue),
     );
     last.stalledSince = Math.min(last.stalledSince, samples[start].at);
