@@ -171,11 +171,11 @@ python: # lint and type-check the Python package and the example worker; needs f
 test-python: # the Python package's own tests, which need no node
 	PYTHONPATH=clients/python/src python3 -B -m unittest discover -s clients/python/tests
 
-RUBY_FILES = examples/sidekiq/lease_fetch.rb examples/sidekiq/drystone/sidekiq.rb \
-  examples/drystone-sidekiq.gemspec test/languages/testdata/sidekiq_app.rb
+RUBY_FILES = clients/sidekiq/lease_fetch.rb clients/sidekiq/drystone/sidekiq.rb \
+  clients/drystone-sidekiq.gemspec test/languages/testdata/sidekiq_app.rb
 
 ruby: # lint the fetcher for Sidekiq; needs rubocop
-	rubocop --cache false --config examples/sidekiq/.rubocop.yml $(RUBY_FILES)
+	rubocop --cache false --config clients/sidekiq/.rubocop.yml $(RUBY_FILES)
 
 workflows: # check the GitHub workflows, if actionlint is installed
 	@if command -v actionlint >/dev/null; then actionlint; else echo 'Left out, missing actionlint: the workflows'; fi

@@ -199,7 +199,7 @@ func TestClientVersionsMatchChart(t *testing.T) {
 	}
 	want := versionIn("deploy/chart/Chart.yaml")
 	for _, file := range []string{
-		"clients/python/pyproject.toml", "examples/drystone-sidekiq.gemspec",
+		"clients/python/pyproject.toml", "clients/drystone-sidekiq.gemspec",
 	} {
 		expect(t, "the version in "+file, versionIn(file), want)
 	}

@@ -58,7 +58,7 @@ func TestGem(t *testing.T) {
 		`require "drystone/sidekiq"; puts Object.const_source_location(:LeaseFetch).first`)
 	installed, err := os.ReadFile(fetcher)
 	must(t, err)
-	expect(t, "the fetcher", string(installed), readFile(t, tree, "examples/sidekiq/lease_fetch.rb"))
+	expect(t, "the fetcher", string(installed), readFile(t, tree, "clients/sidekiq/lease_fetch.rb"))
 	expect(t, "the licence", readFile(t, filepath.Dir(fetcher), "../LICENSE"),
 		readFile(t, tree, "LICENSE"))
 }

@@ -77,30 +77,76 @@ func TestInstallSidekiqFromGit(t *testing.T) {
 	gemfile := fmt.Sprintf("gem \"drystone-sidekiq\", git: %q\n", newPackageRepository(t))
 	must(t, os.WriteFile(filepath.Join(dir, "Gemfile"), []byte(gemfile), 0o600))
 	must(t, os.WriteFile(filepath.Join(dir, "app.rb"), []byte(installedSidekiqApp), 0o600))
-	// Bundler checks the repository out into GEM_HOME, and still finds the system's gems.
-	gemHome := filepath.Join(dir, "gems")
-	bundle := func(args ...string) *exec.Cmd {
-		command := newUserCommand(dir, systemBundler, args...)
-		command.Env = append(command.Env, "GEM_HOME="+gemHome)
-		return command
-	}
-	runToSuccess(t, bundle("install"))
+	runToSuccess(t, newBundleCommand(dir, "install"))
 
 	redis, err := json.Marshal(a.redis)
 	must(t, err)
-	command := bundle("exec", "sidekiq", "-r", "./app.rb", "-c", "1")
+	command := newBundleCommand(dir, "exec", "sidekiq", "-r", "./app.rb", "-c", "1")
 	command.Env = append(command.Env, "TEST_REDIS="+string(redis))
 	command.Env = append(command.Env, a.env...)
 	finish := filepath.Join(dir, "finish")
 	a.enqueue("default", finish)
 	w := startProcess(t, command)
-	w.awaitLog("required " + gemHome)
+	w.awaitLog("required " + filepath.Join(dir, "gems"))
 	w.awaitLog("started the job")
 	if reserved := a.stack("default").Reserved; reserved != 1 {
 		t.Errorf("the running job has %d leases, want 1", reserved)
 	}
 	must(t, os.WriteFile(finish, nil, 0o600))
 	a.awaitWaiting("default", 0)
+}
+
+// Release 0.12 had the gem in examples. A Gemfile.lock of that time follows it to clients.
+func TestUpdateSidekiqFromExamples(t *testing.T) {
+	t.Parallel()
+	slow.Needs(t, "git", systemBundler, "/usr/bin/sidekiq")
+	url := newPackageRepository(t)
+	repository := strings.TrimPrefix(url, "file://")
+	move := func(from, to string) {
+		runToSuccess(t, newUserCommand(repository, "git", "mv", from, to))
+		commitAll(t, repository)
+	}
+	dir := t.TempDir()
+	gemfile := fmt.Sprintf("gem \"drystone-sidekiq\", git: %q\n", url)
+	must(t, os.WriteFile(filepath.Join(dir, "Gemfile"), []byte(gemfile), 0o600))
+	expectFetcherIn := func(folder string) {
+		t.Helper()
+		output, err := newBundleCommand(dir, "exec", "ruby", "-e",
+			"require 'bundler'; Bundler.require; puts Object.const_source_location(:LeaseFetch)",
+		).CombinedOutput()
+		if err != nil || !strings.Contains(string(output), folder+"/sidekiq/lease_fetch.rb") {
+			t.Fatalf("the fetcher is not loaded from %s: %v\n%s", folder, err, output)
+		}
+	}
+	move("clients", "examples")
+	runToSuccess(t, newBundleCommand(dir, "install"))
+	expectFetcherIn("examples")
+	move("examples", "clients")
+	runToSuccess(t, newBundleCommand(dir, "update", "drystone-sidekiq"))
+	expectFetcherIn("clients")
+}
+
+// The file at the fetcher's released path loads in a clone, and as a copy with nothing beside it.
+func TestLoadSidekiqFromExamples(t *testing.T) {
+	t.Parallel()
+	slow.Needs(t, "/usr/bin/ruby", "/usr/bin/sidekiq")
+	original, err := filepath.Abs("../../examples/sidekiq/lease_fetch.rb")
+	must(t, err)
+	dir := t.TempDir()
+	runToSuccess(t, newUserCommand(dir, "cp", "-P", original, "."))
+	for _, path := range []string{original, "lease_fetch"} {
+		app := fmt.Sprintf("require_relative %q\nLeaseFetch.method(:install)\n", path)
+		must(t, os.WriteFile(filepath.Join(dir, "app.rb"), []byte(app), 0o600))
+		runToSuccess(t, newUserCommand(dir, "/usr/bin/ruby", "app.rb"))
+	}
+}
+
+// newBundleCommand returns a command of Bundler for the application in dir. Bundler checks a
+// repository out into dir/gems, and still finds the system's gems.
+func newBundleCommand(dir string, args ...string) *exec.Cmd {
+	command := newUserCommand(dir, systemBundler, args...)
+	command.Env = append(command.Env, "GEM_HOME="+filepath.Join(dir, "gems"))
+	return command
 }
 
 func needPip(t *testing.T) {
@@ -145,19 +191,23 @@ func runPip(t *testing.T, dir string, args ...string) {
 func newPackageRepository(t *testing.T) string {
 	const root = "../.."
 	dir := t.TempDir()
-	for _, path := range []string{"clients/python", "examples/sidekiq"} {
+	for _, path := range []string{"clients/python", "clients/sidekiq"} {
 		must(t, os.CopyFS(filepath.Join(dir, path), os.DirFS(filepath.Join(root, path))))
 	}
-	for _, path := range []string{".gitignore", "LICENSE", "examples/drystone-sidekiq.gemspec"} {
+	for _, path := range []string{".gitignore", "LICENSE", "clients/drystone-sidekiq.gemspec"} {
 		data, err := os.ReadFile(filepath.Join(root, path))
 		must(t, err)
 		must(t, os.WriteFile(filepath.Join(dir, path), data, 0o600))
 	}
 	runToSuccess(t, newUserCommand(dir, "git", "init"))
+	commitAll(t, dir)
+	return "file://" + dir
+}
+
+func commitAll(t *testing.T, dir string) {
 	runToSuccess(t, newUserCommand(dir, "git", "add", "--all"))
 	runToSuccess(t, newUserCommand(dir, "git", "-c", "user.name=test",
 		"-c", "user.email=test@example.com", "commit", "--message=the working tree"))
-	return "file://" + dir
 }
 
 // newUserCommand returns a command that has dir as its working and home directory. It inherits only

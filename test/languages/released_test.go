@@ -62,7 +62,7 @@ func writeClientCertificate(t *testing.T, config *tls.Config) string {
 // during a job, and its second run finds that job among the dead letters.
 func TestReleasedSidekiq12(t *testing.T) {
 	t.Parallel()
-	const gemDir = "../../examples/sidekiq"
+	const gemDir = "../../clients/sidekiq"
 	script := "./" + filepath.Join("testdata", proc.Release12, "sidekiq/app.rb")
 	a := startSidekiqApp(t, proc.Options{Nodes: 1}, true)
 	redis := url.URL{

@@ -93,6 +93,6 @@ func startPackageJobs(r *jobTrial, q *jobQueue) {
 
 func startFetcherJobs(r *jobTrial, q *jobQueue) {
 	environment := append(r.clientEnvironment(),
-		"FETCHER="+must(filepath.Abs("../../examples/sidekiq/lease_fetch.rb")))
+		"FETCHER="+must(filepath.Abs("../../clients/sidekiq/lease_fetch.rb")))
 	jobProgram{"/usr/bin/ruby", "failover_sidekiq.rb", 1}.startWith(r, q, environment...)
 }

@@ -42,7 +42,7 @@ var clientPackages = []clientPackage{{
 	name:     "the gem",
 	needs:    "Ruby's gem",
 	programs: []string{"/usr/bin/gem", "gem"},
-	dir:      "examples",
+	dir:      "clients",
 	sources: []string{"drystone-sidekiq.gemspec", "sidekiq/README.md", "sidekiq/*.rb",
 		"sidekiq/drystone/*.rb"},
 	output:    "drystone-sidekiq-*.gem",
@@ -61,7 +61,7 @@ func (r *release) packClients(scratch string) (map[string][]byte, error) {
 			omitted = append(omitted, p.name+", which needs "+p.needs)
 			continue
 		}
-		path, err := r.buildClient(filepath.Join(scratch, p.dir), p, program)
+		path, err := r.buildClient(filepath.Join(scratch, filepath.Base(p.dir)), p, program)
 		if err != nil {
 			return nil, fmt.Errorf("build %s: %w", p.name, err)
 		}
