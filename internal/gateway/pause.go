@@ -16,6 +16,12 @@ import (
 //
 // With the default retention, a pause is long from 300 s on. The other half of the retention covers
 // the time that a copy needs to reach the node, and then the log.
+//
+// A copy can still outlive its key and take effect again in these cases:
+//   - The client, a proxy or the network has held it for more than half the retention.
+//   - It waited at a node whose clock stood still, as in a suspended machine.
+//   - The node reads it only after the refusals, as behind a blocking command in a Redis pipeline.
+//   - A service reads it after a pause, and passes its key to a call in the same process.
 
 const (
 	// refusalAfterPause is how long a node refuses writes with a key after a long pause. It outlasts
