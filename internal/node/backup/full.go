@@ -53,9 +53,6 @@ func (f *Full) writeState(records io.Writer) error {
 // While the node applies entries, a backup pauses after each chunk for pauseFactor times as long as
 // the chunk took to encode, within these bounds. That leaves most of a CPU to the writes, and
 // limits the backup to 32 MiB/s. On an idle node it runs at full speed.
-//
-// During a backup, the p99 latency of writes is 0.9 to 1.4 times its usual value, by
-// `make compare COMPARE='-backup -connections 1,64,256'` on two cores of an AMD EPYC.
 const (
 	pauseFactor = 4
 	minPause    = 2 * time.Millisecond

@@ -31,6 +31,5 @@
 //
 // prices.go has the steps and bytes that a command is charged. `go test -C test/redisclients -run
 // '^$' -bench Costs -benchtime 1x` times every command against redis-server. `make housekeeping`
-// times the bulk operations of BullMQ, asynq, RQ and Sidekiq on up to 100,000 jobs. In those
-// operations, three nodes on 2 cores (AMD EPYC) take 0.8 to 2.9 times as long as one redis-server.
+// times the bulk operations of BullMQ, asynq, RQ and Sidekiq on up to 100,000 jobs.
 package redis
