@@ -19,6 +19,14 @@ class Client:
 
     With either file, host:port means HTTPS, and new connections use a file that has been renewed.
     An invalid address, token or file raises ValueError.
+
+    If one endpoint has a bad certificate, or a proxy answers there with an error such as 404, the
+    client tries the next endpoint. A mistake that all endpoints share raises RefusedError at once,
+    unless one of them is down. At an endpoint where a node has replied before, the client treats a
+    404 as a proxy's reload, and retries.
+
+    A client may be created before gevent patches the standard library, as with gunicorn --preload.
+    It then reads its TLS files again.
     """
 
     def __init__(

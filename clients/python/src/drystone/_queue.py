@@ -120,6 +120,9 @@ class Queue(Generic[T]):
         node that hangs. A value above 8 KiB gets longer attempts in case its link is slow, so with
         the default of 30 s that call can last for two minutes.
 
+        The result's job is the job's ID. It is None for a job without a name that is due at once,
+        which gets its ID when it is delivered.
+
         After RefusedError, this call has enqueued nothing. After UnknownOutcomeError, call again
         with key=error.key. TypeError, ValueError and the errors of encode are raised before
         anything is sent.
@@ -241,13 +244,41 @@ class Queue(Generic[T]):
         until_empty     returns once no job is waiting, reserved or delayed in an unpaused queue.
         stop            returns once this event is set, and the running job has finished.
 
-        Without stop, and in the main thread, SIGTERM and Ctrl-C let the running job finish, and a
-        second signal kills the process. The earlier signal handlers are put back on return.
+        Timeouts. A job that outlasts its timeout frees its place under a limit with its lease, but
+        its thread takes no other job until it returns. A regular expression is interrupted by a CPU
+        timer with SIGVTALRM, unless the program handles that signal. SIGALRM is not used. After
+        gevent's patch_all(), a job is interrupted in any greenlet when it waits, and in the main
+        greenlet also while it computes. kill_after runs no cleanup, and does not end the processes
+        that the job has started.
 
-        Coroutines run in the thread's event loop. If the thread has none, work creates a loop, and
-        closes it on return, unless jobs have left tasks, connections or locks in it.
+        Leases. A call into C that holds Python's global lock stops the renewals, so lease must
+        outlast that call. A lost reply costs no delivery, because the worker reserves under a slot
+        key, and its retry receives the same job. That retry must succeed within the lease and the
+        cluster's request-retention, and the deduplication table must have space. A full table does
+        not stop the worker.
 
-        It outlasts failovers and outages, and raises RefusedError if no retry can help.
+        Polls. A backlog takes one request for each job, because one transaction (POST /v1/txn)
+        acknowledges a job and reserves the next. An idle worker polls for 10 s, or a third of a
+        shorter lease, and each poll writes to the cluster's log once. With until_empty, a poll
+        lasts 1 s. The worker leaves a node that hangs 4 s after the poll should have ended.
+
+        Stopping. Without stop, and in the main thread, SIGTERM and Ctrl-C let the running job
+        finish, and a second signal kills the process. Signals within 30 ms of the first count as
+        one stop. As process 1 of a container, the worker exits at the second signal with 128 plus
+        the signal's number. Within a call into C, that needs docker run --init. The earlier signal
+        handlers are put back on return.
+
+        An idle worker stops at once, and returns a job that arrives meanwhile without counting the
+        delivery. In an outage, it tries for about a second to learn whether its last poll has taken
+        a job.
+
+        Coroutines. They run in the thread's event loop. When a job fails, the tasks that it has
+        started are cancelled. After an idle time, the loop handles its due timers and closed
+        connections before the next job begins. If the thread has no loop, work creates one, and
+        closes it on return, unless jobs have left tasks, connections or locks in it. After
+        gc.freeze(), work cannot detect those locks, so set your own loop in that case.
+
+        work outlasts failovers and outages, and raises RefusedError if no retry can help.
         """
         check_handler(handler)
         if timeout is not None:
