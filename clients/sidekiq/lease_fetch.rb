@@ -19,6 +19,31 @@ require "socket"
 #   DRYSTONE_ENDPOINTS  the HTTP ports as host:port or URLs, with commas; by default the dev cluster
 #   DRYSTONE_TOKEN      a token with the role write, if the cluster requires tokens
 #   DRYSTONE_CA         a PEM file with the cluster's CA; with it, host:port uses HTTPS
+#
+# If an endpoint has a bad certificate, or a proxy that returns 404 or 502, the fetcher logs a
+# warning and tries the next endpoint. Sidekiq does not start if no other endpoint works.
+#
+# Lost replies. Each thread reserves under an idempotency key, so its retry gets the same job, and
+# it renews a late lease before the job begins. A lost reply therefore costs no delivery, if a retry
+# succeeds within the lease. If a node or proxy withholds the reply without closing the connection,
+# that needs a lease of at least 9 s. The deduplication table keeps one reply for each thread. While
+# that table is full, the fetcher reserves without a key, and the job of a lost reply returns when
+# its lease expires.
+#
+# Polls. An idle thread waits for a third of the lease, between 1 and 10 s, and then writes one log
+# entry. If its node hangs, the thread moves to the next node 4 s after the wait should have ended.
+# A new job ends the wait at once, and so does a stop or the quiet signal. A job that was reserved
+# at the stop returns to its queue, and the delivery does not count. In an outage, the fetcher tries
+# for about 3 s to find such a job.
+#
+# With any fetcher, Sidekiq 7 and 8 exit with an error if they are stopped during an outage in their
+# first 15 s. Their running jobs return when the leases expire.
+#
+# Forks. A forked child inherits Sidekiq's signal handlers, so SIGTERM to the child stops the worker
+# instead. Begin the child with trap("TERM", "SYSTEM_DEFAULT"), or use spawn.
+#
+# If your own module patches BasicFetch#retrieve_work only to trace it, prepend that module to
+# LeaseFetch too, so that Sidekiq starts.
 class LeaseFetch < Sidekiq::BasicFetch
   POLL_SECONDS = 1 # the wait of a reserve that a stop cannot interrupt
   MAX_POLL_SECONDS = 10 # the longest wait of a reserve with a key, which ends in a log entry
