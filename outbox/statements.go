@@ -10,8 +10,10 @@ package outbox
 // the planner, which would otherwise scan 30,000 rows rather than look up 128.
 const hasID = `id = ANY((SELECT $1::uuid[])::uuid[])`
 
-// listStacks returns the table's size in bytes, with each stack that has a row to claim, or with
-// NULL. It reads one row of each stack. If the size is above $1, it reads no row.
+// listStacks returns a result row for each stack that has a job to claim. Its columns are the size
+// of the table in bytes, and the name of the stack. If no stack has such a job, the result is one
+// row whose name is NULL. The query reads only the first row of each stack. If the table is larger
+// than $1 bytes, it reads no rows, and returns only the size and NULL.
 //
 // A recursive query would hide a table of the same name, so its name is not a valid tableName.
 const listStacks = `
