@@ -89,7 +89,9 @@ func probeNode(
 	if g.App.InContainer() && !hasEndpointsFlag {
 		for _, instance := range process.Instances() {
 			if flags := parse(instance.Args); flags != nil {
-				g.TLS.CA = "" // a certificate from another PKI need not name the listen address
+				// Skip the verification of the node's certificate. The probe dials the listen
+				// address, which a certificate from the operator's own CA may not include.
+				g.TLS.CA = ""
 				return probeLocalNode(ctx, g, flags)
 			}
 		}
@@ -181,7 +183,8 @@ func askReadiness(ctx context.Context, url string, c httpclient.Credentials) rea
 		return readiness{Endpoint: url, Reason: httpclient.FormatError(err)}
 	}
 	defer reply.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(reply.Body, 64<<10)) // a partial body is unexpected below
+	// A read error needs no check: the code below reports a truncated body as not from a node.
+	body, _ := io.ReadAll(io.LimitReader(reply.Body, 64<<10))
 	if reply.StatusCode == http.StatusOK && string(body) == "ok\n" {
 		return readiness{Endpoint: url, Ready: true}
 	}
