@@ -58,7 +58,7 @@ check: lint ## gofmt, vet, staticcheck, go mod tidy and the project's rules, wit
 lint: style # check without the project's rules that make test runs too
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
-	for module in . bench test/browser test/redisclients tools $(EXAMPLES) $(if $(TEST_NIGHTLY),bench/dragonboat bench/river); do \
+	for module in . bench test/browser test/outbox test/redisclients tools $(EXAMPLES) $(if $(TEST_NIGHTLY),bench/dragonboat bench/river); do \
 	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet -tags lint ./... && $(STATICCHECK) -tags lint ./...) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft

@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/outbox"
 )
 
-// The module examples/outbox has the tests on PostgreSQL.
+// The module test/outbox has the tests on PostgreSQL.
 
 type options = client.EnqueueOptions
 

@@ -1,9 +1,5 @@
-// Package outbox has the API of the example that release 0.10 offered for copying, and the tests of
-// its successor on PostgreSQL. The folder orders has a small service that uses the successor.
-//
-// The tests need Debian's packages postgresql and pgbouncer. TEST_POSTGRES may name the directory
-// with the programs of another PostgreSQL. With TEST_NIGHTLY=1, they run 10,000 transactions while
-// relays are stopped, and while relays, PostgreSQL and nodes are killed.
+// Package outbox has the API of the example that release 0.10 offered for copying. The folder
+// orders has a small service that uses its successor. The module test/outbox tests both.
 //
 // Deprecated: Use the package github.com/drystone-store/drystone/outbox.
 package outbox

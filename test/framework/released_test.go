@@ -144,7 +144,7 @@ func TestReleasedServiceJobs10(t *testing.T) {
 }
 
 // The test of release 0.11 covers SetLimit and QueueLimit. Its test on package outbox needs
-// PostgreSQL, and so runs in examples/outbox.
+// PostgreSQL, and so runs in test/outbox.
 func TestReleasedServiceJobs11(t *testing.T) {
 	slow.Nightly(t)
 	runReleasedJobsTest(t, proc.Release11)

@@ -33,9 +33,10 @@ func TestMain(m *testing.M) {
 }
 
 // buildRelay returns the program testdata/relay, built with the package outbox of a source tree.
+// It builds in examples/outbox, because that module has the database driver in every release.
 func buildRelay(t *testing.T, tree string) string {
 	slow.Long(t)
-	source, err := filepath.Abs("examples/outbox/testdata/relay/main.go")
+	source, err := filepath.Abs("test/outbox/testdata/relay/main.go")
 	must(t, err)
 	program := filepath.Join(t.TempDir(), "relay")
 	build := exec.Command("go", "build", "-C", filepath.Join(tree, "examples/outbox"), "-o", program,

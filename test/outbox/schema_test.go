@@ -3,7 +3,7 @@
 package outbox
 
 import (
-	_ "embed"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -13,8 +13,12 @@ import (
 	"github.com/drystone-store/drystone/outbox"
 )
 
-//go:embed schema.sql
-var schemaOfRelease10 string
+// createTableOfRelease10 executes the schema that the example offered for copying.
+func (f fixture) createTableOfRelease10() {
+	schema, err := os.ReadFile("examples/outbox/schema.sql")
+	must(f.T, err)
+	f.exec(string(schema))
+}
 
 func TestSchema(t *testing.T) {
 	t.Parallel()
@@ -62,7 +66,7 @@ func testManyHosts(f fixture) {
 func testOldTable(f fixture) {
 	f.DB.SetMaxOpenConns(1)
 	defer f.DB.SetMaxOpenConns(0)
-	f.exec(schemaOfRelease10)
+	f.createTableOfRelease10()
 	for range 8 {
 		f.add("mails", "before")
 		f.move(1, nil)
@@ -93,7 +97,7 @@ func testUnrelatedTable(f fixture) {
 
 // testLongTransaction inserts a row while Schema waits to extend a table that is in use.
 func testLongTransaction(f fixture) {
-	f.exec(schemaOfRelease10)
+	f.createTableOfRelease10()
 	long := f.begin("mails", options{}, "long")
 	waitForHosts := f.startHosts()
 	f.awaitBlockedSchema()
@@ -114,7 +118,7 @@ func (f fixture) awaitBlockedSchema() {
 
 // testBusyTable has, at each attempt of Schema, a transaction that lasts another 300 ms.
 func testBusyTable(f fixture) {
-	f.exec(schemaOfRelease10)
+	f.createTableOfRelease10()
 	open := f.begin("mails", options{}, "job")
 	defer f.startHosts()()
 	defer func() { must(f.T, open.Rollback()) }()

@@ -25,6 +25,8 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/drystonetest/storetest"
+	//lint:ignore SA1019 The deprecated package must keep working.
+	example "github.com/drystone-store/drystone/examples/outbox"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/outbox"
@@ -266,9 +268,12 @@ func testFailedDelete(f fixture) {
 
 func testDeprecated(f fixture) {
 	tx := f.begin("mails", options{})
-	must(f.T, Add(f.Context(), tx, client.NewJobs[string](f.Client, "mails"), "job", time.Time{}))
+	mails := client.NewJobs[string](f.Client, "mails")
+	//lint:ignore SA1019 The deprecated function must keep working.
+	must(f.T, example.Add(f.Context(), tx, mails, "job", time.Time{}))
 	must(f.T, tx.Commit())
-	f.expectKeep(24*time.Hour, Relay{DB: f.DB, Client: f.Client}.Move)
+	//lint:ignore SA1019 The deprecated type must keep working.
+	f.expectKeep(24*time.Hour, example.Relay{DB: f.DB, Client: f.Client}.Move)
 }
 
 // expectKeep sends the row "job" again after its job has finished, within keep and after it.
