@@ -198,9 +198,9 @@ func wrap(text string) string {
 
 // headlines are the rows of the README's table.
 var headlines = []struct{ row, title, peer string }{
-	{"drain/100/0ms:2KB", "drain a backlog, 100 slots, jobs of 2 KB", "River"},
-	{bulkWorkload, "enqueue jobs in bulk", "River"},
+	{"drain/100/0ms:2KB", "drain jobs of 2 KB, 100 at once", "River"},
 	{"jobs/river/64", "enqueue and run jobs, 64 producers", "River"},
+	{"jobs/nats/64", "the same, beside a replicated queue", "JetStream"},
 	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
 	{"transactions/1", "a lone job from a SQL transaction", "River"},
 	{"client/64", "writes with both Go clients, 64 callers", "etcd"},
@@ -209,7 +209,11 @@ var headlines = []struct{ row, title, peer string }{
 	{"log/256", "writes in process, 256 callers", ""}, // the fastest library
 }
 
+// syncTime matches the README's sentence on the disk.
+var syncTime = regexp.MustCompile(`(A sync took )[\d.,]+( ms)`)
+
 // writeHeadlines updates the README's table. A row without a result keeps the line with its title.
+// The time of a sync is from the run of the first row.
 func writeHeadlines(path string, byName map[string]comparison) error {
 	page, err := os.ReadFile(path)
 	if err != nil {
@@ -219,17 +223,23 @@ func writeHeadlines(path string, byName map[string]comparison) error {
 	for _, h := range headlines {
 		line := regexp.MustCompile(`(?m)^\| (` + regexp.QuoteMeta(h.title) + ` \| .*) \|$`)
 		if c, found := byName[h.row]; found {
-			speedup := c.ratio.value
+			speedup := c.ratio
 			if c.metric.lowerIsBetter {
-				speedup = 1 / speedup
+				speedup = speedup.inverse()
 			}
 			t = append(t, []string{
 				h.title, roughly(c.value) + c.metric.unit,
 				cmp.Or(h.peer, c.peer()) + ": " + roughly(c.theirs) + c.metric.unit,
-				fmt.Sprintf("%.1f", speedup),
+				speedup.String(),
 			})
 		} else if old := line.FindSubmatch(page); old != nil {
 			t = append(t, strings.Split(string(old[1]), " | "))
+		}
+	}
+	if c, found := byName[headlines[0].row]; found {
+		page = syncTime.ReplaceAll(page, []byte("${1}"+roughly(c.run.Machine.SyncMs)+"${2}"))
+		if err := os.WriteFile(path, page, 0o666); err != nil {
+			return err
 		}
 	}
 	return replaceBlocks(path, map[string]string{"figures": formatBlock(t.markdown())})

@@ -187,6 +187,12 @@ func TestModel(t *testing.T) {
 	}
 }
 
+func TestInverseRatioKeepsItsRelativeMargin(t *testing.T) {
+	if got := (ratio{0.5, 0.05}).inverse().String(); got != "2.00 ± 0.20" {
+		t.Errorf("the inverse of 0.50 ± 0.05 is %s", got)
+	}
+}
+
 // TestDocs generates the figures in a copy of the real pages.
 func TestDocs(t *testing.T) {
 	must := func(err error) {
@@ -228,7 +234,7 @@ func TestDocs(t *testing.T) {
 		}
 	}
 	if !strings.Contains(read(benchPage), "(10 + 1 × followers) µs") ||
-		!strings.Contains(read(readme), "| 100,000/s | dragonboat: 50,000/s | 2.0 |") {
+		!strings.Contains(read(readme), "| 100,000/s | dragonboat: 50,000/s | 2.00 |") {
 		t.Errorf("the model or the headline is missing:\n%s", page)
 	}
 	for _, file := range charts {
@@ -260,8 +266,9 @@ func TestDocs(t *testing.T) {
 			"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |", "| 51 ms |  |",
 		},
 		readme: {
-			"\n| enqueue jobs in bulk | 100,000/s | River: 50,000/s | 2.0 |\n",
-			"| 0.25 ms | etcd: 1 ms | 4.0 |", "| 9,000/s | dragonboat: 1,000/s | 9.0 |",
+			"\n| enqueue and run jobs, 1 producer | 100,000/s | River: 50,000/s | 2.00 |\n",
+			"| 0.25 ms | etcd: 1 ms | 4.00 |", "| 9,000/s | dragonboat: 1,000/s | 9.00 |",
+			"| 7,000/s | JetStream: 1,000/s | 7.00 |", "A sync took 0.1 ms",
 		},
 		filepath.Join(picturesDir, charts[peersGroup]):     {"2.0 × etcd"},
 		filepath.Join(picturesDir, charts[librariesGroup]): {"9.0 × dragonboat"},

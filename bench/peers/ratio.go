@@ -35,6 +35,9 @@ func studentT(degrees int) float64 {
 	return 1.96 + 2.4/(float64(degrees)-1.04)
 }
 
+// inverse returns the reciprocal, with the same relative margin.
+func (r ratio) inverse() ratio { return ratio{1 / r.value, r.margin / (r.value * r.value)} }
+
 func (r ratio) hasMargin() bool { return !math.IsInf(r.margin, 0) }
 
 func (r ratio) String() string {
