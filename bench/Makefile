@@ -55,7 +55,7 @@ endif
 # The program with the commit's outbox also has River, which takes minutes to compile.
 bench-peers: AGAINST_OUTBOX = 1
 
-bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 20 minutes; AGAINST=COMMIT PEERS=-help
+bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 20 to 30 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node
 	$(GO) build -C bench/dragonboat -o ../out/dragonboat .
 	$(GO) build -C bench/river -o ../out/river .

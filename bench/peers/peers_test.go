@@ -237,6 +237,9 @@ func TestDocs(t *testing.T) {
 		!strings.Contains(read(readme), "| 100,000/s | dragonboat: 50,000/s | 2.00 |") {
 		t.Errorf("the model or the headline is missing:\n%s", page)
 	}
+	if !strings.Contains(page, "| p99 of a wait behind 100,000 jobs | 2 ms |") {
+		t.Error("the p99 of a wait is shown as a second baseline of its median")
+	}
 	for _, file := range charts {
 		must(xml.Unmarshal([]byte(read(filepath.Join(picturesDir, file))), new(struct{})))
 	}

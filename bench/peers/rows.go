@@ -22,7 +22,10 @@ type row struct {
 
 // hasSameFigure reports whether two rows differ only in their baselines.
 func (r row) hasSameFigure(other row) bool {
-	return r.ours == other.ours && r.metric.unit == other.metric.unit
+	// Several metrics have the same unit.
+	probe := load.Sample{Seconds: 1, P50: 2, P99: 3, Max: 4, Late: 5}
+	return r.ours == other.ours && r.metric.unit == other.metric.unit &&
+		r.metric.of(probe) == other.metric.of(probe)
 }
 
 // metric is one figure of a sample.

@@ -91,6 +91,8 @@ func (results failoverResults) print(w io.Writer) {
 		fmt.Fprintf(w, "\nFor the first table: %s jobs on drystone (runs: %d), %s on Redis (runs: %d).\n",
 			formatCount(drystone.sum("", "").acknowledged), len(drystone),
 			formatCount(redis.sum("", "").acknowledged), len(redis))
+		own := drystoneLibraries[0].name
+		fmt.Fprintf(w, "Of these, %s had %s.\n", own, formatCount(drystone.sum("", own).acknowledged))
 		printLibraryTable(w, drystone, redis)
 	}
 	fmt.Fprintln(w)

@@ -3,6 +3,7 @@ package tidy
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,12 +30,17 @@ func TestReadmeCountsLostJobs(t *testing.T) {
 			toKilledLeader = append(toKilledLeader, lost)
 		}
 	}
-	if inOwnQueue != 0 || fmt.Sprint(toKilledLeader) != fmt.Sprint([]int{onDrystone, 0}) {
-		t.Errorf("the README's sentences no longer hold: drystone's queue lost %d jobs, and killed "+
+	if inOwnQueue != 0 || len(toKilledLeader) != 2 || toKilledLeader[1] != 0 {
+		t.Fatalf("the README's sentences no longer hold: drystone's queue lost %d jobs, and killed "+
 			"leaders cost %v", inOwnQueue, toKilledLeader)
 	}
-	want := fmt.Sprintf("lost %d on drystone, to a killed leader, and %d on Redis",
-		onDrystone, onRedis)
+	page := strings.Join(readLines(t, filepath.Join(root, "docs/internals/failover.md")), " ")
+	ownJobs := regexp.MustCompile(`its own queue had ([\d,]+)\.`).FindStringSubmatch(page)
+	if ownJobs == nil {
+		t.Fatal("failover.md lacks the number of jobs in drystone's own queue")
+	}
+	want := fmt.Sprintf("lost none of %s jobs. Redis job libraries lost %d on drystone, %d of them "+
+		"to a killed leader, and %d on Redis", ownJobs[1], onDrystone, toKilledLeader[0], onRedis)
 	if !strings.Contains(strings.Join(readLines(t, filepath.Join(root, "README.md")), " "), want) {
 		t.Errorf("README.md lacks %q", want)
 	}
