@@ -95,11 +95,18 @@ func largestField(
 		if past {
 			return "[" + repeated(`"x"`, native.MaxUniques+1) + "]", native.MaxUniques
 		}
+	case *native.GroupName: // TestLargest has a push of its own with a group
+		if f.In == operation.Query && past {
+			return strings.Repeat("x", keyspace.MaxUniqueBytes+1), keyspace.MaxUniqueBytes
+		}
 	case *operation.Delay, *native.Keep:
 		if past && f.In == operation.Body { // otherwise the other requests would find no items
 			return fmt.Sprint(f.Most + 1), int(f.Most)
 		}
 	case *uint64:
+		if f.Name == "group_concurrency" && !past { // it needs a group
+			break
+		}
 		if (f.In == operation.Query || f.Strict) && f.Most > 0 {
 			return fmt.Sprint(int(f.Most) + more), int(f.Most)
 		}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
@@ -63,6 +64,12 @@ func TestLargest(t *testing.T) {
 		c.fill()
 		c.crowd("push with "+delay, rawRequest{"POST", push.path, "{" + delay + push.body[1:], ""})
 	}
+	group := fmt.Sprintf(`{"group":%q,"group_concurrency":%d,`,
+		strings.Repeat("x", keyspace.MaxUniqueBytes), keyspace.MaxLimit)
+	groupPush := rawRequest{"POST", push.path, group + push.body[1:], ""}
+	c.fill()
+	c.until200(groupPush)
+	c.crowd("push with a group", groupPush)
 	c.fill()
 	c.until200(rawRequest{"POST", "/v1/stacks/" + largeName("stack") + "/pop", `{"count":16}`, "kept"})
 	c.crowd("a stored reply", rawRequest{method: "GET", path: "/v1/requests/kept"})
