@@ -33,6 +33,8 @@ type applier struct {
 	steps   uint64        // counts them
 	current atomic.Uint64 // the number of the step in progress; 0: none is
 
+	restoring atomic.Bool // a received snapshot is being loaded
+
 	taken      []host.Effects // the queue of the step in progress; its memory is used again
 	unreported bool           // this step has made a report that the loop may not have seen
 }
@@ -124,6 +126,8 @@ func (a *applier) restore(meta *raft.SnapshotMeta) error {
 	if meta == nil {
 		return nil
 	}
+	a.restoring.Store(true)
+	defer a.restoring.Store(false)
 	if a.stopMeasuring != nil {
 		a.stopMeasuring()
 	}

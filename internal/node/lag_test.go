@@ -38,7 +38,7 @@ func TestHungApplierGivesUpLeadership(t *testing.T) {
 		poll.Eventually(t, "the hung node is degraded, and another leads", func() bool {
 			s := n.status()
 			return s.Health == api.HealthDegraded && strings.Contains(s.Reason, "behind in applying") &&
-				s.LeaderID != hung
+				strings.Contains(s.Reason, "restart this one") && s.LeaderID != hung
 		})
 		do(t, other, "a")
 		transfer := func() api.AdminReply {

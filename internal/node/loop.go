@@ -97,6 +97,7 @@ func (n *member) turn(ticked bool) {
 	if ticked || l.events.SkippedTicks > 0 {
 		l.events.Calendar = uint64(max(1, time.Now().Add(n.config.WallClockError).UnixMilli()))
 		l.events.Applying = n.applier.current.Load()
+		l.events.Restoring = n.applier.restoring.Load()
 	}
 	now := ms(uptime)
 	n.host.Handle(now, &l.events)

@@ -84,6 +84,8 @@ func (n *Node) hostStatus() api.Status {
 	v.LagMs, v.Self.LeaderServes, v.Skew = seen.lagMs, seen.serves, seen.skew
 	v.NonVoters = seen.nonVoters
 	v.Voters = seen.voters
+	v.Outrun = seen.outrun
+	v.Restoring = c.applier.restoring.Load()
 	v.StopWait = seen.stopWait
 	space := c.diskSpace()
 	v.Disk = health.Disk{

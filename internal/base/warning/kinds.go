@@ -64,6 +64,10 @@ var (
 	NonVoterUnavailable = declare("non_voter_unavailable", advisory,
 		"A [non-voter](cluster.md#non-voters) is down, full or behind, or holds back a cluster "+
 			"version. Writes are not affected")
+	RepeatedSnapshots = declare("repeated_snapshots", advisory,
+		"A follower needs one snapshot after another, because "+
+			"[too much is written](../guides/service-disk.md#operating-it) while it receives and loads "+
+			"one. Pause or slow the writes until it has caught up")
 	WaitingToStop = declare("waiting_to_stop", advisory,
 		"The node was asked to stop, and [waits](cluster.md#restarting-nodes) until a majority is "+
 			"available without it")

@@ -44,6 +44,9 @@ type View struct {
 	// CalledBy is another cluster whose members keep calling this node, which formed its own alone.
 	CalledBy string
 
+	Restoring bool          // the applier is loading a received snapshot
+	Outrun    []raft.NodeID // see host.Host.OutrunFollowers
+
 	NonVoters NonVoterProblems
 	Voters    Availabilities
 	StopWait  *StopVerdict // on which this node is waiting to stop; nil: it is not waiting
@@ -145,6 +148,7 @@ func (v *View) Status() api.Status {
 	s.Joint = len(r.Members.Next) > 0
 	s.Members = append(s.Members, v.Members(r.Members)...)
 	v.addNonVoterWarning(&s)
+	v.addOutrunWarning(&s)
 	v.addListedWarning(&s)
 	v.addCalledByWarning(&s)
 	v.addStopWarning(&s)
@@ -279,6 +283,11 @@ func (v *View) whyFollowersUnavailable() string {
 
 // whyLagging describes a node whose LagMs is not 0.
 func (v *View) whyLagging() string {
+	if v.Restoring {
+		return fmt.Sprintf("this node is %s behind in applying the log, because it is loading a "+
+			"snapshot. Send requests to another node, and let the load finish. If one snapshot follows "+
+			"another, see the leader's warning", words.Seconds(v.LagMs))
+	}
 	return fmt.Sprintf("this node is %s behind in applying the log, at entry %d of %d: its state "+
 		"machine is slow or hangs. Send requests to another node, and restart this one if it makes no "+
 		"progress", words.Seconds(v.LagMs), v.Raft.Applied, v.Raft.Commit)

@@ -29,6 +29,7 @@ type Events struct {
 	Ticked    bool
 	Calendar  uint64 // with any tick: the node's wall clock, in ms since 1970
 	Applying  uint64 // with Ticked: see replica.Replica.SetApplying
+	Restoring bool   // with Ticked: the applier is loading a received snapshot
 
 	SnapshotBehind bool // Snapshots.ShouldDelayEntries
 }

@@ -28,9 +28,13 @@ type Host struct {
 
 	catchingUp []raft.NodeID // followers for which this leader retains its log
 
+	catchUps        map[raft.NodeID]catchUp // see outrun.go
+	outrunFollowers []raft.NodeID
+
 	unapplied      backlog
 	inMemory       backlog // the log
 	snapshotBehind bool    // see Events
+	restoring      bool    // see Events
 
 	callers     callers
 	calls       calls
@@ -116,6 +120,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 		r.Lost(id)
 		h.calls.onLost(id)
 		h.voters.onLost(id)
+		delete(h.catchUps, id)
 	}
 	for i := range e.Applied {
 		h.reportApplied(&e.Applied[i])
@@ -127,6 +132,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	}
 	for _, s := range e.Shipped {
 		r.Engine().Shipped(s.To, s.Meta, s.OK)
+		h.recordTransfer(s, r.Status().FirstIndex)
 	}
 	for _, call := range e.Calls {
 		call()
@@ -145,6 +151,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	}
 	if e.Ticked {
 		r.SetApplying(e.Applying)
+		h.restoring = e.Restoring
 		h.tick(1, e.Calendar)
 	}
 	if h.voters.isOutdated {

@@ -18,9 +18,10 @@ func (h *Host) tendMembers() {
 	h.setInForce(s.Members)
 	h.checkNonVoters(&s)
 	h.trackCatchUps(&s)
+	h.checkOutrun(&s)
 	standing := h.config.Membership.Follow(membership.Tick{
 		Now: h.now, Raft: s, InForce: h.inForce, Applied: h.applied, Version: h.replica.Version(),
-		LagMs: h.LagMs(), Behind: h.replica.Behind(), Draining: h.draining,
+		LagMs: h.LagMs(), Behind: h.replica.Behind(), Draining: h.draining, Restoring: h.restoring,
 	})
 	h.removed = standing.Removed
 	if h.removed != "" {

@@ -23,9 +23,10 @@ type Tick struct {
 	Applied *members.Configuration // likewise
 	Version uint64                 // of the cluster, as applied
 
-	LagMs    uint64 // see health.View
-	Behind   bool   // the node is behind in applying the log
-	Draining bool
+	LagMs     uint64 // see health.View
+	Restoring bool   // see health.View
+	Behind    bool   // the node is behind in applying the log
+	Draining  bool
 }
 
 // Standing is a node's standing in its cluster.
@@ -97,6 +98,7 @@ func (m *Membership) follow(t *Tick) Standing {
 	if !t.Draining {
 		v := m.View(t.Now, t.Raft)
 		v.LagMs = t.LagMs
+		v.Restoring = t.Restoring
 		m.outages.Observe(t.Now, &v, m.log)
 		m.outages.ObserveLag(&v, t.Behind, m.log)
 	}
