@@ -1,10 +1,13 @@
 // Command sqlite counts visits in a replicated SQLite database. POST /visits/PAGE adds one, and GET
 // reads the count.
+//
+// This release adds votes, which need a new schema. Once all nodes run it, POST /migrate migrates
+// the cluster. POST /votes/PAGE/VOTER then spends one of the votes that the page's visits have
+// earned.
 package main
 
 import (
 	"flag"
-	"fmt"
 	"log"
 	"log/slog"
 	"net/http"
@@ -25,9 +28,7 @@ func main() {
 	o.Cluster = strings.Split(*cluster, ",")
 
 	s := start(o, *dir)
-	http.Handle("POST /visits/{page}", s)
-	http.Handle("GET /visits/{page}", s)
-	go func() { must(http.ListenAndServe(*address, nil)) }()
+	go func() { must(http.ListenAndServe(*address, s.routes())) }()
 	s.apply(s.commands)
 	must(s.commands.Node().Wait())
 }
@@ -46,19 +47,57 @@ func start(o drystone.Options, dir string) server {
 	return server{db, commands}
 }
 
-func (s server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var count []byte
-	var err error
-	if page := r.PathValue("page"); r.Method == http.MethodPost {
-		count, err = s.commands.Propose(r.Context(), []byte(page))
-	} else if err = s.commands.Sync(r.Context()); err == nil {
-		count = fmt.Append(nil, s.count(page))
+func (s server) routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /visits/{page}", handler(func(r *http.Request) (count []byte, err error) {
+		if err = s.commands.Sync(r.Context()); err == nil {
+			err = s.read(&count, `SELECT coalesce(sum(count), 0) FROM visits WHERE page = ?`,
+				r.PathValue("page"))
+		}
+		return count, err
+	}))
+	mux.Handle("POST /visits/{page}", handler(func(r *http.Request) ([]byte, error) {
+		return s.commands.Propose(r.Context(), []byte(r.PathValue("page")))
+	}))
+	mux.Handle("POST /migrate", handler(func(r *http.Request) ([]byte, error) {
+		return s.commands.Propose(r.Context(), []byte("/1/migrate"))
+	}))
+	mux.Handle("POST /votes/{page}/{voter}", handler(s.proposeVote))
+	return mux
+}
+
+// proposeVote proposes nothing before the migration, because the command would stop the nodes that
+// still run the older release.
+func (s server) proposeVote(r *http.Request) ([]byte, error) {
+	if err := s.commands.Sync(r.Context()); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	var schema int
+	if err := s.read(&schema, `PRAGMA user_version`); err != nil || schema < 1 {
+		return []byte(replyNeedsMigration), err
+	}
+	command := "/1/vote/" + r.PathValue("page") + "/" + r.PathValue("voter")
+	return s.commands.Propose(r.Context(), []byte(command))
+}
+
+// handler returns a reply, or the reason why this node cannot serve the request.
+type handler func(*http.Request) (reply []byte, err error)
+
+func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// A name with an escaped slash could pass for a command of a later release, and stop all nodes.
+	if strings.Contains(r.PathValue("page")+r.PathValue("voter"), "/") {
+		http.Error(w, "a name must not contain a slash", http.StatusBadRequest)
 		return
 	}
-	w.Write(count)
+	reply, err := h(r)
+	switch code := string(reply); {
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	case code == replyRefused, code == replyNeedsMigration, code == replyBadCommand:
+		http.Error(w, code, http.StatusConflict)
+	default:
+		w.Write(reply)
+	}
 }
 
 func must(err error) {

@@ -3,16 +3,17 @@ package main
 import (
 	"cmp"
 	"database/sql"
+	"errors"
+	"fmt"
 	"io"
-	"log"
 	"os"
 	"path/filepath"
 	"sync"
 
-	_ "modernc.org/sqlite"
-
 	"github.com/drystone-store/drystone"
 )
+
+const storePosition = `REPLACE INTO meta VALUES (1, ?)`
 
 // store is the state. Only apply changes it.
 type store struct {
@@ -21,58 +22,72 @@ type store struct {
 	db   *sql.DB
 }
 
-func openStore(path string) *store { return &store{path: path, db: open(path)} }
+func openStore(path string) *store {
+	db, err := open(path)
+	must(err)
+	return &store{path: path, db: db}
+}
 
 // open uses WAL mode, in which a reader keeps its view while writes go on. With less than
-// synchronous=FULL, a power cut could undo a commit.
-func open(path string) *sql.DB {
-	db, err := sql.Open("sqlite",
-		path+"?_pragma=busy_timeout(60000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)")
-	must(err)
-	_, err = db.Exec(`
-		CREATE TABLE IF NOT EXISTS visits (page TEXT PRIMARY KEY, count INTEGER NOT NULL);
-		CREATE TABLE IF NOT EXISTS meta (id INTEGER PRIMARY KEY, position BLOB)`)
-	must(err)
-	return db
+// synchronous=FULL, a power cut could undo a commit. open never migrates: the nodes start at
+// different points of the log, so their databases would differ.
+func open(path string) (*sql.DB, error) {
+	db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(60000)&_pragma=journal_mode(WAL)"+
+		"&_pragma=synchronous(FULL)&_pragma=foreign_keys(ON)")
+	if err != nil {
+		return nil, err
+	}
+	var schema int
+	err = db.QueryRow(`PRAGMA user_version`).Scan(&schema)
+	if err == nil && schema == 0 {
+		_, err = db.Exec(firstSchema)
+	}
+	if schema > latestVersion {
+		err = fmt.Errorf("the schema has version %d: start a newer release", schema)
+	}
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return db, nil
 }
 
 func (s *store) apply(commands *drystone.Log) {
-	var tx *sql.Tx // of the commands since the last Flush
+	var tx transaction
+	defer tx.close() // the loop may end before the next Flush
 	for e := range commands.Committed() {
+		var err error
 		switch {
 		case e.Restore != nil:
-			s.restore(e.Restore, e.Position())
+			err = s.restore(e.Restore, e.Position())
 		case e.Freeze != nil:
-			e.Freeze(s.freeze())
+			err = s.freeze(e.Freeze)
 		case e.Flush:
-			commit(tx, e.Position())
-			tx = nil
+			err = tx.commit(e.Position())
 		default:
-			if tx == nil {
-				tx = begin(s.db)
+			if err = tx.begin(s.db); err == nil {
+				var reply string
+				reply, err = tx.apply(string(e.Command))
+				e.Reply([]byte(reply)) // no caller gets it after Fail
 			}
-			e.Reply(visit(tx, string(e.Command)))
+		}
+		if err != nil {
+			e.Fail(err)
 		}
 	}
-	if tx != nil {
-		must(tx.Rollback())
+}
+
+// freeze passes on a function that writes the database's file as it is now, page by page. The node
+// lets that function return before any restore.
+func (s *store) freeze(pass func(write func(io.Writer) error)) error {
+	view, err := s.db.Begin()
+	if err != nil {
+		return err
 	}
-}
-
-func visit(tx *sql.Tx, page string) (count []byte) {
-	must(tx.QueryRow(`INSERT INTO visits VALUES (?, 1)
-		ON CONFLICT DO UPDATE SET count = count + 1 RETURNING count`, page).Scan(&count))
-	return count
-}
-
-// freeze returns a function that writes the database's file as it is now, page by page.
-func (s *store) freeze() func(io.Writer) error {
-	s.mu.RLock() // restore waits until the view is released
-	view := begin(s.db)
 	// A transaction gets its view at its first read, and not at BEGIN.
-	must(view.QueryRow(`SELECT count(*) FROM meta`).Scan(new(int)))
-	return func(w io.Writer) error {
-		defer s.mu.RUnlock()
+	if err := view.QueryRow(`SELECT count(*) FROM meta`).Scan(new(int)); err != nil {
+		return errors.Join(err, view.Rollback())
+	}
+	pass(func(w io.Writer) error {
 		defer view.Rollback()
 		pages, err := view.Query(`SELECT data FROM sqlite_dbpage ORDER BY pgno`)
 		if err != nil {
@@ -86,78 +101,90 @@ func (s *store) freeze() func(io.Writer) error {
 			}
 		}
 		return cmp.Or(err, pages.Err())
-	}
+	})
+	return nil
 }
 
-// restore builds the new database beside the old one, so that a crash leaves one or the other. For
-// the empty state the file is empty, and open creates the tables.
-func (s *store) restore(snapshot io.Reader, position []byte) {
+// restore builds the new database beside the old one, so that a crash or an error leaves one or the
+// other. The snapshot brings its own schema, which may be older than that of the old database. For
+// the empty state the file is empty, and open creates the first schema.
+func (s *store) restore(snapshot io.Reader, position []byte) error {
 	staging := s.path + ".new"
-	must(os.RemoveAll(staging)) // SQLite would apply a crashed attempt's WAL to the new file
-	must(os.Mkdir(staging, 0o700))
+	// SQLite would apply a crashed attempt's WAL to the new file.
+	if err := errors.Join(os.RemoveAll(staging), os.Mkdir(staging, 0o700)); err != nil {
+		return err
+	}
 	defer os.RemoveAll(staging)
-	file, err := os.Create(filepath.Join(staging, "db"))
-	must(err)
-	for err == nil {
-		_, err = io.CopyN(file, snapshot, 4<<20)
-		must(file.Sync()) // one sync of it all would make the log wait for seconds
+	staged := filepath.Join(staging, "db")
+	if err := writeFile(staged, snapshot); err != nil {
+		return err
 	}
-	if must(file.Close()); err != io.EOF {
-		must(err)
+	db, err := open(staged)
+	if err != nil {
+		return err
 	}
-	db := open(file.Name())
-	commit(begin(db), position)
-	closeWithoutWAL(db, file.Name())
+	_, err = db.Exec(storePosition, position)
+	if err := errors.Join(err, closeWithoutWAL(db, staged)); err != nil {
+		return err
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	closeWithoutWAL(s.db, s.path)
-	must(os.Rename(file.Name(), s.path))
-	syncDirOf(s.path)
-	s.db = open(s.path)
+	if err := closeWithoutWAL(s.db, s.path); err != nil {
+		return err
+	}
+	if err := errors.Join(os.Rename(staged, s.path), syncDirOf(s.path)); err != nil {
+		return err
+	}
+	if db, err = open(s.path); err == nil {
+		s.db = db
+	}
+	return err
+}
+
+// writeFile stores a stream durably. A read error is a failure, and never the end of the stream.
+func writeFile(path string, from io.Reader) error {
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	const piece = 4 << 20 // one sync of it all would make the log wait for seconds
+	for n := int64(piece); n == piece && err == nil; {
+		if n, err = io.Copy(file, io.LimitReader(from, piece)); err == nil {
+			err = file.Sync()
+		}
+	}
+	return errors.Join(err, file.Close())
 }
 
 // closeWithoutWAL leaves a database in one file. SQLite merges and deletes the WAL when its last
 // connection closes.
-func closeWithoutWAL(db *sql.DB, path string) {
-	must(db.Close())
-	if _, err := os.Stat(path + "-wal"); err == nil {
-		log.Fatalf("%s is open in another program: close that, and start this node again", path)
+func closeWithoutWAL(db *sql.DB, path string) error {
+	if err := db.Close(); err != nil {
+		return err
 	}
-	syncDirOf(path)
+	if _, err := os.Stat(path + "-wal"); err == nil {
+		return fmt.Errorf("%s is open in another program: close that, and start this node again", path)
+	}
+	return syncDirOf(path)
 }
 
-func syncDirOf(path string) {
+func syncDirOf(path string) error {
 	dir, err := os.Open(filepath.Dir(path))
-	must(err)
-	must(dir.Sync())
-	must(dir.Close())
-}
-
-func begin(db *sql.DB) *sql.Tx {
-	tx, err := db.Begin()
-	must(err)
-	return tx
-}
-
-func commit(tx *sql.Tx, position []byte) {
-	_, err := tx.Exec(`REPLACE INTO meta VALUES (1, ?)`, position)
-	must(err)
-	must(tx.Commit())
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 func (s *store) position() (position []byte) {
-	s.read(&position, `SELECT max(position) FROM meta`)
+	must(s.read(&position, `SELECT max(position) FROM meta`))
 	return position
 }
 
-func (s *store) count(page string) (count int) {
-	s.read(&count, `SELECT coalesce(sum(count), 0) FROM visits WHERE page = ?`, page)
-	return count
-}
-
-func (s *store) read(into any, query string, args ...any) {
+// read sees only what a Flush has committed, because it uses another connection than the loop.
+func (s *store) read(into any, query string, args ...any) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	must(s.db.QueryRow(query, args...).Scan(into))
+	return s.db.QueryRow(query, args...).Scan(into)
 }
