@@ -21,6 +21,9 @@ import (
 // Nodes with empty data directories form no new cluster while one of them has a position, because
 // that would erase its state. They stop before any Restore, and [Node.Wait] returns the reason.
 //
+// If the position is beyond the end of the node's log, as after an older copy of Options.Dir was
+// put back, the node stops at every start, before it takes part and before the loop gets an entry.
+//
 // The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
 // OpenDiskLog also returns an error if position did not come from Entry.Position.
 //

@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
+	"github.com/drystone-store/drystone/raft"
 )
 
 // This file has what a node does about the program's database, if its machine is external.
@@ -89,13 +91,61 @@ func (n *member) recordDatabase(fault storage.DatabaseFault) {
 	}
 }
 
+// checkLoadedLog calls checkLog with the snapshot and the log that a start has found. If the log
+// has yet to begin with restored data, it leaves the check to replayRestored.
+func (n *member) checkLoadedLog(
+	machine statemachine.External, id storage.Identity, loaded storage.Restored,
+) error {
+	isNewCluster := loaded.Snapshot == nil && !id.Origin.IsZero() && id.Admitted == 0
+	if isNewCluster && storage.HasRestored(n.dir) {
+		return nil
+	}
+	entries := func(yield func(raft.Entry, error) bool) {
+		for _, e := range loaded.Raft.Entries {
+			if !yield(e, nil) {
+				return
+			}
+		}
+	}
+	src := storage.Source{
+		Service: n.config.Service, Snapshot: loaded.Raft.Snapshot, Content: loaded.Snapshot,
+		Entries: entries,
+	}
+	return n.checkLog(machine, src, "")
+}
+
+// checkLog fails if the database has commands that a log lacks. A node applies only entries that
+// are durable in its own log, so that log has lost entries. The machine would take new commands for
+// the ones that the database has, or erase the database.
+func (n *member) checkLog(
+	machine statemachine.External, log storage.Source, recovered string,
+) error {
+	if machine == nil {
+		return nil
+	}
+	defer n.loading.restored.Store(0)
+	return machine.CheckLog(recovered, func(dryRun statemachine.Machine) error {
+		state := statemachine.New(dryRun, statemachine.Options{Members: members.Nodes})
+		return host.ApplySource(n.untilClosed(log), state)
+	})
+}
+
+// recoveredCluster returns the ID of the cluster from which `recover` has made this directory, or
+// "" if it has not.
+func (n *member) recoveredCluster() string {
+	if _, err := os.Stat(filepath.Join(n.config.Dir, recovery.ArchiveName)); err != nil {
+		return ""
+	}
+	return n.identity().Origin.Cluster
+}
+
 // checkReplayed refuses a database that has commands after the end of the restored data. It keeps
 // one after a recovery, whose log may have lost acknowledged commands.
 func (n *member) checkReplayed(machine statemachine.External, op uint64) error {
 	if machine == nil || machine.Op() <= op {
 		return nil
 	}
-	if _, err := os.Stat(filepath.Join(n.config.Dir, recovery.ArchiveName)); err == nil {
+	if n.recoveredCluster() != "" {
 		n.config.Logger.Warn("the database has commands that the recovered log has lost: they are " +
 			"kept, but their idempotency keys are not, so a retry would apply them again")
 		return nil

@@ -10,7 +10,11 @@ import (
 // database is unusable. Only a running node can tell that, but `recover` must know it too.
 const DatabaseFaultName = "database-fault"
 
-// DatabaseFault is the content of that file. The zero value stands for no file.
+// RestoreMarkName is the file that holds the position of a Restore which the program's loop has not
+// finished. Package diskstate describes it.
+const RestoreMarkName = "database-restore"
+
+// DatabaseFault is the content of the file DatabaseFaultName. The zero value stands for no file.
 type DatabaseFault struct {
 	Kind  string // DatabaseOutdated or DatabaseDiverged
 	Cause string // for people
@@ -35,6 +39,17 @@ func SaveDatabaseFault(dir disk.Dir, f DatabaseFault) error {
 		return replaceFile(dir, DatabaseFaultName, []byte(f.Kind+"\n"+f.Cause+"\n"))
 	}
 	if err := removeFiles(dir, DatabaseFaultName); err != nil {
+		return err
+	}
+	return dir.Sync()
+}
+
+// SaveRestoreMark writes the file RestoreMarkName durably. A nil position removes the file.
+func SaveRestoreMark(dir disk.Dir, position []byte) error {
+	if position != nil {
+		return replaceFile(dir, RestoreMarkName, position)
+	}
+	if err := removeFiles(dir, RestoreMarkName); err != nil {
 		return err
 	}
 	return dir.Sync()

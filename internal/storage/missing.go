@@ -84,7 +84,7 @@ func isJournalSegment(name string) bool {
 func IsNodeFile(name string) bool {
 	others := []string{
 		disk.LockName, identityName, ServiceName, DatabaseFaultName, RepairName, AsideName,
-		"backup-folder", "before-recovery", "restored-state", "restored-log",
+		"backup-folder", "before-recovery", "restored-state", "restored-log", RestoreMarkName,
 	}
 	return HoldsData(name) || wal.IsFile(name) ||
 		slices.Contains(others, strings.TrimSuffix(name, ".tmp"))

@@ -23,6 +23,7 @@ type External interface {
 
 	// Only the node calls the methods below. Package diskstate documents them.
 	Open(dir disk.Dir, cluster, incarnation string) error
+	CheckLog(recovered string, replay func(Machine) error) error
 	OwnsPosition() bool
 	Op() uint64
 	WantsSnapshot() bool

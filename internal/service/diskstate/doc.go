@@ -22,6 +22,17 @@
 // there is no snapshot. With only a reference, the node has lost its data, and needs a repair.
 // Package host forms no new cluster with such a position, because the state may be the only copy.
 //
+// Two kinds of position look right, but must not be trusted:
+//
+//   - A position beyond the end of the log, as after an older data directory was put back. The node
+//     would take new commands for a replay, or replace the only copy of the later commands. So each
+//     start first replays the log without the application (CheckLog), and stops in that case. The
+//     check writes nothing, and so has the same result at every start.
+//   - The position of a Restore whose stream has failed. The loop may have taken that error for the
+//     end of the stream. So the position is in a file, the restore mark, until the loop has had the
+//     whole stream, and a start discards a position that equals the mark. Release 0.13 ignores
+//     the file, so a mark may be left over, and has no effect on other positions.
+//
 // # Formats
 //
 // A snapshot with the whole state has the format that OpenLog uses (package application). The
@@ -34,6 +45,7 @@
 //     records that are not in the journal, checksum of all that (u32).
 //   - reference: the hash of all results (u64), the owner of the position, and the op that it has
 //     at least (v).
+//   - restore mark: a position.
 //   - journal segment: frames of length (u32), checksum (u32) and records, each padded with zeros
 //     to a multiple of 4096 bytes. It is removed once the two newest snapshots include it.
 package diskstate

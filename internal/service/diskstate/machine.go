@@ -23,10 +23,11 @@ type Machine struct {
 	loop      application.LogLoop
 	isFreeing func(command []byte) bool
 
-	owner   string // of the positions that it gives out
-	journal *journal
-	views   application.Views
-	mistake application.Mistake
+	owner     string // of the positions that it gives out
+	inherited string // the owner of a position that CheckLog keeps after a recovery; "": none
+	journal   *journal
+	views     application.Views
+	mistake   application.Mistake
 
 	at       position // of the application, if it stores what it was given
 	given    bool     // the application has asked for that position
@@ -52,9 +53,16 @@ func (m *Machine) Open(dir disk.Dir, cluster, incarnation string) (err error) {
 	m.endSegment()
 	m.owner, m.replayed = cluster+"/"+incarnation, records{}
 	m.begun, m.applied, m.results, m.saved = false, 0, 0, 0
+	m.inherited = ""
 	m.journal, err = openJournal(dir, m.replayed)
+	if err != nil {
+		return err
+	}
+	if err := m.discardUnfinishedRestore(); err != nil {
+		return err
+	}
 	m.replayed.add(bytes.Clone(m.at.replies))
-	return err
+	return nil
 }
 
 // Apply passes a command to the loop, unless the application has applied it before this start.

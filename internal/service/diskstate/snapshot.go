@@ -2,17 +2,14 @@ package diskstate
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Snapshot returns the whole state, in the format of an application.LogMachine.
@@ -41,7 +38,12 @@ func (m *Machine) Reference() io.WriterTo {
 // replay. A position from before a recovery may be ahead too, but the log has lost those commands.
 func (m *Machine) Ahead(op uint64) bool { return m.OwnsPosition() && m.fits(op) && m.at.op > op }
 
-func (m *Machine) fits(op uint64) bool { return m.begun || m.resumes(m.owner, op) }
+func (m *Machine) fits(op uint64) bool { return m.begun || m.includes(op) }
+
+// includes reports whether the application can keep its state for a replay that begins at an op.
+func (m *Machine) includes(op uint64) bool {
+	return m.resumes(m.owner, op) || m.inherited != "" && m.resumes(m.inherited, op)
+}
 
 // WantsSnapshot reports whether a reference should be saved now, because it would free much space.
 func (m *Machine) WantsSnapshot() bool { return m.hasWhole || m.journal.size > maxSegmentBytes }
@@ -66,7 +68,7 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	var err error
 	if isReference {
 		op, err = m.checkReference(from)
-	} else if !m.resumes(m.owner, op) {
+	} else if !m.includes(op) {
 		err = m.replaceWith(op, from)
 	}
 	if err != nil {
@@ -115,42 +117,4 @@ func (m *Machine) begin() {
 		}
 	}
 	m.begun = true
-}
-
-func (m *Machine) replaceWith(op uint64, from io.Reader) (err error) {
-	state := &checkedReader{from: from}
-	ended := m.loop.Run(func() { err = m.replace(op, state) })
-	if err = cmp.Or(errors.Join(state.err, ended), err); err != nil {
-		m.at = position{} // the state may be incomplete
-	}
-	return err
-}
-
-func (m *Machine) replace(op uint64, state io.Reader) error {
-	m.views.Abandon()
-	m.endSegment()
-	if err := errors.Join(m.journal.removeUpTo(math.MaxUint64), m.journal.dir.Sync()); err != nil {
-		return err
-	}
-	m.at, m.given, m.replayed = position{owner: m.owner, op: op}, false, nil
-	reader := application.NewRestoreReader(state)
-	m.store(application.LogTask{Restore: reader.Buffered()})
-	return reader.Verify(func(to io.Writer) error {
-		_, err := m.views.Freeze(m.loop, nil, &m.mistake).WriteTo(to)
-		return err
-	})
-}
-
-// checkedReader keeps an error that the application may wrap or ignore.
-type checkedReader struct {
-	from io.Reader
-	err  error
-}
-
-func (r *checkedReader) Read(b []byte) (int, error) {
-	n, err := r.from.Read(b)
-	if err != nil && err != io.EOF {
-		r.err = err
-	}
-	return n, err
 }

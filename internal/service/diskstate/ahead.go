@@ -1,0 +1,82 @@
+package diskstate
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+)
+
+// ErrAhead means that the application has applied commands that the node's log lacks.
+var ErrAhead = errors.New("the program's database has commands that the log in the data " +
+	"directory lacks: the directory is an older copy, or its disk has lost writes. The node has " +
+	"stopped, and the database is unchanged. Put back the directory that belongs to this database. " +
+	"If it is gone, keep the database, which may be the only copy of those commands, and follow " +
+	"docs/guides/service-disk.md#a-database-that-is-ahead-of-the-log")
+
+// errReached ends a dry run at a snapshot that includes the application's position.
+var errReached = errors.New("the snapshot includes the position")
+
+// CheckLog returns ErrAhead if the log ends before the application's position. The node calls it
+// after Open, before it restores a snapshot, votes or appends an entry. replay must apply the
+// node's snapshot and all later entries to a new state on the given machine; its errors are
+// returned. The application's loop gets no entry.
+//
+// recovered is the ID of the cluster that the log was recovered from, or "". A state of that
+// cluster that is ahead of the log is kept, if the journal has the replies that the replay needs.
+func (m *Machine) CheckLog(recovered string, replay func(statemachine.Machine) error) error {
+	isInherited := recovered != "" && strings.HasPrefix(m.at.owner, recovered+"/")
+	if !m.OwnsPosition() && !isInherited {
+		return nil
+	}
+	dry := &dryRun{goal: m.at.op, replies: m.replayed}
+	err := replay(dry)
+	switch {
+	case dry.op >= dry.goal:
+		return nil
+	case err != nil:
+		return err
+	case isInherited && m.replayed.cover(dry.snapshotOp, m.at.op):
+		m.inherited = m.at.owner
+		return nil
+	}
+	return ErrAhead
+}
+
+// dryRun is a machine that only finds the op of a log's last command. That op does not follow from
+// the entries alone, because a duplicate or a refused request gets none.
+type dryRun struct {
+	// The methods that dryRun lacks are not called while entries are applied.
+	statemachine.Machine
+	statemachine.External
+
+	goal    uint64  // the op of the application's position
+	replies records // their sizes decide when the deduplication table is full
+
+	snapshotOp uint64
+	results    uint64 // the hash in the snapshot, which the state checks
+	op         uint64 // of the last command, or else of the snapshot
+}
+
+func (d *dryRun) Traits() statemachine.Traits {
+	hashing := statemachine.Hashing{Hash: func() uint64 { return d.results }, Compared: true}
+	return statemachine.Traits{Hashing: hashing, Lists: true, External: d}
+}
+
+func (d *dryRun) RestoreAt(op uint64, from io.Reader, _ bool) error {
+	d.snapshotOp = op
+	d.op = op
+	if op >= d.goal {
+		return errReached
+	}
+	return binary.Read(from, binary.LittleEndian, &d.results)
+}
+
+func (d *dryRun) Apply(ctx *statemachine.Context, _ []byte) statemachine.Outcome {
+	d.op = ctx.Op
+	return statemachine.Outcome{Reply: d.replies[ctx.Op].reply}
+}
+
+func (d *dryRun) Flush() {}
