@@ -76,11 +76,12 @@ func OpenDiskLog(o Options, position []byte) (*Log, error) {
 // with Flush or Restore.
 //
 // A position is opaque, and has about 2 KiB at most unless the disk is full. It includes the latest
-// replies, so call it after [Entry.Reply], and before the loop's body ends.
+// replies, so call it after [Entry.Reply], and before the loop's body ends. Each call returns a new
+// slice, which the program may keep.
 func (e *Entry) Position() []byte {
 	if e.position == nil {
 		return nil
 	}
 	e.positioned = true
-	return e.position(e.reply)
+	return e.position(e.loop.reply)
 }

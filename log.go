@@ -48,7 +48,7 @@ type Log struct {
 // last one took.
 type Entry struct {
 	Index   uint64    // the log index of Command; several commands may share one
-	Command []byte    // the command to apply, which the loop may keep; see Entry.Reply
+	Command []byte    // the command to apply, a copy that the loop may keep; see Entry.Reply
 	Restore io.Reader // a snapshot, as written to Save, that replaces the state
 	Save    io.Writer // receives a snapshot of the state
 
@@ -76,13 +76,13 @@ type Entry struct {
 	positioned bool   // Position was called
 	work       uint32 // loop.worksDone when the body got the entry
 	loop       *loop  // nil if the program has made the entry itself
-	reply      []byte
 	position   func(reply []byte) []byte
 }
 
 // Reply sets the result that [Log.Propose] returns for the entry's command. The last call counts,
-// and without a call the result is empty. Reply panics after [Entry.Position], which includes the
-// result. After the loop's body has ended, it has no effect but a line in the node's log.
+// and without a call the result is empty. Reply copies result, which may therefore be a database's
+// own memory. Reply panics after [Entry.Position], which includes the result. After the loop's body
+// has ended, it has no effect but a line in the node's log.
 //
 // Only a command has a result. An entry with Save that gets a result that is not empty, and no
 // bytes, is a failed snapshot, because the loop has probably taken it for a command.
@@ -93,10 +93,9 @@ func (e *Entry) Reply(result []byte) {
 	if e.positioned {
 		panic("drystone: Entry.Reply must be called before Entry.Position")
 	}
-	if e.loop != nil && !e.loop.checkReply(e) {
-		return
+	if e.loop != nil && e.loop.checkReply(e) {
+		e.loop.reply = append(e.loop.reply[:0], result...)
 	}
-	e.reply = result
 }
 
 // Fail stops the node, and makes [Node.Wait] return an error that wraps err. Call it if the loop
@@ -175,7 +174,8 @@ func (l *Log) UseFreeze() {
 
 // Frees sets the function that reports whether a command removes data and adds none. Only such
 // commands are accepted when the log is out of space: see [Operation.Frees]. Set the same function
-// on every node. It must depend on the command alone, and may be called from any goroutine.
+// on every node. It must depend on the command alone, and may be called from any goroutine. It must
+// not modify the command, nor keep it after it has returned.
 func (l *Log) Frees(frees func(command []byte) bool) { l.frees.Store(&frees) }
 
 func (l *Log) isFreeing(command []byte) bool {
@@ -219,6 +219,9 @@ func (l *Log) Committed() iter.Seq[*Entry] {
 // Propose waits until the deadline of ctx, or for 10 seconds if ctx has none.
 //
 // A command may have 4.5 times as many bytes as the setting max_value_bytes, 4.5 MiB by default.
+//
+// The caller may reuse command once Propose has returned, even with [ErrUnknown]. The result is a
+// copy that belongs to the caller. The same holds for [Log.ProposeOnce] and [Log.ProposeBatch].
 func (l *Log) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	return l.ProposeOnce(ctx, "", command)
 }

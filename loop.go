@@ -48,12 +48,16 @@ type loop struct {
 	body    func(*Entry) bool
 	current *Entry  // that the body has; nil between entries
 	failed  error   // see Fail
+	reply   []byte  // to the current or last entry; its memory is reused for the next
 	entries []Entry // not delivered yet; each is delivered once, so the user may keep it
 }
 
 // entriesPerAllocation is small, because an Entry that the user keeps holds its neighbours too.
 // That many entries just fit into an allocation of 1 KiB.
 const entriesPerAllocation = 8
+
+// maxIdleReplyBytes is the largest buffer for replies that the loop keeps between two works.
+const maxIdleReplyBytes = 1 << 20
 
 func newLoop() *loop {
 	l := &loop{work: make(chan func()), result: make(chan error, 1), ended: make(chan struct{})}
@@ -146,6 +150,7 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	e.loop = l
 	e.work = l.worksDone.Load()
 	l.current = e
+	l.reply = l.reply[:0]
 	if task.Fail != nil {
 		l.saving.begin(e)
 	}
@@ -165,7 +170,7 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	case <-l.ended:
 	default:
 		if more {
-			return e.reply
+			return l.reply
 		}
 	}
 	panic(errLoopEnded)
@@ -234,6 +239,9 @@ func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
 			l.body = body
 			err := l.do(work)
 			l.worksDone.Add(1)
+			if cap(l.reply) > maxIdleReplyBytes {
+				l.reply = nil
+			}
 			if err != nil {
 				l.cause.Store(&err)
 			}

@@ -20,6 +20,9 @@ import (
 // panics if In or Out has no JSON encoding, if In cannot be saved in the log, if its function is
 // nil, or if its name is already taken or breaks the naming rules described at [New].
 //
+// Inputs and results are copies. An operation may keep its input in the state, and may return a
+// part of the state, which is encoded before the next write.
+//
 // # Inputs and results
 //
 // A caller passes the fields of a struct as a JSON object, as flags on the command line, or, for a

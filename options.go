@@ -12,7 +12,8 @@ import (
 )
 
 // Options configures a node for [App.Start] and [OpenLog]. The zero value is a single-node cluster
-// that does not listen for HTTP.
+// that does not listen for HTTP. The node keeps neither Cluster nor Flags, so the caller may reuse
+// those slices.
 //
 // The options are validated like the flags of the serve command, and an error names the invalid
 // field. Options that release 0.5 accepted still start a node, with a warning if serve would refuse

@@ -1,6 +1,7 @@
 package drystonetest
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,6 +27,7 @@ const electionTimeout = 30 * time.Second
 // test fails if a node cannot start, or if there is no leader within 30 seconds.
 func Start[S any](t testing.TB, app *drystone.App[S], flags ...string) Cluster {
 	t.Helper()
+	flags = slices.Clone(flags) // Restart uses them later
 	nodes := make(Cluster, 3)
 	free, err := ports.Free(len(nodes))
 	if err != nil {
