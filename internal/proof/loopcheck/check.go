@@ -50,9 +50,14 @@ func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []Not
 			"the program proposes")
 	}
 	c := &checker{
-		t: t, program: program, log: slices.Concat(commands, commands), dir: tempDir(t),
-		snapshots: map[int]snapshot{},
+		t: t, program: program, log: slices.Concat(commands, commands), snapshots: map[int]snapshot{},
 	}
+	call := countCall(t)
+	if ownOrder != nil {
+		c.runAsChild(call)
+		return nil, nil
+	}
+	c.dir = tempDir(t)
 	for _, check := range []func() error{
 		c.recordReference, c.checkClocks, c.checkSnapshots, c.checkLateViews, c.checkOldData,
 		c.checkRestarts, c.checkRepeats, c.checkSharedIndexes, c.checkPauses,
@@ -60,6 +65,9 @@ func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []Not
 		if err := check(); err != nil {
 			return c.notes, err
 		}
+	}
+	if c.onDisk {
+		c.checkInChild(call)
 	}
 	return c.notes, nil
 }

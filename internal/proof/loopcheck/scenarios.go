@@ -83,9 +83,9 @@ func (c *checker) checkClocks() error {
 	return c.check(scenarios...)
 }
 
-// checkSnapshots saves one replica at each cut, and restores each snapshot on a new replica.
-func (c *checker) checkSnapshots() error {
-	err := c.check(scenario{
+// saveAtCuts saves one replica at each cut.
+func (c *checker) saveAtCuts() error {
+	return c.check(scenario{
 		story: "is saved between the commands", cause: causeSaving,
 		play: func(r *replica) {
 			for _, cut := range c.cuts() {
@@ -94,7 +94,11 @@ func (c *checker) checkSnapshots() error {
 			}
 		},
 	})
-	if err != nil {
+}
+
+// checkSnapshots takes a snapshot at each cut, and restores each on a new replica.
+func (c *checker) checkSnapshots() error {
+	if err := c.saveAtCuts(); err != nil {
 		return err
 	}
 	var scenarios []scenario

@@ -1,0 +1,115 @@
+package loopcheck
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/service/application"
+)
+
+// The Restore of OpenDiskLog is a stream, which fails if the node is closed or the snapshot is
+// damaged. The Restore of OpenLog comes from memory, and cannot fail.
+
+var errCutRestore = errors.New("CheckLoop lets this Restore fail halfway, on purpose")
+
+// cutPosition is the Entry.Position of a Restore that fails. A program cannot look into a position.
+const cutPosition = "the position of an incomplete Restore"
+
+const (
+	storyCutRestore = "got a Restore whose reader failed halfway, and was then restarted"
+
+	warningKeptPosition = "the loop stored Entry.Position although the reader of Entry.Restore had " +
+		"failed halfway, so its database has a position with only a part of the state. It probably " +
+		"takes every error for the end, as `for scanner.Scan()` does. After any error but io.EOF, " +
+		"store no position, and call Entry.Fail"
+	causeCutRestore = "Restore probably changes the stored state while the old position is still " +
+		"stored, or leaves data that a later Restore keeps. Replace both in one transaction, or " +
+		"delete the position first."
+	noteNoReturn = "the program did not return after the reader of Entry.Restore had failed, so " +
+		"CheckLoop did not restart it. A deferred Close may wait for an open transaction"
+)
+
+// cutReader fails in place of the end of its bytes.
+type cutReader struct {
+	from      io.Reader
+	hasFailed atomic.Bool
+}
+
+func (r *cutReader) Read(b []byte) (int, error) {
+	n, err := r.from.Read(b)
+	if err == nil {
+		return n, nil
+	}
+	r.hasFailed.Store(true)
+	return n, errCutRestore
+}
+
+// checkCutRestore lets a Restore fail on a replica that has a state, and restarts the replica. It
+// must then have its old state or no position. The findings are only notes. The program may react
+// to the error in any way, so checkCutRestore must run in a process of its own: see isolation.go.
+func (c *checker) checkCutRestore() {
+	err := c.recordReference()
+	if err == nil {
+		err = c.saveAtCuts()
+	}
+	if err != nil {
+		c.note(noteNotChecked + err.Error())
+		return
+	}
+	c.notes = nil // the test's own process has them already
+	state := c.snapshots[c.largestCut()].state()
+	s := scenario{story: storyCutRestore, cause: causeCutRestore}
+	r := newReplica(c, s)
+	r.start()
+	r.applyTo(len(c.log) / 2)
+	if r.err != nil {
+		c.note(noteNotChecked + r.err.Error())
+		return
+	}
+	reader := &cutReader{from: strings.NewReader(state[:len(state)/2])}
+	if !r.restoreAndStop(reader) {
+		c.note(noteNoReturn)
+		return
+	}
+	if !reader.hasFailed.Load() {
+		return // the loop needs no more than it has read
+	}
+	r.durable = 0 // the program may have deleted its position
+	r.start()
+	if isClosed(r.process.opened) && string(r.process.position) == cutPosition {
+		c.warn(warningKeptPosition)
+		return
+	}
+	r.applyTo(len(c.log))
+	r.stop()
+	if r.difference != nil {
+		c.warn(c.reportAt(*r.difference, s).Error())
+	} else if r.err != nil {
+		c.warn(r.err.Error())
+	}
+}
+
+// restoreAndStop delivers a Restore, and then ends the loop. It reports whether the program has
+// returned or panicked in time. The machine takes no part, because its own defenses against an
+// incomplete state would hide the program's mistake.
+func (r *replica) restoreAndStop(state io.Reader) bool {
+	p := r.process
+	task := application.LogTask{
+		Restore:  bufio.NewReader(state),
+		Position: func([]byte) []byte { return []byte(cutPosition) },
+	}
+	go func() {
+		defer p.log.Stop()
+		_ = p.log.Loop.Run(func() { p.log.Loop.Deliver(task) }) // a correct loop fails here
+	}()
+	select {
+	case <-p.exited:
+		return true
+	case <-time.After(stepTimeout):
+		return false
+	}
+}

@@ -1,0 +1,155 @@
+package loopcheck
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// A correct program may answer a failed Restore with log.Fatal, os.Exit or t.Error. None of them
+// can be intercepted, and none may fail the user's test. So the test binary runs that one test
+// again in a child process. There the same call of Check plays only the failing Restore, writes its
+// notes to a file, and exits. The child's output and exit code are ignored.
+
+const (
+	// orderVariable is the environment variable that gives a child process its order, as JSON.
+	orderVariable = "DRYSTONETEST_LOOP_CHILD"
+	// childTimeout includes the time that the test takes to reach its call of Check.
+	childTimeout = 30 * time.Second
+
+	noteNotChecked = "CheckLoop has not checked the state after a Restore that fails halfway: "
+	noteNotReached = noteNotChecked + "a second run of the test did not reach this call"
+	noteExited     = noteNotChecked + "the program ended its process, or took too long"
+)
+
+// order tells a child process which call of Check it is started for.
+type order struct {
+	Test   string
+	Call   int    // counts the test's calls, from 1
+	Result string // the file for the notes
+}
+
+var (
+	// ownOrder is nil unless this process is such a child.
+	ownOrder = takeOrder()
+	// A child starts as this process did, whatever the tests have changed since.
+	startEnvironment = os.Environ()
+	startDir, _      = os.Getwd()
+
+	callCounts sync.Map // from a *testing.T to the int number of its calls of Check
+)
+
+// takeOrder removes the order from the environment, so that no further process inherits it.
+func takeOrder() *order {
+	o := new(order)
+	if json.Unmarshal([]byte(os.Getenv(orderVariable)), o) != nil {
+		return nil
+	}
+	_ = os.Unsetenv(orderVariable)
+	return o
+}
+
+// countCall returns the number of this call of Check within its test.
+func countCall(t *testing.T) int {
+	previous, isKnown := callCounts.LoadOrStore(t, 0)
+	if !isKnown {
+		t.Cleanup(func() { callCounts.Delete(t) })
+	}
+	call := previous.(int) + 1
+	callCounts.Store(t, call)
+	return call
+}
+
+// runAsChild checks a failing Restore and exits, if the order is for this call. It skips the
+// cleanup of the test and of TestMain, which might remove files that the parent still needs.
+func (c *checker) runAsChild(call int) {
+	if ownOrder.Test != c.t.Name() || ownOrder.Call != call {
+		return
+	}
+	c.dir = filepath.Dir(ownOrder.Result)
+	writeNotes := func(notes []Note) {
+		encoded, _ := json.Marshal(notes)                 // cannot fail
+		_ = os.WriteFile(ownOrder.Result, encoded, 0o600) // the parent notices a missing file
+	}
+	writeNotes([]Note{{Text: noteExited}})
+	c.checkCutRestore()
+	writeNotes(c.notes)
+	os.Exit(1) // package testing turns the code 0 into a panic, if its flags say so
+}
+
+// checkInChild has a child process check a failing Restore, and adds that child's notes.
+func (c *checker) checkInChild(call int) {
+	if !testing.Testing() {
+		return // any other program would ignore -test.run
+	}
+	notes, err := c.runChild(call)
+	if err != nil {
+		c.note(noteNotReached)
+	}
+	for _, note := range notes {
+		c.addNote(note)
+	}
+}
+
+func (c *checker) runChild(call int) (notes []Note, err error) {
+	binary, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(c.dir, "child")
+	if err != nil {
+		return nil, err
+	}
+	timeout := childTimeout
+	if deadline, ok := c.t.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/10)
+	}
+	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
+	defer cancel()
+	o := order{Test: c.t.Name(), Call: call, Result: filepath.Join(dir, "notes.json")}
+	encoded, _ := json.Marshal(o) // cannot fail
+	child := exec.CommandContext(ctx, binary, childArguments(o.Test)...)
+	child.Dir = startDir
+	child.Env = append([]string{}, startEnvironment...)
+	child.Env = append(child.Env, orderVariable+"="+string(encoded), "TMPDIR="+c.t.TempDir())
+	child.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := child.Start(); err != nil {
+		return nil, err
+	}
+	_ = child.Wait()
+	_ = syscall.Kill(-child.Process.Pid, syscall.SIGKILL) // processes that its test has started
+	result, err := os.ReadFile(o.Result)
+	if err != nil {
+		return nil, err
+	}
+	err = json.Unmarshal(result, &notes)
+	return notes, err
+}
+
+// childArguments returns the flags that run only one test, with the user's own flags. Those of
+// package testing are left out, because they name the files of this process, such as its profiles.
+func childArguments(test string) []string {
+	levels := strings.Split(test, "/")
+	for i, name := range levels {
+		levels[i] = "^" + regexp.QuoteMeta(name) + "$"
+	}
+	arguments := []string{
+		"-test.run=" + strings.Join(levels, "/"), "-test.timeout=" + childTimeout.String(),
+	}
+	flag.Visit(func(f *flag.Flag) {
+		if !strings.HasPrefix(f.Name, "test.") || f.Name == "test.short" {
+			arguments = append(arguments, fmt.Sprintf("-%s=%s", f.Name, f.Value))
+		}
+	})
+	return arguments
+}
