@@ -65,3 +65,14 @@ func TestDiskLogRefusesOtherBytes(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 }
+
+// The command status and the dashboard recognize a state without a quota by these two fields.
+func TestDiskLogStatusHasNoDataSize(t *testing.T) {
+	inBubble(t, func(b *bubble) {
+		log := follow(b.openDisk(b.options(1, 1), nil), func(e *drystone.Entry) { e.Position() })
+		b.propose(log, "command", 3)
+		if s := log.Node().Status(); s.Version != "log" || s.DataBytes != 0 {
+			b.Errorf("the status has the version %q and %d bytes of data", s.Version, s.DataBytes)
+		}
+	})
+}

@@ -9,6 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
+// logProgram is the Status.Version of a node of drystone.OpenLog or drystone.OpenDiskLog.
+const logProgram = "log"
+
 // formatData returns the line of `status` about the size of the data and its quota, or "" if the
 // nodes report neither.
 func (o *ClusterView) formatData() string {
@@ -16,6 +19,8 @@ func (o *ClusterView) formatData() string {
 	switch {
 	case s == nil || s.Health == api.HealthBootstrapping:
 		return ""
+	case s.Version == logProgram && s.DataBytes == 0:
+		return "" // the state of OpenDiskLog is never measured, and has no quota
 	case s.Settings.MaxDataBytes > 0:
 		return fmt.Sprintf("data: %s of %s (max-data-bytes)\n", words.Size(s.DataBytes),
 			words.Size(s.Settings.MaxDataBytes))

@@ -53,6 +53,8 @@ export function Cluster({ app }) {
         .filter((x) => x.backup_age_ms !== undefined)
         .sort((a, b) => a.backup_age_ms - b.backup_age_ms);
       const warnings = warningsOf(members);
+      // The state of OpenDiskLog is never measured, and has no quota.
+      const isMeasured = s.version !== "log" || s.data_bytes > 0;
       return html`
       ${
         warnings.length > 0 &&
@@ -61,7 +63,7 @@ export function Cluster({ app }) {
       }
       <section class="card"><h2>Cluster <small>${s.cluster_id}, cluster version ${s.cluster_version}</small></h2>
         <dl class="figures">
-          <div><dt>data</dt><dd>${usage("data", s.data_bytes, s.settings.max_data_bytes, size)}</dd></div>
+          <div><dt>data</dt><dd>${isMeasured ? usage("data", s.data_bytes, s.settings.max_data_bytes, size) : "not measured"}</dd></div>
           <div><dt>stored replies</dt><dd>${usage("stored replies", s.requests_bytes, s.settings.max_requests_bytes, size)}</dd></div>
           <div><dt>sessions</dt><dd>${usage("sessions", s.sessions, s.settings.max_sessions, number)}</dd></div>
           <div><dt>last backup</dt><dd>${backups.length ? `${timeSpan(backups[0].backup_age_ms)} ago, by ${name(backups[0].node_id)}` : "none since the nodes started"}</dd></div>
