@@ -18,22 +18,37 @@ var Backup = &operation.Description{
 // call's timeout applies to this step, and not to the writing. The caller must call release when it
 // has written the backup.
 func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release func(), _ *Error) {
-	if e := c.checkRole(); e != nil {
-		return nil, nil, e
-	}
-	release, e := c.HoldFrozen(ctx, ForBackup, c.timeout/2)
+	release, e := c.AdmitBackup(ctx)
 	if e != nil {
 		return nil, nil, e
 	}
-	_, e = c.readAcknowledged(ctx, api.SettingsQuery)
-	if e == nil {
-		backup, e = c.freeze(ctx)
-	}
+	backup, e = c.freeze(ctx)
 	if e != nil {
 		release()
 		return nil, nil, e
 	}
 	return backup, release, nil
+}
+
+// AdmitBackup does all that FreezeBackup does before it freezes the state. So it shows whether a
+// backup could begin, without a view of a program's database. The caller must call release.
+func (c *Call) AdmitBackup(ctx context.Context) (release func(), _ *Error) {
+	if e := c.checkRole(); e != nil {
+		return nil, e
+	}
+	release, e := c.HoldFrozen(ctx, ForBackup, c.timeout/2)
+	if e != nil {
+		return nil, e
+	}
+	_, e = c.readAcknowledged(ctx, api.SettingsQuery)
+	if e == nil && c.gateway.config.Freeze == nil {
+		e = NewError(CodeNotFound, "This node does not make backups.")
+	}
+	if e != nil {
+		release()
+		return nil, e
+	}
+	return release, nil
 }
 
 // readAcknowledged queries this node once it has applied all acknowledged writes. A linearizable
@@ -61,13 +76,9 @@ func (c *Call) readAcknowledged(ctx context.Context, kind api.QueryKind) (
 }
 
 func (c *Call) freeze(ctx context.Context) (io.WriterTo, *Error) {
-	g := c.gateway
-	if g.config.Freeze == nil {
-		return nil, NewError(CodeNotFound, "This node does not make backups.")
-	}
 	ctx, cancel := c.Context(ctx)
 	defer cancel()
-	backup, err := g.config.Freeze(ctx)
+	backup, err := c.gateway.config.Freeze(ctx)
 	switch {
 	case err == nil:
 		return backup, nil

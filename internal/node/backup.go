@@ -3,21 +3,36 @@ package node
 import (
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // Freeze returns the state that this node has applied, to be written as a full backup. It delays
 // the applier as long as the start of a snapshot does, and needs no disk space. It fails if the
-// node has not loaded its data, if it stops, or if ctx ends first.
+// node has not loaded its data, if it stops, or if ctx ends first. The caller must write or
+// discard the result.
 func (n *Node) Freeze(ctx context.Context) (*backup.Full, error) {
 	m := n.joined()
 	if m == nil {
 		return nil, errClosed
 	}
-	return withWholeState(ctx, m, m.applier.freeze)
+	outcome := make(chan error, 1)
+	full, err := withWholeState(ctx, m, func(deliver func(*backup.Full)) {
+		m.applier.freeze(func(full *backup.Full) {
+			deliver(full)
+			go func() {
+				if <-outcome != nil { // ctx has ended at the same moment
+					full.Discard()
+				}
+			}()
+		})
+	})
+	outcome <- err
+	return full, err
 }
 
 // freeze delivers the backup before it freezes the state, which may take a program any time.
@@ -70,18 +85,34 @@ func (n *Node) Spool(frozen io.WriterTo) io.WriterTo {
 type futureState struct {
 	frozen  chan io.WriterTo
 	stopped <-chan struct{}
+	isTaken atomic.Bool
 }
 
 func (s *futureState) WriteTo(to io.Writer) (int64, error) {
+	state := s.take()
+	if state == nil {
+		return 0, errClosed
+	}
+	return state.WriteTo(to)
+}
+
+// Discard serves statemachine.Discard.
+func (s *futureState) Discard() { go func() { statemachine.Discard(s.take()) }() }
+
+// take waits for the state. It returns nil if that is taken already, or if the node stops first.
+func (s *futureState) take() io.WriterTo {
+	if s.isTaken.Swap(true) {
+		return nil
+	}
 	select {
 	case state := <-s.frozen:
-		return state.WriteTo(to)
+		return state
 	case <-s.stopped:
 	}
 	if len(s.frozen) == 0 {
-		return 0, errClosed
+		return nil
 	}
-	return (<-s.frozen).WriteTo(to)
+	return <-s.frozen
 }
 
 // startBackupQueue passes what the node has loaded to its continuous backup, if it has one.

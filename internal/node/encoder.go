@@ -82,6 +82,9 @@ type watchedState struct {
 	applier *applier
 }
 
+// Discard serves statemachine.Discard.
+func (s watchedState) Discard() { statemachine.Discard(s.content) }
+
 func (s watchedState) WriteTo(to io.Writer) (int64, error) {
 	began := time.Now()
 	written, err := s.content.WriteTo(to)

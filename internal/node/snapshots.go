@@ -78,6 +78,7 @@ func (a *applier) snapshotIfDue() {
 		began := time.Now()
 		paced := &pacedSnapshot{content: frozen, stop: n.ctx.Done(), shouldYield: a.shouldYield}
 		size, err := n.store.SaveSnapshot(meta, paced)
+		statemachine.Discard(frozen) // it is unwritten if its file could not be created
 		if errors.Is(err, errClosed) {
 			return
 		}

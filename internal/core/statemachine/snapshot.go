@@ -294,3 +294,15 @@ func writeResult(w *replyWriter, r *api.Result) {
 	w.Bool(r.Replayed)
 	w.Uvarint(r.Serial)
 }
+
+// Discard releases what a snapshot holds until it is written, such as a read transaction of the
+// program's database. It does not wait, and has no effect once the snapshot was written. A wrapper
+// of a snapshot must pass the call on, with a method Discard.
+func Discard(snapshot io.WriterTo) {
+	if s, ok := snapshot.(interface{ Discard() }); ok {
+		s.Discard()
+	}
+}
+
+// Discard passes the call on to the machine's part.
+func (f *frozen) Discard() { Discard(f.machine) }

@@ -318,6 +318,7 @@ func (c *Continuous) startFull(ctx context.Context) error {
 	}
 	full.Origin = c.origin
 	if err := c.appendUpTo(full.Index); err != nil {
+		full.Discard()
 		return err
 	}
 	c.chain.beginFull(full.Index)
@@ -337,6 +338,7 @@ func (c *Continuous) startFull(ctx context.Context) error {
 func (j *fullJob) write(ctx context.Context) error {
 	file, err := Create(j.path)
 	if err != nil {
+		j.full.Discard()
 		return err
 	}
 	defer file.Close()

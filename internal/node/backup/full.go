@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"io"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
 // Full is a frozen state that can be written as a full backup.
@@ -16,6 +18,9 @@ type Full struct {
 	// it is nil, WriteTo never pauses.
 	Applied func() uint64
 }
+
+// Discard releases the state of a backup that will not be written; see statemachine.Discard.
+func (f *Full) Discard() { statemachine.Discard(f.State) }
 
 // WriteTo writes the backup in chunks of 64 KiB. After an error it writes no end record, so a
 // reader cannot take the output for a complete backup.

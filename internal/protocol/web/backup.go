@@ -3,6 +3,7 @@ package web
 import (
 	_ "embed"
 	"io"
+	"net/http"
 	"strings"
 	"time"
 
@@ -31,6 +32,14 @@ func streamBackup(x *Exchange) {
 	if !x.noParameters() || !x.Begin() {
 		return
 	}
+	download := Download{"a backup", "drystone.backup", BytesType[0]}
+	if x.r.Method == http.MethodHead {
+		if release, e := x.Call.AdmitBackup(x.r.Context()); x.Check(e) {
+			release()
+			x.SendDownload(download, nil) // it sends only the header
+		}
+		return
+	}
 	backup, release, e := x.Call.FreezeBackup(x.r.Context())
 	if !x.Check(e) {
 		return
@@ -40,7 +49,7 @@ func streamBackup(x *Exchange) {
 		_, err := backup.WriteTo(w)
 		return err
 	}
-	if x.SendDownload(Download{"a backup", "drystone.backup", BytesType[0]}, write) {
+	if x.SendDownload(download, write) {
 		x.api.RecordBackup()
 	}
 }

@@ -42,7 +42,7 @@ type LogLoop interface {
 	// work panics with an error.
 	Run(work func()) error
 	// Deliver runs the loop's body for a task. It must be called within Run. It panics with an error
-	// if the loop ends.
+	// if the loop ends. The reply is valid until the next Deliver.
 	Deliver(LogTask) (reply []byte)
 	// Fail makes the current Deliver panic with an error, once the loop's body has returned.
 	Fail(error)
@@ -177,7 +177,7 @@ func (m *LogMachine) freezeOrSave(head []byte, to io.Writer) (frozen io.WriterTo
 	if views := m.Views(); views != nil {
 		view := views.freeze(loop, head, &m.mistake)
 		if loop.err != nil {
-			view.discard()
+			view.Discard()
 			return failedView{loop.err}, false
 		}
 		return view, false
@@ -193,6 +193,9 @@ type logSnapshot struct {
 	content io.WriterTo
 	machine *LogMachine
 }
+
+// Discard serves statemachine.Discard.
+func (s logSnapshot) Discard() { statemachine.Discard(s.content) }
 
 func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
 	written, err := s.content.WriteTo(to)

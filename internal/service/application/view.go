@@ -113,7 +113,7 @@ func (all *Views) freeze(loop LogLoop, head []byte, mistake *Mistake) *viewSnaps
 		all.release(v)
 	}
 	s := &viewSnapshot{v, all}
-	// A backup may be dropped before it is written, for example if its client has left.
+	// This is the last resort for a snapshot that is dropped without WriteTo or Discard.
 	runtime.AddCleanup(s, func(v *view) { go all.release(v) }, v)
 	return s
 }
@@ -152,8 +152,8 @@ type viewSnapshot struct {
 	views *Views
 }
 
-// discard releases a snapshot that will not be written. It does not wait for the view's function.
-func (s *viewSnapshot) discard() { go s.views.release(s.view) }
+// Discard releases a snapshot that will not be written. It does not wait for the view's function.
+func (s *viewSnapshot) Discard() { go s.views.release(s.view) }
 
 func (s *viewSnapshot) WriteTo(to io.Writer) (int64, error) {
 	defer runtime.KeepAlive(s)
