@@ -53,7 +53,7 @@ type loop struct {
 }
 
 // entriesPerAllocation is small, because an Entry that the user keeps holds its neighbours too.
-// That many entries just fit into an allocation of 1 KiB.
+// That many entries take less than 1 KiB.
 const entriesPerAllocation = 8
 
 // maxIdleReplyBytes is the largest buffer for replies that the loop keeps between two works.
