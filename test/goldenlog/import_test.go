@@ -1,10 +1,10 @@
 package goldenlog
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/store/importer"
@@ -25,11 +25,13 @@ type stackPart struct {
 	Items []namedItem
 }
 
-// namedItem is a unique job, whose value is its name, or else a kept name.
+// namedItem is a kept name, or a job with a unique name or a group. Its value is the unique name.
 type namedItem struct {
 	Unique, Error           string
 	Deliveries, DelayMs, At uint64
 	Keeps, IsKept, IsDone   bool
+	Group                   keyspace.JobGroup
+	IsRetry, IsParked       bool
 }
 
 // batchOf returns a batch that merges the parts of a JSON array.
@@ -39,7 +41,8 @@ func batchOf(text string) *importer.Batch {
 		stackPart
 	}
 	decodeJSON(text, &parts)
-	batch := &importer.Batch{ID: strings.Repeat("i", importer.IDBytes), Mode: importer.Merge}
+	id := sha256.Sum256([]byte(text)) // the store would skip a part of an ID that a setup has used
+	batch := &importer.Batch{ID: string(id[:]), Mode: importer.Merge}
 	for i, p := range parts {
 		if p.Stack != "" {
 			batch.Parts = p.stackPart.appendTo(batch.Parts)
@@ -90,20 +93,29 @@ func (p *stackPart) appendTo(out []byte) []byte {
 }
 
 func (i *namedItem) appendTo(out []byte) []byte {
-	const failureFollows, nameFollows, keptNameEnd = 0x80, 0x40, 0x60
+	const failureFollows, nameFollows, keptNameEnd, groupFollows = 0x80, 0x40, 0x60, 0x10
 	value := i.Unique
-	member := binary.AppendUvarint(binary.AppendUvarint(nil, i.Deliveries), i.DelayMs)
-	switch {
-	case i.IsKept:
-		member = append(member, keptNameEnd)
+	var end byte
+	var details []byte
+	if i.IsKept {
+		end = keptNameEnd
 		value = ""
-	case i.Error != "":
-		member = codec.AppendString(append(member, nameFollows|failureFollows), i.Error)
-		member = append(member, 9, 3) // failed at 9 ms, after three deliveries
-	default:
-		member = append(member, nameFollows)
+	} else if i.Error != "" {
+		end = failureFollows
+		details = codec.AppendString(details, i.Error)
+		details = append(details, 9, 3) // failed at 9 ms, after three deliveries
 	}
-	member = codec.AppendBool(codec.AppendString(member, i.Unique), i.Keeps || i.IsDone)
+	if i.Unique != "" || i.Group.Name == "" {
+		end |= nameFollows
+		details = codec.AppendBool(codec.AppendString(details, i.Unique), i.Keeps || i.IsDone)
+	}
+	if i.Group.Name != "" {
+		end |= groupFollows
+		details = binary.AppendUvarint(codec.AppendString(details, i.Group.Name), i.Group.Concurrency)
+		details = codec.AppendBool(codec.AppendBool(details, i.IsRetry), i.IsParked)
+	}
+	member := binary.AppendUvarint(binary.AppendUvarint(nil, i.Deliveries), i.DelayMs)
+	member = append(append(member, end), details...)
 	if i.At > 0 {
 		member = binary.AppendUvarint(member, i.At)
 	}

@@ -2,6 +2,7 @@ package goldenlog
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,6 +35,18 @@ func argumentsOf(command string) (arguments [][]byte) {
 		arguments = append(arguments, slices.Repeat(group, copies)...)
 	}
 	return arguments
+}
+
+var repeatedString = regexp.MustCompile(`"[^"]*"(\^\^\d+)?@\d+`)
+
+// expandJSON replaces "x"@9 with nine such strings, and "x"^^3@9 with nine strings "xxx".
+func expandJSON(text string) string {
+	return repeatedString.ReplaceAllStringFunc(text, func(word string) string {
+		word, copies := cutCount(word, "@")
+		word, length := cutCount(word, "^^")
+		element := `"` + strings.Repeat(strings.Trim(word, `"`), length) + `"`
+		return strings.Join(slices.Repeat([]string{element}, copies), ", ")
+	})
 }
 
 func cutCount(word, separator string) (string, int) {

@@ -106,6 +106,9 @@ func (r *recorder) addLine(line string) {
 		r.add(e, "script with many steps", evalOf(rest, admin, nil))
 	case first == "http":
 		r.addWrite(e, "http", stepOf(rest).Encoded)
+	case first == "http2M":
+		e.ValueBytes = 2 << 20
+		r.add(e, "http with large values", stepOf(rest).Encoded)
 	case first == "read":
 		r.add(entry{Command: line, Read: true}, "http", stepOf(rest).Encoded)
 	case first == "txn":
@@ -139,7 +142,7 @@ func stepOf(text string) native.Step {
 }
 
 func decodeJSON(text string, value any) {
-	input := json.NewDecoder(strings.NewReader(text))
+	input := json.NewDecoder(strings.NewReader(expandJSON(text)))
 	input.DisallowUnknownFields()
 	must(0, input.Decode(value))
 }

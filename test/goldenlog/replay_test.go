@@ -35,6 +35,7 @@ type entry struct {
 
 	ScriptBytes uint64 `json:",omitempty"` // if not 0, the setting max_script_bytes
 	ScriptSteps uint64 `json:",omitempty"` // if not 0, the setting max_script_steps
+	ValueBytes  uint64 `json:",omitempty"` // if not 0, the setting max_value_bytes
 }
 
 // player applies entries at one cluster version.
@@ -60,6 +61,9 @@ func (p *player) apply(e *entry) string {
 	}
 	if e.ScriptSteps > 0 {
 		ctx.Settings.MaxScriptSteps = e.ScriptSteps
+	}
+	if e.ValueBytes > 0 {
+		ctx.Settings.MaxValueBytes = e.ValueBytes
 	}
 	if e.Trial {
 		ctx.Allowance = 4096
