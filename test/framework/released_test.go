@@ -151,7 +151,13 @@ func TestReleasedServiceJobs11(t *testing.T) {
 }
 
 // The test of release 0.12 covers Meta.LimitedStacks, many unique jobs, and a changed rate.
-func TestReleasedServiceJobs12(t *testing.T) { runReleasedJobsTest(t, proc.Release12) }
+func TestReleasedServiceJobs12(t *testing.T) {
+	slow.Nightly(t)
+	runReleasedJobsTest(t, proc.Release12)
+}
+
+// The test of release 0.13 covers the groups of jobs, and the route of a queue's history.
+func TestReleasedServiceJobs13(t *testing.T) { runReleasedJobsTest(t, proc.Release13) }
 
 func runReleasedJobsTest(t *testing.T, release string) {
 	t.Parallel()

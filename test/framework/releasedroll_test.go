@@ -17,19 +17,32 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
-// A service on drystone 0.12 rolls to this build. The nodes are real processes, because one process
-// cannot link both versions. The subtests share the two binaries of testdata/parcels.
+// A service on drystone 0.12 rolls to this build. The subtests share the two binaries.
 func TestReleasedRoll12(t *testing.T) {
 	t.Parallel()
-	released := proc.ReleasedAt(t, proc.Release12).BuildService(t, "testdata/parcels/main.go")
-	current := filepath.Join(t.TempDir(), "parcels")
+	released, current := buildParcels(t, proc.Release12)
+	t.Run("nested field", func(t *testing.T) { checkRollToNestedField(t, released, current) })
+	t.Run("skipped commands", func(t *testing.T) { checkRollAfterSkips(t, released, current) })
+}
+
+// Unlike 0.12, release 0.13 announces the shapes of its inputs, and skips no command in a replay.
+func TestReleasedRoll13(t *testing.T) {
+	t.Parallel()
+	released, current := buildParcels(t, proc.Release13)
+	t.Run("nested field", func(t *testing.T) { checkRollToNestedField(t, released, current) })
+}
+
+// buildParcels builds testdata/parcels with a release and with this tree. The nodes are real
+// processes, because one process cannot link both versions.
+func buildParcels(t *testing.T, release string) (released, current string) {
+	released = proc.ReleasedAt(t, release).BuildService(t, "testdata/parcels/main.go")
+	current = filepath.Join(t.TempDir(), "parcels")
 	build := exec.CommandContext(t.Context(),
 		"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", current, "./testdata/parcels")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with this tree: %v\n%s", err, out)
 	}
-	t.Run("nested field", func(t *testing.T) { checkRollToNestedField(t, released, current) })
-	t.Run("skipped commands", func(t *testing.T) { checkRollAfterSkips(t, released, current) })
+	return released, current
 }
 
 // checkRollToNestedField rolls drystone forward, back and forward again with unchanged types. The

@@ -16,8 +16,8 @@ const (
 	debianSuite = "bookworm"
 
 	// The release from which the tests upgrade.
-	oldCommit  = proc.Release12
-	oldVersion = "0.12.0"
+	oldCommit  = proc.Release13
+	oldVersion = "0.13.0"
 )
 
 // cached returns a directory in the user's cache. If it does not exist yet, a bash script first

@@ -50,8 +50,9 @@ const (
 	Release10 = "5fb5d2ad"
 	Release11 = "f6975a0a"
 	Release12 = "1e5ccaae"
+	Release13 = "b9fc2edc"
 
-	latestRelease = Release12
+	latestRelease = Release13
 )
 
 var building sync.Mutex

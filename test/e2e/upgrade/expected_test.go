@@ -91,6 +91,9 @@ type expected struct {
 
 	// From release 0.12 on.
 	V13 *expectedV13
+
+	// From release 0.13 on.
+	V14 *expectedV14
 }
 
 // recordedPoint identifies the state after an entry.
@@ -150,6 +153,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	if want.V12 != nil {
 		want.V12.checkDeadlines(t, last)
 	}
+	if want.V14 != nil {
+		want.V14.checkDeadlines(t, last)
+	}
 	for _, n := range c.Nodes {
 		if id := e2e.NodeStatus(t, n).ClusterID; (id == want.Cluster) == want.restored {
 			t.Errorf("node %d is in cluster %s, and the data is from %s", n.ID, id, want.Cluster)
@@ -185,6 +191,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	}
 	if want.V13 != nil {
 		want.V13.check(t, c, want.restored)
+	}
+	if want.V14 != nil {
+		want.V14.check(t, c, want.restored, want.dir)
 	}
 	e2e.WaitEqual(t, c.URLs())
 }

@@ -20,6 +20,8 @@ func TestFoundingBeside11(t *testing.T) { foundBeside(t, proc.Release11) }
 
 func TestFoundingBeside12(t *testing.T) { foundBeside(t, proc.Release12) }
 
+func TestFoundingBeside13(t *testing.T) { foundBeside(t, proc.Release13) }
+
 func foundBeside(t *testing.T, release string) {
 	t.Parallel()
 	old := proc.ReleasedAt(t, release).Binary

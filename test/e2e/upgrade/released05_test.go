@@ -23,7 +23,7 @@ import (
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
 func TestReleasedExports05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.12 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
 	exportsReleased(t, proc.Release05)
 }
 
@@ -43,7 +43,7 @@ func exportsReleased(t *testing.T, release string) {
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.12 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.13 have these kinds of data too
 	importsReleased(t, proc.Release05)
 }
 
@@ -89,6 +89,9 @@ func importsReleased(t *testing.T, release string) {
 			want.V13.checkReads(t, n, true, lost...)
 			want.V13.Limits.withoutLimits().checkImported(t, n, lost...)
 		}
+		if want.V14 != nil {
+			want.V14.checkImported(t, n, false, lost)
+		}
 	})
 	t.Run("details", func(t *testing.T) {
 		n := importAll(t, "details.jsonl")
@@ -120,6 +123,9 @@ func importsReleased(t *testing.T, release string) {
 			want.V13.checkReads(t, n, true, neverExported...)
 			want.V13.checkImportedNames(t, n, dir)
 			want.V13.Limits.withFullBuckets().checkImported(t, n, neverExported...)
+		}
+		if want.V14 != nil {
+			want.V14.checkImported(t, n, true, neverExported)
 		}
 	})
 }

@@ -94,7 +94,13 @@ func TestReleasedData11(t *testing.T) {
 
 // TestReleasedData12 is the same for release 0.12, which adds pushes with many unique names, and
 // the tokens that a changed rate inherits.
-func TestReleasedData12(t *testing.T) { opensReleased(t, proc.Release12) }
+func TestReleasedData12(t *testing.T) {
+	slow.Nightly(t) // as for release 0.7
+	opensReleased(t, proc.Release12)
+}
+
+// TestReleasedData13 is the same for release 0.13, which adds the groups of jobs.
+func TestReleasedData13(t *testing.T) { opensReleased(t, proc.Release13) }
 
 func opensReleased(t *testing.T, release string) {
 	t.Parallel()
@@ -119,7 +125,7 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.12 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
 	restoresReleased(t, proc.Release05)
 }
 
@@ -153,7 +159,12 @@ func TestReleasedBackups11(t *testing.T) {
 	restoresReleased(t, proc.Release11)
 }
 
-func TestReleasedBackups12(t *testing.T) { restoresReleased(t, proc.Release12) }
+func TestReleasedBackups12(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release12)
+}
+
+func TestReleasedBackups13(t *testing.T) { restoresReleased(t, proc.Release13) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

@@ -74,9 +74,17 @@ POST stacks/l/limit {"rate":<rate>,"per_ms":60000}`, -1)
 		`POST stacks/l/push {"values":["a","b"],"uniques":["<n>","<n>"],"delay_ms":<ms>,"keep_ms":<ms>}`,
 	}
 
+	// These patterns are drawn only from version 14 on.
+	heldRequests14 = []string{
+		`POST stacks/<s>/push {"values":["<v>","<v>","<v>"],"group":"<group>"}`,
+		`POST stacks/l/push {"values":["a","b","c"],"group":"<group>","group_concurrency":<n>}`,
+		`POST stacks/l/push {"value":"<v>","group":"<group>","group_concurrency":1,"delay_ms":<ms>}`,
+		`POST stacks/l/cancel {"group":"<group>"}`,
+	}
+
 	heldWords = map[string]string{
 		"loop":   "for i = 1, ARGV[1] do redis.call(unpack(ARGV, 2)) end",
-		"offset": "0|9|20000|600000", "runs": "1|3|10|30|100", "rate": "1|23|500",
+		"offset": "0|9|20000|600000", "runs": "1|3|10|30|100", "rate": "1|23|500", "group": "a|a|b",
 		"k": "a|a|b|b|\xff\x00|l|d", "s": "l|l|l|m|l.dead|\xfe|a|" + strings.Repeat("n", 512),
 		"v": "|1|1|x|1.5|" + strings.Repeat("long", 300), "n": "0|1|2|-1|100", "ms": "1|30|60000",
 		"float": "0.1|-2.5|1e300|1e-300", "type": "list|string|hash|none", "end": "top|bottom",
@@ -157,6 +165,11 @@ func TestRollbackRandom12(t *testing.T) {
 	swapWithRelease(t, proc.Release12, 13)
 }
 
+func TestRollbackRandom13(t *testing.T) {
+	t.Parallel()
+	swapWithRelease(t, proc.Release13, 14)
+}
+
 // swapWithRelease founds the cluster with this build, if its hold gives the release's version.
 func swapWithRelease(t *testing.T, release string, version uint64) {
 	old := proc.ReleasedAt(t, release).Binary
@@ -190,6 +203,9 @@ func swapReleases(t *testing.T, founder, old string, version uint64) (held, othe
 	}
 	if version >= 13 {
 		r.requests = slices.Concat(r.requests, heldRequests13)
+	}
+	if version >= 14 {
+		r.requests = slices.Concat(r.requests, heldRequests14)
 	}
 	held, other = c.Node(1), c.Node(2)
 	for round := 0; round < *heldRounds && !t.Failed(); round++ {
