@@ -25,7 +25,7 @@ import (
 // put back, the node stops at every start, before it takes part and before the loop gets an entry.
 //
 // The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
-// OpenDiskLog also returns an error if position did not come from Entry.Position.
+// OpenDiskLog copies position, and returns an error if it did not come from Entry.Position.
 //
 // # Backups and repair
 //

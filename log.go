@@ -38,6 +38,10 @@ type Log struct {
 // keeps its log, and saves no further snapshot. The node of [OpenDiskLog] stops after an unread
 // Restore.
 //
+// After [OpenDiskLog], reading Restore can fail, for example when the node is closed. Do not take
+// that error for the end of the state: store no position, and call [Entry.Fail]. The loop gets the
+// Restore again at the next start.
+//
 // Write at least one byte to Save, even for an empty state. The node cannot tell no bytes from a
 // mistake, so it warns, and postpones its snapshot for as long as it has space for the log. After
 // that, and for a backup, the state counts as empty.
@@ -244,6 +248,9 @@ func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 // order. They are applied in order, with no other command between them, and all or none. The loop
 // gets an [Entry] for each, with its own reply and, after [OpenDiskLog], its own position. id is
 // that of [Log.ProposeOnce], for the whole batch. An empty batch does nothing.
+//
+// The program's readers are not isolated from a batch: one that reads the state between two entries
+// sees a part of it. After OpenDiskLog, no [Entry.Flush] comes within a batch.
 //
 // The commands together may be as large as one command: 4.5 times the setting max_value_bytes. If
 // the results exceed 32 MiB in total, the batch is applied all the same, and the error has the code

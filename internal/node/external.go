@@ -69,10 +69,17 @@ func (s *shipper) export(ctx context.Context, to raft.NodeID) (*storage.Outgoing
 		err     error
 	}
 	n := s.node
+	// The view stays unwritten if ctx ends while it is taken, or if the file cannot be created.
+	returned := make(chan struct{})
+	defer close(returned)
 	f, err := withWholeState(ctx, n, func(deliver func(frozen)) {
 		var f frozen
 		f.meta, f.content, f.err = n.applier.Freeze()
 		deliver(f)
+		go func() {
+			<-returned
+			statemachine.Discard(f.content)
+		}()
 	})
 	if err = errors.Join(err, f.err); err != nil {
 		return nil, err
