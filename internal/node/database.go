@@ -91,13 +91,28 @@ func (n *member) recordDatabase(fault storage.DatabaseFault) {
 	}
 }
 
+// precheckDatabase calls checkLoadedLog before the directory counts this start. Otherwise the peers
+// would remember the starts of an older copy, and then take the right directory for the older one.
+func (n *Node) precheckDatabase(id storage.Identity, loaded storage.Restored) error {
+	if !n.config.HasPosition {
+		return nil
+	}
+	machine := n.config.Machine().Traits().External
+	if err := machine.Open(n.dir, id.Cluster, id.Incarnation); err != nil {
+		return err
+	}
+	err := n.checkLoadedLog(machine, id, loaded)
+	n.isLogChecked = err == nil
+	return err
+}
+
 // checkLoadedLog calls checkLog with the snapshot and the log that a start has found. If the log
 // has yet to begin with restored data, it leaves the check to replayRestored.
-func (n *member) checkLoadedLog(
+func (n *Node) checkLoadedLog(
 	machine statemachine.External, id storage.Identity, loaded storage.Restored,
 ) error {
 	isNewCluster := loaded.Snapshot == nil && !id.Origin.IsZero() && id.Admitted == 0
-	if isNewCluster && storage.HasRestored(n.dir) {
+	if n.isLogChecked || isNewCluster && storage.HasRestored(n.dir) {
 		return nil
 	}
 	entries := func(yield func(raft.Entry, error) bool) {
@@ -117,7 +132,7 @@ func (n *member) checkLoadedLog(
 // checkLog fails if the database has commands that a log lacks. A node applies only entries that
 // are durable in its own log, so that log has lost entries. The machine would take new commands for
 // the ones that the database has, or erase the database.
-func (n *member) checkLog(
+func (n *Node) checkLog(
 	machine statemachine.External, log storage.Source, recovered string,
 ) error {
 	if machine == nil {
@@ -132,7 +147,7 @@ func (n *member) checkLog(
 
 // recoveredCluster returns the ID of the cluster from which `recover` has made this directory, or
 // "" if it has not.
-func (n *member) recoveredCluster() string {
+func (n *Node) recoveredCluster() string {
 	if _, err := os.Stat(filepath.Join(n.config.Dir, recovery.ArchiveName)); err != nil {
 		return ""
 	}

@@ -136,6 +136,7 @@ func newCrashingCluster(t *testing.T, size int, seed uint64) *crashingCluster {
 		m := &crashingMachine{cluster: c, config: Config{
 			ID: id + 1, Cluster: peers, Dial: c.network.Dial, HasDatabase: true,
 			Heartbeat: 20 * time.Millisecond, Election: 200 * time.Millisecond,
+			SelfRepair:   seed%4 < 2,
 			SegmentBytes: 256 << 10, SnapshotCount: []uint64{5, 20, 10000}[seed%3],
 			Logger: slog.New(slog.DiscardHandler),
 		}}
@@ -177,6 +178,7 @@ func (m *crashingMachine) runProcess(ctx context.Context) {
 	loop := &storingLoop{stored: &m.stored, dir: dir, commitsEach: c.draw(2) == 0, state: state}
 	machine, err := diskstate.New(loop, func([]byte) bool { return false }, position)
 	config := m.config
+	config.HasPosition = len(position) > 0
 	config.Machine = func() statemachine.Machine { return machine }
 	listener := &closesOnce{Listener: c.network.Listen(config.Cluster[config.ID])}
 	defer listener.Close()

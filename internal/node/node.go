@@ -35,6 +35,8 @@ type Node struct {
 	faults  *faults.Faults // nil without Config.Faults
 	aside   sync.WaitGroup // entering a cluster, and the end of a failure
 
+	isLogChecked bool // precheckDatabase has passed; used only by the steps of a start
+
 	appliers goroutine.Group // may run the program's code for the applier; see isReentrant
 
 	leaderTerm    atomic.Uint64 // the last term in which this node knew the leader

@@ -30,7 +30,7 @@ func (n *Node) takeStep(step *membership.Step) (fx membership.Effects, err error
 	switch {
 	case step.Check:
 		var found storage.Finding
-		found, err = storage.Precheck(n.dir)
+		found, err = storage.PrecheckAnd(n.dir, n.precheckDatabase)
 		then = func(m *membership.Membership) { m.Checked(found) }
 	case step.Probe != nil:
 		answer := n.request(*step.Probe)

@@ -31,7 +31,11 @@ type Finding struct {
 // an error for anything that a repair does not cure; see Diagnose.
 //
 // With --self-repair, a starting node therefore reads its log and snapshot one more time.
-func Precheck(dir disk.Dir) (f Finding, err error) {
+func Precheck(dir disk.Dir) (Finding, error) { return PrecheckAnd(dir, nil) }
+
+// PrecheckAnd is like Precheck, and passes what it has read of a clean directory to a further
+// check, unless that is nil.
+func PrecheckAnd(dir disk.Dir, check func(Identity, Restored) error) (f Finding, err error) {
 	id, err := examine(dir)
 	if err == nil {
 		err = wal.Settle(dir)
@@ -48,6 +52,8 @@ func Precheck(dir disk.Dir) (f Finding, err error) {
 			Detail: "the last write is invalid, although this node had acknowledged it"}
 		f.Last, _ = s.log.Last()
 		f.Members, err = salvageMembers(dir)
+	} else if check != nil {
+		return Diagnose(dir, check(id, r.Restored))
 	}
 	return f, err
 }

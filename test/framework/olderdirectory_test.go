@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/storage"
+	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -203,6 +205,56 @@ func (c *databases) olderDirectory(commands int) string {
 	later := c.copyNode(0)
 	c.putBack(0, older, later)
 	return later.state
+}
+
+// A supervisor restarts a node on the older directory again and again. The peers must not count
+// those starts, or they would take the right directory for the older one.
+func TestRightDirectoryServesAfterAnOlderOne(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 3, smallSegments)
+		c.propose("first ")
+		c.stop(2)
+		older := c.copyNode(2)
+		c.start(2)
+		c.propose("second ")
+		c.stop(2)
+		right := c.copyNode(2)
+		c.putBack(2, older, right)
+		for range 5 {
+			c.start(2)
+			c.wantStop(2, aheadOfTheLog)
+		}
+		if boots := [2]uint64{bootOf(t, older.dir), bootOf(t, c.options[2].Dir)}; boots[0] != boots[1] {
+			t.Errorf("the refused starts have raised the count from %d to %d", boots[0], boots[1])
+		}
+		c.putBack(2, right, right)
+		c.start(2)
+		c.propose("third ")
+	})
+}
+
+func bootOf(t *testing.T, path string) uint64 {
+	t.Helper()
+	dir, err := disk.Existing(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, err := storage.LoadIdentity(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id.Boot
+}
+
+// Without self-repair, a start has no precheck.
+func TestOlderDirectoryStopsWithoutSelfRepair(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 1, smallSegments, "--self-repair=false")
+		c.propose("first ")
+		c.olderDirectory(1)
+		c.start(0)
+		c.wantStop(0, aheadOfTheLog)
+	})
 }
 
 // The first snapshot of a restored cluster has the whole state, from which a start could rebuild an
