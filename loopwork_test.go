@@ -1,11 +1,13 @@
 package drystone
 
 import (
+	"context"
 	"errors"
 	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -183,4 +185,22 @@ func TestLoopFailWithinSave(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The program closes its database after Close, so Close waits for the body, though not for ever.
+func TestLoopBodyDelaysClose(t *testing.T) {
+	withLoop(t, func(*Entry) bool {
+		time.Sleep(2 * closeTimeout)
+		return true
+	}, func(t *testing.T, l *loop) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		go l.supervise(ctx)
+		began := time.Now()
+		_, err := deliver(l, taskOf("a"))
+		if waited := time.Since(began) - time.Second; err == nil || waited != closeTimeout {
+			t.Errorf("the node has waited for %v, want %v: %v", waited, closeTimeout, err)
+		}
+		time.Sleep(closeTimeout) // until the body has ended
+	})
 }

@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -91,4 +93,17 @@ func TestSyncStaysAtNodeWithoutSpace(t *testing.T) {
 			t.Errorf("node %s has answered the query of node %d", got, id)
 		}
 	})
+}
+
+// A node with that record refuses to start, and advises to move the database away.
+func TestOnlyUnreadRestoreIsRecorded(t *testing.T) {
+	causes := map[error]bool{errClosed: false, statemachine.ErrNotRestored: true}
+	for cause, isRecorded := range causes {
+		n := &member{Node: &Node{dir: disk.NewMem(1).Dir()}}
+		err := n.recordNotRestored(cause)
+		fault := storage.ReadDatabaseFault(n.dir)
+		if !errors.Is(err, cause) || isRecorded != (fault.Kind == storage.DatabaseDiverged) {
+			t.Errorf("%v is returned as %v, and recorded as %+v", cause, err, fault)
+		}
+	}
 }

@@ -281,6 +281,16 @@ func TestWholeSnapshotErasesNoLaterCommand(t *testing.T) {
 		stalled.Close()
 		unreplayed := c.copyNode(0)
 
+		// A kill between that Restore and the first snapshot leaves a pair that must serve.
+		c.start(0)
+		poll.Eventually(t, "the state is restored", func() bool {
+			return c.db(0).log.Sync(t.Context()) == nil
+		})
+		c.stop(0)
+		c.putBack(0, unreplayed, c.copyDatabase(0))
+		if err := os.Remove(filepath.Join(c.options[0].Dir, storage.RestoreMarkName)); err != nil {
+			t.Fatal(err)
+		}
 		c.start(0)
 		c.commitMany(600)
 		c.stop(0)
