@@ -44,7 +44,8 @@ import (
 // After OpenDiskLog, CheckLoop also lets the reader of a Restore fail halfway, and restarts that
 // copy. It warns if the program has kept a position with a part of the state. This check never
 // fails the test, even if the loop calls t.Fatal or os.Exit, because it has a process of its own:
-// the test binary starts again, and runs TestMain and this test up to the call of CheckLoop.
+// the test binary starts again, and runs this test up to the call of CheckLoop. A package with a
+// TestMain does not get this check, because a second run of it could disturb the first.
 //
 // CheckLoop finds only what the commands bring out. Give it each kind of command, with several keys
 // and with deletions. If the replies do not show the whole state, call [Copy.CompareState]. All

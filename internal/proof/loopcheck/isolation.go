@@ -1,6 +1,7 @@
 package loopcheck
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"flag"
@@ -9,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -29,7 +31,9 @@ const (
 
 	noteNotChecked = "CheckLoop has not checked the state after a Restore that fails halfway: "
 	noteNotReached = noteNotChecked + "a second run of the test did not reach this call"
-	noteExited     = noteNotChecked + "the program ended its process, or took too long"
+	noteTestMain   = noteNotChecked + "that needs a second process, which would repeat your " +
+		"TestMain. To get this check, call CheckLoop in a package without one"
+	noteExited = noteNotChecked + "the program ended its process, or took too long"
 )
 
 // order tells a child process which call of Check it is started for.
@@ -71,7 +75,7 @@ func countCall(t *testing.T) int {
 }
 
 // runAsChild checks a failing Restore and exits, if the order is for this call. It skips the
-// cleanup of the test and of TestMain, which might remove files that the parent still needs.
+// cleanup of the test, which might remove files that the parent still needs.
 func (c *checker) runAsChild(call int) {
 	if ownOrder.Test != c.t.Name() || ownOrder.Call != call {
 		return
@@ -92,12 +96,27 @@ func (c *checker) checkInChild(call int) {
 	if !testing.Testing() {
 		return // any other program would ignore -test.run
 	}
+	if hasTestMain() {
+		c.note(noteTestMain)
+		return
+	}
 	notes, err := c.runChild(call)
 	if err != nil {
 		c.note(noteNotReached)
 	}
 	for _, note := range notes {
 		c.addNote(note)
+	}
+}
+
+// hasTestMain reports whether a function TestMain is running the tests. A second run of it could
+// reset fixtures that this process still uses.
+func hasTestMain() bool {
+	for size := 1 << 20; ; size *= 2 {
+		stacks := make([]byte, size)
+		if n := runtime.Stack(stacks, true); n < size {
+			return bytes.Contains(stacks[:n], []byte(".TestMain("))
+		}
 	}
 }
 
