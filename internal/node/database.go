@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/host"
@@ -135,23 +136,25 @@ func (n *Node) checkLoadedLog(
 func (n *Node) checkLog(
 	machine statemachine.External, log storage.Source, recovered string,
 ) error {
-	if machine == nil {
-		return nil
-	}
-	defer n.loading.restored.Store(0)
 	return machine.CheckLog(recovered, func(dryRun statemachine.Machine) error {
+		defer n.loading.restored.Store(0)
+		defer runtime.GC() // or the node would need memory for two deduplication tables
 		state := statemachine.New(dryRun, statemachine.Options{Members: members.Nodes})
 		return host.ApplySource(n.untilClosed(log), state)
 	})
 }
 
-// recoveredCluster returns the ID of the cluster from which `recover` has made this directory, or
-// "" if it has not.
-func (n *Node) recoveredCluster() string {
-	if _, err := os.Stat(filepath.Join(n.config.Dir, recovery.ArchiveName)); err != nil {
-		return ""
+// checkRestoredLog calls checkLog with restored data. After a recovery, but not after a restore,
+// the old cluster's database counts as the node's own.
+func (n *Node) checkRestoredLog(machine statemachine.External, src storage.Source) error {
+	isRecovered, err := storage.IsRecovered(n.dir)
+	switch {
+	case machine == nil || err != nil:
+		return err
+	case isRecovered:
+		return n.checkLog(machine, src, n.identity().Origin.Cluster)
 	}
-	return n.identity().Origin.Cluster
+	return n.checkLog(machine, src, "")
 }
 
 // checkReplayed refuses a database that has commands after the end of the restored data. It keeps
@@ -160,7 +163,9 @@ func (n *member) checkReplayed(machine statemachine.External, op uint64) error {
 	if machine == nil || machine.Op() <= op {
 		return nil
 	}
-	if n.recoveredCluster() != "" {
+	isRecovered, _ := storage.IsRecovered(n.dir) // checkRestoredLog has reported an error
+	_, err := os.Stat(filepath.Join(n.config.Dir, recovery.ArchiveName))
+	if isRecovered || err == nil {
 		n.config.Logger.Warn("the database has commands that the recovered log has lost: they are " +
 			"kept, but their idempotency keys are not, so a retry would apply them again")
 		return nil

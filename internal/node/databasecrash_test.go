@@ -9,8 +9,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +22,6 @@ import (
 	"github.com/drystone-store/drystone/internal/service/diskstate"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
-	"github.com/drystone-store/drystone/internal/storage/recovery"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -154,7 +151,6 @@ func (c *crashingCluster) draw(n int) int {
 
 func (m *crashingMachine) emptyDirectory() {
 	c := m.cluster
-	m.config.Dir = c.t.TempDir() // only a recovery's archive is in it
 	m.mem = disk.NewMem(uint64(c.draw(1 << 30)))
 	m.mem.SetHook(func(disk.Op) error {
 		if !c.crashing.Load() || c.draw(50*len(c.machines)) > 0 || m.crashed.Swap(true) {
@@ -322,7 +318,7 @@ func (c *crashingCluster) recoverFirst() {
 	dir := survivor.mem.Dir()
 	stopped, err := storage.ReadStopped(dir)
 	if err == nil {
-		_, err = storage.Recover(dir, stopped, discardingArchive{dir, survivor.config.Dir})
+		_, err = storage.Recover(dir, stopped, discardingArchive{dir})
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -333,14 +329,9 @@ func (c *crashingCluster) recoverFirst() {
 }
 
 // discardingArchive is the archive of a recovery, which keeps no files.
-type discardingArchive struct {
-	dir  disk.Dir
-	path string
-}
+type discardingArchive struct{ dir disk.Dir }
 
-func (a discardingArchive) Prepare() error {
-	return os.MkdirAll(filepath.Join(a.path, recovery.ArchiveName), 0o700)
-}
+func (a discardingArchive) Prepare() error { return nil }
 
 func (a discardingArchive) Move(name, _ string) error { return a.dir.Remove(name) }
 

@@ -51,7 +51,7 @@ func (n *member) replayRestored(
 		raft.SnapshotMeta, io.WriterTo, error,
 	) {
 		n.config.Logger.Info("replaying restored data", "origin", id.Origin.String())
-		if err := n.checkLog(machine, src, n.recoveredCluster()); err != nil {
+		if err := n.checkRestoredLog(machine, src); err != nil {
 			return raft.SnapshotMeta{}, nil, err
 		}
 		meta, frozen, err := host.Replay(id, n.untilClosed(src), state)

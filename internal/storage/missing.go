@@ -85,6 +85,7 @@ func IsNodeFile(name string) bool {
 	others := []string{
 		disk.LockName, identityName, ServiceName, DatabaseFaultName, RepairName, AsideName,
 		"backup-folder", "before-recovery", "restored-state", "restored-log", RestoreMarkName,
+		recoveredName,
 	}
 	return HoldsData(name) || wal.IsFile(name) ||
 		slices.Contains(others, strings.TrimSuffix(name, ".tmp"))

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -51,6 +52,16 @@ func Recover(dir disk.Dir, s *Stopped, archive Archive) (Origin, error) {
 	return origin, FinishRecovery(dir, archive)
 }
 
+// recoveredName is an empty file that tells a recovered directory from a restored one. The archive
+// cannot: a user may move it away, or leave it behind when emptying the directory.
+const recoveredName = "recovered"
+
+// IsRecovered reports whether Recover has made a directory. Releases up to 0.13 left no such trace.
+func IsRecovered(dir disk.Dir) (bool, error) {
+	names, err := dir.List()
+	return slices.Contains(names, recoveredName), err
+}
+
 // FinishRecovery moves the old files into the archive, and marks the directory as complete.
 func FinishRecovery(dir disk.Dir, archive Archive) error {
 	id, err := LoadIdentity(dir)
@@ -68,6 +79,9 @@ func FinishRecovery(dir disk.Dir, archive Archive) error {
 				return err
 			}
 		}
+	}
+	if err := replaceFile(dir, recoveredName, nil); err != nil {
+		return err
 	}
 	id.Unfinished = ""
 	return SaveIdentity(dir, id)

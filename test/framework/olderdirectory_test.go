@@ -3,6 +3,7 @@ package framework
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -319,6 +320,10 @@ func TestRecoveryErasesNoLaterCommand(t *testing.T) {
 				if err := drystone.Recover(c.options[0].Dir, survivor.Origin.Cluster); err != nil {
 					t.Fatal(err)
 				}
+				// The manual lets a user move the archive away.
+				if err := os.RemoveAll(filepath.Join(c.options[0].Dir, recovery.ArchiveName)); err != nil {
+					t.Fatal(err)
+				}
 				for range 2 {
 					c.start(0)
 					if isKept {
@@ -335,6 +340,32 @@ func TestRecoveryErasesNoLaterCommand(t *testing.T) {
 			})
 		})
 	}
+}
+
+// `rm DIR/*` leaves the archive of an earlier recovery. A restore there replaces the database all
+// the same.
+func TestRestoreBesideAnArchiveKeepsNoLaterCommand(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newDatabases(t, 1, smallSegments)
+		c.propose("first ")
+		var backup bytes.Buffer
+		if err := c.node(0).Backup(t.Context(), &backup); err != nil {
+			t.Fatal(err)
+		}
+		c.propose("mistake ")
+		c.stop(0)
+		dir := t.TempDir()
+		c.options[0].Dir = dir
+		err := os.Mkdir(filepath.Join(dir, recovery.ArchiveName), 0o700)
+		if err := errors.Join(err, drystone.Restore(dir, &backup)); err != nil {
+			t.Fatal(err)
+		}
+		c.start(0)
+		c.propose("!")
+		if got := c.db(0).String(); got != "first !" {
+			t.Errorf("the database has %q", got)
+		}
+	})
 }
 
 // The stream of a Restore fails when the node is closed. A loop that takes the error for the end

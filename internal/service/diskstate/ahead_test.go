@@ -110,6 +110,10 @@ func TestFailedRestoreIsRepeated(t *testing.T) {
 	if err := m.RestoreAt(10, bytes.NewReader(whole), false); err != nil {
 		t.Fatal(err)
 	}
+	reference := bytes.NewReader(content(t, m.Reference()))
+	if err := p.start(t, marked.Dir(), "one").RestoreAt(10, reference, true); err != nil {
+		t.Errorf("an old mark has discredited a state that a reference refers to: %v", err)
+	}
 	apply(m, 11, 11)
 	if m := p.start(t, marked.Dir(), "one"); m.Op() != 11 {
 		t.Errorf("an old mark has changed the position to op %d", m.Op())

@@ -30,6 +30,7 @@ type Machine struct {
 	mistake   application.Mistake
 
 	at       position // of the application, if it stores what it was given
+	marked   position // the stored position, if it was discarded because of the restore mark
 	given    bool     // the application has asked for that position
 	unstored bool     // there were commands since the last Flush
 	replayed records  // the replies up to at.op; nil once the node has caught up with it

@@ -43,6 +43,7 @@ func (m *Machine) replace(op uint64, state io.Reader) error {
 		return err
 	}
 	m.at = position{owner: m.owner, op: op}
+	m.marked = position{}
 	m.given = false
 	m.replayed = nil
 	reader := application.NewRestoreReader(state)
@@ -69,6 +70,7 @@ func (m *Machine) discardUnfinishedRestore() error {
 		return fmt.Errorf("read %s: %w", storage.RestoreMarkName, err)
 	}
 	if bytes.Equal(mark, m.at.encode()) {
+		m.marked = m.at
 		m.at = position{}
 	}
 	return nil

@@ -67,6 +67,10 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	}
 	var err error
 	if isReference {
+		if m.at.owner == "" {
+			// Only a node that runs takes a reference, so release 0.13 has finished the marked Restore.
+			m.at = m.marked
+		}
 		op, err = m.checkReference(from)
 	} else if !m.includes(op) {
 		err = m.replaceWith(op, from)
