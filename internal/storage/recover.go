@@ -54,7 +54,7 @@ func Recover(dir disk.Dir, s *Stopped, archive Archive) (Origin, error) {
 
 // recoveredName is an empty file that tells a recovered directory from a restored one. The archive
 // cannot: a user may move it away, or leave it behind when emptying the directory.
-const recoveredName = "recovered"
+const recoveredName = "identity.recovered"
 
 // IsRecovered reports whether Recover has made a directory. Releases up to 0.13 left no such trace.
 func IsRecovered(dir disk.Dir) (bool, error) {

@@ -49,8 +49,11 @@ func New(loop application.LogLoop, isFreeing func([]byte) bool, stored []byte) (
 }
 
 // Open sets the machine to the beginning of the log in a data directory. It is called again after a
-// repair of the directory.
+// repair of the directory. A start may also call it twice in a row, and reads the journal once.
 func (m *Machine) Open(dir disk.Dir, cluster, incarnation string) (err error) {
+	if !m.begun && m.owner == cluster+"/"+incarnation {
+		return nil
+	}
 	m.endSegment()
 	m.owner, m.replayed = cluster+"/"+incarnation, records{}
 	m.begun, m.applied, m.results, m.saved = false, 0, 0, 0
