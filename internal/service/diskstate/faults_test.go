@@ -287,3 +287,23 @@ func TestCheckLogReplaysTheReplies(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A reference vouches for a marked position only until another Restore has changed the state.
+func TestReferenceRefusesStateOfFailedRestore(t *testing.T) {
+	source := (&program{}).start(t, disk.NewMem(1).Dir(), "one")
+	apply(source, 1, 10)
+	whole, reference := content(t, source.Snapshot()), content(t, source.Reference())
+	p, files := &program{}, disk.NewMem(1)
+	var m *Machine
+	for range 2 {
+		m = p.start(t, files.Dir(), "one")
+		cut := io.MultiReader(bytes.NewReader(whole[:12]), iotest.ErrReader(errCrash))
+		if err := m.RestoreAt(10, cut, false); !errors.Is(err, errCrash) {
+			t.Fatalf("the restore has returned %v", err)
+		}
+	}
+	err := m.RestoreAt(10, bytes.NewReader(reference), true)
+	if !errors.Is(err, statemachine.ErrExternalState) {
+		t.Errorf("with %d of 10 commands, the reference has returned %v", len(p.committed), err)
+	}
+}
