@@ -131,6 +131,13 @@ func (p *pool) size() int {
 	return len(p.all)
 }
 
+// isAllForeign reports whether a node of another cluster was the last to answer at every endpoint.
+func (p *pool) isAllForeign() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !slices.ContainsFunc(p.all, func(e *endpoint) bool { return !e.isForeign })
+}
+
 // conditions returns what the time limits of an attempt at an endpoint depend on.
 func (p *pool) conditions(e *endpoint) (endpoints int, retention, roundTrip time.Duration) {
 	p.mu.Lock()

@@ -181,6 +181,8 @@ func (l *Lock) release(ctx context.Context) error {
 // ErrLockLost. It also ends with Unlock, and with the context that was passed to Client.Lock.
 // A process that is paused can miss its end: use Token.
 //
+// After a restore, it ends once all endpoints answer as the new cluster, or when renewals fail.
+//
 // A client watches up to 128 held locks at a time. The others notice a loss at their next renewal.
 func (l *Lock) Context() context.Context { return l.ctx }
 

@@ -42,8 +42,9 @@ func (w *lockWatch) awaitTurn(ctx context.Context, endpoint string, report func(
 	return w.await(ctx, Meta{Endpoint: endpoint}, "", report)
 }
 
-// guard returns a context that ends when the key is deleted or overwritten. If the key cannot be
-// watched, the next renewal notices that.
+// guard returns a context that ends when the key is deleted or overwritten, or when all endpoints
+// belong to another cluster, as after a restore. If the key cannot be watched for another reason,
+// the next renewal decides.
 func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context, stop func()) {
 	held, cancel := context.WithCancelCause(parent)
 	done := make(chan struct{})
@@ -55,8 +56,12 @@ func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context
 		case <-held.Done():
 			return
 		}
-		if w.await(held, Meta{Endpoint: l.endpoint, Op: l.Token}, l.Value, nil) == nil {
+		err := w.await(held, Meta{Endpoint: l.endpoint, Op: l.Token}, l.Value, nil)
+		switch {
+		case err == nil:
 			cancel(fmt.Errorf("%w: its key has expired, or was deleted or overwritten", ErrLockLost))
+		case w.client.pool.isAllForeign(): // a stray node must not end a healthy lock
+			cancel(fmt.Errorf("%w: %w", ErrLockLost, err))
 		}
 	})
 	return held, func() {
@@ -82,7 +87,8 @@ func (w *lockWatch) await(ctx context.Context, seen Meta, own string, report fun
 		if err != nil || own != "" && string(v.Value) != own {
 			return err
 		}
-		seen = v.Meta
+		// If a proxy drops Drystone-Op, a watch from op 0 would replay the key's earlier holders.
+		seen = Meta{Endpoint: v.Endpoint, Op: max(seen.Op, v.Op)}
 	}
 	return nil
 }
