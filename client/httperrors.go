@@ -53,6 +53,19 @@ func foreignResponse(endpoint string, status int) *Error {
 	return unexpectedResponse(endpoint, status, detail)
 }
 
+// checkEncoding refuses a compressed body, which would pass for a key's value. A transport that has
+// asked for compression decodes the body, and removes the header.
+func checkEncoding(endpoint string, resp *http.Response) *Error {
+	encoding := resp.Header.Get("Content-Encoding")
+	if encoding == "" || strings.EqualFold(encoding, "identity") {
+		return nil
+	}
+	e := unexpectedResponse(endpoint, resp.StatusCode, fmt.Sprintf("A proxy at %s sent a response "+
+		"with the Content-Encoding %q, which the client has not asked for.", endpoint, encoding))
+	e.Next = "Turn off compression in the proxy."
+	return e
+}
+
 // unreached is the error of an endpoint that gave no answer.
 func unreached(endpoint string, sent bool, err error) *Error {
 	e := &Error{

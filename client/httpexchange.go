@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -103,7 +104,7 @@ func (c *Client) exchangeHTTP(ctx context.Context, a *attempt) (r reply, err *Er
 	}
 	defer body.close(nil)
 	if stream, ok := resp.Body.(*responseStream); ok && resp.StatusCode == http.StatusOK &&
-		resp.Header.Get("Drystone-Index") != "" {
+		resp.Header.Get("Drystone-Index") != "" && checkEncoding(endpoint, resp) == nil {
 		stream.detach()
 		r = reply{Meta: metaOf(resp.Header), stream: stream}
 		r.Endpoint, r.status = endpoint, resp.StatusCode
@@ -126,6 +127,9 @@ func readReply(endpoint string, resp *http.Response, a *activity) (reply, *Error
 	if resp.Header.Get("Drystone-Index") == "" {
 		return reply{}, foreignResponse(endpoint, resp.StatusCode)
 	}
+	if err := checkEncoding(endpoint, resp); err != nil {
+		return reply{}, err
+	}
 	a.beginResponse(resp.ContentLength)
 	body, fault := io.ReadAll(trackedReader{resp.Body, a})
 	if fault != nil {
@@ -139,7 +143,11 @@ func readReply(endpoint string, resp *http.Response, a *activity) (reply, *Error
 // complete checks a reply whose body has been read, and returns it with its origin.
 func (r *reply) complete(endpoint string, status int) (reply, *Error) {
 	if !r.raw && !json.Valid(r.body) { // cut short on its way
-		return reply{}, unreached(endpoint, true, io.ErrUnexpectedEOF)
+		err := unreached(endpoint, true, io.ErrUnexpectedEOF)
+		if r.tag != "" { // the body may be a key's whole value
+			err.Detail += " Or a proxy has changed the response's Content-Type."
+		}
+		return reply{}, err
 	}
 	r.Endpoint, r.status = endpoint, status
 	return *r, nil
@@ -199,7 +207,7 @@ func (r *reply) setField(name, value string) bool {
 	}
 	switch name {
 	case "Content-Type":
-		r.raw = value == bytesType
+		r.raw = strings.HasPrefix(value, bytesType) // a proxy may add a charset
 	case "Drystone-Expires-In-Ms":
 		r.expiresInMs = number()
 	case "Drystone-Index":

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"time"
 )
@@ -32,6 +33,33 @@ func (c *Condition) headers() map[string]string {
 	return headers
 }
 
+// unknownRevision stands for a revision that a proxy has withheld. An empty revision would make a
+// Condition hold. In a transaction, the node refuses this one, and quotes it.
+const unknownRevision = "etag-removed-by-a-proxy"
+
+// revisionTag matches a key's ETag, also after a proxy has compressed the response: nginx turns
+// "r12" into W/"r12", and Apache into "r12-gzip".
+var revisionTag = regexp.MustCompile(`^(?:W/)?"?(r[0-9]+)(?:$|["-])`)
+
+// parseRevision returns the revision in an ETag, or unknownRevision.
+func parseRevision(tag string) string {
+	if match := revisionTag.FindStringSubmatch(tag); match != nil {
+		return match[1]
+	}
+	return unknownRevision
+}
+
+// check refuses a condition whose revision is not known.
+func (c *Condition) check() error {
+	if c.Revision != unknownRevision {
+		return nil
+	}
+	e := invalidOptions("The key's revision is not known, because a proxy has removed or replaced " +
+		"the header ETag of the read.")
+	e.Next = "Configure the proxy to pass ETag on, and read the key again."
+	return e
+}
+
 // PutOptions are the options of Put.
 type PutOptions struct {
 	WriteOptions
@@ -48,6 +76,9 @@ type Written struct {
 // Put sets a key to a value, which may be any bytes. It returns ErrRevisionMismatch if o.If does
 // not hold.
 func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions) (Written, error) {
+	if err := o.If.check(); err != nil {
+		return Written{}, err
+	}
 	k := call{
 		method: http.MethodPut, path: keyPath(key), query: url.Values{}, headers: o.If.headers(),
 		body: value, contentType: bytesType,
@@ -64,7 +95,9 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 // Value is the result of Get.
 type Value struct {
 	Meta
-	Value    []byte
+	Value []byte
+	// Revision is never empty. If a proxy has removed the response's ETag, it is a placeholder with
+	// which every conditional write fails.
 	Revision string
 	// ExpiresIn is the time that the key had left, in whole milliseconds. It is 0 if the key has no
 	// TTL, and for every key before cluster version 8. A stale read may report up to 10 s too much,
@@ -79,7 +112,7 @@ func (c *Client) Get(ctx context.Context, key string, o ReadOptions) (Value, err
 	if err != nil {
 		return Value{}, err
 	}
-	revision, _ := strconv.Unquote(r.tag)
+	revision := parseRevision(r.tag)
 	const maxMs = uint64(math.MaxInt64 / time.Millisecond)
 	expiresIn := time.Duration(min(r.expiresInMs, maxMs)) * time.Millisecond
 	return Value{Meta: r.Meta, Value: r.body, Revision: revision, ExpiresIn: expiresIn}, nil
@@ -94,6 +127,9 @@ type DeleteOptions struct {
 // Delete deletes a key. It returns ErrNoSuchKey if the key does not exist, and ErrRevisionMismatch
 // if o.If does not hold.
 func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Meta, error) {
+	if err := o.If.check(); err != nil {
+		return Meta{}, err
+	}
 	k := call{method: http.MethodDelete, path: keyPath(key), headers: o.If.headers()}
 	return c.write(ctx, k, o.WriteOptions, nil)
 }

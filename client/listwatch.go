@@ -49,7 +49,11 @@ func (w *watch) list(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if op := opOf(v.Revision); op > start {
+			op := opOf(v.Revision)
+			if v.Revision == unknownRevision {
+				op = v.Op // the value has all changes up to the read
+			}
+			if op > start {
 				w.listed[k.Key] = op
 			}
 			if !w.emit(Event{Type: EventPut, Key: k.Key, Value: v.Value, Revision: v.Revision}) {

@@ -275,6 +275,11 @@ func (w *watch) receive(
 	silence := time.AfterFunc(timeout, cancel)
 	defer silence.Stop()
 	target := endpoint + "/v1/watch?" + query.Encode()
+	resumed := w.last
+	if resumed != "" {
+		// A node prefers Last-Event-ID. If a proxy drops that, the watch would otherwise skip events.
+		target += "&from=" + strconv.FormatUint(nextOp(resumed), 10)
+	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 	if err != nil {
 		return unreached(endpoint, false, err)
@@ -292,6 +297,9 @@ func (w *watch) receive(
 	if reply.StatusCode != http.StatusOK {
 		body, _ := io.ReadAll(io.LimitReader(reply.Body, maxProblemBytes))
 		return errorOf(endpoint, reply.StatusCode, reply.Header, body)
+	}
+	if err := checkEncoding(endpoint, reply); err != nil {
+		return err
 	}
 	w.heard = true
 	lines := bufio.NewReader(reply.Body)
@@ -314,6 +322,10 @@ func (w *watch) receive(
 					endpoint+" sent an event that cannot be decoded.")
 			}
 		case "":
+			if isEarlierPart(id, resumed) { // the parameter from cannot name a part of a write
+				event = Event{}
+				continue
+			}
 			if id != "" {
 				w.last = id
 			}
@@ -326,6 +338,26 @@ func (w *watch) receive(
 		}
 	}
 	return nil
+}
+
+// eventPart returns 3 for the event ID 12.3, and 0 for an ID that stands for a whole write.
+func eventPart(id string) uint64 {
+	_, digits, _ := strings.Cut(id, ".")
+	part, _ := strconv.ParseUint(digits, 10, 64)
+	return part
+}
+
+// nextOp returns the first op that may have events after the event with an ID.
+func nextOp(id string) uint64 {
+	if eventPart(id) > 0 {
+		return opOf(id)
+	}
+	return opOf(id) + 1
+}
+
+// isEarlierPart reports whether two event IDs are parts of one write, and id is not after last.
+func isEarlierPart(id, last string) bool {
+	return eventPart(id) > 0 && eventPart(id) <= eventPart(last) && opOf(id) == opOf(last)
 }
 
 // UnmarshalJSON decodes the data of a node's event, including a base64-encoded key or value.
