@@ -10,11 +10,22 @@ import (
 // Its first entry (api.Entry.Lineage) makes sure that nothing that the old cluster gave out, an op,
 // a session or a request ID, means anything in the new one.
 
-// MinOpJump is the least by which the first entry of a restored cluster raises the op. It
-// raises the op to at least the leader's time in microseconds since 1970 (api.Entry.MinOp). If the
-// old cluster was itself restored in the last 72 minutes (2^32 µs), only this minimum applies, so
-// two clusters that are restored from the same data can issue the same revisions and IDs.
-const MinOpJump = 1 << 32
+// opJump raises an op that the clock cannot raise. As a time, it is 72 minutes in microseconds.
+const opJump = 1 << 32
+
+// RestoredOp returns the op with which a restored cluster continues after op. now is the leader's
+// time in microseconds since 1970 (api.Entry.MinOp).
+//
+// A cluster executes fewer than one op per microsecond, so its ops stay behind the clock, and now
+// is above all ops that any earlier cluster gave out. A jump beyond the clock breaks that for the
+// next restore, so it is only the last resort. Older cluster versions jumped whenever the source
+// was itself restored in the last 72 minutes.
+func (r Rules) RestoredOp(op, now uint64) uint64 {
+	if r.ClockOps && now > op {
+		return now
+	}
+	return max(op+opJump, now)
+}
 
 // succeed applies the first entry of a restored cluster. Replies under idempotency keys and in
 // slots stay, because a retry must still find them. From api.RetryByIDSince on, so do the replies
@@ -23,7 +34,8 @@ func (s *State) succeed(entry *api.Entry) {
 	if entry.Lineage == 0 || entry.Lineage == s.point.Lineage {
 		return
 	}
-	s.point.Lineage, s.point.Op = entry.Lineage, max(s.point.Op+MinOpJump, entry.MinOp)
+	s.point.Lineage = entry.Lineage
+	s.point.Op = s.rules.RestoredOp(s.point.Op, entry.MinOp)
 	s.keepOnlyOriginals()
 	s.clients, s.nodes = newClientSessions(), nodeSessions{}
 	if !s.rules.RetriesByID {

@@ -18,6 +18,7 @@ type Rules struct {
 	// Time.
 	Expiry      bool // each entry first handles the machine's expired deadlines
 	SteadyClock bool // Context.SteadyNow does not go back with the wall clock
+	ClockOps    bool // a restored cluster's op does not outrun the clock; see RestoredOp
 
 	// Limits.
 	Metering           bool // a batch has a budget for the cost of its commands; see meter.go

@@ -11,7 +11,15 @@ import (
 func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 	l.next(e.Stamp, e.Raise)
 	if e.Lineage != l.Lineage {
-		l.Lineage, l.Op = e.Lineage, max(l.Op+1<<32, e.MinOp)
+		l.Lineage = e.Lineage
+		switch {
+		case l.Version < api.ClockOpsSince:
+			l.Op = max(l.Op+1<<32, e.MinOp)
+		case l.Op < e.MinOp:
+			l.Op = e.MinOp
+		default:
+			l.Op += 1 << 32
+		}
 		for _, id := range slices.Clone(l.open) {
 			l.end(id)
 		}

@@ -9,7 +9,7 @@ func (m *Machine) Succeed(ctx *statemachine.Context) []statemachine.Offer {
 	if m.fatal = m.checkSince(); m.fatal != nil { // it needs the old members' releases
 		panic(m.fatal)
 	}
-	m.Op = max(m.Op+statemachine.MinOpJump, ctx.Op)
+	m.Op = ctx.Rules().RestoredOp(m.Op, ctx.Op)
 	m.Members.Told, m.Members.Counted, m.Members.Lacks = nil, nil, ""
 	m.Compared, m.stateHash, m.restoredHash = comparison{Writes: 1}, nil, 0
 	m.undo = undoLog{} // a rollback must not go back to before this
