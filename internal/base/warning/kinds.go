@@ -106,6 +106,9 @@ var (
 		"The changed tokens file cannot be used. The former tokens stay in force, even revoked ones")
 	NoTokens = declare("no_tokens", advisory,
 		"The tokens file has no tokens, so no client can log in")
+	TokenLooksRevoked = declare("token_looks_revoked", advisory,
+		"A token's name begins with `;` or `//`, which starts no comment, so the token is valid. "+
+			"[Delete its line](tokens.md#revoke-and-rotate)")
 	CertificateFileInvalid = declare("certificate_file_invalid", urgent,
 		"A changed certificate, key or CA file cannot be used. The former content stays in force")
 	CertificateNotReplaced = declare("certificate_not_replaced", urgent,

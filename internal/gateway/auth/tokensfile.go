@@ -61,6 +61,12 @@ func (g Grant) Validate() error {
 	return nil
 }
 
+// LooksCommentedOut reports whether the grant's line begins like a comment of other file formats.
+// Such a token is valid, although the file's editor probably meant to revoke it.
+func (g Grant) LooksCommentedOut() bool {
+	return strings.HasPrefix(g.Name, ";") || strings.HasPrefix(g.Name, "//")
+}
+
 // Line returns the line of a tokens file, with its newline, that gives the grant to a token. The
 // grant must be valid.
 func (g Grant) Line(token string) string {

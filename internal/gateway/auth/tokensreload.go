@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
@@ -110,8 +111,30 @@ func (f *TokensFile) refresh(now time.Time) {
 	}
 }
 
+// warnOfFalseComments raises or clears the warning about tokens that only look commented out.
+func (f *TokensFile) warnOfFalseComments() {
+	var names []string
+	for _, grant := range f.inForce {
+		if grant.LooksCommentedOut() {
+			names = append(names, grant.Name)
+		}
+	}
+	if len(names) == 0 {
+		f.warnings.Clear(warning.TokenLooksRevoked, "")
+		return
+	}
+	subject := fmt.Sprintf("the token %q is", slices.Min(names))
+	if len(names) > 1 {
+		subject = fmt.Sprintf("the token %q and %d more are", slices.Min(names), len(names)-1)
+	}
+	f.warnings.Set(warning.TokenLooksRevoked, "", subject+" still valid, because only # begins a "+
+		"comment in "+f.path+": delete a token's line to revoke it, or remove the ; or //")
+}
+
 func (f *TokensFile) putInForce(tokens Tokens) {
-	if f.inForce = tokens; len(tokens) > 0 {
+	f.inForce = tokens
+	f.warnOfFalseComments()
+	if len(tokens) > 0 {
 		f.warnings.Clear(warning.NoTokens, "")
 		return
 	}

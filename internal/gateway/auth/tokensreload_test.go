@@ -90,3 +90,26 @@ func TestTokensFileChanges(t *testing.T) {
 		})
 	}
 }
+
+func TestTokenThatLooksCommentedOut(t *testing.T) {
+	line := Grant{Name: "shop", Role: operation.Writer}.Line("secret")
+	for _, mark := range []string{";", "//"} {
+		path := filepath.Join(t.TempDir(), "tokens")
+		if err := os.WriteFile(path, []byte(mark+line), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		board := warning.NewBoard(slog.New(slog.DiscardHandler))
+		f, err := LoadTokens(path, board, nil)
+		if err != nil || f.Value()[HashOf("secret")].Name != mark+"shop" {
+			t.Fatalf("the token after %s is not valid: %v", mark, err)
+		}
+		if w := board.Merge(nil); len(w) != 1 || w[0].Kind != warning.TokenLooksRevoked ||
+			!strings.Contains(w[0].Message, mark+"shop") {
+			t.Errorf("with %s, the warnings are %q", mark, w)
+		}
+		f.putInForce(Tokens{HashOf("secret"): {Name: "/shop;", Role: operation.Writer}})
+		if w := board.Merge(nil); len(w) != 0 {
+			t.Errorf("without %s, the warnings are %q", mark, w)
+		}
+	}
+}
