@@ -38,11 +38,12 @@ A token needs the role backup or admin.
 
 FILE gets mode 0600, and appears only when it is complete and verified. An existing FILE is
 replaced only then; a symbolic link is followed, and stays. The backup is not encrypted.
+If FILE is the backup of another cluster, it is kept as FILE.CLUSTERID, with a warning.
 
 --timeout limits the wait for a node to start the backup, and not the transfer.
 To back up every write as it happens, see drystone serve --backup-to.`,
 		Example: strings.ReplaceAll(`  NAME backup today.backup
-  NAME backup - | gzip > today.backup.gz`, "NAME", g.App.Name),
+  NAME backup - | gzip > $(date +%F).backup.gz`, "NAME", g.App.Name),
 		Args: cli.ExactArgs("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			g.WarnOfEmptyVariables(c)
@@ -78,6 +79,7 @@ type download struct {
 
 	out      io.Writer       // the destination
 	file     *backup.NewFile // the same, or nil if it is a stream, which cannot start again
+	filePath string          // of file: path, with its symbolic links followed
 	written  int64           // to out
 	writeErr error           // of out
 }
@@ -91,10 +93,10 @@ func (d *download) run(ctx context.Context) error {
 	d.progress = cli.StartProgress(d.command, "receiving the backup")
 	defer d.progress.Stop()
 	h, err := d.fetch(ctx)
-	if err == nil && d.file != nil {
-		d.writeErr = d.file.Commit()
-	}
 	d.progress.Stop()
+	if err == nil && d.writeErr == nil && d.file != nil {
+		err = d.commit(h.Cluster)
+	}
 	switch {
 	case d.writeErr != nil:
 		return d.cannotWrite(d.writeErr)
@@ -115,6 +117,26 @@ func (d *download) run(ctx context.Context) error {
 	}
 	d.command.PrintErrf("saved cluster %s up to %s to %s (%s)\n", h.Cluster,
 		formatPosition(h.Position), d.destination(), words.Size(uint64(d.written)))
+	return nil
+}
+
+// commit puts the backup of a cluster in place, but first keeps any backup of another cluster.
+func (d *download) commit(cluster string) error {
+	if former := findFormerFile(d.filePath, cluster); former != nil {
+		name, err := former.keep()
+		if err != nil {
+			return cli.Errorf("%s is %s, and cannot be kept under another name: %s; no backup was saved",
+				d.path, former.describe(), words.File(err)).
+				WithNext("The file is unchanged. Move it away, or give another FILE.")
+		}
+		d.command.PrintErrf("warning: %s was %s, which is kept as %s\n"+
+			"  The nodes are now cluster %s. If they have lost their data, restore the kept file.\n"+
+			"  Otherwise delete it when you no longer need it.\n",
+			d.path, former.describe(), words.ShellPath(name), cluster)
+	}
+	if err := d.file.Commit(); err != nil {
+		return d.cannotWrite(err)
+	}
 	return nil
 }
 
@@ -174,6 +196,7 @@ func (d *download) createFile() error {
 	}
 	d.out = file
 	d.file = file
+	d.filePath = path
 	d.written = 0
 	return nil
 }

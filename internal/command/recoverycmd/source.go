@@ -20,7 +20,8 @@ func openSource(path string, p *cli.Progress) (*backup.Source, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() && !backup.IsSubfolder(path) {
 		if found := findSubfolders(path); len(found) > 0 {
 			return nil, cli.Errorf("%s is a folder of continuous backups, with a subfolder for each node",
-				path).WithNext("Give one of them:\n  %s", strings.Join(found, "\n  "))
+				path).WithNext("Give one of them. If the nodes have lost their data, the newest may be "+
+				"that of an empty cluster.\n  %s", strings.Join(found, "\n  "))
 		}
 		nested := filepath.Join(path, "data")
 		if !nodeconfig.IsDataDir(path) && nodeconfig.IsDataDir(nested) {
@@ -30,19 +31,28 @@ func openSource(path string, p *cli.Progress) (*backup.Source, error) {
 	return backup.Open(path, p.Add)
 }
 
-// findSubfolders returns the subfolders of continuous backups in a folder, unless that is a data
-// directory.
-func findSubfolders(folder string) (paths []string) {
-	entries, _ := os.ReadDir(folder)
-	for _, e := range entries {
-		if path := filepath.Join(folder, e.Name()); e.IsDir() && backup.IsSubfolder(path) {
-			paths = append(paths, words.ShellPath(path))
-		}
-	}
+// findSubfolders returns a line for each subfolder of a continuous backup in a folder, unless that
+// is a data directory.
+func findSubfolders(folder string) (lines []string) {
 	if nodeconfig.IsDataDir(folder) {
 		return nil
 	}
-	return paths
+	entries, _ := os.ReadDir(folder)
+	for _, e := range entries {
+		if path := filepath.Join(folder, e.Name()); e.IsDir() && backup.IsSubfolder(path) {
+			lines = append(lines, words.ShellPath(path)+"  "+formatSpan(path))
+		}
+	}
+	return lines
+}
+
+// formatSpan formats the period that a subfolder covers.
+func formatSpan(subfolder string) string {
+	begin, end, err := backup.Span(subfolder)
+	if err != nil {
+		return "(" + words.File(err) + ")"
+	}
+	return "from " + begin.Format(backup.TimeFormat) + " to " + formatPosition(end)
 }
 
 // formatPosition formats a log index with its time, if that is known.

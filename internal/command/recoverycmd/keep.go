@@ -1,0 +1,174 @@
+package recoverycmd
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"syscall"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/node/backup"
+)
+
+// Nodes that have lost their disks form a new, empty cluster. A nightly backup of that cluster
+// would replace the last copy of the data, so the old file first gets a second name.
+
+// clusterID matches the IDs that may become part of a file name.
+var clusterID = regexp.MustCompile(`^[0-9a-f]{1,64}$`)
+
+// formerFile is a file that a backup is about to replace, and that may be another cluster's backup.
+type formerFile struct {
+	path    string // not a symbolic link
+	cluster string // "" if readErr is set
+	readErr error  // why its cluster is unknown
+}
+
+// findFormerFile returns the file at path, or nil if a backup of cluster may simply replace it: if
+// it is missing, is a backup of the same cluster, or is not a backup.
+func findFormerFile(path, cluster string) *formerFile {
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return &formerFile{path: path, readErr: err}
+	}
+	defer file.Close()
+	source, err := backup.OpenStream(file, "it", nil)
+	damage, damaged := errors.AsType[*backup.DamageError](err)
+	switch {
+	case errors.Is(err, backup.ErrExport), damaged && damage.Offset < backup.HeaderOffset:
+		return nil
+	case err != nil:
+		return &formerFile{path: path, readErr: err}
+	case source.Cluster == cluster:
+		return nil
+	case !clusterID.MatchString(source.Cluster):
+		return &formerFile{path: path, readErr: errors.New("its cluster ID is invalid")}
+	}
+	return &formerFile{path: path, cluster: source.Cluster}
+}
+
+// describe returns a noun phrase for messages.
+func (f *formerFile) describe() string {
+	if f.readErr != nil {
+		return fmt.Sprintf("a file that may be another cluster's backup (%s)", words.File(f.readErr))
+	}
+	return fmt.Sprintf("the backup of another cluster (%s)", f.cluster)
+}
+
+// keep durably gives the file's content a second name, PATH.CLUSTER, and returns it. If other
+// content has that name, it appends a number. The file itself stays in place.
+func (f *formerFile) keep() (string, error) {
+	first := f.path + "." + f.cluster
+	if f.readErr != nil {
+		first = f.path + ".unknown"
+	}
+	name := first
+	for number := 2; ; number++ {
+		_, err := os.Lstat(name)
+		if errors.Is(err, fs.ErrNotExist) {
+			if err := f.duplicate(name); err != nil {
+				return "", err
+			}
+			break
+		} else if err != nil {
+			return "", err
+		}
+		if isDuplicate(name, f.path) { // an earlier run has got this far
+			break
+		}
+		name = fmt.Sprintf("%s.%d", first, number)
+	}
+	// This fails only for another user's file, or on a file system without modes. Neither is a
+	// reason to go without a backup, because the content is no more exposed than before.
+	_ = os.Chmod(name, 0o600)
+	return name, syncParent(name)
+}
+
+// duplicate creates name as a hard link, which needs neither space nor read permission, or else as
+// a copy. It copies a readable file with another mode than 0600, whose other names keep that mode.
+func (f *formerFile) duplicate(name string) error {
+	info, err := os.Stat(f.path)
+	if err != nil {
+		return err
+	}
+	if (info.Mode().Perm() == 0o600 || f.readErr != nil) && os.Link(f.path, name) == nil {
+		return nil
+	}
+	return copyToNewFile(f.path, name)
+}
+
+// copyToNewFile copies a file to a name that must not exist. It leaves no partial copy behind.
+func copyToNewFile(from, to string) error {
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	target, err := backup.Create(to)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	if _, err := io.Copy(target, source); err != nil {
+		return err
+	}
+	// Commit would replace a file that has appeared meanwhile, so claim the name first.
+	claim, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	claim.Close()
+	if err := target.Commit(); err != nil {
+		os.Remove(to)
+		return err
+	}
+	return nil
+}
+
+// isDuplicate reports whether name is a regular file with the content of path. A symbolic link does
+// not count, because it may lead to path.
+func isDuplicate(name, path string) bool {
+	a, errA := os.Lstat(name)
+	b, errB := os.Lstat(path)
+	if errA != nil || errB != nil || !a.Mode().IsRegular() || a.Size() != b.Size() {
+		return false
+	}
+	if os.SameFile(a, b) {
+		return true
+	}
+	sumA, errA := hashFile(name)
+	sumB, errB := hashFile(path)
+	return errA == nil && errB == nil && bytes.Equal(sumA, sumB)
+}
+
+func hashFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	hash := sha256.New()
+	_, err = io.Copy(hash, file)
+	return hash.Sum(nil), err
+}
+
+// syncParent makes the name of a file durable, where its directory can be read and synced.
+func syncParent(path string) error {
+	dir, err := os.Open(filepath.Dir(path))
+	if err == nil {
+		err = dir.Sync()
+		dir.Close()
+	}
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) ||
+		errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
+}
