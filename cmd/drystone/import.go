@@ -263,6 +263,10 @@ func formatImport(r *client.ImportResult, o *client.ImportOptions) string {
 	if r.ConflictLine > 0 {
 		text += fmt.Sprintf("; see line %d", r.ConflictLine)
 	}
+	if r.Skipped > 0 && o.Mode == client.ImportSkipExisting {
+		text += "\nnote: a skipped name may have another value than the input, such as a counter that " +
+			"has restarted.\n  To list such names, import the same input with --merge --dry-run."
+	}
 	return text + "\n" + formatImportWarnings(r) + formatGroupWarnings(&r.ImportReport) +
 		formatPauseWarning(&r.ImportReport, o.Mode) + formatLimitWarning(&r.ImportReport) +
 		formatNameWarnings(r)

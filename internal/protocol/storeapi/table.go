@@ -62,9 +62,9 @@ var errorTable = gateway.Table{{
 }, {
 	Code: codeCompacted, Statuses: []int{410}, Outcomes: notApplied,
 	Title: "Watch history compacted",
-	Cause: "The watch starts too far in the past, or at an event ID that the cluster has not " +
-		"reached yet. A node keeps up to 16 MiB of recent key changes, and only those since it " +
-		"started or restored a snapshot.",
+	Cause: "The watch starts too far in the past, before the cluster was restored from a backup " +
+		"or recovered, or at an event ID that the cluster has not reached yet. A node keeps up to " +
+		"16 MiB of recent key changes, and only those since it started or restored a snapshot.",
 	Effect: gateway.NoEffect,
 	Next: "Try another node. If no node has the changes, read the keys again, and restart the watch " +
 		"from the Drystone-Op header of the first of those reads.",

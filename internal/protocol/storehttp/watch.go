@@ -148,7 +148,7 @@ func (w *watchStream) start(p *web.Parameters) (after watch.Position, ok bool) {
 	if ok && op < after.Op {
 		return after, w.Fail(storeapi.Compacted(fmt.Sprintf("The watch asks for changes after op %d, "+
 			"but the cluster's latest op (Drystone-Op) is %d. The start position comes from another "+
-			"cluster, or this cluster was reset.", after.Op, op)))
+			"cluster, or this cluster was reset or restored from a backup.", after.Op, op)))
 	}
 	return after, ok
 }
