@@ -113,8 +113,11 @@ var (
 		"A changed certificate, key or CA file cannot be used. The former content stays in force")
 	CertificateNotReplaced = declare("certificate_not_replaced", urgent,
 		"Peers or clients would refuse a changed certificate or CA, so the former stays in force")
+	CertificateSuspect = declare("certificate_suspect", advisory,
+		"Clients [may refuse](tls.md#renewals) the HTTP certificate in use, for its names or its chain")
 	CertificateExpiring = declare("certificate_expiring", advisory,
-		"A certificate, or a CA of its chain, is in the last tenth of its life")
+		"A certificate, a CA of its chain, or [a client CA](tls.md#expiry-of-a-client-ca) is in the "+
+			"last tenth of its life")
 	CertificateUnusable = declare("certificate_unusable", urgent,
 		"Peers or clients refuse a certificate in use, so new connections fail")
 	PeerRefusesCertificate = declare("peer_refuses_certificate", urgent,

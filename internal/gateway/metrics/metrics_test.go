@@ -27,7 +27,8 @@ func leaderSample() Sample {
 		},
 		LimitRefusals: map[string]uint64{"name": 1},
 		BacksUp:       true, CertificateExpiry: map[string]time.Time{"ca": time.Unix(100, 0)},
-		AuthFailures: map[string]map[string]uint64{"http": {"forbidden": 2}},
+		ClientCAExpiry: time.Unix(200, 0),
+		AuthFailures:   map[string]map[string]uint64{"http": {"forbidden": 2}},
 	}
 }
 
@@ -47,7 +48,7 @@ func TestGauges(t *testing.T) {
 		`health{state="ok"} 0`, "is_leader 1", "voters 3", "voters_reachable 2",
 		"non_voters 2", "non_voters_reachable 1",
 		`peer_lag_entries{peer="3"} 7`, "backup_last_success_timestamp_seconds 0",
-		`certificate_expiry_timestamp_seconds{use="ca"} 100`)
+		`certificate_expiry_timestamp_seconds{use="ca"} 100`, "client_ca_expiry_timestamp_seconds 200")
 	if strings.Contains(string(m.Text()), `peer="1"`) {
 		t.Error("the leader is listed as its own peer")
 	}
@@ -55,7 +56,7 @@ func TestGauges(t *testing.T) {
 
 func TestOptionalGaugesAreAbsent(t *testing.T) {
 	text := string(New(func() Sample { return Sample{DiskFreeBytes: -1} }).Text())
-	for _, name := range []string{"backup_", "certificate_", "disk_free", "peer_lag"} {
+	for _, name := range []string{"backup_", "certificate_", "client_ca_", "disk_free", "peer_lag"} {
 		if strings.Contains(text, prefix+name) {
 			t.Errorf("a node without it has the metric %s", name)
 		}

@@ -30,6 +30,7 @@ type Sample struct {
 	LastBackup time.Time // zero before the first success
 
 	CertificateExpiry map[string]time.Time // by use: http, peer or ca
+	ClientCAExpiry    time.Time            // zero without --client-ca
 }
 
 // sampler collects the metrics that are read at each scrape.
@@ -79,6 +80,11 @@ func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
 		out.gauge("certificate_expiry_timestamp_seconds",
 			"The earliest expiry in the http or peer certificate chain, or the expiry of the peer ca.",
 			unixSeconds(expiry), "use", use)
+	}
+	if !s.ClientCAExpiry.IsZero() {
+		out.gauge("client_ca_expiry_timestamp_seconds",
+			"When the next CA in --client-ca expires, or when the last one expired.",
+			unixSeconds(s.ClientCAExpiry))
 	}
 }
 

@@ -27,7 +27,8 @@ func (s *Server) sample() metrics.Sample {
 		Status: status, DiskFreeBytes: s.node.DiskFree(), Connections: s.conns.Usage().Open,
 		LeaderChanges: s.node.LeaderChanges(), Repairs: s.Repairs(), PlainRequests: s.PlainRequests(),
 		BacksUp: backsUp, LastBackup: lastBackup, CertificateExpiry: s.CertificateExpiry(),
-		AuthFailures: s.authFailures(),
+		ClientCAExpiry: s.clientCAExpiry(),
+		AuthFailures:   s.authFailures(),
 	}
 	if s.resp != nil {
 		sample.Undelivered, sample.LimitRefusals = s.resp.Undelivered(), s.resp.LimitRefusals()

@@ -205,5 +205,13 @@ func (s *Server) CertificateExpiry() map[string]time.Time {
 	return s.keyring.Expiry()
 }
 
+// clientCAExpiry returns when the next of the clients' CAs expires, or zero if there are none.
+func (s *Server) clientCAExpiry() time.Time {
+	if s.keyring == nil {
+		return time.Time{}
+	}
+	return s.keyring.ClientCAExpiry()
+}
+
 // PlainRequests returns the number of requests that only Config.AllowPlain has let in.
 func (s *Server) PlainRequests() uint64 { return s.api.PlainRequests() + s.plainCommands.Load() }

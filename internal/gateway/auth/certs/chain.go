@@ -121,13 +121,17 @@ func (c chain) checkDates(now time.Time) error {
 // checkExpiring returns an error if a certificate of the chain is in the last tenth of its life.
 func (c chain) checkExpiring(now time.Time) error {
 	for _, l := range c {
-		// In seconds, because a life until the year 9999 overflows a time.Duration.
-		life, left := l.NotAfter.Unix()-l.NotBefore.Unix(), l.NotAfter.Unix()-now.Unix()
-		if left >= 0 && left <= life/10 {
+		if isExpiring(l.Certificate, now) {
 			return fmt.Errorf("%s expires at %s: replace it before then", l.name, formatTime(l.NotAfter))
 		}
 	}
 	return nil
+}
+
+func isExpiring(cert *x509.Certificate, now time.Time) bool {
+	// In seconds, because a life until the year 9999 overflows a time.Duration.
+	life, left := cert.NotAfter.Unix()-cert.NotBefore.Unix(), cert.NotAfter.Unix()-now.Unix()
+	return left >= 0 && left <= life/10
 }
 
 // checkUsage returns an error if a certificate of the chain is restricted to other usages.
@@ -177,34 +181,6 @@ func (c chain) certificates() (all []*x509.Certificate) {
 		all = append(all, l.Certificate)
 	}
 	return all
-}
-
-// checkHTTP returns an error if clients would refuse the certificate, whatever CAs they trust.
-func (id *identity) checkHTTP(peerCAs *authorities, now time.Time) error {
-	c := id.httpChain(peerCAs, now)
-	return cmp.Or(c.checkDates(now), c.checkUsage(x509.ExtKeyUsageServerAuth, "serverAuth"))
-}
-
-// checkSuccessor returns an error if clients that accept the HTTP certificate id would refuse next,
-// although nothing is wrong with next by itself. hosts are the names of the node.
-func (id *identity) checkSuccessor(next *identity, hosts []string) error {
-	if id.namesAny(hosts) && !next.namesAny(hosts) {
-		return fmt.Errorf("the certificate in %s has none of this node's names (%s)", next.path,
-			strings.Join(hosts, ", "))
-	}
-	hasIssuer := func(list []*x509.Certificate, onlyIntermediate bool) bool {
-		return slices.ContainsFunc(list, func(ca *x509.Certificate) bool {
-			return hasIssued(ca, next.Leaf) && !(onlyIntermediate && hasIssued(ca, ca))
-		})
-	}
-	if hasIssuer(id.presented[1:], true) && !hasIssuer(next.presented[1:], false) {
-		return fmt.Errorf("the certificate in %s is no longer followed by its intermediate CA", next.path)
-	}
-	return nil
-}
-
-func (id *identity) namesAny(hosts []string) bool {
-	return slices.ContainsFunc(hosts, func(h string) bool { return id.Leaf.VerifyHostname(h) == nil })
 }
 
 // longestLived returns the CA that is valid for longest, as a chain of one. A CA file may keep

@@ -89,7 +89,7 @@ func TestUselessCertificateDoesNotReplaceAGoodOne(t *testing.T) {
 		"expired":              {certList{root.Node(days(-9, -1))}, true, true, "expired at"},
 		"not valid yet":        {certList{root.Node(days(1, 90))}, true, true, "not valid before"},
 		"an expired issuer":    {certList{expired.Node(), expired}, true, true, "=expired"},
-		"without its chain":    {certList{middle.Node()}, true, true, "its intermediate CA"},
+		"without its chain":    {certList{middle.Node()}, false, true, "its intermediate CA"},
 		"of another CA":        {certList{certstest.Root("other").Node()}, false, true, "unknown auth"},
 		"for another hostname": {certList{root.Node(otherName)}, true, false, "none of this node's"},
 	} {
@@ -99,6 +99,9 @@ func TestUselessCertificateDoesNotReplaceAGoodOne(t *testing.T) {
 			k, peer := open(files), open(files)
 			certstest.Write(t, files.Peer.Cert, c.chain...)
 			k.settle()
+			if name == "of another CA" && !k.config.Warnings.Clear(warning.CertificateSuspect, "http") {
+				t.Error("HTTP has taken the certificate without a warning")
+			}
 			k.expect(t, warning.CertificateNotReplaced, c.text)
 			http, peers := k.httpCertificate().Leaf, k.peerCertificate().Leaf
 			if good.Equal(http) != c.http || good.Equal(peers) != c.peers {
@@ -144,6 +147,9 @@ func TestNewCAAndCertificateInEitherOrder(t *testing.T) {
 		}
 		steps[first]()
 		k.settle()
+		if k.config.Warnings.Clear(warning.CertificateSuspect, "http") != (first == 1) {
+			t.Error("HTTP must have a warning exactly while its certificate has an unknown CA")
+		}
 		k.expect(t, warning.CertificateNotReplaced, "is not valid under the CAs in")
 		if err := connect(k, oldPeer); err != nil {
 			t.Errorf("after one step: %v", err)

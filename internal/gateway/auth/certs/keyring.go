@@ -57,6 +57,10 @@ type Keyring struct {
 
 	signed *signed // nil without a signer; only Open and Run use it
 
+	// baseline is the last HTTP certificate that clients were expected to accept, or nil. Only Open
+	// and Run use it.
+	baseline *identity
+
 	inForce     atomic.Pointer[selection]
 	peerChanges atomic.Uint64
 	sharedChain atomic.Pointer[[]*x509.Certificate] // see noteSharedChain

@@ -38,21 +38,7 @@ func (k *Keyring) review(now time.Time) {
 		k.warn(warning.CertificateExpiring, "peer", next.peer.chain(next.peerCA, now).checkExpiring(now))
 	}
 	if files.http != nil {
-		problem := files.http.checkHTTP(next.peerCA, now)
-		keep := former.http != files.http && former.http.checkHTTP(next.peerCA, now) == nil
-		switch {
-		case problem != nil:
-		case keep && k.http != nil:
-			problem = former.http.checkSuccessor(files.http, k.hosts())
-		case keep && k.peer == nil && next.peer != files.peer:
-			next.http = former.http // one certificate serves both ports, and peers refuse the new one
-		}
-		if keep = keep && problem != nil; keep {
-			next.http = former.http
-		}
-		k.report("http", problem, keep)
-		k.warn(warning.CertificateExpiring, "http",
-			next.http.httpChain(next.peerCA, now).checkExpiring(now))
+		next.http = k.reviewHTTP(former.http, &next, next.peer != files.peer, now)
 	}
 	if files.clientCA != nil {
 		problem := files.clientCA.longestLived(now).checkDates(now)
@@ -61,8 +47,7 @@ func (k *Keyring) review(now time.Time) {
 			next.clientCA = former.clientCA
 		}
 		k.report("client CA", problem, keep)
-		k.warn(warning.CertificateExpiring, "client CA",
-			next.clientCA.longestLived(now).checkExpiring(now))
+		k.warn(warning.CertificateExpiring, "client CA", next.clientCA.checkExpiring(now))
 	}
 	k.warn(warning.SharedCA, "", k.checkSeparateCAs(&next, now))
 	k.inForce.Store(&next)

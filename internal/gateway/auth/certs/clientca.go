@@ -1,0 +1,75 @@
+package certs
+
+import (
+	"bytes"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Any CA in the clients' CA file may be the one that signs their certificates, or may be left over
+// from a rotation. The node cannot distinguish the two, so the end of a single CA is never an
+// urgent warning, and has a metric apart from the one on which DrystoneCertificateExpiring fires.
+
+// current returns the CAs of the file by their expiry, except those for whose name the file has a
+// valid certificate with a longer life.
+func (a *authorities) current(now time.Time) []*x509.Certificate {
+	all := slices.DeleteFunc(slices.Clone(a.list), func(ca *x509.Certificate) bool {
+		return slices.ContainsFunc(a.list, func(other *x509.Certificate) bool {
+			return bytes.Equal(other.RawSubject, ca.RawSubject) && isValid(other, now) &&
+				other.NotAfter.After(ca.NotAfter)
+		})
+	})
+	slices.SortStableFunc(all, func(a, b *x509.Certificate) int {
+		return a.NotAfter.Compare(b.NotAfter)
+	})
+	return all
+}
+
+func isValid(cert *x509.Certificate, now time.Time) bool {
+	return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter)
+}
+
+// checkExpiring returns an error if a client CA is in the last tenth of its life, or has expired
+// beside valid CAs of which none can be its successor.
+func (a *authorities) checkExpiring(now time.Time) error {
+	const advice = "If clients still use it, replace it and their certificates. Otherwise remove it " +
+		"from the file"
+	all := a.current(now)
+	for _, ca := range all {
+		if isExpiring(ca, now) {
+			return fmt.Errorf("the client CA %s in %s expires at %s. %s", ca.Subject, a.path,
+				formatTime(ca.NotAfter), advice)
+		}
+	}
+	if a.longestLived(now).checkDates(now) != nil {
+		return nil // the whole file is unusable, which has its own warning
+	}
+	for _, ca := range all {
+		isSuccessor := func(other *x509.Certificate) bool {
+			return isValid(other, now) && other.NotBefore.After(ca.NotBefore) && !hasIssued(other, ca)
+		}
+		if now.After(ca.NotAfter) && !slices.ContainsFunc(all, isSuccessor) {
+			return fmt.Errorf("the client CA %s in %s expired at %s. %s", ca.Subject, a.path,
+				formatTime(ca.NotAfter), advice)
+		}
+	}
+	return nil
+}
+
+// ClientCAExpiry returns when the next of the clients' CAs expires, or when the last one expired.
+// It returns the zero time if the node requires no client certificates.
+func (k *Keyring) ClientCAExpiry() (expiry time.Time) {
+	trusted, now := k.inForce.Load().clientCA, time.Now()
+	if trusted == nil {
+		return time.Time{}
+	}
+	for _, ca := range trusted.current(now) {
+		expiry = ca.NotAfter
+		if !now.After(expiry) {
+			break
+		}
+	}
+	return expiry
+}
