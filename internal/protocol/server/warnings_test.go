@@ -204,6 +204,9 @@ func TestWarningsOfCertificates(t *testing.T) {
 
 	certstest.Write(t, path, root.Node(certstest.Usage(x509.ExtKeyUsageServerAuth)))
 	wantText(t, warningtest.Expect(t, warning.CertificateNotReplaced, n), "clientAuth")
+
+	certstest.Write(t, path, root.CA("next").Node(), ending)
+	wantText(t, warningtest.Expect(t, warning.CertificateSuspect, n), "its issuer, CN=next")
 }
 
 // The files of one node agree with each other, but not with those of its peer.
