@@ -97,8 +97,9 @@ type CancelledGroup struct {
 	Left    uint64 `json:"left"`    // the number of the group's parked and delayed jobs that remain
 }
 
-// CancelGroup deletes the parked jobs of a group, and then its delayed ones. One call is one atomic
-// request, which deletes up to 1,000 jobs or 16 MiB, so call it again while Left is above 0.
+// CancelGroup deletes the parked and delayed jobs of a group. One call is one atomic request, which
+// deletes up to 1,000 jobs or 16 MiB, so call it again while Left is above 0. From cluster version
+// 15 on it deletes from the back, so no job that is left has lost a predecessor.
 // Running jobs, dead letters, kept names and the group's one job in the stack stay.
 //
 // A group without such jobs is not an error. CancelGroup returns ErrNoSuchStack if the stack does

@@ -265,6 +265,21 @@ func (m *Packed) From(from string) iter.Seq2[[]byte, []byte] {
 	}
 }
 
+// Before returns the highest key below k, with its value. Both are valid until the next change.
+func (m *Packed) Before(k string) (key, value []byte, found bool) {
+	for _, p := range btree.BackwardFrom(&m.pages, k) {
+		rest := p.records[:p.find(k).at]
+		if len(rest) == 0 {
+			continue
+		}
+		for len(rest) > 0 {
+			key, value, rest = split(rest)
+		}
+		return key, value, true
+	}
+	return nil, nil, false
+}
+
 // split takes the first of some records apart.
 func split(records []byte) (k, v, rest []byte) {
 	keyBytes, keyAt := codec.UvarintAt(records, 0)

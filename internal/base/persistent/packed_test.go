@@ -92,6 +92,10 @@ func comparePacked(t *rapid.T, m *Packed, want map[string]string) {
 		if v, ok := m.Get(from); ok != found || string(v) != want[from] {
 			t.Fatalf("Get(%s) is %q, %v", from, v, ok)
 		}
+		k, v, ok := m.Before(from)
+		if ok != (at > 0) || ok && (string(k) != keys[at-1] || string(v) != want[keys[at-1]]) {
+			t.Fatalf("Before(%s) is %q, %q, %v", from, k, v, ok)
+		}
 	}
 	if first, p, _ := btree.Floor(&m.pages, "\xff"); first != m.topFrom || p != m.top {
 		t.Fatalf("the last page is from %q, and the top is another, from %q", first, m.topFrom)

@@ -36,3 +36,18 @@ func (e *Editor) expireAll() {
 		e.endLease(name)
 	}
 }
+
+// cancelFromFront is CancelInGroup before cluster version 15. It deletes the first parked job, or
+// else the delayed push with the lowest ID, or else a retry.
+func (e *Editor) cancelFromFront(l *List, group string) bool {
+	if l.parkedInGroup(group) > 0 {
+		l = e.Change(l)
+		key, row, _ := l.parked.first(group)
+		item, _ := splitParked(row)
+		e.editParked(l, key, item, -1)
+		e.noteTurn(l.name, group) // the next job may have a higher concurrency
+		return true
+	}
+	id := cmp.Or(l.delayGroups().first(group, false), l.delayGroups().first(group, true))
+	return id > 0 && e.Cancel(l, id)
+}

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
@@ -15,6 +16,7 @@ const delayGroupsBytes = 768
 type delayGroups struct {
 	counts persistent.Packed // the number of items of each group
 	ids    persistent.Packed // a delayGroupPrefix and the ID as a key, for each item
+	pushes persistent.Packed // a delayedPushPrefix and the Schedule as a key, for each delayed push
 }
 
 // delayGroups returns the index of a list, or nil if no delayed item has a group.
@@ -29,7 +31,7 @@ func (g *delayGroups) fork() *delayGroups {
 	if g == nil {
 		return nil
 	}
-	return &delayGroups{counts: g.counts.Fork(), ids: g.ids.Fork()}
+	return &delayGroups{counts: g.counts.Fork(), ids: g.ids.Fork(), pushes: g.pushes.Fork()}
 }
 
 // delayGroupPrefix begins the keys of a group's retries, or the keys of its delayed pushes.
@@ -49,6 +51,35 @@ func (g *delayGroups) first(group string, isRetry bool) uint64 {
 	return binary.BigEndian.Uint64(id)
 }
 
+// delayedPushPrefix begins the keys of a group's delayed pushes that refer to one clock.
+func delayedPushPrefix(group string, clock Clock) []byte {
+	return append(namePrefix(group), byte(clock))
+}
+
+// lastDelayedPush returns the ID of the delayed push of a group that is due last, or 0. It orders
+// the items of the two clocks as NextDelayed does.
+func (k *Keyspace) lastDelayedPush(l *List, group string) (id uint64) {
+	g := l.delayGroups()
+	if g == nil {
+		return 0
+	}
+	var latest int64
+	for clock := range clocks {
+		key, _, _ := g.pushes.Before(string(delayedPushPrefix(group, clock+1)))
+		rest, found := bytes.CutPrefix(key, delayedPushPrefix(group, clock))
+		if !found {
+			continue
+		}
+		s := scheduleOf(rest)
+		at := k.stacks.logTime(clock, s.At)
+		if id == 0 || at > latest || at == latest && s.ID > id {
+			id = s.ID
+			latest = at
+		}
+	}
+	return id
+}
+
 // countInGroup adds an item that has a group to the index, or with -1 removes it.
 func (d *delays) countInGroup(item *Delayed, times int) {
 	if d.groups == nil {
@@ -57,6 +88,9 @@ func (d *delays) countInGroup(item *Delayed, times int) {
 	group := item.Job.Group.Name
 	key := string(delayGroupPrefix(group, item.returns)) + idKey(item.ID)
 	setOrDelete(&d.groups.ids, key, nil, times)
+	if !item.returns {
+		setOrDelete(&d.groups.pushes, string(delayedPushPrefix(group, item.Clock))+item.key(), nil, times)
+	}
 	countGroup(&d.groups.counts, group, times)
 	d.overhead += uint64(times * 3 * jobGroupBytes(group))
 	if d.groups.ids.Len() == 0 {
