@@ -23,6 +23,13 @@ type GroupDelivery struct {
 	Before *Stack // it has the previous delivery
 }
 
+// GroupCancel is a cancel that has left some of a group's parked jobs. Like GroupDelivery, it is
+// only history. It is not recorded before cluster version 15, where a cancel leaves gaps.
+type GroupCancel struct {
+	Before, After []Item // the group's parked jobs
+	Previous      *GroupCancel
+}
+
 // GroupJobs holds the jobs of one group by their states.
 type GroupJobs struct {
 	InStack, Parked, Reserved []Item
@@ -152,26 +159,52 @@ func (s *Stack) cancelGroup(c native.Cancel, ctx *Context) (*Stack, execution.Re
 	case s == nil:
 		return nil, refuse(execution.NoSuchStack)
 	}
-	const maxJobs = 1000
 	now, g := s.clone(), s.JobsOf(c.Group)
 	var removed uint64
-	now.Parked = slices.DeleteFunc(now.Parked, func(item Item) bool {
-		if item.Job.Group.Name != c.Group || removed == maxJobs {
-			return false
-		}
-		removed++
-		return true
-	})
-	for _, d := range slices.Concat(byID(g.DelayedPushes), byID(g.Retries)) {
-		if removed < maxJobs {
+	// take returns how many of so many jobs the request may still delete, and counts them.
+	take := func(jobs int) int {
+		const maxJobs = 1000
+		jobs = min(jobs, maxJobs-int(removed))
+		removed += uint64(jobs)
+		return jobs
+	}
+	cancelDelayed := func(all []Delayed) {
+		for _, d := range all[:take(len(all))] {
 			now, _ = now.cancel(c.Stack, d.ID)
-			removed++
 		}
 	}
+	cancelParked := func(from, to int) {
+		position := -1
+		now.Parked = slices.DeleteFunc(now.Parked, func(item Item) bool {
+			if item.Job.Group.Name != c.Group {
+				return false
+			}
+			position++
+			return from <= position && position < to
+		})
+	}
+	if ctx.Version >= api.CancelFromBackSince {
+		pushes := (&Stack{Delayed: g.DelayedPushes}).byTime(calendarOf(ctx))
+		slices.Reverse(pushes)
+		cancelDelayed(pushes)
+		cancelParked(len(g.Parked)-take(len(g.Parked)), len(g.Parked))
+		now.recordCancel(g.Parked, now.JobsOf(c.Group).Parked)
+	} else {
+		cancelParked(0, take(len(g.Parked)))
+		cancelDelayed(byID(g.DelayedPushes))
+	}
+	cancelDelayed(byID(g.Retries))
 	now.passTurn(c.Stack, g.Parked[:min(1, len(g.Parked))]...)
 	g = now.JobsOf(c.Group)
 	left := len(g.Parked) + len(g.DelayedPushes) + len(g.Retries)
 	return now, execution.Reply{Moved: removed, Delayed: removed, Left: uint64(left)}
+}
+
+// recordCancel adds a cancel to the history, if it has left parked jobs.
+func (s *Stack) recordCancel(before, after []Item) {
+	if len(after) > 0 {
+		s.LastCancel = &GroupCancel{Before: before, After: after, Previous: s.LastCancel}
+	}
 }
 
 func byID(all []Delayed) []Delayed {

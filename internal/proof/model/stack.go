@@ -33,6 +33,7 @@ type Stack struct {
 
 	Arrivals     uint64 // how many jobs have joined a group
 	LastDelivery *GroupDelivery
+	LastCancel   *GroupCancel
 }
 
 // Item is a value on a stack.

@@ -102,7 +102,8 @@
 //   - Rate Limit: since a stack's rate was last changed, no half-open period of log time has more
 //     deliveries than the rate. The check counts deliveries, and ignores the token bucket.
 //   - Group Order: the jobs of a group start in the order of their arrival. A job with a
-//     concurrency of 1 starts only when all earlier jobs of its group are gone.
+//     concurrency of 1 starts only when all earlier jobs of its group are gone. From cluster
+//     version 15 on, those of a cancelled group's parked jobs that still start are a prefix.
 //   - Group Bound: a job starts only while its group has fewer leases than its concurrency.
 //   - Group Turn: a group has at most one job in the stack. If it has none, its leases or retries
 //     hold back its first parked job. So No Offer Lost covers the wake-ups of groups too.

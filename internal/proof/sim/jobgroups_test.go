@@ -91,6 +91,14 @@ func TestJobGroupNotices(t *testing.T) {
 	forceTurn()
 	breaks(t, groupOrder, func() { apply(reserve) })
 
+	w.truth.Version = api.CancelFromBackSince
+	k := newStack(1)
+	k.LastCancel = &model.GroupCancel{Before: k.Parked, After: k.Parked[1:]}
+	k.Parked = slices.Clone(k.Parked[1:])
+	apply(reserve)
+	apply(native.Ack{Stack: "q", Lease: w.truth.Context().Op})
+	breaks(t, groupOrder, func() { apply(reserve) })
+
 	newStack(1).Items = nil
 	breaks(t, groupTurn, func() { apply() })
 }

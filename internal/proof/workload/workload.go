@@ -156,7 +156,7 @@ const (
 	PushedInGroup      Mark = "pushed in group"
 	UniqueInGroup      Mark = "unique in group"
 	DelayedInGroup     Mark = "delayed in group"
-	JobGroupsUpgraded  Mark = "groups upgraded" // a push had a group after an upgrade from version 13
+	JobGroupsUpgraded  Mark = "groups upgraded" // a push had a group after an upgrade from version 14
 	StartedUnbounded   Mark = "started at 0"    // a job with that concurrency was reserved
 	StartedInOrder     Mark = "started at 1"
 	StartedBounded     Mark = "started at 2+"
@@ -170,7 +170,8 @@ const (
 	TurnByPop          Mark = "turn by pop"
 	TurnByRedis        Mark = "turn by Redis"
 	JobGroupCancelled  Mark = "group cancelled"
-	JobGroupListed     Mark = "group listed" // with parked jobs
+	StartedAfterCancel Mark = "left by cancel" // a job has started that a cancel of its group left
+	JobGroupListed     Mark = "group listed"   // with parked jobs
 
 	GroupRead      Mark = "group read"    // a consumer got entries
 	GroupAwaited   Mark = "group awaited" // by a read that may block
@@ -194,6 +195,6 @@ var Marks = []Mark{
 	PushedInGroup, UniqueInGroup, DelayedInGroup, JobGroupsUpgraded,
 	StartedUnbounded, StartedInOrder, StartedBounded, StartedBesideRetry, RetriedFirst,
 	FullAtOne, FullAtSeveral, HeldByRetry, TurnByAck, TurnByDeadLetter, TurnByPop, TurnByRedis,
-	JobGroupCancelled, JobGroupListed,
+	JobGroupCancelled, StartedAfterCancel, JobGroupListed,
 	GroupRead, GroupAwaited, GroupGone, Claimed, EntryAcked, PendingDeleted,
 }

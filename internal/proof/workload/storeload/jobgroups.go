@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // jobGroups are few, so that each has a backlog. Some names are prefixes of others.
@@ -48,8 +49,11 @@ func (s *Store) drawGroupFields(a operation.Argument) {
 		if s.Below(20) > 0 { // the other end is refused
 			c.End = keyspace.Top
 		}
+		s.drawBacklog(c)
 	case *native.Cancel:
-		if s.Below(3) == 0 {
+		if s.hasBacklog(c.Stack) {
+			*c = native.Cancel{Stack: c.Stack, Group: backlogGroup.Name}
+		} else if s.Below(3) == 0 {
 			*c = native.Cancel{Stack: c.Stack, Group: pick(s, jobGroups...).Name}
 		}
 	case *native.ListGroups:
@@ -59,6 +63,28 @@ func (s *Store) drawGroupFields(a operation.Argument) {
 			c.Names.After = pick(s, "", "", pick(s, jobGroups...).Name)
 		}
 	}
+}
+
+// backlogGroup gets more jobs than one cancel deletes.
+var backlogGroup = jobGroups[0]
+
+// drawBacklog may turn a push into one of slightly more jobs than a cancel deletes. It does so once
+// in a run, because the model is slow until the next cancel.
+func (s *Store) drawBacklog(c *native.Push) {
+	if s.hasDrawnBacklog || s.Below(16) > 0 {
+		return
+	}
+	s.hasDrawnBacklog = true
+	*c = native.Push{Stack: c.Stack, Group: backlogGroup}
+	for range rules.Of(s.log.Version).MaxCancelledJobs + 20 {
+		c.Values = append(c.Values, []byte("backlog"))
+	}
+}
+
+// hasBacklog reports whether a stack still has most jobs of drawBacklog.
+func (s *Store) hasBacklog(stack string) bool {
+	k := s.Model.Stack(s.log.Index, stack)
+	return k != nil && len(k.Parked) > rules.Of(s.log.Version).MaxCancelledJobs/2
 }
 
 // stacks yields the stacks after the last entry, by name.
@@ -78,6 +104,9 @@ func (s *Store) CheckJobGroups() (order, bound, turn error) {
 		for ; d != nil && d.Index == s.log.Index; d = d.Before.LastDelivery {
 			g := d.Before.JobsOf(d.Job.Job.Group.Name)
 			if err := checkOrder(d.Job, g); err != nil {
+				order = fmt.Errorf("in %q, %w", name, err)
+			}
+			if err := s.checkPrefix(d.Job, d.Before.LastCancel); err != nil {
 				order = fmt.Errorf("in %q, %w", name, err)
 			}
 			if err := checkBound(d.Job, g); err != nil {
@@ -111,6 +140,25 @@ func checkOrder(job model.Item, g model.GroupJobs) error {
 		if other.Arrival < job.Arrival && (!other.WasReserved || job.Job.Group.Concurrency == 1) {
 			return fmt.Errorf("job %d overtakes job %d of the group %q",
 				job.Job.ID, other.Job.ID, job.Job.Group.Name)
+		}
+	}
+	return nil
+}
+
+// checkPrefix checks a delivery against the cancels of its stack. If the job was parked during a
+// cancel, that cancel must have left all jobs in front of it.
+func (s *Store) checkPrefix(job model.Item, last *model.GroupCancel) error {
+	indexOf := func(items []model.Item, id uint64) int {
+		return slices.IndexFunc(items, func(i model.Item) bool { return i.Job.ID == id })
+	}
+	for c := last; c != nil; c = c.Previous {
+		at := indexOf(c.Before, job.Job.ID)
+		s.reachIf(at >= 0, workload.StartedAfterCancel)
+		for _, earlier := range c.Before[:max(at, 0)] {
+			if indexOf(c.After, earlier.Job.ID) < 0 {
+				return fmt.Errorf("job %d of the group %q starts, but a cancel deleted its predecessor %d",
+					job.Job.ID, job.Job.Group.Name, earlier.Job.ID)
+			}
 		}
 	}
 	return nil
@@ -174,7 +222,7 @@ func (s *Store) markJobGroups(command []byte, result *api.Result) {
 			s.Reach(workload.PushedInGroup)
 			s.reachIf(r.Job > 0, workload.UniqueInGroup)
 			s.reachIf(r.Delayed > 0, workload.DelayedInGroup)
-			s.reachIf(s.hadVersion13, workload.JobGroupsUpgraded)
+			s.reachIf(s.hadVersion14 && s.log.Version >= api.CancelFromBackSince, workload.JobGroupsUpgraded)
 		}
 	case *native.Cancel:
 		s.reachIf(c.Group != "" && r.Moved > 0, workload.JobGroupCancelled)

@@ -93,6 +93,6 @@ func (s *Store) markUpgrade() {
 		}
 	}
 	s.hadVersion12 = s.hadVersion12 || s.log.Version == api.InheritTokensSince-1
-	s.hadVersion13 = s.hadVersion13 || s.log.Version == api.JobGroupsSince-1
+	s.hadVersion14 = s.hadVersion14 || s.log.Version == api.CancelFromBackSince-1
 	s.version = s.log.Version
 }

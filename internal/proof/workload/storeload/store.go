@@ -29,7 +29,9 @@ type Store struct {
 	index   uint64 // of the log, likewise
 
 	hadVersion12 bool // a command was applied under cluster version 12
-	hadVersion13 bool // likewise
+	hadVersion14 bool // likewise
+
+	hasDrawnBacklog bool // see drawBacklog
 }
 
 // New returns the workload of one run.
