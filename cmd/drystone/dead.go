@@ -145,7 +145,8 @@ is no such job.`,
 				case r.Moved == 0:
 					c.PrintErrf("nothing was moved: there are no dead letters in %q\n", args[0]+".dead")
 				}
-				c.PrintErrf("stack %q now has %s\n", args[0], words.Plural(int(r.Size), "value"))
+				c.PrintErrf("stack %q now has %s%s\n", args[0], words.Plural(int(r.Size), "value"),
+					formatParked(ctx, c, cl, args[0], r.Meta))
 				_, err = fmt.Fprintln(c.OutOrStdout(), r.Moved)
 				return err
 			})

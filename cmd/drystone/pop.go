@@ -66,7 +66,8 @@ setting request-retention, 10 minutes by default).`,
 					return err
 				}
 				if r.Empty {
-					return cli.NotFound(fmt.Sprintf("stack %q is empty", args[0]))
+					parked := formatParked(ctx, c, cl, args[0], r.Meta)
+					return cli.NotFound(fmt.Sprintf("stack %q is empty%s", args[0], parked))
 				}
 				return nil
 			})

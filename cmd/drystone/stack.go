@@ -44,8 +44,8 @@ func newStackCreate(g *cli.Globals) *cobra.Command {
 				if r.Created {
 					c.PrintErrf("stack %q was created\n", args[0])
 				} else {
-					c.PrintErrf("stack %q already exists and has %s\n", args[0],
-						words.Plural(int(r.Size), "value"))
+					c.PrintErrf("stack %q already exists and has %s%s\n", args[0],
+						words.Plural(int(r.Size), "value"), formatParked(ctx, c, cl, args[0], r.Meta))
 				}
 				return nil
 			})

@@ -2,10 +2,15 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // lookupWait is the longest time by which a stackLookup delays its command. Tests change it.
@@ -78,4 +83,24 @@ func (l *stackLookup) get(name string) foundStack {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.found[name]
+}
+
+// formatParked returns a clause that adds a stack's parked jobs to a message about its size, or ""
+// if it has none. The reply lacks their number, so formatParked reads the stack. It does so only
+// for a terminal, because a script that polls an empty stack would double its requests.
+func formatParked(
+	ctx context.Context, c *cobra.Command, cl *client.Client, name string, reply client.Meta,
+) string {
+	if reply.Replayed || cli.Terminal(c.OutOrStdout()) == nil {
+		return ""
+	}
+	o := client.ReadOptions{Stale: true, MinIndex: reply.Index}
+	lookup := lookUpStacks(ctx, cl, []string{name}, o)
+	defer lookup.cancel()
+	parked := lookup.get(name).Parked
+	if parked == 0 {
+		return ""
+	}
+	return fmt.Sprintf(`, not counting %s; see "drystone groups"`,
+		words.Plural(int(parked), "parked job"))
 }
