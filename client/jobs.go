@@ -132,6 +132,8 @@ func (j *jobEncoder[T]) encode(value T) ([]byte, error) {
 // queue, and has the same options, retries and errors. It returns when ctx ends, or as o specifies.
 //
 // A job that does not decode into T becomes a dead letter with the reason, and do is not called.
+// That happens even without a limit of deliveries, and lets an ordered group go on. To retry such a
+// job instead, use Client.Work, and decode the value yourself.
 func (q *Jobs[T]) Work(
 	ctx context.Context, do func(ctx context.Context, value T, job *Job) error, o WorkOptions,
 ) error {

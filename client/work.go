@@ -45,7 +45,8 @@ type WorkOptions struct {
 	// The default of MaxBackoff is at least Backoff.
 	Backoff, MaxBackoff time.Duration
 	// MaxDeliveries is the number of failed deliveries after which a job moves to the dead-letter
-	// stack NAME.dead. A negative value means no limit.
+	// stack NAME.dead. Zero means DefaultMaxDeliveries, unlike the command's --max-deliveries 0.
+	// A negative value means no limit, which an ordered group needs if it must never skip a job.
 	MaxDeliveries int
 	// JobTimeout ends the context of a job after this time. The default is no limit. A function
 	// that runs on keeps its lease and its slot, and is reported to OnError.
