@@ -37,6 +37,10 @@ func init() {
 	watching.Keys, runners[unwatching] = redis.AllKeys, unwatch
 	selecting := local("select", 2, queueSelect)
 	runners[selecting] = selectDatabase
+	// redis-py sends CLIENT SETINFO to a sentinel too, and takes NOAUTH for a dead sentinel. A
+	// connection stores only two labels, each of at most maxLabelBytes.
+	labeling := local("client|setinfo", 4, clientSetInfo)
+	labeling.Flags = redis.Public
 	describing := local("command", -1, commandInfo)
 	describing.Subcommands = []*redis.Command{
 		local("command|info", -2, commandInfo),
@@ -68,7 +72,7 @@ func init() {
 			local("client|id", 2, clientID),
 			local("client|getname", 2, clientGetName),
 			local("client|setname", 3, clientSetName),
-			local("client|setinfo", 4, clientSetInfo),
+			labeling,
 			local("client|info", 2, clientInfoLine),
 			local("client|list", -2, clientList),
 			alone("client|kill", -3, redis.NotInMulti, clientKill)),

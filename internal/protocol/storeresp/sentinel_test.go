@@ -2,8 +2,11 @@ package storeresp_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -181,6 +184,34 @@ func TestSentinelPort(t *testing.T) {
 	go c.nodes[0].Close(context.Background())
 	s.expectSwitch(`["pmessage" "*"`, 1, 2)
 	s.expectClosed()
+}
+
+// TestSentinelSetInfoWithoutToken sends the handshake of redis-py 5 to 7 to both ports.
+func TestSentinelSetInfoWithoutToken(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	line := fmt.Appendf(nil, "root admin sha256:%x\n", sha256.Sum256([]byte("root!")))
+	if err := os.WriteFile(tokens, line, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	sentinelPort, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := startCluster(t, 1, func(c *server.Config) {
+		c.Tokens = tokens
+		c.Sentinel = sentinelPort
+	})
+	c.resp = append(c.resp, sentinelPort.Addr().String())
+	for port := range c.resp {
+		c.connect(port).run(
+			"CLIENT SETINFO LIB-NAME redis-py; CLIENT SETINFO LIB-VER 7.4.0", "+OK; +OK",
+			"CLIENT SETINFO LIB-NAME "+strings.Repeat("x", 257), "-ERR …at most 256 bytes.",
+			"CLIENT SETINFO other x", "-ERR Unrecognized option…",
+			"CLIENT SETNAME x; CLIENT INFO; CLIENT LIST", "-NOAUTH …; -NOAUTH …; -NOAUTH …",
+			"AUTH root!; CLIENT INFO", "+OK; …lib-name=redis-py lib-ver=7.4.0…")
+	}
 }
 
 // TestSentinelClientsOfJavaAndDotNet sends what Jedis 7.5, Redisson 3.52 and StackExchange.Redis
