@@ -5,16 +5,17 @@
 #
 # `drystone queues` has a row for each priority, with a name such as celery\x06\x163. It omits
 # running tasks and those with a countdown, which workers have taken; HLEN unacked counts them.
-import os
 import subprocess
 import sys
 import time
+import os
 
 import celery
 
 tls = {"ssl_ca_certs": "ca.pem", "ssl_cert_reqs": "required"}
 url = ";".join(f"sentinel://:{os.environ['TOKEN']}@{node}/1" for node in os.environ["NODES"].split(","))
-options = {"master_name": "drystone", "socket_timeout": 30, "sentinel_kwargs": {"socket_timeout": 3, "ssl": True, **tls}}
+sentinels = {"password": os.environ["TOKEN"], "socket_timeout": 3, "ssl": True, **tls}
+options = {"master_name": "drystone", "socket_timeout": 30, "sentinel_kwargs": sentinels}
 app = celery.Celery(broker=url, backend=url)
 app.conf.update(
     broker_transport_options=options, result_backend_transport_options=options,

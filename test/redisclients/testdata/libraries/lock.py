@@ -2,7 +2,7 @@ import os
 
 from connection import sentinel, tls
 
-connection = sentinel.master_for("drystone", password=os.environ["TOKEN"], **tls)
+connection = sentinel.master_for("drystone", password=os.environ["TOKEN"], socket_timeout=30, **tls)
 rival = connection.lock("locks:invoice", timeout=60)
 
 

@@ -1,6 +1,6 @@
-import rq
-
 from connection import connection
+
+import rq
 
 queue = rq.Queue(connection=connection)
 worker = rq.Worker([queue], connection=connection)
