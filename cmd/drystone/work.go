@@ -41,7 +41,8 @@ transient cause, such as "text file busy".
 
 The lease is renewed while the command runs. If that fails, the command's
 processes get SIGTERM and then SIGKILL before the lease can expire. The worker
-itself outlives failovers and outages.
+itself outlives failovers and outages, but exits if the cluster is restored or
+formed anew.
 
 After the first SIGTERM or Ctrl-C, the worker takes no more jobs and lets the
 running ones finish. The second, or the end of --drain-timeout, stops them and

@@ -130,8 +130,9 @@ func (d *download) commit(cluster string) error {
 				WithNext("The file is unchanged. Move it away, or give another FILE.")
 		}
 		d.command.PrintErrf("warning: %s was %s, which is kept as %s\n"+
-			"  The nodes are now cluster %s. If they have lost their data, restore the kept file.\n"+
-			"  Otherwise delete it when you no longer need it.\n",
+			"  The nodes are now cluster %s. If they have lost their data, check the kept file\n"+
+			"  with `inspect`, and restore it. If you have just restored them, or no longer need it,\n"+
+			"  delete it.\n",
 			d.path, former.describe(), words.ShellPath(name), cluster)
 	}
 	if err := d.file.Commit(); err != nil {
