@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -54,10 +55,12 @@ func foreignResponse(endpoint string, status int) *Error {
 }
 
 // checkEncoding refuses a compressed body, which would pass for a key's value. A transport that has
-// asked for compression decodes the body, and removes the header.
+// asked for compression decodes the body, although it may leave the header.
 func checkEncoding(endpoint string, resp *http.Response) *Error {
 	encoding := resp.Header.Get("Content-Encoding")
-	if encoding == "" || strings.EqualFold(encoding, "identity") {
+	isAsked := resp.Request != nil && resp.Request.Header.Get("Accept-Encoding") != ""
+	codings := []string{"gzip", "x-gzip", "deflate", "br", "zstd", "compress"}
+	if isAsked || !slices.Contains(codings, strings.ToLower(encoding)) {
 		return nil
 	}
 	e := unexpectedResponse(endpoint, resp.StatusCode, fmt.Sprintf("A proxy at %s sent a response "+

@@ -56,7 +56,7 @@ func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context
 		case <-held.Done():
 			return
 		}
-		err := w.await(held, Meta{Endpoint: l.endpoint, Op: l.Token}, l.Value, nil)
+		err := w.awaitLoss(held, l)
 		switch {
 		case err == nil:
 			cancel(fmt.Errorf("%w: its key has expired, or was deleted or overwritten", ErrLockLost))
@@ -68,6 +68,28 @@ func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context
 		if cancel(nil); !start.Stop() {
 			<-done
 		}
+	}
+}
+
+// Behind a single address, a balancer may have chosen a stray node. So the lock ends only after
+// five answers of another cluster on new connections, which takes about 2 s.
+const (
+	foreignRetries = 4
+	foreignBackoff = 500 * time.Millisecond
+)
+
+// awaitLoss is await for a held lock.
+func (w *lockWatch) awaitLoss(ctx context.Context, l *Lock) error {
+	endpoints := w.client.pool
+	for retry := 0; ; retry++ {
+		err := w.await(ctx, Meta{Endpoint: l.endpoint, Op: l.Token}, l.Value, nil)
+		mayBeStray := endpoints.size() == 1 && endpoints.isAllForeign()
+		if err == nil || ctx.Err() != nil || !mayBeStray || retry == foreignRetries {
+			return err
+		}
+		sleep(ctx, foreignBackoff)
+		endpoints.closeIdleConnections()
+		w.client.http.CloseIdleConnections()
 	}
 }
 

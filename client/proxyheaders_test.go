@@ -56,6 +56,7 @@ func TestProxyChangesContentHeaders(t *testing.T) {
 		{"Content-Type", bytesType + "; charset=utf-8", ""},
 		{"Content-Type", "text/plain", "Content-Type"},
 		{"Content-Encoding", "identity", ""},
+		{"Content-Encoding", "UTF-8", ""},
 		{"Content-Encoding", "br", "Content-Encoding"},
 		{"Drystone-Index", "", "proxy"},
 	} {
@@ -69,6 +70,31 @@ func TestProxyChangesContentHeaders(t *testing.T) {
 			}
 		})
 	}
+}
+
+// asksForGzip is a program's transport that has decoded a response, and has left its header.
+type asksForGzip struct{ http.RoundTripper }
+
+func (a asksForGzip) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("Accept-Encoding", "gzip")
+	return a.RoundTripper.RoundTrip(r)
+}
+
+func TestOwnTransportMayLeaveContentEncoding(t *testing.T) {
+	overPipes(t, func(t *testing.T) {
+		n := newNode(t, hasValue("ETag", `"r12"`, "Content-Encoding", "gzip"))
+		own := &http.Client{Transport: asksForGzip{httpOf(t).Transport}}
+		c, err := New(Options{Endpoints: []string{n.URL}, Timeout: soon, HTTP: own})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		v, err := c.Get(t.Context(), "k", ReadOptions{})
+		if err != nil || string(v.Value) != "ten" {
+			t.Errorf("Get returns %q and %v", v.Value, err)
+		}
+	})
 }
 
 // streamsFrom answers like a node that never gets Last-Event-ID. Write 12 has changed three keys.
