@@ -101,7 +101,11 @@ func (f *formerFile) duplicate(name string) error {
 	if (info.Mode().Perm() == 0o600 || f.readErr != nil) && os.Link(f.path, name) == nil {
 		return nil
 	}
-	return copyToNewFile(f.path, name)
+	err = copyToNewFile(f.path, name)
+	if err != nil && os.Link(f.path, name) == nil { // the disk may lack the space for a copy
+		return nil
+	}
+	return err
 }
 
 // copyToNewFile copies a file to a name that must not exist. It leaves no partial copy behind.
