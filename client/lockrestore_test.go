@@ -69,19 +69,16 @@ func TestLockAfterRestore(t *testing.T) {
 func TestLockBehindOneAddress(t *testing.T) {
 	for foreignFor, isLost := range map[time.Duration]bool{time.Second: false, 9 * time.Second: true} {
 		overPipes(t, func(t *testing.T) {
-			strayed, stray := context.WithCancel(t.Context())
-			defer stray()
-			var isBack atomic.Bool
+			var isForeign atomic.Bool
 			n := newNodes(t, 1, func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method != http.MethodGet {
 					return says(200, `{"revision":"r5","succeeded":true}`)(w, r)
 				}
 				io.WriteString(w, ": watching\n\n")
-				if isBack.Load() {
-					w.(http.Flusher).Flush()
-					return hangs(w, r)
+				w.(http.Flusher).Flush()
+				for !isForeign.Load() && r.Context().Err() == nil {
+					time.Sleep(10 * time.Millisecond)
 				}
-				<-strayed.Done()
 				return false
 			})[0]
 			n.member("own", 1, 1)
@@ -90,14 +87,15 @@ func TestLockBehindOneAddress(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(time.Second)
-			n.member("stray", 1, 1)
-			c.http.CloseIdleConnections()
-			stray()
-			time.Sleep(foreignFor)
-			isBack.Store(true)
-			n.member("own", 1, 1)
-			time.Sleep(5 * time.Second)
+			for range 6 {
+				time.Sleep(5 * time.Second)
+				n.member("stray", 1, 1)
+				c.http.CloseIdleConnections()
+				isForeign.Store(true)
+				time.Sleep(foreignFor)
+				isForeign.Store(false)
+				n.member("own", 1, 1)
+			}
 			if cause := context.Cause(l.Context()); errors.Is(cause, ErrLockLost) != isLost {
 				t.Errorf("after %v of another cluster, the lock has the cause %v", foreignFor, cause)
 			}

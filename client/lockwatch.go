@@ -72,7 +72,7 @@ func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context
 }
 
 // Behind a single address, a balancer may have chosen a stray node. So the lock ends only after
-// five answers of another cluster on new connections, which takes about 2 s.
+// five answers in a row of another cluster, on new connections, which takes about 2 s.
 const (
 	foreignRetries = 4
 	foreignBackoff = 500 * time.Millisecond
@@ -82,7 +82,11 @@ const (
 func (w *lockWatch) awaitLoss(ctx context.Context, l *Lock) error {
 	endpoints := w.client.pool
 	for retry := 0; ; retry++ {
+		began := time.Now()
 		err := w.await(ctx, Meta{Endpoint: l.endpoint, Op: l.Token}, l.Value, nil)
+		if time.Since(began) > 2*foreignBackoff {
+			retry = 0 // the lock's own cluster has answered in between
+		}
 		mayBeStray := endpoints.size() == 1 && endpoints.isAllForeign()
 		if err == nil || ctx.Err() != nil || !mayBeStray || retry == foreignRetries {
 			return err
