@@ -83,6 +83,7 @@ class PollTest(TestCase):
 
     def test_stop_gives_up_if_all_nodes_hang(self):
         self.tune(_worker, STOP_SECONDS=0.2)
+        self.tune(_cluster, TIMEOUT_SECONDS=0.5)  # A silent node gets this time too.
         self.node.defaults["reserve"] = self.stopping(HANG)
         self.work()
         self.assertIn("unconfirmed", self.log())
