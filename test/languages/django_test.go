@@ -103,6 +103,24 @@ func TestDjangoBackend(t *testing.T) {
 	w.awaitLog("\nOK\n")
 }
 
+// No task inherits a transaction, a connection, a language or a time zone from an earlier task.
+func TestDjangoIsolatesTasks(t *testing.T) {
+	t.Parallel()
+	needDjango(t)
+	for _, database := range []string{"SQLite", "PostgreSQL"} {
+		t.Run(database, func(t *testing.T) {
+			t.Parallel()
+			p := newDjangoProject(t, startQueue(t).node.HTTP)
+			if database == "PostgreSQL" {
+				p.env = append(p.env, startPostgres(t).env()...)
+			}
+			w := startProcess(t, p.command("old", "-m", "unittest", "isolation_checks"))
+			w.wantExit(0)
+			w.awaitLog("\nOK\n")
+		})
+	}
+}
+
 // A worker outlasts a restart of PostgreSQL, and a timeout within a query.
 func TestDjangoRenewsConnections(t *testing.T) {
 	t.Parallel()

@@ -1,5 +1,6 @@
 """Enqueues Django's tasks as jobs."""
 
+import logging
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import timedelta
@@ -15,7 +16,7 @@ from django.utils.crypto import get_random_string
 
 import drystone
 
-from ._jobs import find_task, new_result, to_job
+from ._jobs import find_task, new_result, to_aware, to_job
 
 CLIENT_OPTIONS = ("endpoints", "token", "ca", "client_cert")
 DEFAULT_RETRY_SECONDS = 10  # With its last attempt, an enqueue stays below gunicorn's 30 s.
@@ -44,9 +45,7 @@ class Backend(BaseTaskBackend):
         self.validate_task(task)
         check_importable(task)
         result = new_result(task, get_random_string(32), args, kwargs, enqueued_at=timezone.now())
-        at = task.run_after
-        if at is not None and timezone.is_naive(at):  # The project has USE_TZ = False.
-            at = timezone.make_aware(at, timezone.get_default_timezone())
+        at = task.run_after and to_aware(task.run_after)
         queue = self.queue(task.queue_name)
         retry_for = timedelta(seconds=self.options.get("retry_for", DEFAULT_RETRY_SECONDS))
         queue.enqueue(to_job(result), at=at, retry_for=retry_for)
@@ -55,6 +54,13 @@ class Backend(BaseTaskBackend):
 
     def queue(self, name: str) -> "drystone.Queue[Any]":
         """Return a queue of this backend, as for set_limit, or raise ImproperlyConfigured."""
+        if self.queues and name not in self.queues:
+            logging.getLogger("drystone").warning(
+                "TASKS[%r] has no queue %r, so drystone_work will not run its jobs; correct the "
+                "name, or add it to 'QUEUES'",
+                self.alias,
+                name,
+            )
         for options, client in clients:
             if options == self.options:
                 return drystone.Queue(client, name)

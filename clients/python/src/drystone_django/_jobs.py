@@ -1,13 +1,17 @@
 """Converts between tasks and jobs.
 
-A job is a JSON object with the fields task (the import path), id, args and kwargs. That is a stored
-format: a worker ignores further fields, and must read the jobs of all earlier releases.
+A job is a JSON object with the fields task (the import path), id, args and kwargs, and optionally
+enqueued_at and run_after in ISO 8601. That is a stored format: a worker ignores further fields, and
+must read the jobs of all earlier releases.
 """
 
 from collections.abc import Mapping, Sequence
+from datetime import datetime
 from typing import Any
 
+from django.conf import settings
 from django.tasks import Task, TaskResult, TaskResultStatus
+from django.utils import timezone
 from django.utils.module_loading import import_string
 
 import drystone
@@ -16,12 +20,34 @@ FIELD_TYPES = {"task": str, "id": str, "args": list, "kwargs": dict}
 
 
 def to_job(result: TaskResult) -> dict[str, Any]:
-    return {
+    job = {
         "task": result.task.module_path,
         "id": result.id,
         "args": result.args,
         "kwargs": result.kwargs,
+        "enqueued_at": to_aware(result.enqueued_at).isoformat(),
     }
+    if result.task.run_after is not None:
+        job["run_after"] = to_aware(result.task.run_after).isoformat()
+    return job
+
+
+def to_aware(time: datetime) -> datetime:
+    """Add the project's zone to a time that has none, as with USE_TZ = False."""
+    if timezone.is_aware(time):
+        return time
+    return time.replace(tzinfo=timezone.get_default_timezone())
+
+
+def read_time(job: Mapping[str, Any], name: str) -> datetime | None:
+    """Return a time of a job that compares with timezone.now(), or None if it has no valid one."""
+    try:
+        time = to_aware(datetime.fromisoformat(job[name]))
+        if settings.USE_TZ:
+            return time
+        return time.astimezone(timezone.get_default_timezone()).replace(tzinfo=None)
+    except (KeyError, TypeError, ValueError, OverflowError):
+        return None
 
 
 def check_job(value: object) -> None:

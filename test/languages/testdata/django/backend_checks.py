@@ -96,6 +96,7 @@ class BackendTest(unittest.TestCase):
         result = add.enqueue(1, second=2)
         [stored] = call_node("GET", "stacks/default/items")["values"]
         fields = {"id": result.id, "args": [1], "kwargs": {"second": 2}}
+        fields["enqueued_at"] = result.enqueued_at.isoformat()
         self.assertEqual(json.loads(stored), {"task": "backend_checks.add", **fields})
         self.work()
         self.assertEqual([status for status, _ in self.events], ["READY", "RUNNING", "SUCCESSFUL"])
@@ -119,9 +120,25 @@ class BackendTest(unittest.TestCase):
         for use_tz in (True, False):
             with override_settings(USE_TZ=use_tz, TIME_ZONE="Asia/Tokyo"):
                 due: datetime = timezone.now() + timedelta(seconds=0.5)
-                add.using(run_after=due).enqueue(1)
+                result = add.using(run_after=due).enqueue(1)
                 self.work()
-                self.assertGreaterEqual(self.events[-1][1].started_at, due)
+                finished = self.events[-1][1]
+                self.assertGreaterEqual(finished.started_at, due)
+                self.assertEqual(finished.task.run_after, due)
+                self.assertEqual(finished.enqueued_at, result.enqueued_at)
+
+    def test_job_without_valid_times_runs(self) -> None:
+        job = {"task": "backend_checks.add", "id": "1", "args": [1], "kwargs": {}}
+        self.queue.enqueue_many([job, {**job, "enqueued_at": 17, "run_after": "soon"}])
+        self.work()
+        self.assertEqual(calls, [1, 1])
+        times = {(result.enqueued_at, result.task.run_after) for _, result in self.events}
+        self.assertEqual(times, {(None, None)})
+
+    def test_unknown_queue_warns(self) -> None:
+        with self.assertLogs("drystone", "WARNING") as logs:
+            default_task_backend.queue("misspelt")
+        self.assertIn("no queue 'misspelt'", logs.output[0])
 
     def test_timeout_ends_both_kinds_of_task(self) -> None:
         hang.enqueue()

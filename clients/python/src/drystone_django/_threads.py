@@ -1,0 +1,64 @@
+"""Closes the connections that an async task opens in the threads of asyncio.to_thread."""
+
+import asyncio
+import contextvars
+import functools
+import threading
+import weakref
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any
+
+from ._connections import close, thread_connections
+
+
+class TaskThreads(ThreadPoolExecutor):
+    """An event loop's default executor, whose threads keep a connection only during one task."""
+
+    def __init__(self) -> None:
+        super().__init__(thread_name_prefix="asyncio")
+        self.lock = threading.Lock()
+        self.tasks_ended = 0
+        self.idle: dict[int, list[Any]] = {}  # the connections of each idle thread
+
+    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        call = functools.partial(function, *args, **kwargs)
+        return super().submit(self.run, call, self.tasks_ended)
+
+    def run(self, call: Callable[[], object], tasks_ended: int) -> object:
+        with self.lock:
+            self.idle.pop(threading.get_ident(), None)
+        try:
+            return contextvars.copy_context().run(call)  # The thread keeps no language or zone.
+        finally:
+            with self.lock:
+                if tasks_ended == self.tasks_ended:
+                    self.idle[threading.get_ident()] = thread_connections()
+                else:  # The call has outlasted its task, as after a timeout.
+                    for connection in thread_connections():
+                        close(connection)
+
+    def idle_connections(self) -> list[Any]:
+        with self.lock:
+            return [connection for connections in self.idle.values() for connection in connections]
+
+    def end_task(self) -> None:
+        """Close the connections of the idle threads. A busy thread closes its own afterwards."""
+        with self.lock:
+            self.tasks_ended += 1
+            while self.idle:
+                for connection in self.idle.popitem()[1]:
+                    close(connection)
+
+
+executors: weakref.WeakKeyDictionary[object, TaskThreads] = weakref.WeakKeyDictionary()
+
+
+def loop_threads() -> TaskThreads:
+    """Return the running loop's executor. It stays unused if the project has set its own."""
+    loop = asyncio.get_running_loop()
+    if loop not in executors:
+        executors[loop] = TaskThreads()
+        if getattr(loop, "_default_executor", None) is None:
+            loop.set_default_executor(executors[loop])
+    return executors[loop]
