@@ -1,5 +1,6 @@
 """What enqueue and set_limit send and return."""
 
+import pickle
 from datetime import datetime, timedelta, timezone
 
 import drystone
@@ -16,6 +17,10 @@ class EnqueueTest(TestCase):
         self.assertEqual(push.body, '{"to":["é",null]}'.encode())
         self.assertEqual(push.headers["Content-Type"], "application/octet-stream")
         self.assertEqual(push.query, {})
+
+    def test_queue_can_be_pickled_as_multiprocessing_does(self):
+        pickle.loads(pickle.dumps(self.queue)).enqueue(1)
+        self.assertEqual([push.path for push in self.node.requests], ["/v1/stacks/mails/push"])
 
     def test_encode_may_return_text_or_bytes(self):
         queue = drystone.Queue(self.client, "raw", encode=lambda value: value)
