@@ -10,7 +10,7 @@ import copy
 import logging
 import sys
 import weakref
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any, NoReturn
 
 from django import db
@@ -46,7 +46,10 @@ class AbandonedBlock(transaction.Atomic):
     """
 
     @property
-    def using(self) -> NoReturn:
+    def using(self) -> str | None:
+        alias: str | None = vars(self)["using"]
+        if self in transaction.get_connection(alias).atomic_blocks:
+            return alias  # Another thread had entered the same decorator, and its block is live.
         error = sys.exc_info()[1]
         if isinstance(error, GeneratorExit):  # The generator is being closed, and ends quietly.
             raise error
@@ -90,13 +93,24 @@ def record_blocks(connection: Any, **fields: object) -> None:
 connection_created.connect(record_blocks)
 
 
+callers_connections: set[Any] = set()  # see spare_open_transactions
+
+
+@contextlib.contextmanager
+def spare_open_transactions() -> Iterator[None]:
+    """Leave alone the connections that the worker's caller has in a block, as a TestCase does."""
+    held = {connection for connection in thread_connections() if connection.in_atomic_block}
+    callers_connections.update(held)
+    try:
+        yield
+    finally:
+        callers_connections.difference_update(held)
+
+
 def thread_connections() -> list[Any]:
-    """Return this thread's connections, except those that a TestCase holds in its transaction."""
-    return [
-        connection
-        for connection in db.connections.all(initialized_only=True)
-        if not any(block._from_testcase for block in connection.atomic_blocks)
-    ]
+    """Return this thread's connections, except those in a transaction of the worker's caller."""
+    connections = db.connections.all(initialized_only=True)
+    return [connection for connection in connections if connection not in callers_connections]
 
 
 def count_blocks(connections: Iterable[Any]) -> int:

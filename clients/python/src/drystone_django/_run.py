@@ -24,6 +24,8 @@ from ._backend import Backend
 from ._jobs import check_job, find_task, new_result, read_time
 from ._threads import TaskThreads, loop_threads
 
+RESUMABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+
 
 def run_job(backend: Backend, max_deliveries: int, value: Any, job: drystone.Job) -> object:
     """Run a task, or return the coroutine that does, which Queue.work can cancel at its timeout."""
@@ -153,7 +155,11 @@ class TaskRun:
             return
         # The error may keep a generator within an override, which must not end in a later task.
         if error is not None and error.__traceback__ is not None:
-            traceback.clear_frames(error.__traceback__.tb_next)  # The first frame still runs.
+            for frame, _ in traceback.walk_tb(error.__traceback__):
+                # A coroutine or generator may have passed the error on, and still be in use.
+                if not frame.f_code.co_flags & RESUMABLE:
+                    with contextlib.suppress(RuntimeError):  # The frame still runs.
+                        frame.clear()
         language, zone = self.locale
         translation.deactivate()
         if language is None:

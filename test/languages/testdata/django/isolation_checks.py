@@ -4,8 +4,10 @@ import asyncio
 import gc
 import io
 import itertools
+import threading
 import unittest
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import django
@@ -190,6 +192,45 @@ class IsolationTest(unittest.TestCase):
 
         work((plain, fail), (plain, write_language))
         self.assertEqual(take_entries(), ["fr"])
+
+    def test_async_task_with_a_language_keeps_its_error(self) -> None:
+        def fail() -> None:
+            translation.activate("de")
+            raise ValueError("the cause")
+
+        with self.assertLogs("drystone") as logs:
+            work((in_own_thread, fail))
+        self.assertIn("the cause", logs.output[0])
+        self.assertNotIn("RuntimeError", "".join(logs.output))
+
+    def test_own_thread_commits_in_a_block_that_a_task_abandons(self) -> None:
+        block = transaction.atomic()
+        has_entered, may_leave = threading.Event(), threading.Event()
+
+        def commit_later() -> None:
+            with block:
+                has_entered.set()
+                may_leave.wait()
+                write("thread")
+            connection.close()
+
+        def abandon() -> None:
+            kept.append(rows(block))
+            next(kept[-1])
+
+        with ThreadPoolExecutor() as threads:
+            done = threads.submit(commit_later)
+            has_entered.wait()
+            work((plain, abandon))
+            may_leave.set()
+            done.result()
+        self.assertEqual(take_entries(), ["thread"])
+
+    def test_transaction_around_the_worker_survives(self) -> None:
+        with transaction.atomic():
+            write("caller")
+            work((plain, lambda: write("task")))
+        self.assertEqual(take_entries(), ["caller", "task"])
 
 
 class WorkerInTestCaseTest(django.test.TestCase):
