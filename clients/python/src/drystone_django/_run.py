@@ -5,6 +5,7 @@ import inspect
 import os
 import socket
 import traceback
+import zoneinfo
 from typing import Any
 
 from asgiref.sync import ThreadSensitiveContext, sync_to_async
@@ -36,6 +37,14 @@ def run_job(backend: Backend, max_deliveries: int, value: Any, job: drystone.Job
     return None
 
 
+def current_zone() -> object:
+    """Return the active time zone, or None if this Python has no data for TIME_ZONE."""
+    try:
+        return timezone.get_current_timezone()
+    except zoneinfo.ZoneInfoNotFoundError:
+        return None
+
+
 class TaskRun:
     """One delivery of a task."""
 
@@ -65,7 +74,7 @@ class TaskRun:
         )
         context = [TaskContext(task_result=self.result)] if task.takes_context else []
         self.args = [*context, *self.result.args]
-        self.locale = (translation.get_language(), timezone.get_current_timezone())
+        self.locale = (translation.get_language(), current_zone())
         self.threads: TaskThreads | None = None  # Only an async task has them.
         self.receiver_blocks = 0  # A receiver of task_started may wrap the task in a transaction.
 
@@ -151,7 +160,7 @@ class TaskRun:
 
     def restore_locale(self, error: BaseException | None) -> None:
         """Return to the language and the time zone that the worker had before the task."""
-        if (translation.get_language(), timezone.get_current_timezone()) == self.locale:
+        if (translation.get_language(), current_zone()) == self.locale:
             return
         # The error may keep a generator within an override, which must not end in a later task.
         if error is not None and error.__traceback__ is not None:
@@ -167,7 +176,7 @@ class TaskRun:
         elif language != translation.get_language():
             translation.activate(language)
         timezone.deactivate()
-        if zone != timezone.get_current_timezone():
+        if zone != current_zone():
             timezone.activate(zone)
 
     def update(self, **fields: object) -> None:

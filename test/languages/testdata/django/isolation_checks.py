@@ -176,6 +176,10 @@ class IsolationTest(unittest.TestCase):
             work((first, activate), (second, look))
         self.assertEqual(seen, 9 * [(settings.LANGUAGE_CODE, settings.TIME_ZONE)])
 
+    @django.test.override_settings(TIME_ZONE="Without/Data")
+    def test_task_needs_no_zone_data(self) -> None:
+        self.assertEqual(work(*((kind, lambda: None) for kind in KINDS)), 3 * ["SUCCESSFUL"])
+
     def test_override_ends_with_its_task(self) -> None:
         def translate() -> Iterator[int]:
             with translation.override("de"):
