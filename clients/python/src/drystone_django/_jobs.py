@@ -6,7 +6,7 @@ must read the jobs of all earlier releases.
 """
 
 from collections.abc import Mapping, Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any
 
 from django.conf import settings
@@ -25,7 +25,7 @@ def to_job(result: TaskResult) -> dict[str, Any]:
         "id": result.id,
         "args": result.args,
         "kwargs": result.kwargs,
-        "enqueued_at": to_aware(result.enqueued_at).isoformat(),
+        "enqueued_at": result.enqueued_at.astimezone(UTC).isoformat(),  # It needs no zone data.
     }
     if result.task.run_after is not None:
         job["run_after"] = to_aware(result.task.run_after).isoformat()
@@ -45,7 +45,7 @@ def read_time(job: Mapping[str, Any], name: str) -> datetime | None:
         time = to_aware(datetime.fromisoformat(job[name]))
         if settings.USE_TZ:
             return time
-        return time.astimezone(timezone.get_default_timezone()).replace(tzinfo=None)
+        return time.astimezone().replace(tzinfo=None)
     except (KeyError, TypeError, ValueError, OverflowError):
         return None
 

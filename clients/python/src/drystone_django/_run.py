@@ -164,9 +164,10 @@ class TaskRun:
             return
         # The error may keep a generator within an override, which must not end in a later task.
         if error is not None and error.__traceback__ is not None:
+            task_code = getattr(inspect.unwrap(self.result.task.func), "__code__", None)
             for frame, _ in traceback.walk_tb(error.__traceback__):
-                # A coroutine or generator may have passed the error on, and still be in use.
-                if not frame.f_code.co_flags & RESUMABLE:
+                # Another coroutine or generator may have passed the error on, and still be in use.
+                if frame.f_code is task_code or not frame.f_code.co_flags & RESUMABLE:
                     with contextlib.suppress(RuntimeError):  # The frame still runs.
                         frame.clear()
         language, zone = self.locale

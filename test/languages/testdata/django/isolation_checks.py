@@ -44,6 +44,12 @@ async def in_pool(step: int) -> None:
     await asyncio.to_thread(steps[step])
 
 
+@task
+async def fail_in_override(step: int) -> None:
+    generator = translate()
+    raise ValueError(next(generator))
+
+
 KINDS = (plain, in_own_thread, in_pool)
 
 
@@ -85,6 +91,11 @@ def rows(block: Any) -> Iterator[int]:
     with block:
         write("uncommitted")
         transaction.on_commit(lambda: write("hook"))
+        yield 1
+
+
+def translate() -> Iterator[int]:
+    with translation.override("de"):
         yield 1
 
 
@@ -181,10 +192,6 @@ class IsolationTest(unittest.TestCase):
         self.assertEqual(work(*((kind, lambda: None) for kind in KINDS)), 3 * ["SUCCESSFUL"])
 
     def test_override_ends_with_its_task(self) -> None:
-        def translate() -> Iterator[int]:
-            with translation.override("de"):
-                yield 1
-
         def fail() -> None:
             generator = translate()
             raise ValueError(next(generator))
@@ -194,8 +201,9 @@ class IsolationTest(unittest.TestCase):
             gc.collect()
             write(translation.get_language())
 
-        work((plain, fail), (plain, write_language))
-        self.assertEqual(take_entries(), ["fr"])
+        for kind in (plain, fail_in_override):
+            work((kind, fail), (plain, write_language))
+            self.assertEqual(take_entries(), ["fr"])
 
     def test_async_task_with_a_language_keeps_its_error(self) -> None:
         def fail() -> None:
