@@ -167,8 +167,9 @@ func (r *Raft) Propose(data []byte) error {
 	if err != nil {
 		return err
 	}
-	if l.transfer.to != 0 {
-		// thesis §3.10: with new entries the target might never catch up.
+	if l.transfer.to != 0 || !r.members().IsVoter(r.id) {
+		// thesis §3.10: with new entries the target might never catch up. Nor might the successor of
+		// a leader that is being removed, and the group would then wait for an election timeout.
 		return ErrTransferring
 	}
 	r.appendOwn(l, EntryCommand, data)
@@ -317,7 +318,8 @@ func (e NotLeaderError) Error() string {
 
 // Transient errors: a retry of the same call can succeed.
 var (
-	// ErrTransferring means that a leadership transfer is in progress. Retry at the next leader.
+	// ErrTransferring means that the leader is handing over: a leadership transfer is in progress, or
+	// the leader has appended a configuration in which it is not a voter. Retry at the next leader.
 	ErrTransferring = errors.New("leadership transfer in progress")
 	// ErrTermNotCommitted means that the leader has not yet committed an entry of its term.
 	ErrTermNotCommitted = errors.New("the leader has not yet committed an entry of its term")
