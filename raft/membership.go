@@ -184,6 +184,19 @@ func (m Members) clone() Members {
 	}
 }
 
+// sorted returns m with ascending lists, and does not modify m. The first configuration may be in
+// any order, and the host passes it again with each snapshot until the members change.
+func (m Members) sorted() Members {
+	if slices.IsSorted(m.Voters) && slices.IsSorted(m.Next) && slices.IsSorted(m.Learners) {
+		return m
+	}
+	m = m.clone()
+	slices.Sort(m.Voters)
+	slices.Sort(m.Next)
+	slices.Sort(m.Learners)
+	return m
+}
+
 // valid reports whether there is a voter, the lists ascend, and no node is both voter and learner
 // once the change is complete.
 func (m Members) valid() bool {

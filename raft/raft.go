@@ -42,7 +42,9 @@ func (c Config) WithDefaults() Config {
 }
 
 // Restored is the persistent state that a node reads from its disk at startup. Entries may overlap
-// the snapshot. In a new cluster, Snapshot has index zero and the first configuration.
+// the snapshot, and must leave no gap after it. On the first nodes of a new cluster, Snapshot has
+// index zero and the first configuration, whose lists may be in any order. A node that joins later
+// begins with the zero value. The package comment says which snapshot a restart may use.
 type Restored struct {
 	Hard     HardState
 	Snapshot SnapshotMeta
@@ -95,7 +97,8 @@ type Raft struct {
 // neverHeard is quiet of a node that has not heard a leader since it started.
 const neverHeard = 1 << 30
 
-// New returns a node with the state from its disk. It starts as a follower.
+// New returns a node with the state from its disk. It starts as a follower. New panics if c.ID is
+// zero, if HeartbeatTicks is not below ElectionTicks, or if the parts of d contradict each other.
 func New(c Config, d Restored) *Raft {
 	r := &Raft{config: c.WithDefaults(), id: c.ID, quiet: neverHeard}
 	// The ID is part of the seed. Otherwise nodes with equal seeds would all stand at the same time.
@@ -112,6 +115,7 @@ func New(c Config, d Restored) *Raft {
 
 // restore builds the log and the configurations from what the disk has.
 func (r *Raft) restore(d Restored) {
+	d.Snapshot.Members = d.Snapshot.Members.sorted()
 	r.snapshot = d.Snapshot
 	at := Position{d.Snapshot.LastIncludedIndex, d.Snapshot.LastIncludedTerm}
 	r.configs = []configAt{{at.Index, d.Snapshot.Members}}
@@ -136,7 +140,7 @@ func (r *Raft) restore(d Restored) {
 }
 
 // Tick advances the node's logical clock by one tick, which drives heartbeats and election
-// timeouts.
+// timeouts. The host calls it at a fixed interval of its choice, such as 10 ms.
 func (r *Raft) Tick() {
 	r.now++
 	switch role := r.role.(type) {

@@ -6,7 +6,9 @@ package raft
 
 // Compact reports to the node that the host has a durable snapshot of the state machine at meta.
 // The node discards the log before it, except for TrailingBytes and the entries that Retain
-// protects. A snapshot older than the last one is ignored.
+// protects. A snapshot older than the last one is ignored. The host may then delete the entries up
+// to meta from its disk. Compact panics if meta does not describe an entry that Ready.Apply has
+// returned, with the members as of that entry.
 func (r *Raft) Compact(meta SnapshotMeta) {
 	at := meta.LastIncludedIndex
 	if at <= r.snapshot.LastIncludedIndex {
@@ -15,7 +17,7 @@ func (r *Raft) Compact(meta SnapshotMeta) {
 	assert(at <= r.lastApplied, "a snapshot of what was never handed out")
 	r.assert(r.log.matches(Position{at, meta.LastIncludedTerm}), "a snapshot of another history")
 	own := r.configAt(at)
-	r.assert(len(meta.Members.Voters) == 0 || meta.Members.Equal(own),
+	r.assert(len(meta.Members.Voters) == 0 || meta.Members.sorted().Equal(own),
 		"a snapshot of another configuration")
 	meta.Members = own
 	r.snapshot = meta
@@ -29,6 +31,10 @@ func (r *Raft) Compact(meta SnapshotMeta) {
 // Retain makes later calls of Compact keep the entries after an index, for a follower that is
 // catching up. Of the entries that a snapshot includes, it keeps only the last maxBytes. Each call
 // replaces the one before; with maxBytes 0 nothing is retained.
+//
+// Retain prevents an endless series of snapshot transfers: if the leader compacts its log while a
+// snapshot travels, the follower lacks the entries after that snapshot, and needs another one. Pass
+// the follower's Progress.Match until it has caught up. Safety does not depend on Retain.
 func (r *Raft) Retain(after Index, maxBytes int) { r.retainAfter, r.retainBytes = after, maxBytes }
 
 // shipTo asks the host to send a peer a snapshot that reaches the beginning of this log.
@@ -42,14 +48,15 @@ func (r *Raft) shipTo(p *progress) {
 }
 
 // Shipped reports the result of the snapshot transfer that a SnapshotSend requested. If ok is true,
-// the snapshot is complete and durable on the peer's disk. Otherwise the transfer is retried after
-// the peer's next message.
+// the snapshot that meta describes is complete and durable on the peer's disk. Otherwise the
+// transfer is retried after the peer's next message.
 func (r *Raft) Shipped(to NodeID, meta SnapshotMeta, ok bool) {
 	if l, leads := r.role.(*leader); leads {
 		p := l.peer(to)
 		if p != nil && p.state == ProgressSnapshot && p.shipping {
 			p.shipping = false
 			if ok && meta.LastIncludedIndex >= r.log.base.Index {
+				meta.Members = meta.Members.sorted()
 				p.shipped = meta
 				r.send(to, r.currentTerm, InstallSnapshot{Meta: meta})
 			}
@@ -99,6 +106,7 @@ func (r *Raft) onInstallSnapshot(_ *follower, m Message, s InstallSnapshot) {
 // that says so is durable.
 func (r *Raft) install(from NodeID, meta SnapshotMeta) {
 	at := Position{meta.LastIncludedIndex, meta.LastIncludedTerm}
+	meta.Members = meta.Members.sorted()
 	// Fig13/7: discard the entire log. Only its committed entries still count as durable, because the
 	// snapshot includes them.
 	r.rule(IS7, LogDiscarded, from, at, r.log.last())
