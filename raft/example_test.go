@@ -14,8 +14,12 @@ type host struct {
 	id      raft.NodeID
 	node    *raft.Raft // nil while the host is down
 	cluster map[raft.NodeID]*host
-	inbox   [][]byte // encoded messages
+	inbox   [][]byte         // encoded messages
+	reads   []raft.ReadGrant // granted, and waiting for the state machine
+
+	// The state machine, and the entry and members that a snapshot of it would have.
 	sum     int
+	applied raft.SnapshotMeta
 
 	// The disk, which survives a crash.
 	stored    raft.Restored
@@ -25,37 +29,52 @@ type host struct {
 // start starts the node from its disk. It applies the log after the snapshot again.
 func (h *host) start() {
 	h.node = raft.New(raft.Config{ID: h.id, Seed: 1}, h.stored)
-	h.sum = h.snapshots[h.stored.Snapshot.LastIncludedIndex]
+	h.applied = h.stored.Snapshot
+	h.sum = h.snapshots[h.applied.LastIncludedIndex]
 	h.inbox = nil
+	h.reads = nil
 }
 
 // step feeds the node its inputs, and then does the work that they have caused.
 func (h *host) step() {
-	h.node.Tick()
+	r := h.node
+	r.Tick()
 	for _, encoded := range h.inbox {
 		m, err := raft.DecodeMessage(encoded)
 		if err != nil {
 			log.Fatal(err)
 		}
-		h.node.Step(m)
+		if !h.lacksSnapshot(m) {
+			r.Step(m)
+		}
 	}
 	h.inbox = nil
 
-	for ready, ok := h.node.Ready(); ok; ready, ok = h.node.Ready() {
-		h.send(ready.Send)
-		if ready.Append.Seq != 0 {
-			h.write(ready.Append)
+	for rd, ok := r.Ready(); ok; rd, ok = r.Ready() {
+		h.send(rd.Send) // at once, in parallel with the write
+		if a := rd.Append; a.Seq != 0 {
+			h.write(a, func() { // once a is durable, and back on this goroutine:
+				h.send(a.After)
+				r.Persisted(a.Seq)
+				if a.Snapshot != nil {
+					h.restore(*a.Snapshot) // r.Applied when done
+				}
+			})
 		}
-		for _, entry := range ready.Apply {
-			h.apply(entry)
-		}
-		for _, transfer := range ready.Ship {
-			h.sendSnapshot(transfer.To)
-		}
-		for _, read := range ready.Reads { // this host has applied read.Index by now
-			fmt.Printf("read %d: the sum is %d\n", read.ID, h.sum)
-		}
+		h.apply(rd.Apply) // r.Applied when done
+		h.ship(rd.Ship)   // r.Shipped when done
+		h.serve(rd.Reads) // each once its index is applied
 	}
+}
+
+// lacksSnapshot reports whether m would install a snapshot that is not on the disk.
+func (h *host) lacksSnapshot(m raft.Message) bool {
+	install, ok := m.Body.(raft.InstallSnapshot)
+	if !ok {
+		return false
+	}
+	_, isOnDisk := h.snapshots[install.Meta.LastIncludedIndex]
+	return !isOnDisk && install.Meta.LastIncludedIndex > h.node.Status().Commit
 }
 
 func (h *host) send(messages []raft.Message) {
@@ -65,8 +84,8 @@ func (h *host) send(messages []raft.Message) {
 	}
 }
 
-// write makes an Append durable. Only then may the votes and acknowledgements in it be sent.
-func (h *host) write(a raft.Append) {
+// write makes an Append durable, and then calls done.
+func (h *host) write(a raft.Append, done func()) {
 	disk := &h.stored
 	disk.Hard = a.Hard
 	disk.Commit = a.Commit
@@ -78,47 +97,69 @@ func (h *host) write(a raft.Append) {
 		kept := a.Entries[0].Index - disk.Snapshot.LastIncludedIndex - 1
 		disk.Entries = append(disk.Entries[:kept], a.Entries...)
 	}
-	// A real host calls fsync here.
+	// A real host writes all of this as one record with a checksum, and calls fsync.
+	done()
+}
 
-	h.send(a.After)
-	h.node.Persisted(a.Seq)
-	if a.Snapshot != nil {
-		h.sum = h.snapshots[a.Snapshot.LastIncludedIndex]
-		h.node.Applied(a.Snapshot.LastIncludedIndex)
-		fmt.Println("a follower has installed a snapshot")
+// restore replaces the state by a received snapshot.
+func (h *host) restore(meta raft.SnapshotMeta) {
+	h.sum = h.snapshots[meta.LastIncludedIndex]
+	h.applied = meta
+	h.node.Applied(meta.LastIncludedIndex)
+	fmt.Println("a follower has installed a snapshot")
+}
+
+func (h *host) apply(entries []raft.Entry) {
+	for _, entry := range entries {
+		switch entry.Kind {
+		case raft.EntryCommand:
+			n, _ := strconv.Atoi(string(entry.Data))
+			h.sum += n
+		case raft.EntryConfig:
+			members, err := raft.DecodeMembers(entry.Data)
+			if err != nil {
+				log.Fatal(err)
+			}
+			h.applied.Members = members
+		}
+		h.applied.LastIncludedIndex = entry.Index
+		h.applied.LastIncludedTerm = entry.Term
+		h.node.Applied(entry.Index)
+		if entry.Index%4 == 0 {
+			h.takeSnapshot()
+		}
 	}
 }
 
-func (h *host) apply(entry raft.Entry) {
-	if entry.Kind == raft.EntryCommand {
-		n, _ := strconv.Atoi(string(entry.Data))
-		h.sum += n
-	}
-	h.node.Applied(entry.Index)
-	if entry.Index%4 == 0 {
-		h.takeSnapshot(entry)
+// takeSnapshot saves the state, and only then discards the log that the snapshot includes.
+func (h *host) takeSnapshot() {
+	disk, last := &h.stored, h.applied.LastIncludedIndex
+	h.snapshots[last] = h.sum // a real host calls fsync here
+	disk.Entries = disk.Entries[last-disk.Snapshot.LastIncludedIndex:]
+	disk.Snapshot = h.applied
+	h.node.Compact(h.applied)
+}
+
+// ship copies the newest snapshot to the disks of followers that are too far behind. A follower
+// does not start from that copy until an Append has named it.
+func (h *host) ship(transfers []raft.SnapshotSend) {
+	for _, transfer := range transfers {
+		meta, peer := h.stored.Snapshot, h.cluster[transfer.To]
+		arrived := peer.node != nil
+		if arrived {
+			peer.snapshots[meta.LastIncludedIndex] = h.snapshots[meta.LastIncludedIndex]
+		}
+		h.node.Shipped(transfer.To, meta, arrived)
 	}
 }
 
-// takeSnapshot saves the state as of an applied entry, and discards the log up to that entry.
-func (h *host) takeSnapshot(last raft.Entry) {
-	disk := &h.stored
-	h.snapshots[last.Index] = h.sum
-	disk.Entries = disk.Entries[last.Index-disk.Snapshot.LastIncludedIndex:]
-	disk.Snapshot.LastIncludedIndex = last.Index
-	disk.Snapshot.LastIncludedTerm = last.Term
-	// If the members can change, the host also stores those of the last applied EntryConfig.
-	h.node.Compact(disk.Snapshot)
-}
-
-// sendSnapshot copies the newest snapshot to the disk of a follower that is too far behind.
-func (h *host) sendSnapshot(to raft.NodeID) {
-	meta, peer := h.stored.Snapshot, h.cluster[to]
-	arrived := peer.node != nil
-	if arrived {
-		peer.snapshots[meta.LastIncludedIndex] = h.snapshots[meta.LastIncludedIndex]
+// serve answers the granted reads whose index is applied. The others wait for a later call.
+func (h *host) serve(granted []raft.ReadGrant) {
+	h.reads = append(h.reads, granted...)
+	for len(h.reads) > 0 && h.reads[0].Index <= h.applied.LastIncludedIndex {
+		fmt.Printf("read %d: the sum is %d\n", h.reads[0].ID, h.sum)
+		h.reads = h.reads[1:]
 	}
-	h.node.Shipped(to, meta, arrived)
 }
 
 // This is a complete host for three nodes: with elections, a disk, a network, snapshots, a restart

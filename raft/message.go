@@ -54,7 +54,8 @@ type (
 		Read uint64
 	}
 	// InstallSnapshot tells the receiver to install a snapshot (§7, Figure 13) that the hosts have
-	// already transferred to its disk.
+	// already transferred to its disk. The receiving host checks that the snapshot is still there:
+	// see "The host's duties" in the package comment.
 	InstallSnapshot struct{ Meta SnapshotMeta }
 	// SnapshotReply is the response to InstallSnapshot.
 	SnapshotReply struct{ MatchIndex Index }

@@ -17,7 +17,7 @@ type Ready struct {
 type Append struct {
 	Seq      uint64        // 1 for the first; 0 means there is nothing to write
 	Hard     HardState     // term and vote, always current, in the same record
-	Snapshot *SnapshotMeta // if not nil, the log now starts at this received snapshot
+	Snapshot *SnapshotMeta // if not nil, delete the log, which now starts at this received snapshot
 	KeepLog  bool          // with Snapshot: the log after it is kept; this package never asks for it
 	Entries  []Entry       // truncate the log from Entries[0].Index on, then append these
 	Commit   Index         // the current commitIndex, as a hint for a restart: DIFFERS(12)
