@@ -22,6 +22,7 @@ var small = []struct {
 	{Bounds{Voters: 2, Elections: 2, Crashes: 1, Stalls: 1, Snapshots: 1}, 0},
 	{Bounds{Voters: 2, Elections: 2, Crashes: 1, Stalls: 1, Exact: true}, 0},
 	{Bounds{Voters: 1, Others: 1, Elections: 2, Adds: 1, Removes: 1}, 0},
+	{Bounds{Voters: 2, Elections: 2, Entries: 2, Removes: 1}, 0},
 	{Bounds{Voters: 3, Elections: 2, Duplicates: 1}, 0},
 	{Bounds{Voters: 3, Elections: 2, Entries: 2, Crashes: 1, Duplicates: 1, Stalls: 1}, 8_000},
 	{Bounds{Voters: 3, Others: 1, Elections: 2, Adds: 1, Removes: 1}, 8_000},
