@@ -87,8 +87,9 @@
 //     ID. The others rely on its votes and acknowledgements.
 //  5. Sync the files that a start reads before you call New, which takes them as durable. After a
 //     crash of the process, the last write may be only in the operating system's cache.
-//  6. Put into Restored only the newest snapshot that the node took itself or that a durable Append
-//     has named. Any other received snapshot may not fit the log, which would then get a gap.
+//  6. Put a received snapshot into Restored only once a durable Append has named it. Before that it
+//     may not fit the log, which would get a gap. Use the newest snapshot that is so named, or that
+//     the node took itself.
 //  7. Start the state machine from exactly Restored.Snapshot. Ready.Apply returns all later entries
 //     again, so a newer state would apply them twice.
 //
