@@ -99,8 +99,37 @@ func TestNarrationOfSkippedEntries(t *testing.T) {
 	}
 }
 
+// A result comes with its reason, which is taken from the run.
+func TestNarrationGivesReasons(t *testing.T) {
+	for name, want := range map[string][]string{
+		"three-generals": {
+			`"push night" \(index 4, term 2\) is committed`, `agree that "night" is at the bottom`,
+		},
+		"minority-cut-off": {
+			`Node 3 steps down as leader, because it has not heard from a majority`,
+			`the error no_leader, because node 3 found no leader`,
+			`Node 3 has not seen "push 20" applied, so it has resent`,
+			`rejects "push 20" \(index 6, term 2\), because its deadline has passed`,
+		},
+		"amnesia":           {`cannot reach a majority`, `the later term is more up to date`},
+		"bit-rot":           {`can share one log entry`, `refuses to start, because its log fails`},
+		"chain":             {`Node 3 asked for a pre-vote`, `Node 2 refused`},
+		"generals-decide":   {`Only the first "decide"`, `agree on "dawn"`},
+		"leader-dies-alone": {`because node 1 went down`, `It was never committed`},
+		"mute-leader":       {`elected leader of term 2 by nodes 2 and 3`}, // node 1's vote is dropped
+		"stuck-leader-disk": {`steps down as leader, because its disk hangs`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var narration bytes.Buffer
+			mustRun(t, Command{Options: sim.Options{Seed: 1, Scenario: name}, Narration: &narration})
+			expectInOrder(t, narration.String(), want...)
+		})
+	}
+}
+
 // Every built-in scenario can be narrated, and runs exactly as it does without a narrator.
 func TestNarrationChangesNoRun(t *testing.T) {
+	unexplained := regexp.MustCompile(`steps down as leader\.|rejects "[^"]*" \([^)]*\)\.`)
 	for _, name := range scenario.Names() {
 		o := sim.Options{Seed: 1, Scenario: name, Store: storeload.New}
 		want := sim.Run(o)
@@ -110,6 +139,9 @@ func TestNarrationChangesNoRun(t *testing.T) {
 		printParts(&text, &got, 0)
 		if got.Digest != want.Digest || text.Len() == 0 || strings.Contains(text.String(), "%!") {
 			t.Errorf("%s: digest %x, want %x\n%s", name, got.Digest, want.Digest, &text)
+		}
+		if bare := unexplained.FindString(text.String()); bare != "" {
+			t.Errorf("%s: %q has no reason in\n%s", name, bare, &text)
 		}
 	}
 }

@@ -20,7 +20,8 @@ type Part struct {
 
 // narrator describes the run of a scenario in sentences. It reads the checker's records of roles,
 // votes and disks, so it works with every engine, and reports a bug as it happened. It changes
-// nothing in the run. The hooks beforeStep, afterStep and finish do nothing on a nil narrator.
+// nothing in the run. The hooks beforeStep, afterStep, onEntry and finish do nothing on a nil
+// narrator.
 type narrator struct {
 	story *story
 	world *world
@@ -33,6 +34,11 @@ type narrator struct {
 	requests []*narratedRequest
 	entries  []*narratedEntry
 	finished bool
+
+	written         map[int][]narratedEntry // by operation: the entries that were handed to disks
+	explained       []string                // the rules that the story has stated
+	stepDowns       map[*server]string      // why a leader has stepped down, until that is reported
+	preVoteRefusals []preVoteRefusal        // during the step that is running
 }
 
 // narratedNode is the state of a node as it was last reported.
@@ -45,8 +51,10 @@ type narratedNode struct {
 type narratedRequest struct {
 	op       int // index into clients.ops
 	verb     string
-	text     string // such as "push 10", with the quotes
-	places   int    // how many of its log positions have been looked at
+	text     string  // such as "push 10", with the quotes
+	value    string  // that it pushes or proposes
+	via      *server // the node that received its latest attempt
+	places   int     // how many of its log entries have been looked at
 	answered bool
 }
 
@@ -65,6 +73,13 @@ func (n *narrator) beforeStep(l *line) {
 	if n.step != l && l.Part != "" && l.Part != n.part().Label {
 		n.endPart()
 		n.parts = append(n.parts, Part{Label: l.Part})
+	}
+	if n.step != l {
+		n.preVoteRefusals = nil
+		if verbOf(l) == "narrow" {
+			n.add("The leader's links become slow for large entries. Later they drop all entries, " +
+				"and deliver only the other messages.")
+		}
 	}
 	n.step = l
 	n.targets = nil
@@ -115,7 +130,8 @@ func stateOf(h *server) narratedNode {
 // observe reports what has changed since its last call. down is the verb for a node that went down.
 func (n *narrator) observe(down string) {
 	for _, h := range n.world.hosts {
-		was, now := n.nodes[h], stateOf(h)
+		was, isKnown := n.nodes[h]
+		now := stateOf(h)
 		if was == now {
 			continue
 		}
@@ -124,11 +140,16 @@ func (n *narrator) observe(down string) {
 		switch {
 		case !now.up:
 			n.add("%s %s.", n.name(h), down)
+		case !isKnown && h.record.nonVoter:
+			n.add("%s starts, and asks to join the cluster as a non-voter.", n.name(h))
+		case !isKnown:
+			n.add("%s starts, and asks to join the cluster.", n.name(h))
 		case !was.up:
 			n.add("%s starts.", n.name(h))
 		case now.leads == 0:
-			n.add("%s steps down as leader.", n.name(h))
+			n.add("%s steps down as leader%s.", n.name(h), because(n.stepDowns[h]))
 		}
+		delete(n.stepDowns, h)
 		if now.leads > 0 {
 			n.reportElection(h, now.leads)
 		}
@@ -143,9 +164,15 @@ func (n *narrator) observe(down string) {
 
 func (n *narrator) reportElection(leader *server, term raft.Term) {
 	voters := n.hosts(func(h *server) bool {
-		return h == leader || n.world.check.votes[ballot{term, h.record}] == leader.id
+		hasVoted := n.world.check.votes[ballot{term, h.record}] == leader.id
+		return h == leader || hasVoted && !n.world.net.cut[h.index][leader.index]
 	})
 	n.add("%s is elected leader of term %d by %s.", n.name(leader), term, n.list(voters))
+	n.explain(ruleElection)
+	if check := &n.world.check; len(voters) == 1 &&
+		check.agree(check.latest(), func(r *record) bool { return r == leader.record }) {
+		n.add("%s is the only voter, so its own vote is a majority.", n.name(leader))
+	}
 }
 
 func (n *narrator) reportOutcome(r *narratedRequest) {
@@ -156,11 +183,42 @@ func (n *narrator) reportOutcome(r *narratedRequest) {
 	r.answered = true
 	switch op.outcome {
 	case api.Applied:
-		n.add("The client of %s gets %s.", r.text, n.formatReply(r, op))
+		n.reportReply(r, op)
 	case api.NotApplied:
-		n.add("The client of %s gets an error: the request was not applied.", r.text)
+		n.reportError(r, op)
 	default:
-		n.add("The client of %s gets no acknowledgement: the outcome is unknown to it.", r.text)
+		reason := "could not confirm a commit in time"
+		if !r.via.up {
+			reason = "went down before it replied"
+		}
+		n.add("The client of %s gets no acknowledgement, because %s %s. The outcome is unknown to it.",
+			r.text, n.name(r.via), reason)
+		if !op.read {
+			n.explain(ruleUnknown)
+		}
+	}
+}
+
+func (n *narrator) reportReply(r *narratedRequest, op *operation) {
+	n.add("The client of %s gets %s.", r.text, n.formatReply(r, op))
+	values, _ := n.world.truth.store.Values(op.result.Reply) // formatReply has reported an error
+	switch {
+	case op.read && len(values) > 1:
+		n.explain(ruleStack)
+	case r.verb == "decide" && len(values) == 1 && string(values[0]) != r.value:
+		n.explain(ruleDecision)
+	}
+}
+
+func (n *narrator) reportError(r *narratedRequest, op *operation) {
+	reason := ""
+	if op.code == api.CodeNoLeader {
+		reason = n.name(r.via) + " found no leader with a majority in time"
+	}
+	n.add("The client of %s gets the error %s%s. The request was not applied.", r.text, op.code,
+		because(reason))
+	if op.read && !op.stale && op.code == api.CodeNoLeader {
+		n.explain(ruleRead)
 	}
 }
 
@@ -201,6 +259,11 @@ func (n *narrator) reportLinks() {
 // name returns "node 3", or the paper's "S1" for a node that the scenario calls s1.
 func (n *narrator) name(h *server) string {
 	return cmp.Or(n.paperName(h), fmt.Sprint("node ", h.id))
+}
+
+// nameOf returns the name of the node with an ID.
+func (n *narrator) nameOf(id uint64) string {
+	return n.list(n.hosts(func(h *server) bool { return uint64(h.id) == id }))
 }
 
 func (n *narrator) paperName(h *server) string {

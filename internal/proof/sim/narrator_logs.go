@@ -6,12 +6,18 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // narratedEntry is a log entry that holds a request of the scenario.
 type narratedEntry struct {
 	raft.Position
+	ticket int // of the client's attempt
+	id     api.RequestID
+	batch  uint64 // the number of the batch that holds the request
+	offset int    // of the request in that batch
+
 	request   *narratedRequest
 	holders   []*server // whose disks had it when that was last reported
 	committed bool
@@ -27,14 +33,36 @@ func (e *narratedEntry) isOnDisk(r *record) bool {
 	return ok && term == e.Term
 }
 
+// onEntry is called when a node hands an entry with an operation's request to its disk.
+func (n *narrator) onEntry(op int, e narratedEntry) {
+	if n == nil {
+		return
+	}
+	isSame := func(other narratedEntry) bool { return other.Position == e.Position }
+	if !slices.ContainsFunc(n.written[op], isSame) {
+		n.written[op] = append(n.written[op], e)
+	}
+}
+
 // findEntries notes the new entries of the requests. A request that is resent may have several.
 func (n *narrator) findEntries() {
 	for _, r := range n.requests {
-		places := n.story.places[r.op]
-		for ; r.places < len(places); r.places++ {
-			if at := places[r.places]; !slices.Contains(places[:r.places], at) {
-				n.entries = append(n.entries, &narratedEntry{Position: at, request: r})
+		written := n.written[r.op]
+		for ; r.places < len(written); r.places++ {
+			e := written[r.places]
+			e.request = r
+			isSameAttempt := func(old narratedEntry) bool { return old.ticket == e.ticket }
+			if slices.ContainsFunc(written[:r.places], isSameAttempt) {
+				n.reportDisks()
+				n.add("%s has not seen %s applied, so it has resent the request by itself. The "+
+					"leader appends it again, at index %d.", n.nameOf(e.id.Node), r.text, e.Index)
 			}
+			if slices.ContainsFunc(n.entries, func(old *narratedEntry) bool {
+				return old.Position == e.Position
+			}) {
+				n.explain(ruleSharedEntry)
+			}
+			n.entries = append(n.entries, &e)
 		}
 	}
 }
@@ -58,9 +86,23 @@ func (n *narrator) reportCommits() {
 		log := n.world.check.committed
 		if term := log[len(log)-1].term; term > e.Term {
 			n.add("Entry %d of term %d is committed, and with it the earlier entry %v.", len(log), term, e)
-		} else {
-			n.add("The entry %v is committed. It is stored on %s.", e, n.list(n.holders(e)))
+			n.explain(ruleEarlierTerm)
+			continue
 		}
+		majority := ""
+		if check := &n.world.check; check.agree(check.latest(), e.isOnDisk) {
+			majority = ", a majority"
+		}
+		n.add("The entry %v is committed. It is stored on %s%s.", e, n.list(n.holders(e)), majority)
+		n.explainParallelWrite(e)
+	}
+}
+
+// explainParallelWrite explains an entry that followers have stored before its leader has.
+func (n *narrator) explainParallelWrite(e *narratedEntry) {
+	leader := n.world.leader()
+	if leader != nil && stateOf(leader).leads == e.Term && !e.isOnDisk(leader.record) {
+		n.explain(ruleParallelWrite)
 	}
 }
 
@@ -75,9 +117,11 @@ func (n *narrator) reportSkippedEntries() {
 		done := n.world.clients.ops[e.request.op].done
 		switch {
 		case done == nil || done.Index > uint64(e.Index):
-			n.add("The state machine rejects %v, so it has no effect.", e)
+			n.add("The state machine rejects %v%s. The entry has no effect.", e,
+				because(n.formatRejection(e)))
 		case done.Index < uint64(e.Index):
-			n.add("The entry %v has no effect: the request was executed at index %d.", e, done.Index)
+			n.add("The entry %v has no effect: the request was executed at index %d, and the state "+
+				"machine skips duplicates (§8).", e, done.Index)
 		}
 	}
 }
@@ -102,12 +146,14 @@ func (n *narrator) reportDisks() {
 		e.holders = n.holders(e)
 		if len(overwritten) > 0 {
 			n.add("The entry %v is overwritten on %s.", e, n.list(overwritten))
+			n.explain(ruleConflict)
 		}
 		if len(dropped) > 0 {
 			n.add("The entry %v is gone from %s.", e, n.list(dropped))
 		}
 		if len(e.holders) > kept {
 			n.add("The entry %v is now stored on %s.", e, n.list(e.holders))
+			n.explainParallelWrite(e)
 		}
 	}
 }
@@ -128,7 +174,9 @@ func (n *narrator) reportUnsafeEntries() {
 			return !h.record.durable.holds(e.Index, e.Term) && n.isElectable(h)
 		})
 		if len(rivals) > 0 {
-			n.add("%s could still be elected, and would overwrite %s.", n.list(rivals), e.request.text)
+			n.add("%s could still be elected, and would overwrite %s: the logs of a majority are not "+
+				"more up to date (§5.4.1).", n.list(rivals), e.request.text)
+			n.explain(ruleUpToDate)
 		}
 	}
 }
@@ -144,6 +192,7 @@ func (n *narrator) reportOutdatedLogs() {
 		if h.up && check.agree(check.latest(), isAhead) {
 			n.add("%s cannot be elected: its log is less up to date than the logs of %s (§5.4.1).",
 				n.name(h), n.list(ahead))
+			n.explain(ruleUpToDate)
 		}
 	}
 }
@@ -167,7 +216,8 @@ func (n *narrator) sortedHosts() []*server {
 
 // LogLegend explains the tables in a narration.
 const LogLegend = "A table shows the term of each entry on each node's disk. A star marks a " +
-	"request of the scenario. A new leader begins its term with an entry of its own."
+	"request of the scenario. The cluster also writes entries of its own, such as the first of " +
+	"each leader's term. A dash marks an entry that a snapshot has replaced."
 
 // maxColumns is how many of the last log indexes a table shows.
 const maxColumns = 10

@@ -11,13 +11,11 @@ import (
 // stepSentences describe the steps that do one thing to each of their nodes.
 var stepSentences = map[string]string{
 	"pause":    "%s is paused.",
-	"resume":   "%s resumes.",
 	"unread":   "The next read of a snapshot on %s will fail.",
 	"wipe":     "The disk of %s is wiped.",
 	"tear":     "The last write in the log of %s is torn.",
 	"rot":      "A bit flips in the log of %s.",
 	"remove":   "An operator asks the leader to remove %s.",
-	"replace":  "An operator asks to replace %s.",
 	"transfer": "An operator asks the leader to transfer its leadership to %s.",
 }
 
@@ -46,11 +44,22 @@ func (n *narrator) afterStep(l *line) {
 	case "start":
 		for _, h := range n.targets[0] {
 			if !h.up {
-				n.add("%s refuses to start.", n.name(h))
+				n.reportRefusedStart(h)
 			}
 		}
+	case "resume":
+		for _, h := range n.targets[0] {
+			n.reportResumption(h)
+		}
+	case "replace":
+		asked := "the leader"
+		if l.Has("via") {
+			asked = n.list(n.targets[1])
+		}
+		n.add("An operator asks %s to replace %s.", asked, n.list(n.targets[0]))
 	case "narrow":
-		n.add("The leader stayed while its entries were slow, and was replaced once they were dropped.")
+		n.add("The leader stayed while its entries were slow. It was replaced once they were " +
+			"dropped, because it could commit nothing.")
 	case "stall":
 		n.add("Disk operations hang for %v on %s.", l.Time, n.list(n.targets[0]))
 	case "cut", "mend", "isolate", "split", "heal", "lose":
@@ -59,6 +68,24 @@ func (n *narrator) afterStep(l *line) {
 		for _, h := range n.targets[0] {
 			n.add(stepSentences[verb], n.name(h))
 		}
+		if verb == "wipe" {
+			n.explain(ruleWipe)
+		}
+	}
+}
+
+func (n *narrator) reportRefusedStart(h *server) {
+	reason := ""
+	if h.record.rot != nil && h.record.rot.refused {
+		reason = "its log fails a checksum, and it may have acknowledged the damaged entry"
+	}
+	n.add("%s refuses to start%s.", n.name(h), because(reason))
+}
+
+func (n *narrator) reportResumption(h *server) {
+	n.add("%s resumes.", n.name(h))
+	if term := stateOf(h).leads; term > 0 && h != n.world.leader() {
+		n.add("It has not learned of the later term, so it still acts as the leader of term %d.", term)
 	}
 }
 
@@ -67,7 +94,10 @@ func (n *narrator) reportRequest(verb string, l *line) {
 	if l.Has("stale") {
 		text = "stale " + text
 	}
-	r := &narratedRequest{op: n.story.requests[l.Names[0]], verb: verb, text: words.Quote(text)}
+	r := &narratedRequest{
+		op: n.story.requests[l.Names[0]], verb: verb, text: words.Quote(text),
+		value: strings.Join(l.Values, " "), via: n.targets[0][0],
+	}
 	n.requests = append(n.requests, r)
 	n.add("A client sends %s to %s.", r.text, n.list(n.targets[0]))
 }
@@ -76,6 +106,7 @@ func (n *narrator) reportRetry(op int) {
 	for _, r := range n.requests {
 		if r.op == op {
 			r.answered = false
+			r.via = n.targets[0][0]
 			n.add("The client retries %s at %s, with the same idempotency key.", r.text,
 				n.list(n.targets[0]))
 		}
@@ -92,13 +123,27 @@ func (n *narrator) reportWait(l *line) {
 	switch {
 	case condition == "no leader" && lasted:
 		n.add("For %v there is no leader.", l.Time)
-		n.reportOutdatedLogs()
+		n.explainNoLeader()
 		n.drawLogs()
 	case condition == "calm" && lasted:
 		n.add("For %v no new leader is elected.", l.Time)
+		n.explainCalm()
+	case condition == "REQUESTS agree":
+		n.reportAgreement(l)
+	case condition == "NODES refused":
+		for _, h := range n.targets[0] {
+			reason := ""
+			if check := &n.world.check; check.directory(check.latest(), h.id) != h.record {
+				reason = "it does not have the data directory of the member with its ID"
+			}
+			n.add("A peer refuses to accept %s as a member%s.", n.name(h), because(reason))
+		}
 	case conditionSentences[condition] != "":
 		for _, h := range n.targets[0] {
 			n.add(conditionSentences[condition], n.name(h))
+			if condition == "NODES voter" && h.identity.Admitted > 1 {
+				n.explain(ruleLearner)
+			}
 		}
 	}
 }
@@ -108,7 +153,6 @@ var conditionSentences = map[string]string{
 	"NODES candidate": "%s is a candidate.",
 	"NODES settled":   "%s stores the first entry of its term.",
 	"NODES removed":   "%s has learned that it was removed.",
-	"NODES refused":   "A peer refuses to accept %s as a member.",
 	"NODES saving":    "%s is saving a snapshot.",
 	"NODES voter":     "%s is a voter.",
 }

@@ -57,6 +57,15 @@ func (h *server) open() {
 	if w.trace.out != nil {
 		c.Trace = func(e raft.Event) { w.trace.columns(h, "%v", e) }
 	}
+	if w.story != nil && w.story.narrator != nil {
+		trace := c.Trace
+		c.Trace = func(e raft.Event) {
+			w.story.narrator.onDecision(h, e)
+			if trace != nil {
+				trace(e)
+			}
+		}
+	}
 	h.store, h.ears, h.shipments = kept, map[*record]int64{}, map[raft.NodeID]*shipment{}
 	h.core = w.Options.Engine.New(c, restored.Raft)
 	h.replica = replica.New(replica.Config{

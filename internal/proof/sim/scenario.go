@@ -131,7 +131,10 @@ func newStoryWorld(o Options, text *scenario.Scenario) *world {
 		}
 	}
 	if o.Narrate {
-		s.narrator = &narrator{story: s, world: s.world}
+		s.narrator = &narrator{
+			story: s, world: s.world, written: map[int][]narratedEntry{},
+			stepDowns: map[*server]string{},
+		}
 	}
 	return s.world
 }

@@ -204,11 +204,16 @@ func (s *story) watch(entries []raft.Entry) {
 	for i := range entries {
 		_, batches, _ := decode(&entries[i]) // the truth reports what is wrong
 		for _, b := range batches {
-			for _, r := range b.Requests {
-				ticket := c.tickets[api.RequestID{Node: b.Node, Boot: b.Boot, Serial: r.Serial}]
+			for offset, r := range b.Requests {
+				id := api.RequestID{Node: b.Node, Boot: b.Boot, Serial: r.Serial}
+				ticket := c.tickets[id]
 				if ticket > 0 {
 					op := c.attempts[ticket-1].op
 					s.places[op] = append(s.places[op], positionOf(&entries[i]))
+					s.narrator.onEntry(op, narratedEntry{
+						Position: positionOf(&entries[i]), ticket: ticket, id: id, batch: b.Number,
+						offset: offset,
+					})
 				}
 			}
 		}
