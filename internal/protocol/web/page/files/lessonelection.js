@@ -77,6 +77,19 @@ export const election = {
     },
     {
       button: "Compare the logs",
+      say: "Of two logs, the more up to date ends with the later term or, if the terms are equal, is longer.",
+      claims: (l, { leader, nodes }) => {
+        const last = nodes.find((n) => n.id === l.memory.leader)?.state.last || 0;
+        if (!leader || last >= noopIndex(leader)) return false;
+        return recovered(
+          l,
+          leader,
+          `The log of ${name(leader.id)} ends with term ${leader.state.term}, so it is more up to date than that of ${name(l.memory.leader)}.`,
+        );
+      },
+    },
+    {
+      button: "See who can win",
       say: "A node votes only for a candidate whose log is at least as up to date as its own.",
       claims: (l, { leader, nodes }) => {
         const last = nodes.find((n) => n.id === l.memory.leader)?.state.last || 0;
