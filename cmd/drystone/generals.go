@@ -69,6 +69,9 @@ ready means that the generals accept proposals, and the outcome is stopped.`,
 			o.Story = c.OutOrStdout()
 			o.Trace = g.trace
 			o.JSON, _ = c.Flags().GetBool("json") // every command has it
+			if !o.JSON {
+				o.Progress = c.ErrOrStderr()
+			}
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			if g.serve {

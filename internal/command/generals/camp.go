@@ -32,6 +32,8 @@ type camp struct {
 	lines   []*proxy.Line
 	story   *story
 
+	slowReportedAt time.Duration // since the story began; 0: no slowness was reported yet
+
 	ctx  context.Context // ends with the caller's, or when a node fails
 	stop context.CancelFunc
 }

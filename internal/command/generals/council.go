@@ -55,6 +55,7 @@ func (c *camp) meet() {
 		case <-look.C:
 		case <-sign.C:
 			c.story.tell(event{Kind: "waits", Text: text})
+			c.reportSlowness()
 		case <-c.ctx.Done():
 			return
 		}
@@ -112,6 +113,9 @@ func (c *camp) council() (known [Count]string) {
 			}
 			text := still(names, "wait") + " for a proposed hour to be committed."
 			c.story.tell(event{Kind: "waits", Text: text})
+			if hopeless == "" {
+				c.reportSlowness()
+			}
 		}
 	}
 	return known

@@ -35,6 +35,7 @@ type Options struct {
 	Hours    [Count]string // that they propose; see ParseHour
 	HTTP     [Count]string // addresses to serve at; "": nowhere
 	Story    io.Writer     // nil: it is not told
+	Progress io.Writer     // for the reports of a slow run, which are not part of the story; nil: none
 	JSON     bool          // each line of the story is an object
 	Trace    bool          // print Raft's trace lines in place of plain sentences; JSON always does
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -34,6 +35,8 @@ type story struct {
 	json  bool
 	trace bool // Raft's events appear as trace lines
 	began time.Time
+
+	losses atomic.Int64 // all lost messages, also those that the story leaves out
 
 	mu sync.Mutex
 	to io.Writer // nil: nobody listens, or the story has ended
@@ -112,6 +115,7 @@ func (s *story) write(e event) {
 // caught tells of a messenger who does not arrive, if he has a vote or something for the log. The
 // others only say that a general is still there, or how he is.
 func (s *story) caught(m wire.Message) {
+	s.losses.Add(1)
 	if m.Raft == nil {
 		if from := proposer(m.Peer); from > 0 {
 			text := fmt.Sprintf("The proposal of General %d is lost on its way to the leader", from)
