@@ -117,8 +117,9 @@
 //  15. Drop an InstallSnapshot instead of passing it to Step, if its index is above Status.Commit
 //     and its snapshot is not complete and durable on this node's disk. The node would acknowledge
 //     a state that it does not have. The leader sends the snapshot again.
-//  16. Delete a snapshot only at a start that does not use it, or when a restart would use a newer
-//     one and no restore waits for it. An Append that is not yet written may name a received one.
+//  16. Keep each snapshot until a restart would use a newer one, and no restore waits for it. This
+//     includes a received one, which an Append that is not yet written may name. Before New, the
+//     host may delete all but the snapshot in Restored.
 //
 // The state machine and its clients:
 //
@@ -139,6 +140,8 @@
 //     checksum and no cluster ID, and the node believes it.
 //  23. Never modify the data given to Propose or Step, or the slices in a Ready. The log shares
 //     them.
+//
+// The whole log stays in memory until Compact, so a host that runs for long needs snapshots.
 //
 // # Changing the members
 //

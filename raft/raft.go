@@ -8,6 +8,9 @@ import (
 
 // Config configures a Raft. Times are in ticks, and sizes in bytes of entries. Zero selects the
 // default in parentheses. Trace, if not nil, receives every Event.
+//
+// Leave Admitted at zero. It serves hosts that tell the disks of one NodeID apart in each message,
+// and does not by itself make the reuse of an ID safe.
 type Config struct {
 	ID             NodeID
 	Seed           uint64 // the only source of randomness: election jitter
