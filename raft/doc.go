@@ -109,7 +109,8 @@
 //
 //  12. Save a snapshot with the index and term of its last applied entry, and with the members as
 //     of that entry: those of the last applied EntryConfig, or else of the snapshot from which the
-//     state came. Status.Members may be newer, and may yet be rolled back.
+//     state came. Status.Members may be newer, and may yet be rolled back. A joiner's members
+//     are empty until it has applied a configuration or restored a snapshot.
 //  13. Make a snapshot durable before you call Compact or delete the entries that it includes.
 //     After a crash, it is their only copy on this node.
 //  14. Answer each SnapshotSend with Shipped, also if the transfer fails. Until then the leader
@@ -152,7 +153,7 @@
 // # Panics
 //
 // The package panics instead of going on with a state that may be wrong: on an invalid Config, on a
-// Restored that contradicts itself, on a call that reports work which Ready never returned, and on
+// Restored that contradicts itself, on a write or an entry reported before Ready returned it, on
 // a message that is impossible if all hosts do their duties, such as one from a second leader of a
 // term. Do not recover and use the Raft again. Lost, late and duplicate messages cause no panic.
 //

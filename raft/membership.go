@@ -85,8 +85,9 @@ func (r *Raft) mayStand() bool {
 // Reconfigure begins to change the members to those given, with joint consensus if the voters
 // change. to.Next must be empty. Members that are in none of the lists are removed. The leader may
 // be among them; it steps down when the change is complete. The change is complete when Status
-// shows the new members and MembersIndex is committed. Errors: NotLeaderError, ErrTransferring,
-// ErrTermNotCommitted, ErrChangePending, ErrBadMembers.
+// shows the new members and MembersIndex is committed. to.Directory replaces the old one, even if
+// it is nil. Errors: NotLeaderError, ErrTransferring, ErrTermNotCommitted, ErrChangePending,
+// ErrBadMembers.
 func (r *Raft) Reconfigure(to Members) error {
 	l, err := r.leading()
 	if err != nil {

@@ -338,7 +338,8 @@ var (
 var (
 	// ErrNotVoter means that the target of a leadership transfer is not another voter.
 	ErrNotVoter = errors.New("not another voter of this cluster")
-	// ErrBadMembers means that a configuration has no voter, has an unsorted list, names a node as
-	// both voter and learner, or is already joint.
+	// ErrBadMembers means that a configuration has no voter, has an unsorted list, has a zero or
+	// repeated ID, names a node as both voter and learner, has a Directory above MaxDirectoryBytes,
+	// or is already joint.
 	ErrBadMembers = errors.New("invalid membership")
 )

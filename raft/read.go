@@ -35,7 +35,8 @@ func (d *reads) newest() uint64 {
 
 // Read requests an index at which a read is linearizable (ReadIndex, thesis §6.4). Ready.Reads
 // returns it. It may never arrive if leadership or messages are lost: then retry with another id.
-// id must not be zero, and no node may use the same id twice, even after a restart. Errors:
+// id must not be zero, and no node may use the same id twice, even after a restart. IDs need not
+// increase. Only the leader grants reads, and a follower does not forward them. Errors:
 // NotLeaderError.
 func (r *Raft) Read(id uint64) error {
 	assert(id != 0, "a read without an ID")

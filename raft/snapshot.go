@@ -49,7 +49,8 @@ func (r *Raft) shipTo(p *progress) {
 
 // Shipped reports the result of the snapshot transfer that a SnapshotSend requested. If ok is true,
 // the snapshot that meta describes is complete and durable on the peer's disk. Otherwise the
-// transfer is retried after the peer's next message.
+// transfer is retried after the peer's next message. Shipped ignores a transfer that is no longer
+// pending.
 func (r *Raft) Shipped(to NodeID, meta SnapshotMeta, ok bool) {
 	if l, leads := r.role.(*leader); leads {
 		p := l.peer(to)
