@@ -76,7 +76,8 @@
 //
 //  1. Start the first nodes of a cluster with the same Restored.Snapshot.Members, and nothing else
 //     in Restored. This first configuration is in no log entry, so pass it unchanged at each start
-//     until a snapshot replaces it. Nodes with different lists can elect two leaders.
+//     until a snapshot replaces it. Nodes with different lists can elect two leaders. The IDs in
+//     the list must be distinct, and not zero.
 //  2. Start a node that joins with an empty Restored, and add it with Reconfigure on the leader. It
 //     gets the members from the leader, and restarts from what it has stored since. If it started
 //     with the new list of members, it could win an election before the cluster has added it.
@@ -153,9 +154,10 @@
 // # Panics
 //
 // The package panics instead of going on with a state that may be wrong: on an invalid Config, on a
-// Restored that contradicts itself, on a write or an entry reported before Ready returned it, on
-// a message that is impossible if all hosts do their duties, such as one from a second leader of a
-// term. Do not recover and use the Raft again. Lost, late and duplicate messages cause no panic.
+// Restored that contradicts itself, on a Read with the ID 0, on a write or an entry reported before
+// Ready returned it, and on a message that is impossible if all hosts do their duties, such as one
+// from a second leader of a term. Do not recover and use the Raft again. Lost, late and duplicate
+// messages cause no panic.
 //
 // # Where to look
 //

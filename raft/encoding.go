@@ -90,7 +90,7 @@ func EncodeMessage(dst []byte, m Message) []byte {
 		dst = appendHead(dst, kindInstallSnapshot, &m)
 		dst = appendNumber(dst, b.Meta.LastIncludedIndex)
 		dst = appendNumber(dst, b.Meta.LastIncludedTerm)
-		dst = appendBytes(dst, EncodeMembers(nil, b.Meta.Members))
+		dst = appendBytes(dst, EncodeMembers(nil, b.Meta.Members.sorted()))
 	case SnapshotReply:
 		dst = appendHead(dst, kindSnapshotReply, &m)
 		dst = appendNumber(dst, b.MatchIndex)

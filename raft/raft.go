@@ -101,7 +101,8 @@ type Raft struct {
 const neverHeard = 1 << 30
 
 // New returns a node with the state from its disk. It starts as a follower. New panics if c.ID is
-// zero, if HeartbeatTicks is not below ElectionTicks, or if the parts of d contradict each other.
+// zero, if HeartbeatTicks is not below ElectionTicks, or if the log in d contradicts its
+// snapshot.
 func New(c Config, d Restored) *Raft {
 	r := &Raft{config: c.WithDefaults(), id: c.ID, quiet: neverHeard}
 	// The ID is part of the seed. Otherwise nodes with equal seeds would all stand at the same time.

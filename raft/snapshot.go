@@ -8,7 +8,7 @@ package raft
 // The node discards the log before it, except for TrailingBytes and the entries that Retain
 // protects. A snapshot older than the last one is ignored. The host may then delete the entries up
 // to meta from its disk. Compact panics if meta does not describe an entry that Ready.Apply has
-// returned, with the members as of that entry.
+// returned, or if it has members other than those as of that entry.
 func (r *Raft) Compact(meta SnapshotMeta) {
 	at := meta.LastIncludedIndex
 	if at <= r.snapshot.LastIncludedIndex {
@@ -57,7 +57,6 @@ func (r *Raft) Shipped(to NodeID, meta SnapshotMeta, ok bool) {
 		if p != nil && p.state == ProgressSnapshot && p.shipping {
 			p.shipping = false
 			if ok && meta.LastIncludedIndex >= r.log.base.Index {
-				meta.Members = meta.Members.sorted()
 				p.shipped = meta
 				r.send(to, r.currentTerm, InstallSnapshot{Meta: meta})
 			}
