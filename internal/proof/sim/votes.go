@@ -59,11 +59,13 @@ func (c *checker) voted(h *server, term raft.Term, candidate raft.NodeID) {
 }
 
 // wasAsked checks that a node withholds its vote only for the reasons of Figure 2. Its own
-// configuration is none: the candidate's may be newer, and need that vote.
+// configuration is none: the candidate's may be newer, and need that vote. A new directory also
+// refuses a candidate whose log ends before its admission, which may mean an earlier directory.
 func (c *checker) wasAsked(h *server, m *raft.Message, ask raft.RequestVote) {
 	s := h.core.Status()
 	behind := cmp.Or(cmp.Compare(ask.LastLogTerm, s.LastTerm),
 		cmp.Compare(ask.LastLogIndex, s.LastIndex)) < 0
+	behind = behind || uint64(ask.LastLogIndex) < h.identity.Admitted
 	_, elected := c.leaders[m.Term]
 	follows := elected && s.Leader != 0
 	if !ask.PreVote && s.Hard == (raft.HardState{CurrentTerm: m.Term}) && !follows && !behind {
