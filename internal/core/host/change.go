@@ -20,6 +20,7 @@ type change struct {
 
 	isReached bool              // the leader has connected to the joiner
 	transfer  *members.Transfer // not nil once the leader has tried to hand over
+	leftTerm  raft.Term         // in which the first transfer began; 0: none has
 	obstacle  *members.Refusal  // in deciding: the last transient refusal
 	waitUntil uint64            // ms; from then on, a transient refusal is final
 	proposed  raft.Members      // in committing
@@ -160,14 +161,23 @@ func (c *change) unreachable(h *Host) *members.Refusal {
 		"(--advertise-peer)", h.replica.Status().ID, who, c.request.Peer)
 }
 
-// handOver leaves the change to the next leader. If no voter takes over, this node dismisses
-// itself.
+// handOver leaves the change to the next leader. If no voter campaigns, this node dismisses
+// itself. If the successor loses its election to this node, the other voters may not reach each
+// other, so only a transfer that succeeds lets this node go.
 func (c *change) handOver(h *Host) {
 	done, refusal := h.stepTransfer(c.transfer, h.now)
+	s := h.replica.Status()
+	hasFailed := refusal != nil || h.now >= c.until
+	isReelected := s.Role == raft.Leader && s.Hard.CurrentTerm != c.leftTerm
 	switch {
 	case done:
 		c.end(members.NotLeader.Reply())
-	case refusal != nil || h.now >= c.until:
+	case hasFailed && isReelected:
+		c.step = deciding
+		c.transfer = nil
+		c.obstacle = members.Refuse(api.CodeUnsafeChange, "node %d is the leader, and its successor "+
+			"has lost the election: check that the other voters reach each other", s.ID)
+	case hasFailed:
 		c.step = deciding
 		c.decide(h)
 	}
@@ -217,8 +227,12 @@ func (c *change) propose(h *Host) {
 		return
 	case members.HandsOverFirst(c.request, s) && c.waitsBesideAnother(h):
 		return // the other goes first, because the next leader would carry out both as new requests
+	case c.leftTerm != 0 && c.transfer == nil && h.now+2*h.config.Clock.Election >= c.waitUntil:
+		c.end(c.obstacle.Reply()) // there is no time to repeat the transfer
+		return
 	case members.HandsOverFirst(c.request, s) && c.transfer == nil:
 		c.step = handingOver
+		c.leftTerm = cmp.Or(c.leftTerm, s.Hard.CurrentTerm)
 		c.transfer = h.newTransfer(0, c.until)
 		return
 	}
