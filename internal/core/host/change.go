@@ -169,10 +169,11 @@ func (c *change) handOver(h *Host) {
 	s := h.replica.Status()
 	hasFailed := refusal != nil || h.now >= c.until
 	isReelected := s.Role == raft.Leader && s.Hard.CurrentTerm != c.leftTerm
+	needsVotes := len(s.Members.Voters) > 2 // a sole successor need not reach anybody
 	switch {
 	case done:
 		c.end(members.NotLeader.Reply())
-	case hasFailed && isReelected:
+	case hasFailed && isReelected && needsVotes:
 		c.step = deciding
 		c.transfer = nil
 		c.obstacle = members.Refuse(api.CodeUnsafeChange, "node %d is the leader, and its successor "+
