@@ -3,6 +3,9 @@
 # Each runbook_url is relative to drystone's documentation; prefix it with where you keep that.
 # Each dashboard_url is relative to a node; prefix it with your dashboard's address.
 # DrystoneNodeDown assumes that the name of the scrape job contains "drystone".
+#
+# The labels job, namespace and cluster together identify a cluster; the last two may be absent.
+# Keep the rules in one group and in this order, because alerts read the series recorded above them.
 groups:
   - name: drystone
     rules:
@@ -13,6 +16,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes"
           runbook_url: docs/operate/monitoring.md#drystonenodedown
+
+      - record: drystone:nodes_up
+        expr: >-
+          sum by (job, namespace, cluster) (
+            up{job=~".*drystone.*"}
+            or up and on (job, namespace, cluster, instance) drystone_has_leader
+          )
+
+      # A pod without an address is not a target, so a whole cluster can vanish from `up`.
+      # Such a cluster counts as down for a week.
+      - alert: DrystoneClusterDown
+        expr: max_over_time(drystone:nodes_up[7d]) unless drystone:nodes_up > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            No node of {{ or $labels.cluster $labels.job }}
+            {{- with $labels.namespace }} in {{ . }}{{ end }} answers scrapes
+          runbook_url: docs/operate/monitoring.md#drystoneclusterdown
 
       - alert: DrystoneNoLeader
         expr: drystone_has_leader == 0
@@ -157,28 +179,84 @@ groups:
           summary: "{{ $labels.instance }} keeps refusing Redis commands at the limit {{ $labels.limit }}"
           runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
 
-      # Needs serve --queue-metrics. A node without a leader may have outdated queues.
+      # The nodes whose queues may be outdated: those that are cut off, cannot apply entries or still
+      # replay their log, and all followers of a leader that reports queues. Log indexes are never
+      # compared between nodes, which might belong to different clusters with the same labels.
+      - record: drystone:outdated
+        expr: >-
+          group by (job, namespace, cluster, instance) (
+            drystone_has_leader == 0
+            or drystone_health{state=~"bootstrapping|disk_full|disk_stalled|quarantined|needs_upgrade"} == 1
+            or drystone_applied_index < last_over_time(drystone_commit_index[1h] offset 1m)
+            or drystone_is_leader == 0 and on (job, namespace, cluster) (
+              drystone_is_leader == 1
+              and on (job, namespace, cluster, instance) drystone_queue_items{state="waiting"}
+            )
+          )
+      - record: drystone:queue_oldest_seconds
+        expr: >-
+          max by (job, namespace, cluster, db, queue, group) (
+            drystone_queue_oldest_seconds
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+      - record: drystone:queue_jobs
+        expr: >-
+          max by (job, namespace, cluster, db, queue, result) (
+            drystone_queue_jobs_total
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+      - record: drystone:queue_dead
+        expr: >-
+          max by (job, namespace, cluster, queue) (
+            drystone_queue_items{state="dead"}
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+      # Prefers the leader's count without --queue-metrics too.
+      - record: drystone:items_dead
+        expr: >-
+          max by (job, namespace, cluster) (
+            drystone_items_dead and drystone_is_leader == 1
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+          or max by (job, namespace, cluster) (
+            drystone_items_dead unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+
+      # Needs serve --queue-metrics. The alert of a paused queue has the label paused="true".
       - alert: DrystoneQueueOld
         expr: >-
-          max by (job, db, queue, group)
-          (drystone_queue_oldest_seconds unless on (job, instance) drystone_has_leader == 0) > 600
+          label_replace(
+            drystone:queue_oldest_seconds > 600
+            and on (job, namespace, cluster, db, queue) (
+              drystone_queue_paused == 1
+              unless on (job, namespace, cluster, instance) drystone:outdated
+            ),
+            "paused", "true", "", ""
+          )
+          or ignoring (paused) drystone:queue_oldest_seconds > 600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "An item of {{ $labels.queue }} in database {{ $labels.db }} has waited for over 10 minutes"
+          summary: >-
+            An item of {{ $labels.queue }} in database {{ $labels.db }} has waited for over 10 minutes
+            {{- if $labels.paused }}, and the queue is paused{{ end }}
           runbook_url: docs/operate/monitoring.md#drystonequeueold
           dashboard_url: >-
             /#queues?name={{ $labels.queue | urlquery }}&db={{ $labels.db }}
             {{- with $labels.group }}&group={{ . | urlquery }}{{ end }}
 
-      # Needs serve --queue-metrics. A node that restarts replays its log from lower counts, which
-      # increase() would take for a reset. So this compares the highest counts among the nodes.
+      # Needs serve --queue-metrics. A new leader may briefly report lower counts, which increase()
+      # would take for a reset. So this subtracts the lowest count of the window.
       - alert: DrystoneJobsFailing
         expr: >-
-          max by (job, db, queue) (drystone_queue_jobs_total{result="failed"})
-          - min_over_time(max by (job, db, queue) (drystone_queue_jobs_total{result="failed"})[10m:1m])
-          > clamp_min(max by (job, db, queue) (drystone_queue_jobs_total{result="done"})
-          - min_over_time(max by (job, db, queue) (drystone_queue_jobs_total{result="done"})[10m:1m]), 0)
+          sum without (result) (
+            drystone:queue_jobs{result="failed"}
+            - min_over_time(drystone:queue_jobs{result="failed"}[10m])
+          )
+          > sum without (result) (
+            drystone:queue_jobs{result="done"}
+            - min_over_time(drystone:queue_jobs{result="done"}[10m])
+          )
         for: 3m
         labels: {severity: warning}
         annotations:
@@ -187,15 +265,23 @@ groups:
           dashboard_url: "/#queues?name={{ $labels.queue | urlquery }}&tab=delayed"
 
       # Names the queue if --queue-metrics covers it, and otherwise goes by the cluster's total.
-      # A new queue may have dead letters in its first sample.
+      # A new queue may have dead letters in its first sample. So may an old queue after an outage,
+      # or when these rules are first loaded, but then the cluster's total has not risen, or has no
+      # more samples than the queue.
       - alert: DrystoneDeadLettersRising
         expr: >-
-          max by (job, queue) (drystone_queue_items{state="dead"})
-          > min_over_time(max by (job, queue) (drystone_queue_items{state="dead"})[15m:1m])
-          or max by (job, queue) (drystone_queue_items{state="dead"}) > 0
-          unless on (job, queue) drystone_queue_items offset 10m
-          or on (job)
-          max by (job) (drystone_items_dead) > min_over_time(max by (job) (drystone_items_dead)[15m:1m])
+          drystone:queue_dead > min_over_time(drystone:queue_dead[15m])
+          or (
+            drystone:queue_dead > 0
+            unless on (job, namespace, cluster, queue)
+            last_over_time(drystone_queue_items{state="dead"}[1h] offset 15m)
+            unless on (job, namespace, cluster)
+            drystone:items_dead == min_over_time(drystone:items_dead[15m])
+            unless count_over_time(drystone:queue_dead[15m]) >= on (job, namespace, cluster)
+            group_left count_over_time(drystone:items_dead[15m])
+          )
+          or on (job, namespace, cluster)
+          drystone:items_dead > min_over_time(drystone:items_dead[15m])
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -1,7 +1,7 @@
 # promtool test rules deploy/alerts_test.yml
 #
 # For each alert, the first test has an hour of samples on which it fires, and the second has similar
-# samples on which it must not.
+# samples on which it must not. alerts_clusters_test.yml has the scenes with several clusters.
 rule_files: [alerts.yml]
 tests:
   - interval: 1m
@@ -341,6 +341,12 @@ tests:
             exp_annotations:
               summary: "a keeps refusing Redis commands at the limit max-script-steps"
               runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_limit_refusals_total{instance="a",job="drystone",limit="name"}', values: 0x44 9x15}
+    alert_rule_test:
+      - {alertname: DrystoneLimitRefusals, eval_time: 56m, exp_alerts: []}
+      - {alertname: DrystoneLimitRefusals, eval_time: 1h, exp_alerts: []}
 
   - interval: 1m
     input_series:
@@ -454,3 +460,32 @@ tests:
       - {alertname: DrystoneJobsFailing, eval_time: 15m, exp_alerts: []}
       - {alertname: DrystoneJobsFailing, eval_time: 25m, exp_alerts: []}
       - {alertname: DrystoneJobsFailing, eval_time: 35m, exp_alerts: []}
+
+  - name: a total outage pages once, and ends with the first node that returns
+    interval: 1m
+    input_series:
+      - {series: 'up{job="drystone",instance="a"}', values: 1x9 0x9 1x9}
+      - {series: 'up{job="drystone",instance="b"}', values: 1x9 0x19}
+      - {series: 'up{job="drystone",instance="c"}', values: 1x9 0x19}
+    alert_rule_test:
+      - {alertname: DrystoneClusterDown, eval_time: 11m, exp_alerts: []}
+      - alertname: DrystoneClusterDown
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: drystone}
+            exp_annotations:
+              summary: "No node of drystone answers scrapes"
+              runbook_url: docs/operate/monitoring.md#drystoneclusterdown
+      - {alertname: DrystoneClusterDown, eval_time: 20m, exp_alerts: []}
+
+  - name: a rolling restart does not page, nor does the restart of a single node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="drystone",instance="a"}', values: 1 0x4 1x14}
+      - {series: 'up{job="drystone",instance="b"}', values: 1x5 0x4 1x8}
+      - {series: 'up{job="drystone",instance="c"}', values: 1x10 stale _x4 1x3}
+      - {series: 'up{job="drystone-single",instance="d"}', values: 1x3 0 0 1x13}
+    alert_rule_test:
+      - {alertname: DrystoneClusterDown, eval_time: 5m, exp_alerts: []}
+      - {alertname: DrystoneClusterDown, eval_time: 10m, exp_alerts: []}
+      - {alertname: DrystoneClusterDown, eval_time: 15m, exp_alerts: []}

@@ -24,6 +24,8 @@ type Queue struct {
 
 	Done, Failed uint64
 	HasCounts    bool
+
+	Paused bool
 }
 
 type queueDescs struct{ items, oldest *prometheus.Desc }
@@ -33,6 +35,9 @@ var stackDescs, groupDescs = newQueueDescs("queue", "db"), newQueueDescs("queue"
 var jobsDesc = prometheus.NewDesc(prefix+"queue_jobs_total",
 	"The acknowledged jobs (done) and the failed deliveries (failed) of a queue.",
 	[]string{"queue", "db", "result"}, nil)
+
+var pausedDesc = prometheus.NewDesc(prefix+"queue_paused",
+	"1 if a queue is paused, so that workers get no jobs.", []string{"queue", "db"}, nil)
 
 func newQueueDescs(labels ...string) queueDescs {
 	return queueDescs{
@@ -64,6 +69,7 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 		if !q.RedisOnly && !q.IsGroup {
 			gauge(descs.items, float64(q.Delayed), "delayed")
 			gauge(descs.items, float64(q.Dead), "dead")
+			gauge(pausedDesc, oneIf(q.Paused))
 		}
 		counter := func(n uint64, result string) {
 			out <- prometheus.MustNewConstMetric(jobsDesc, prometheus.CounterValue, float64(n),

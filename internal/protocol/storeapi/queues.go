@@ -18,7 +18,7 @@ func DecodeQueues(reply []byte, logTime uint64) (queues []metrics.Queue) {
 	for _, row := range r.Rows() {
 		queues = append(queues, metrics.Queue{
 			Name: row.Name, Database: row.Database, RedisOnly: row.RedisOnly,
-			Group: string(row.Value), IsGroup: row.IsGroup,
+			Group: string(row.Value), IsGroup: row.IsGroup, Paused: row.Paused,
 			Waiting: row.Size, Reserved: row.Reserved, Delayed: row.Delayed, Dead: row.Dead,
 			HasCounts: row.HasCounts, Done: row.Done, Failed: row.Failed,
 			OldestMs: row.AgeMs(max(logTime, r.Page.LogTime)),

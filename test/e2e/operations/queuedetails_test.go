@@ -41,6 +41,17 @@ func TestQueueMetricsAgeWithoutWritesOrLeader(t *testing.T) {
 	waitForQueueAge(t, follower, waitForQueueAge(t, follower, age)+0.3)
 }
 
+func TestQueueMetricsReportPause(t *testing.T) {
+	t.Parallel()
+	n := proc.Start(t, proc.Options{Nodes: 1, Flags: []string{"--queue-metrics", ""}}).WaitLeader()
+	e2e.WantExit(t, 0, "push", "mails", "x", "--endpoints", n.HTTP)
+	for _, step := range []struct{ command, value string }{{"pause", "1"}, {"resume", "0"}} {
+		e2e.WantExit(t, 0, step.command, "mails", "--endpoints", n.HTTP)
+		want := `drystone_queue_paused{db="0",queue="mails"} ` + step.value + "\n"
+		poll.Eventually(t, want, func() bool { return strings.Contains(n.Get("/metrics"), want) })
+	}
+}
+
 func TestQueueDetailsInBackupsAndExports(t *testing.T) {
 	t.Parallel()
 	options := proc.Options{Nodes: 1, Flags: []string{"--queue-metrics", "mail"}}
