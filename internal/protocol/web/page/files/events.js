@@ -49,6 +49,7 @@
  * @property {string} [health]
  * @property {string} [reason]
  * @property {number[]} [unavailable] the voters that answer this leader, but would not help a write
+ * @property {boolean} [lacksAvailability] the page polls, and has no recent list of this leader's available voters
  * @property {number} [to]
  * @property {number} [from]
  * @property {string} [type]

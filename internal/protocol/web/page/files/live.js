@@ -1,5 +1,6 @@
 // The live cluster: its events come as a stream, or else its status is polled.
 import { call, endpoints, failedOver, failure, findNode, learnMembers, url } from "./api.js";
+import { Availability } from "./availability.js";
 import { Check } from "./check.js";
 import { decodeName } from "./names.js";
 import { Recording } from "./recording.js";
@@ -76,6 +77,7 @@ export class Live {
     this.main = new Clock(); // all times are told as by the node that was heard first
     /** @type {any} */
     this.status = null;
+    this.availability = new Availability();
     this.changed = changed;
     this.check = new Check(call, changed);
     this.role = "admin"; // of the token; a node without tokens allows everything
@@ -158,11 +160,12 @@ export class Live {
   async poll() {
     while (!this.closed && this.polling) {
       const r = await call("GET", "v1/status", undefined, { "Drystone-Timeout": "2s" });
+      const listed = r.status === 200 ? await this.availability.membersFor(r.body) : [];
       if (!this.polling) return;
       this.learn(r);
       if (r.status === 0) this.disconnect();
       else this.trouble = failure(r);
-      if (r.status === 200) for (const e of eventsOf(r.body, Date.now())) this.record(e);
+      if (r.status === 200) for (const e of eventsOf(r.body, Date.now(), listed)) this.record(e);
       await new Promise((done) => setTimeout(done, pollMs));
     }
   }

@@ -21,24 +21,37 @@ const isUnknown = (status, member) =>
  * Converts a status to one event for each member, so that the ring can show the cluster.
  * @param {any} status
  * @param {number} at
+ * @param {any[]} [listed] the members as the leader lists them, with their availability
  * @returns {import("./events.js").Event[]}
  */
-export function eventsOf(status, at) {
+export function eventsOf(status, at, listed = []) {
   const ids = (/** @type {boolean} */ voter) =>
     status.members
       .filter((/** @type {any} */ m) => m.voter === voter)
       .map((/** @type {any} */ m) => m.id);
   const members = { voters: ids(true), learners: ids(false) };
+  const rowOf = (/** @type {number} */ id) => listed.find((m) => m.id === id);
+  const availability = members.voters.every((/** @type {number} */ id) => rowOf(id)?.availability)
+    ? {
+        unavailable: members.voters.filter(
+          (/** @type {number} */ id) => rowOf(id).availability !== "available",
+        ),
+      }
+    : { lacksAvailability: true };
+  // Followers send nothing to each other, so only the leader notices that one of them hangs.
+  const hangs = (/** @type {number} */ id) =>
+    id !== status.node_id && rowOf(id)?.availability === "silent" && !rowOf(id).responding;
   return status.members.map((/** @type {any} */ m) => ({
     at,
     kind: "node",
     node: m.id,
     polled: true,
-    up: responds(status, m),
+    up: responds(status, m) && !hangs(m.id),
     role: roleOf(status, m),
     term: status.term,
     leader: status.leader_id,
     members,
+    ...(m.id === status.leader_id && availability),
     ...(isUnknown(status, m) && { health: "unknown" }),
   }));
 }

@@ -59,7 +59,16 @@ export function verdict(s, inLesson = false) {
   const count = `${answer.length} of ${s.voters.length} nodes respond`;
   if (s.leader && spare >= 0) {
     const head = `${name(s.leader.id)} leads term ${s.leader.state.term}`;
-    const all = answer.length === s.voters.length ? `All ${s.voters.length} nodes respond` : count;
+    const alone = s.voters.length === 1;
+    const everyone = alone ? "The only node responds" : `All ${s.voters.length} nodes respond`;
+    const all = answer.length === s.voters.length ? everyone : count;
+    if (s.leader.state.lacksAvailability && !inLesson) {
+      return {
+        tone: "warn",
+        head,
+        rest: `${all}. The leader has not reported which would help a write, so stop no node yet.`,
+      };
+    }
     const unavailable = inLesson
       ? []
       : answer.filter((id) => s.leader?.state.unavailable?.includes(id));
@@ -78,7 +87,6 @@ export function verdict(s, inLesson = false) {
       };
     }
     if (spare === 0) {
-      const alone = s.voters.length === 1;
       const rest = alone
         ? "It is the only node, so the data is not replicated."
         : `${count}. One more failure stops writes.`;
