@@ -18,9 +18,9 @@ func leaderSample() Sample {
 			Version: "v1", Engine: "native", NodeID: 1, LeaderID: 1, Role: "leader",
 			Queues: api.QueueStats{Known: true},
 			Health: api.HealthDegraded, Members: []api.MemberStatus{
-				{ID: 1, Voter: true, Responding: true, Lag: &none},
-				{ID: 2, Voter: true, Responding: true, Lag: &none},
-				{ID: 3, Voter: true, Lag: &seven},
+				{ID: 1, Voter: true, Responding: true, Lag: &none, Availability: api.VoterAvailable},
+				{ID: 2, Voter: true, Responding: true, Lag: &none, Availability: api.VoterAvailable},
+				{ID: 3, Voter: true, Lag: &seven, Availability: api.VoterSilent},
 				{ID: 4, Responding: true, Lag: &none},
 				{ID: 5, NonVoter: true, Responding: true}, {ID: 6, NonVoter: true},
 			},

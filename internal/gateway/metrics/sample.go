@@ -103,10 +103,11 @@ func (out output) consensus(s *api.Status) {
 	out.gauge("term", "The current Raft term.", float64(s.Term))
 	out.gauge("commit_index", "The highest log index known to be committed.", float64(s.Commit))
 	out.gauge("applied_index", "The highest log index that this node has applied.", float64(s.Applied))
-	var voters, reachable, nonVoters, nonVotersReachable float64
+	var voters, reachable, available, nonVoters, nonVotersReachable float64
 	for _, m := range s.Members {
 		voters += oneIf(m.Voter)
 		reachable += oneIf(m.Voter && m.Responding)
+		available += oneIf(m.Voter && m.Availability == api.VoterAvailable)
 		nonVoters += oneIf(m.NonVoter)
 		nonVotersReachable += oneIf(m.NonVoter && m.Responding)
 		if m.Lag != nil && m.ID != s.NodeID {
@@ -118,6 +119,10 @@ func (out output) consensus(s *api.Status) {
 	out.gauge("voters_reachable",
 		"Voters that respond to this node, including itself; only the leader notices a hung follower.",
 		reachable)
+	if s.Role == "leader" {
+		out.gauge("voters_available", "Voters that would help a write now: not silent, full, behind "+
+			"or stopping. Only the leader reports it.", available)
+	}
 	out.gauge("non_voters", "Members that are read replicas.", nonVoters)
 	out.gauge("non_voters_reachable", "Non-voters that respond to this node, including itself.",
 		nonVotersReachable)
