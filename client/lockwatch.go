@@ -80,7 +80,7 @@ const (
 
 // awaitLoss is await for a held lock.
 func (w *lockWatch) awaitLoss(ctx context.Context, l *Lock) error {
-	endpoints := w.client.pool
+	endpoints := &w.client.pool
 	for retry := 0; ; retry++ {
 		began := time.Now()
 		err := w.await(ctx, Meta{Endpoint: l.endpoint, Op: l.Token}, l.Value, nil)
