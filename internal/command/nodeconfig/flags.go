@@ -162,7 +162,7 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	if in.Queues != nil {
 		fs.StringArrayVar(&in.queueMetrics, "queue-metrics", nil,
 			"add metrics for up to 1,000 queues whose names start with `PREFIX`; an empty "+
-				"prefix ('') matches all queues; repeatable")
+				"prefix ('') matches all queues; repeatable, or separated by commas")
 	}
 
 	engines := in.Engines.OrNative()

@@ -39,12 +39,29 @@ type queueReader struct {
 
 func newQueueReader(s *Server, c *Config) *queueReader {
 	r := &queueReader{server: s, listing: c.Queues}
-	for _, prefix := range slices.Sorted(slices.Values(c.QueueMetrics)) {
+	for _, prefix := range expandPrefixes(c.QueueMetrics) {
 		if n := len(r.prefixes); n == 0 || !strings.HasPrefix(prefix, r.prefixes[n-1]) {
 			r.prefixes = append(r.prefixes, prefix)
 		}
 	}
 	return r
+}
+
+// expandPrefixes returns the sorted prefixes that the values of --queue-metrics select. A value may
+// be a list with commas, which is the only way to give several in the environment. The whole value
+// counts too, because a name may contain commas. An empty part would select every queue, and is
+// skipped.
+func expandPrefixes(values []string) []string {
+	prefixes := slices.Clone(values)
+	for _, list := range values {
+		for part := range strings.SplitSeq(list, ",") {
+			if prefix := strings.TrimSpace(part); prefix != "" && part != list {
+				prefixes = append(prefixes, prefix)
+			}
+		}
+	}
+	slices.Sort(prefixes)
+	return prefixes
 }
 
 func (r *queueReader) poll() {

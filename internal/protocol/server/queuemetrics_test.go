@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,4 +59,20 @@ func TestQueueMetricsAreBoundedAndNarrowed(t *testing.T) {
 	}
 	replace(`{"type":"key","name":"b0","value":""}`)
 	warningtest.ExpectGone(t, warning.TooManyQueues, n)
+}
+
+func TestQueueMetricsTakeLists(t *testing.T) {
+	for value, want := range map[string][]string{
+		"mails,bills":   {"bills", "mails"},
+		"mails, bills,": {"bills", "mails"},
+		",odd":          {",odd", "odd"},
+		",":             {","},
+		"with a space ": {"with a space "},
+		"":              {""},
+	} {
+		got := newQueueReader(nil, &Config{QueueMetrics: []string{value}}).prefixes
+		if !slices.Equal(got, want) {
+			t.Errorf("%q selects %q, want %q", value, got, want)
+		}
+	}
 }
