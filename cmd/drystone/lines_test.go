@@ -37,6 +37,22 @@ func TestStreamsOfValues(t *testing.T) {
 	}
 }
 
+func TestTooManyLinesAdviseParts(t *testing.T) {
+	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
+	for _, c := range []struct{ flag, value, want string }{
+		{"--lines", "x\n", "split -l 10000 FILE parts/"},
+		{"-0", "x\x00", `split -t '\0' -l 10000 FILE parts/`},
+	} {
+		var out bytes.Buffer
+		stdin := strings.NewReader(strings.Repeat(c.value, 10_001))
+		status := command.Run(app, []string{"push", "my jobs", c.flag}, stdin, &out, &out)
+		if status != 1 || !strings.Contains(out.String(), c.want) ||
+			!strings.Contains(out.String(), " push "+c.flag+` -- 'my jobs' <"$p"`) {
+			t.Errorf("%s: exit %d, %s", c.flag, status, out.String())
+		}
+	}
+}
+
 // A text on standard input means the same, however an editor has saved it.
 func TestTextsAsSaved(t *testing.T) {
 	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))

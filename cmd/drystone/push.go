@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 func newPushCommand(g *cli.Globals) *cobra.Command {
@@ -28,7 +30,8 @@ not exist.
 If VALUE is "-", the value is all of standard input, byte for byte (echo adds a
 newline, printf does not). With --lines, each non-empty line of standard input
 is a value, without its CR or LF. With -0, values on standard input are
-separated by NUL bytes and are pushed unchanged.
+separated by NUL bytes and are pushed unchanged. One push takes at most 10,000
+values.
 
 With --delay or --at, the items are invisible until they are due, and their IDs
 for "drystone cancel" are printed instead of the size. With a delay of 0, or a
@@ -108,6 +111,9 @@ group's retries, so the group runs in order.`,
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				r, err := push(ctx, cl, args[0], unique, values, o)
 				if err != nil {
+					if len(values) > rules.MaxValues {
+						adviseParts(err, g, args[0], lines, end)
+					}
 					return err
 				}
 				w := g.RecordWrite(c, r.Meta)
@@ -174,6 +180,28 @@ func push(
 	delay := client.DelayOptions{PushOptions: o.PushOptions, Delay: o.Delay, At: o.At}
 	r, err := cl.PushDelayed(ctx, stack, values, delay)
 	return client.PushedUnique{Meta: r.Meta, Size: r.Size, IDs: r.IDs, Parked: r.Parked}, err
+}
+
+// adviseParts replaces the advice in a node's refusal of too many values. The command does not
+// split the values itself, because a push is atomic.
+func adviseParts(err error, g *cli.Globals, stack string, lines bool, end delimiter) {
+	var e *client.Error
+	if !errors.As(err, &e) || e.Code != "value_too_large" {
+		return
+	}
+	e.Next = "Nothing was pushed. Push the values in parts; each part is atomic on its own."
+	if !lines && !end.null {
+		return
+	}
+	program, split, flag := "split", "split", "--lines"
+	if end.null {
+		program = "GNU split"
+		split = `split -t '\0'`
+		flag = "-0"
+	}
+	e.Next += fmt.Sprintf("\nWith %s, and your other flags of push except --key:\n"+
+		`  mkdir parts && %s -l %d FILE parts/ && for p in parts/*; do %s push %s -- %s <"$p" || `+
+		"break; done", program, split, rules.MaxValues, g.CommandPrefix(), flag, words.Shell(stack))
 }
 
 // checkTenYears refuses the durations that a node would refuse, but names their flags. The exit

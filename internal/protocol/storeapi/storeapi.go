@@ -145,8 +145,10 @@ func replyError(
 		return gateway.ResultsWithheld("Before cluster version 4, a transaction is applied " +
 			"regardless of the size of its results.")
 	case execution.TooManyValues:
-		return gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",
+		e := gateway.Errorf(api.CodeValueTooLarge, "One push may have at most %d values.",
 			native.MaxValues)
+		e.Next = "Send the values in several requests. No setting raises this limit."
+		return e
 	case execution.TooCostly, execution.OutOfRange, execution.HasLeases, execution.TooManyMembers,
 		execution.Refused:
 		return gateway.NewError(gateway.CodeBadRequest, "The Redis command had no effect: it was too "+

@@ -49,7 +49,9 @@ func Strings(name string, dst *[][]byte, limit int) Field {
 
 // TooManyValues returns the error for a request with more than limit values.
 func TooManyValues(limit int) *gateway.Error {
-	return gateway.Errorf(api.CodeValueTooLarge, "One request may have at most %d values.", limit)
+	e := gateway.Errorf(api.CodeValueTooLarge, "One request may have at most %d values.", limit)
+	e.Next = "Send the values in several requests. No setting raises this limit."
+	return e
 }
 
 // OneOf returns a field that holds one of the choices, in any letter case. An empty string, which
