@@ -56,7 +56,7 @@ func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
 	}
 	if !asJSON {
 		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%d\t%s\t%s\t%s\n", d.Job, d.Deliveries, when,
-			errorCell(d.Error), cell(c, string(d.Value)))
+			errorCell(c, d.Error), cell(c, string(d.Value)))
 		return err
 	}
 	texts, encoding := cli.JSONStrings([][]byte{d.Value})
@@ -73,7 +73,9 @@ func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
 }
 
 // errorCell formats a job's error as one field of a line, also in a pipe.
-func errorCell(text string) string { return cli.QuoteCell(cmp.Or(text, "-")) }
+func errorCell(c *cobra.Command, text string) string {
+	return cli.QuoteCell(c.OutOrStdout(), cmp.Or(text, "-"))
+}
 
 // checkJobFlag rejects --job 0, which must not be taken for all jobs.
 func checkJobFlag(c *cobra.Command, job uint64) error {

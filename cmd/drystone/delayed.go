@@ -55,7 +55,7 @@ func printDelayed(c *cobra.Command, asJSON bool, d *client.DelayedItem) error {
 	if !asJSON {
 		details := ""
 		if showsDetails(c) {
-			details = fmt.Sprintf("job %d\t%s\t", d.Job, errorCell(d.Error))
+			details = fmt.Sprintf("job %d\t%s\t", d.Job, errorCell(c, d.Error))
 		}
 		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%d\t%v\t%s%s\n", d.ID, d.Deliveries,
 			d.DueIn.Round(100*time.Millisecond), details, cell(c, string(d.Value)))

@@ -100,8 +100,9 @@ func printGroups(c *cobra.Command, asJSON bool, groups []client.Group) (err erro
 		if group.Job != 0 {
 			retry = fmt.Sprint(group.Job)
 		}
-		table.Add(cli.QuoteCell(group.Name), fmt.Sprint(group.Waiting), fmt.Sprint(group.Parked),
-			fmt.Sprint(group.Reserved), fmt.Sprint(group.Delayed), retry, errorCell(group.Error))
+		name := cli.QuoteCell(c.OutOrStdout(), group.Name)
+		table.Add(name, fmt.Sprint(group.Waiting), fmt.Sprint(group.Parked),
+			fmt.Sprint(group.Reserved), fmt.Sprint(group.Delayed), retry, errorCell(c, group.Error))
 	}
 	table.Print(c.OutOrStdout())
 	return nil

@@ -43,7 +43,7 @@ leaves no trace.`,
 func printJob(c *cobra.Command, asJSON bool, j client.JobStatus) error {
 	if !asJSON {
 		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%s\t%d\t%s\n", j.Job, j.State, j.Deliveries,
-			errorCell(j.Error))
+			errorCell(c, j.Error))
 		return err
 	}
 	return cli.PrintJSON(c.OutOrStdout(), struct {

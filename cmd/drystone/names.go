@@ -85,7 +85,7 @@ func unquoteName(text string) (string, error) {
 // cell formats a name or value as one field of a line.
 func cell(c *cobra.Command, s string) string {
 	if quoted, _ := c.Flags().GetBool(quotedFlag); quoted {
-		return cli.QuoteCell(s)
+		return cli.QuoteCell(c.OutOrStdout(), s)
 	}
 	return cli.Cell(c.OutOrStdout(), s)
 }

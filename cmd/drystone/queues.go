@@ -68,11 +68,12 @@ func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) (err erro
 	for _, q := range queues {
 		reserved, delayed, dead, group := "-", "-", "-", "-"
 		if q.IsGroup {
-			reserved, group = fmt.Sprint(q.Reserved), cli.QuoteCell(q.Group)
+			reserved, group = fmt.Sprint(q.Reserved), cli.QuoteCell(c.OutOrStdout(), q.Group)
 		} else if !q.RedisOnly {
 			reserved, delayed, dead = fmt.Sprint(q.Reserved), fmt.Sprint(q.Delayed), fmt.Sprint(q.Dead)
 		}
-		cells := []string{cli.QuoteCell(q.Name), fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved,
+		name := cli.QuoteCell(c.OutOrStdout(), q.Name)
+		cells := []string{name, fmt.Sprint(q.DB), fmt.Sprint(q.Waiting), reserved,
 			delayed, dead, q.Oldest.Truncate(time.Second).String(), group}
 		table.Add(append(cells[:len(header)], formatQueueNotes(q))...)
 	}

@@ -130,6 +130,28 @@ func TestTerminalGetsNoControls(t *testing.T) {
 	}
 }
 
+// A terminal shows the invisible characters of a name. A pipe and --json get them unchanged.
+func TestTerminalShowsInvisibleCharacters(t *testing.T) {
+	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
+	const name = "\ufeffjobs"
+	onTerminal(t, "push", name, "x")
+	onTerminal(t, "kv", "put", name+"-key", "x")
+	for _, line := range []string{"stack list", "kv list", "kv list --quoted", "queues"} {
+		args := strings.Fields(line)
+		if shown := onTerminal(t, args...); !strings.Contains(shown, `"\ufeffjobs`) {
+			t.Errorf("%s shows %+q", line, shown)
+		}
+		if shown := onTerminal(t, append(args, "--json")...); !strings.Contains(shown, name) {
+			t.Errorf("%s --json shows %+q", line, shown)
+		}
+		var piped bytes.Buffer
+		command.Run(app, args, nil, &piped, &piped)
+		if !strings.Contains(piped.String(), name) {
+			t.Errorf("%s sends %+q to a pipe", line, piped.String())
+		}
+	}
+}
+
 // completionCases have keys, what is typed after `kv get`, and the key that the command then gets.
 var completionCases = []struct {
 	keys        []string

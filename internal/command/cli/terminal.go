@@ -76,18 +76,21 @@ func Terminal(w io.Writer) *os.File {
 	return nil
 }
 
-// Cell formats a name or value as one field of a line: like QuoteCell on a terminal, and otherwise
-// raw.
+// Cell formats a name or value as one field of a line: with words.Reveal on a terminal, and
+// otherwise raw.
 func Cell(w io.Writer, s string) string {
 	if Terminal(w) != nil {
-		return QuoteCell(s)
+		return words.Reveal(s)
 	}
 	return s
 }
 
-// QuoteCell quotes s with Go syntax if it could be mistaken for several fields or lines, or for a
-// quoted name.
-func QuoteCell(s string) string {
+// QuoteCell is like Cell on a terminal. For another writer, it quotes s with Go syntax only if s
+// could be mistaken for several fields or lines, or for a quoted name.
+func QuoteCell(w io.Writer, s string) string {
+	if Terminal(w) != nil {
+		return words.Reveal(s)
+	}
 	if !words.Printable(s) || strings.HasPrefix(s, `"`) {
 		return strconv.Quote(s)
 	}
