@@ -227,6 +227,8 @@ func TestGroupsNamesStayText(t *testing.T) {
 		{`"it's" \ &amp; ${x}`, `"it's" \ &amp; ${x}`},
 		{"../a/b?c=%2F#d", "../a/b?c=%2F#d"},
 		{"\u202eשלום\u200f 12\n", `\u202eשלום\u200f 12\n`},
+		{"\ufeffa\u200db\u00a0\u3164\U000e0041", `\ufeffa\u200db\u00a0\u3164\U000e0041`},
+		{"❤\ufe0f\u200d🔥 می\u200cخواهم", "❤\ufe0f\u200d🔥 می\u200cخواهم"},
 		{strings.Repeat("W", 256), strings.Repeat("W", 256)},
 	}
 	var rows []string

@@ -78,7 +78,8 @@ func TestHistoryOfOpenQueue(t *testing.T) {
 	p.queues("mail 0 7 0 0 1")
 	p.holds("list without requests for histories", "asked.length === 0")
 	p.press(".list", "mail")
-	p.charts(`^Waiting: 7,peak 900,Done: 0 in [67]\d s,50 in all,Failed: 0 in [67]\d s,1 in all$`)
+	p.charts(`^Waiting: 7,peak 900,Done: 0 in [67]\d\u00a0s,50 in all,` +
+		`Failed: 0 in [67]\d\u00a0s,1 in all$`)
 	p.holds("request for the open queue", `asked[0] === "v1/stacks/mail/history?db=0"`)
 	const shapes = `document.querySelector(%q).getAttribute("d").split("M").length - 1 === %d`
 	p.holds("line in two parts", fmt.Sprintf(shapes, ".waiting path + path", 2))
@@ -91,7 +92,7 @@ func TestHistoryOfOpenQueue(t *testing.T) {
 		document.querySelector(".overview .badge")?.innerText)`)
 
 	p.hover(0.001)
-	p.charts(`^Waiting: 900,\d\d:\d\d:\d\d,Done: 4 in 30 s,[\d:]+,Failed: 0 in 30 s,`)
+	p.charts(`^Waiting: 900,\d\d:\d\d:\d\d,Done: 4 in 30\u00a0s,[\d:]+,Failed: 0 in 30\u00a0s,`)
 	p.hover(-0.1)
 	p.charts(`^Waiting: 7,peak 900,`)
 	p.run(`document.querySelector(".plot").focus()`)
@@ -211,7 +212,7 @@ func TestHistoryIncomplete(t *testing.T) {
 		p.holds("card without charts or errors", `!document.querySelector(".charts, [role=alert]")`)
 		p.run("isFrozen = false")
 		finishJobs(t, store, c.name, 2)
-		p.charts(`^Waiting: 3,peak \d,Done: 2 in \d+ s,2 in all,Failed: 0 in `)
+		p.charts(`^Waiting: 3,peak \d,Done: 2 in \d+\u00a0s,2 in all,Failed: 0 in `)
 	}
 }
 
@@ -264,7 +265,7 @@ func pictureOfQueues(t *testing.T) {
 	}
 
 	p := open(t, url+"#queues?name=mail&tab=dead", 1400, 800)
-	p.charts(`^Waiting: \d+,peak 1,\d+,Done: 0 in \d+ s,[\d,]+ in all,Failed: \d+ in `)
+	p.charts(`^Waiting: \d+,peak 1,\d+,Done: 0 in \d+\u00a0s,[\d,]+ in all,Failed: \d+ in `)
 	p.holds("bars of done jobs, and then of failed jobs", `(([done, failed]) => done.width > 100 &&
 		failed.width > 50 && failed.x > done.x + 100)([".done path", ".failed path"].map(
 		(bars) => document.querySelector(bars).getBBox()))`)

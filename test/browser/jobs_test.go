@@ -104,7 +104,8 @@ func TestRateBeginsAsCount(t *testing.T) {
 		seconds     int
 		phone, wide string
 	}{
-		{12, `^1 dead,7 done in 12 s,1 failed in 12 s$`, `^0,0,0,1,7 in 12 s,1 in 12 s,0,`},
+		{12, `^1 dead,7 done in 12\u00a0s,1 failed in 12\u00a0s$`,
+			`^0,0,0,1,7 in 12\u00a0s,1 in 12\u00a0s,0,`},
 		{70, `^1 dead,6 done/min,1 failed/min$`, `^0,0,0,1,6,1,0,`},
 	} {
 		sampleAt(c.seconds)

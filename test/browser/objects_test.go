@@ -40,8 +40,8 @@ func TestRedisTypes(t *testing.T) {
 	p.press(".choice", "All types")
 	cells(".objects", "job|hash|1|")
 	p.press(".others", "Database 3")
-	cells(".objects", "..|set|1||due|sorted set|21||events|stream|1||job|hash|1|2 h|text|string|5 B||"+
-		"waiting|list|1|")
+	cells(".objects", "..|set|1||due|sorted set|21||events|stream|1||job|hash|1|2\u00a0h|"+
+		"text|string|5\u00a0B||waiting|list|1|")
 	for i, c := range [][3]string{
 		{"due", "sorted set", "m20|20.5"}, {"job", "hash", "state|<b>new</b>"}, {"..", "set", `\xff`},
 		{"events", "stream", "5-1|job=7, state=done"}, {"text", "string", "hello"},

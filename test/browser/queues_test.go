@@ -115,7 +115,8 @@ func TestDeadLetters(t *testing.T) {
 	const bull, celery, mail = "bull:video:wait 0 2 – – –", "mail 1 3 – – –", "mail 0 996 1 0 3"
 	p.queues(bull, mail, celery)
 	p.figures(`^0,2,–,`) // with the database
-	p.wait("age", `/^[1-9]\d* (s|min)$/.test(document.querySelector("td:last-child").innerText)`)
+	p.wait("age",
+		`/^[1-9]\d*\u00a0(s|min)$/.test(document.querySelector("td:last-child").innerText)`)
 	p.press("thead", "waiting")
 	p.queues(mail, celery, bull)
 	p.uncut("queues")
@@ -316,14 +317,14 @@ func TestDelayedItems(t *testing.T) {
 			RegExp(%q, "s").test(rows[0].innerText))(document.querySelectorAll(".jobs li"))`,
 			count, first))
 	}
-	rows(50, "<b>to anna</b>.*5 h")
+	rows(50, "<b>to anna</b>.*5\u00a0h")
 	p.wait("time of the item", fmt.Sprintf(
 		`Math.abs(Date.parse(document.querySelector(".jobs time").dateTime) - %d) < 5000`,
 		at.UnixMilli()))
 	p.picture("delayed.png", "")
 	p.everyLook("delayed items")
 	p.press(".detail .pager", "Next")
-	rows(1, fmt.Sprintf("reminder.*job %d.*3 d", reminders[49]))
+	rows(1, fmt.Sprintf("reminder.*job %d.*3\u00a0d", reminders[49]))
 	p.press(".detail .pager", "Previous")
 	rows(50, "to anna")
 

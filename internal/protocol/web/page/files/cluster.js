@@ -2,7 +2,7 @@
 import { failure } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may, refresh } from "./listing.js";
-import { number, size, timeSpan } from "./text.js";
+import { joinUnits, number, size, timeSpan } from "./text.js";
 import { name, names } from "./verdict.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -59,7 +59,7 @@ export function Cluster({ app }) {
       ${
         warnings.length > 0 &&
         html`<section class="card warnings"><h2>Warnings</h2>
-        <ul>${warnings.map(([text, ids]) => html`<li><b>${ids.length > 1 && ids.length === members.length ? "all" : names(ids)}</b><span>${text}</span></li>`)}</ul></section>`
+        <ul>${warnings.map(([text, ids]) => html`<li><b>${ids.length > 1 && ids.length === members.length ? "all" : names(ids)}</b><span>${joinUnits(text)}</span></li>`)}</ul></section>`
       }
       <section class="card"><h2>Cluster <small>${s.cluster_id}, cluster version ${s.cluster_version}</small></h2>
         <dl class="figures">

@@ -142,7 +142,7 @@ function Answer({ app, s }) {
 
 /** A reply in words. @param {import("./api.js").Reply} r */
 function says({ status, body, ms }) {
-  const time = ms ? ` · ${ms.toFixed(1)} ms` : "";
+  const time = ms ? ` · ${ms.toFixed(1)}\u00a0ms` : "";
   if (status === 0 || status >= 400) return body?.detail || `status ${status}`;
   if (body?.empty) return `the stack is empty${time}`;
   if (body?.values)

@@ -70,7 +70,7 @@ function NodeFields({ app, n }) {
     [
       "timer",
       t && s.role !== "leader"
-        ? `${Math.round(n.timer * t.timeout_ms)} of ${Math.round(t.timeout_ms)} ms`
+        ? `${Math.round(n.timer * t.timeout_ms)} of ${Math.round(t.timeout_ms)}\u00a0ms`
         : "",
     ],
     [
@@ -94,7 +94,7 @@ function NodeFields({ app, n }) {
       html`<table class="fields"><thead><tr><th>node</th><th>matchIndex</th>
       <th>nextIndex</th><th>last contact</th></tr></thead><tbody>${s.peers.map(
         (p) => html`<tr><th>${name(p.id)}</th>
-      <td>${p.match}</td><td>${p.next}</td><td>${p.quiet_ms === undefined ? "" : `${p.quiet_ms} ms ago`}</td></tr>`,
+      <td>${p.match}</td><td>${p.next}</td><td>${p.quiet_ms === undefined ? "" : `${p.quiet_ms}\u00a0ms ago`}</td></tr>`,
       )}</tbody></table>`
     }
     ${app.source.faults && html`<${NodeActions} app=${app} n=${n} />`}`;
@@ -117,7 +117,7 @@ function Message({ app, flight }) {
     <p>${e.text}</p>
     <dl><dt>sent</dt><dd>${sent}</dd>
       <dt>${flight.lost ? "lost" : "took"}</dt>
-      <dd>${flight.lost || (took === Infinity ? "in flight" : `${took.toFixed(2)} ms`)}</dd>
+      <dd>${flight.lost || (took === Infinity ? "in flight" : `${took.toFixed(2)}\u00a0ms`)}</dd>
       ${e.refused !== undefined && /Reply/.test(e.type || "") && html`<dt>result</dt><dd>${e.refused ? "− rejected" : "+ accepted"}</dd>`}
       <dt>term</dt><dd>${e.term}</dd>
       ${Object.entries(e.fields || {})

@@ -11,9 +11,9 @@ import { name } from "./verdict.js";
 /** @type {[string, string, any][]} */
 const disturbances = [
   ["cut", "Cut", { loss: 1 }],
-  ["loss", "Drop 30 %", { loss: 0.3 }],
-  ["delay", "Delay 200 ms", { delay_ms: 200 }],
-  ["duplicate", "Duplicate 30 %", { duplicate: 0.3 }],
+  ["loss", "Drop 30\u00a0%", { loss: 0.3 }],
+  ["delay", "Delay 200\u00a0ms", { delay_ms: 200 }],
+  ["duplicate", "Duplicate 30\u00a0%", { duplicate: 0.3 }],
   ["drop", "Drop the next", { drop: 1 }],
 ];
 
@@ -74,7 +74,7 @@ export function Disturb({ app }) {
     <h2>Disks</h2>
     <ul class="nodes">${scene.nodes.map(
       (n) => html`<li key=${n.id}><b>${name(n.id)}</b><div class="buttons">
-      <${Do} app=${app} calls=${fault({ disk: n.id, stall_ms: 5000 })} title="Stall the next disk write for 5 s">Stall 5 s<//>
+      <${Do} app=${app} calls=${fault({ disk: n.id, stall_ms: 5000 })} title="Stall the next disk write for 5\u00a0s">Stall 5\u00a0s<//>
       <${Do} app=${app} calls=${fault({ disk: n.id, fail_sync: true })} title="The next fsync fails, and the node stops">Fail fsync<//>
     </div></li>`,
     )}</ul>
@@ -99,16 +99,16 @@ export function says(e) {
   if (f.node) return `${name(f.node)} ${done[f.do] || f.do}`;
   if (f.clock) return `${name(f.clock)}: its election timer expires`;
   if (f.disk)
-    return `${name(f.disk)}: ${f.fail_sync ? "its next fsync fails" : `its disk stalls for ${f.stall_ms} ms`}`;
+    return `${name(f.disk)}: ${f.fail_sync ? "its next fsync fails" : `its disk stalls for ${f.stall_ms}\u00a0ms`}`;
   const what =
     f.loss === 1
       ? "all messages are dropped"
       : f.loss
-        ? `${Math.round(f.loss * 100)} % of messages are dropped`
+        ? `${Math.round(f.loss * 100)}\u00a0% of messages are dropped`
         : f.drop
           ? `the next ${f.drop} are dropped`
           : f.delay_ms
-            ? `messages are delayed by ${f.delay_ms} ms`
+            ? `messages are delayed by ${f.delay_ms}\u00a0ms`
             : "some messages are duplicated";
   return `${name(f.link?.[0])} → ${name(f.link?.[1])}${f.type ? `, ${f.type}` : ""}: ${what}`;
 }

@@ -59,7 +59,7 @@ export const generals = {
         Object.assign(l.memory, { name: `attack-${Date.now().toString(36)}`, proposals: [] });
       },
       claims: ({ memory: { leader, followers } }) => ({
-        text: "But their links (~) lose 30 % of the leader's orders and of the replies.",
+        text: "But their links (~) lose 30\u00a0% of the leader's orders and of the replies.",
         leader,
         nodes: [{ ids: followers, follows: leader }],
       }),

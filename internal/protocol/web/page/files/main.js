@@ -335,7 +335,7 @@ export class App {
         ? []
         : [
             `${Math.round(rate).toLocaleString("en")} ${rate < 1.5 ? "request" : "requests"}/s`,
-            `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)} ms`,
+            `in ${(p50 || 0).toFixed((p50 || 0) < 10 ? 1 : 0)}\u00a0ms`,
           ];
     this.rate.push(
       ...(scene.sampled ? ["messages are sampled"] : []),

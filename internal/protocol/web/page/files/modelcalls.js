@@ -182,7 +182,7 @@ export class Modelled {
     if (!leader) return problem(...failures.no_leader);
     const value = typeof body === "string" ? body : (body?.value ?? "");
     const shown =
-      value.length > 40 ? `${value.length.toLocaleString("en")} bytes` : JSON.stringify(value);
+      value.length > 40 ? `${value.length.toLocaleString("en")}\u00a0bytes` : JSON.stringify(value);
     const text = `${does} ${name}${value && ` ${shown}`}`;
     const command = { does, name, value, key: headers["Idempotency-Key"] || "" };
     const id = submit(

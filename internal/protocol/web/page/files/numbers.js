@@ -17,7 +17,7 @@ export function Numbers({ app }) {
   const { recording: r, player } = app;
   const now = ratesAt(r, player.at, 5000);
   const ms = (/** @type {number|null} */ v) =>
-    v === null ? "–" : `${v < 10 ? v.toFixed(1) : Math.round(v)} ms`;
+    v === null ? "–" : `${v < 10 ? v.toFixed(1) : Math.round(v)}\u00a0ms`;
   const commit = Math.max(0, ...app.scene.nodes.map((n) => n.state.commit || 0));
   const curves = app.memo("curves", () => curvesOf(r, player.at));
   return html`
@@ -81,7 +81,7 @@ function Curve({ of, unit, title }) {
   const points = of.map(
     (v, i) => `${((i / (of.length - 1)) * 300).toFixed(1)} ${(44 - (v / scale) * 40).toFixed(1)}`,
   );
-  return html`<figure class="curve"><figcaption>${title}<b>${most < 10 ? most.toFixed(1) : Math.round(most).toLocaleString("en")} ${unit} at most</b></figcaption>
+  return html`<figure class="curve"><figcaption>${title}<b>${most < 10 ? most.toFixed(1) : Math.round(most).toLocaleString("en")}\u00a0${unit} at most</b></figcaption>
     <svg viewBox="0 0 300 46" preserveAspectRatio="none" aria-hidden="true"><path class="area" d=${`M0 46L${points.join("L")}L300 46Z`} />
     <path d=${`M${points.join("L")}`} /></svg></figure>`;
 }

@@ -110,7 +110,7 @@ export function ObjectContent({ app, db, name, units, close }) {
           (/** @type {any} */ member) =>
             html`<tr>${columns.map(
               (column) => html`<td>${expandable(member[column], member.encoding)}
-          ${member.truncated && column === columns.at(-1) && html`<small>Only the first 4 KiB are shown.</small>`}</td>`,
+          ${member.truncated && column === columns.at(-1) && html`<small>Only the first 4\u00a0KiB are shown.</small>`}</td>`,
             )}</tr>`,
         )}</tbody></table>`
       }

@@ -6,7 +6,7 @@ import { html } from "./html.js";
  * that is not UTF-8 (see names.js).
  * @param {string} text
  */
-export const printable = (text) =>
+const withoutControls = (text) =>
   text
     .replace(/[\udc80-\udcff]/gu, (c) => `\\x${(c.charCodeAt(0) - 0xdc00).toString(16)}`)
     .replace(
@@ -15,6 +15,37 @@ export const printable = (text) =>
         ({ "\n": "\\n", "\t": "\\t", "\r": "\\r" })[c] ||
         `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,
     );
+
+// These rules are those of words.Reveal in Go. The first group matches the invisible characters that are
+// part of ordinary text: emoji sequences, and the spelling of scripts such as Persian.
+const blank = String.raw`(?![ \u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u{110bd}\u{110cd}])[\p{Cf}\p{Zs}\p{DI}\u2800]`;
+const glyph = String.raw`(?!${blank})[^\0- ]`;
+const shaped = String.raw`(?!${blank})[\u0600-\u18af]`;
+const emoji = String.raw`[\u2190-\u2bff\u{1f000}-\u{1faff}]`;
+const joiner = String.raw`[\u200c\u200d\u180e]`;
+const wide = String.raw`(?!${blank})[^\0-\u3000]`;
+const spelling = [
+  String.raw`\u{1f3f4}[\u{e0030}-\u{e007a}]{3,6}\u{e007f}`,
+  String.raw`(?<=${emoji}|\ufe0f)\u200d(?=${emoji})`,
+  String.raw`(?<=(?=\p{M})${shaped})${joiner}`,
+  `(?<=${shaped})${joiner}(?=${glyph})|(?<=${glyph})${joiner}(?=${shaped})`,
+  String.raw`\p{VS}(?=\u20e3)|(?<=(?!${blank})\P{ASCII})\p{VS}`,
+  String.raw`(?<=${wide})\u3000(?=${wide})`,
+];
+const invisible = new RegExp(`(${spelling.join("|")})|${blank}`, "gu");
+
+/**
+ * Escapes control characters, and also invisible ones, which would let two names look the same.
+ * @param {string} text
+ */
+export const printable = (text) =>
+  withoutControls(text).replace(invisible, (c, ordinary) => {
+    const hex = (c.codePointAt(0) || 0).toString(16);
+    return ordinary || (c.length > 1 ? `\\U${hex.padStart(8, "0")}` : `\\u${hex.padStart(4, "0")}`);
+  });
+
+/** A value, which may be prose with no-break spaces or soft hyphens. @param {string} text */
+const prose = (text) => html`<bdi class="text">${withoutControls(text)}</bdi>`;
 
 /** A name or a value, in its own writing direction. @param {string} text */
 export const shown = (text) => html`<bdi class="text">${printable(text)}</bdi>`;
@@ -49,8 +80,8 @@ export function decoded(text, encoding, most = 512) {
 export function expandable(value, encoding) {
   const text = decoded(value, encoding, 4096);
   return text.length < 24
-    ? shown(text)
-    : html`<details><summary>${shown(text.slice(0, 300).toWellFormed())}</summary>${shown(text)}</details>`;
+    ? prose(text)
+    : html`<details><summary>${prose(text.slice(0, 300).toWellFormed())}</summary>${prose(text)}</details>`;
 }
 
 /** @param {number} n */
@@ -59,11 +90,18 @@ export const number = (n) => n.toLocaleString("en");
 /** @type {(n:number, noun:string)=>string} */
 export const plural = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 
+/** Keeps each number in a node's message on one line with its unit. @param {string} message */
+export const joinUnits = (message) =>
+  message.replace(
+    /(?<=\d) (?=([KMGT]i?B|B|bytes|ms|s|min|h|d|(second|minute|hour|day)s?)\b|%)/g,
+    "\u00a0",
+  );
+
 /** @param {number} bytes */
 export function size(bytes) {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   const n = bytes / 1024 ** power;
-  return `${n.toFixed(power > 0 && n < 10 ? 1 : 0)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+  return `${n.toFixed(power > 0 && n < 10 ? 1 : 0)}\u00a0${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
 /** @param {number} ms */
@@ -73,7 +111,7 @@ export function timeSpan(ms) {
     ["h", 3_600_000],
     ["min", 60_000],
   ]).find(([, of]) => ms >= 2 * of) || ["s", 1000];
-  return `${number(Math.round(ms / length))} ${unit}`;
+  return `${number(Math.round(ms / length))}\u00a0${unit}`;
 }
 
 const dateAndTime = new Intl.DateTimeFormat("en", {

@@ -30,7 +30,7 @@ export function verdict(s, inLesson = false) {
     return {
       tone: "wait",
       head: "No news from the cluster",
-      rest: `The page has heard nothing for ${Math.round(s.unheard / 1000)} s, and shows the last known state.`,
+      rest: `The page has heard nothing for ${Math.round(s.unheard / 1000)}\u00a0s, and shows the last known state.`,
     };
   }
   const majority = Math.floor(s.voters.length / 2) + 1;
