@@ -256,7 +256,7 @@ func TestGroupsNamesStayText(t *testing.T) {
 		p.answer("of the group "+n.shown+" in mail", "Cancel the group’s jobs")
 		p.groups(rows[i+1:]...)
 	}
-	p.queues("mail 0 0 5 0 0")
+	p.queues(fmt.Sprintf("mail 0 0 %d 0 0", len(names)))
 }
 
 // A token that may only read sees the groups, but no button.

@@ -88,7 +88,7 @@ func TestHistoryOfOpenQueue(t *testing.T) {
 	p.holds("axis on the browser's clock", `[-3000, 3000].some((error) =>
 		document.querySelector(".axis span").innerText ===
 		new Date(served - 3000e3 + error).toTimeString().slice(0, 5))`)
-	p.wait("stall since the gap", `/none done for 2[012] min/.test(
+	p.wait("stall since the gap", `/none done for 2[012]\u00a0min/.test(
 		document.querySelector(".overview .badge")?.innerText)`)
 
 	p.hover(0.001)
@@ -129,7 +129,7 @@ func TestHistoryAfterPauseAndSwipe(t *testing.T) {
 	p := open(t, url+"#queues", 1400, 800)
 	p.serveHistory(`Array.from({ length: 80 }, (_, i) => [1200 - 15 * i, 7, 5, 0, i < 58])`)
 	p.press(".list", "mail")
-	p.wait("stall since the resume", `/none done for [5-9] min/.test(
+	p.wait("stall since the resume", `/none done for [5-9]\u00a0min/.test(
 		document.querySelector(".overview .badge")?.innerText)`)
 
 	// A slow rate excuses the wait of a healthy queue, but not of one whose jobs all fail.

@@ -27,7 +27,7 @@ func (p *tab) queues(rows ...string) {
 	want := strings.Join(rows, ",")
 	p.wait("queues "+want, fmt.Sprintf(`[...document.querySelectorAll(".overview tbody tr")].map(
 		(r) => [...r.cells].slice(0, 6).map((e) => e.innerText).join(" ")
-			.replace(/none done for \d+ \w+|no worker yet/, "").replace(/\s+/g, " ")).join() === %q`, want))
+			.replace(/none done for \d+\s\w+|no worker yet/, "").replace(/\s+/g, " ")).join() === %q`, want))
 }
 
 // figures waits until the visible figures of the first queue, with the labels that the style sheet
