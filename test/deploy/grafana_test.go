@@ -36,9 +36,6 @@ func TestGrafanaSelectsOneCluster(t *testing.T) {
 	const want = `{job=~"$job",namespace=~"$namespace",cluster=~"$cluster",instance=~"$instance"`
 	selector := regexp.MustCompile(`(?:drystone|process|go)_\w+(\{[^}]*)?`)
 	for _, query := range grafanaQueries(t) {
-		if strings.Contains(query, "drystone_voters_available") {
-			continue // "Failures tolerated" relies on $instance, which lists one cluster's nodes
-		}
 		for _, match := range selector.FindAllStringSubmatch(query, -1) {
 			if !strings.HasPrefix(match[1], want) {
 				t.Errorf("%s may select the nodes of several clusters", match[0])
