@@ -36,8 +36,11 @@ groups:
             {{- with $labels.namespace }} in {{ . }}{{ end }} answers scrapes
           runbook_url: docs/operate/monitoring.md#drystoneclusterdown
 
+      # A quarantined node has no leader even in a healthy cluster, and has an alert of its own.
       - alert: DrystoneNoLeader
-        expr: drystone_has_leader == 0
+        expr: >-
+          drystone_has_leader == 0
+          unless ignoring (state) drystone_health{state="quarantined"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -160,7 +163,9 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires soon"
+          summary: >-
+            The {{ $labels.use }} certificate of {{ $labels.instance }}
+            {{ if lt $value 0.0 }}has expired{{ else }}expires soon{{ end }}
           runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
 
       - alert: DrystonePlainRequests

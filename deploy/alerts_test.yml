@@ -489,3 +489,25 @@ tests:
       - {alertname: DrystoneClusterDown, eval_time: 5m, exp_alerts: []}
       - {alertname: DrystoneClusterDown, eval_time: 10m, exp_alerts: []}
       - {alertname: DrystoneClusterDown, eval_time: 15m, exp_alerts: []}
+
+  - name: a quarantined node pages only as quarantined
+    interval: 1m
+    input_series:
+      - {series: 'drystone_has_leader{instance="a",job="drystone"}', values: 0x60}
+      - {series: 'drystone_health{instance="a",job="drystone",state="quarantined"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: DrystoneNoLeader, eval_time: 1h, exp_alerts: []}
+
+  - name: a certificate has expired
+    interval: 1m
+    input_series:
+      - series: 'drystone_certificate_expiry_timestamp_seconds{instance="a",job="drystone",use="peer"}'
+        values: 1800x60
+    alert_rule_test:
+      - alertname: DrystoneCertificateExpiring
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: drystone, use: peer}
+            exp_annotations:
+              summary: "The peer certificate of a has expired"
+              runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
