@@ -33,35 +33,36 @@ type QueueListing struct {
 type queueReader struct {
 	server   *Server
 	listing  *QueueListing
-	prefixes []string                  // sorted; none begins with another
+	prefixes []string                  // none begins with an earlier one
 	logStart atomic.Pointer[time.Time] // log time 0 on this node's monotonic clock
 }
 
+// newQueueReader takes each value of --queue-metrics as a prefix, because a name may contain
+// commas. It also takes the parts between those commas, which are the only way to give several
+// prefixes in the environment. An empty part would select every queue, and is skipped.
 func newQueueReader(s *Server, c *Config) *queueReader {
 	r := &queueReader{server: s, listing: c.Queues}
-	for _, prefix := range expandPrefixes(c.QueueMetrics) {
-		if n := len(r.prefixes); n == 0 || !strings.HasPrefix(prefix, r.prefixes[n-1]) {
-			r.prefixes = append(r.prefixes, prefix)
+	var parts []string
+	for _, list := range c.QueueMetrics {
+		for part := range strings.SplitSeq(list, ",") {
+			if prefix := strings.TrimSpace(part); prefix != "" && part != list {
+				parts = append(parts, prefix)
+			}
+		}
+	}
+	// The whole values come first, so that their parts cannot crowd their queues out.
+	for _, prefixes := range [][]string{c.QueueMetrics, parts} {
+		for _, prefix := range slices.Sorted(slices.Values(prefixes)) {
+			if !hasAnyPrefix(prefix, r.prefixes) {
+				r.prefixes = append(r.prefixes, prefix)
+			}
 		}
 	}
 	return r
 }
 
-// expandPrefixes returns the sorted prefixes that the values of --queue-metrics select. A value may
-// be a list with commas, which is the only way to give several in the environment. The whole value
-// counts too, because a name may contain commas. An empty part would select every queue, and is
-// skipped.
-func expandPrefixes(values []string) []string {
-	prefixes := slices.Clone(values)
-	for _, list := range values {
-		for part := range strings.SplitSeq(list, ",") {
-			if prefix := strings.TrimSpace(part); prefix != "" && part != list {
-				prefixes = append(prefixes, prefix)
-			}
-		}
-	}
-	slices.Sort(prefixes)
-	return prefixes
+func hasAnyPrefix(name string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }
 
 func (r *queueReader) poll() {
@@ -87,13 +88,22 @@ func (r *queueReader) read() (queues []metrics.Queue) {
 	logTime := r.syncClock(&status)
 	ctx, cancel := context.WithTimeout(context.Background(), queueReadTimeout)
 	defer cancel()
-	for _, prefix := range r.prefixes {
-		query := r.listing.Query(prefix, maxMetricQueues+1-len(queues))
+	for i, prefix := range r.prefixes {
+		limit := maxMetricQueues + 1
+		for _, q := range queues {
+			if !strings.HasPrefix(q.Name, prefix) { // the others are listed again, and skipped
+				limit--
+			}
+		}
+		query := r.listing.Query(prefix, limit)
 		result := r.server.node.Query(ctx, query, api.ReadOptions{Consistency: api.Stale})
 		if result.Code != "" {
 			return nil
 		}
 		for _, q := range r.listing.Decode(result.Reply, logTime) {
+			if hasAnyPrefix(q.Name, r.prefixes[:i]) {
+				continue
+			}
 			q.HasAge = status.ClusterVersion >= api.QueuesSince
 			queues = append(queues, q)
 		}

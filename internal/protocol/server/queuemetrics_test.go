@@ -11,7 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
+	"github.com/drystone-store/drystone/internal/gateway/metrics"
 	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
@@ -61,10 +63,45 @@ func TestQueueMetricsAreBoundedAndNarrowed(t *testing.T) {
 	warningtest.ExpectGone(t, warning.TooManyQueues, n)
 }
 
+// The queue of a prefix with a comma is reported once, however many queues its parts select.
+func TestQueueMetricsPreferWholeValues(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	for _, crowd := range []int{1, maxMetricQueues} {
+		c := alone(t)
+		c.HTTP = "127.0.0.1:0"
+		c.QueueMetrics = []string{"shop,eu"}
+		c.Queues = &QueueListing{storeapi.QueuesQuery, storeapi.DecodeQueues}
+		s := start(t, c)
+		cl, err := client.New(client.Options{Endpoints: []string{s.Address()}, Timeout: patience})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer cl.Close()
+		const stack = `{"type":"stack","name":"%s%d","items":["x"]}` + "\n"
+		lines := fmt.Appendf(nil, stack, "shop,eu:", 1)
+		for i := range crowd {
+			lines = fmt.Appendf(lines, stack, "eu", i)
+		}
+		_, err = cl.Import(t.Context(), strings.NewReader(string(lines)), client.ImportOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var queues []metrics.Queue
+		poll.Eventually(t, "the queues are read in time", func() bool {
+			queues = newQueueReader(s, &c).read()
+			return queues != nil
+		})
+		if len(queues) != min(crowd+1, maxMetricQueues) || queues[0].Name != "shop,eu:1" {
+			t.Errorf("beside %d others, %d queues begin with %q", crowd, len(queues), queues[0].Name)
+		}
+	}
+}
+
 func TestQueueMetricsTakeLists(t *testing.T) {
 	for value, want := range map[string][]string{
-		"mails,bills":   {"bills", "mails"},
-		"mails, bills,": {"bills", "mails"},
+		"mails,bills":   {"mails,bills", "bills", "mails"},
+		"mails, bills,": {"mails, bills,", "bills", "mails"},
 		",odd":          {",odd", "odd"},
 		",":             {","},
 		"with a space ": {"with a space "},
