@@ -8,10 +8,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="drystone",namespace="shop",instance="a",pod="drystone-0"}', values: 1x9 stale}
+      - {series: 'drystone_has_leader{job="drystone",namespace="shop",instance="a",pod="drystone-0"}', values: 1 1 stale}
       - {series: 'up{job="drystone",namespace="shop",instance="b",pod="drystone-1"}', values: 1x9 stale}
+      - {series: 'drystone_has_leader{job="drystone",namespace="shop",instance="b",pod="drystone-1"}', values: 1 1 stale}
       - {series: 'up{job="drystone",namespace="staging",instance="a",pod="drystone-0"}', values: 1x20}
+      - {series: 'drystone_has_leader{job="drystone",namespace="staging",instance="a",pod="drystone-0"}', values: 1 1 stale}
       - {series: 'up{job="drystone",cluster="east",instance="c"}', values: 1x9 0x10}
+      - {series: 'drystone_has_leader{job="drystone",cluster="east",instance="c"}', values: 1 1 stale}
       - {series: 'up{job="drystone",cluster="west",instance="d"}', values: 1x20}
+      - {series: 'drystone_has_leader{job="drystone",cluster="west",instance="d"}', values: 1 1 stale}
       - {series: 'up{job="store",instance="e"}', values: 1x9 0x10}
       - {series: 'drystone_has_leader{job="store",instance="e"}', values: 1x9 stale}
       - {series: 'up{job="other",instance="f"}', values: 1x9 0x10}

@@ -465,8 +465,11 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="drystone",instance="a"}', values: 1x9 0x9 1x9}
+      - {series: 'drystone_has_leader{job="drystone",instance="a"}', values: 1 1 stale}
       - {series: 'up{job="drystone",instance="b"}', values: 1x9 0x19}
+      - {series: 'drystone_has_leader{job="drystone",instance="b"}', values: 1 1 stale}
       - {series: 'up{job="drystone",instance="c"}', values: 1x9 0x19}
+      - {series: 'drystone_has_leader{job="drystone",instance="c"}', values: 1 1 stale}
     alert_rule_test:
       - {alertname: DrystoneClusterDown, eval_time: 11m, exp_alerts: []}
       - alertname: DrystoneClusterDown

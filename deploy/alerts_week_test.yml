@@ -8,6 +8,7 @@ tests:
     interval: 1h
     input_series:
       - {series: 'up{job="drystone",instance="a"}', values: 1 1 stale}
+      - {series: 'drystone_has_leader{job="drystone",instance="a"}', values: 1 1 stale}
     alert_rule_test:
       - alertname: DrystoneClusterDown
         eval_time: 4h

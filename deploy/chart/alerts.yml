@@ -18,10 +18,13 @@ groups:
           summary: "{{ $labels.instance }} does not answer scrapes"
           runbook_url: docs/operate/monitoring.md#drystonenodedown
 
+      # A job with a longer name, such as drystone-workers, counts only if it has had a node.
       - record: drystone:nodes_up
         expr: >-
           sum by (job, namespace, cluster) (
-            up{job=~".*drystone.*"}
+            up{job=~"(.*/)?drystone"}
+            or up{job=~".*drystone.*"}
+            and on (job, namespace, cluster) last_over_time(drystone_has_leader[7d])
             or up and on (job, namespace, cluster, instance) drystone_has_leader
           )
 
@@ -186,22 +189,23 @@ groups:
           runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
 
       # The nodes whose queues may be outdated: those that are cut off, cannot apply entries or still
-      # replay their log, and all followers of a leader that reports queues. Log indexes are never
-      # compared between nodes, which might belong to different clusters with the same labels.
+      # replay their log. Log indexes are never compared between nodes, which might belong to
+      # different clusters with the same labels. Each queue has the leader's value if there is one.
       - record: drystone:outdated
         expr: >-
           group by (job, namespace, cluster, instance) (
             drystone_has_leader == 0
             or drystone_health{state=~"bootstrapping|disk_full|disk_stalled|quarantined|needs_upgrade"} == 1
             or drystone_applied_index < last_over_time(drystone_commit_index[1h] offset 1m)
-            or drystone_is_leader == 0 and on (job, namespace, cluster) (
-              drystone_is_leader == 1
-              and on (job, namespace, cluster, instance) drystone_queue_items{state="waiting"}
-            )
           )
       - record: drystone:queue_oldest_seconds
         expr: >-
           max by (job, namespace, cluster, db, queue, group) (
+            drystone_queue_oldest_seconds
+            and on (job, namespace, cluster, instance) drystone_is_leader == 1
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+          or max by (job, namespace, cluster, db, queue, group) (
             drystone_queue_oldest_seconds
             unless on (job, namespace, cluster, instance) drystone:outdated
           )
@@ -209,11 +213,21 @@ groups:
         expr: >-
           max by (job, namespace, cluster, db, queue, result) (
             drystone_queue_jobs_total
+            and on (job, namespace, cluster, instance) drystone_is_leader == 1
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+          or max by (job, namespace, cluster, db, queue, result) (
+            drystone_queue_jobs_total
             unless on (job, namespace, cluster, instance) drystone:outdated
           )
       - record: drystone:queue_dead
         expr: >-
           max by (job, namespace, cluster, queue) (
+            drystone_queue_items{state="dead"}
+            and on (job, namespace, cluster, instance) drystone_is_leader == 1
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
+          or max by (job, namespace, cluster, queue) (
             drystone_queue_items{state="dead"}
             unless on (job, namespace, cluster, instance) drystone:outdated
           )
