@@ -514,3 +514,26 @@ tests:
             exp_annotations:
               summary: "The peer certificate of a has expired"
               runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
+
+  - name: a new Prometheus pages for the chart's job, and not for its workers
+    interval: 1m
+    input_series:
+      - {series: 'up{instance="a",job="shop-drystone-peers"}', values: 0x10}
+      - {series: 'up{instance="b",job="drystone-workers"}', values: 0x10}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="DrystoneClusterDown",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{job="shop-drystone-peers"}', value: 1}]
+
+  - name: a stuck follower still has a queue that the leader has deleted
+    interval: 1m
+    input_series:
+      - {series: 'drystone_is_leader{instance="a",job="drystone"}', values: 1x20}
+      - {series: 'drystone_applied_index{instance="a",job="drystone"}', values: 30+10x20}
+      - {series: 'drystone_is_leader{instance="b",job="drystone"}', values: 0x20}
+      - {series: 'drystone_applied_index{instance="b",job="drystone"}', values: 30x20}
+      - {series: 'drystone_commit_index{instance="b",job="drystone"}', values: 30x20}
+      - series: 'drystone_queue_oldest_seconds{instance="b",job="drystone",db="0",queue="bills"}'
+        values: 700+60x20
+    alert_rule_test:
+      - {alertname: DrystoneQueueOld, eval_time: 20m, exp_alerts: []}

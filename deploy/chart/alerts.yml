@@ -18,11 +18,12 @@ groups:
           summary: "{{ $labels.instance }} does not answer scrapes"
           runbook_url: docs/operate/monitoring.md#drystonenodedown
 
-      # A job with a longer name, such as drystone-workers, counts only if it has had a node.
+      # A job with another name than the manual's or the chart's, such as drystone-workers, counts
+      # only if it has had a node.
       - record: drystone:nodes_up
         expr: >-
           sum by (job, namespace, cluster) (
-            up{job=~"(.*/)?drystone"}
+            up{job=~"(.*/)?drystone|.*drystone.*-peers"}
             or up{job=~".*drystone.*"}
             and on (job, namespace, cluster) last_over_time(drystone_has_leader[7d])
             or up and on (job, namespace, cluster, instance) drystone_has_leader
@@ -188,15 +189,20 @@ groups:
           summary: "{{ $labels.instance }} keeps refusing Redis commands at the limit {{ $labels.limit }}"
           runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
 
-      # The nodes whose queues may be outdated: those that are cut off, cannot apply entries or still
-      # replay their log. Log indexes are never compared between nodes, which might belong to
-      # different clusters with the same labels. Each queue has the leader's value if there is one.
+      # The nodes whose queues may be outdated: those that are cut off, cannot apply entries, still
+      # replay their log, or apply nothing while their leader does. Log indexes are never compared
+      # between nodes, which might belong to different clusters with the same labels. Each queue has
+      # the leader's value if there is one.
       - record: drystone:outdated
         expr: >-
           group by (job, namespace, cluster, instance) (
             drystone_has_leader == 0
             or drystone_health{state=~"bootstrapping|disk_full|disk_stalled|quarantined|needs_upgrade"} == 1
             or drystone_applied_index < last_over_time(drystone_commit_index[1h] offset 1m)
+            or changes(drystone_applied_index[2m]) == 0 and drystone_is_leader == 0
+            and on (job, namespace, cluster) (
+              changes(drystone_applied_index[2m]) > 0 and drystone_is_leader == 1
+            )
           )
       - record: drystone:queue_oldest_seconds
         expr: >-
