@@ -241,7 +241,7 @@ func TestBacklogIsRetriedAndDrained(t *testing.T) {
 	p.press(".detail", "Retry all dead jobs")
 	p.press("#question", "Retry all")
 	p.queues("mail 0 12,000 0 0 0")
-	p.figures(`^12,000 waiting,oldest \d+ \w+$`)
+	p.figures(`^12,000 waiting,oldest \d+\u00a0\w+$`)
 
 	// The backlog shrinks below the open page.
 	p.press(".detail", "Waiting 12,000")
