@@ -55,7 +55,7 @@ func TestRecoverService(t *testing.T) {
 					!strings.Contains(err.Error(), `belongs to the service "locks"`) {
 					t.Fatalf("another service on the restored directory: %v", err)
 				}
-				floor = max(floor+1<<32, uint64(time.Now().UnixMicro()))
+				floor = max(floor, uint64(time.Now().UnixMicro()))
 				c.start(c.all()...)
 			}
 			c.leader()

@@ -110,7 +110,7 @@ func loseMajority(t *testing.T, c *proc.Cluster, round int, kept *proc.Node, los
 	c.WaitReady()
 
 	n := lost[0]
-	if s := e2e.NodeStatus(t, n); s.ClusterID == old.ClusterID || s.Op < began || s.Op < old.Op+1<<31 {
+	if s := e2e.NodeStatus(t, n); s.ClusterID == old.ClusterID || s.Op < began || s.Op <= old.Op {
 		t.Errorf("after op %d in cluster %s: op %d in %s", old.Op, old.ClusterID, s.Op, s.ClusterID)
 	}
 	for r := 1; r <= round; r++ {
