@@ -113,8 +113,9 @@ func (n *Node) checkLoadedLog(
 	machine statemachine.External, id storage.Identity, loaded storage.Restored,
 ) error {
 	isNewCluster := loaded.Snapshot == nil && !id.Origin.IsZero() && id.Admitted == 0
-	if n.isLogChecked || isNewCluster && storage.HasRestored(n.dir) {
-		return nil
+	holdsRestored, err := storage.HoldsRestored(n.dir)
+	if err != nil || n.isLogChecked || isNewCluster && holdsRestored {
+		return err
 	}
 	entries := func(yield func(raft.Entry, error) bool) {
 		for _, e := range loaded.Raft.Entries {

@@ -116,8 +116,11 @@ type crashingCluster struct {
 	network  *pipenet.Network
 	machines []*crashingMachine
 	commands []string // all that were acknowledged
-	crashing atomic.Bool
 	crashes  atomic.Int32
+
+	// Each start adds a segment to the log, which the next must read. Without a limit, the starts
+	// could grow so long that none ends before its crash.
+	maxCrashes atomic.Int32
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -153,7 +156,8 @@ func (m *crashingMachine) emptyDirectory() {
 	c := m.cluster
 	m.mem = disk.NewMem(uint64(c.draw(1 << 30)))
 	m.mem.SetHook(func(disk.Op) error {
-		if !c.crashing.Load() || c.draw(50*len(c.machines)) > 0 || m.crashed.Swap(true) {
+		mayCrash := c.crashes.Load() < c.maxCrashes.Load()
+		if !mayCrash || c.draw(50*len(c.machines)) > 0 || m.crashed.Swap(true) {
 			return nil
 		}
 		c.crashes.Add(1)
@@ -191,6 +195,9 @@ func (m *crashingMachine) runProcess(ctx context.Context) {
 		}
 		m.node.Store(nil)
 		err = n.Err()
+		if s := n.status(); s.Health == "quarantined" && !m.crashed.Load() {
+			c.t.Errorf("node %d is quarantined: %s", config.ID, s.Reason)
+		}
 		Kill(n)
 	}
 	machine.Close()
@@ -207,7 +214,7 @@ func (c *crashingCluster) run(last func()) {
 	var machines sync.WaitGroup
 	defer machines.Wait()
 	defer cancel()
-	c.crashing.Store(true)
+	c.maxCrashes.Store(c.crashes.Load() + 40)
 	for _, m := range c.machines {
 		machines.Go(func() {
 			for ctx.Err() == nil && !c.t.Failed() {
@@ -232,7 +239,7 @@ func (c *crashingCluster) run(last func()) {
 		})
 	}
 	writing.Wait()
-	c.crashing.Store(false)
+	c.maxCrashes.Store(0)
 	if c.t.Failed() {
 		c.t.FailNow()
 	}
@@ -248,7 +255,7 @@ func (c *crashingCluster) write(command string) {
 	for end := time.Now().Add(5 * time.Minute); !c.t.Failed(); {
 		time.Sleep(10 * time.Millisecond)
 		if time.Now().After(end) {
-			c.t.Errorf("the command %q is not applied", command)
+			c.t.Errorf("the command %q is not applied after %d crashes", command, c.crashes.Load())
 		}
 		n := c.machines[c.draw(len(c.machines))].node.Load()
 		if n == nil {

@@ -187,11 +187,12 @@ func saveSource(dir disk.Dir, src Source) (Origin, error) {
 
 // HasRestored reports whether a directory has restored data that its node has yet to replay.
 func HasRestored(dir disk.Dir) bool {
-	held, _ := holdsRestored(dir)
+	held, _ := HoldsRestored(dir)
 	return held
 }
 
-func holdsRestored(dir disk.Dir) (bool, error) {
+// HoldsRestored is like HasRestored, and returns an error if it cannot list the directory.
+func HoldsRestored(dir disk.Dir) (bool, error) {
 	names, err := dir.List()
 	return slices.Contains(names, restoredState) || slices.Contains(names, restoredLog), err
 }
@@ -284,7 +285,7 @@ func (s *Store) Replay(
 	if id.Origin.IsZero() {
 		return log, nil
 	}
-	if held, err := holdsRestored(s.dir); !held {
+	if held, err := HoldsRestored(s.dir); !held {
 		return log, err
 	}
 	// A founder that has joined instead copies the same data from the leader.
