@@ -26,7 +26,8 @@ func TestUpgrade(t *testing.T) {
 
 func TestUpgrade07(t *testing.T) {
 	o := newOperator(t)
-	steps := o.commandsOf("CHANGELOG.md", "Upgrade from 0.7 or older on Kubernetes")
+	const notes = "docs/operate/older-releases.md"
+	steps := o.commandsOf(notes, "Upgrade from 0.7 or older on Kubernetes")
 	o.upgradeFrom(proc.Release07, image07, 8, steps[0], steps[1])
 }
 
