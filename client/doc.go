@@ -1,4 +1,5 @@
-// Package client is the Go client of drystone, a replicated store for jobs and locks.
+// Package client is the Go client of drystone, a fault-tolerant, replicated store of stacks and
+// keys, which also serves job queues and locks.
 //
 // Each task links to the declaration that has its example. A name in parentheses selects one of
 // several examples there.

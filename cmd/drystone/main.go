@@ -1,5 +1,6 @@
-// Command drystone is a replicated store for jobs, locks, stacks and keys. One binary contains the
-// node (serve), a local cluster (dev), the client commands (push, pop, …) and the test tools.
+// Command drystone is a fault-tolerant, replicated store of stacks and keys over HTTP, which also
+// serves job queues and locks. One binary contains the node (serve), a local cluster (dev), the
+// client commands (push, pop, …) and the test tools.
 //
 // Raw values are printed to standard output, one per line. All other messages go to standard error.
 // The exit status is 0 for success, 1 if the request was rejected or failed, 2 for a usage error, 3
@@ -53,10 +54,10 @@ var synonyms = map[string]string{
 // app is the built-in store.
 var app = &cli.App{
 	Name: "drystone", Version: version,
-	Short: "A replicated store for jobs and locks",
-	Long: `drystone is a replicated job queue and lock server. A failover loses no
-acknowledged write. Use it over HTTP, with these commands, from Go, or with any
-Redis client.`,
+	Short: "A fault-tolerant, replicated store of stacks and keys",
+	Long: `drystone is a fault-tolerant, replicated store of stacks and keys over HTTP,
+which also serves job queues and locks. A failover loses no acknowledged write.
+Use it with these commands, from Go or Python, or with any Redis client.`,
 	Example: `  drystone push mails anna       # add a job to a queue
   drystone work mails -- cat     # run a command for each job
   drystone lock db -- ./migrate  # run a migration while holding a lock`,

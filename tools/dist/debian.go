@@ -19,8 +19,10 @@ import (
 const (
 	maintainer  = "The drystone authors <maintainers@drystone.example>"
 	description = summary + `
-drystone replicates data with Raft, so acknowledged writes survive the loss
-of any minority of the nodes. One binary is both server and command line.
+drystone is a fault-tolerant, replicated store of stacks and keys over HTTP,
+which also serves job queues and locks. It replicates data with Raft, so
+acknowledged writes survive the loss of any minority of the nodes. One binary
+is both server and command line.
 
 This package does not start a node, and never deletes its data.`
 

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	summary   = "replicated store for jobs and locks"
+	summary   = "fault-tolerant, replicated store of stacks and keys"
 	sumsFile  = "SHA256SUMS"
 	imageFile = "drystone-image.tar"
 )
