@@ -202,10 +202,10 @@ var headlines = []struct{ row, title, peer string }{
 	{"jobs/river/64", "enqueue and run jobs, 64 producers", "River"},
 	{"jobs/nats/64", "the same, beside a replicated queue", "JetStream"},
 	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
-	{"transactions/1", "a lone job from a SQL transaction", "River"},
+	{"transactions/1", "the same, enqueued in SQL transactions", "River"},
 	{"client/64", "writes with both Go clients, 64 callers", "etcd"},
 	// At the higher rates, etcd waits for the cores that all nodes share, which would flatter us.
-	{"zones/put/all/300", "median write in three simulated zones", "etcd"},
+	{"zones/put/all/300", "median write latency, three simulated zones", "etcd"},
 	{"log/256", "writes in process, 256 callers", ""}, // the fastest library
 }
 
@@ -219,7 +219,7 @@ func writeHeadlines(path string, byName map[string]comparison) error {
 	if err != nil {
 		return err
 	}
-	t := table{{"", "drystone", "peer", "times as fast"}}
+	t := table{{"", "drystone", "peer", "ratio (above 1 is better)"}}
 	for _, h := range headlines {
 		line := regexp.MustCompile(`(?m)^\| (` + regexp.QuoteMeta(h.title) + ` \| .*) \|$`)
 		if c, found := byName[h.row]; found {
