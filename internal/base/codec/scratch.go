@@ -11,7 +11,7 @@ type Strings struct{ chunk strings.Builder }
 
 // Of returns string(b).
 func (s *Strings) Of(b []byte) string {
-	if len(b) <= 1 || !s.fits(len(b)) && !s.reserve(len(b)) { // Go has a table of single bytes
+	if len(b) <= 1 || !s.fits(len(b)) && !s.reserve(len(b)) { // Go does not allocate for one byte
 		return string(b)
 	}
 	start := s.chunk.Len()
@@ -28,7 +28,7 @@ func (s *Strings) Clone(text string) string {
 	return s.chunk.String()[s.chunk.Len()-len(text):]
 }
 
-// Builder returns a builder with space for a string of a length. The caller writes that many bytes,
+// Builder returns a builder with space for length more bytes. The caller writes that many bytes,
 // and takes them from the end of the builder's String.
 func (s *Strings) Builder(length int) *strings.Builder {
 	if length == 0 || s.reserve(length) {
@@ -43,7 +43,8 @@ func (s *Strings) fits(length int) bool {
 	return length <= stringChunk/4 && length <= s.chunk.Cap()-s.chunk.Len()
 }
 
-// reserve makes space in the chunk for a string, or returns false if it does not belong there.
+// reserve makes space in the chunk for a string of length bytes. It returns false if the string is
+// empty, or too long to share a chunk.
 func (s *Strings) reserve(length int) bool {
 	if length == 0 || length > stringChunk/4 {
 		return false

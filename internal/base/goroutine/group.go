@@ -26,7 +26,8 @@ func (g *Group) Run(f func()) {
 // HasCurrent reports whether the calling goroutine is a member. It allocates nothing for a
 // goroutine that is in no group, unless its stack is very deep.
 func (g *Group) HasCurrent() bool {
-	// The ID takes microseconds and a global lock, so first look for the frame of Run on the stack.
+	// currentID takes microseconds and a global lock, so first look on the stack for marker, which
+	// shows that the goroutine is inside Run.
 	var frames [64]uintptr
 	n := runtime.Callers(2, frames[:])
 	if n < len(frames) && !slices.Contains(frames[:n], marker) {

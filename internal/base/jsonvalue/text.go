@@ -35,7 +35,7 @@ func checkStrings(v reflect.Value) (err error) {
 		case json.Marshaler:
 			return nil
 		case encoding.TextMarshaler:
-			text, _ := own.MarshalText() // it has just succeeded
+			text, _ := own.MarshalText() // it succeeded when the value was marshalled
 			v = reflect.ValueOf(string(text))
 		}
 	}
@@ -62,7 +62,7 @@ func checkStrings(v reflect.Value) (err error) {
 		}
 	case reflect.Struct:
 		for _, m := range membersOf(v.Type()) {
-			field, _ := v.FieldByIndexErr(m.field.Index) // not valid within a nil pointer
+			field, _ := v.FieldByIndexErr(m.field.Index) // the zero Value behind a nil embedded pointer
 			check(field)
 		}
 	}

@@ -52,7 +52,8 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 	}
 }
 
-// recordQueue holds the calls of a handler and of those that are derived from it.
+// recordQueue holds the pending Handle calls of a handler, and of the handlers that WithAttrs and
+// WithGroup derive from it.
 type recordQueue struct {
 	root slog.Handler // gets the notice about dropped records
 

@@ -5,12 +5,14 @@ import "hash/maphash"
 // index is a hash table from the keys of a Packed to their pages. It spares Seek the descent
 // through the tree, in which most steps miss the CPU's cache.
 //
-// It is a cache, and not a part of the content. A slot may be out of date, or belong to another
-// key. But pages has only pages of the newest fork, so a record that is found in one of them is the
-// right one. If none is found, Seek searches the tree and fills a slot.
+// The index is a cache, and not a part of the map's content. A slot of a bucket may be out of date,
+// or belong to another key. But the field pages holds only pages of the newest fork, so a record
+// that is found in one of them is the right one. If none is found, Seek searches the tree and fills
+// a slot.
 //
-// All forks of a map share one index, and only the newest uses it. A map keeps its index for good,
-// because a page has one number: a rollback must not return to an index that has lost track of it.
+// All forks of a map share one index, and only the newest fork uses it. A map resizes its index in
+// place, and does not switch to another one, because a page stores only one number: a rollback must
+// not return to an index that has lost track of that number.
 type index struct {
 	buckets []bucket
 	pages   []*page  // by page.number; 0 is not used
@@ -22,8 +24,8 @@ type index struct {
 	recentAfter uint64
 }
 
-// bucket has the newest slot first. A slot is the number of a page, and checkBits more bits of the
-// key's hash.
+// bucket holds the slots of the keys that hash to it, the newest first. A slot holds the number of
+// a page in its high bits, and checkBits more bits of the key's hash in its low bits.
 type bucket [8]uint32
 
 const (
@@ -31,8 +33,9 @@ const (
 	checkMask = 1<<checkBits - 1
 	maxPages  = 1 << (32 - checkBits)
 
-	// An index is built for keysPerBucket, and is replaced when the map has left the bounds. So it
-	// takes 6 to 16 bytes for each key, and its buckets at most 64 MiB.
+	// An index is sized for keysPerBucket keys in each bucket, and is rebuilt when the average falls
+	// below minKeysPerBucket or exceeds maxKeysPerBucket. So it takes 6 to 16 bytes for each key, and
+	// its buckets at most 64 MiB.
 	minKeysPerBucket, keysPerBucket, maxKeysPerBucket = 2, 3, 5
 	maxBuckets                                        = 2 << 20
 
@@ -43,7 +46,7 @@ const (
 // indexSeed differs between processes. It decides only which searches are fast.
 var indexSeed = maphash.MakeSeed()
 
-// fit empties the index unless its size suits a map with so many keys.
+// fit resizes and empties the index, unless its size already suits the given number of keys.
 func (x *index) fit(keys int) {
 	keys = min(max(keys, minIndexedKeys), maxBuckets*keysPerBucket)
 	if n := len(x.buckets); keys < n*minKeysPerBucket || keys > n*maxKeysPerBucket {
@@ -61,7 +64,7 @@ func (x *index) bucketOf(hash uint64) *bucket {
 	return &x.buckets[hash>>32*uint64(len(x.buckets))>>32]
 }
 
-// pageOf returns the page in a slot, or nil if the slot is not for a hash.
+// pageOf returns the page that slot refers to, or nil if the slot's check bits do not match hash.
 func (x *index) pageOf(slot uint32, hash uint64) *page {
 	if number := int(slot >> checkBits); byte(slot) == byte(hash) && number < len(x.pages) {
 		return x.pages[number]
@@ -99,7 +102,7 @@ func (x *index) add(hash uint64, p *page) {
 	b[0] = p.number<<checkBits | uint32(hash&checkMask)
 }
 
-// has reports whether a page has a number. x may be nil.
+// has reports whether p is in the index, under its number. x may be nil.
 func (x *index) has(p *page) bool {
 	return x != nil && int(p.number) < len(x.pages) && x.pages[p.number] == p
 }
@@ -113,10 +116,11 @@ func (x *index) set(p *page) {
 	}
 }
 
-// resetRecent empties recent. No page in the index may be of a later epoch.
+// resetRecent empties recent, which from now on lists the pages that are newer than epoch. The
+// index must not hold such a page yet.
 func (x *index) resetRecent(epoch uint64) { x.recent, x.recentAfter = x.recent[:0], epoch }
 
-// replace gives the number of a page to its copy, so that the slots of its keys stay right.
+// replace gives the number of the page old to its copy p, so that the slots of its keys stay valid.
 func (x *index) replace(old, p *page) {
 	if x.has(old) {
 		p.number = old.number
@@ -131,12 +135,13 @@ func (x *index) remove(p *page) {
 	}
 }
 
-// fork notes that the map of an epoch is forked. If that is not the newest, it is a rollback, and
-// the index forgets the pages of the abandoned forks. The older pages are all in that map.
+// fork records that the map with the given epoch is being forked. If that map is not the newest
+// fork, this is a rollback, and the index drops the pages of the abandoned forks. The pages that
+// remain, of that epoch or older, all belong to that map.
 func (x *index) fork(epoch uint64) {
 	switch {
 	case epoch == x.epoch:
-		if len(x.recent) >= maxRecent/2 { // it should not fill up between here and a rollback
+		if len(x.recent) >= maxRecent/2 { // so that recent does not fill up before a rollback
 			x.resetRecent(epoch)
 		}
 	case epoch < x.recentAfter:

@@ -2,18 +2,19 @@ package persistent
 
 import "hash/maphash"
 
-// A lookup follows several pointers, and in a large map each of them misses the CPU's cache. The
-// misses of one lookup follow each other, but those of many lookups overlap if a short loop takes
-// the same step for all of them. Go has no prefetch instruction, so the loops read the memory, and
-// return a sum that the caller must store, or the compiler would remove the reads.
+// A lookup follows several pointers, and in a large map each of them misses the CPU's cache. Within
+// one lookup the misses happen one after another. The misses of different lookups can overlap, if a
+// short loop takes the same step for all the keys. Go has no prefetch instruction, so the loops
+// read the memory, and return a sum that the caller must store, or the compiler would remove the
+// reads.
 
 // MaxPrefetched is the number of keys that Packed.Prefetch takes at most.
 const MaxPrefetched = 32
 
 const cacheLineBytes = 64
 
-// Prefetch loads the pages of keys into the CPU's cache, as far as the index has them. Like Seek,
-// it must not be called on a map that was forked.
+// Prefetch loads the pages of keys into the CPU's cache. It skips keys that are not in the index.
+// Like Seek, it must not be called on a map that was forked.
 func (m *Packed) Prefetch(keys [][]byte) (sum int) {
 	x := m.index
 	if x == nil {

@@ -7,15 +7,16 @@ import (
 	"syscall"
 )
 
-// watchdogScript reads a process group, and then waits for a second line. If its input ends before
-// that line, the parent has died, and the script kills the group.
+// watchdogScript reads the ID of a process group, and then waits for a second line. If its input
+// ends before that line, the parent has died, and the script kills the group.
 const watchdogScript = `read group && ! read released && kill -s KILL -- "-$group"`
 
 // StartWatched calls start, which starts a process group and returns its ID. Until release is
 // called, the group is killed if this process dies, even of SIGKILL.
 //
-// It is for systems whose kernel cannot do that. A small shell waits on a pipe from this process,
-// so the group survives if that shell is killed first, or if this process dies within start.
+// It is for systems whose kernel cannot kill a child when its parent dies. A small shell waits on a
+// pipe from this process, so the process group survives if that shell is killed first, or if this
+// process dies within start.
 func StartWatched(start func() (group int, err error)) (release func(), err error) {
 	pipe, err := startWatchdog()
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 
 // Limits of the protocol. A request beyond one of them is a ProtocolError.
 const (
-	MaxLineBytes  = 64 << 10  // of an inline command, or of a line with a length
-	MaxBulkBytes  = 512 << 20 // that one argument may announce
-	MaxArrayCount = 1<<31 - 1 // of the arguments that a command may announce
+	MaxLineBytes  = 64 << 10  // the length of an inline command, or of a line with a length
+	MaxBulkBytes  = 512 << 20 // the length that one argument may announce
+	MaxArrayCount = 1<<31 - 1 // the number of arguments that a command may announce
 )
 
 const (
@@ -24,7 +24,8 @@ const (
 	// argumentBytes is the memory that an argument takes besides its content.
 	argumentBytes = 32
 
-	// The buffer doubles whenever a read fills it. Its size bounds the commands that arrive together.
+	// The buffer doubles whenever a read fills it, up to maxBufferBytes. Its size limits how many
+	// commands one read can receive.
 	minBufferBytes, maxBufferBytes = 512, 32 << 10
 )
 
@@ -40,10 +41,11 @@ func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
 // next command can be read.
 type DroppedError struct {
 	Cause error
-	Head  [][]byte // the first bytes of its first arguments, which tell what the command was
+	Head  [][]byte // the first bytes of the first arguments, which identify the command
 }
 
-// The size of DroppedError.Head, which holds a script's digest and its first key.
+// DroppedError.Head holds at most headArguments arguments, each cut to HeadBytes. That is enough
+// for a script's digest and its first key.
 const (
 	headArguments = 4
 	HeadBytes     = 128
@@ -65,15 +67,15 @@ type Reader struct {
 	filled bool // the last read has filled the buffer
 
 	step          step
-	searched      int   // the bytes from next on that have no line ending
-	argumentsLeft int64 // of the array, with the current one
-	bulkLength    int   // of the current argument
-	bulkLeft      int   // its bytes that have not arrived
+	searched      int   // how many bytes from next on are known to have no line ending
+	argumentsLeft int64 // the array's unread arguments, including the current one
+	bulkLength    int   // the announced length of the current argument
+	bulkLeft      int   // how many bytes of the current argument have not been parsed
 
 	content   []byte        // the arguments, one after the other
-	ends      []uint32      // of each in content
-	arguments [][]byte      // they point into content, or into buffer
-	admitted  int           // the Size.Held that needs no call of Admit
+	ends      []uint32      // the offset in content at which each argument ends
+	arguments [][]byte      // the result of Next; the slices point into content or buffer
+	admitted  int           // up to this Size.Held, the command needs no call of Admit
 	dropped   *DroppedError // not nil while the rest of the command is skipped
 	headEnded bool          // dropped.Head is complete
 }
@@ -92,15 +94,15 @@ const (
 
 // Size is the memory of a command that is being read, in bytes.
 type Size struct {
-	Held     int // that it is about to take
-	Known    int // that it will take at least, by the lengths that it has announced
+	Held     int // the memory that the command is about to take
+	Known    int // the least that it will take, judging by the lengths announced so far
 	Argument int // the announced length of the current argument
 }
 
 // Incomplete reports whether a part of a command has been read, and the rest has not.
 func (r *Reader) Incomplete() bool { return r.step != betweenCommands || r.next < len(r.buffer) }
 
-// Bytes returns the memory that the Reader holds, besides what Admit has allowed.
+// Bytes returns the memory that the Reader holds, not counting the memory that Admit has granted.
 func (r *Reader) Bytes() int {
 	return cap(r.buffer) + min(FreeBytes, r.commandBytes())
 }
@@ -116,7 +118,7 @@ func (r *Reader) Shrink() {
 	r.content, r.ends, r.arguments = nil, nil, nil
 }
 
-// limit returns one of the limits on memory, or FrugalBytes in its place.
+// limit returns the memory limit usual, or FrugalBytes if the Reader is Frugal.
 func (r *Reader) limit(usual int) int {
 	if r.Frugal {
 		return FrugalBytes
@@ -147,7 +149,7 @@ func (r *Reader) Next() ([][]byte, error) {
 		case err != nil:
 			return nil, err
 		case r.dropped != nil:
-			if !r.headEnded { // the last element was begun for an argument that has not come
+			if !r.headEnded { // endArgument added an element for an argument that never came
 				r.dropped.Head = r.dropped.Head[:len(r.dropped.Head)-1]
 			}
 			return nil, r.dropped
@@ -244,7 +246,8 @@ func (r *Reader) readArrayCount() error {
 	return nil
 }
 
-// expectArguments takes the short arguments among the next count, and sets the step for the rest.
+// expectArguments begins to read the next count arguments. It consumes them for as long as
+// takeShortBulk succeeds, and then sets r.step for the rest.
 func (r *Reader) expectArguments(count int64) {
 	for count > 0 && r.takeShortBulk() {
 		count--
@@ -276,8 +279,9 @@ func shortLength(b []byte, at int, kind byte) (length, end int) {
 
 func isLineEnd(b []byte, at int) bool { return at+1 < len(b) && b[at] == '\r' && b[at+1] == '\n' }
 
-// takeShortArray reads the usual command, whose arguments all suit takeShortBulk, without copying
-// them. For any other command it consumes nothing, and returns false.
+// takeShortArray is the fast path for a whole command, and does not copy the arguments. All of them
+// must meet the conditions of takeShortBulk. For any other command it consumes nothing, and returns
+// false.
 func (r *Reader) takeShortArray() bool {
 	b := r.buffer
 	count, at := shortLength(b, r.next, '*')
@@ -299,8 +303,9 @@ func (r *Reader) takeShortArray() bool {
 	return count > 0
 }
 
-// takeShortBulk reads the usual argument: valid, whole in the buffer, below 10,000 bytes,
-// and admitted already. For any other it does nothing, and returns false.
+// takeShortBulk is the fast path for an argument that is valid, whole in the buffer, below 10,000
+// bytes, and within the memory already admitted. For any other argument it does nothing, and
+// returns false.
 func (r *Reader) takeShortBulk() bool {
 	length, start := shortLength(r.buffer, r.next, '$')
 	end, size := start+length, len(r.content)+length
@@ -357,8 +362,9 @@ func (r *Reader) readBulkEnding() error {
 	return nil
 }
 
-// keep adds a piece of an argument to the command, unless that is dropped. left is what remains of
-// the argument, including the piece.
+// keep appends a piece of an argument to the command, and calls Admit first if necessary. If the
+// command is dropped, only its head is kept. length is the size of the whole argument, and left is
+// the size of its remainder, including the piece.
 func (r *Reader) keep(piece []byte, left, length int) {
 	if r.dropped != nil {
 		r.keepHead(piece)
@@ -406,7 +412,7 @@ func (r *Reader) drop(cause error) {
 	r.content, r.ends, r.arguments = nil, nil, nil
 }
 
-// keepHead is like keep for a command that is dropped.
+// keepHead appends a piece of an argument to the Head of a dropped command, as far as it fits.
 func (r *Reader) keepHead(piece []byte) {
 	if last := &r.dropped.Head[len(r.dropped.Head)-1]; !r.headEnded {
 		*last = append(*last, piece[:min(len(piece), HeadBytes-len(*last))]...)
@@ -458,7 +464,8 @@ func cutWord(line []byte) (word, rest []byte, err error) {
 	return word, rest[1:], nil
 }
 
-// unescape returns the first byte that quoted text stands for, and the length of its spelling.
+// unescape decodes the first character or escape sequence of quoted text. It returns the byte that
+// this stands for, and how many bytes of text it takes.
 func unescape(text []byte, quote byte) (b byte, length int) {
 	if len(text) < 2 || text[0] != '\\' || quote == '\'' && text[1] != quote {
 		return text[0], 1

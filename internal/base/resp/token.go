@@ -9,7 +9,8 @@ type Token struct {
 	Text   []byte // the content of a string, or else the rest of the line
 }
 
-// Cut returns the first token of what a Writer has encoded, and the bytes after it.
+// Cut returns the first token of encoded, which must be the output of a Writer, and the bytes after
+// that token.
 func Cut(encoded []byte) (t Token, rest []byte) {
 	var end int
 	switch t.Kind = encoded[0]; t.Kind {

@@ -4,14 +4,15 @@
 // Shares are upper bounds and not reservations, so they add up to more than the whole. If too many
 // fill at once, the live heap reaches StoreHeap or ServiceHeap, and the node refuses writes.
 //
-// The shares of the log count its entries. On disk, every append takes at least 4 KiB, so if writes
-// are small, the entries that --trailing-bytes keeps can take 40 times their own size there.
+// The shares of the log count the bytes of its entries, not disk space. On disk, every append takes
+// at least 4 KiB, so if writes are small, the entries that --trailing-bytes keeps can take 40 times
+// their own size there.
 package shares
 
 // Share is a fraction.
 type Share struct{ numerator, denominator int64 }
 
-// Of returns the share of so many bytes.
+// Of returns the fraction s of bytes.
 func (s Share) Of(bytes int64) int64 { return bytes / s.denominator * s.numerator }
 
 // Shares of the node's memory.
@@ -20,7 +21,8 @@ var (
 	StoreHeap   = Share{2, 3} // from here on, writes are refused
 	ServiceHeap = Share{1, 2} // the same for a service, whose snapshot may copy its state
 	TightHeap   = Share{1, 3} // from here on, frozen states must be short-lived
-	// While the data and the log of a node in another program are below this, writes are accepted.
+	// A node that is embedded in another program accepts writes, even if the shared heap is full,
+	// while its own data and log take less than EmbeddedNode.
 	EmbeddedNode = Share{1, 16}
 
 	// The state.
@@ -37,21 +39,22 @@ var (
 	Segment           = Share{1, 16} // the default of --segment-bytes: a start reads whole segments
 	TrailingLog       = Share{1, 64} // the default of --trailing-bytes
 	UnappliedLog      = Share{1, 16} // committed entries that wait for a follower's applier
-	LogSinceSnapshot  = Share{1, 16} // makes the next snapshot due
-	LogDuringSnapshot = Share{1, 32} // by which a follower's log may outrun its snapshot
+	LogSinceSnapshot  = Share{1, 16} // this much log makes the next snapshot due
+	LogDuringSnapshot = Share{1, 32} // how far a follower's log may outrun a snapshot in progress
 	WriteReserve      = Share{1, 32} // for small writes while a service cannot save its state
 	PostponedLog      = Share{1, 3}  // ends the postponement of a snapshot that got no bytes
 	RetainedLog       = Share{1, 6}  // for followers that catch up
 
 	// Clients.
-	Connections       = Share{1, 4}   // at a fixed size each
-	ConnectionBuffers = Share{1, 16}  // their memory beyond that size
+	Connections       = Share{1, 4}   // all connections, counted at a fixed size each
+	ConnectionBuffers = Share{1, 16}  // the connections' memory beyond that fixed size
 	AnonymousBuffers  = Share{1, 128} // the same for connections that have shown no token
 	Inflight          = Share{1, 16}  // the default of --max-inflight-bytes
 )
 
-// RequestRoom returns the size of the largest request beside so much data. A request is copied
-// several times on its way through the log, and each node may send one at the same time.
+// RequestRoom returns the size of the largest request that fits on a node, given its memory and the
+// size of its data. A request is copied several times on its way through the log, and each node may
+// send one at the same time.
 func RequestRoom(memory, data int64) int64 { return (memory - 3*data) / 20 }
 
 // The defaults on a node with enough memory.
@@ -66,19 +69,21 @@ const (
 // pops could therefore shut out the push that wakes them.
 var (
 	ByteBudget      = Share{1, 1} // large bodies and replies, watchers and subscribers
-	QueuedRequests  = Share{1, 1} // on their way through the log
-	BlockedRequests = Share{1, 1} // relative to QueuedRequests
+	QueuedRequests  = Share{1, 1} // requests on their way through the log
+	BlockedRequests = Share{1, 1} // a share of QueuedRequests
 	RedisState      = Share{1, 1} // open transactions, and the names of blocked commands
 )
 
 // Shares of the byte budget.
 var (
-	Subscriptions     = Share{1, 4}
-	UnsentMessages    = Share{1, 2}
-	UnmatchedMessages = Share{1, 1} // in addition to the budget, which the applier must not wait for
+	Subscriptions  = Share{1, 4}
+	UnsentMessages = Share{1, 2}
+	// UnmatchedMessages comes on top of the budget, because the applier must not wait for the budget.
+	UnmatchedMessages = Share{1, 1}
 )
 
-// SharedFrozenStates limits the frozen states that a node streams to clients. Each kind of use has
-// one slot of its own, and they all share so many more. States are counted and not measured,
-// because each takes as much memory as the live state changes meanwhile.
+// SharedFrozenStates limits the frozen states that a node streams to clients. Each kind of use may
+// hold one state, and all kinds together may hold this many more. The limit is a count and not a
+// size, because the memory of a frozen state depends on how much the live state changes while it is
+// held.
 const SharedFrozenStates = 3

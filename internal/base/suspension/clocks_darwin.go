@@ -6,10 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// continuous is mach_continuous_time.
+// continuous returns mach_continuous_time, which keeps running during a suspension.
 func continuous() time.Duration { return read(unix.CLOCK_MONOTONIC_RAW) }
 
-// monotonic is mach_absolute_time, which Go reads.
+// monotonic returns mach_absolute_time, which is Go's monotonic clock.
 func monotonic() time.Duration { return read(unix.CLOCK_UPTIME_RAW) }
 
 // read returns the time of a clock, or 0 if the system refuses it.

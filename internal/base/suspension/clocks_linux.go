@@ -14,7 +14,8 @@ func monotonic() time.Duration { return read(unix.CLOCK_MONOTONIC) }
 // read returns the time of a clock. If the system refuses the continuous clock, it returns 0, and
 // the meter measures no suspension.
 //
-// unix.ClockGettime would wake the runtime's monitor thread at each tick of an idle node.
+// It makes a raw system call, because unix.ClockGettime would wake the runtime's monitor thread at
+// each tick of an idle node.
 func read(clock uintptr) time.Duration {
 	var t unix.Timespec
 	_, _, _ = unix.RawSyscall(unix.SYS_CLOCK_GETTIME, clock, uintptr(unsafe.Pointer(&t)), 0)

@@ -24,8 +24,9 @@ type Meter struct {
 func NewMeter() *Meter { return newMeter(continuous, monotonic) }
 
 func newMeter(continuous, monotonic func() time.Duration) *Meter {
-	// Time passes between two readings. Their order makes this difference too high and those of
-	// Total too low, so that a delay between them never counts as a suspension.
+	// Time passes between the readings of the two clocks. Reading monotonic first here, and last in
+	// Total, makes initial too high and Total's difference too low. So a delay between the readings
+	// never counts as a suspension.
 	before := monotonic()
 	return &Meter{continuous: continuous, monotonic: monotonic, initial: continuous() - before}
 }

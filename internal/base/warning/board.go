@@ -20,7 +20,8 @@ type Board struct {
 
 	mu       sync.Mutex
 	messages map[key]string
-	// logged has the derived warnings that were logged, and since when each is absent, or zero.
+	// logged has the kinds of derived warnings (see Merge) that were logged. The value is the time
+	// since which the warning has been absent, or zero while it lasts.
 	logged map[Kind]time.Time
 }
 
@@ -65,8 +66,9 @@ func (b *Board) Clear(kind Kind, subject string) bool {
 	return raised
 }
 
-// Merge returns all warnings of the node: derived, which follow from its present state, and then
-// the board's own, ordered by kind and subject. It logs the derived warnings that are new.
+// Merge returns all warnings of the node. First come those in derived, which the caller has
+// computed from the node's present state, and then the board's own, ordered by kind and subject.
+// Merge logs the derived warnings that are new.
 func (b *Board) Merge(derived []Warning) []Warning {
 	if b == nil {
 		return derived

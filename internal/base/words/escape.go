@@ -18,9 +18,9 @@ func isControl(r rune) bool {
 // it as it is, on one line.
 func Printable(s string) bool { return utf8.ValidString(s) && !strings.ContainsFunc(s, isControl) }
 
-// Escape returns s as a terminal can show it. A control character other than newline and tab
-// becomes \uXXXX, and a byte that is not UTF-8 becomes \xXX. Escaped JSON has the same meaning as
-// before.
+// Escape returns s in a form that a terminal can show. A control character other than newline and
+// tab becomes \uXXXX, and a byte that is not UTF-8 becomes \xXX. If s is JSON, the result has the
+// same meaning.
 func Escape(s string) string {
 	var out strings.Builder
 	copied := 0
@@ -63,7 +63,7 @@ func Shell(s string) string {
 		return "''"
 	}
 	var out strings.Builder
-	open := "" // the quote that the next character would be within
+	open := "" // the opening quote that is in effect, if any
 	write := func(quote, text string) {
 		if quote != open && open != "" {
 			out.WriteByte('\'')

@@ -24,13 +24,15 @@ func isInvisible(r rune) bool {
 		unicode.Other_Default_Ignorable_Code_Point)
 }
 
-// isShaped reports whether r is of a script that is spelled with joiners, from Arabic to Mongolian.
+// isShaped reports whether r is a visible character of the scripts from Arabic to Mongolian, whose
+// spelling can need zero-width joiners.
 func isShaped(r rune) bool { return r >= 0x600 && r <= 0x18af && !isInvisible(r) }
 
 func isEmoji(r rune) bool { return r >= 0x2190 && r <= 0x2bff || r >= 0x1f000 && r <= 0x1faff }
 
-// isSpelling reports whether the invisible character r is part of ordinary text between its
-// neighbours. The start and the end of the text count as spaces.
+// isSpelling reports whether the invisible character r is a normal part of the spelling between the
+// characters before and after, such as a joiner within an emoji. The start and the end of the text
+// count as spaces.
 func isSpelling(before, r, after rune) bool {
 	const keycap, emojiStyle, ideographicSpace = '\u20e3', '\ufe0f', '\u3000'
 	isGlyph := func(r rune) bool { return r > ' ' && !isInvisible(r) }

@@ -1,5 +1,5 @@
-// Package arena has numbered values that fork in constant time. Package persistent has the
-// rules of forks, and explains why the operations are functions.
+// Package arena stores values by number, in a container that forks in constant time. Package
+// persistent has the rules of forks, and explains why the operations are functions.
 package arena
 
 import (
@@ -20,7 +20,7 @@ type Arena[V any] struct {
 }
 
 type page[V any] struct {
-	epoch  uint64 // of the arena that may change it
+	epoch  uint64 // the epoch of the arena that may change the page in place
 	values [pageValues]V
 }
 
@@ -43,13 +43,13 @@ func Add[V any](a *Arena[V], v V) (number int) {
 	return number
 }
 
-// Get returns the value with a number that is in use.
+// Get returns the value stored under number, which must be in use.
 func Get[V any](a *Arena[V], number int) V {
 	p, _ := btree.Get(&a.pages, number/pageValues)
 	return p.values[number%pageValues]
 }
 
-// Set replaces the value with a number that is in use.
+// Set replaces the value stored under number, which must be in use.
 func Set[V any](a *Arena[V], number int, v V) {
 	p, found := btree.Get(&a.pages, number/pageValues)
 	if !found || p.epoch != a.epoch {
@@ -63,7 +63,7 @@ func Set[V any](a *Arena[V], number int, v V) {
 	p.values[number%pageValues] = v
 }
 
-// Remove removes the value with a number that is in use.
+// Remove removes the value stored under number, which must be in use.
 func Remove[V any](a *Arena[V], number int) {
 	var zero V
 	Set(a, number, zero)

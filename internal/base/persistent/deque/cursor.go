@@ -7,8 +7,9 @@ import "github.com/drystone-store/drystone/internal/base/persistent/btree"
 type Cursor[T any] struct {
 	Writes bool // the items may be changed, so each chunk is copied first
 
-	items        []T
-	first, slope int // items[0] has the index first in the deque, and items[1] first+slope
+	items []T
+	// first is the index in the deque of items[0]. slope is 1, or -1 if items is in reverse order.
+	first, slope int
 }
 
 // Item returns the item i places above the bottom one. i is at least 0 and below Len.
