@@ -2,17 +2,18 @@ package lua
 
 import "reflect"
 
-// maxKeptArenaBytes bounds each arena.
+// maxKeptArenaBytes limits the memory that each arena keeps between runs.
 const maxKeptArenaBytes = 16 << 10
 
-// arena has the memory for a run's first objects of one type; the others come from Go's heap. No
-// value outlives its run, so the next run gets the same memory, zeroed. An arena grows to what
-// earlier runs have needed, so a State that runs only once has none.
+// arena allocates objects of one type. A run's first objects come from memory that the arena keeps,
+// and later ones from Go's heap. No value outlives its run, so the next run gets the kept memory
+// again, zeroed. That memory grows to the size that earlier runs have needed, so a State that runs
+// only once keeps none.
 type arena[T any] struct {
 	kept   []T
-	items  []T  // kept, or after that a batch from the heap
-	used   int  // of items
-	others int  // that the run has taken, besides those
+	items  []T  // the block in use: first kept, and then a batch from the heap
+	used   int  // how many of items are taken
+	others int  // how many objects the run has taken outside items
 	single bool // each object is allocated alone; see arenas.bypass
 }
 
@@ -54,7 +55,8 @@ func (a *arena[T]) doubled(items []T) []T {
 	return append(a.take(max(2, 2*len(items)))[:0], items...)
 }
 
-// reset zeroes the items, and with grow makes space for those that did not fit.
+// reset zeroes the kept memory for the next run. If grow is set and the run's objects did not fit,
+// it enlarges that memory, up to maxKeptArenaBytes.
 func (a *arena[T]) reset(grow bool) {
 	taken := a.used + a.others
 	clear(a.kept[:min(taken, len(a.kept))])
@@ -68,7 +70,7 @@ func (a *arena[T]) reset(grow bool) {
 
 // arenas is the memory that the runs of a State reuse. The zero value allocates from the heap.
 type arenas struct {
-	reused    bool // a run has ended
+	reused    bool // at least one run has ended, so the arenas may grow
 	functions arena[function]
 	upvalues  arena[*Value]
 	values    arena[Value] // cells, and the lists of tables
@@ -91,8 +93,8 @@ func (a *arenas) reset() {
 	a.reused = true
 }
 
-// bypass makes the run allocate each object alone. In an arena or a batch, a dead object would stay
-// in memory with everything that it refers to.
+// bypass makes the rest of the run allocate each object separately, so that Go can free it. In an
+// arena or a batch, a dead object would stay in memory with everything that it refers to.
 func (a *arenas) bypass() {
 	a.functions.bypass()
 	a.upvalues.bypass()
@@ -102,7 +104,8 @@ func (a *arenas) bypass() {
 	a.boxes.bypass()
 }
 
-// Buffer returns n zero bytes that are valid until the run ends. It does not count them.
+// Buffer returns n zero bytes that are valid until the run ends. It does not count them against the
+// run's limit.
 func (s *State) Buffer(n int) []byte { return s.bytes.take(n) }
 
 // String is like the function String, but faster, and its result is valid only during this run.
@@ -115,7 +118,8 @@ func (s *State) String(text string) Value {
 // StringOf is like String, for a copy of b.
 func (s *State) StringOf(b []byte) Value { return s.String(s.texts.Of(b)) }
 
-// searchKey returns a string that is valid until the next call.
+// searchKey returns text as a temporary value for a table lookup, without allocating. The value is
+// valid until the next call of searchKey.
 func (s *State) searchKey(text string) Value {
 	s.key = stringBox{text: text, mark: newMark}
 	return Value{ref: &s.key}

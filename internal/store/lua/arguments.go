@@ -2,7 +2,7 @@ package lua
 
 import "github.com/drystone-store/drystone/internal/store/lua/portable"
 
-// MaxValues limits the arguments and results of a Go function together, for CanPush.
+// MaxValues is the limit that CanPush applies to the sum of a Go function's arguments and results.
 const MaxValues = 8000
 
 // NumArgs returns the number of arguments of the running Go function.

@@ -5,39 +5,45 @@ const (
 	maxDepth  = 200   // nested calls from Go, which use the Go stack
 )
 
-// thread is a coroutine, or the main line of a run. A call's function and arguments lie next to
-// each other on its stack, and the results replace them.
+// thread is a coroutine, or the main thread of a run. A call's function and arguments lie next to
+// each other on the thread's stack, and the results replace them.
 type thread struct {
-	stack  []Value // slots that no frame uses hold stale values
+	stack  []Value // stack slots that no frame uses hold stale values
 	frames []frame
 	top    int // the end of a Go function's results so far, or of the last call's results
-	held   int // the bytes that the frames count
-	peak   int // the maximum of held, which has been paid for
+	held   int // the bytes of stack that are charged to the current frames
+	peak   int // the highest held so far; the run has already paid for it
 
-	status      status
-	mark        uint32  // see census
-	caller      *thread // that has resumed it, while it runs
-	resumeDepth int     // State.depth of the coroutine's own code; it cannot yield from deeper calls
+	status status
+	mark   uint32  // see census
+	caller *thread // the thread that resumed this one, while this one runs
+	// resumeDepth is State.depth while the coroutine's own code runs. The coroutine cannot yield at a
+	// greater depth.
+	resumeDepth int
 }
 
 // frame is a call in progress. Positions are indexes of the stack, which moves when it grows.
 type frame struct {
-	closure    *function // nil for a Go function
-	pc         int       // the next instruction
-	base       int       // register 0, or a Go function's first argument
-	args       int       // a Go function's arguments, or the values of "...", which end at base
-	results    int       // where the results go
-	wanted     int       // how many results, or allValues
+	closure *function // nil for a Go function
+	pc      int       // the next instruction
+	base    int       // register 0, or a Go function's first argument
+	// args is the number of a Go function's arguments. For a Lua function it is the number of values
+	// in "...", which lie just below base.
+	args       int
+	results    int // where the results go
+	wanted     int // how many results, or allValues
 	heldBefore int
-	tailCalls  int   // the frames that this one has replaced
-	began      int64 // State.allocated at the start of a Go function, or transparent
+	tailCalls  int // how many frames this one has replaced by tail calls
+	// began is State.allocated at the start of a Go function, or the constant transparent. A census
+	// counts all bytes allocated since then as reachable (census.go).
+	began int64
 }
 
 func (f *frame) instruction() *instruction { return &f.closure.proto.code[f.pc-1] }
 
 func (t *thread) frame() *frame { return &t.frames[len(t.frames)-1] }
 
-// reserve extends the stack to at least n slots.
+// reserve extends the stack to at least n stack slots.
 func (t *thread) reserve(n int) {
 	if n > len(t.stack) {
 		if n > cap(t.stack) {
@@ -47,7 +53,8 @@ func (t *thread) reserve(n int) {
 	}
 }
 
-// hold counts n bytes of stack until the current frame ends. Only a new maximum costs anything.
+// hold adds n bytes to the thread's stack usage until the current frame ends. The run pays only
+// when that usage reaches a new peak.
 func (s *State) hold(n int) {
 	if s.held += n; s.held > s.peak {
 		s.raisePeak()
@@ -56,7 +63,8 @@ func (s *State) hold(n int) {
 
 func (s *State) raisePeak() {
 	if n := s.held - s.peak; int64(n) > s.left.Bytes {
-		s.collect(n) // without dropStale: the arguments of a new call may lie above all frames
+		// Unlike Alloc, skip dropStale: the arguments of a new call may lie above all frames.
+		s.collect(n)
 	}
 	s.Alloc(s.held - s.peak)
 	s.peak = s.held
@@ -76,7 +84,8 @@ func (s *State) Call(f Value, args ...Value) Value {
 	return s.stack[at]
 }
 
-// call runs the function at a position of the stack until it returns.
+// call runs the function in s.stack[at] until it returns. Its args arguments follow it on the
+// stack, and wanted is the number of results, or allValues.
 func (s *State) call(at, args, wanted int) {
 	if s.depth >= maxDepth {
 		s.fail("C stack overflow")
@@ -96,8 +105,8 @@ func (s *State) call(at, args, wanted int) {
 	s.depth--
 }
 
-// insertCallHandler returns the __call metamethod of the value at a position of the stack, and
-// makes the value its first argument.
+// insertCallHandler returns the __call metamethod of the value in s.stack[at], and shifts the
+// arguments up so that this value becomes the first one.
 func (s *State) insertCallHandler(at, args int, register int32) *function {
 	f, ok := s.metamethod(s.stack[at], "__call").ref.(*function)
 	if !ok {
@@ -108,7 +117,8 @@ func (s *State) insertCallHandler(at, args int, register int32) *function {
 	return f
 }
 
-// pushFrame adds a frame that counts so many slots.
+// pushFrame adds the frame for a call of the function in s.stack[at]. It counts the bytes of the
+// frame and of the given number of stack slots.
 func (s *State) pushFrame(at, wanted, slots int) *frame {
 	t := s.thread
 	if len(t.frames) >= maxFrames {
@@ -128,7 +138,8 @@ func (s *State) pushFrame(at, wanted, slots int) *frame {
 	return f
 }
 
-// callGo calls a Go function. If that yields, its frame stays until the coroutine is resumed.
+// callGo calls a Go function. If the function yields, its frame stays until the coroutine is
+// resumed.
 func (s *State) callGo(native GoFunction, at, args, wanted int) {
 	s.Step(callSteps)
 	f := s.pushFrame(at, wanted, args)
@@ -156,7 +167,7 @@ func (s *State) enter(closure *function, at, args, wanted int) {
 	}
 }
 
-// replace is like enter, but ends the current frame first.
+// replace makes a tail call: it ends the current frame, and then enters closure in its place.
 func (s *State) replace(closure *function, at, args int) {
 	old := *s.frame()
 	s.move(old.results+1, args, at+1, args)
@@ -193,7 +204,8 @@ func (t *thread) move(to, wanted, from, n int) {
 	t.top = to + wanted
 }
 
-// count resolves an instruction's count of the values that begin at first.
+// count returns the number of values that an instruction's field stands for. For allValues, these
+// are the values from the stack position first up to top.
 func (t *thread) count(field int32, first int) int {
 	if field == allValues {
 		return t.top - first

@@ -6,23 +6,26 @@ import (
 )
 
 // Go's collector frees a run's garbage, but at times that differ between nodes. So when a run
-// reaches its limit on bytes, a census counts the values that it can still reach, and the run goes
-// on from that count. The result decides what an entry does, so it is a format.
+// reaches its limit on bytes, a census adds up the values that the run can still reach, and that
+// sum becomes the run's memory usage. The sum decides what a log entry does, so its rules are a
+// format.
 //
-// A census cannot see the variables of a Go function. So all bytes count as held that were
-// allocated since the outermost Go function in progress began, unless that is transparent.
+// A census cannot see the variables of a Go function. So it treats as reachable all bytes that were
+// allocated since the outermost Go function in progress began. It ignores a transparent Go
+// function, which holds no values outside the Lua stack (see State.TryCall).
 //
-// There is no census before cluster version 6, nor in a trial, because a trial that runs out of
-// memory is retried. A census copies each string that it sees for the first time, at one step for
-// each 16 bytes. Without the copy, a short substring could keep the whole original string in
-// memory. It counts these bytes:
+// There is no census before cluster version 6. There is none in a trial (a first attempt with low
+// limits) either, because a trial that runs out of memory is retried. A census copies each string
+// that it sees for the first time, at one step for each 16 bytes. Without the copy, a short
+// substring could keep the whole original string in memory. A census counts these bytes:
 //
-//   - all that the stacks, KEYS and ARGV lead to, and each value that tostring has numbered: as in
-//     meter.go; a part of a string with its length, a captured variable once for each closure,
-//     constants not at all.
-//   - a table: every slot and entry, also an emptied one; at least half of its capacity.
-//   - loadstring, `load` and cjson.new: as in meter.go until the run ends, and the chunk's name
-//     too.
+//   - Everything that is reachable from the stacks, from KEYS and ARGV, or from a value that
+//     tostring has numbered, at the sizes in meter.go. A substring counts with its own length, and
+//     a captured variable once for each closure. Constants do not count.
+//   - For a table, every list slot and entry, even an emptied one, and at least half of the
+//     capacity for each.
+//   - For loadstring and `load`, the compiled source as in meter.go, and the chunk's name too. For
+//     cjson.new, its fixed size. These bytes count until the run ends.
 //
 // A census discards the compiled forms of string patterns. The script pays to compile each one
 // again at its next use.
@@ -38,7 +41,7 @@ const (
 	minFreeDivisor = 16
 
 	transparent = math.MaxInt64 // see frame.began
-	newMark     = 1             // of a string that no census has seen
+	newMark     = 1             // the mark of a string that no census has seen
 )
 
 // Cache is a State.Library with memory that a census can free.
@@ -47,16 +50,17 @@ type Cache interface{ DropCache() }
 // census is one count of the reachable values. No result depends on the order of the visits.
 type census struct {
 	s       *State
-	mark    uint32 // of the objects that it has counted
+	mark    uint32 // the mark that this census sets on the objects that it counts
 	bytes   int64
 	pending []any        // the objects whose references are not yet visited
-	strings []*stringBox // that may share the memory of dead strings
+	strings []*stringBox // strings to copy, as they may share memory with dead strings
 }
 
 // allocated returns all bytes that the run has counted, including the freed ones.
 func (s *State) allocated() int64 { return s.limits.Bytes - s.left.Bytes + s.freed }
 
-// collect makes n more bytes available, or ends the run.
+// collect takes a census to make n more bytes available. It ends the run with ErrBytes if the
+// census frees too little, or if State.Collects is not set.
 func (s *State) collect(n int) {
 	if spare := s.limits.Bytes - s.limits.Bytes/minFreeDivisor - int64(n); s.Collects && n >= 0 {
 		if c := s.takeCensus(); c.bytes <= spare {
@@ -68,9 +72,10 @@ func (s *State) collect(n int) {
 	panic(abort{ErrBytes})
 }
 
-// dropStale clears the slots that ended calls have left above the running function.
+// dropStale clears the stack slots that finished calls have left above the running function, so
+// that a census does not count their values.
 func (s *State) dropStale() {
-	if len(s.frames) == 0 || s.frame().base == 0 { // the body of Run may hold a result there
+	if len(s.frames) == 0 || s.frame().base == 0 { // Run's body may still use a result on the stack
 		return
 	}
 	end := s.top
@@ -109,7 +114,8 @@ func (s *State) takeCensus() *census {
 	return c
 }
 
-// visit counts an object unless it was counted before. It never writes to one that runs share.
+// visit counts an object unless it was counted before. It never marks an object that is shared
+// between runs.
 func (c *census) visit(ref any) {
 	c.s.Step(1)
 	switch o := ref.(type) {
@@ -141,7 +147,8 @@ func (c *census) visit(ref any) {
 	}
 }
 
-// count marks an object and adds its bytes. It reports whether the object had no mark yet.
+// count marks an object and adds its bytes, unless this census has counted it already. It reports
+// whether it counted the object now.
 func (c *census) count(mark *uint32, bytes int) bool {
 	if *mark == c.mark {
 		return false
@@ -181,7 +188,8 @@ func (c *census) visitReferences(ref any) {
 	}
 }
 
-// release lets Go free all that the census has not counted, and gives those bytes back.
+// release lets Go free the objects that the census has not counted, and returns their bytes to the
+// run's allowance.
 func (c *census) release() {
 	s := c.s
 	for _, box := range c.strings {

@@ -1,6 +1,6 @@
 package lua
 
-// closureBytes returns the bytes that a closure of p counts.
+// closureBytes returns the bytes that a run is charged for a closure of p.
 func (p *prototype) closureBytes() int { return functionBytes + upvalueBytes*len(p.captures) }
 
 func (s *State) newClosure(p *prototype, registers []Value, outer *function) Value {
@@ -25,11 +25,11 @@ func capture(upvalues []*Value, captures []int16, registers []Value, outer *func
 
 // closureGroup describes consecutive "local function" statements. Job libraries begin a script with
 // dozens of them, so the interpreter counts and allocates their closures together. Each statement
-// also has its own instruction, for a run that is close to a limit.
+// also keeps its own instruction, as a fallback for when tryClosures returns false.
 type closureGroup struct {
 	members  []groupMember
 	captures []int16 // of all members, in order
-	cost     Cost    // of the members' instructions
+	cost     Cost    // the total cost of the members' instructions
 }
 
 type groupMember struct {
@@ -38,7 +38,8 @@ type groupMember struct {
 	inCell   bool
 }
 
-// add adds an opClosure or opCellClosure, which makes a closure of p.
+// add appends a member to the closure group. in is the member's opClosure or opCellClosure, and p
+// is its function.
 func (g *closureGroup) add(in instruction, p *prototype) {
 	member := groupMember{proto: p, register: in.a, inCell: in.op == opCellClosure}
 	g.members = append(g.members, member)
@@ -50,8 +51,9 @@ func (g *closureGroup) add(in instruction, p *prototype) {
 	}
 }
 
-// tryClosures has the effect of a group's instructions. It does nothing and returns false if they
-// would reach a limit, or if the run must allocate each object alone.
+// tryClosures creates all closures of g at once, with the same effect as the members' own
+// instructions. It does nothing and returns false if that would exceed a limit, or if the run must
+// allocate each object separately (State.Collects).
 func (s *State) tryClosures(g *closureGroup, registers []Value, outer *function) bool {
 	if s.Collects || !s.tryCount(g.cost) {
 		return false

@@ -23,7 +23,7 @@ func coroutineLibrary() Fields {
 	}
 }
 
-// newCoroutine returns a coroutine that will run the first argument.
+// newCoroutine returns a coroutine that will run the function in the current call's first argument.
 func (s *State) newCoroutine() *thread {
 	if f, ok := s.Arg(1).ref.(*function); !ok || f.native != nil {
 		s.ArgError(1, "Lua function expected")
@@ -73,8 +73,8 @@ func coroutineYield(s *State) {
 	s.status = suspended
 }
 
-// resume runs co until it yields or returns, and returns those values. If it fails, the only value
-// is the error.
+// resume runs co until it yields or returns, and returns the values that it yielded or returned. If
+// it fails, ok is false and the only value is the error.
 func (s *State) resume(co *thread, args []Value) (values []Value, ok bool) {
 	s.Step(resumeSteps)
 	if co.status != suspended {
@@ -92,7 +92,7 @@ func (s *State) resume(co *thread, args []Value) (values []Value, ok bool) {
 		if len(co.frames) == 0 {
 			s.enter(co.stack[0].ref.(*function), 0, len(args), allValues)
 		} else {
-			s.leave(co.top-len(args), len(args)) // yield returns
+			s.leave(co.top-len(args), len(args)) // args become the results of yield
 		}
 		s.interpret(0)
 	})
@@ -100,7 +100,7 @@ func (s *State) resume(co *thread, args []Value) (values []Value, ok bool) {
 	case err != nil:
 		values, *co = []Value{err.Value}, thread{status: dead}
 	case co.status == suspended:
-		values = s.Args() // of yield
+		values = s.Args() // the arguments of yield
 	default:
 		values = co.stack[:co.top]
 		*co = thread{status: dead}

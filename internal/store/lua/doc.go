@@ -17,6 +17,16 @@
 //
 // This package has the base library and coroutines. Package library has the other libraries.
 //
+// # Terms
+//
+// A run is one call of State.Run. To count steps or bytes is to charge them to the run's limits. A
+// census adds up the memory that a run can still reach, so that its garbage no longer counts
+// (census.go). A Go function is a function that scripts can call and that is written in Go.
+//
+// A slot holds one value, either on a coroutine's stack (a stack slot) or in a table's list (a list
+// slot). A cell holds a local variable that an inner function captures, and a closure's upvalues
+// point to cells. A frozen table is read-only, so runs can share it.
+//
 // # The language
 //
 // Scripts are written in Lua 5.1, with the base library of Redis 7.0. That library has no print,

@@ -57,8 +57,9 @@ func (s *State) raiseAt(level int, message string) {
 	s.Raise(s.String(position + message))
 }
 
-// position returns "chunk:line: " for the function so many calls up. It returns "" for a Go
-// function, and for a function whose frame a tail call has replaced.
+// position returns "chunk:line: " for a call in progress: level 0 is the running function, 1 its
+// caller, and so on. It returns "" for a Go function, and for a function whose frame a tail call
+// has replaced.
 func (s *State) position(level int) string {
 	i := len(s.frames) - 1
 	for ; i >= 0 && level > 0; i-- {
@@ -72,11 +73,14 @@ func (s *State) position(level int) string {
 	return displayName(f.closure.proto.chunkName, 60) + ":" + line + ": "
 }
 
-// Try calls body, and returns the Lua error that ended it, or nil. Limits and Abort pass through.
+// Try calls body, and returns the Lua error that ended it, or nil. It does not catch an exceeded
+// limit or an Abort.
 func (s *State) Try(body func()) (caught *Error) {
 	frames, top, held, depth := len(s.frames), s.top, s.held, s.depth
 	defer func() {
-		if !s.raising { // to recover an abort and panic again at each level would take quadratic time
+		// Recover only Lua errors. Recovering an abort and panicking again in each nested Try would take
+		// quadratic time.
+		if !s.raising {
 			return
 		}
 		s.raising = false
@@ -91,8 +95,9 @@ func (s *State) Try(body func()) (caught *Error) {
 	return nil
 }
 
-// TryCall is like Try, for a Go function that holds no values outside the stack while body runs. So
-// a census can free the garbage of the functions that body calls.
+// TryCall is like Try, but marks the running Go function as transparent while body runs, so that a
+// census can free the garbage of the functions that body calls. The Go function must hold no values
+// outside the Lua stack during that time.
 func (s *State) TryCall(body func()) *Error {
 	s.frame().began = transparent
 	err := s.Try(body)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A token's kind is its own text for keywords and symbols, and otherwise one of these.
+// The kind of a keyword or symbol is its own text. Any other token has one of these kinds.
 const (
 	nameToken   = "<name>"
 	numberToken = "<number>"
@@ -16,7 +16,7 @@ const (
 type token struct {
 	kind   string
 	raw    string // as in the source
-	text   string // of a string, with its escapes resolved
+	text   string // a string's content, with its escapes resolved
 	number float64
 }
 

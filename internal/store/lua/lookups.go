@@ -1,8 +1,9 @@
 package lua
 
-// lookupCache stores where the constants of scripts were found in frozen tables. Most searches are
-// of this kind, such as the two in "redis.call". Neither a constant nor a frozen table's keys can
-// change, so a result stays valid for all later runs. No count depends on the cache.
+// lookupCache stores the positions at which the string constants of scripts were found in frozen
+// tables. Most searches are of this kind, such as the two in "redis.call". Neither a constant nor a
+// frozen table's keys can change, so a result stays valid for all later runs. The cache does not
+// affect the steps or bytes that a run counts.
 type lookupCache [128]lookup
 
 type lookup struct {
@@ -19,8 +20,8 @@ func (c *lookupCache) get(t *Table, key *stringBox) (position int, ok bool) {
 	return cached.position, cached.key == key && cached.table == t
 }
 
-// find returns the position of a key among the entries of a frozen table, or -1. The key must be a
-// box that runs share.
+// find returns the position of key among the entries of the frozen table t, or -1. key must be a
+// string that is shared between runs, such as a constant.
 func (c *lookupCache) find(t *Table, key *stringBox) int {
 	if position, ok := c.get(t, key); ok {
 		return position

@@ -8,7 +8,7 @@ import (
 // Limits on a source. They bound the Go stack, and keep compilation linear.
 const (
 	maxNesting  = 198  // blocks and operands within each other
-	maxHeight   = 2000 // of an expression, which a chain such as a+b+c raises without nesting
+	maxHeight   = 2000 // the height of an expression's tree; a+b+c raises it without nesting
 	maxLocals   = 200
 	maxUpvalues = 60
 )
@@ -20,7 +20,7 @@ type parser struct {
 	visible   map[string]*variable
 	constants map[string]Value // see stringConstant
 	nesting   int
-	steps     int32 // of the current statement so far
+	steps     int32 // the steps of the current statement so far
 }
 
 // parse returns the main function of a source, or panics with a syntaxError.
@@ -114,7 +114,8 @@ func (p *parser) closeScope(n int) {
 	p.function.scope = p.function.scope[:n]
 }
 
-// resolve returns the expression for a name, and records a capture in each function it crosses.
+// resolve returns the expression for a name. If the name is a local variable of an outer function,
+// resolve adds it to the upvalues of the current function and of each function in between.
 func (p *parser) resolve(name string) *expr {
 	v := p.visible[name]
 	if v == nil {
@@ -161,7 +162,8 @@ func (p *parser) statements() (first *statement) {
 	return first
 }
 
-// counted returns a statement that fill has parsed, with its steps.
+// counted calls fill to parse a new statement, and returns the statement with its steps set. It
+// also updates the function's width (meter.go).
 func (p *parser) counted(fill func(*statement)) *statement {
 	s, outer := &statement{line: p.line}, p.steps
 	p.steps = 1

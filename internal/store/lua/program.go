@@ -11,8 +11,9 @@ type Program struct{ main function }
 // Value returns the program's main function.
 func (p *Program) Value() Value { return Value{ref: &p.main} }
 
-// Compile compiles a source, or returns its first syntax error. Messages call the source "name" if
-// chunkName is "@name" or "=name". The caller must limit the source's length: see CompileCost.
+// Compile compiles a source, or returns its first syntax error. If chunkName is "@name" or "=name",
+// error messages refer to the source as "name". The caller must limit the source's length: see
+// CompileCost.
 func Compile(chunkName, source string) (program *Program, err error) {
 	defer func() {
 		switch e := recover().(type) {
@@ -49,18 +50,20 @@ func displayName(name string, width int) string {
 
 // prototype is a compiled function, which all its closures share.
 type prototype struct {
-	code       []instruction
-	constants  []Value
-	sources    []int32 // of opLoads
-	functions  []*prototype
-	groups     []closureGroup // of opClosures
-	captures   []int16        // for each upvalue: the outer function's register r, or its upvalue ^r
-	names      []operandName  // in the order of the code
+	code      []instruction
+	constants []Value
+	sources   []int32 // the operands of the opLoads instructions
+	functions []*prototype
+	groups    []closureGroup // the closure groups of the opClosures instructions
+	// captures has the origin of each upvalue: r for the outer function's register r, or ^i for the
+	// outer function's upvalue i.
+	captures   []int16
+	names      []operandName // in the order of the code
 	chunkName  string
 	parameters int
 	variadic   bool
 	registers  int
-	width      int // the stack slots that a call counts, whatever the number of registers
+	width      int // the stack slots that a call pays for, regardless of registers (meter.go)
 }
 
 // instruction is an operation of the register machine. In the comments on opcodes, A, B and C are
@@ -69,13 +72,14 @@ type prototype struct {
 type instruction struct {
 	op      opcode
 	when    bool  // the outcome on which a test jumps
-	steps   int32 // of the statements that begin here
+	steps   int32 // the cost of the statements that begin at this instruction
 	a, b, c int32
 	line    int32
 }
 
-// allValues, as a count of results, keeps them all. As a count of inputs, it means the registers up
-// to the last result of the previous instruction.
+// allValues can take the place of a count in an instruction. As a count of results, it keeps all
+// results. As a count of inputs, it means the registers up to the last result of the previous
+// instruction.
 const allValues = -1
 
 type opcode uint8
@@ -117,15 +121,15 @@ const (
 	opTailCall           // like opCall, but a Lua function takes over the frame
 	opReturn             // return b registers from a on
 
-	// These jump to instruction a.
+	// These jump to instruction a. The four tests jump if their outcome equals instruction.when.
 	opJump
-	opTest       // on B
-	opEqual      // on B == C
-	opLess       // on B < C
-	opLessEqual  // on B <= C
-	opStartCount // always, after checking a numeric loop's start, limit and step, from b on
-	opCount      // if that loop goes on; its variable is register b+3
-	opIterate    // if the generic loop at b goes on; its c variables begin at register b+3
+	opTest       // tests B
+	opEqual      // tests B == C
+	opLess       // tests B < C
+	opLessEqual  // tests B <= C
+	opStartCount // checks a numeric loop's start, limit and step (registers b to b+2), and jumps
+	opCount      // jumps if the numeric loop at b continues; its variable is register b+3
+	opIterate    // jumps if the generic loop at b continues; its c variables begin at register b+3
 
 	// These occur only in the syntax tree.
 	opNotEqual

@@ -23,11 +23,11 @@ const (
 	orExpr       // left or right
 )
 
-// expr is a node of an expression. It is compact because a source can have one for each byte.
+// expr is a node of an expression. It is compact because a source can have one node for each byte.
 type expr struct {
 	kind        exprKind
 	op          opcode
-	height      uint16 // of the tree below, through function bodies too
+	height      uint16 // the height of this subtree, including nested function bodies
 	line        int32
 	left, right *expr
 	data        any
@@ -70,7 +70,7 @@ const (
 type statement struct {
 	kind            statementKind
 	line            int32
-	steps           int32 // without those of the body
+	steps           int32 // the statement's cost, not counting its body
 	variables       []*variable
 	targets, values []*expr
 	body, next      *statement
@@ -82,9 +82,9 @@ func (s *statement) isLocalFunction() bool { return s != nil && s.kind == localF
 type variable struct {
 	name     string
 	owner    *functionSyntax
-	shadowed *variable // has the same name, in an outer scope
+	shadowed *variable // the variable of the same name that this one hides
 	used     bool
-	captured bool  // by an inner function; its register then holds a cell, a *Value
+	captured bool  // an inner function uses it, so its register holds a cell (a *Value)
 	register int32 // set by the compiler
 }
 
@@ -98,7 +98,7 @@ type functionSyntax struct {
 	upvalues   []*variable
 	body       *statement
 	width      int    // the maximum of a statement's steps plus the local variables in its scope
-	height     uint16 // of its highest expression
+	height     uint16 // the height of its highest expression tree
 
 	// While the function is being parsed:
 	scope []*variable

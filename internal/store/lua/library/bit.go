@@ -25,7 +25,8 @@ func bitLibrary() lua.Fields {
 	}
 }
 
-// checkBits returns argument i modulo 2^32. The addition rounds it to an integer in the low bits.
+// checkBits returns argument i modulo 2^32. Adding 1.5 × 2^52 rounds the number to an integer, and
+// leaves that integer in the low bits of the float64.
 func checkBits(s *lua.State, i int) uint32 {
 	s.Step(1)
 	return uint32(portable.Bits(s.CheckNumber(i) + 0x1.8p52))

@@ -71,7 +71,7 @@ func readDirective(s *lua.State, format string) (d directive, rest string) {
 
 func (d directive) has(flag byte) bool { return strings.IndexByte(d.flags, flag) >= 0 }
 
-// write formats argument arg.
+// write formats the call's argument number arg, and adds the result to out.
 func (d directive) write(out *buffer, arg int) {
 	switch s := out.s; d.verb {
 	case 'd', 'i':
@@ -116,7 +116,8 @@ func (d directive) sign(negative bool) string {
 	return ""
 }
 
-// pad fills the width. Zeros, if they are allowed, go between the prefix and the body.
+// pad joins prefix and body, and pads them to the directive's width. Zeros, if they are allowed, go
+// between the prefix and the body.
 func (d directive) pad(prefix, body string, allowZeros bool) string {
 	if d.verb < 'a' {
 		body = strings.ToUpper(body)
@@ -178,8 +179,8 @@ func (d directive) float(s *lua.State, x float64) string {
 	return d.pad(sign, mantissa, true)
 }
 
-// formatFloat counts and formats a finite number. Many digits need arithmetic on big numbers, whose
-// length grows with the exponent.
+// formatFloat formats a finite number, and counts the steps. A result with many digits costs more,
+// because it needs arithmetic on big numbers, whose length grows with the exponent.
 func formatFloat(s *lua.State, x float64, verb byte, precision int) string {
 	s.Step(floatSteps)
 	_, exponent := math.Frexp(x)

@@ -16,7 +16,8 @@ type jsonOptions struct {
 	sparseConvert, encodeInvalid, decodeInvalid, keepBuffer      toggle
 }
 
-// toggle is a setting that is on or off. Invalid numbers can also be encoded as null.
+// toggle is the value of a setting that is on or off. encode_invalid_numbers has a third value,
+// asNull, which encodes such numbers as null.
 type toggle string
 
 const (
@@ -32,7 +33,8 @@ var defaultJSONOptions = jsonOptions{
 	sparseConvert: off, encodeInvalid: off, decodeInvalid: on, keepBuffer: on,
 }
 
-// jsonLibrary returns a cjson with its own options, or with the run's if own is nil.
+// jsonLibrary returns the fields of a cjson table. Its functions use the options in own, or the
+// run's options if own is nil.
 func jsonLibrary(own *jsonOptions) lua.Fields {
 	bind := func(f func(*lua.State, *jsonOptions)) lua.Value {
 		return lua.Func(func(s *lua.State) { f(s, cmp.Or(own, &stateOf(s).json)) })
@@ -89,7 +91,8 @@ func jsonNew(s *lua.State) {
 	s.Push(t.Value())
 }
 
-// setInteger stores an argument, unless it is nil, and returns the setting to the script.
+// setInteger stores argument arg in setting, unless the argument is nil. It pushes the setting's
+// value as a result for the script.
 func setInteger(s *lua.State, arg int, setting *int, low, high int) {
 	n := s.OptInt(arg, *setting)
 	if n < low || n > high {

@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
-// token is the kind of a token, or its defect, as error messages name it.
+// token is the kind of a JSON token, spelled as in error messages. For an invalid token, it is a
+// description of the defect.
 type token string
 
 const (
@@ -43,7 +44,7 @@ type jsonDecoder struct {
 
 	token      token
 	start, end int       // the offsets of the token
-	scalar     lua.Value // its value, or nil
+	scalar     lua.Value // the token's value, or nil if it is not a scalar
 }
 
 func jsonDecode(s *lua.State, o *jsonOptions) {
@@ -221,8 +222,8 @@ func (d *jsonDecoder) readNumber(text string) {
 	d.emit(numberToken, sign+length, lua.Number(x))
 }
 
-// numeralLength measures the unsigned number at the start of text. Infinity, NaN, hexadecimal
-// numbers and leading zeros are not standard.
+// numeralLength returns the length of the unsigned number at the start of text. standard is false
+// for infinity, NaN, hexadecimal numbers and leading zeros, which JSON does not allow.
 func numeralLength(text string) (length int, standard bool) {
 	switch {
 	case startsWith(text, "infinity"):
@@ -243,7 +244,8 @@ func numeralLength(text string) (length int, standard bool) {
 	return floatLength(text, &classes['d'], "e"), byteAt(text, 0) != '0' || !isDigit(byteAt(text, 1))
 }
 
-// floatLength measures digits with an optional point and exponent.
+// floatLength returns the length of the number at the start of text: digits, with an optional point
+// and exponent. exponent is the letter that introduces the exponent.
 func floatLength(text string, digits *byteSet, exponent string) int {
 	n := digits.span(text)
 	if byteAt(text, n) == '.' && (n > 0 || digits.has(byteAt(text, 1))) {
@@ -265,7 +267,8 @@ func signLength(text string) int {
 	return 0
 }
 
-// startsWith reports whether text starts with a lower-case prefix, in either case.
+// startsWith reports whether text starts with prefix, ignoring the case of text. prefix must be in
+// lower case.
 func startsWith(text, prefix string) bool {
 	for i := range len(prefix) {
 		if c := byteAt(text, i); c != prefix[i] && (c < 'A' || c|0x20 != prefix[i]) {

@@ -85,7 +85,8 @@ func (e *jsonEncoder) number(v lua.Value) string {
 	return text
 }
 
-// shape returns the number of keys of t, and the largest if all are array indexes, or else 0.
+// shape returns the number of keys of t. If all keys are array indexes, length is the largest one.
+// Otherwise it is 0.
 func shape(s *lua.State, t *lua.Table) (keys, length int) {
 	isArray := true
 	for k := range s.All(t) {
@@ -102,7 +103,8 @@ func shape(s *lua.State, t *lua.Table) (keys, length int) {
 	return keys, length
 }
 
-// arrayLength returns 0 for a table that is encoded as an object.
+// arrayLength returns the length of the JSON array that encodes t, or 0 if t is encoded as an
+// object.
 func (e *jsonEncoder) arrayLength(t *lua.Table) int {
 	keys, length := shape(e.s, t)
 	if e.sparseRatio == 0 || length <= max(keys*e.sparseRatio, e.sparseSafe) {

@@ -6,11 +6,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
-// noMatch takes the place of an offset.
+// noMatch is returned in place of an offset when matching fails.
 const noMatch = -1
 
-// search returns the offsets of the first match that starts at from or, unless the search is
-// anchored, after it.
+// search returns the offsets of the first match that starts at or after the offset from. If
+// anchored is set, the match must start exactly there. end is noMatch if there is no match.
 func (p *pattern) search(s *lua.State, text string, from int, anchored bool) (start, end int) {
 	for start = from; start <= len(text); start++ {
 		if end = p.matchAt(s, text, start); end != noMatch || anchored {
@@ -20,7 +20,7 @@ func (p *pattern) search(s *lua.State, text string, from int, anchored bool) (st
 	return start, noMatch
 }
 
-// matchAt returns the end of the match that starts at an offset.
+// matchAt returns the end of the match that starts at the offset at, or noMatch.
 func (p *pattern) matchAt(s *lua.State, text string, at int) int {
 	choice := -1 // the latest item with an open choice
 	for i := 0; i < len(p.items); i++ {
@@ -44,7 +44,8 @@ func (p *pattern) matchAt(s *lua.State, text string, at int) int {
 	return at
 }
 
-// retry moves a repetition to its next choice, and returns its new end.
+// retry backtracks into a repetition: it makes a greedy one a byte shorter, and a lazy one a byte
+// longer. It returns the new end, or noMatch if no choice is left.
 func (it *item) retry(text string) int {
 	switch {
 	case it.kind != lazy && it.end > it.minEnd:
@@ -57,7 +58,8 @@ func (it *item) retry(text string) int {
 	return it.end
 }
 
-// advance matches one item at an offset, with its first choice, and returns the offset after it.
+// advance matches one item at the offset at, and returns the offset after it, or noMatch. A
+// repetition takes its first choice: the longest, or the empty one if it is lazy.
 func (p *pattern) advance(s *lua.State, it *item, text string, at int) int {
 	rest, n, ok := text[at:], 0, true
 	switch it.kind {
@@ -101,8 +103,8 @@ func (p *pattern) advance(s *lua.State, it *item, text string, at int) int {
 	return at + n
 }
 
-// balance reads from an opening byte to the closing one that belongs to it. It returns the number
-// of bytes read, also if it fails.
+// balance matches %b: it reads from an opening byte to the matching closing byte. It returns the
+// number of bytes read, even if it fails.
 func balance(text string, opening, closing byte) (n int, ok bool) {
 	if text == "" || text[0] != opening {
 		return 0, false
@@ -119,8 +121,8 @@ func balance(text string, opening, closing byte) (n int, ok bool) {
 	return n, depth == 0
 }
 
-// captured returns capture i, from 0, of the latest match in text. A pattern without captures
-// captures the whole match.
+// captured returns capture i, counted from 0, of the latest match in text. whole is the matched
+// string, which is capture 0 of a pattern without captures.
 func (p *pattern) captured(s *lua.State, i int, text, whole string) lua.Value {
 	switch {
 	case i == 0 && len(p.captures) == 0:

@@ -7,7 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua/portable"
 )
 
-// The first bytes of MessagePack's values. The wider forms of a type follow its narrowest.
+// The tags, or first bytes, of MessagePack values. The wider forms of a type have the tags that
+// follow the tag of its narrowest form.
 const (
 	tagFixMap   = 0x80
 	tagFixArray = 0x90
@@ -26,7 +27,7 @@ const (
 	tagNegative = 0xe0
 )
 
-// maxPackDepth is the depth below which tables are packed as nil.
+// maxPackDepth limits the nesting of packed tables. A table that is nested deeper is packed as nil.
 const maxPackDepth = 16
 
 func msgpackLibrary() lua.Fields {
@@ -85,7 +86,8 @@ func (p *packer) tagged(tag byte, size int, n uint64) {
 	putInteger(piece[1:], n, true)
 }
 
-// unsigned writes n in the narrowest form that holds it, from the given tag and size on.
+// unsigned writes n in the narrowest form that holds it. tag and size describe the first form to
+// try, and each further tag doubles the size.
 func (p *packer) unsigned(tag byte, size int, n uint64) {
 	for n>>(8*size) != 0 {
 		tag, size = tag+1, 2*size

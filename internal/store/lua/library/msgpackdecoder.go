@@ -6,11 +6,13 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
-// maxReserved limits the space that a table gets for a length that the input only claims.
+// maxReserved limits the capacity that is reserved for a decoded table, because the input may claim
+// a length that it does not have.
 const maxReserved = 16
 
-// msgpackUnpack returns the next offset, or -1 at the end, and up to limit values from an offset.
-// If limit and offset are both 0, it returns all values and no offset.
+// msgpackUnpack decodes up to limit values, starting at offset. It pushes the next offset, or -1 at
+// the end of the input, and then the values. If limit and offset are both 0, it pushes all values
+// and no offset.
 func msgpackUnpack(s *lua.State, limit, offset int) {
 	data := s.CheckString(1)
 	switch {

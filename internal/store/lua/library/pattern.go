@@ -12,7 +12,8 @@ const maxCaptures = 32
 // pattern is a compiled pattern, and the state of its latest match.
 //
 // Lua's patterns repeat only single bytes, so a match passes each item once, and each item has at
-// most one open choice. The choice is stored in the item: matching needs no stack and no recursion.
+// most one open choice, that is, a point to backtrack to. The choice is stored in the item, so
+// matching needs no stack and no recursion.
 type pattern struct {
 	items    []item
 	captures []capture
@@ -52,7 +53,8 @@ type capture struct {
 	closed, isPosition bool
 }
 
-// patternOf returns the compiled form of source. A run compiles each pattern once.
+// patternOf returns the compiled form of source. A run caches each pattern that it has compiled,
+// until a census drops the cache.
 func patternOf(s *lua.State, source string) *pattern {
 	s.Step(searchSteps)
 	s.Scan(len(source))

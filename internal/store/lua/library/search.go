@@ -36,8 +36,8 @@ func stringFind(s *lua.State) {
 	}
 }
 
-// findPlain returns the offset of needle. It avoids strings.Index, whose worst case is quadratic
-// and cannot be counted.
+// findPlain returns the offset of the first needle in text at or after from, or noMatch. It avoids
+// strings.Index, whose worst case is quadratic and whose work cannot be counted.
 func findPlain(s *lua.State, text, needle string, from int) int {
 	s.Step(searchSteps)
 	if needle == "" {
@@ -75,7 +75,7 @@ func stringGmatch(s *lua.State) {
 	}
 	p, from := patternOf(s, source), 0
 	s.Push(s.NewFunc(subject, patternBytes+patternItemBytes*len(source), func(s *lua.State) {
-		text, _ := subject.AsString() // a census may have moved it
+		text, _ := subject.AsString() // a census may have replaced the bytes with a copy
 		if start, end := p.search(s, text, from, false); end != noMatch {
 			from = max(end, start+1)
 			p.pushCaptures(s, text, text[start:end])
@@ -142,8 +142,9 @@ func (r *replacer) expand(template, whole string) {
 	}
 }
 
-// lookUp writes the replacement that a table or a function has for the match. Either may run code
-// that matches the same pattern again, so the captures are read first.
+// lookUp writes the replacement that source, a table or a function, provides for the match. Either
+// may run code that matches the same pattern again and overwrites its captures, so the captures are
+// read first.
 func (r *replacer) lookUp(source lua.Value, whole string) {
 	var result lua.Value
 	if first := r.captured(r.s, 0, r.text, whole); source.Type() == lua.TypeTable {

@@ -84,7 +84,8 @@ func stringRep(s *lua.State) {
 	s.Push(s.String(strings.Repeat(text, n)))
 }
 
-// transform returns a function that changes a copy of its argument in place.
+// transform returns a Lua library function that copies its string argument, applies change to the
+// copy, and returns the copy.
 func transform(change func(text []byte)) lua.Value {
 	return lua.Func(func(s *lua.State) {
 		text, out := s.CheckString(1), newBuffer(s)
@@ -96,7 +97,8 @@ func transform(change func(text []byte)) lua.Value {
 	})
 }
 
-// flipCase changes the case of the 26 letters from first on.
+// flipCase flips the case of the letters in text that have the same case as first, which is 'a' or
+// 'A'.
 func flipCase(text []byte, first byte) {
 	for i, c := range text {
 		var flip byte

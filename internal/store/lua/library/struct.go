@@ -21,7 +21,8 @@ func structLibrary() lua.Fields {
 	}
 }
 
-// layout reads the fields of a format. Its sizes and default byte order are those of amd64.
+// layout parses a format string of the struct library, one field at a time. Its sizes and default
+// byte order are those of amd64.
 type layout struct {
 	s         *lua.State
 	format    string // the unread part
@@ -29,7 +30,7 @@ type layout struct {
 	alignment int
 	lenient   bool // ignore unknown letters and digits, as struct.size does
 
-	option byte // of the current field
+	option byte // the format letter of the current field
 	size   int
 }
 
@@ -89,7 +90,7 @@ func (l *layout) number(fallback int) (n int) {
 	return n
 }
 
-// padding returns the number of bytes that align the current field after an offset.
+// padding returns the number of bytes to insert at offset so that the current field is aligned.
 func (l *layout) padding(offset int) int {
 	if l.size == 0 || l.option == 'c' {
 		return 0
@@ -98,7 +99,7 @@ func (l *layout) padding(offset int) int {
 	return (mask + 1 - offset&mask) & mask
 }
 
-// putInteger stores the low bytes of n in a field of zeros.
+// putInteger stores the low bytes of n in field, which must be zeroed.
 func putInteger(field []byte, n uint64, bigEndian bool) {
 	for i := range min(len(field), 8) {
 		field[i] = byte(n >> (8 * i))
@@ -202,7 +203,7 @@ func structUnpack(s *lua.State) {
 	if byteAt(l.format, 0) != 0 {
 		take(0) // Redis checks the offset before the first option
 	}
-	last := lua.Nil // held back, because c0 consumes it as a length
+	last := lua.Nil // the latest result, not pushed yet because c0 may consume it as a length
 	yield := func(v lua.Value) {
 		if !s.CanPush(2) {
 			s.Errorf("stack overflow (too many results)")

@@ -91,7 +91,8 @@ func Pow(a, b float64) float64 {
 	return math.Ldexp(fraction.hi, exponent)
 }
 
-// integerPower squares and multiplies the fraction of a, which cannot overflow.
+// integerPower returns a^n by repeated squaring. It works on the fraction of a, whose powers cannot
+// overflow, and applies the binary exponent at the end.
 func integerPower(a float64, n int) float64 {
 	fraction, exponent := math.Frexp(a)
 	if fraction == 0.5 {

@@ -42,7 +42,7 @@ func Uint64(x float64) uint64 {
 	return uint64(Int64(x))
 }
 
-// Bits is math.Float64bits with one encoding for every NaN, which 0/0 has on amd64.
+// Bits is like math.Float64bits, but gives every NaN the same encoding: the bits of 0/0 on amd64.
 func Bits(x float64) uint64 {
 	if math.IsNaN(x) {
 		return 0xfff8 << 48

@@ -56,7 +56,8 @@ func (a wide) scale(n int) wide { return wide{math.Ldexp(a.hi, n), math.Ldexp(a.
 // series holds the coefficients of a power series, from the constant term on.
 type series []wide
 
-// at evaluates the series. The later half of the terms is too small to need more than a float64.
+// at evaluates the series at x. The higher half of the terms is so small that a float64 is precise
+// enough for it.
 func (s series) at(x wide) wide {
 	var sum wide
 	i := len(s) - 1
@@ -95,5 +96,5 @@ var (
 	atanhSeries = inverseOdds(19)             // atanh(x)/x in x², or atan(x)/x in -x²
 )
 
-// tiny bounds the arguments for which sin(x), tan(x) and their like round to x.
+// tiny is the magnitude below which sin(x), tan(x) and similar functions round to x.
 const tiny = 0x1p-28
