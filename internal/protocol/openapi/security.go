@@ -7,9 +7,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// Secure adds to each operation of a document the role that its token needs, and the response 401.
-// roleOf gets the method in upper case, and returns 0 for a route that the node lacks. If optional
-// is true, the node also serves callers without a token.
+// Secure returns the document with two additions to each operation that requires a role: that role,
+// and the response 401. roleOf receives the method in upper case, and returns 0 for a route that
+// the node does not have. If optional is true, the node also serves callers without a token.
 func Secure(
 	document []byte, optional bool, roleOf func(method, path string) operation.Role,
 ) []byte {

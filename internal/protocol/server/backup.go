@@ -34,7 +34,8 @@ func (s *Server) startBackup(c *Config) {
 	})
 }
 
-// stopBackup writes the last entries of a node that has stopped.
+// stopBackup ends the continuous backup, which first writes the log entries that are still queued.
+// Call it after the node has stopped.
 func (s *Server) stopBackup() {
 	if s.backup != nil {
 		s.backup.Close()

@@ -7,16 +7,18 @@ import (
 	"github.com/drystone-store/drystone/internal/node/memory"
 )
 
-// heapEvery is how often the node learns the size of the heap. Writes go on for that long after the
-// heap is full.
+// heapEvery is how often the server measures the heap and reports its size to the node. The node
+// may therefore accept writes for that long after the heap has become full.
 const heapEvery = 100 * time.Millisecond
 
-// smallHeapEvery replaces heapEvery while the heap is too far from its limit to reach it that soon.
+// smallHeapEvery replaces heapEvery while the heap is so far below its limit that it cannot reach
+// the limit within this longer interval.
 const smallHeapEvery = 500 * time.Millisecond
 
 // heapInterval returns the time until the heap must be measured again.
 func heapInterval(h health.Heap) time.Duration {
-	// The heap may have doubled since the last garbage collection, and grows by less than 2 GiB/s.
+	// Estimate the worst case at the end of smallHeapEvery: the heap may have doubled since the last
+	// garbage collection, and it grows by less than 2 GiB/s, which is 1 GiB per interval.
 	h.Live = 2*h.Live + 1<<30
 	if h.Tight() {
 		return heapEvery

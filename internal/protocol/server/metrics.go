@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/metrics"
 )
 
-// scrape implements web.Config.Metrics.
+// scrape returns the text of /metrics, without the queues whose names do not begin with the prefix
+// of the caller's token. It implements web.Config.Metrics.
 func (s *Server) scrape(tokenPrefix string) []byte {
 	isHidden := func(q metrics.Queue) bool { return !strings.HasPrefix(q.Name, tokenPrefix) }
 	return s.metrics.Text(slices.DeleteFunc(s.queues.read(), isHidden)...)
@@ -37,7 +38,7 @@ func (s *Server) sample() metrics.Sample {
 	return sample
 }
 
-// authFailures returns the value of metrics.Sample.AuthFailures.
+// authFailures returns the number of failed authentications, by protocol and reason.
 func (s *Server) authFailures() map[string]map[string]uint64 {
 	all := map[string]map[string]uint64{
 		"http": s.api.AuthFailures().ByReason(), "peer": {"handshake": s.node.FailedHandshakes()},
@@ -48,7 +49,8 @@ func (s *Server) authFailures() map[string]map[string]uint64 {
 	return all
 }
 
-// resources implements web.Config.Resources.
+// resources adds the heap size and the free disk space to status, and returns when the continuous
+// backup was last up to date. It implements web.Config.Resources.
 func (s *Server) resources(status *api.Status) (backup time.Time) {
 	status.HeapBytes, status.MaxHeapBytes = s.heapBytes.Load(), uint64(s.maxHeapBytes.Load())
 	if free := s.node.DiskFree(); free >= 0 {

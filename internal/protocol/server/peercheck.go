@@ -14,9 +14,10 @@ const (
 	peerCheckTimeout = 2 * time.Second
 )
 
-// checkPeers opens a trial connection to each peer after the node's peer certificate or CAs have
-// changed, until all peers have accepted one or the server stops. A change affects only new
-// connections, so otherwise nobody would notice that the nodes' files disagree before a restart.
+// checkPeers opens a test connection to each peer after the node's peer certificate or CAs have
+// changed, and retries until all peers have accepted one. It runs until the server stops. A change
+// affects only new connections, so without this check a mismatch between the nodes' files would go
+// unnoticed until a restart.
 func (s *Server) checkPeers() {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
@@ -25,7 +26,9 @@ func (s *Server) checkPeers() {
 	}()
 	poll := time.NewTicker(peerCheckEvery)
 	defer poll.Stop()
-	var accepted, tried uint64 // values of PeerChanges
+	// accepted and tried are values of Keyring.PeerChanges: the last one that all peers accepted, and
+	// the last one that was tested.
+	var accepted, tried uint64
 	for {
 		select {
 		case <-ctx.Done():
@@ -49,7 +52,9 @@ func (s *Server) checkPeers() {
 	}
 }
 
-// tryPeers returns the message about a peer whose TLS settings do not match this node's, or "".
+// tryPeers opens a test connection to each peer. problem describes the first peer whose TLS
+// settings do not match this node's, or is "". allAccepted reports whether every connection
+// succeeded.
 func (s *Server) tryPeers(ctx context.Context) (problem string, allAccepted bool) {
 	status, allAccepted := s.gateway.LocalStatus()
 	for _, m := range status.Members {

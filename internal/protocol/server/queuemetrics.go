@@ -17,15 +17,17 @@ const (
 
 	// queueReadTimeout bounds a scrape's wait for the leader, and then its wait for the applier.
 	queueReadTimeout = 750 * time.Millisecond
-	// queuePollEvery is how often the warning and the log clock are updated without a scrape.
+	// queuePollEvery is how often the queues are read without a scrape, to update the warning
+	// TooManyQueues and the estimate of log time.
 	queuePollEvery = 2 * time.Second
 )
 
-// QueueListing is the store's read of its queues. A service has none.
+// QueueListing has the functions with which the server lists the store's queues for their metrics.
+// A service has no queues, and so no QueueListing.
 type QueueListing struct {
-	// Query encodes a read of the first queues with a prefix.
+	// Query encodes a read of at most limit queues whose names begin with prefix.
 	Query func(prefix string, limit int) []byte
-	// Decode returns the queues of its reply, with their ages at a log time.
+	// Decode returns the queues in the reply to such a read. It computes their ages as of logTime.
 	Decode func(reply []byte, logTime uint64) []metrics.Queue
 }
 
@@ -33,7 +35,7 @@ type QueueListing struct {
 type queueReader struct {
 	server   *Server
 	listing  *QueueListing
-	prefixes []string                  // none begins with an earlier one
+	prefixes []string                  // no prefix begins with an earlier one in the list
 	logStart atomic.Pointer[time.Time] // log time 0 on this node's monotonic clock
 }
 
@@ -50,7 +52,8 @@ func newQueueReader(s *Server, c *Config) *queueReader {
 			}
 		}
 	}
-	// The whole values come first, so that their parts cannot crowd their queues out.
+	// The whole values come before their parts, so that the queues that match only a part cannot use
+	// up maxMetricQueues first.
 	for _, prefixes := range [][]string{c.QueueMetrics, parts} {
 		for _, prefix := range slices.Sorted(slices.Values(prefixes)) {
 			if !hasAnyPrefix(prefix, r.prefixes) {
@@ -78,8 +81,8 @@ func (r *queueReader) poll() {
 	}
 }
 
-// read returns the queues from this node's state, and updates the warning. It returns nil if the
-// state cannot be read in time.
+// read returns the selected queues from this node's state, and sets or clears the warning
+// TooManyQueues. It returns nil if the state cannot be read in time.
 func (r *queueReader) read() (queues []metrics.Queue) {
 	if len(r.prefixes) == 0 {
 		return nil
@@ -91,7 +94,9 @@ func (r *queueReader) read() (queues []metrics.Queue) {
 	for i, prefix := range r.prefixes {
 		limit := maxMetricQueues + 1
 		for _, q := range queues {
-			if !strings.HasPrefix(q.Name, prefix) { // the others are listed again, and skipped
+			// A queue that was found earlier and has this prefix too will be listed again and skipped, so it
+			// must not reduce the limit.
+			if !strings.HasPrefix(q.Name, prefix) {
 				limit--
 			}
 		}
@@ -108,7 +113,8 @@ func (r *queueReader) read() (queues []metrics.Queue) {
 			queues = append(queues, q)
 		}
 		if len(queues) > maxMetricQueues {
-			// The message has no names, because tokens with any prefix see it.
+			// The message names no queue, because it is also shown to callers whose tokens are limited to
+			// another prefix.
 			r.server.warnings.Set(warning.TooManyQueues, "", "more than 1,000 queues match "+
 				"--queue-metrics, and only the first 1,000 have metrics. Use longer prefixes, or delete "+
 				"unused stacks")
@@ -119,8 +125,9 @@ func (r *queueReader) read() (queues []metrics.Queue) {
 	return queues
 }
 
-// syncClock waits until the node has caught up, and returns the leader's log time, which advances
-// without entries too. If no leader answers, it extrapolates from the last answer, or returns 0.
+// syncClock waits until the node has caught up with the leader, and returns the leader's log time,
+// which advances even while no entries are written. If no leader answers, it extrapolates from the
+// last answer. It returns 0 if there has never been one.
 func (r *queueReader) syncClock(status *api.Status) uint64 {
 	if status.LeaderID != 0 && status.ClusterVersion >= api.TimedReadsSince {
 		ctx, cancel := context.WithTimeout(context.Background(), queueReadTimeout)

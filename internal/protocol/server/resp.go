@@ -12,40 +12,43 @@ import (
 	"github.com/drystone-store/drystone/internal/node"
 )
 
-// Protocol is the server of a client port besides HTTP.
+// Protocol is a server for a client protocol other than HTTP, such as the Redis protocol.
 type Protocol interface {
 	// Serve accepts connections until the listener fails. It returns nil after Shutdown.
 	Serve(net.Listener) error
-	// ServeSentinel is like Serve, for a further port that only directs clients to the first.
+	// ServeSentinel is like Serve, for a second port that only directs clients to the port of Serve.
 	ServeSentinel(net.Listener) error
-	// PrepareTransfer is node.Config.PrepareTransfer.
+	// PrepareTransfer gets the clients ready for a planned change of the leader, and reports whether
+	// they are ready. It is called repeatedly, and must not block (see node.Config.PrepareTransfer).
 	PrepareTransfer() bool
 	// Stop moves the clients away before a planned stop, while the node still serves requests.
 	Stop(ctx context.Context)
 	// Shutdown closes the listener and the connections. It waits for replies until ctx ends.
 	Shutdown(ctx context.Context)
-	// AuthFailures returns the counts of the callers that the port has turned away.
+	// AuthFailures returns the port's counters of failed authentications.
 	AuthFailures() *gateway.AuthFailures
-	// Undelivered returns the value of metrics.Sample.Undelivered.
+	// Undelivered returns the number of popped items that were not delivered, by outcome.
 	Undelivered() map[string]uint64
-	// WaitingReturns returns the value of metrics.Sample.WaitingReturns.
+	// WaitingReturns returns the number of undelivered items that have not been put back yet.
 	WaitingReturns() uint64
-	// LimitRefusals returns the value of metrics.Sample.LimitRefusals.
+	// LimitRefusals returns the number of commands that a limit has refused, by limit.
 	LimitRefusals() map[string]uint64
 }
 
-// Port is what a Protocol needs of its node.
+// Port holds the parts and settings of the node that a Protocol needs.
 type Port struct {
 	Gateway *gateway.Gateway
 	Log     *slog.Logger
 	TLS     *tls.Config // nil: the port has no TLS
-	// Plain is not nil under Config.AllowPlain. It counts a request that only that has let in.
+	// Plain counts a request that is served only because Config.AllowPlain is set. It is nil if
+	// AllowPlain is not set.
 	Plain     func()
 	HasTokens bool          // the node has a tokens file
 	Wait      time.Duration // Config.RESPWait
 
-	Warnings       *warning.Board
-	MaxConnections func() int                                // of all protocols together
+	Warnings *warning.Board
+	// MaxConnections returns the limit on the connections of all protocols together.
+	MaxConnections func() int
 	Leadership     func() (node.Leadership, <-chan struct{}) // see node.Node.Leadership
 }
 

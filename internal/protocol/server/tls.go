@@ -25,7 +25,8 @@ type CertificateError struct{ Cause error }
 func (e *CertificateError) Error() string { return e.Cause.Error() }
 func (e *CertificateError) Unwrap() error { return e.Cause }
 
-// openKeyring loads the node's certificates, and completes c with what follows from them.
+// openKeyring loads the node's certificates, and sets the fields of c that depend on TLS: the
+// advertised HTTP address, the host names and the security of peer connections.
 func (s *Server) openKeyring(c *Config) (err error) {
 	c.Node.AdvertiseHTTP = c.advertisedHTTP()
 	if c.AllowPlain {
@@ -69,11 +70,12 @@ func (c *Config) requiresTLS() bool {
 
 // advertisedHTTP returns the HTTP address that the node gives to clients and peers.
 //
-// It has the scheme https only if the node requires TLS. Clients call a bare host:port with the
-// scheme that they already use, so under AllowPlain both kinds of clients can reach every node.
+// The address has the scheme https only if the node requires TLS. For a host:port without a scheme,
+// a client keeps the scheme that it already uses. So under AllowPlain, clients with and without TLS
+// can reach every node.
 func (c *Config) advertisedHTTP() string {
 	address := cmp.Or(c.Node.AdvertiseHTTP, c.Node.HTTPListen)
-	if isUnspecified(address) { // other machines cannot use that
+	if isUnspecified(address) { // other machines cannot dial an address such as 0.0.0.0
 		candidates := append(c.peerAddresses(), c.Hosts...)
 		if c.TLS.SecuresHTTP() {
 			candidates = append(candidates, machineName())
@@ -123,8 +125,8 @@ func (c *Config) candidateAddresses() []string {
 	return c.withHosts(slices.Clone(c.Node.Hints))
 }
 
-// withHosts keeps the peer addresses that name a host. With a program's own Dial they may be any
-// strings.
+// withHosts returns those of the peer addresses that have the form host:port. If the program has
+// set its own Node.Dial, a peer address may be any string.
 func (c *Config) withHosts(all []string) []string {
 	if c.Node.Dial == nil {
 		return all
@@ -180,7 +182,8 @@ func interfaceAddresses() (all []string) {
 	return all[:min(len(all), 256)]
 }
 
-// otherNodes returns the transport for requests to other nodes' HTTP ports; nil is the default.
+// otherNodes returns the transport for requests to other nodes' HTTP ports, or nil to select the
+// default transport.
 func (s *Server) otherNodes() http.RoundTripper {
 	if s.keyring == nil {
 		return nil
@@ -213,5 +216,6 @@ func (s *Server) clientCAExpiry() time.Time {
 	return s.keyring.ClientCAExpiry()
 }
 
-// PlainRequests returns the number of requests that only Config.AllowPlain has let in.
+// PlainRequests returns the number of requests that were served only because Config.AllowPlain is
+// set.
 func (s *Server) PlainRequests() uint64 { return s.api.PlainRequests() + s.plainCommands.Load() }

@@ -27,7 +27,8 @@ func (s *Server) loadTokens(c *Config) (f *tokensFile, err error) {
 	return f, err
 }
 
-// follow passes the tokens to the gateway, and then each change of the file until done is closed.
+// follow passes the current tokens to the gateway, and starts a goroutine that passes on each
+// change of the file until done is closed.
 func (f *tokensFile) follow(done <-chan struct{}) {
 	if f != nil {
 		f.apply(f.Value())

@@ -6,15 +6,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// QueuesQuery implements server.QueueListing.Query.
+// QueuesQuery encodes a read of at most limit queues whose names begin with prefix. It implements
+// server.QueueListing.Query.
 func QueuesQuery(prefix string, limit int) []byte {
 	return native.EncodeQuery(nil,
 		native.ListQueues{ListStacks: native.ListStacks{Prefix: prefix, Limit: uint64(limit)}})
 }
 
-// DecodeQueues implements server.QueueListing.Decode.
+// DecodeQueues returns the queues in the reply to a QueuesQuery. It implements
+// server.QueueListing.Decode.
 func DecodeQueues(reply []byte, logTime uint64) (queues []metrics.Queue) {
-	r, _ := execution.DecodeReply(reply) // this node has encoded it
+	r, _ := execution.DecodeReply(reply) // cannot fail: this node encoded it
 	for _, row := range r.Rows() {
 		queues = append(queues, metrics.Queue{
 			Name: row.Name, Database: row.Database, RedisOnly: row.RedisOnly,

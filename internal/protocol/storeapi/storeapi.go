@@ -92,8 +92,8 @@ func RevisionMismatch(key string) *gateway.Error {
 	return replyError(execution.RevisionMismatch, "key", key, gateway.NotApplied)
 }
 
-// Compacted returns the error for a watch that starts at a change which is not in the node's
-// history of key changes.
+// Compacted returns the error for a watch that starts at a change which is not in the node's watch
+// history.
 func Compacted(detail string) *gateway.Error { return errorTable.Error(codeCompacted, detail) }
 
 // namedErrors are the errors about one stack, key or decision. In a format, %[1]s is the type of
