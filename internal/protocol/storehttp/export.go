@@ -14,7 +14,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/export"
 )
 
-// An export changes neither the log nor a peer message, so it needs no cluster version.
+// exportOperation describes GET /v1/export. An export adds nothing to the log or to the messages
+// between peers, so it requires no minimum cluster version.
 var exportOperation = &operation.Description{Name: "export", Route: "GET /v1/export", Read: true}
 
 var exportDownload = web.Download{
@@ -46,7 +47,7 @@ func serveExport(x *web.Exchange) {
 		x.SetNumber("Drystone-Limited-Stacks", uint64(counts.Limits))
 	}
 	content := x.Gateway().Spool(&exportContent{moment, filter, x.Gateway()})
-	result.View = nil // so that the spool can free it
+	result.View = nil // drop this reference, so that the spool can free the frozen state
 	x.SendDownload(exportDownload, func(w io.Writer) error {
 		_, err := content.WriteTo(w)
 		return err
@@ -85,8 +86,9 @@ func readExportFilter(x *web.Exchange) (f export.Filter, ok bool) {
 
 var errHeapFull = errors.New("the node's memory has become full")
 
-// heapWatcher ends an export when the heap becomes full, because its moment keeps everything that
-// has been overwritten since. An export that begins with a full heap is not the cause, and goes on.
+// heapWatcher is a writer that aborts an export when the heap becomes full, because the export's
+// frozen state keeps alive all data that has been overwritten since it began. If the heap was
+// already full when the export began, the export is not the cause, and continues.
 type heapWatcher struct {
 	to       io.Writer
 	gateway  *gateway.Gateway

@@ -11,8 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// The history is in the memory of the answering node, so it needs neither a leader nor a cluster
-// version.
+// historyOperation describes the read of a queue history. Each node keeps that history in its own
+// memory, so the read needs neither a leader nor a minimum cluster version.
 var historyOperation = &operation.Description{
 	Name: "history", Route: "GET /v1/stacks/{name}/history", Read: true,
 }

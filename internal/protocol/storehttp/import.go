@@ -24,9 +24,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
-// The reply to a batch has, as position, how many parts of the input the cluster has applied. If an
-// import of the same input has finished after the reply that `since` names, nothing is applied, and
-// the reply has "finished":true.
+// This file serves imports, which a client sends as batches of parts (see package importer).
+//
+// In the reply to a batch, the field position is the number of parts of the input that the cluster
+// has applied. The parameter since is the op of an earlier reply. If an import of the same input
+// has finished after that op, nothing is applied, and the reply has "finished":true.
 //
 // A reply refers to parts by their number in the batch, starting at 1:
 //
@@ -41,7 +43,8 @@ import (
 // are in base64. The report of /v1/import/check covers only the batch that was checked. The report
 // of /v1/import covers all batches so far.
 
-// The names of importer's modes, actions and outcomes.
+// These are the names that the HTTP API uses for the modes, actions and outcomes of package
+// importer, indexed by their values.
 var (
 	importModes    = []string{"refuse", "replace", "skip-existing", "merge"}
 	importActions  = []string{"advance", "finish", "restart"}
@@ -81,7 +84,7 @@ func serveImport(x *web.Exchange, o *execution.Operation) {
 		return
 	}
 	var r importer.Result
-	_ = codec.Decode(reply.Values[0], &r) // this node has encoded it
+	_ = codec.Decode(reply.Values[0], &r) // cannot fail: this node encoded it
 	body := fmt.Appendf(nil, `{"position":%d,"finished":%t,"op":%d,"mode":%q,"conflict":%d,`,
 		r.Position, r.Finished, r.Op, importModes[r.Mode], r.Conflict)
 	for i, outcome := range importOutcomes {
@@ -103,10 +106,10 @@ func serveImport(x *web.Exchange, o *execution.Operation) {
 	x.Send(http.StatusOK, web.JSONType, body)
 }
 
-// appendForecast appends the fields of an importer.Forecast.
+// appendForecast decodes an importer.Forecast, and appends its fields to the JSON in body.
 func appendForecast(body, encoded []byte) []byte {
 	var f importer.Forecast
-	_ = codec.Decode(encoded, &f) // this node has encoded it
+	_ = codec.Decode(encoded, &f) // cannot fail: this node encoded it
 	numbers := []int{}
 	for i, differs := range f.Differs {
 		if differs != 0 {
@@ -149,7 +152,8 @@ func readImportBatch(x *web.Exchange, o *execution.Operation) (b importer.Batch,
 	return b, true
 }
 
-// readChoice returns the index of a parameter among its choices, of which the first is the default.
+// readChoice returns the index in choices of the named parameter's value. The first choice is the
+// default.
 func readChoice(p *web.Parameters, name string, choices []string) int {
 	i := slices.Index(choices, cmp.Or(words.Keyword(p.Text(name)), choices[0]))
 	if i < 0 {
@@ -186,7 +190,8 @@ func describeImport(d *openapi.Document) {
 			s.Problems["409"] = openapi.ResponseRef("Conflict")
 		}
 		d.AddOperation(&o.Description, s)
-		// Signature.Body would also describe the read as a GET.
+		// Set the request body by hand. With Signature.Body, AddOperation would also list the check,
+		// which is a read, as a GET.
 		_, path := o.Path()
 		item, _ := d.Paths.Get(path)
 		item.Post.Tags = []string{"stacks", "keys"}

@@ -14,8 +14,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// The six legacy routes are POST requests with one line of text in each direction. They work on the
-// same stacks as the /v1 routes, and their responses link to those. They are supported for good.
+// The six plain-text routes are POST requests with one line of text in each direction. They work on
+// the same stacks as the /v1 routes, and their responses link to those routes. They are a permanent
+// part of the API.
 
 // legacyRoute is a plain-text route such as /sPop. Its body is STACK, or STACK,VALUE for a push.
 type legacyRoute struct {
@@ -97,7 +98,7 @@ func (l legacyRoute) readLine(x *web.Exchange) (stack string, value []byte, ok b
 var deprecatedSince = []string{"@1793491200"}
 
 // setDeprecation sets the Deprecation header, and a Link to the equivalent /v1 route. The headers
-// announce no removal. Released versions send them, so they are part of the response.
+// do not announce a removal. They stay in the response because released versions send them.
 func setDeprecation(x *web.Exchange, stack string) {
 	link := "/v1/stacks"
 	if stack != "" {

@@ -10,8 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 )
 
-// A name is any 1 to 512 bytes. This file reads the names that do not fit where names usually are:
-// in a JSON string, or in a segment of a path.
+// A name is any 1 to 512 bytes. Names usually arrive in a JSON string or in a path segment, but
+// neither can hold every name. This file reads the alternatives: base64 in JSON, and a query
+// parameter in place of the path segment.
 
 // nameEncoding is the field that marks the names in a condition or a step as base64.
 const nameEncoding = "name_encoding"
@@ -20,8 +21,9 @@ func nameEncodingParser(encoding *string) webjson.Field {
 	return webjson.OneOf(nameEncoding, encoding, "base64", "")
 }
 
-// readWithNames is like readWithValues for an object of a transaction, whose fields also store
-// strings in names. It decodes those in place if the object has nameEncoding, which it returns.
+// readWithNames is like readWithValues, for a condition or step of a transaction. names points to
+// the strings that the parsers in fields fill with names. If the JSON object has the field
+// name_encoding, readWithNames decodes these strings in place, and returns that field's value.
 func readWithNames(
 	r *webjson.Reader, names []*string, values *[][]byte, fields []webjson.Field,
 ) (encoding string, e *gateway.Error) {
@@ -85,8 +87,9 @@ func decodeNameLists(fields []operation.Field, encoding string) *gateway.Error {
 	return nil
 }
 
-// readName reads the name in the path. If that is "-", the query parameter name may replace it:
-// browsers and many HTTP libraries remove the segments "." and "..", even if percent-encoded.
+// readName reads the name in the path. If that is "-", the query parameter "name" replaces it, when
+// present. The names "." and ".." need this, because browsers and many HTTP libraries remove such
+// path segments, even if they are percent-encoded.
 func readName(x *web.Exchange) (string, bool) {
 	name, ok := x.Name(0)
 	if !ok || name != "-" {

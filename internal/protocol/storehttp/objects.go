@@ -7,9 +7,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// This file has what is special about redis.Routed, the only routes that see other databases.
+// This file has the parameters and reply fields that are specific to the operations in
+// redis.Routed, whose routes can address objects in any Redis database.
 
-// routeFields returns the fields of an operation's route: those of its argument, and the database.
+// routeFields returns the fields of an operation's route: the fields of its argument and, for a
+// Redis operation, the query parameter db, which is stored in *database.
 func routeFields(o *execution.Operation, a operation.Argument, database *uint64) []operation.Field {
 	if !execution.IsRedis(o) {
 		return a.Fields()

@@ -9,7 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// These are the handwritten parts of the OpenAPI document. They describe the legacy routes,
+// These are the handwritten parts of the OpenAPI document. They describe the plain-text routes,
 // watches, and the components that the store's generated operations refer to.
 var (
 	//go:embed store.json
@@ -87,7 +87,8 @@ func signature(o *execution.Operation) openapi.Signature {
 	return s
 }
 
-// isLookedUp reports whether a field is the unique name that a read requires.
+// isLookedUp reports whether f is the unique name by which a read looks up a job. That parameter is
+// required.
 func isLookedUp(o *execution.Operation, f operation.Field) bool {
 	return o.Read && f.Name == "unique"
 }

@@ -25,25 +25,26 @@ type parsedRequest struct {
 	*form
 	*web.Exchange
 	name     string   // object name from the path; "" if the route has none
-	wantsRaw bool     // the response is the bare value, not JSON
+	wantsRaw bool     // the response is the raw value, not JSON
 	values   [][]byte // the values to store, from the body
 	waitMs   uint64
 	database uint64
 
-	nameEncoding string // of a list of names in the body
+	nameEncoding string // the field name_encoding, for a list of names in the body
 	delays       int    // how many of the given fields are delays
-	stepsVersion uint64 // see native.VersionOf
+	stepsVersion uint64 // the highest native.VersionOf among a transaction's steps
 
 	rawValue [1][]byte // backs values if the body is one value
 	reply    execution.Reply
 	response response
 }
 
-// form is the part of a request that depends only on its operation.
+// form is the part of a parsedRequest that depends only on the operation, and is reused from one
+// request to the next.
 type form struct {
 	operation *execution.Operation
 	argument  operation.Argument
-	defaults  reflect.Value     // what argument points to before a request is read
+	defaults  reflect.Value     // the value to which *argument is reset after each request
 	fields    []operation.Field // pointers to the fields of argument
 
 	parameters  []string        // the names of the fields in the query string
@@ -51,8 +52,8 @@ type form struct {
 	showsExpiry bool            // the reply has expires_in_ms, due_in_ms, oldest_ms or expiresInHeader
 }
 
-// newHandler returns the handler for an operation. It reuses its requests, because it takes many
-// allocations to build a form.
+// newHandler returns the handler for an operation. The handler keeps its parsedRequests in a pool,
+// because it takes many allocations to build a form.
 func newHandler(o *execution.Operation) web.Handler {
 	unused := sync.Pool{New: func() any { return newRequest(o) }}
 	return func(x *web.Exchange) {
@@ -104,7 +105,9 @@ func (q *parsedRequest) serve() {
 	var e *gateway.Error
 	q.reply, e = storeapi.Reply(&q.Call)
 	if o.Waits && q.Call.Result.Queried {
-		q.reply.Values = nil // the reply is that of the probe, which has found no item
+		// The blocking write timed out, so the reply comes from the operation's Probe query, which found
+		// no item.
+		q.reply.Values = nil
 	}
 	// The header Drystone-Op holds the op (cluster-wide write number) of the last write that the
 	// result reflects. A client can start a watch there without missing a change. A transaction gets
@@ -208,13 +211,14 @@ func (q *parsedRequest) sendReply(r *execution.Reply) {
 	})
 }
 
-// expiresInHeader has the time that a key has left, at least 1 ms. It is absent without a TTL.
+// expiresInHeader is the header with a key's remaining TTL, which is at least 1 ms. A key without a
+// TTL has no such header.
 const expiresInHeader = "Drystone-Expires-In-Ms"
 
 // readsKey reports whether an operation is the read of one key.
 func readsKey(o *execution.Operation) bool { return o.Name == "getKey" }
 
-// sendEmpty reports an empty stack to a client that expects a bare value.
+// sendEmpty sends the response for an empty stack to a client that expects a raw value.
 func sendEmpty(x *web.Exchange) {
 	x.Header()["Drystone-Empty"] = []string{"true"}
 	x.SendStatus(http.StatusNoContent)

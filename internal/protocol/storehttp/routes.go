@@ -1,5 +1,5 @@
 // Package storehttp has the HTTP routes of the store: one for each declared operation, the watch,
-// and the legacy routes. It parses requests and encodes replies; the gateway does the rest.
+// and the plain-text routes. It parses requests and encodes replies; the gateway does the rest.
 package storehttp
 
 import (

@@ -31,16 +31,18 @@ const (
 	watchStale = 10 * time.Second
 	// A watch with no changes to report sends the latest op (write number) as an event ID every
 	// watchProgress. Otherwise a reconnecting client would resume from an old op, which may no longer
-	// be in the node's history of changes. With many watches the interval grows, so that the node
-	// sends about one such ID per progressGap in total.
+	// be in the node's watch history. With many watches the interval grows, so that the node sends
+	// about one such ID per progressGap in total.
 	watchProgress = time.Second
 	progressGap   = 10 * time.Millisecond
-	// minHeartbeat bounds the cost of heartbeats, each of which is a local read.
+	// minHeartbeat is the shortest interval between heartbeats. It bounds their cost, because each
+	// heartbeat needs a local read.
 	minHeartbeat = 250 * time.Millisecond
 )
 
-// watchOperation describes the watch route to the gateway. Its query reads the settings, but only
-// because any read returns the latest op (write number). The changes come from the watch.Hub.
+// watchOperation describes the watch route to the gateway. A watch needs a read only to get the
+// latest op (write number). Any read returns that, so it reads the settings. The changes themselves
+// come from the watch.Hub.
 var watchOperation = &operation.Description{
 	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
 	MinVersion: api.KeysSince,
@@ -55,7 +57,7 @@ type watchStream struct {
 	lastID  uint64          // the op (write number) in the last event ID sent
 	sentAt  time.Time
 
-	queued    bool          // see awaitTurn
+	queued    bool          // the request has queue=true; see awaitTurn
 	heartbeat time.Duration // 0 for none
 }
 
@@ -106,7 +108,8 @@ func (w *watchStream) serve() {
 	w.run(after)
 }
 
-// readOptions reads queue and heartbeat, and refuses parameters that contradict each other.
+// readOptions reads the parameters queue and heartbeat, and refuses parameters that contradict each
+// other.
 func (w *watchStream) readOptions(p *web.Parameters) bool {
 	if ms := p.Ms("heartbeat"); ms > 0 {
 		w.heartbeat = min(max(time.Duration(ms)*time.Millisecond, minHeartbeat), web.KeepAliveInterval)
@@ -227,7 +230,8 @@ func (w *watchStream) sendHeartbeat(ctx context.Context) bool {
 }
 
 // catchUp sends all pending changes, and returns false if the watch must end. If it ends because
-// the client fell behind the history, the client gets the error "compacted" when it reconnects.
+// the client's position is no longer in the watch history, the client gets the error "compacted"
+// when it reconnects.
 func (w *watchStream) catchUp(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		changes, err := w.watcher.Next()
@@ -277,7 +281,8 @@ func renderEvents(changes []keyspace.Change) webjson.Renderer {
 				dst = strconv.AppendUint(append(dst, '.'), c.Part, 10)
 			}
 			dst = append(append(dst, "\nevent: "...), eventNames[c.Event]...)
-			// A binary value alone leaves the key as text, so "encoding" cannot describe the key.
+			// If only the value is binary, the key stays text. So "encoding" describes only the value, and a
+			// binary key is marked by a field of its own.
 			binaryKey := !utf8.ValidString(c.Key)
 			inBase64 := binaryKey || !utf8.Valid(c.Value)
 			dst = webjson.AppendValue(append(dst, "\ndata: {\"key\":"...), c.Key, binaryKey, out)

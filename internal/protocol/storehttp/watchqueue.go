@@ -12,8 +12,9 @@ import (
 
 var freeEvent = webjson.Literal([]byte("event: free\ndata: {}\n\n"))
 
-// awaitTurn serves a watch with queue=true. It sends no changes, but ends with one event when the
-// key is missing and it is this client's turn to create it.
+// awaitTurn serves a watch with queue=true, which puts the client into the wait queue of a key. The
+// watch sends no changes. It ends with the event "free" when the key is missing and this client is
+// the next that should try to create it.
 func (w *watchStream) awaitTurn(key string) {
 	release, e := w.Call.ReserveWait()
 	if !w.Check(e) {
@@ -48,7 +49,8 @@ func (w *watchStream) awaitTurn(key string) {
 	}
 }
 
-// keyExists lists the key, because a read of its value could hold much memory during the wait.
+// keyExists reports whether the key exists. It lists the key instead of reading it, because the
+// reply with a large value could hold much memory during the wait.
 func (w *watchStream) keyExists(key string) (exists, ok bool) {
 	query := native.ListKeys{Prefix: key, Limit: 1}
 	w.Call.Operation = &native.Operations.Of(query).Description

@@ -8,8 +8,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// workerHeader labels the leases of a reserve. It is a header because older releases ignore an
-// unknown header, and refuse an unknown field.
+// workerHeader carries the worker's label, which is stored in the leases that a reserve creates. It
+// is a header and not a JSON field, because older releases ignore an unknown header but refuse an
+// unknown field.
 const workerHeader = "Drystone-Worker"
 
 // workerOf returns the field of an argument that takes the worker's label, or nil.
@@ -23,8 +24,9 @@ func workerOf(a operation.Argument) *string {
 	return nil
 }
 
-// workerLabel returns the request's label as a lease stores it. It returns "" while a member may be
-// unable to decode a label.
+// workerLabel returns the worker's label from the request, in the form in which a lease stores it.
+// It returns "" while the cluster version is below api.WorkersSince, because some member may then
+// be unable to decode a label.
 func (q *parsedRequest) workerLabel() string {
 	values := q.Request().Header[workerHeader]
 	if len(values) == 0 || !q.Gateway().HasVersion(api.WorkersSince) {
