@@ -10,12 +10,14 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// backupDocument is the OpenAPI description of a route for backups, with placeholders.
+// backupDocument is the OpenAPI description of a backup route. addBackup replaces its placeholders
+// PATH and ID.
 //
 //go:embed backup.json
 var backupDocument string
 
-// addBackup adds /v1/drystone.backup, and /v1/backup unless a service has such an operation.
+// addBackup adds the routes /v1/backup and /v1/drystone.backup. It skips a route if the service has
+// an operation of that name.
 func (a *API) addBackup() {
 	for _, name := range []string{"backup", "drystone.backup"} {
 		if a.gateway.Application().Operation(name) == nil {
@@ -36,7 +38,7 @@ func streamBackup(x *Exchange) {
 	if x.r.Method == http.MethodHead {
 		if release, e := x.Call.AdmitBackup(x.r.Context()); x.Check(e) {
 			release()
-			x.SendDownload(download, nil) // it sends only the header
+			x.SendDownload(download, nil) // for HEAD, it sends only the header
 		}
 		return
 	}
@@ -54,5 +56,6 @@ func streamBackup(x *Exchange) {
 	}
 }
 
-// RecordBackup resets the age of the last backup in the status, after a complete one.
+// RecordBackup records that a backup has just completed. This resets the age of the last backup in
+// the status.
 func (a *API) RecordBackup() { a.downloadedAt.Store(new(time.Now())) }

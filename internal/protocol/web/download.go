@@ -16,8 +16,9 @@ type Download struct {
 	ContentType string
 }
 
-// SendDownload streams what write writes, and reports whether it has sent all of it. The writer
-// fails when the client stops reading, its token is revoked, or the node shuts down.
+// SendDownload calls write with a writer for the response body, and reports whether the whole
+// content was sent. The writer fails when the client stops reading, its token is revoked, or the
+// node shuts down.
 func (x *Exchange) SendDownload(d Download, write func(io.Writer) error) bool {
 	w := &downloadWriter{Download: d, x: x, control: http.NewResponseController(x.w)}
 	if x.r.Method == http.MethodHead {
@@ -36,7 +37,7 @@ func (x *Exchange) SendDownload(d Download, write func(io.Writer) error) bool {
 			return x.Fail(gateway.Errorf(gateway.CodeInternal, "The node could not write its state: %q.",
 				err.Error()).Advise("Fix that, or use another node."))
 		}
-		// The content lacks its end. Abort the response too, so that curl reports a failure.
+		// The content is incomplete. Abort the response, so that a client such as curl reports a failure.
 		if x.r.Context().Value(http.ServerContextKey) != nil {
 			panic(http.ErrAbortHandler)
 		}
@@ -50,7 +51,9 @@ type downloadWriter struct {
 	x       *Exchange
 	control *http.ResponseController
 	abort   context.Context
-	begun   bool // the header is sent with the first bytes, so that an early failure gets a response
+	// begun is true once the header has been sent. The header waits for the first bytes of content, so
+	// that a failure before them can still get an error response.
+	begun bool
 }
 
 func (w *downloadWriter) sendHeader() {
@@ -61,7 +64,8 @@ func (w *downloadWriter) sendHeader() {
 	w.x.w.WriteHeader(http.StatusOK)
 }
 
-// Push implements backup.Stream. The next Write reports an error.
+// Push flushes the bytes written so far to the client. If that fails, the next Write returns the
+// error. Push implements backup.Stream.
 func (w *downloadWriter) Push() { _ = w.control.Flush() }
 
 func (w *downloadWriter) Write(b []byte) (int, error) {
@@ -70,7 +74,8 @@ func (w *downloadWriter) Write(b []byte) (int, error) {
 		w.sendHeader()
 	}
 	_ = w.control.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * w.x.api.writeTimeout))
-	if err := w.abort.Err(); err != nil { // after the deadline is set, as in SendEvents
+	// Check abort only after setting the deadline, for the reason given in SendEvents.
+	if err := w.abort.Err(); err != nil {
 		return 0, err
 	}
 	return w.x.w.Write(b)

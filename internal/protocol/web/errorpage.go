@@ -59,7 +59,8 @@ Unless its section says otherwise, an error has changed nothing, and its outcome
 With the outcome applied, a retry with the same Idempotency-Key gets the same error.
 `
 
-// ErrorsPage returns docs/reference/errors.md: an introduction and a section for each code.
+// ErrorsPage returns the text of docs/reference/errors.md: an introduction and a section for each
+// code.
 func ErrorsPage(app *gateway.Application) string {
 	var b strings.Builder
 	b.WriteString(errorsIntro + app.ErrorsNote)

@@ -33,7 +33,8 @@ import (
 // A reply is kept for ten minutes after its request has succeeded, so that a retry does not kill a
 // node twice, or bring back a fault that was healed. The key of a failed request can be reused.
 
-// All tables are indexed by the caller's scope and the key; see faultRequest.scopedKey.
+// In both tables, the idempotency key is qualified by the name of the caller's token; see
+// faultRequest.scopedKey.
 
 // faultKeys holds a node's deduplication tables for fault requests. Each value is a faultList in
 // JSON.
@@ -84,7 +85,7 @@ type faultRequest struct {
 	local bool // ?local=true: do not forward the request to other nodes
 
 	digest   string              // hash of the request; set for writes with an idempotency key
-	unscoped bool                // it is the retry of a request that was made without a token
+	unscoped bool                // the request retries one that was made without a token
 	reached  []*api.MemberStatus // nodes that responded to the lookup of the idempotency key
 }
 
@@ -97,8 +98,9 @@ func (q *faultRequest) scopedKey() string {
 	return q.key
 }
 
-// adoptUnscoped makes the request unscoped if this node has executed the same request with the same
-// key for a caller without a token.
+// adoptUnscoped sets q.unscoped if this node has executed the same request with the same
+// idempotency key for a caller without a token. scopedKey then omits the token's name, so that the
+// retry finds that earlier entry.
 func (q *faultRequest) adoptUnscoped(request string) {
 	if q.keys.find(q.scopedKey()).Request == "" && q.keys.find(q.key).Request == digestOf(request) {
 		q.unscoped = true

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// headerValues allocates the values of a response's header in two blocks, instead of two for each
-// value. The blocks are not reused, because a caller in this process reads the header after the
-// handler has returned.
+// headerValues allocates all values of a response's header from two blocks of memory, one for the
+// slices and one for the strings. Otherwise each value would take two allocations. The blocks are
+// not reused, because a caller in this process reads the header after the handler has returned.
 type headerValues struct {
 	lists []string
 	text  strings.Builder

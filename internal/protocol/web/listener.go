@@ -22,8 +22,8 @@ const (
 	maxHeaderBytes    = 64 << 10
 )
 
-// NewServer returns an HTTP server with the node's limits. h is an API or wraps one, and isHot is
-// that API's IsHot. Serve it on a listener from Listen or ListenTLS.
+// NewServer returns an HTTP server with the node's limits. h is an API or a handler that wraps one,
+// and isHot is the method IsHot of that API. Serve it on a listener from Listen or ListenTLS.
 func NewServer(h http.Handler, isHot func(*http.Request) bool, log *slog.Logger) *http1.Server {
 	if log == nil {
 		log = slog.Default()
@@ -61,7 +61,8 @@ func NewServer(h http.Handler, isHot func(*http.Request) bool, log *slog.Logger)
 	}
 }
 
-// IsHot reports whether a request is for a route that has Route.Hot set.
+// IsHot reports whether a request is for a route that has Route.Hot set, which package http1 may
+// serve without net/http.
 func (a *API) IsHot(r *http.Request) bool {
 	var params [maxParams]string
 	route, _ := a.routes.find(sentPath(r.URL), params[:0])
@@ -92,12 +93,13 @@ type conn struct {
 func (c *conn) Read(b []byte) (int, error) { return c.read(c.Conn, b) }
 
 const (
-	fieldBytes  = 128  // about the memory that a parsed header field takes, besides its content
-	bufferBytes = 4096 // of the bufio.Reader through which heads are read
+	fieldBytes  = 128  // approximate memory of a parsed header field, besides its content
+	bufferBytes = 4096 // size of the bufio.Reader through which request heads are read
 )
 
-// headMeter charges a connection for the header fields that it receives. The connection itself
-// counts only bytes, and a short field takes many times its length.
+// headMeter adds the estimated memory of parsed header fields to the memory that is charged to a
+// connection. The connection itself counts only the bytes received, but once parsed, a short field
+// takes many times its length.
 type headMeter struct {
 	counted  *gateway.Conn
 	lastRead atomic.Int64 // the charge for the last read, which may belong to the next request
@@ -108,7 +110,7 @@ func (m *headMeter) read(from io.Reader, b []byte) (int, error) {
 	if n == 0 {
 		return 0, err
 	}
-	buffered := b[max(0, n-bufferBytes):n] // a longer read is of a body
+	buffered := b[max(0, n-bufferBytes):n] // only the read of a body can be longer
 	fields := min(bytes.Count(buffered, []byte("\n")), bytes.Count(buffered, []byte(":")))
 	m.lastRead.Store(int64(fields * fieldBytes))
 	if m.counted.IsIdle() && !m.counted.ReserveInput(fields*fieldBytes) {

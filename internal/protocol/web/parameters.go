@@ -51,8 +51,9 @@ func (x *Exchange) Parameters(known ...string) (Parameters, bool) {
 	return p, p.OK()
 }
 
-// TakeParameter returns a query parameter before the others are read. Parameters then accepts it
-// beside those that it knows. A handler may take only one.
+// TakeParameter returns one query parameter before the others are parsed. A later call of
+// Parameters accepts that parameter in addition to its known ones. A handler may take only one
+// parameter.
 func (x *Exchange) TakeParameter(name string) (value string, found bool) {
 	values := x.r.URL.Query()
 	x.taken = name

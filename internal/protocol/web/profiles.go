@@ -56,7 +56,8 @@ type profileRequest struct {
 	gc       bool          // collect garbage first
 }
 
-// serveProfile never waits for the node, whose loop may be the reason for the request.
+// serveProfile takes a profile and sends it. It never waits for the node's loop, because a problem
+// in that loop may be the reason for the request.
 func serveProfile(x *Exchange) {
 	r, ok := x.parseProfileRequest()
 	if !ok {
@@ -67,7 +68,8 @@ func serveProfile(x *Exchange) {
 	stop := context.AfterFunc(x.api.gateway.Draining(), cancel)
 	defer stop()
 
-	// The slot is held until the profile is sent, so that slow readers cannot pile up buffers.
+	// profileSlot admits one profile at a time. Hold it until the profile has been sent, so that slow
+	// readers cannot pile up buffers.
 	select {
 	case x.api.profileSlot <- struct{}{}:
 		defer func() { <-x.api.profileSlot }()
@@ -117,7 +119,8 @@ func (x *Exchange) parseProfileRequest() (profileRequest, bool) {
 		"goroutine.", words.Quote(r.name))
 }
 
-// collect writes the profile. A CPU profile ends early with ctx.
+// collect takes the profile and writes it to the buffer. A CPU profile ends early if ctx is
+// canceled.
 func (r *profileRequest) collect(ctx context.Context, to *bytes.Buffer) *gateway.Error {
 	if r.duration > 0 {
 		if pprof.StartCPUProfile(to) != nil {

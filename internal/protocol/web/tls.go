@@ -49,8 +49,8 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 }
 
 // tlsConn is a connection to a port with TLS. Its first Read runs the handshake, on the
-// connection's own goroutine. It is not a *tls.Conn, because its Write replaces the error responses
-// of net/http, as that of conn does.
+// connection's own goroutine. It is not a *tls.Conn, because its Write must replace the error
+// responses of net/http, as conn.Write does.
 type tlsConn struct {
 	// Conn is the socket. Closing it sends no TLS alert; see End.
 	net.Conn
@@ -65,12 +65,15 @@ type tlsConn struct {
 		CloseWrite() error
 	}
 
-	secure     atomic.Pointer[tls.Conn] // stream, for other goroutines; nil before a handshake
-	responding atomic.Bool              // a handler is running, or has aborted its response
+	// secure is the same connection as stream, for use by other goroutines. It is nil until a TLS
+	// handshake has succeeded.
+	secure     atomic.Pointer[tls.Conn]
+	responding atomic.Bool // a handler is running, or has aborted its response
 }
 
-// End sends TLS's closure alert, unless a response was aborted. Only by that alert can a client
-// that reads to the end of the connection tell a whole response from a cut one (RFC 9112, 9.8).
+// End sends the TLS closure alert, unless a response was aborted. A client that reads to the end of
+// the connection needs that alert to distinguish a complete response from a truncated one (RFC
+// 9112, 9.8).
 func (c *tlsConn) End() {
 	if secure := c.secure.Load(); secure != nil && !c.responding.Load() {
 		_ = secure.CloseWrite() // it gives up after 5 s, and the connection is closed anyway
@@ -114,8 +117,9 @@ func (c *tlsConn) handshake() error {
 	return c.SetReadDeadline(time.Now().Add(readHeaderTimeout))
 }
 
-// report counts a handshake that either side has refused, and logs it unless one was logged
-// recently. It ignores connections that close or time out, as port checks do.
+// report counts a handshake that either side has refused, and logs it unless another failure was
+// logged within handshakeLogEvery. It ignores connections that merely close or time out, such as
+// probes of the port.
 func (l *tlsListener) report(client net.Addr, err error) {
 	if !strings.Contains(err.Error(), "tls: ") {
 		return
@@ -149,7 +153,7 @@ func (x *Exchange) checkTLS() bool {
 	return x.Failf(gateway.CodeTLSRequired, "This port requires TLS, but the request is plain HTTP.")
 }
 
-// countPlain counts the request if only Config.AllowPlain lets it in.
+// countPlain counts the request if it is served only because Config.AllowPlain is set.
 func (x *Exchange) countPlain() {
 	if !x.api.config.AllowPlain {
 		return
@@ -161,10 +165,11 @@ func (x *Exchange) countPlain() {
 	}
 }
 
-// PlainRequests returns the number of requests that only Config.AllowPlain has let in.
+// PlainRequests returns the number of requests that were served only because Config.AllowPlain is
+// set.
 func (a *API) PlainRequests() uint64 { return a.plainRequests.Load() }
 
-// nodeURL returns the URL at which this request is forwarded to another node, from that node's
+// nodeURL returns the base URL for forwarding this request to another node. address is that node's
 // advertised address: host:port, or a URL. A token that came over TLS is forwarded only over TLS.
 func (x *Exchange) nodeURL(address string) string {
 	scheme, rest, ok := strings.Cut(address, "://")

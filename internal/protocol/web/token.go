@@ -25,7 +25,7 @@ func bearerToken(r *http.Request) string {
 // isAuthenticated reports whether the caller may use more than the public routes.
 func (x *Exchange) isAuthenticated() bool { return x.Call.Principal().Role > operation.Anyone }
 
-// AuthFailures returns the counts of the callers that the API has turned away.
+// AuthFailures returns the API's counters of failed authentications.
 func (a *API) AuthFailures() *gateway.AuthFailures { return &a.authFailures }
 
 // setChallenge sets the header that every 401 response needs (RFC 6750).

@@ -12,8 +12,9 @@ import (
 	"time"
 )
 
-// lingerTimeout is how long a connection that closes within a request body stays open for reading.
-// Closing it on unread bytes would reset it, and the client might lose the response.
+// lingerTimeout is how long the server keeps reading from a connection that it wants to close
+// before the request body has fully arrived. Closing a socket with unread bytes resets the
+// connection, and the client might lose the response.
 const lingerTimeout = 500 * time.Millisecond
 
 // conn is a client connection. Either the connection loop or net/http uses it, never both.
@@ -24,8 +25,9 @@ type conn struct {
 	in     *bufio.Reader // reads source
 	ctx    connContext
 
-	// idle is true while the loop waits for a request. The loop clears it to serve one, and Shutdown
-	// to close the connection.
+	// idle is true while the loop waits for a request. The loop clears it before it serves a request,
+	// and Shutdown clears it before it closes the connection. Both use CompareAndSwap, so only one of
+	// them proceeds.
 	idle       atomic.Bool
 	lastMethod string // of the previous request that the loop served; "" on a new connection
 
@@ -77,7 +79,7 @@ func (c *conn) run(first *http.Request) {
 }
 
 // awaitRequest waits for the first bytes of a request. It returns false if the connection must be
-// closed. The timeouts and the number of bytes are those of net/http.
+// closed. It uses the same timeouts, and waits for the same number of bytes, as net/http.
 func (c *conn) awaitRequest() bool {
 	timeout, count := c.server.IdleTimeout, 4
 	if c.lastMethod == "" {
@@ -134,8 +136,9 @@ func (c *conn) closeWrite() error {
 	return nil
 }
 
-// end closes the connection between two responses. If the socket has a method End, which marks an
-// orderly end and may block, end first calls that, on another goroutine.
+// end closes the connection between two responses. If the socket has a method End, which signals an
+// orderly close to the client and may block, end calls End and then closes the socket, both on
+// another goroutine.
 func (c *conn) end() error {
 	socket, ok := c.socket.(interface{ End() })
 	if !ok {

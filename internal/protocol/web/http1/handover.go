@@ -34,7 +34,9 @@ func (s *Server) startFallback(address net.Addr) {
 // handOver passes the connection to net/http, which reads the next request from its first byte. It
 // returns false if the server is closed.
 func (c *conn) handOver() bool {
-	if c.lastMethod != "" { // the timeout for the first head has run since the connection opened
+	// Start the timeout for the head, except for the connection's first request, whose timeout has
+	// been running since the connection opened.
+	if c.lastMethod != "" {
 		c.socket.SetReadDeadline(time.Now().Add(c.server.ReadHeaderTimeout))
 	}
 	select {
@@ -45,8 +47,9 @@ func (c *conn) handOver() bool {
 	}
 }
 
-// serveFallback serves a request that net/http has parsed. If the loop can serve it, and it is not
-// the one that the loop has just declined, the loop takes the connection back.
+// serveFallback serves a request that net/http has parsed. If the connection loop can serve the
+// request, the loop takes the connection back. The exception is the first request after a handover,
+// which the loop has just declined.
 func (s *Server) serveFallback(w http.ResponseWriter, r *http.Request) {
 	lent := r.Context().Value(lentConnKey{}).(*lentConn)
 	if !lent.hasServed.Swap(true) || !isSimple(r) || !s.Accepts(r) {
@@ -85,7 +88,8 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// lentConn is a connection as net/http sees it.
+// lentConn is the net.Conn that net/http uses after the connection loop has handed a connection
+// over.
 type lentConn struct {
 	net.Conn
 	conn      *conn
@@ -96,7 +100,8 @@ func (l *lentConn) Read(p []byte) (int, error) { return l.conn.in.Read(p) }
 func (l *lentConn) CloseWrite() error          { return l.conn.closeWrite() }
 func (l *lentConn) Close() error               { return l.conn.end() }
 
-// SetReadDeadline does not let net/http restart the timeout for the head of the first request.
+// SetReadDeadline ignores a nonzero deadline until net/http has passed a request to the handler, so
+// that net/http cannot restart the timeout for that request's head.
 func (l *lentConn) SetReadDeadline(t time.Time) error {
 	if !t.IsZero() && !l.hasServed.Load() {
 		return nil

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// maxFields is the most header fields that a plain request has.
+	// maxFields is the maximum number of header fields in a plain request.
 	maxFields = 32
-	// maxBodyBytes is the size of the largest body of a plain request. The cost of a larger one is in
-	// its bytes, so the connection loop would gain nothing.
+	// maxBodyBytes is the maximum size of the body of a plain request. With a larger body, handling
+	// its bytes dominates the cost, so the connection loop would gain nothing.
 	maxBodyBytes = 64 << 10
 )
 
@@ -56,7 +56,7 @@ type head struct {
 // parse fills in r as net/http would from the head at the start of b, and returns the length of
 // that head. It returns 0 if the head is incomplete or not plain. It does not set r.Body.
 //
-// Its only allocation is one copy of the head, of which all strings in r are a part.
+// Its only allocation is one copy of the head. The strings in r are substrings of that copy.
 func (h *head) parse(b []byte, r *http.Request) (length int) {
 	end := bytes.Index(b, []byte("\r\n\r\n"))
 	if end < 0 {
@@ -69,8 +69,8 @@ func (h *head) parse(b []byte, r *http.Request) (length int) {
 	return end + len("\r\n\r\n")
 }
 
-// cutLine splits s after its first line. If that line does not end in CRLF, it is returned as "",
-// which is valid nowhere in a head.
+// cutLine splits s after its first line. If that line does not end in CRLF, it returns an empty
+// line, which the callers reject.
 func cutLine(s string) (line, rest string) {
 	i := strings.IndexByte(s, '\n')
 	if i < 1 || s[i-1] != '\r' {

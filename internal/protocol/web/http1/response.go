@@ -22,8 +22,8 @@ type response struct {
 	closes      bool // the head has announced that the connection closes
 	hasDeadline bool // the handler has set a write deadline
 
-	fields   []field // kept only for its memory
-	date     []byte  // the value of the Date header in the second dateUnix
+	fields   []field // a buffer that sortedFields reuses
+	date     []byte  // the cached value of the Date header, for the Unix time dateUnix
 	dateUnix int64
 }
 

@@ -12,12 +12,13 @@ import (
 	"time"
 )
 
-// Server serves one listener. Set all its exported fields before calling Serve. Those that
-// http.Server has too mean the same there.
+// Server serves one listener. Set all its exported fields before calling Serve. A field that also
+// exists in http.Server has the same meaning as there.
 type Server struct {
 	Handler http.Handler
-	// Accepts reports whether Handler fulfils the duties in the package comment for a request. It must
-	// not read the body.
+	// Accepts reports whether the connection loop may serve a request. It may return true only if
+	// Handler, for that request, fulfils the duties listed in the package comment. It must not read
+	// the body.
 	Accepts func(*http.Request) bool
 
 	ConnContext func(context.Context, net.Conn) context.Context

@@ -62,7 +62,8 @@ func (r *Reader) syntaxError(format string, args ...any) *gateway.Error {
 }
 
 // explainNull returns e, the error for the value at r. If that value is null, it replaces the
-// error's detail, because a parser's own advice, such as to remove quotes, does not fit a null.
+// error's detail with advice, because the field parser's own message, such as to remove the quotes,
+// would mislead for a null.
 func (r *Reader) explainNull(e *gateway.Error, advice string) *gateway.Error {
 	if bytes.HasPrefix(r.data[r.pos:], []byte("null")) {
 		e.Detail = r.syntaxError("%s", advice).Detail

@@ -53,7 +53,7 @@ func (p *Pieces) Flush(dst []byte) []byte {
 // never has to grow between two calls of Flush.
 type buffer struct {
 	bytes [PieceBytes + 7*stepBytes]byte
-	out   Pieces // for Measure, which then allocates nothing
+	out   Pieces // kept here so that Measure need not allocate it
 }
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
