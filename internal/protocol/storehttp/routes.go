@@ -27,7 +27,7 @@ func Routes(a *web.API) {
 	}
 	addWatch(a)
 	addHistory(a)
-	addLegacyRoutes(a)
+	addPlainTextRoutes(a)
 	a.Handle(exportOperation.Route, exportOperation, serveExport)
 	addImport(a)
 	a.Describe(OpenAPI)

@@ -39,7 +39,7 @@ func FuzzNames(f *testing.F) {
 				continue
 			}
 			a.Want(t, 201, emptyStack(name)+"\n")
-			// As Go writes it, and as the legacy routes have it: the same stack.
+			// As Go writes it, and as the plain-text routes have it: the same stack.
 			m.call("GET", "/v1/stacks/"+url.PathEscape(name), "").
 				Want(t, 200, emptyStack(name)+"\n")
 			if line := strings.TrimRight(name, "\r"); line == name {

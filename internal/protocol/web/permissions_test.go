@@ -111,7 +111,7 @@ func TestPermissionMatrix(t *testing.T) {
 	cells := 0
 	for _, o := range apitest.StoreDocument().Operations {
 		needs, sample := promisedRole(t, o), strings.ReplaceAll(samples[o.ID][0], "LEASE", "1")
-		if declared := native.Operations.Named(o.ID); declared != nil || o.Legacy {
+		if declared := native.Operations.Named(o.ID); declared != nil || o.PlainText {
 			sample = strings.Replace(sample, "new", "full", 1)
 			if !strings.Contains(sample, "full") && declared.Narrow == nil {
 				t.Errorf("%s is not a list, and its sample names no object", o.ID)

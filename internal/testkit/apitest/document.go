@@ -30,7 +30,7 @@ type Document struct {
 // Operation is one method of one path.
 type Operation struct {
 	ID, Method, Path string
-	Legacy           bool // errors are one line of text
+	PlainText        bool // a plain-text route, whose errors are one line of text
 	Pointer          string
 	Parameters       []string // their JSON pointers
 	Responses        map[string]string
@@ -78,7 +78,7 @@ func readDocument(text []byte) (*Document, error) {
 			}
 			node := item[method].(map[string]any)
 			o.ID = node["operationId"].(string)
-			o.Legacy = node["tags"].([]any)[0] == "calls of old"
+			o.PlainText = node["tags"].([]any)[0] == "calls of old"
 			o.Parameters = append(slices.Clone(shared), d.list(o.Pointer+"/parameters")...)
 			for _, status := range sortedKeys(node["responses"].(map[string]any)) {
 				_, o.Responses[status] = d.Resolve(o.Pointer + "/responses/" + status)
@@ -300,7 +300,7 @@ func (d *Document) check(r *http.Request, sent []byte, a Reply) (*Operation, str
 	switch {
 	case r.Method == http.MethodOptions && a.Header["Access-Control-Allow-Methods"] != nil:
 		return nil, "", nil // a browser's preflight request is no operation
-	case o == nil && a.Status == http.StatusForbidden && isLegacy(r.URL.Path):
+	case o == nil && a.Status == http.StatusForbidden && isPlainText(r.URL.Path):
 		return nil, "", d.checkReply(problems+"ErrorLine", a, head)
 	case o == nil && a.Status == http.StatusForbidden:
 		return nil, "", d.checkReply(problems+"Forbidden", a, head)
@@ -317,7 +317,7 @@ func (d *Document) check(r *http.Request, sent []byte, a Reply) (*Operation, str
 		}
 		a.Header = a.Header.Clone()
 		a.Header.Del("Allow")
-		if isLegacy(r.URL.Path) {
+		if isPlainText(r.URL.Path) {
 			return nil, "", d.checkReply(problems+"ErrorLine", a, head)
 		}
 		return nil, "", d.checkProblem("", a, head)
@@ -333,7 +333,7 @@ func (d *Document) check(r *http.Request, sent []byte, a Reply) (*Operation, str
 	if err := d.checkReply(at, a, head); err != nil {
 		return o, "", err
 	}
-	if a.Status >= 400 && !o.Legacy && o.ID != "profile" { // these document a line of text
+	if a.Status >= 400 && !o.PlainText && o.ID != "profile" { // these document a line of text
 		return o, key, d.checkProblem(o.ID, a, head)
 	}
 	if a.Status < 400 {
@@ -342,9 +342,9 @@ func (d *Document) check(r *http.Request, sent []byte, a Reply) (*Operation, str
 	return o, key, nil
 }
 
-func isLegacy(path string) bool {
+func isPlainText(path string) bool {
 	o, _ := StoreDocument().find("POST", path)
-	return o != nil && o.Legacy
+	return o != nil && o.PlainText
 }
 
 // checkProblem checks that an error's body agrees with the reply's status and headers, and with the

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
-// The seed's README, call by call.
+// The plain-text routes, request by request.
 func TestLegacyRoutes(t *testing.T) {
 	f := apitest.Start(t)
 	const (

@@ -18,15 +18,15 @@ import (
 // the same stacks as the /v1 routes, and their responses link to those routes. They are a permanent
 // part of the API.
 
-// legacyRoute is a plain-text route such as /sPop. Its body is STACK, or STACK,VALUE for a push.
-type legacyRoute struct {
+// plainTextRoute is a route such as /sPop. Its body is STACK, or STACK,VALUE for a push.
+type plainTextRoute struct {
 	path      string
 	operation string // name of the equivalent operation in native.Operations
 	encode    func(stack string, value []byte) []byte
 	send      func(x *web.Exchange, stack string, reply *execution.Reply)
 }
 
-var legacyRoutes = []legacyRoute{
+var plainTextRoutes = []plainTextRoute{
 	{"/sCreate", "createStack", func(stack string, _ []byte) []byte {
 		return native.EncodeCommand(nil, native.CreateStack{Stack: stack})
 	}, sendName},
@@ -48,30 +48,30 @@ func encodeGetStack(stack string, _ []byte) []byte {
 	return native.EncodeQuery(nil, native.GetStack{Stack: stack})
 }
 
-func addLegacyRoutes(a *web.API) {
-	for _, l := range legacyRoutes {
-		route := a.Handle("POST "+l.path, &native.Operations.Named(l.operation).Description, l.serve)
+func addPlainTextRoutes(a *web.API) {
+	for _, r := range plainTextRoutes {
+		route := a.Handle("POST "+r.path, &native.Operations.Named(r.operation).Description, r.serve)
 		route.PlainErrors = func(x *web.Exchange) { setDeprecation(x, "") }
 		route.Hot = true
 	}
 }
 
-func (l legacyRoute) serve(x *web.Exchange) {
-	stack, value, ok := l.readLine(x)
+func (r plainTextRoute) serve(x *web.Exchange) {
+	stack, value, ok := r.readLine(x)
 	if !ok || !x.Check(gateway.CheckName(stack)) {
 		return
 	}
 	setDeprecation(x, stack)
-	if !x.Check(x.Gateway().CheckValues([][]byte{value})) || !x.Do(l.encode(stack, value)) {
+	if !x.Check(x.Gateway().CheckValues([][]byte{value})) || !x.Do(r.encode(stack, value)) {
 		return
 	}
 	if reply, e := storeapi.Reply(&x.Call); x.Check(e) {
-		l.send(x, stack, &reply)
+		r.send(x, stack, &reply)
 	}
 }
 
 // readLine reads the body, which is one line with an optional line ending.
-func (l legacyRoute) readLine(x *web.Exchange) (stack string, value []byte, ok bool) {
+func (r plainTextRoute) readLine(x *web.Exchange) (stack string, value []byte, ok bool) {
 	if !x.BeginWrite() {
 		return "", nil, false
 	}
@@ -83,7 +83,7 @@ func (l legacyRoute) readLine(x *web.Exchange) (stack string, value []byte, ok b
 	case !ok:
 	case bytes.IndexByte(line, '\n') >= 0:
 		ok = x.Failf(gateway.CodeBadRequest, "the body must be one line, but has several")
-	case l.operation == "push":
+	case r.operation == "push":
 		if line, value, _ = bytes.Cut(line, []byte(",")); len(line) == 0 || len(value) == 0 {
 			ok = x.Failf(gateway.CodeBadRequest,
 				"the body must be a stack name, a comma and a value, such as 1,10")
