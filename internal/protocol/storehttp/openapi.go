@@ -22,7 +22,7 @@ var (
 	watchDocument []byte
 	//go:embed export.json
 	exportDocument []byte
-	//go:embed history.json
+	//go:embed queuehistory.json
 	historyDocument []byte
 )
 
