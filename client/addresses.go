@@ -17,12 +17,13 @@ import (
 // resolveInterval is the shortest time between two lookups of a name.
 const resolveInterval = time.Second
 
-// slowLookup is how long a call waits for a lookup if it has an address already. After a lookup
-// that took longer, connections go to the address, so that each does not need a lookup of its own.
+// slowLookup is how long a call waits for a DNS lookup if it already has an address. If a lookup
+// took longer than that, the client connects to the resolved address and not by name, so that each
+// connection does not need another slow lookup.
 const slowLookup = 250 * time.Millisecond
 
-// lookupFor returns the function that resolves names for a caller's HTTP client. It returns nil if
-// the client has its own way to connect, for which a name need not be in the DNS.
+// lookupFor returns the function that resolves names for the caller's HTTP client. It returns nil
+// if that client has a custom transport or dialer, which may accept names that are not in the DNS.
 func lookupFor(given *http.Client) func(context.Context, string) ([]string, error) {
 	if given != nil && given.Transport != nil {
 		t, ok := given.Transport.(*http.Transport)
@@ -59,7 +60,7 @@ func (c *Client) resolve(ctx context.Context, e *endpoint, timeout time.Duration
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		began := time.Now()
-		addresses, _ = c.lookup(ctx, e.name) // a dial by the name reports the error
+		addresses, _ = c.lookup(ctx, e.name) // dialing the name will report the error
 		if len(addresses) == 1 && time.Since(began) < slowLookup {
 			addresses = []string{""}
 		}
@@ -77,11 +78,12 @@ func (c *Client) resolve(ctx context.Context, e *endpoint, timeout time.Duration
 	return !slices.Contains(p.all, e)
 }
 
-// setAddresses makes the endpoints with a URL match the addresses of its name. The endpoint of the
-// address "" connects by the name. The caller holds the lock.
+// setAddresses replaces the endpoints for url with one endpoint for each of the addresses, and
+// keeps those that already exist. The address "" stands for an endpoint that connects by name. The
+// caller holds p.mu.
 func (p *pool) setAddresses(url string, addresses []string, pin func(string) *http.Client) {
 	first := slices.IndexFunc(p.all, func(e *endpoint) bool { return e.url == url })
-	if first < 0 { // its member has left
+	if first < 0 { // the member at url has left the cluster
 		return
 	}
 	old := p.all[first]
@@ -167,7 +169,7 @@ func (c *Client) pinnedHTTP(address string) *http.Client {
 	return &pinned
 }
 
-// httpFor returns the HTTP client for an endpoint, which may be nil.
+// httpFor returns the HTTP client to use for endpoint e. If e is nil, it returns the default one.
 func (c *Client) httpFor(e *endpoint) *http.Client {
 	if e == nil || e.http == nil {
 		return c.http

@@ -13,9 +13,10 @@ import (
 // fenceTimeout is how long a cancelled call goes on, at most, to fence its write.
 const fenceTimeout = 2 * time.Second
 
-// mustFence reports whether a write that ended with err may still be waiting at a node. Any
-// operation that is called by name may wait. But a fence uses up the write's identity, so one that
-// the caller chose is fenced only if the write is known to wait.
+// mustFence reports whether a write that ended with err may still be waiting at a node, and so must
+// be fenced. Any operation that a Caller calls by name may wait. But a fence uses up the write's
+// identity. So if the user chose the key or sequence number, the write is fenced only if it is
+// known to wait.
 func (k *call) mustFence(err *Error) bool {
 	if !k.write || err.Outcome != OutcomeUnknown || !errors.Is(err.cause, context.Canceled) ||
 		k.key == "" && k.session == nil {
@@ -26,11 +27,13 @@ func (k *call) mustFence(err *Error) bool {
 }
 
 // fenceCancelled resolves the unknown outcome of a cancelled write. It returns the reply if the
-// write was applied, an error with ErrNotApplied if it never will be, and cancelled itself if the
-// cluster does not answer in time.
+// write was applied, and an error with ErrNotApplied if it never will be. If the cluster does not
+// answer in time, it returns the original error, cancelled.
 func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (reply, *Error) {
-	// The key may expire during the fence. A wait can also outlast a short retention without any
-	// fault, so that proves nothing for a longer wait, or for a call by name, whose wait is unknown.
+	// The key may expire during the fence, and then a successful fence does not prove that the write
+	// was not applied. expiring tracks that expiry. But a long wait can outlast a short retention
+	// without any fault. So the expiry that this call computed is ignored if its wait is as long as
+	// the retention, and for a call by name, whose wait is unknown.
 	expiring := k
 	if k.longPoll.wait < c.Retention() && !k.byName {
 		expiring.known = cancelled.known
@@ -56,7 +59,8 @@ func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (
 		fenced.Next = "To wait again, make a new call. If you set an idempotency key, use a new one."
 		return reply{}, &fenced
 	}
-	// It was executed. A retry gets the stored reply or refusal, in the form that the call expects.
+	// The write was executed. A retry gets the stored reply or refusal, in the form that the call
+	// expects.
 	k.again, k.longPoll, k.blocks = true, longPoll{}, false
 	r, failed := c.do(ctx, k)
 	r.Replayed = false // to the caller it is the first answer

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// DeadItem is a dead letter. One that was pushed onto NAME.dead, or that failed before cluster
-// version 6, has only its Value.
+// DeadItem is a dead letter. Only Value is set if the item was pushed directly onto NAME.dead, or
+// if it failed before cluster version 6.
 type DeadItem struct {
 	Job        uint64 // the job ID, for RequeueJob and CancelJob
 	Value      []byte
@@ -66,8 +66,8 @@ func (c *Client) ListDead(ctx context.Context, stack string, o ListDeadOptions) 
 	return out, err
 }
 
-// RequeueJob makes one dead or delayed job wait in its stack now. If there is none with this job
-// ID, Moved is 0.
+// RequeueJob moves one dead or delayed job into its stack now, where it waits for a worker. If no
+// dead or delayed job has this job ID, Moved is 0.
 func (c *Client) RequeueJob(ctx context.Context, stack string, job uint64, o WriteOptions) (
 	Requeued, error,
 ) {

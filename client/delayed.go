@@ -12,7 +12,7 @@ type DelayOptions struct {
 	// Delay counts from when the cluster executes the push, and is never cut short. Time in which no
 	// node runs does not count.
 	Delay time.Duration
-	// At follows the cluster's wall clock, to a second.
+	// At is when the values become due by the cluster's wall clock, accurate to a second.
 	At time.Time
 }
 
@@ -23,7 +23,8 @@ type jobFields struct {
 	Unique  string `json:"unique,omitempty"`
 	KeepMs  int64  `json:"keep_ms,omitempty"`
 
-	// Every release refuses a JSON field that it lacks, so no node can drop the group.
+	// Every release rejects a JSON field that it does not know, so an older node cannot silently
+	// ignore the job group.
 	Group            string `json:"group,omitempty"`
 	GroupConcurrency int    `json:"group_concurrency,omitempty"`
 }
@@ -128,7 +129,8 @@ func (c *Client) ListDelayed(ctx context.Context, stack string, o ListDelayedOpt
 type Cancelled struct {
 	Meta
 	Cancelled bool // false: the item is no longer delayed, and was not deleted
-	Freed     bool // of CancelAndFree: the name was kept, and no longer is
+	// Freed is set only by CancelAndFree. It reports that the unique name was kept, and is now free.
+	Freed bool
 }
 
 // Cancel deletes a delayed item. An item that is no longer delayed is not an error.

@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// verifyEndpoint asks an endpoint which node and cluster it is, before a call is sent to it.
-// Another cluster does not know the call's key or session, and would execute a repeated write
-// again. The answer also has the members. An error says that nothing of the call was sent.
+// verifyEndpoint requests an endpoint's node and cluster IDs before a call is sent to it. Another
+// cluster does not have the call's key or session, and would execute a retried write again. The
+// response also lists the members. If verifyEndpoint returns an error, no part of the call was
+// sent.
 func (c *Client) verifyEndpoint(ctx context.Context, e *endpoint, timeout time.Duration) *Error {
 	_, err := c.identify(ctx, e, timeout)
 	if err == nil || err.lacksMajority {
@@ -42,7 +43,7 @@ func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duratio
 	return &s, c.pool.learn(e, &s)
 }
 
-// measured notes the time that an endpoint has just taken for its status.
+// measured records that an endpoint has just answered a status request, and how long that took.
 func (p *pool) measured(e *endpoint, roundTrip time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,7 +51,8 @@ func (p *pool) measured(e *endpoint, roundTrip time.Duration) {
 	e.lastAnswer = time.Now()
 }
 
-// learn compares an endpoint's cluster with the client's, and takes over the list of its members.
+// learn updates the pool from s, the status of endpoint e: it checks the cluster ID, and adopts the
+// list of members. It returns an error if the call should not be sent to e now.
 func (p *pool) learn(e *endpoint, s *Status) *Error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,7 +107,8 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 		p.follow(scheme, s.Members)
 	}
 	if (s.Health == codeNoLeader || s.Health == codeQuarantined) && len(p.all) > 1 {
-		// It would refuse the call only after its time is up. The next round asks it anyway.
+		// The node would reject the call only after a timeout, so try the others first. The next round of
+		// attempts sends the call to this node anyway.
 		return &Error{
 			Code: s.Health, Title: "Node unavailable", Endpoint: e.url, lacksMajority: true,
 			Status: http.StatusServiceUnavailable,
@@ -192,8 +195,8 @@ func (p *pool) addMembers(scheme string, members []Member) {
 }
 
 // memberURLs returns the sorted URLs of the members that need an endpoint. A member that has
-// answered at a given endpoint needs none, unless it has moved since. Nor does a non-voter, so that
-// one that hangs delays only the callers that have chosen it.
+// answered at one of Options.Endpoints needs none, unless its address has changed since. Non-voters
+// get none either, so that a hung non-voter delays only the callers that have chosen it.
 func (p *pool) memberURLs(scheme string, members []Member) (urls []string) {
 	for _, m := range members {
 		isGiven := slices.ContainsFunc(p.all, func(e *endpoint) bool {
@@ -207,8 +210,9 @@ func (p *pool) memberURLs(scheme string, members []Member) (urls []string) {
 	return urls
 }
 
-// url is where a member is reached, by the scheme of the endpoint that named it. A member that says
-// http may stand behind a server that speaks TLS for it; one that says https means it.
+// url returns the member's URL. scheme is that of the endpoint that listed the member. It overrides
+// an advertised http, because the member may be behind a proxy that terminates TLS. An advertised
+// https is kept.
 func (m *Member) url(scheme string) string {
 	if strings.HasPrefix(m.HTTP, "https://") {
 		scheme = "https"

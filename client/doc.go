@@ -58,6 +58,16 @@
 // Return [RetryAfter] to choose the time of the retry, or [GiveUp] if a retry cannot help. The job
 // then becomes a dead letter, which [Client.ListDead] shows and [Client.RequeueJob] enqueues again.
 //
+// The documentation of jobs uses these terms:
+//
+//   - The job function is the function that you pass to Work.
+//   - A delivery is one lease of a job to a worker. A job that is returned uncounted goes back to
+//     its queue, and that delivery does not count towards [WorkOptions.MaxDeliveries].
+//   - A worker drains when it takes no more jobs, and waits for the running ones.
+//   - A kept name is a unique name that [EnqueueOptions.Keep] holds, even after its job has ended.
+//   - A job group is the jobs of a queue that have the same [EnqueueOptions.Group]. A parked job
+//     waits outside the queue's stack for its group's turn.
+//
 // For tests, package drystonetest/storetest runs the real store in the test's process, with a clock
 // that the test moves.
 //

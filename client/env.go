@@ -51,7 +51,7 @@ func OptionsFromEnv() (Options, error) {
 
 const byteOrderMark = '\ufeff'
 
-// maxPEMBytes bounds how much of a file is read, which may be a device.
+// maxPEMBytes bounds how much of a PEM file is read, because the path may name an endless device.
 const maxPEMBytes = 16 << 20
 
 func (o *Options) loadTLS(ca, cert string) (err error) {
@@ -93,7 +93,8 @@ func parseKeyPair(content []byte) (*tls.Certificate, error) {
 	return &pair, err
 }
 
-// followPEM returns a function that reads a file again, and returns its last valid content.
+// followPEM reads and parses the file at path. It returns a function that rereads the file on each
+// call, and returns the last value that parsed successfully.
 func followPEM[T any](path string, parse func([]byte) (T, error)) (current func() T, err error) {
 	content, err := readPEM(path)
 	if err != nil {
@@ -141,7 +142,8 @@ func readPEM(path string) ([]byte, error) {
 	for block, rest := pem.Decode(clean); block != nil; block, rest = pem.Decode(rest) {
 		blocks++
 	}
-	if blocks < bytes.Count(clean, []byte("-----BEGIN")) { // the parsers would skip it in silence
+	// The parsers would silently skip a damaged block.
+	if blocks < bytes.Count(clean, []byte("-----BEGIN")) {
 		return nil, errors.New("it has a PEM block that is damaged or cut short")
 	}
 	return clean, err

@@ -11,7 +11,8 @@ import (
 // attempt. For workers and locks, which retry whole calls, outlastsOutage and isTransient judge the
 // error of a call. A node's 500, for example, is final for its call, but transient for a worker.
 
-// isFinal reports whether the error of an attempt is a node's decision about the call.
+// isFinal reports whether the error of an attempt is a node's definitive answer to the call, as
+// opposed to a transient failure or a response from another server.
 func (e *Error) isFinal() bool {
 	return e.Refused || !isRetryableStatus(e.Status) && e.Code != CodeNotDrystone
 }

@@ -13,7 +13,7 @@ import (
 
 // ExportOptions are the options of Export. An object must match each field that is set.
 type ExportOptions struct {
-	Prefix   string // of the name
+	Prefix   string // a prefix of the object's name
 	Name     string // the whole name
 	Type     string // key, stack, decision, hash, set, zset or stream
 	Database *int   // the Redis database, from 0 to 15
@@ -22,8 +22,8 @@ type ExportOptions struct {
 	// not start them again. Release 0.4 can neither write nor import such an export.
 	AbsoluteTimes bool
 	// Details adds the errors of items, the time and deliveries of dead letters, pauses, and the
-	// counts of streams without groups. Importing them needs cluster version 6. It also adds the
-	// names of unique jobs and the kept names, which need version 10, and the limits of stacks,
+	// counts of streams without consumer groups. Importing them needs cluster version 6. It also adds
+	// the names of unique jobs and the kept names, which need version 10, and the limits of stacks,
 	// which need version 12.
 	Details bool
 }
@@ -110,11 +110,11 @@ func exportCutError(ctx context.Context, endpoint string, received int64) *Error
 	return e
 }
 
-// responseStream is the body of a response that outlasts the attempt which has opened it.
+// responseStream is a response body that stays open after its attempt has ended.
 type responseStream struct {
 	io.ReadCloser
 	abort  func()      // interrupts a Read
-	detach func() bool // stops the end of the attempt from calling abort
+	detach func() bool // after this, the end of the attempt no longer calls abort
 }
 
 func (s *responseStream) Close() error {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// The cluster keeps the reply to a slot's last write until the next write in that slot. A process
-// that ends, or pauses, would leave its large replies in the deduplication table for the whole
-// retention, and a full table refuses the writes of all clients.
+// The cluster keeps the reply to a key slot's last write until the next write in that slot (see
+// slots.go). A process that exits or goes idle would leave its large replies in the deduplication
+// table for the whole retention period, and a full table rejects the writes of all clients.
 
 // hugeReply is the size in bytes above which a reply is freed before its call returns. The extra
 // round trip costs little beside the transfer.
@@ -36,9 +36,10 @@ func (c *Client) FreeReplies(ctx context.Context) error {
 	}
 }
 
-// free replaces the reply in a slot with that of a write without effect: it frees a request that
-// never existed. Forget would not do: it lets the slot's last number be executed again, so a late
-// copy of the write would take effect twice.
+// free replaces the stored reply in key slot s with a small one. It does so by sending a write
+// without effect as the slot's next write: a Forget of a request that never existed. A Forget of
+// the slot's last write would be unsafe, because its number could then be executed again, and a
+// late duplicate would take effect twice.
 func (c *Client) free(ctx context.Context, s *slot) error {
 	k := call{
 		method: http.MethodDelete, path: requestPath("slot:" + s.name), write: true, idempotent: true,
@@ -51,7 +52,7 @@ func (c *Client) free(ctx context.Context, s *slot) error {
 	return nil
 }
 
-// takeHeavy removes a slot with a large reply to a write of c.
+// takeHeavy removes and returns an unused key slot that holds a large reply to one of c's writes.
 func (s *slots) takeHeavy(c *Client) (free slot, found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// MaxGroupBytes is the longest name of a group of jobs.
+	// MaxGroupBytes is the maximum length of a job group's name.
 	MaxGroupBytes = MaxUniqueBytes
 
 	// jobGroupsSince is the cluster version from which a job can have a group.
 	jobGroupsSince = 14
 )
 
-// checkGroup refuses the group of a push, and its concurrency, if they are invalid.
+// checkGroup returns an error if the name or the concurrency of a push's job group is invalid.
 func checkGroup(name string, concurrency int) error {
 	switch {
 	case concurrency < 0 || concurrency > maxQueueLimit:
@@ -38,8 +38,8 @@ func checkGroupName(name string) error {
 	return e
 }
 
-// Group is the state of the jobs of a stack that have one group; see EnqueueOptions.Group. A group
-// ends with its last job, and dead letters do not count.
+// Group is the state of a job group: the jobs of one stack that have the same EnqueueOptions.Group.
+// A group ends with its last job, and dead letters do not count.
 type Group struct {
 	Name string `json:"name"`
 	// Waiting counts the parked jobs, and the group's one job in the stack if there is one.
@@ -60,19 +60,19 @@ type ListGroupsOptions struct {
 	After  string // the previous page's Next
 	Limit  uint64 // the maximum number of groups, up to 1000; 0 selects the node's default
 	// Largest lists the groups that have the most parked jobs, in that order, and omits groups that
-	// have none. There is only one such page, so it excludes Prefix and After.
+	// have none. There is only one such page, so Largest cannot be combined with Prefix or After.
 	Largest bool
 }
 
-// GroupList is one page of groups, by default sorted by name.
+// GroupList is one page of job groups, by default sorted by name.
 type GroupList struct {
 	Meta
 	Groups []Group `json:"groups"`
 	Next   string  `json:"next"` // ListGroupsOptions.After for the next page; "" on the last page
 }
 
-// ListGroups returns one page of the groups of a stack's jobs, or ErrNoSuchStack. Before cluster
-// version 14 it returns ErrNeedsUpgrade.
+// ListGroups returns one page of a stack's job groups, or ErrNoSuchStack. Before cluster version 14
+// it returns ErrNeedsUpgrade.
 func (c *Client) ListGroups(ctx context.Context, stack string, o ListGroupsOptions) (
 	GroupList, error,
 ) {
@@ -97,9 +97,9 @@ type CancelledGroup struct {
 	Left    uint64 `json:"left"`    // the number of the group's parked and delayed jobs that remain
 }
 
-// CancelGroup deletes the parked and delayed jobs of a group. One call is one atomic request, which
-// deletes up to 1,000 jobs or 16 MiB, so call it again while Left is above 0. From cluster version
-// 15 on it deletes from the back, so no job that is left has lost a predecessor.
+// CancelGroup deletes the parked and delayed jobs of a job group. One call is one atomic request,
+// which deletes up to 1,000 jobs or 16 MiB, so call it again while Left is above 0. From cluster
+// version 15 on it deletes from the back of the group, so no remaining job has lost a predecessor.
 // Running jobs, dead letters, kept names and the group's one job in the stack stay.
 //
 // A group without such jobs is not an error. CancelGroup returns ErrNoSuchStack if the stack does

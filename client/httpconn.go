@@ -31,10 +31,10 @@ type conn struct {
 	out       *bufio.Writer
 	isQuiet   func() bool // reports whether the socket is open and has nothing to read
 	abort     func()      // closes the socket
-	expiry    *time.Timer // of its time in the pool; may be nil
+	expiry    *time.Timer // closes the connection when it has been idle too long; may be nil
 
 	received int  // bytes of the current response
-	inHeader bool // those bytes count against maxHeaderBytes
+	inHeader bool // the header is being read, so maxHeaderBytes limits received
 }
 
 func newConn(t *transport, o origin, socket, stream net.Conn) *conn {
@@ -44,7 +44,7 @@ func newConn(t *transport, o origin, socket, stream net.Conn) *conn {
 	return c
 }
 
-// Read is the source of c.in.
+// Read fills c.in from the stream. It counts the bytes, and fails if a header is too large.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.inHeader && c.received > maxHeaderBytes {
 		return 0, errLargeHeader
@@ -75,15 +75,16 @@ func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
 	return b.receive(r)
 }
 
-// hold returns the body of the next response. Until its release, ctx can close the connection.
-// The deadline, which may be zero, replaces that of the previous request.
+// hold prepares c for a request, and returns the responseBody for its response. Until that body is
+// released, the end of ctx closes the connection. The deadline, which may be zero, replaces the
+// previous request's deadline.
 func (c *conn) hold(ctx context.Context, deadline time.Time) *responseBody {
 	c.socket.SetDeadline(deadline)
 	c.received = 0
 	return &responseBody{conn: c, ctx: ctx, detach: context.AfterFunc(ctx, c.abort)}
 }
 
-// rebind replaces the context and the deadline of hold.
+// rebind replaces the context and the deadline that were passed to hold.
 func (b *responseBody) rebind(ctx context.Context, deadline time.Time) {
 	if b.detach() {
 		b.detach = context.AfterFunc(ctx, b.conn.abort)

@@ -14,10 +14,11 @@ import (
 )
 
 // Nearly every call is a small request on an open connection, to which a node responds with 200 and
-// a Content-Length. Building the Request and Response of net/http for it takes more CPU time than
-// the system calls. So this file formats and parses those bytes, and leaves all else to net/http.
+// a Content-Length. Such requests and responses are called plain here. Building the Request and
+// Response of net/http for them takes more CPU time than the system calls. So this file formats and
+// parses their bytes, and leaves all else to net/http.
 
-// maxPlainBytes is the longest body that is allocated before it has arrived.
+// maxPlainBytes is the longest body of a plain response. Its buffer is allocated before it arrives.
 const maxPlainBytes = 1 << 20
 
 // preparePlain returns an idle connection and the bytes of a request, or nil if the call needs
@@ -87,7 +88,7 @@ func (b *responseBody) buffered() []byte {
 }
 
 // readPlain reads a plain response into a.reply, and consumes nothing of any other response. After
-// a timeout, another call continues where it has stopped.
+// a timeout, readPlain can be called again, and continues where it stopped.
 func (a *attempt) readPlain() (isPlain bool, fault error) {
 	in := a.sent.conn.in
 	if !a.responding.Load() {
@@ -151,8 +152,8 @@ type plainHead struct {
 	length, bodyLength int
 }
 
-// parsePlainHead parses the start of a response. It reports false unless that has the whole head of
-// a success, with no other fields than a node sends.
+// parsePlainHead parses the start of a response. It reports false unless start contains the
+// complete header of a 200 response, with only the fields that a node sends.
 func parsePlainHead(start []byte) (h plainHead, ok bool) {
 	const status = "HTTP/1.1 200 OK\r\n"
 	h.length, h.bodyLength = bytes.Index(start, []byte("\r\n\r\n"))+4, -1

@@ -188,12 +188,13 @@ func (t *transport) closeIdleTo(o origin) {
 	delete(t.idle, o)
 }
 
-// dropIdleConnections closes the idle connections to an endpoint at which an attempt was silent. If
-// a load balancer has forgotten that connection, it has forgotten the others too. An http.Transport
-// can only close its connections to all endpoints.
+// dropIdleConnections closes the idle connections to an endpoint at which an attempt got no
+// response. If a load balancer has dropped that attempt's connection, it has dropped the idle ones
+// too. With an http.Transport, it has to close the idle connections to all endpoints.
 func (c *Client) dropIdleConnections(e *endpoint) {
 	if c.pool.answeredAt(e).IsZero() {
-		return // it has none, and an http.Transport would close the one that is being opened
+		// e has no idle connections, and an http.Transport would close the one that is being opened.
+		return
 	}
 	h := c.httpFor(e)
 	if t, own := h.Transport.(*transport); own {

@@ -43,8 +43,9 @@ func (u *upload) attach(r *http.Request) {
 	r.Body, _ = r.GetBody()
 }
 
-// close ends the upload. If the transport does not report its connections, close counts those that
-// it may have used. fault is its error, or nil.
+// close ends the upload. If the transport does not report its connections, close adds to the
+// attempt's count the connections on which a write may have been sent. fault is the transport's
+// error, or nil.
 func (u *upload) close(fault error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -56,8 +57,9 @@ func (u *upload) close(fault error) {
 	op, _ := errors.AsType[*net.OpError](fault)
 	hasNoConnection := op != nil && op.Op == "dial" || makesEndpointUnusable(fault)
 	switch {
-	case errors.Is(fault, http.ErrServerClosed): // by a node in this process, before the request
-	case hasNoConnection && a.call.key == "": // with a key, it may have had an earlier connection
+	case errors.Is(fault, http.ErrServerClosed): // an in-process node had already closed
+	// With a key, the transport may have sent the request on an earlier connection.
+	case hasNoConnection && a.call.key == "":
 	case len(u.body) == 0:
 		a.connections.Add(1)
 	default:

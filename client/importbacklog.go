@@ -2,10 +2,14 @@ package client
 
 import "bytes"
 
-// The cluster makes an entry pending if it arrives below the position of an existing group,
-// and the input's group of that name had not finished it. An export has the groups after the
-// entries, so this file collects the groups, and adds their backlogs to each part with entries.
-// Backlogs change neither the input's ID nor the numbers of its parts.
+// An imported stream entry may arrive below the position of an existing consumer group, which would
+// never read it. The cluster makes such an entry pending if the input's group of the same name had
+// not finished it. A group's backlog marks those unfinished entries, with one bit for each entry of
+// a part.
+//
+// An export lists the groups after the entries, so this file first collects the groups, and then
+// adds their backlogs to each part with entries. Backlogs change neither the input's ID nor the
+// numbers of its parts.
 //
 // Only the first 256 groups of a stream have backlogs. For any other group, the import restores
 // only the entries that were pending in the input, and reports every entry at or below the group's
@@ -17,7 +21,7 @@ const (
 	// importUndoSince is the cluster version that accepts backlogs, and stores an import's report.
 	importUndoSince = 7
 
-	maxBacklogBits   = 1 << 16 // of a batch
+	maxBacklogBits   = 1 << 16 // in one batch
 	maxBacklogGroups = maxBacklogBits / maxPartElements
 )
 
@@ -27,10 +31,10 @@ type inputGroup struct {
 	pending      map[[streamIDBytes]byte]bool
 }
 
-// inputGroups has the first maxBacklogGroups groups of each stream.
+// inputGroups holds the first maxBacklogGroups consumer groups of each stream.
 type inputGroups map[ImportObject][]*inputGroup
 
-// collect records the group and the pending entries of a part, if it has any.
+// collect records the consumer group and the pending entries of a part, if it has any.
 func (all inputGroups) collect(p *importPart) {
 	if p.mark != markGroup {
 		return
@@ -48,7 +52,8 @@ func (all inputGroups) collect(p *importPart) {
 	}
 }
 
-// findOrAdd returns a group of a stream, or nil if the stream has too many.
+// findOrAdd returns the named consumer group of a stream, and adds it if it is new. It returns nil
+// if the group is new and the stream already has maxBacklogGroups.
 func (all inputGroups) findOrAdd(stream ImportObject, name, lastID []byte) *inputGroup {
 	for _, g := range all[stream] {
 		if bytes.Equal(g.name, name) {
@@ -63,7 +68,8 @@ func (all inputGroups) findOrAdd(stream ImportObject, name, lastID []byte) *inpu
 	return g
 }
 
-// backlog returns a bit for each entry of a part, which is set if it is undelivered or pending.
+// backlog returns a bit for each entry of p. The bit is set if the entry is undelivered or pending
+// in g.
 func (g *inputGroup) backlog(p *importPart) []byte {
 	bits := make([]byte, (p.count+7)/8)
 	d := partDecoder(p.elements)
@@ -76,7 +82,7 @@ func (g *inputGroup) backlog(p *importPart) []byte {
 	return bits
 }
 
-// addBacklogs appends the backlogs of its stream's groups to the head of a part with entries.
+// addBacklogs appends to p.head the backlog of each consumer group of p's stream, if p has entries.
 func (r *importRun) addBacklogs(p *importPart) {
 	if !r.hasUndo || !p.hasEntries() {
 		return
@@ -85,7 +91,7 @@ func (r *importRun) addBacklogs(p *importPart) {
 	for _, g := range r.input.groups[p.object()] {
 		longer := appendBytes(appendBytes(backlogs, g.name), g.backlog(p))
 		if len(longer)+len(p.elements) > maxElementBytes {
-			break // the request would be too large; the report has the entry as hidden
+			break // the request would be too large; the report counts the entry as hidden
 		}
 		backlogs = longer
 		p.backlogBits += p.count

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// The methods of this file convert the values of a line. After a mistake they return a harmless
-// result, and importParser.err has the first one.
+// The methods of this file convert the values of a line. On invalid input they return a harmless
+// result, and importParser.err keeps the first error.
 
 const maxNumber = 1 << 53
 
@@ -27,7 +27,7 @@ type jsonField struct {
 
 type jsonFields []jsonField
 
-// get returns the value of a field. One that is null counts as absent.
+// get returns the value of a field, or nil if the field is absent or null.
 func (f jsonFields) get(name string) rawJSON {
 	for i := range f {
 		if string(f[i].name) == name && !f[i].value.is('n') {
@@ -75,7 +75,8 @@ func (p *importParser) object(f jsonFields, name string, v rawJSON) jsonFields {
 	return f
 }
 
-// only reports an unknown field, because a misspelled one would silently lose data.
+// only fails the parse if f has a field that is not in known, because a misspelled field would
+// silently lose data.
 func (p *importParser) only(f jsonFields, of string, known ...string) {
 	for i := range f {
 		if !slices.Contains(known, string(f[i].name)) && (!f[i].value.is('n') || len(f) == maxFields) {
@@ -141,12 +142,12 @@ func (p *importParser) text(name string, v rawJSON) []byte {
 	return text
 }
 
-// value is like text, within the cluster's limit.
+// value is like text, but fails if the string exceeds the cluster's max_value_bytes.
 func (p *importParser) value(name string, v rawJSON) []byte {
 	return p.textWithin(p.limits.maxValueBytes, name, v)
 }
 
-// hashValue is like value, with the margin that a value in a hash has.
+// hashValue is like value, but allows the extra hashMargin bytes that a value in a hash may have.
 func (p *importParser) hashValue(name string, v rawJSON) []byte {
 	return p.textWithin(p.limits.maxValueBytes+p.limits.hashMargin, name, v)
 }
@@ -188,7 +189,8 @@ func (p *importParser) absoluteTime(name string, v rawJSON, relativeMs uint64) u
 	return uint64(max(t.UnixMilli(), 1))
 }
 
-// choice reports whether a value is the word yes. Otherwise it must be the word no, or absent.
+// choice reports whether v equals the keyword in yes. It fails the parse unless v is that keyword,
+// the keyword in no, or absent.
 func (p *importParser) choice(name string, v rawJSON, no, yes string) bool {
 	if len(v.word()) > 0 && !v.isWord(no) && !v.isWord(yes) {
 		p.mismatch(name, v, no+" or "+yes)
@@ -196,7 +198,8 @@ func (p *importParser) choice(name string, v rawJSON, no, yes string) bool {
 	return v.isWord(yes)
 }
 
-// score returns eight bytes that sort like a score, as the store has them.
+// score parses a score, and returns it in the store's encoding: eight bytes that sort in numeric
+// order.
 func (p *importParser) score(v rawJSON) []byte {
 	score, err := strconv.ParseFloat(string(v.word()), 64)
 	if err != nil || math.IsNaN(score) {

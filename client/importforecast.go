@@ -1,6 +1,7 @@
 package client
 
-// importDiffsSince is the cluster version from which the write of a merge reports differing values.
+// importDiffsSince is the cluster version from which the reply to a merge's write reports the
+// existing values that differ from the input.
 const importDiffsSince = 6
 
 // maxImportNames bounds each list of objects in an ImportResult.
@@ -15,7 +16,8 @@ type importForecast struct {
 	NowMs          int64  `json:"now_ms"`
 }
 
-// compare checks a batch with all its elements, and records the values that a merge keeps.
+// compare sends a batch with all its elements to be checked, and records the objects in which a
+// merge keeps a value other than the input's.
 func (r *importRun) compare(action string, b *importBatch) (reply importReply, _ error) {
 	if err := r.request(checkPath, action, b, &reply); err != nil {
 		return reply, err
@@ -32,7 +34,8 @@ func (r *importRun) compare(action string, b *importBatch) (reply importReply, _
 	return reply, nil
 }
 
-// noteDiffering counts the objects of some parts of a batch, which are numbered from 1.
+// noteDiffering adds objects to the result's Differing. numbers are the positions of their parts in
+// b, counted from 1.
 func (r *importRun) noteDiffering(b *importBatch, numbers []uint64) {
 	sum := &r.result
 	for _, number := range numbers {

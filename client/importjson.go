@@ -55,7 +55,7 @@ func (s jsonSequence) all(yield func(rawJSON) bool) {
 	}
 }
 
-// unquote returns the text of a string. It reports false if that has half of a surrogate pair.
+// unquote decodes a JSON string. It reports false if the string has half of a surrogate pair.
 func (v rawJSON) unquote() (text []byte, ok bool) {
 	rest := v[1 : len(v)-1]
 	if bytes.IndexByte(rest, '\\') < 0 {
@@ -79,7 +79,7 @@ func (v rawJSON) unquote() (text []byte, ok bool) {
 	return text, true
 }
 
-// escapedUnit returns the number of a leading \u escape, or -1.
+// escapedUnit returns the UTF-16 code unit of a leading \u escape, or -1.
 func (v rawJSON) escapedUnit() rune {
 	if !v.is('\\') || v[1] != 'u' {
 		return -1
@@ -97,5 +97,5 @@ func (v rawJSON) word() []byte {
 	return bytes.TrimSpace(v)
 }
 
-// isWord compares a value's word with another, ignoring letter case.
+// isWord reports whether v.word() equals word, ignoring letter case.
 func (v rawJSON) isWord(word string) bool { return bytes.EqualFold(v.word(), []byte(word)) }

@@ -14,7 +14,7 @@ const maxLineBytes = 40 << 20
 
 const lineBufferBytes = 64 << 10
 
-// otherFormats has the first bytes of the files that are mistaken for an export.
+// otherFormats lists the magic bytes of files that users may mistake for an export.
 var otherFormats = []struct{ magic, cause string }{
 	{"\x1f\x8b", "is compressed with gzip: pipe it through `gunzip`"},
 	{"\x28\xb5\x2f\xfd", "is compressed with zstd: pipe it through `unzstd`"},
@@ -29,7 +29,8 @@ var otherFormats = []struct{ magic, cause string }{
 	{"\x00\x00\xfe\xff", "is in UTF-32: save it as UTF-8"},
 }
 
-// lineReader splits text in UTF-8 or UTF-16 at LF or CRLF, or at CR if its beginning has only that.
+// lineReader splits UTF-8 or UTF-16 text into lines at LF or CRLF. It splits at CR instead if the
+// first lineBufferBytes contain a CR and no LF.
 type lineReader struct {
 	from   *bufio.Reader
 	ending byte

@@ -12,20 +12,22 @@ import (
 	"time"
 )
 
-// A merge adds a job even if its unique name is taken. This file finds such jobs before the first
-// write, after which the imported jobs would hold their names themselves.
+// A merge adds a job even if its unique name is taken. This file finds such jobs. It must do so
+// before the first write, because afterwards the imported jobs themselves would hold the names.
 
 const (
-	// maxNameLookups is how many of an input's first names are looked up singly, and the most further
-	// lookups for one stack. Other names are compared with one export of their stack. So a few jobs
-	// need no export of a large stack, and a million jobs need no million requests.
+	// maxNameLookups bounds the lookups of single names. The input's first maxNameLookups names are
+	// looked up one by one, and after that at most as many for each stack. Other names are compared
+	// with one export of their stack. So a few jobs do not need an export of a large stack, and a
+	// million jobs do not need a million requests.
 	maxNameLookups = 256
-	// minExportNames is how many names make an export worthwhile. Unlike lookups, exports run in turn.
+	// minExportNames is how many names make an export worthwhile. Lookups run concurrently, but
+	// exports run one at a time.
 	minExportNames = concurrentNameLookups
 	// lookupBytes is how much of an export takes about as long as one lookup.
 	lookupBytes = 8 << 10
-	// exportBackoff limits the cost of abandoned exports. After one for 50 names, the next 400 names
-	// are looked up singly.
+	// exportBackoff limits the cost of abandoned exports. If an export for 50 names is abandoned as
+	// too large, tryExport is not called for the next 400 names.
 	exportBackoff = 8
 
 	concurrentNameLookups = 32
@@ -111,7 +113,8 @@ func (r *importRun) checkNames() error {
 	return err
 }
 
-// mayExist returns false if the check of the batches has shown that a stack does not exist.
+// mayExist reports whether a stack may exist in the cluster. It returns false if the earlier check
+// of the batches has shown that it does not.
 func (r *importRun) mayExist(stack ImportObject) bool {
 	listsAll := r.last.Position == 0 && r.result.Merged == uint64(len(r.result.Changed))
 	return !listsAll || slices.Contains(r.result.Changed, stack)
@@ -132,17 +135,19 @@ type nameCheck struct {
 	run     *importRun
 	seed    maphash.Seed
 	lookups []nameLookup // not sent yet
-	jobs    int          // of the input, so far
+	jobs    int          // how many of the input's jobs were added so far
 	failed  bool
 
 	exportsFrom int // no export is tried while jobs is below this
 
-	stack   string
-	pending []nameLookup // of the stack; their number decides how they are checked
-	// resumed is set if an earlier run has imported a part of the stack. An export begins with the
-	// kept names, so a name that is only kept may then be the input's own.
+	stack string
+	// pending holds the stack's unchecked names. Their number decides between lookups and an export.
+	pending []nameLookup
+	// resumed is set if an earlier run has imported a part of the stack. An export lists the kept
+	// names first, so a name that is kept and has no job may then come from this very input.
 	resumed bool
-	// These are the stack of the last export, and the sorted hashes of its names.
+	// exported is the stack of the last export. jobNames and keptNames are the sorted hashes of its
+	// names.
 	exported            string
 	jobNames, keptNames []uint64
 }
@@ -161,7 +166,7 @@ func (c *nameCheck) beginStack(name string, resumed bool) {
 	c.stack = name
 }
 
-// add takes the next job of the stack.
+// add queues the unique name of the current stack's next job to be checked.
 func (c *nameCheck) add(name []byte) {
 	c.jobs++
 	l := nameLookup{ImportJob: ImportJob{c.stack, string(name)}, resumed: c.resumed}

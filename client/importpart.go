@@ -15,8 +15,8 @@ const (
 
 const markTransient, markPaused, markGroup, markBacklog = 1, 2, 3, 4
 
-// A line is cut into parts of at most this size, or of one larger element. The cluster counts
-// progress in parts, so with other bounds an interrupted import would not resume.
+// A line is cut into parts of at most this size. A larger element gets a part of its own. The
+// cluster counts progress in parts, so with other bounds an interrupted import would not resume.
 const maxPartElements, maxPartBytes = 256, 64 << 10
 
 // importPart is an object, or some of its elements.
@@ -26,20 +26,22 @@ type importPart struct {
 	name     []byte
 	count    uint64 // of elements
 
-	export    uint64 // the first line of the export that it is in, or 0
-	continues bool   // the part before it has the same object
+	export    uint64 // the line on which the enclosing export begins, or 0
+	continues bool   // the previous part belongs to the same object
 	of        byte
-	mark      byte // of a stack or a stream, or 0
+	mark      byte // one of the mark constants for a stack or a stream, or 0
 	ttlMs     uint64
-	head      []byte // a stack's limit; or a stream's last ID, and perhaps its counts and a group
-	elements  []byte // a member and a value for each
+	// head holds a stack's limit, or a stream's last ID. The ID may be followed by the stream's counts
+	// and a consumer group.
+	head     []byte
+	elements []byte // a member and a value for each element
 
 	// Absolute times are in Unix ms, or 0. They are kept apart from the content, so that they change
 	// neither the input's ID nor where a line is cut.
 	expiresAt uint64
-	dueAt     []byte // a number for each delayed item and kept name
+	dueAt     []byte // a time for each delayed item and kept name
 
-	backlogBits uint64 // in head, with markBacklog
+	backlogBits uint64 // the number of backlog bits in head, if mark is markBacklog
 }
 
 func (p *importPart) object() ImportObject { return ImportObject{string(p.name), int(p.database)} }
@@ -49,7 +51,7 @@ func (p *importPart) hasEntries() bool {
 	return p.of == typeStream && p.mark != markGroup && p.count > 0
 }
 
-// append appends the part as a batch has it (internal/store/importer/doc.go).
+// append appends the part to dst in the format of a batch (internal/store/importer/doc.go).
 func (p *importPart) append(dst []byte) []byte {
 	return p.appendContent(appendBool(appendBytes(append(dst, p.database), p.name), p.continues))
 }
@@ -71,7 +73,7 @@ func (p *importPart) appendContent(dst []byte) []byte {
 	return appendBytes(binary.AppendUvarint(appendBytes(dst, p.head), p.count), p.elements)
 }
 
-// appendRecord appends the part as the spool has it.
+// appendRecord encodes the part as a record of the spool, and appends it to key and value.
 func (p *importPart) appendRecord(key, value []byte) ([]byte, []byte) {
 	value = binary.AppendUvarint(binary.AppendUvarint(value, p.line), p.export)
 	value = appendBytes(binary.AppendUvarint(value, p.expiresAt), p.dueAt)

@@ -5,7 +5,7 @@ import "slices"
 // maxReportRows bounds each list of an ImportReport. It is above the bound of a node's report.
 const maxReportRows = 200
 
-// ImportReport has the effects of an import on workers that may need an operator's action.
+// ImportReport lists the effects of an import on workers. They may need an operator's action.
 type ImportReport struct {
 	// Groups has the first existing consumer groups that got entries at or below their position,
 	// which XREADGROUP does not deliver. OtherGroups has the sums of the remaining groups.
@@ -15,13 +15,14 @@ type ImportReport struct {
 	// because there were too many.
 	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
 
-	// Unpaused has the first stacks that lack a pause: ImportMerge does not pause an existing stack,
-	// and ImportReplace ends a pause that the input lacks. OtherUnpaused counts the remaining stacks.
+	// Unpaused lists the first stacks that are left unpaused although the input or the cluster had
+	// them paused: ImportMerge does not pause an existing stack, and ImportReplace ends a pause that
+	// the input lacks. OtherUnpaused counts the remaining stacks.
 	Unpaused      []ImportObject `json:"unpaused,omitempty"`
 	OtherUnpaused uint64         `json:"other_unpaused,omitempty"`
 
-	// Unlimited has the first stacks whose QueueLimit an ImportReplace ends, because the input lacks
-	// it. OtherUnlimited counts the remaining stacks.
+	// Unlimited lists the first stacks whose QueueLimit is removed by ImportReplace, because the input
+	// has no limit. OtherUnlimited counts the remaining stacks.
 	Unlimited      []ImportObject `json:"unlimited,omitempty"`
 	OtherUnlimited uint64         `json:"other_unlimited,omitempty"`
 }
@@ -33,7 +34,8 @@ type ImportGroup struct {
 	ImportEntries
 }
 
-// ImportEntries counts the entries that an import has added at or below the position of a group.
+// ImportEntries counts the entries that an import has added at or below the position of a consumer
+// group.
 type ImportEntries struct {
 	// Pending entries were undelivered or pending in the input's group. XAUTOCLAIM takes them at once.
 	Pending uint64 `json:"pending"`

@@ -16,7 +16,8 @@ const importPath, checkPath = "/v1/import", "/v1/import/check"
 // importRefuse is the node's name for the default mode.
 const importRefuse ImportMode = "refuse"
 
-// A batch takes a node a few milliseconds, so other clients hardly wait for it.
+// These bound a batch. A node applies such a batch in a few milliseconds, so it hardly delays other
+// clients.
 const maxImportElements, maxImportBytes = 4096, 512 << 10
 
 // errImportFinished ends a run once the cluster reports that the import has finished.
@@ -57,15 +58,16 @@ func (r *importReply) hashMargin() uint64 {
 	return r.MaxValueBytes / 16
 }
 
-// importBatch is the parts of the input after the first from.
+// importBatch is a run of consecutive parts that go into one request. Its field from is the number
+// of the input's parts that precede it.
 type importBatch struct {
 	from, elements uint64
 	size           int    // of names and elements, before times are converted
-	now            uint64 // from which its TTLs and delays count, in Unix ms
+	now            uint64 // the time from which its TTLs and delays count, in Unix ms
 	body           []byte
 	parts          []batchedPart
 	backlogBits    uint64
-	hasEntries     bool // of a stream
+	hasEntries     bool // some part has entries of a stream
 }
 
 type batchedPart struct {
@@ -113,7 +115,8 @@ func (r *importRun) do() error {
 	return err
 }
 
-// resume finds out how far earlier runs have come.
+// resume reads the progress of earlier runs, and decides where this run starts. It returns
+// errImportFinished if the import is already done.
 func (r *importRun) resume() error {
 	if err := r.findProgress(); err != nil {
 		return err
@@ -170,7 +173,8 @@ func (r *importRun) writeAll() error {
 	if err := r.eachBatch("importing", r.addBacklogs, r.write); err != nil {
 		return err
 	}
-	// The last batch has no data, so that the progress outlasts the reply to every batch with data.
+	// The finishing batch, which removes the progress, has no data. So the progress still exists if
+	// the reply to a batch with data is lost.
 	if receipt != "" && os.MkdirAll(r.options.ReceiptDir, 0o700) == nil {
 		_ = os.WriteFile(receipt, nil, 0o600) // a read-only home directory must not fail the import
 	}
@@ -251,14 +255,15 @@ func (r *importRun) check(b *importBatch) error {
 	return r.noteConflict(b)
 }
 
-// write sends a batch until it is applied. The cluster ignores a first batch whose op is older than
-// its records; the reply has a newer one.
+// write sends a batch until it is applied. The cluster ignores an import's first batch if the op in
+// the parameter since is older than the cluster's records. The reply then has a newer op for the
+// next try.
 func (r *importRun) write(b *importBatch) error {
 	r.result.Expired, r.last.Differing = r.result.Expired+b.expiredAfter(0), nil
 	// A batch that another run has applied is compared too: that run may have reported nothing.
 	writeCompares := r.last.ClusterVersion >= importDiffsSince && r.last.Position < b.end()
 	if b.hasEntries && !r.hasUndo {
-		writeCompares = false // only a check reports on the groups
+		writeCompares = false // only the reply to a check reports the consumer groups
 	}
 	if r.options.Mode == ImportMerge && !writeCompares {
 		if _, err := r.compare("advance", b); err != nil {
@@ -320,7 +325,7 @@ func (r *importRun) send(path, action string, b *importBatch) error {
 	}
 	if path == importPath && r.last.Position > 0 {
 		r.result.ImportCounts = r.last.ImportCounts
-		if r.hasUndo && r.last.Report != nil { // it covers all batches so far
+		if r.hasUndo && r.last.Report != nil { // the report covers all batches so far
 			r.result.ImportReport = ImportReport{}
 			r.result.addGroups(r.last.Report)
 			r.result.addStacks(r.last.Report)

@@ -60,7 +60,7 @@ func (p *importParser) parseCounts(f jsonFields) {
 	p.part.head = appendBytes(head, maxDeleted)
 }
 
-// parseGroup appends a group to the part's head.
+// parseGroup appends a consumer group to the part's head.
 func (p *importParser) parseGroup(g jsonFields) {
 	p.only(g, "group", "name", "last_id", "entries_read")
 	var readPlusOne uint64
@@ -72,7 +72,7 @@ func (p *importParser) parseGroup(g jsonFields) {
 	p.part.head, p.part.mark = binary.AppendUvarint(head, readPlusOne), markGroup
 }
 
-// shortName is like text, within the limit of a name.
+// shortName is like text, but fails if the string is longer than maxNameBytes.
 func (p *importParser) shortName(what string, v rawJSON) []byte {
 	name := p.text(what, v)
 	if len(name) > maxNameBytes {
@@ -101,7 +101,8 @@ func (p *importParser) parsePending(all rawJSON) {
 	for entry := range p.array("pending", all).all {
 		e = p.object(e[:0], "each of pending", entry)
 		p.only(e, "pending entry", "id", "consumer", "idle_ms", "deliveries", "deleted")
-		p.choice("deleted", e.get("deleted"), "false", "true") // the stream's entries decide
+		// "deleted" is only validated: the stream's entries determine whether an entry is deleted.
+		p.choice("deleted", e.get("deleted"), "false", "true")
 		id := p.streamID("id", e.get("id"))
 		if id == nil {
 			p.failf("a pending entry must have an ID above 0-0")

@@ -12,12 +12,13 @@ const importTimesSince = 6
 
 // importClock converts the absolute times of an input for the cluster.
 type importClock struct {
-	offsetMs    int64  // of a node's wall clock from the local one
+	offsetMs    int64  // a node's wall clock minus the local one
 	keepsDueAt  bool   // the cluster accepts the absolute time of an item
 	placeholder []byte // a name that the token may write, and that does not exist
 }
 
-// newImportClock takes the reply to a check that has just arrived.
+// newImportClock returns the clock for an import. r must be the reply to a check that has just
+// arrived, because its time is compared with the local clock.
 func newImportClock(r *importReply) importClock {
 	c := importClock{
 		keepsDueAt:  r.ClusterVersion >= importTimesSince,
@@ -31,7 +32,8 @@ func newImportClock(r *importReply) importClock {
 
 func (c *importClock) now() uint64 { return uint64(time.Now().UnixMilli() + c.offsetMs) }
 
-// convert puts the absolute times of a part into its content.
+// convert turns the absolute times of a part into a TTL and delays that count from now. If the
+// cluster accepts the absolute due time of an item, convert adds that too.
 func (c *importClock) convert(p *importPart, now uint64) {
 	left := func(at uint64) uint64 { return max(at, now+1) - now }
 	if p.expiresAt > 0 {
@@ -61,8 +63,8 @@ func (c *importClock) convert(p *importPart, now uint64) {
 }
 
 // skip replaces a part of an expired object by an empty set, which the cluster counts as created
-// but does not store. Leaving the part out would change the numbers of the later ones. The TTL
-// ends the rest of the object, should a run with other times continue it.
+// but does not store. Leaving the part out would change the numbers of the later parts. The TTL of
+// 1 ms makes the rest of the object expire, in case a run with different times continues it.
 func (c *importClock) skip(p *importPart) error {
 	if len(c.placeholder) > maxNameBytes {
 		return lineError(p.line, "the object has expired, and the token's prefix is too long to skip "+

@@ -44,8 +44,8 @@ type EnqueueOptions struct {
 	// Unique names the job, in at most MaxUniqueBytes of UTF-8. While a job of that name is waiting or
 	// delayed, Enqueue adds nothing. Jobs.Get and Jobs.Cancel find a job by this name.
 	Unique string
-	// Keep also takes the name while its job runs, and until Keep after the job is due, whatever
-	// becomes of the job. It requires Unique, and is at most ten years.
+	// Keep holds the unique name for longer: also while the job runs, and until Keep has passed since
+	// the job became due, whatever the job's outcome. It requires Unique, and is at most ten years.
 	Keep time.Duration
 	// Group names the job's group, such as its customer, in at most MaxGroupBytes of UTF-8. The groups
 	// of a queue take turns, so that one group's backlog does not delay the others. A group has at
@@ -57,8 +57,9 @@ type EnqueueOptions struct {
 	// GroupConcurrency lets the job start only while fewer jobs of its group are running. It requires
 	// Group, and is at most a million; 0 means no limit. Give all jobs of a group the same number.
 	//
-	// With 1, the job also waits for the group's retries, so the group runs in order. A dead letter
-	// lets its group go on, and a delayed job joins the back of its group when it is due.
+	// With 1, the job also waits for the group's retries, so the group runs in order. A job that
+	// becomes a dead letter no longer blocks its group, and a delayed job joins the back of its group
+	// when it is due.
 	GroupConcurrency int
 }
 
@@ -70,16 +71,17 @@ type Enqueued struct {
 	// Job is the job's ID, as in Job.ID and for Client.CancelJob. For a duplicate, it is the ID of the
 	// job that has the name. It is 0 for a job without a name that is due at once.
 	Job uint64
-	// Duplicate reports that the name was taken, so nothing was added. The first value and time stay.
+	// Duplicate reports that the name was taken, so nothing was added. The first job's value and due
+	// time are unchanged.
 	Duplicate bool
 }
 
 // Enqueue adds one job. A duplicate of a unique job is not an error.
 //
 // It returns ErrNotApplied if the value cannot be encoded as JSON, or if the options are invalid. A
-// unique job needs cluster version 10, and a group needs 14; before, Enqueue adds nothing and
-// returns ErrNeedsUpgrade. After ErrUnknown, the job may have been enqueued; a job with Unique and
-// Keep is safe to enqueue again.
+// unique job needs cluster version 10, and a job group needs 14. On an older cluster, Enqueue adds
+// nothing and returns ErrNeedsUpgrade. After ErrUnknown, the job may have been enqueued; a job with
+// Unique and Keep is safe to enqueue again.
 func (q *Jobs[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enqueued, error) {
 	if o.Keep != 0 && o.Unique == "" {
 		return Enqueued{}, invalidOptions(keepNeedsName)
@@ -132,8 +134,8 @@ func (j *jobEncoder[T]) encode(value T) ([]byte, error) {
 // queue, and has the same options, retries and errors. It returns when ctx ends, or as o specifies.
 //
 // A job that does not decode into T becomes a dead letter with the reason, and do is not called.
-// That happens even without a limit of deliveries, and lets an ordered group go on. To retry such a
-// job instead, use Client.Work, and decode the value yourself.
+// That happens even without a limit of deliveries, and an ordered job group then continues with its
+// next job. To retry such a job instead, use Client.Work, and decode the value yourself.
 func (q *Jobs[T]) Work(
 	ctx context.Context, do func(ctx context.Context, value T, job *Job) error, o WorkOptions,
 ) error {
@@ -143,7 +145,7 @@ func (q *Jobs[T]) Work(
 	return q.client.Work(ctx, []string{q.stack}, decodeFor(do), o)
 }
 
-// decodeFor returns a function of Client.Work that decodes each job for do.
+// decodeFor returns a job function for Client.Work that decodes each job and passes it to do.
 func decodeFor[T any](do func(context.Context, T, *Job) error) func(context.Context, *Job) error {
 	return func(ctx context.Context, job *Job) error {
 		var value T
@@ -173,8 +175,8 @@ func (q *Jobs[T]) Cancel(ctx context.Context, unique string) (cancelled bool, er
 	return r.Cancelled, err
 }
 
-// CancelAndFree is like Cancel, and also ends the keeping of the name, so that a job that is done
-// or dead can be enqueued again. freed reports whether the name was kept. See
+// CancelAndFree is like Cancel, and also frees a name that EnqueueOptions.Keep holds, so that a job
+// that is done or dead can be enqueued again. freed reports whether the name was kept. See
 // [Client.CancelAndFree].
 func (q *Jobs[T]) CancelAndFree(ctx context.Context, unique string) (
 	cancelled, freed bool, err error,

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// bulkPush is a step of a request of EnqueueMany. It has neighbouring jobs whose options are equal,
-// apart from their names. Either all of them have a name, or none has.
+// bulkPush is one step in a transaction of EnqueueMany. It holds adjacent jobs whose options are
+// equal, apart from their unique names. Either all of them have a name, or none has.
 type bulkPush struct {
 	jobFields // of the first job
 	values    [][]byte
@@ -25,8 +25,8 @@ type bulkResult struct {
 	}
 }
 
-// hasUniques reports whether the push needs the field uniques. A single name goes into the field
-// unique, which older clusters have too.
+// hasUniques reports whether the push needs the JSON field "uniques". A single name goes into the
+// field "unique", which older clusters accept too.
 func (p bulkPush) hasUniques() bool { return len(p.names) > 1 }
 
 // accepts reports whether a job with these fields can be added.

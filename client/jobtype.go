@@ -15,7 +15,7 @@ import (
 var checkedJobTypes sync.Map
 
 // warnOfEmptyJobs logs a warning, once for each type, if JSON loses all the data of a job's type.
-// It is no error, because a program that ignores its jobs' values works. c may be nil.
+// This is not an error, because a program that ignores its jobs' values still works. c may be nil.
 func warnOfEmptyJobs(c *Client, stack string, t reflect.Type) {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()

@@ -11,7 +11,7 @@ import (
 // needs a few seconds.
 const MinTTL = 100 * time.Millisecond
 
-// suspensionCheck is how often a keeper that waits looks whether the machine has been suspended.
+// suspensionCheck is how often a waiting keeper checks whether the machine has been suspended.
 const suspensionCheck = time.Second
 
 // continuousNow returns the time on a clock that goes on while the machine is suspended, as the
@@ -31,7 +31,7 @@ type keeper struct {
 	suspended func() time.Duration // replaces timeSuspended in tests; may be nil
 
 	mu   sync.Mutex
-	sent time.Time // of the last confirmed request, by continuousNow
+	sent time.Time // when the last confirmed request was sent, by continuousNow
 }
 
 // renewalTime returns when the next renewal is due.
@@ -43,8 +43,8 @@ func (k *keeper) renewalDeadline() time.Time { return k.after(3) }
 // expiry returns the earliest time at which the cluster can end the lease or the lock.
 func (k *keeper) expiry() time.Time { return k.after(4) }
 
-// after returns the time at which some quarters of the TTL have passed, on Go's monotonic clock. A
-// suspension makes it earlier.
+// after returns the time on Go's monotonic clock at which the given number of quarters of the TTL
+// have passed since k.sent. If the machine was suspended, that time is earlier.
 func (k *keeper) after(quarters time.Duration) time.Time {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -75,8 +75,8 @@ func (k *keeper) renewBy(ctx context.Context, deadline time.Time) error {
 	})
 }
 
-// confirm renews before the work begins, if a renewal is due already. After a long poll or a
-// replayed reply, any part of the TTL may be left, or none.
+// confirm renews the lease or lock before the work begins, if a renewal is already due. After a
+// long poll or a replayed reply, the client cannot tell how much of the TTL is left, if any.
 func (k *keeper) confirm(ctx context.Context, report func(error)) error {
 	if time.Now().Before(k.renewalTime()) {
 		return nil
@@ -95,8 +95,9 @@ func (k *keeper) confirm(ctx context.Context, report func(error)) error {
 	}
 }
 
-// keep renews until stop is called, even after parent has ended: the holder may still be at work.
-// Work that ends within a second, and before the first renewal, costs a timer and no goroutine.
+// keep renews the lease or lock until stop is called, even after parent has ended, because the
+// holder may still be working. The context held is cancelled if a renewal fails. Work that ends
+// within a second, and before the first renewal, costs a timer and no goroutine.
 func (k *keeper) keep(parent context.Context) (held context.Context, stop func()) {
 	held, cancel := context.WithCancelCause(parent)
 	renewing, stopRenewing := context.WithCancel(context.WithoutCancel(parent))

@@ -18,8 +18,8 @@ const (
 // Pops and the clients of the Redis protocol ignore it.
 type QueueLimit struct {
 	// Concurrency is the maximum number of open leases, up to a million, or 0 for no maximum. A
-	// crashed worker holds its place until its lease expires, and a job that outlives its lease
-	// holds none.
+	// crashed worker's job counts until its lease expires, and a job that outlives its lease no longer
+	// counts.
 	Concurrency int
 	// Rate is the maximum number of deliveries in any period of Per, up to a million, or 0 for no
 	// maximum. Retries count too. The deliveries are spread evenly, with at most Rate/10+1 at once,
@@ -69,7 +69,7 @@ func (l *QueueLimit) UnmarshalJSON(data []byte) error {
 // SetLimit replaces both limits of a stack, and creates the stack if it is missing. The zero
 // QueueLimit removes the limits. A stack at its limit counts as empty for all reserves, so workers
 // wait, or serve their later stacks. A change applies at once and ends no lease. From cluster
-// version 13 on, a changed rate allows no further burst.
+// version 13 on, changing the rate does not allow an additional burst of deliveries.
 //
 // Setting the same rate again resets nothing, so every host may call SetLimit at its start. That
 // also overwrites a change by an operator. GetStack and ListQueues return the limit that holds.

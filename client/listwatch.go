@@ -8,12 +8,13 @@ import (
 )
 
 // A listing takes many reads: pages of names, and then each value. The watch begins at the op of
-// the first page, so it has every change that a later read may or may not have seen. A key whose
-// value was read after such a change is noted with its revision, and its events up to that revision
-// are dropped. So no key goes back to an older value, and none of its changes comes twice.
+// the first page, so it delivers every later change, whether or not one of those reads saw it. If a
+// value was read after such a change, its key and revision are recorded in watch.listed, and the
+// key's events up to that revision are dropped. So no key goes back to an older value, and no
+// change is delivered twice.
 //
-// The stream of changes is opened right after the first page. A node's history of changes is shared
-// by all keys, and may no longer reach back to that page when the listing ends. An open stream does
+// The stream of changes is opened right after the first page. A node's watch history is shared by
+// all keys, and may no longer reach back to that page when the listing ends. An open stream does
 // not depend on that history.
 
 // listPage is how many names a listing asks for at a time.
@@ -39,7 +40,8 @@ func (w *watch) list(ctx context.Context) error {
 			changes = w.followInBackground(ctx)
 			defer changes.stop()
 		}
-		// Any state from the page's on will do, and such a read needs no round trip to the leader.
+		// Any state at least as recent as the page will do, and such a read needs no round trip to the
+		// leader.
 		recent := ReadOptions{Stale: true, MinIndex: page.Index}
 		for _, k := range page.Keys {
 			v, err := untilAdmitted(ctx, func() (Value, error) { return w.client.Get(ctx, k.Key, recent) })

@@ -7,14 +7,16 @@ import (
 	"time"
 )
 
-// LocalNode is a node in the same process, as package drystone has one. Operations of its service
-// go straight to it, without HTTP. Retries, idempotency keys and fences stay in this package, so
-// they work the same in both cases. A program that connects to a cluster does not need it.
+// LocalNode is a node in the same process, such as one that package drystone runs. Operations of
+// its service go straight to it, without HTTP. Retries, idempotency keys and fences stay in this
+// package, so they work the same with and without HTTP. A program that connects to a cluster does
+// not need a LocalNode.
 type LocalNode interface {
-	// HasOperation reports whether the service has a write, or a read, with a name.
+	// HasOperation reports whether the service has a write operation with this name or, if write is
+	// false, a read operation.
 	HasOperation(name string, write bool) bool
-	// RetriesByID reports whether the cluster takes the request ID of a write without an idempotency
-	// key as the key of its retry.
+	// RetriesByID reports whether a write that had no idempotency key can be retried with its request
+	// ID as the key.
 	RetriesByID() bool
 	// CallOperation makes one attempt, which the node must answer within timeout. If binary is true,
 	// the input and the result are not JSON. It sets o.Meta unless that is nil.
@@ -51,8 +53,8 @@ func (c *Client) awaitsUpgrade(h *history) bool {
 	return time.Since(h.upgradeWaitBegan) <= upgradeTimeout
 }
 
-// limit returns a context that ends after a timeout, or when the caller's does. At a node in this
-// process, a deadline of the caller takes the place of the timeout.
+// limit returns a context that ends after timeout, or when the caller's context ends. With a node
+// in this process, the caller's deadline, if there is one, replaces the timeout.
 func (c *Client) limit(caller context.Context, h *history, timeout time.Duration) (
 	context.Context, context.CancelFunc,
 ) {
@@ -62,9 +64,10 @@ func (c *Client) limit(caller context.Context, h *history, timeout time.Duration
 	return h.limit(caller, timeout)
 }
 
-// maxAttempt limits an attempt at a node in this process, however distant the deadline. The
-// cluster refuses a write after the timeout of its attempt, so an abandoned write cannot be applied
-// after the idempotency key of its retry has expired.
+// maxAttempt returns the longest timeout for one attempt. It limits only attempts at a node in this
+// process, however distant the call's deadline. The cluster rejects a write after the timeout of
+// its attempt, so an abandoned write cannot be applied after the idempotency key of its retry has
+// expired.
 func (c *Client) maxAttempt(k *call) time.Duration {
 	switch {
 	case c.local == nil:
@@ -108,7 +111,8 @@ func localReply(endpoint string, meta Meta, body []byte, err *Error) (reply, *Er
 // timeout. So it is made before the timer and the other state for retries are set up. Client.do
 // takes over its result, as if it had made the attempt itself.
 
-// earlyAttempt is such an attempt.
+// earlyAttempt is a first attempt at a node in this process, made before the state for retries
+// exists.
 type earlyAttempt struct {
 	endpoint *endpoint // nil: no attempt was made
 	began    time.Time
@@ -116,8 +120,8 @@ type earlyAttempt struct {
 	err      *Error
 }
 
-// beginEarly returns the endpoint for an early attempt that begins now, and the time that the call
-// has. The endpoint is nil if the call must take the usual way.
+// beginEarly returns the endpoint for an early attempt that begins now, and the time left for the
+// call. The endpoint is nil if the call cannot make an early attempt.
 func (c *Client) beginEarly(ctx context.Context, now time.Time) (*endpoint, time.Duration) {
 	if ctx.Err() != nil {
 		return nil, 0
@@ -129,7 +133,8 @@ func (c *Client) beginEarly(ctx context.Context, now time.Time) (*endpoint, time
 	return c.pool.soleMember(now), left
 }
 
-// attemptEarly returns the early attempt of a call, which it makes unless a LocalWrite has.
+// attemptEarly makes the early attempt of a call, if possible, and returns it. If a LocalWrite has
+// already made that attempt, attemptEarly just returns it.
 func (c *Client) attemptEarly(ctx context.Context, k *call) (a earlyAttempt) {
 	if k.early != nil {
 		return *k.early
@@ -156,7 +161,7 @@ func (c *Client) attemptEarly(ctx context.Context, k *call) (a earlyAttempt) {
 // reply for it. If its outcome is unknown, its request ID becomes the key of the retries.
 type LocalWrite struct {
 	Key     string        // the idempotency key of the first attempt, or ""
-	Timeout time.Duration // within which the node must answer the first attempt
+	Timeout time.Duration // the time within which the node must answer the first attempt
 
 	client   *Client
 	givenKey string
@@ -201,7 +206,7 @@ func (w *LocalWrite) resume(ctx context.Context, operation string, input []byte,
 		k.early = &earlyAttempt{endpoint: w.endpoint, began: w.began}
 		_, k.early.err = localReply(w.endpoint.url, Meta{}, nil, first)
 		if o.Key == "" && first.Outcome == OutcomeUnknown {
-			// Without a request ID of the node there is no safe retry.
+			// A retry is safe only if the node has returned a request ID to use as its key.
 			if k.ownKey, o.NoKey = first.RetrySafe, !first.RetrySafe; k.ownKey {
 				o.Key = first.RequestID
 			}

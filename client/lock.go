@@ -25,14 +25,15 @@ var (
 
 // LockOptions are the options of Lock.
 type LockOptions struct {
-	// TTL is how long the lock outlives a holder that has crashed, at least MinTTL. The holder
-	// outlasts an outage of half the TTL. Zero means DefaultLockTTL.
+	// TTL is how long the lock outlives a holder that has crashed, at least MinTTL. A live holder
+	// keeps the lock through an outage of half the TTL. Zero means DefaultLockTTL.
 	TTL time.Duration
-	// Wait limits the wait for the lock. Zero means no limit, and a negative value does not wait.
-	// In an outage, the last attempt may take 2 s more, and as long again to be withdrawn.
+	// Wait limits the wait for the lock. Zero means no limit, and a negative value does not wait. In
+	// an outage, the last attempt may take 2 s more, and withdrawing that attempt may take another 2
+	// s.
 	Wait time.Duration
-	// OnError gets the transient errors after which the wait goes on. The default logs one in ten
-	// seconds: see Options.Logger.
+	// OnError receives the transient errors after which the wait continues. The default logs at most
+	// one error every ten seconds: see Options.Logger.
 	OnError func(error)
 	// OnWait, if not nil, is called once if the lock has another holder and the wait begins.
 	OnWait func()
@@ -43,8 +44,8 @@ type Lock struct {
 	// Token is the fencing token, which rises from holder to holder. It is the number of the
 	// revision that created the key.
 	Token uint64
-	// Value is the key's value, unique to this holder. Use it in a transaction's condition: renewals
-	// change the revision.
+	// Value is the key's value, unique to this holder. In a transaction's condition, compare this
+	// value and not the key's revision, which changes with each renewal.
 	Value string
 
 	client   *Client
@@ -56,8 +57,9 @@ type Lock struct {
 }
 
 // Lock waits until it can create the key name, and holds it as a lock. The caller must call Unlock,
-// also if ctx ends. A waiter does not poll, outlasts outages, and leaves a node that hangs within
-// about the TTL. Waiters are served in no particular order, and the lock is not reentrant.
+// even if ctx ends. A waiter does not poll, keeps waiting through outages, and switches away from a
+// hung node within about the TTL. Waiters are served in no particular order, and the lock is not
+// reentrant.
 //
 // Lock returns ErrLocked when o.Wait is over. It returns an *Error if the cluster was unavailable
 // until then, if ctx ends, or if a retry cannot help, as with ErrForbidden.
@@ -73,7 +75,7 @@ func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, e
 		var cancel context.CancelFunc
 		waiting, cancel = context.WithTimeout(ctx, o.Wait)
 		defer cancel()
-		// An attempt may outlast the wait, so that the shortest wait gets a free lock.
+		// An attempt may outlast the wait, so that even a very short Wait acquires a lock that is free.
 		end, _ := waiting.Deadline()
 		if o.Wait < 0 {
 			end = time.Now()
@@ -143,10 +145,10 @@ func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Loc
 	return l, err
 }
 
-// withdraw frees a lock that no caller gets. It fences the put with the request ID unresolved,
-// unless that is empty, because the put could arrive after the release. A first release runs beside
-// the fence, because a slow link leaves no time for one after it. If the cluster does not answer,
-// the key expires.
+// withdraw releases a lock that may have been acquired, but will not be returned to the caller. If
+// unresolved is not empty, it is the request ID of a put that could still arrive after the release,
+// so withdraw fences that put. A first release runs concurrently with the fence, because a slow
+// link leaves no time for a release afterwards. If the cluster does not answer, the key expires.
 func (l *Lock) withdraw(ctx context.Context, unresolved string) {
 	var firstRelease sync.WaitGroup
 	defer firstRelease.Wait()
@@ -178,10 +180,11 @@ func (l *Lock) release(ctx context.Context) error {
 
 // Context returns the context for the work under the lock. It ends at once if the key is deleted or
 // overwritten, and a quarter of the TTL before Expiry if renewals fail. Its context.Cause is then
-// ErrLockLost. It also ends with Unlock, and with the context that was passed to Client.Lock.
-// A process that is paused can miss its end: use Token.
+// ErrLockLost. It also ends with Unlock, and with the context that was passed to Client.Lock. A
+// paused process can miss the end of this context, so use Token to fence its writes.
 //
-// After a restore, it ends once all endpoints answer as the new cluster, or when renewals fail.
+// After the cluster is restored, the context ends once all endpoints answer as the new cluster, or
+// when renewals fail.
 //
 // A client watches up to 128 held locks at a time. The others notice a loss at their next renewal.
 func (l *Lock) Context() context.Context { return l.ctx }

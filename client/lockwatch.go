@@ -12,7 +12,7 @@ import (
 
 const (
 	// A node sends a heartbeat every quarter of the lock's TTL, within these bounds. The client
-	// leaves the node when it has missed three.
+	// switches to another node after three missed heartbeats.
 	minHeartbeat, maxHeartbeat = 250 * time.Millisecond, 10 * time.Second
 	// guardDelay is how long a lock is held before its key is watched. A shorter hold costs no
 	// connection.
@@ -37,14 +37,15 @@ type lockWatch struct {
 	legacy bool // a node of release 0.4 has refused the parameters key, queue and heartbeat
 }
 
-// awaitTurn returns when the key may be missing. It begins at the node that has refused the lock.
+// awaitTurn waits until the key may be gone, so that the waiter can try again. It watches first at
+// endpoint, the node that refused the lock.
 func (w *lockWatch) awaitTurn(ctx context.Context, endpoint string, report func(error)) error {
 	return w.await(ctx, Meta{Endpoint: endpoint}, "", report)
 }
 
 // guard returns a context that ends when the key is deleted or overwritten, or when all endpoints
-// belong to another cluster, as after a restore. If the key cannot be watched for another reason,
-// the next renewal decides.
+// belong to another cluster, as after a restore. If the key cannot be watched for another reason, a
+// loss is detected only by the next renewal.
 func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context, stop func()) {
 	held, cancel := context.WithCancelCause(parent)
 	done := make(chan struct{})
@@ -71,14 +72,16 @@ func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context
 	}
 }
 
-// Behind a single address, a balancer may have chosen a stray node. So the lock ends only after
-// five answers in a row of another cluster, on new connections, which takes about 2 s.
+// Behind a single address, a load balancer may have chosen a stray node of another cluster. So the
+// lock ends only after five consecutive answers from another cluster, on new connections, which
+// takes about 2 s.
 const (
 	foreignRetries = 4
 	foreignBackoff = 500 * time.Millisecond
 )
 
-// awaitLoss is await for a held lock.
+// awaitLoss is like await, for a held lock. If another cluster answers at the only endpoint, it
+// tries again up to foreignRetries times.
 func (w *lockWatch) awaitLoss(ctx context.Context, l *Lock) error {
 	endpoints := &w.client.pool
 	for retry := 0; ; retry++ {
@@ -97,8 +100,9 @@ func (w *lockWatch) awaitLoss(ctx context.Context, l *Lock) error {
 	}
 }
 
-// await returns nil when the key is gone, or no longer has the value own. A waiter has no value.
-// seen has the node that last had the key, and the op at which it did, if that is known.
+// await returns nil when the key is gone, or no longer has the value own. A waiter passes "" as
+// own. seen holds the node at which the key was last seen, and the op of that moment if it is
+// known.
 func (w *lockWatch) await(ctx context.Context, seen Meta, own string, report func(error)) error {
 	for backoff := minBackoff; !w.listen(ctx, seen, own); backoff = min(2*backoff, maxBackoff) {
 		backOff(ctx, 0, backoff)
@@ -119,7 +123,7 @@ func (w *lockWatch) await(ctx context.Context, seen Meta, own string, report fun
 	return nil
 }
 
-// listen reads the events of one node, and reports whether they end the wait of await.
+// listen watches the key at one node, and reports whether an event shows that await can return nil.
 func (w *lockWatch) listen(ctx context.Context, seen Meta, own string) (gone bool) {
 	heartbeat := min(max(w.ttl/4, minHeartbeat), maxHeartbeat)
 	query := url.Values{"key": {w.name}, "heartbeat": {heartbeat.String()}}

@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// uniqueSince is the cluster version that has unique jobs.
+// uniqueSince is the first cluster version that has unique jobs.
 const uniqueSince = 10
 
-// freeSince is the cluster version in which a cancel can free any kept name.
+// freeSince is the first cluster version in which a cancel can free any kept name.
 const freeSince = 11
 
-// explainOlderRelease turns the error of a node that lacks unique jobs, free or groups into
-// needs_upgrade, which an upgraded node of its cluster returns. The node's own advice is to send
-// the body as a raw value, which would push a plain job. An unknown outcome has another code, and
-// stays.
+// explainOlderRelease rewrites the error of a node whose release lacks unique jobs, the field
+// "free" or job groups. The error becomes needs_upgrade, which an upgraded node of the same cluster
+// would return. The old node's own advice is to send the body as a raw value, which would push a
+// plain job. An error with an unknown outcome has another code, and is left unchanged.
 func explainOlderRelease(k *call, e *Error) {
 	if e.Refused || e.Outcome != OutcomeNotApplied {
 		return
@@ -71,8 +71,8 @@ var groupStepFields = map[string][]string{
 	"group": {"push", "cancel"}, "group_concurrency": {"push"},
 }
 
-// uniqueStepFields has the step fields of uniqueSince and freeSince, with the operations that take
-// each.
+// uniqueStepFields maps each field of a transaction step that uniqueSince or freeSince added to the
+// operations that accept it.
 var uniqueStepFields = map[string][]string{
 	"unique": {"push", "cancel", "job"}, "keep_ms": {"push"}, "order": {"dead"}, "free": {"cancel"},
 }
@@ -84,8 +84,9 @@ func refusedField(detail string) string {
 	return field
 }
 
-// refusesStep reports whether the detail of unknown_field names one of stepFields, although the
-// transaction has that field only where it belongs.
+// refusesStep reports whether the detail of an unknown_field error names one of stepFields,
+// although txn uses that field only in operations that accept it. The cause is then an older node,
+// and not a mistake in the transaction.
 func refusesStep(txn []byte, detail string, stepFields map[string][]string) bool {
 	field := refusedField(detail)
 	var t Txn

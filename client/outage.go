@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// cleanupTimeout limits the requests with which a cancelled Work or Lock gives back what it holds.
+// cleanupTimeout limits the requests with which a cancelled Work or Lock releases its jobs or its
+// lock.
 const cleanupTimeout = 2 * time.Second
 
-// retry repeats a call beyond Options.Timeout, until it succeeds, fails permanently, or ctx ends.
-// While the outcome of a write is unknown, it passes the same idempotency key. If report is not
-// nil, it gets each error that is retried.
+// retry retries call, even beyond Options.Timeout, until it succeeds, fails permanently, or ctx
+// ends. While the outcome of a write is unknown, it passes the same idempotency key. If report is
+// not nil, it receives each error that is retried.
 func retry(ctx context.Context, report func(error), call func(WriteOptions) error) error {
 	var o WriteOptions
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
@@ -42,8 +43,9 @@ func retry(ctx context.Context, report func(error), call func(WriteOptions) erro
 // minCallTimeout gives each of three nodes its shortestShare.
 const minCallTimeout = 3 * shortestShare
 
-// retryWithin is retry with a timeout for each call, so that a node that hangs is left after a
-// share of it, whatever Options.Timeout is. The timeout doubles, in case the cluster is only slow.
+// retryWithin is like retry, but gives each call a timeout. The call then moves on from a hung node
+// after a share of that timeout, however long Options.Timeout is. The timeout doubles with each
+// call, in case the cluster is only slow.
 func retryWithin(
 	ctx context.Context, timeout time.Duration, report func(error),
 	call func(context.Context, WriteOptions) error,

@@ -17,7 +17,7 @@ const (
 	refreshTimeout = 5 * time.Second
 	// refreshLookupTimeout allows for two name servers that are down, at the usual 5 s each.
 	refreshLookupTimeout = 12 * time.Second
-	// rediscoverInterval is the shortest time between two calls of rediscover that ask one endpoint.
+	// rediscoverInterval is the shortest time between two requests of rediscover to one endpoint.
 	rediscoverInterval = time.Second
 )
 
@@ -71,8 +71,8 @@ func (r *refresher) run() {
 	}
 }
 
-// refresh asks one endpoint after another for the members, until a healthy node has answered. It
-// begins with the given endpoints, and so notices when one of them is back.
+// refresh requests the members from one endpoint after another, until a healthy node has answered.
+// It begins with Options.Endpoints, and so notices when one of them has recovered.
 func (c *Client) refresh(ctx context.Context) {
 	var asked []*endpoint
 	for ctx.Err() == nil {
@@ -121,7 +121,8 @@ func (c *Client) rediscover(ctx context.Context, r *rotation) (asked bool) {
 	return asked
 }
 
-// mayRediscover reports true at most once in a rediscoverInterval, however many calls are failing.
+// mayRediscover reports whether rediscover may query e now. It returns true at most once per
+// rediscoverInterval, however many calls are failing.
 func (p *pool) mayRediscover(e *endpoint) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -132,8 +133,8 @@ func (p *pool) mayRediscover(e *endpoint) bool {
 	return true
 }
 
-// askMembers updates the pool from the status of an endpoint. It reports whether that has settled
-// the question: the node is healthy, or it has refused the request for good.
+// askMembers updates the pool from the status of an endpoint. It reports whether there is no need
+// to ask another endpoint: the node is healthy, or it has rejected the request with a final error.
 func (c *Client) askMembers(ctx context.Context, e *endpoint, timeout time.Duration) bool {
 	s, err := c.identify(ctx, e, timeout)
 	if err == nil {
@@ -145,5 +146,5 @@ func (c *Client) askMembers(ctx context.Context, e *endpoint, timeout time.Durat
 	return err.isFinal() && !err.isEndpointUnusable
 }
 
-// isCurrent reports whether a node keeps up with a leader, so that it knows today's members.
+// isCurrent reports whether a node keeps up with a leader, so that its list of members is current.
 func (s *Status) isCurrent() bool { return s.Health == "ok" || s.Health == "degraded" }

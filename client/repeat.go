@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// A run's name is kept for minRunKeep plus keptPeriods after its time. A host whose clock is half
-	// an hour slow still pushes it then, and a test moves the store's clock by whole periods.
+	// A run's unique name is kept for minRunKeep plus keptPeriods periods after the run's time. That
+	// is because a host whose clock is half an hour slow pushes the run that late, and because a test
+	// moves the store's clock by whole periods.
 	minRunKeep  = time.Hour
 	keptPeriods = 10
 
@@ -23,10 +24,10 @@ const (
 	pushGrace = 2 * time.Second
 )
 
-// Repeat is Work for a schedule: it calls do once for each of its times, with that time in due.
-// due is in UTC, whatever the schedule's zone; use due.In for a local date. Any number of hosts may
-// call Repeat, if their clocks are within half an hour of the cluster's. Give each schedule a stack
-// of its own.
+// Repeat is like Work, for a schedule: it calls do once for each time of s, and passes that time as
+// due. due is in UTC, whatever the schedule's zone; use due.In for a local date. Any number of
+// hosts may call Repeat, if their clocks are within half an hour of the cluster's. Give each
+// schedule a stack of its own.
 //
 // A run is an ordinary job, with retries and dead letters, so it can run twice. Its unique name is
 // its time in UTC as time.RFC3339Nano, and its value is that time as JSON. Nothing that happens to
@@ -37,10 +38,10 @@ const (
 // A restored cluster has a new ID, so Repeat returns an *Error with CodeOtherCluster, as Work does.
 // The series continues when Repeat is called on a new Client, as after a restart of the program.
 //
-// After an outage, the run that was already enqueued comes late, and the others are skipped. That
-// run also still comes after a change of the schedule. Runs that take longer than the period queue
-// up; do can skip a run whose due is too old. They may overlap on several hosts, unless SetLimit
-// gives the stack a Concurrency of 1.
+// After an outage, the run that was already enqueued is executed late, and the other missed runs
+// are skipped. An enqueued run is also still executed after a change of the schedule. Runs that
+// take longer than the period queue up; do can skip a run whose due is too old. Such runs may
+// overlap on several hosts, unless SetLimit gives the stack a Concurrency of 1.
 //
 // o.OnReady is called after the first attempt to enqueue. A push that fails, as at the quota, is
 // reported and retried. Repeat returns as Work does, and also when the schedule has ended and its
@@ -63,8 +64,9 @@ func (c *Client) Repeat(
 }
 
 // series enqueues the runs of a schedule. Every host pushes the next run by its own clock, so the
-// series depends on no run. Each run also pushes its successor, which keeps the series going when
-// the cluster's clock is ahead of the hosts' timers. The kept names make all but one a duplicate.
+// series continues whatever happens to a run. Each run also pushes its successor, which keeps the
+// series going when the cluster's clock is ahead of the hosts' timers. The runs' kept names
+// deduplicate all these pushes.
 type series struct {
 	worker   *worker
 	schedule Schedule
@@ -117,8 +119,9 @@ func (s *series) pushNext(ctx context.Context, now time.Time) time.Time {
 	return due
 }
 
-// pushSuccessor enqueues the run after a job. For a run that is early, it counts from the run's
-// time. For one that is late or requeued, it counts from now, because older names may have expired.
+// pushSuccessor enqueues the run that follows job. If job runs before its time by this host's
+// clock, that is the first run after the job's time. If job is late or requeued, it is the first
+// run after now, because the names of older runs may have expired.
 func (s *series) pushSuccessor(ctx context.Context, job *Job) {
 	var after time.Time
 	// While pushes fail, follow retries them, and the runs must not wait: they may free the quota.
@@ -129,7 +132,7 @@ func (s *series) pushSuccessor(ctx context.Context, job *Job) {
 	defer cancel()
 	if now := s.now(); !now.Before(after) {
 		s.pushNext(ctx, now)
-	} else if due, _ := nextTime(s.schedule, after); !due.IsZero() { // a job's value ends no series
+	} else if due, _ := nextTime(s.schedule, after); !due.IsZero() { // the value must not end a series
 		s.push(ctx, due)
 	}
 }

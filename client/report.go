@@ -13,7 +13,7 @@ import (
 // outageNotice is the shortest time between two reports of requests that are retried.
 const outageNotice = 10 * time.Second
 
-// report passes on an error that concerns no single job.
+// report calls reportJob for an error that is not about a particular job.
 func (w *worker) report(err error) { w.reportJob(nil, err) }
 
 // reportJob passes an error to OnError, or else logs it. j may be nil.

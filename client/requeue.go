@@ -13,10 +13,12 @@ import (
 // dead when it began, or Count of them. It does not move a job again that fails meanwhile.
 //
 // Each request is atomic, but the whole call is not. After an error, Moved counts the confirmed
-// moves and Left the others. Meta is that of the first request, with the Index of the last.
+// moves, and Left counts the remaining items. Meta is the first request's, with the Index of the
+// last request.
 //
-// The keys of the later requests derive from WriteOptions.Key, so a retry with the same key moves
-// nothing twice. From cluster version 7 on it resumes; before, it only reports what is Left.
+// The idempotency keys of the later requests derive from WriteOptions.Key, so a retry with the same
+// key moves nothing twice. From cluster version 7 on, such a retry resumes the work. On an older
+// cluster, it only reports what is Left.
 func (c *Client) RequeueAll(ctx context.Context, stack string, o RequeueOptions) (Requeued, error) {
 	dead, err := c.deadSize(ctx, stack)
 	if err != nil && !errors.Is(err, ErrDeadBlocked) {
@@ -29,7 +31,7 @@ func (c *Client) RequeueAll(ctx context.Context, stack string, o RequeueOptions)
 	wanted := cmp.Or(o.Count, math.MaxUint64) - all.Moved
 	switch {
 	case all.Left > 0:
-	case all.Replayed && (o.Key != "" || o.Seq != 0): // these items may have died since then
+	case all.Replayed && (o.Key != "" || o.Seq != 0): // the dead letters may be new ones
 		all.Left = min(dead, wanted)
 		return all, nil
 	case dead > all.Moved: // a cluster before version 7 does not report what is left

@@ -40,7 +40,8 @@ func (c *Client) ReserveMany(ctx context.Context, stacks []string, count uint64,
 	return c.reserveMany(ctx, stacks, count, o, nil)
 }
 
-// reserveMany is ReserveMany, with transfer for call.transfer.
+// reserveMany is like ReserveMany. If transfer is not nil, it receives the time that the reply's
+// body took to arrive.
 func (c *Client) reserveMany(
 	ctx context.Context, stacks []string, count uint64, o ReserveOptions, transfer *time.Duration,
 ) (r ReservedBatch, err error) {

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// decodeUsual decodes the reply to a reserve if it has exactly the form that a node gives to jobs
-// of text. Otherwise it returns false, and package json must decode it. That package would take a
-// quarter of a busy worker's CPU time.
+// decodeUsual decodes the reply to a reserve if it has exactly the form that a node sends for jobs
+// with text values. Otherwise it returns false, and package json must decode the reply. Using that
+// package for every reply would take a quarter of a busy worker's CPU time.
 func (r *reservedReply) decodeUsual(text []byte) bool {
 	s := replyScanner{rest: text, isValid: utf8.Valid(text)}
 	items := s.readItems()
@@ -20,7 +20,7 @@ func (r *reservedReply) decodeUsual(text []byte) bool {
 	return true
 }
 
-// decodeUsual is like that of reservedReply.
+// decodeUsual is like reservedReply.decodeUsual, for the reply to a refill.
 func (r *refillReply) decodeUsual(text []byte) bool {
 	s := replyScanner{rest: text, isValid: utf8.Valid(text)}
 	s.expect(`{"succeeded":true,"results":[`)
@@ -93,7 +93,8 @@ func (s *replyScanner) readNumber(prefix string) uint64 {
 	return n
 }
 
-// readString returns a copy of the string whose opening quote ends the prefix.
+// readString consumes prefix, which ends with an opening quote, and returns a copy of the string
+// that follows.
 func (s *replyScanner) readString(prefix string) []byte {
 	s.expect(prefix)
 	value, text := s.buffer[:0], s.rest

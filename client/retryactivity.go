@@ -14,14 +14,14 @@ type activity struct {
 	began       time.Time
 	last        atomic.Int64 // the time.Duration from began to the latest sign
 	connected   atomic.Int64 // the time.Duration from began until net/http had a connection
-	connections atomic.Int32 // on which the request may have been sent
+	connections atomic.Int32 // connections on which the request may have been sent
 	socket      atomic.Pointer[net.Conn]
-	unread      atomic.Int64 // bytes of the request, and then of the response
+	unread      atomic.Int64 // bytes left of the request, and then of the response
 
 	onResponse chan<- struct{} // wakes the retry loop; may be nil
-	responding atomic.Bool     // a node has begun a successful response, and these are valid:
-	header     time.Duration   // from began until its header
-	length     int64           // of its body
+	responding atomic.Bool     // a successful response has begun; header and length are valid
+	header     time.Duration   // the time from began until the response's header arrived
+	length     int64           // the length of the response's body
 }
 
 // touch records a sign of life.

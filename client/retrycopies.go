@@ -9,20 +9,21 @@ import (
 )
 
 // pendingCopy is a copy of a write that got no final answer, such as the loser of a hedge. Only the
-// stored reply keeps the cluster from executing it, so Forget must outwait it.
+// stored reply keeps the cluster from executing it, so Forget must wait until the copy has expired.
 type pendingCopy struct {
 	key       string
 	endpoint  *endpoint
-	lifetime  time.Duration // from its arrival at the node
+	lifetime  time.Duration // how long it can be applied after it arrives at the node
 	sentAt    time.Time
 	addedAt   time.Time
-	wasAsked  bool // Forget has asked its node before
-	mayBeHeld bool // its node has failed to answer Forget, and so may not have read it yet
+	wasAsked  bool // Forget has already requested its node's status
+	mayBeHeld bool // its node did not answer that request, and may not have read the copy yet
 }
 
 const (
 	maxPendingCopies = 4096
-	// pendingCopyMargin covers a copy's way to its node, and log time that lags after an election.
+	// pendingCopyMargin allows for a copy's travel time to its node, and for log time that lags after
+	// an election.
 	pendingCopyMargin = time.Second
 )
 
@@ -40,7 +41,7 @@ func (p *pendingCopies) add(a *attempt) {
 		return
 	}
 	key := a.call.key
-	if a.call.isFence { // after Forget, it would block the key
+	if a.call.isFence { // a late fence would block the key after Forget
 		key, _ = ParseKey(a.call.id)
 	}
 	if key == "" {
@@ -61,7 +62,8 @@ func (p *pendingCopies) add(a *attempt) {
 	p.all = append(p.all, added)
 }
 
-// find returns the copies of a key, and the time until which it may have others.
+// find returns the pending copies of key, and the time until which evicted copies, of any key, may
+// still be applied.
 func (p *pendingCopies) find(key string) (found []*pendingCopy, evictedUntil time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -73,9 +75,12 @@ func (p *pendingCopies) find(key string) (found []*pendingCopy, evictedUntil tim
 	return found, p.evictedUntil
 }
 
-// expiry returns the time after which the cluster refuses a copy, whose node was just asked. A
-// node that was frozen reads its requests only afterwards, and their timeouts count from then.
-// Once it has answered, a slow answer means only that it is far away.
+// expiry returns the time after which the cluster rejects copy x. The caller has just requested the
+// status of x's node: took is how long that lasted, and isSilent means that no answer came.
+//
+// A frozen node reads its requests only when it resumes, and their timeouts count from then. So the
+// copy's lifetime starts again if the previous status request got no answer, or if the first one
+// was slow. Once the node has answered, a slow answer means only that it is far away.
 func (p *pendingCopies) expiry(x *pendingCopy, took time.Duration, isSilent bool) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,7 +98,8 @@ func (p *pendingCopies) remove(expired []*pendingCopy) {
 	p.all = slices.DeleteFunc(p.all, func(x *pendingCopy) bool { return slices.Contains(expired, x) })
 }
 
-// outwaitCopies returns once no copy of a request that this client has sent can be applied.
+// outwaitCopies waits until no copy of the request id that this client has sent can still be
+// applied. It returns an error if a copy's node does not respond, or if ctx ends too soon.
 func (c *Client) outwaitCopies(ctx context.Context, id string) *Error {
 	key, _ := ParseKey(id)
 	found, until := c.pendingCopies.find(key)

@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// hedgeBudget is a token bucket that only useless hedges drain. Every copy of a write goes through
-// the log, so hedges without a budget would keep a cluster overloaded after the cause has ended.
-// The bucket is small, because a cluster has many clients: after three useless hedges, the client
-// earns one for every ten answered calls.
+// hedgeBudget is a token bucket that limits hedges, which are further copies of a request that is
+// still open. Only useless hedges drain it. Every copy of a write goes through the log, so hedges
+// without a budget would keep a cluster overloaded after the cause has ended. The bucket is small,
+// because a cluster has many clients: after three useless hedges, the client earns one for every
+// ten answered calls.
 type hedgeBudget struct{ spent atomic.Int32 }
 
 const (
@@ -33,8 +34,8 @@ func (b *hedgeBudget) spend(tokens int32) {
 
 type freeHedgeKey struct{}
 
-// withFreeHedge gives each call of a context one hedge outside the budget. A renewal or a fence is
-// small, and its failure costs much more than its copy.
+// withFreeHedge returns a context in which each call may send one hedge outside the budget. It is
+// for renewals and fences, which are small, and whose failure costs much more than an extra copy.
 func withFreeHedge(ctx context.Context) context.Context {
 	return context.WithValue(ctx, freeHedgeKey{}, true)
 }
@@ -45,8 +46,8 @@ func (l *retryLoop) hasFreeHedge() bool {
 
 func (l *retryLoop) canAffordHedge() bool { return !l.client.hedges.isEmpty() || l.hasFreeHedge() }
 
-// chargeHedges updates the budget after a call. Its hedges were useless unless one has decided it,
-// or the caller has left before that was known.
+// chargeHedges updates the budget after a call. The call's hedges count as useless, unless one of
+// them brought the final answer or the caller cancelled the call.
 func (l *retryLoop) chargeHedges() {
 	if l.decisive != nil {
 		l.client.hedges.spend(-1)
@@ -57,11 +58,12 @@ func (l *retryLoop) chargeHedges() {
 	}
 }
 
-// needsProbes reports whether a quiet node must fail a probe before the call leaves it.
+// needsProbes reports whether a quiet node must fail to answer a probe before the call moves on to
+// another endpoint.
 func (l *retryLoop) needsProbes() bool { return l.call.isCostlyToResend() || !l.canAffordHedge() }
 
-// supervise begins the probes and checks the transfers that are due. It returns when to call it
-// again.
+// supervise starts the probes that are due, and checks the transfers that are due. It returns the
+// time at which it must be called again.
 func (l *retryLoop) supervise(now time.Time) time.Time {
 	next := l.deadline()
 	for _, a := range l.open {
@@ -114,9 +116,9 @@ func (l *retryLoop) checkTransfer(a *attempt, now time.Time) {
 	}
 }
 
-// probe asks the node of a quiet attempt for its status, until the attempt ends. The answer of a
-// node that can serve counts as a sign of life. So does that of a node without a leader, if the
-// attempt awaits its refusal.
+// probe requests the status of a quiet attempt's node repeatedly, until the attempt ends. An answer
+// from a node that can serve counts as a sign of life. If a.awaitsRefusal is set, so does an answer
+// from a node without a leader.
 func (c *Client) probe(a *attempt) {
 	for a.ctx.Err() == nil {
 		if wait := time.Until(a.probeAt()); wait > 0 {

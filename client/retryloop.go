@@ -18,8 +18,8 @@ import (
 //   - retryhistory.go and retrycauses.go build the call's error from the errors of its attempts.
 //   - retrykeys.go and retrycopies.go track unknown outcomes after the call has ended.
 
-// The backoff between rounds over all endpoints doubles from minBackoff to maxBackoff. Each is
-// drawn from its upper half so that many clients do not come at once.
+// The backoff between rounds over all endpoints doubles from minBackoff to maxBackoff. The actual
+// delay is random, between half the backoff and all of it, so that clients do not retry together.
 const (
 	minBackoff = 10 * time.Millisecond
 	maxBackoff = 500 * time.Millisecond
@@ -31,7 +31,7 @@ type retryLoop struct {
 	client  *Client
 	call    *call
 	caller  context.Context
-	ctx     context.Context // ends with the call's time
+	ctx     context.Context // ends at the call's deadline
 	cancel  context.CancelFunc
 	history history
 
@@ -49,12 +49,12 @@ type retryLoop struct {
 	panicked   atomic.Pointer[any] // the first panic of those goroutines
 
 	slowestRefusal time.Duration // see refusalTime
-	hedges         int32         // that have ended, and count against the budget
+	hedges         int32         // the ended hedges that count against the budget
 
 	stopped    bool      // no further attempt begins
 	awaitUntil time.Time // once stopped, until when open attempts may still answer
-	decisive   *attempt  // has succeeded, or has brought a final error; may be nil
-	final      *Error    // has ended the call; nil if the call has succeeded, or its time is up
+	decisive   *attempt  // the attempt that succeeded or got a final error; may be nil
+	final      *Error    // the error that ended the call; nil after a success or a timeout
 }
 
 // do sends a call until it has a final answer or its time is up.
@@ -82,7 +82,7 @@ func (c *Client) do(ctx context.Context, k call) (reply, *Error) {
 		e := unreached("", false, l.ctx.Err())
 		e.Detail = "The context ended before the request could be sent."
 		l.history.note(l.ctx, e)
-	case k.forgotten(): // an earlier call's key
+	case k.forgotten(): // the key is from an earlier call, and may have expired
 		l.history.note(l.ctx, &Error{Code: codeOutcomeUnknown, Title: "Unknown outcome",
 			Outcome: OutcomeUnknown, Detail: "An earlier attempt may have taken effect."})
 		l.stop(l.history.cause)
@@ -133,8 +133,8 @@ func (l *retryLoop) await(until time.Time) {
 	}
 }
 
-// keepOnlyResponses cancels the other attempts while one receives a successful response. Their
-// responses would only take the link from it.
+// keepOnlyResponses cancels the other attempts while one is receiving a successful response. Their
+// responses would only compete with it for bandwidth.
 func (l *retryLoop) keepOnlyResponses() {
 	isPromising := func(a *attempt) bool { return a.isReceiving() && !a.isOverdue }
 	if !slices.ContainsFunc(l.open, isPromising) {
@@ -172,8 +172,8 @@ func (l *retryLoop) start(a *attempt, do func(context.Context)) {
 // spawn runs a probe or a lookup on a goroutine.
 func (l *retryLoop) spawn(do func()) { l.goroutines.Go(func() { l.catchPanic(do) }) }
 
-// catchPanic keeps a panic of the program's transport for the caller's goroutine, which may recover
-// from it.
+// catchPanic calls do, and saves a panic, such as one in the user's HTTP transport. close raises it
+// again on the caller's goroutine, which may recover from it.
 func (l *retryLoop) catchPanic(do func()) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -208,7 +208,8 @@ func (l *retryLoop) close() {
 	}
 }
 
-// ask asks the one endpoint that a call is for. A node that answers, but not yet, is asked again.
+// ask sends a call to k.endpoint only. It retries if the node answers with a transient error, but
+// not if there is no answer.
 func (c *Client) ask(ctx context.Context, k *call, h *history) (reply, *Error) {
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		a := newAttempt(k, k.endpoint, nil, attemptPlan{timeout: timeLeft(ctx)})
@@ -247,7 +248,7 @@ func hasEnded(ctx context.Context) bool {
 // jitter returns a random duration from the upper half of a backoff.
 func jitter(backoff time.Duration) time.Duration { return backoff/2 + rand.N(backoff/2) }
 
-// backOff sleeps for a time, and then for a backoff with jitter.
+// backOff sleeps for atLeast plus backoff with jitter, or until ctx ends.
 func backOff(ctx context.Context, atLeast, backoff time.Duration) {
 	sleep(ctx, atLeast+jitter(backoff))
 }

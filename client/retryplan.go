@@ -6,8 +6,8 @@ import "time"
 // count from the end of any wait that the call has asked for.
 //
 // An attempt is silent if it shows no sign of life for its share of the remaining time: 3.3 s for
-// the first one, and 2.2 s for the second. The call then turns to the next endpoint. The node may
-// only be slow, so what becomes of the silent attempt depends on the call:
+// the first attempt, and 2.2 s for the second. The call then moves on to the next endpoint. The
+// node may only be slow, so the handling of the silent attempt depends on the call:
 //
 //   - A read, a write with an identity, and a fence are hedged. The attempt stays open for all
 //     10 s, and the first answer counts. Signs of life put the hedge off until 6 s at most, unless
@@ -16,16 +16,17 @@ import "time"
 //     is ready for it, and times out after 6 s unless it is large.
 //   - A call that may not be retried, or that waits at its node without a limit, is never silent.
 //
-// Bytes that move are a sign of life. So is the answer to a probe, which begins after 1.7 s if
-// another attempt would be costly: for a large or exclusive call, or if the budget for hedges is
-// empty. In the last case, only a silent node is left.
+// Transferred bytes are a sign of life. So is the answer to a probe, which is a status request to
+// the same node. Probes begin after 1.7 s if another attempt would be costly: for a large or
+// exclusive call, or if the budget for hedges is empty. With an empty budget, the call moves on
+// only from a silent node, and not from one that is merely slow.
 
 // attemptPlan has the time limits of an attempt.
 type attemptPlan struct {
-	wait      time.Duration // for which the request asks the node to block
+	wait      time.Duration // how long the request asks the node to block
 	timeout   time.Duration // after the wait, until the attempt fails
 	silence   time.Duration // after the wait or a sign of life, until the attempt is silent
-	roundTrip time.Duration // to the node, whose timeout is shorter by as much
+	roundTrip time.Duration // the round trip to the node; the node's timeout is that much shorter
 
 	checkAt    time.Time     // see retryLoop.checkTransfer
 	checkEvery time.Duration // 0: the attempt is never overdue
@@ -38,14 +39,14 @@ type attemptPlan struct {
 const unlimited = 100 * 365 * 24 * time.Hour
 
 const (
-	// shortestShare is the least time for one endpoint before the next one is asked, unless half of
-	// the time that is left is less.
+	// shortestShare is the minimum time that one endpoint gets before the next one is tried. If less
+	// than twice that time is left, the minimum is half of the remaining time.
 	shortestShare = time.Second
-	// shortestAttempt is the least time for another attempt after a node has refused the call. An
-	// attempt that is cut short would leave the outcome unknown, where it is clear now.
+	// shortestAttempt is the minimum time needed for another attempt after a node has refused the
+	// call. An attempt that is cut short would turn that known outcome into an unknown one.
 	shortestAttempt = 100 * time.Millisecond
-	// probeRoundTrips is the least silence of a probed attempt, in round trips to its node. A probe
-	// has half of that time, and may need a new connection with TLS.
+	// probeRoundTrips is the minimum attemptPlan.silence of a probed attempt, in round trips to its
+	// node. A probe has half of that time, and may need a new connection with TLS.
 	probeRoundTrips = 8
 )
 
@@ -56,8 +57,9 @@ func fairShare(left time.Duration, n int) time.Duration {
 	return max(left/time.Duration(n), min(shortestShare, left/2), min(shortestAttempt, left))
 }
 
-// mayHedge reports whether a call may be open at two nodes at once. A change of the members has a
-// key only as its name. An operation that is called by name may block, unknown to the client.
+// mayHedge reports whether a call may be open at two nodes at once. A membership change may not,
+// because its key only names the request. Nor may an operation that is called by name, because the
+// client cannot tell whether it blocks.
 func (k *call) mayHedge() bool {
 	if k.byName {
 		return false
@@ -67,8 +69,8 @@ func (k *call) mayHedge() bool {
 
 func (k *call) isLarge() bool { return len(k.body) > largeBodyBytes }
 
-// isCostlyToResend reports whether a second copy competes with the first for the link, or cancels
-// it.
+// isCostlyToResend reports whether a second copy of the request would compete with the first for
+// bandwidth, or would require cancelling the first.
 func (k *call) isCostlyToResend() bool { return k.isLarge() || !k.mayHedge() }
 
 // planConnect returns the time limits for connecting to an endpoint.
@@ -127,8 +129,9 @@ func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
 	return p
 }
 
-// refusalTime returns how long another attempt may need to be refused as a was. It leaves out the
-// time for which the node held the request on purpose, because a shorter timeout shortens that.
+// refusalTime estimates how long a further attempt would take to be refused, from the refused
+// attempt a. It leaves out the time for which the node held the request on purpose, because a
+// shorter timeout shortens that time.
 func refusalTime(a *attempt) time.Duration {
 	took := time.Since(a.began)
 	held := a.wait + nodeTimeout(a.timeout-a.roundTrip)

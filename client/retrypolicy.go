@@ -6,7 +6,7 @@ type decision int
 const (
 	retryCall    decision = iota // try the next endpoint, and this one again in the next round
 	dropEndpoint                 // try the next endpoint, and never this one again
-	keepWaiting                  // the operation blocks: send it again at once, to wait for long
+	keepWaiting                  // the operation blocks: resend it at once, with a long wait
 	endCall                      // begin no further attempt
 )
 
@@ -36,8 +36,8 @@ func decide(k *call, err *Error, awaitsUpgrade bool) decision {
 	return endCall
 }
 
-// holdsForAllAttempts reports whether an error is the result of the whole call, whatever becomes of
-// its other attempts.
+// holdsForAllAttempts reports whether an error is the result of the whole call, regardless of how
+// the call's other attempts end.
 func holdsForAllAttempts(k *call, err *Error) bool {
 	return !k.write || err.Refused || err.Outcome == OutcomeApplied ||
 		err.Code == codeKeyReused || err.Code == codeFenced

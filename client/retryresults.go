@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// upgradeTimeout is how long a call waits for a new release that is being rolled out. A node that
-// is the last to get it tells the others within that time.
+// upgradeTimeout is how long a call retries after needs_upgrade, in case a rollout is just
+// finishing. The last node to be upgraded announces its new release to the others within that time.
 const upgradeTimeout = 1500 * time.Millisecond
 
-// longSilence is a long time without an answer. If an attempt fails after that, its connection may
-// have died. If the caller leaves after that, the next call begins at another endpoint.
+// longSilence is the time without an answer after which an endpoint is suspect. If an attempt fails
+// after that long, its connection may have died. If the call ends after that long, the next call
+// begins at another endpoint.
 const longSilence = 500 * time.Millisecond
 
 // handle applies the result of an attempt that has ended.
@@ -61,7 +62,7 @@ func (l *retryLoop) record(a *attempt) {
 	}
 	c.pool.attribute(err, a.endpoint)
 	ctx := l.ctx
-	if a.isLeft { // it had failed before the end of the call cut it short
+	if a.isLeft { // the attempt had failed before the end of the call cut it short
 		ctx = context.Background()
 	}
 	l.history.note(ctx, err)
@@ -119,8 +120,9 @@ func (l *retryLoop) handleFailure(a *attempt) {
 	l.rotation.failed(a.endpoint, err)
 }
 
-// keepWaiting lets an operation that has blocked go on at once, for as long as its caller waits.
-// Each attempt may leave an entry in the log, so the node is now asked to wait for long.
+// keepWaiting prepares the immediate retry of an operation that has blocked, for as long as its
+// caller waits. Each attempt may leave an entry in the log, so further attempts ask the node for a
+// long wait.
 func (l *retryLoop) keepWaiting() {
 	c, k := l.client, l.call
 	hadWaited := k.waits
@@ -133,15 +135,16 @@ func (l *retryLoop) keepWaiting() {
 		l.cancel()
 		l.ctx, l.cancel = c.limit(l.caller, &l.history, max(c.timeout, waitPart))
 	}
-	// The node has answered a little early. One more write would go to the log in that moment.
+	// The node answered just before the deadline. Stop, or one more write would go into the log in the
+	// short time that is left.
 	if hadWaited && k.write && timeLeft(l.ctx) < 3*shortestAttempt {
 		l.stop(nil)
 	}
 }
 
-// stopAfter ends the call with the error of an attempt. A write counts as not applied only if all
-// its attempts are refused, so an open attempt may last twice as long as this one, counted from
-// its own start.
+// stopAfter ends the call with the error of attempt a. A write counts as not applied only if all
+// its attempts are refused. So the loop still waits for an open attempt, until that has run twice
+// as long as a did.
 func (l *retryLoop) stopAfter(a *attempt) {
 	l.decisive = cmp.Or(l.decisive, a)
 	if holdsForAllAttempts(l.call, a.err) {
@@ -158,10 +161,11 @@ func (l *retryLoop) stopAfter(a *attempt) {
 	l.stopAndAwait(a.err, until)
 }
 
-// stop fails the call with err, or because its time is up if err is nil. An earlier error stays.
+// stop fails the call with err, or with a timeout if err is nil. It does not replace an earlier
+// final error.
 func (l *retryLoop) stop(err *Error) { l.stopAndAwait(err, time.Time{}) }
 
-// stopAndAwait is like stop, but an open request may still succeed until a time.
+// stopAndAwait is like stop, but an open request may still succeed until awaitUntil.
 func (l *retryLoop) stopAndAwait(err *Error, awaitUntil time.Time) {
 	l.stopped = true
 	l.awaitUntil = awaitUntil

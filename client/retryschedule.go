@@ -98,7 +98,8 @@ func (l *retryLoop) hasTimeForAttempt() bool {
 	return timeLeft(l.ctx) >= l.minAttempt()
 }
 
-// minAttempt returns the time that an attempt needs, so that a refusal stays a refusal.
+// minAttempt returns the minimum time for another attempt. With less, the attempt could be cut
+// short, and turn a refusal into an unknown outcome.
 func (l *retryLoop) minAttempt() time.Duration {
 	if l.history.mayBeApplied { // another attempt can only improve the outcome
 		return shortestAttempt
@@ -119,7 +120,7 @@ func (l *retryLoop) tryNextEndpoint() {
 	}
 }
 
-// mustConnect reports whether an endpoint must answer before it gets the request.
+// mustConnect reports whether e must answer a status request before it gets the call's request.
 func (l *retryLoop) mustConnect(e *endpoint) bool {
 	pool := &l.client.pool
 	switch {
@@ -129,8 +130,8 @@ func (l *retryLoop) mustConnect(e *endpoint) bool {
 		// If the link is only congested, the earlier probe of the silent node is answered first.
 		return true
 	}
-	// These requests are hedged late or never while their node answers probes, so their connection
-	// must work.
+	// A large request, or one without a budget for hedges, is hedged late or never while its node
+	// answers probes. So check a connection that has been idle before relying on it.
 	staysAtNode := l.call.isLarge() || !l.canAffordHedge()
 	return staysAtNode && time.Since(pool.answeredAt(e)) >= time.Second
 }
@@ -147,7 +148,7 @@ func (l *retryLoop) endRound(wait time.Duration) {
 	if l.history.cause == nil && len(l.open) == 0 {
 		l.allBusy = allBusy(wait)
 	}
-	if wait >= timeLeft(l.ctx) { // by its own Retry-After, no node takes the call in time
+	if wait >= timeLeft(l.ctx) { // all nodes' Retry-After delays outlast the call
 		l.stopAndAwait(nil, l.deadline())
 		return
 	}

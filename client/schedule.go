@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Schedule gives the times of a periodic job. The schedules of github.com/robfig/cron fit, except
-// for @every: use Every instead.
+// Schedule gives the times of a periodic job. The schedules of github.com/robfig/cron can be used,
+// except for @every: use Every instead.
 type Schedule interface {
 	// Next returns the first time that is later than after, or the zero time if there is none. The
 	// times must be the same on every host, whenever it asks. Repeat passes after in UTC, and may
@@ -30,9 +30,9 @@ func (i interval) Next(after time.Time) time.Time {
 	return after.Truncate(time.Duration(i)).Add(time.Duration(i))
 }
 
-// Daily returns a schedule with exactly one time on each day of a zone. If the clocks repeat that
-// time, the first one counts. If they skip it, it moves with them, as from 2:30 to 3:30, or
-// backwards if it would leave its day.
+// Daily returns a schedule with exactly one time on each day of a zone. If a clock change repeats
+// that time, the first occurrence counts. If a clock change skips it, the time moves forward with
+// the clocks, as from 2:30 to 3:30, or backwards if it would otherwise fall on the next day.
 //
 // hour must be 0 to 23, minute 0 to 59, and zone not nil; otherwise Repeat returns an error. Avoid
 // time.Local, which may differ between hosts.
@@ -62,8 +62,9 @@ func (d daily) Next(after time.Time) time.Time {
 	}
 }
 
-// resolve returns the time at which the zone's clocks have a reading, which is given as if in UTC.
-// time.Date leaves the choice open when the clocks change, and may choose another day.
+// resolve returns the instant at which the zone's clocks show the date and time of reading, which
+// is given as if in UTC. time.Date is not used, because its choice at a clock change is
+// unspecified, and may be on another day.
 func (d daily) resolve(reading time.Time) time.Time {
 	byOldOffset := reading.Add(-d.offset(reading.AddDate(0, 0, -1)))
 	byNewOffset := reading.Add(-d.offset(reading.AddDate(0, 0, 1)))
@@ -83,8 +84,8 @@ func (d daily) offset(t time.Time) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// invalidSchedule holds the reason why the arguments of Every or Daily are invalid. It does not
-// advance, so Repeat refuses it also inside another schedule.
+// invalidSchedule holds the reason why the arguments of Every or Daily are invalid. Its Next does
+// not advance, so Repeat rejects it even if another schedule wraps it.
 type invalidSchedule string
 
 func (invalidSchedule) Next(after time.Time) time.Time { return after }
@@ -102,12 +103,13 @@ func nextTime(s Schedule, after time.Time) (time.Time, error) {
 		return time.Time{}, invalidOptions(fmt.Sprintf("The schedule does not advance: its next time "+
 			"after %v is %v.", after, next))
 	case !isFixed(s, next) && !isFixed(s, s.Next(next).UTC()):
-		// One such time proves nothing: a cron schedule can have it when the clocks change.
+		// Two consecutive times must fail isFixed, because one time of a cron schedule can fail it when
+		// the clocks change.
 		return time.Time{}, invalidOptions("The schedule depends on when it is asked, as cron's " +
 			"@every does, so each host would enqueue its own runs. Use client.Every.")
 	}
 	return next, nil
 }
 
-// isFixed reports whether a schedule also gives a time when it is asked just before it.
+// isFixed reports whether s.Next also returns t when it is called with the instant just before t.
 func isFixed(s Schedule, t time.Time) bool { return s.Next(t.Add(-time.Nanosecond)).Equal(t) }

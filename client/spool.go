@@ -14,14 +14,15 @@ import (
 // spool sorts more records than fit in memory. It writes sorted runs to one temporary file, and
 // merges them whenever the records are read. Add all records first.
 type spool struct {
-	// runBytes is about how much memory the spool uses. Fewer bytes of records need no file.
+	// runBytes is about how much memory the spool uses. If all records together are smaller, it
+	// creates no file.
 	runBytes int
 
 	pending []byte // the keys and values that are in no run yet
 	index   []spoolSpan
 	file    *os.File
 	linked  bool    // the file still has a name
-	ends    []int64 // of the runs in the file
+	ends    []int64 // the end offset of each run in the file
 }
 
 // spoolSpan has the offsets of a record in spool.pending.
@@ -56,7 +57,8 @@ func (s *spool) writeRun() (err error) {
 		if s.file, err = os.CreateTemp("", "drystone-import-"); err != nil {
 			return err
 		}
-		// Without a name the file ends with the process, however that ends. Windows refuses this.
+		// An unlinked file is freed when the process exits, even after a crash. Windows refuses to unlink
+		// an open file.
 		s.linked = os.Remove(s.file.Name()) != nil
 	}
 	w := bufio.NewWriterSize(s.file, 64<<10)
@@ -75,8 +77,9 @@ func (s *spool) writeRun() (err error) {
 	return err
 }
 
-// each calls do for the records by their keys, and for equal keys in the order of add, until it
-// returns an error. The slices are valid during the call. It may be called repeatedly.
+// each calls do for the records in key order, and for equal keys in the order of add, until do
+// returns an error. The slices are valid only during that call of do. each may be called
+// repeatedly.
 func (s *spool) each(do func(key, value []byte) error) (err error) {
 	if s.file == nil {
 		return s.eachPending(do)
@@ -128,7 +131,8 @@ func (s *spool) close() {
 	}
 }
 
-// spoolRun has read the key of its next record. Only one value is in memory at a time.
+// spoolRun reads one sorted run during the merge. It holds only the key of its next record, so that
+// the merge has one value in memory at a time.
 type spoolRun struct {
 	number int
 	from   *bufio.Reader

@@ -13,8 +13,9 @@ import (
 
 const clockMonotonic, clockBoottime = 1, 7
 
-// initialLead is how far CLOCK_BOOTTIME was ahead at the first call. It is read in the opposite
-// order to timeSuspended, so that a delay between two readings never counts as a suspension.
+// initialLead returns how far CLOCK_BOOTTIME was ahead of CLOCK_MONOTONIC at the first call. It
+// reads the two clocks in the opposite order to timeSuspended, so that a delay between two readings
+// never counts as a suspension.
 var initialLead = sync.OnceValue(func() time.Duration {
 	monotonic := readClock(clockMonotonic)
 	return readClock(clockBoottime) - monotonic
@@ -28,8 +29,9 @@ type suspensionReading struct {
 
 var lastSuspension atomic.Pointer[suspensionReading]
 
-// timeSuspended returns for how long the machine has been suspended since the first call. The wall
-// clock needs no system call, and a suspension moves it too, so a reading holds until it moves.
+// timeSuspended returns how long the machine has been suspended since the first call. It reuses its
+// last result while the wall clock shows the same millisecond: reading the wall clock needs no
+// system call, and a suspension advances it too.
 func timeSuspended() time.Duration {
 	unixMs := time.Now().UnixMilli()
 	if last := lastSuspension.Load(); last != nil && last.unixMs == unixMs {

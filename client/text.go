@@ -8,8 +8,9 @@ import (
 	"reflect"
 )
 
-// checkStrings returns an error if in, whose JSON is text, has a string that is not UTF-8. Package
-// json replaces such bytes by an escape, so different strings would become equal.
+// checkStrings returns an error if the value in contains a string that is not valid UTF-8. text is
+// the JSON encoding of in. Package json replaces invalid bytes by U+FFFD, so different strings
+// would become equal.
 func checkStrings(text []byte, in any) error {
 	if !bytes.Contains(text, []byte(`\ufffd`)) {
 		return nil

@@ -17,8 +17,9 @@ type UniqueOptions struct {
 	PushOptions
 	Delay time.Duration // see DelayOptions
 	At    time.Time     // see DelayOptions
-	// Keep also takes the name while its job is reserved, and for the delay plus Keep from the push,
-	// whatever becomes of the job. It is at most ten years. A duplicate does not prolong it.
+	// Keep holds the name for longer: also while the job is reserved, and until the delay plus Keep
+	// has passed since the push, whatever the job's outcome. It is at most ten years. A duplicate does
+	// not prolong it.
 	Keep time.Duration
 }
 
@@ -35,7 +36,7 @@ type PushedUnique struct {
 
 // PushUnique pushes a job with a name of 1 to MaxUniqueBytes of UTF-8, unless a job of that name is
 // waiting or delayed in the stack, or an earlier push keeps the name. A duplicate is not an error,
-// and the first value and time stay.
+// and leaves the first job's value and due time unchanged.
 //
 // Before cluster version 10 it adds nothing, and returns ErrNeedsUpgrade.
 func (c *Client) PushUnique(
@@ -44,8 +45,8 @@ func (c *Client) PushUnique(
 	if err := cmp.Or(checkUniqueName(name), checkGroup(o.Group, o.GroupConcurrency)); err != nil {
 		return PushedUnique{}, err
 	}
-	// Every release refuses a JSON field that it lacks. So whichever node an attempt reaches, it
-	// cannot push the value without its name.
+	// Every release rejects a JSON field that it does not know. So whichever node an attempt reaches,
+	// that node cannot push the value without its name.
 	fields := delayFields(o.Delay, o.At)
 	fields.Unique = name
 	fields.KeepMs = milliseconds(o.Keep)
@@ -120,9 +121,9 @@ func (c *Client) CancelUnique(ctx context.Context, stack, name string, o WriteOp
 	return c.cancelByName(ctx, stack, name, false, o)
 }
 
-// CancelAndFree is like CancelUnique, and also ends the keeping of the name, whatever became of its
-// job. So a job that is done, dead or was cancelled by its ID can be pushed again. A waiting job
-// still holds the name, and so does a running job that was pushed with Keep.
+// CancelAndFree is like CancelUnique, and also frees a name that UniqueOptions.Keep holds, whatever
+// the outcome of its job. So a job that is done, dead or was cancelled by its ID can be pushed
+// again. A waiting job still holds the name, and so does a running job that was pushed with Keep.
 //
 // Before cluster version 11 it changes nothing, and returns ErrNeedsUpgrade.
 func (c *Client) CancelAndFree(ctx context.Context, stack, name string, o WriteOptions) (

@@ -10,7 +10,7 @@ const (
 	// maxWatchBufferBytes bounds the changes that a watch has received and not yet yielded. At the
 	// limit, the watch stops reading its stream.
 	maxWatchBufferBytes = 16 << 20
-	// eventOverheadBytes is what a buffered event takes beside its key and its value.
+	// eventOverheadBytes is the memory that a buffered event uses in addition to its key and value.
 	eventOverheadBytes = 128
 )
 
@@ -51,7 +51,7 @@ func (w *watch) followInBackground(ctx context.Context) *watchBuffer {
 }
 
 // hasSpareConnections reports whether the client's transport is known to allow many connections to
-// one host. A wrapper may hide a limit.
+// one host. It returns false for a custom RoundTripper, which may wrap a transport with a limit.
 func (c *Client) hasSpareConnections() bool {
 	switch c.http.Transport.(type) {
 	case nil, *transport, *http.Transport:

@@ -20,36 +20,38 @@ const (
 // MaxConcurrency is the highest WorkOptions.Concurrency.
 const MaxConcurrency = 100_000
 
-// ErrStopWorker is for a function of Work that cannot do any job. If it returns an error that wraps
-// ErrStopWorker, its job is returned uncounted, and Work drains and returns that error.
+// ErrStopWorker is for a job function that cannot do any job at all. If the function returns an
+// error that wraps ErrStopWorker, the job returns to its stack and the delivery is not counted.
+// Work then drains, and returns that error.
 var ErrStopWorker = errors.New("the worker cannot continue")
 
-// ErrReturnJob is for a function of Work that fails through no fault of its job. If it returns an
-// error that wraps ErrReturnJob, the job is returned uncounted and without backoff.
+// ErrReturnJob is for a job function that fails through no fault of its job. If the function
+// returns an error that wraps ErrReturnJob, the job returns to its stack without backoff, and the
+// delivery is not counted.
 //
-// The job is then the next one again. If its cause lasts, the worker spins on it and starves the
-// other jobs. So for an outage, return RetryAfter(d, ErrReturnJob). To stay within the rate limit
-// of a service, use Client.SetLimit.
+// The job is then first in line again. If the cause of the failure persists, the worker spins on
+// that job and starves the others. So for an outage, return RetryAfter(d, ErrReturnJob). To stay
+// within the rate limit of a service, use Client.SetLimit.
 var ErrReturnJob = errors.New("the job is returned uncounted")
 
 // WorkOptions are the options of Work. Zero selects a field's default: a Lease of 30 s, a Backoff
 // of 1 s, a MaxBackoff of 10 minutes, and 20 deliveries.
 type WorkOptions struct {
-	// Concurrency is how many jobs run at once; the default is 1. On a narrow link, the worker fills
-	// its slots with several requests, so that each job arrives well within its lease.
+	// Concurrency is how many jobs run at once; the default is 1. On a slow link, the worker reserves
+	// that many jobs in several requests, so that each job arrives well within its lease.
 	Concurrency int
 	// Lease is how long a job stays reserved after its worker has crashed, at least MinTTL. It is
-	// renewed while the job runs. A running job outlasts an outage of half the lease.
+	// renewed while the job runs. A running job keeps its lease through an outage of half the lease.
 	Lease time.Duration
 	// Backoff and MaxBackoff delay a failed job as in ReserveOptions. A negative Backoff means none.
 	// The default of MaxBackoff is at least Backoff.
 	Backoff, MaxBackoff time.Duration
 	// MaxDeliveries is the number of failed deliveries after which a job moves to the dead-letter
-	// stack NAME.dead. Zero means DefaultMaxDeliveries, unlike the command's --max-deliveries 0.
-	// A negative value means no limit, which an ordered group needs if it must never skip a job.
+	// stack NAME.dead. Zero means DefaultMaxDeliveries, unlike the command's --max-deliveries 0. A
+	// negative value means no limit, which an ordered job group needs if it must never skip a job.
 	MaxDeliveries int
-	// JobTimeout ends the context of a job after this time. The default is no limit. A function
-	// that runs on keeps its lease and its slot, and is reported to OnError.
+	// JobTimeout ends the context of a job after this time. The default is no limit. A function that
+	// keeps running still holds its lease, counts towards Concurrency, and is reported to OnError.
 	JobTimeout time.Duration
 	// UntilEmpty makes Work return when the stacks have no waiting, reserved or delayed item, and
 	// none is paused.
@@ -57,17 +59,20 @@ type WorkOptions struct {
 	// Drain shuts the worker down gracefully when it is closed: Work takes no more jobs, and returns
 	// when the running ones have finished.
 	Drain <-chan struct{}
-	// DrainTimeout limits that wait: it then ends the contexts of the running jobs, and those that
-	// fail are returned uncounted. The default is no limit. It does not delay the end of ctx.
+	// DrainTimeout limits how long a drain waits for the running jobs. After it, their contexts end,
+	// and the jobs that fail are returned uncounted. The default is no limit. If ctx ends sooner,
+	// DrainTimeout does not delay the stop.
 	DrainTimeout time.Duration
 	// StopTimeout, if it is set, makes the end of Work's context drain the worker: the running jobs
 	// get this long before their contexts end. With it, signal.NotifyContext gives a graceful stop.
 	StopTimeout time.Duration
-	// OnError gets the errors that the worker outlives, one at a time: a *JobError for each failed
-	// job, and other errors for outages and lost leases. The default logs them: see Options.Logger.
+	// OnError receives the errors that do not stop the worker, one at a time: a *JobError for each
+	// failed job, and other errors for outages and lost leases. The default logs them: see
+	// Options.Logger.
 	//
-	// A failed job is nacked after OnError has returned. If only that nack finds the lease ended, a
-	// second error follows, which wraps ErrLeaseLost and is not a *JobError.
+	// A failed job is nacked after OnError has returned. If that nack is the first request to find
+	// that the lease has ended, a second error follows, which wraps ErrLeaseLost and is not a
+	// *JobError.
 	OnError func(error)
 	// OnReady, if not nil, is called once, before the first job, when the cluster has accepted the
 	// worker's first request for jobs. That shows that the endpoints, TLS options and token work.
@@ -76,7 +81,7 @@ type WorkOptions struct {
 	Worker string
 }
 
-// Job is one delivery of an item to a function of Work.
+// Job is one delivery of an item to the job function of Work.
 type Job struct {
 	ID         uint64 // see Reserved.Job
 	Stack      string

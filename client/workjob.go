@@ -29,9 +29,10 @@ func (w *worker) watchOverrun(j *Job) (stop func()) {
 	}
 }
 
-// growStack makes a new goroutine's stack 8 KiB large, while it has hardly any frames to copy. A
-// job that decodes JSON would grow it twice, at a quarter of the worker's CPU time. Reusing
-// goroutines would pass one job's locked thread or profiler labels on to the next.
+// growStack grows a new goroutine's stack to 8 KiB while there are hardly any frames to copy.
+// Otherwise a job that decodes JSON would grow it twice, which costs a quarter of the worker's CPU
+// time. Goroutines are not reused, because one job's locked thread or profiler labels would pass on
+// to the next.
 //
 //go:noinline
 func growStack(index int) byte {
@@ -53,7 +54,7 @@ func panicStack() []byte {
 
 var errGoexit = errors.New("the function called runtime.Goexit")
 
-// runJob does a job whose reserve was first sent at a given time, and queues its result.
+// runJob runs one job, and queues its result. sent is when the job's reserve was first sent.
 func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) {
 	j := &Job{
 		ID: item.Job, Stack: item.Stack, Value: item.Value, Lease: item.Lease,
@@ -62,7 +63,7 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 	if item.Job == 0 { // the function may change its value, and moveToDead needs the original
 		j.Value = bytes.Clone(item.Value)
 	}
-	var acked atomic.Bool // by the job itself, so its lease needs no more renewals
+	var acked atomic.Bool // the job has acknowledged itself, so its lease needs no more renewals
 	j.keeper = keeper{
 		ttl: w.Lease, lost: ErrLeaseLost, sent: sent,
 		renew: func(ctx context.Context, o WriteOptions) error {

@@ -9,23 +9,25 @@ import (
 )
 
 // A refill is a transaction that acknowledges jobs, and reserves the next job for each of their
-// slots. A worker with a backlog thus waits for one commit between two jobs, instead of two. It
-// still has no more leases than slots, and a slot's next job starts after the acknowledgement.
+// worker slots. A worker with a backlog thus waits for one commit between two jobs, instead of two.
+// It still has no more leases than slots, and a slot's next job starts after the acknowledgement.
 //
-// A nack is never part of a refill. Its worker would take the returned job again, ahead of all
-// workers that wait. A worker with a limit of one delivery sends no refills: if it lost a reply,
-// the reserved jobs would become dead letters without a run.
+// A nack is never part of a refill, because the same worker would take the returned job again,
+// ahead of all waiting workers. A worker with a limit of one delivery sends no refills: if it lost
+// a reply, the reserved jobs would become dead letters without having run.
 
 const (
 	// refillBytes is the cost up to which a node executes a transaction at the first attempt. A
 	// larger one takes a second commit, and its acknowledgements may have to wait for memory.
 	refillBytes = 32 << 10
-	// refillOverhead is a little more than the cost of a slot in a refill, without names and values.
+	// refillOverhead is a little more than the cost of one worker slot in a refill, without names and
+	// values.
 	refillOverhead = 128
 	// maxRefills is how many refills a batch of results may have.
 	maxRefills = 32
-	// minSplitSlots is the smallest size of refills into which a batch is divided. They are sent at
-	// once, so smaller ones would need far more connections than the acknowledgements alone.
+	// minSplitSlots is the minimum number of worker slots per refill if a batch must be split into
+	// several refills. They are sent concurrently, so smaller refills would need far more connections
+	// than the acknowledgements alone.
 	minSplitSlots = maxSteps / 2
 )
 
@@ -38,7 +40,7 @@ func (w *worker) observeReserve(asked int, items []ReservedItem, transfer time.D
 	}
 	cost := 0
 	for _, item := range items {
-		// A slot pays for two jobs: the finished one and the next.
+		// Each worker slot adds the cost of two jobs: the finished one and the next.
 		cost += 2*(len(item.Stack)+len(item.Value)+len(item.Unique)) + len(w.Worker) + refillOverhead
 	}
 	w.refillSlots.Store(int64(min(refillBytes/(cost/asked), maxSteps-1)))
@@ -61,9 +63,10 @@ func (w *worker) planRefills(batch []jobResult) (refills [][]jobResult, others [
 	return slices.Collect(slices.Chunk(acks, size)), others
 }
 
-// startRefills sends refills in the goroutines of a group. It returns a function that waits for
-// them, but only for as long as a reply should take. If the jobs have become larger, later results
-// are sent alone, because their leases are no longer renewed.
+// startRefills sends each refill in a goroutine of the WaitGroup. It returns a function that waits
+// for them, but only for as long as a reply should take. If that time passes, as when the jobs have
+// become larger, it turns refills off. Later results must not wait for slow refills, because their
+// leases are no longer renewed.
 func (w *worker) startRefills(
 	ctx context.Context, group *sync.WaitGroup, refills [][]jobResult,
 ) (wait func()) {
@@ -92,7 +95,7 @@ func (w *worker) startRefills(
 	}
 }
 
-// refill acknowledges jobs, starts the next ones, and frees the slots that have got none.
+// refill acknowledges jobs, starts the next ones, and frees the worker slots that got no new job.
 func (w *worker) refill(ctx context.Context, acks []jobResult) {
 	sent := continuousNow()
 	items, err := w.acknowledge(ctx, acks)
@@ -113,8 +116,8 @@ func (w *worker) returnJobs(ctx context.Context, items []ReservedItem) {
 }
 
 // acknowledge sends a refill, and returns its jobs, or the error of the acknowledgements. If the
-// refill fails or is slow, the cause may be its reserve, so it also sends them alone. At most one
-// of the two requests is applied.
+// refill fails or is slow, the cause may be its reserve, so acknowledge also sends the
+// acknowledgements in a request of their own. At most one of the two requests is applied.
 func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
 	ctx, onConfirmed := context.WithCancel(ctx)
 	defer onConfirmed()
@@ -154,8 +157,10 @@ func (w *worker) scheduleFallback(send func()) (stop func() bool) {
 	}
 }
 
-// sendRefill returns the next jobs. A worker that stops waits for them as long as for any result,
-// so that it can return them uncounted. It does not fetch a reply again that was too slow once.
+// sendRefill sends a refill, and returns the jobs that it has reserved. A stopping worker waits for
+// these jobs as long as it waits for any result to be confirmed, so that it can return them
+// uncounted. A reply that arrived too slowly is not fetched again if the worker is stopping, or if
+// abandonsSlowReply gives it up.
 func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
 	var reply refillReply
 	var transfer time.Duration
