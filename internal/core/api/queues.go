@@ -13,13 +13,13 @@ type QueueStats struct {
 // LatenessBounds are the upper bounds of the buckets of a Lateness, in ms.
 var LatenessBounds = [...]uint64{5, 10, 25, 50, 100, 250, 1000, 10_000, 60_000}
 
-// Lateness is a histogram of how long after their time delayed items entered their stacks.
+// Lateness is a histogram of how long after their due time delayed items entered their stacks.
 type Lateness struct {
 	Buckets [len(LatenessBounds) + 1]uint64 // not cumulative; the last has no bound
 	SumMs   uint64
 }
 
-// Observe counts one item.
+// Observe counts one item that was ms milliseconds late.
 func (l *Lateness) Observe(ms uint64) {
 	bucket, _ := slices.BinarySearch(LatenessBounds[:], ms)
 	l.Buckets[bucket]++

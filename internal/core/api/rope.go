@@ -76,8 +76,9 @@ func (b *RopeBuilder) Rope() *Rope {
 	return &Rope{append(b.rope.pieces, unique.Make(string(b.pending))), b.rope.length}
 }
 
-// cut adds the start of pending as a piece, and returns its length. It first tries the piece that
-// followed the previous one before, so that repeated content costs only a comparison.
+// cut adds the start of b.pending to the rope as a piece, and returns the piece's length. If the
+// previous piece has occurred before, cut first tries the piece that followed it then, so that
+// repeated content costs only a comparison.
 func (b *RopeBuilder) cut() int {
 	var last piece
 	if n := len(b.rope.pieces); n > 0 {

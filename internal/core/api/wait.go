@@ -14,13 +14,15 @@ type Wait struct {
 	// is checked.
 	Names []string
 	// Class separates requests that wait for different things under one name, such as for a stack and
-	// for a sorted set. An offer wakes only the requests of its class.
+	// for a sorted set. An offer, which is the state machine's signal that a name has new items, wakes
+	// only the requests of its class.
 	Class uint8
 	// Group separates writes that do not compete for the items under a name, such as the consumer
-	// groups of a stream. An offer counts for each group. All requests of a class have one, or none.
+	// groups of a stream. An offer of n items wakes n requests of each group. Within a class, either
+	// all requests have a Group, or none has.
 	Group string
-	// Pausable means that an offer of a paused object passes this request by, and that the offer
-	// of a limited object wakes it only if the limit has room.
+	// Pausable means that an offer does not wake this request while the object is paused. If the
+	// object has a limit, an offer wakes the request only if the limit allows another delivery.
 	Pausable bool
 
 	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. The
@@ -42,13 +44,14 @@ type Wait struct {
 	// already on its way to the log. Otherwise the node waits for the write's result, because a
 	// client that has only half-closed its connection still wants the reply.
 	AbortOnCancel bool
-	// GraceMs, if not 0, implies AbortOnCancel once the write has slept, or is older than this.
+	// GraceMs, if not 0, makes a cancelled write behave as with AbortOnCancel, once the write has
+	// slept in a wait queue or is older than GraceMs.
 	GraceMs uint64
 
 	// EndIfCutOff refuses the request with CodeNoLeader if it sleeps at a node that has been out of
 	// date for some seconds. Nothing can wake it there, so its client should try another node.
 	EndIfCutOff bool
-	// CutOffMs is the least time out of date before EndIfCutOff takes effect.
+	// CutOffMs is the minimum time for which the node must be out of date before EndIfCutOff applies.
 	CutOffMs uint64
 
 	// Admit, if not nil, runs each time a write that had to wait is about to be sent to the log. It
