@@ -6,9 +6,10 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// trimProbe removes the entries from a probe that is a repeat, or has a large entry, as
-// package raft does. etcd repeats a probe, with its entries, at each reply to a heartbeat. On a
-// narrow link the copies would pile up.
+// trimProbe removes the entries from a probe (an AppendEntries to a peer whose match index the
+// leader is still searching for) if they were sent before, or if the first entry is large. Package
+// raft does the same. etcd resends a probe, with its entries, at each reply to a heartbeat, and on
+// a slow link the copies would pile up.
 //
 // etcd does not count the entries of a probe as sent, so it sends them once the peer has answered.
 func (e *Engine) trimProbe(m raft.Message) raft.Message {
