@@ -11,14 +11,14 @@ import (
 
 // A voter is available if it would help a write now: it follows the leader, has disk space, and has
 // the entries that were committed a few seconds ago. Being connected is not enough, because a write
-// that needs a voter waits until that voter has the whole log before it. After a start it must also
-// have applied its log, because it can neither serve nor lead before.
+// that needs a voter waits until that voter has all earlier entries. After a start the voter must
+// also have applied its log, because until then it can neither serve nor lead.
 //
 // The status command, the dashboard, serve --stop-wait, and the removal and replacement of a member
 // all use the verdict of Tracker.Observe.
 
-// currentMs is how old an entry may be that an available voter lacks. Under full load, a healthy
-// follower lacks the entries of a fraction of a second.
+// currentMs is how far a voter may lag and still be available: it must have the entries that were
+// committed this long ago. Under full load, a healthy follower lags by a fraction of a second.
 const currentMs = 4000
 
 // sampleMs is the time between two samples of the commit index.
@@ -42,8 +42,8 @@ type Availabilities map[raft.NodeID]api.Availability
 type Tracker struct {
 	commits []commitSample // oldest first; only the first may be older than currentMs
 
-	// missed has, for each voter, the commit index at which it last did not follow. A voter that
-	// returns must have all that it has missed, however recent that is.
+	// missed has, for each voter, the commit index at the last time that the voter did not follow the
+	// leader. A voter that returns must have all entries up to that index, however recent they are.
 	missed map[raft.NodeID]raft.Index
 }
 
@@ -52,8 +52,9 @@ type commitSample struct {
 	index raft.Index
 }
 
-// Observe takes the leader's commit index at a time, in monotonic ms, and returns the availability
-// of each voter. Call it regularly. At the first call a voter must have all committed entries.
+// Observe records the leader's commit index at the time now, in monotonic ms, and returns the
+// availability of each voter. Call it regularly. At the first call a voter must have all committed
+// entries to be available.
 func (t *Tracker) Observe(now uint64, commit raft.Index, voters []Voter) Availabilities {
 	due := t.sample(now, commit)
 	if t.missed == nil {
@@ -80,7 +81,8 @@ func (t *Tracker) Observe(now uint64, commit raft.Index, voters []Voter) Availab
 	return all
 }
 
-// sample records the commit index, and returns that of currentMs ago, or 0 if there is none yet.
+// sample records the commit index. It returns the commit index as it was currentMs ago, or 0 if no
+// sample is that old yet.
 func (t *Tracker) sample(now uint64, commit raft.Index) raft.Index {
 	if n := len(t.commits); n == 0 || now-t.commits[n-1].at >= sampleMs {
 		t.commits = append(t.commits, commitSample{now, commit})
@@ -94,12 +96,13 @@ func (t *Tracker) sample(now uint64, commit raft.Index) raft.Index {
 	return t.commits[0].index
 }
 
-// ObserveRows is Observe for a leader's list of members that lacks their availability, as it does
-// before cluster version 8. Such a list does not show who is full, replaying or stopping.
+// ObserveRows calls Observe with the voters in a leader's list of members. Before cluster version
+// 8, that list lacks their availability, and does not show which voters are full, replaying or
+// stopping.
 func (t *Tracker) ObserveRows(now, commit uint64, rows []api.MemberStatus) Availabilities {
 	var voters []Voter
 	for _, m := range rows {
-		match := commit // the leader's own row has none
+		match := commit // the leader's own row has no match index
 		if m.Match != nil {
 			match = *m.Match
 		}

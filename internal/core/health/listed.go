@@ -40,8 +40,8 @@ func (v *View) addListedWarning(s *api.Status) {
 		"admitted. %s", words.Nodes(missing), advice))
 }
 
-// addCalledByWarning warns the first node of a cluster that has lost its disk, and formed a new
-// one.
+// addCalledByWarning warns if this node has formed a cluster alone, but members of another cluster
+// keep calling it. It was probably that cluster's first node, and has lost its disk.
 func (v *View) addCalledByWarning(s *api.Status) {
 	if v.CalledBy == "" {
 		return

@@ -1,6 +1,6 @@
 package health
 
-// Logger takes a line for the node's log. details has names and values in turn.
+// Logger writes a line to the node's log. details has alternating names and values.
 type Logger func(level int, text string, details ...any)
 
 // The levels of a log line, as in log/slog, which a deterministic package must not import.

@@ -24,8 +24,9 @@ type Heap struct {
 	KeptLog int64
 }
 
-// MaxLive returns the size at which the live heap is low on memory, or 0 if that is not known. The
-// rest is for garbage, for what arrives before writes stop, and for a copy of a service's state.
+// MaxLive returns the size of the live heap at which the node is low on memory, or 0 if the limit
+// is not known. The rest of the limit is for garbage, for the requests that arrive before writes
+// stop, and for a copy of a service's state.
 func (h Heap) MaxLive() int64 {
 	if h.Counted {
 		return shares.StoreHeap.Of(h.Limit)
@@ -36,19 +37,20 @@ func (h Heap) MaxLive() int64 {
 // Low reports whether the live heap has reached MaxLive.
 func (h Heap) Low() bool { return h.Limit > 0 && h.Live >= h.MaxLive() }
 
-// Tight reports whether frozen states must be short-lived. A snapshot and a measurement then take
-// turns, because each may hold a copy of a service's state.
+// Tight reports whether the heap is so large that frozen copies of the state must be short-lived. A
+// snapshot and a measurement of the state's size then do not run at the same time, because each may
+// hold a copy of a service's state.
 func (h Heap) Tight() bool { return h.Limit > 0 && h.Live >= shares.TightHeap.Of(h.Limit) }
 
-// Full reports whether the node must refuse writes, as with a full disk. An operator who has turned
-// the quota off gets only a warning. So does a heap that the surrounding program has filled.
+// Full reports whether the node must refuse writes, as with a full disk. There is only a warning if
+// the operator has turned the quota off, or if the surrounding program has filled the heap.
 func (h Heap) Full(s *api.Settings) bool { return h.Low() && s.MaxDataBytes > 0 && !h.isForeign() }
 
 // isForeign reports whether the node has so small a part in the heap that refusing writes would not
 // relieve it.
 func (h Heap) isForeign() bool { return h.Shared && h.Own < shares.EmbeddedNode.Of(h.Limit) }
 
-// NearQuota reports whether so many bytes are 80 % of the quota or more.
+// NearQuota reports whether bytes is at least 80 % of quota. A quota of 0 means no quota.
 func NearQuota(bytes, quota uint64) bool { return quota > 0 && bytes >= quota-quota/5 }
 
 // QuotaWarning returns the warning about data that is near its quota or has reached it, or "".

@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/members"
 )
 
-// addName replaces the name that the node was started with by its name in the roster. It warns if
-// the leader cannot record the former.
+// addName sets s.Name to the node's name in the roster, in place of the name that the node was
+// started with. It warns if the leader cannot record the name that the node was started with.
 func (v *View) addName(s *api.Status) {
 	roster, given := members.RosterOf(v.Raft.Members), v.Self.Name
 	held, _ := roster.Holder(s.NodeID)

@@ -16,11 +16,11 @@ type OutageLog struct {
 	ElectionMs uint64
 
 	began        uint64      // ms; the time of the first call of Observe
-	leader       raft.NodeID // the last one that was logged
-	lostAt       uint64      // ms; since when no leader is known; 0: one is
-	loggedFirst  bool        // that this node waits for its first leader
-	loggedOutage bool        // that there is no leader
-	loggedLag    bool        // that this node lags in applying the log
+	leader       raft.NodeID // the last leader that was logged
+	lostAt       uint64      // ms; since when no leader is known; 0 while a leader is known
+	loggedFirst  bool        // it has logged that this node waits for its first leader
+	loggedOutage bool        // it has logged that there is no leader
+	loggedLag    bool        // it has logged that this node lags in applying the log
 	silences     []silence
 }
 
@@ -109,7 +109,7 @@ func (l *OutageLog) noLeader(now uint64, v *View, log Logger) {
 		return
 	}
 	l.loggedOutage = true
-	for i, s := range l.silences { // this line names them too
+	for i, s := range l.silences { // the log line below also names the silent voters
 		l.silences[i].logged = s.logged || slices.Contains(v.Silent(), s.node)
 	}
 	log(Warn, v.WhyNoLeader()+". Writes and linearizable reads are rejected until a "+

@@ -18,7 +18,7 @@ type StopVerdict struct {
 	AreParted bool `json:"-"`
 }
 
-// Stop is what is known about a voter that was asked to stop.
+// Stop has the inputs for deciding whether a voter that was asked to stop may do so.
 type Stop struct {
 	Voter   raft.NodeID
 	Members raft.Members
@@ -30,9 +30,9 @@ type Stop struct {
 	Reaches func(from, to raft.NodeID) bool
 }
 
-// Judge decides whether the voter may stop. It may if a majority is available without it, and can
-// elect a leader if it needs one. It also may if waiting cannot help, because all the other voters
-// that run are about to stop too.
+// Judge decides whether the voter may stop. It may stop if a majority is available without it, and
+// that majority can elect a leader if it needs one. It may also stop if waiting cannot help,
+// because all the other running voters are about to stop too.
 func (s *Stop) Judge() StopVerdict {
 	hasMajority := s.Members.Quorum(s.remains)
 	if hasMajority && s.canElect() || s.allStop() {
@@ -69,8 +69,9 @@ func (s *Stop) allStop() bool {
 			stays++
 		}
 	}
-	// If the waiting voters are a minority, a silent one may be back in a moment. Otherwise they soon
-	// find that they reach no majority.
+	// Stop only if the waiting voters are a majority. If they are a minority, a silent voter may be
+	// back in a moment. If none comes back, they soon find that they reach no majority, and stop
+	// waiting.
 	return stays == 0 && waits > len(s.Members.Voters)/2
 }
 
