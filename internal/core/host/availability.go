@@ -9,16 +9,16 @@ import (
 // voterWatch has what a leader needs to decide which voters are available (health.Tracker).
 type voterWatch struct {
 	answeredAt map[raft.NodeID]uint64     // ms; a peer's last reply, since its connection last broke
-	notices    map[raft.NodeID]stopNotice // of the voters that were asked to stop
+	notices    map[raft.NodeID]stopNotice // the last stop call of each voter that is stopping
 
-	// Of the present leadership.
+	// These fields belong to this node's current term as leader.
 	term    raft.Term
-	ledAt   uint64 // ms; when it began
+	ledAt   uint64 // ms; when this node began to lead
 	tracker health.Tracker
 	current health.Availabilities // as of the last tick
 
-	// isOutdated is set if an unavailable voter has answered since. An idle leader's next tick may be
-	// later than the moment at which that voter reports that it is ready.
+	// isOutdated is set if an unavailable voter has answered since current was computed. The update
+	// cannot wait for an idle leader's next tick, because that voter may report itself ready earlier.
 	isOutdated bool
 }
 
@@ -59,9 +59,10 @@ func (h *Host) observeVoters(s *raft.Status) {
 	w.current = w.tracker.Observe(h.now, s.Commit, h.describeVoters(s, api.SpaceLow))
 }
 
-// fullFrom returns the lack of space from which a voter cannot stand in for one that leaves.
-// Normally it must take writes. If the leaver refuses them too, it only has to take entries, so
-// that a cluster of full nodes can be restarted or replaced one by one.
+// fullFrom returns the level of api.Space from which a voter counts as full, and so cannot stand in
+// for leaver. Normally the voter must have space for writes. If leaver refuses writes too, the
+// voter only needs space for log entries, so that full nodes can be restarted or replaced one by
+// one.
 func (h *Host) fullFrom(leaver raft.NodeID) api.Space {
 	if h.replica.PeerSpace(leaver) >= api.SpaceLow {
 		return api.SpaceNone
@@ -90,15 +91,16 @@ func (h *Host) describeFollower(p raft.Progress, fullFrom api.Space) health.Vote
 	v := health.Voter{ID: p.ID, Match: p.Match}
 	answeredAt, hasAnswered := h.voters.answeredAt[p.ID]
 	isRecent := hasAnswered && h.now-answeredAt <= 2*h.config.Clock.Election
-	v.Follows = isRecent && h.isConnected(p.ID) // a last reply may arrive after the news of the loss
+	v.Follows = isRecent && h.isConnected(p.ID) // a reply may arrive after the connection broke
 	v.IsFull = h.replica.PeerSpace(p.ID) >= fullFrom
 	v.IsReplaying = !h.replica.IsReporting(p.ID)
 	v.IsStopping = h.noticeOf(p.ID) == stopDecided
 	return v
 }
 
-// availableVoters returns the voters that are available when a member is to leave, and whether this
-// node has led for long enough to know that the others are not.
+// availableVoters returns the voters that count as available when the member leaver is to leave.
+// isComplete reports whether this node has led for long enough to know that the other voters are
+// unavailable.
 func (h *Host) availableVoters(
 	s *raft.Status, leaver raft.NodeID,
 ) (available []raft.NodeID, isComplete bool) {

@@ -15,7 +15,8 @@ type backlogMark struct {
 	bytes int64
 }
 
-// add adds entries, each with an overhead. Overwritten ones count until their index is applied.
+// add adds the sizes of entries, plus overhead bytes for each. An entry that is later overwritten
+// in the log still counts until its index is applied.
 func (b *backlog) add(entries []raft.Entry, overhead int64) {
 	var m backlogMark
 	for i := range entries {

@@ -13,9 +13,9 @@ import (
 
 // A call is a request that one node sends to another, and that has one reply (api.Call). There are
 // six kinds: an operator's request (admin.go), a read that a node with a full disk forwards
-// (forwarding.go), a hash check (comparison.go), the preparation of a transfer (handover.go), a
-// stop call (stopping.go), and the question whom a voter reaches (reach.go). The first two are
-// relayed to the leader.
+// (forwarding.go), a hash check (comparison.go), the preparation of a leadership transfer
+// (handover.go), a stop call (stopping.go), and a poll of which other voters a voter reaches
+// (reach.go). The first two are relayed to the leader.
 
 // maxCallMs bounds how long a node works on a peer's call.
 const maxCallMs = 60_000
@@ -25,8 +25,8 @@ const relayBackoffMs = 10
 
 // calls holds the calls that are in progress at this node.
 type calls struct {
-	relays []relay // this node sends these
-	tasks  []task  // and executes these, for a peer or for itself
+	relays []relay // the requests that this node sends to the leader
+	tasks  []task  // the requests that this node executes, for a peer or for itself
 	sent   uint64  // see nextCallID
 }
 
@@ -44,15 +44,15 @@ type relay interface {
 	replyTaker
 	state() *relayState
 	isDone() bool
-	// advance sends the request if that is due, or ends the relay. It is called at each turn.
+	// advance sends the request if that is due, or ends the relay. It is called at each loop turn.
 	advance(h *Host)
 	// abandon ends the relay, because the node stops.
 	abandon(h *Host)
 }
 
-// task is a request that this node executes, and that may take several turns.
+// task is a request that this node executes, and that may take several loop turns.
 type task interface {
-	// advance continues the task. It is called at each turn, until isDone.
+	// advance continues the task. It is called at each loop turn, until isDone returns true.
 	advance(h *Host)
 	isDone() bool
 }
@@ -75,11 +75,11 @@ func (p *promise[Reply]) end(r Reply) {
 
 // relayState tracks the calls that a relay makes.
 type relayState struct {
-	callID  uint64      // of the call that awaits its reply; 0: none does
-	callee  raft.NodeID // of the last call: the leader, or this node
-	term    raft.Term   // in which that call was made
-	begun   raft.Term   // of the first leader that may have begun the request; 0: none has
-	retryAt uint64      // ms; no call is made before
+	callID  uint64      // the call that awaits its reply; 0: there is no such call
+	callee  raft.NodeID // the receiver of the last call: the leader, or this node
+	term    raft.Term   // the term in which the last call was made
+	begun   raft.Term   // the term of the first leader that may have begun the request, or 0
+	retryAt uint64      // ms; the earliest time for the next call
 }
 
 func (r *relayState) state() *relayState { return r }
@@ -93,7 +93,8 @@ func (r *relayState) giveUp() {
 }
 
 // followLeader gives up a call to a peer that no longer leads, or is not connected. It reports
-// whether this node is executing the request itself, in which case the task ends in time.
+// whether this node is executing the request itself. In that case the local task enforces the
+// deadline.
 func (r *relayState) followLeader(h *Host, s *raft.Status) (isLocal bool) {
 	isLocal = r.callID != 0 && r.callee == s.ID
 	if r.callID != 0 && !isLocal && (s.Leader != r.callee || !h.isConnected(r.callee)) {
@@ -158,8 +159,8 @@ func (c *calls) onLost(peer raft.NodeID) {
 	}
 }
 
-// onCall begins the task for a peer's call. It drops a call that it cannot read, which is of a
-// later release: the peer then reports a timeout.
+// onCall begins the task for a peer's call. It drops a call that it cannot decode, because such a
+// call comes from a later release. The peer then reports a timeout.
 func (h *Host) onCall(from raft.NodeID, m api.Call) {
 	var head struct {
 		Op string `json:"op"`
@@ -259,7 +260,8 @@ func (h *Host) sendPeer(to raft.NodeID, m api.PeerMessage) {
 	h.out.Forward = append(h.out.Forward, replica.Outgoing{To: to, Body: m})
 }
 
-// inBackground has f called outside the loop, and then its result inside.
+// inBackground schedules f to run outside the loop. The loop then calls the function that f
+// returns.
 func (h *Host) inBackground(f func() (then func())) {
 	h.out.Background = append(h.out.Background, f)
 }

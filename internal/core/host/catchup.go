@@ -12,18 +12,21 @@ import (
 // the leader compacted those, a follower behind a slow link would need one snapshot after another.
 // So the leader retains its log until the follower has caught up, within these bounds.
 const (
-	// The retained log weighs at most retainSnapshots times the newest snapshot, or minRetainBytes.
-	// A snapshot is up to its own size of log old when its transfer begins, and less than that is
-	// written during the transfer, unless the link is too slow to ever keep up with the writes.
+	// The size of the retained log is at most retainSnapshots times that of the newest snapshot, or
+	// minRetainBytes if that is more. The factor is 2 because the log has two parts. When a transfer
+	// begins, the log since the snapshot may already be as large as the snapshot. During the transfer,
+	// less than that is written, unless the link is too slow to ever keep up with the writes.
 	retainSnapshots = 2
 	minRetainBytes  = 64 << 20
 
-	// catchUpTimeoutMs is how long such a follower may be silent. Its connection may be down, or its
-	// heartbeats may wait behind a large entry.
+	// catchUpTimeoutMs is how long a follower that is catching up may be silent before the leader
+	// stops retaining the log for it. Its connection may be down, or its heartbeats may wait behind a
+	// large entry.
 	catchUpTimeoutMs = 120_000
 )
 
-// trackCatchUps updates the followers that needed a snapshot and have not caught up since.
+// trackCatchUps updates h.catchingUp: the followers that needed a snapshot and have not caught up
+// since.
 func (h *Host) trackCatchUps(s *raft.Status) {
 	clock := h.config.Clock
 	var peers []raft.NodeID

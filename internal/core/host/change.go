@@ -20,23 +20,26 @@ type change struct {
 
 	isReached bool              // the leader has connected to the joiner
 	transfer  *members.Transfer // not nil once the leader has tried to hand over
-	leftTerm  raft.Term         // in which the first transfer began; 0: none has
-	obstacle  *members.Refusal  // in deciding: the last transient refusal
+	leftTerm  raft.Term         // the term in which the first leadership transfer began, or 0
+	obstacle  *members.Refusal  // the last transient refusal of the step deciding
 	waitUntil uint64            // ms; from then on, a transient refusal is final
-	proposed  raft.Members      // in committing
+	proposed  raft.Members      // the new configuration, in the step committing
 
-	waitsSince *members.Configuration // in which a dismissal began to wait; nil: it has not
+	// waitsSince is the configuration that was in force when this change, a dismissal (the removal or
+	// replacement of a member), began to wait. It is nil if the change has not waited.
+	waitsSince *members.Configuration
 }
 
-// changeStep is a step of a change. A change begins with probing or deciding. Only when its turn
-// has come does it choose reaching or handingOver, after which it is decided again.
+// changeStep is a step of a change. A change begins with probing or deciding. It moves on to
+// reaching or handingOver only when no other change is being committed, and then returns to
+// deciding.
 type changeStep uint8
 
 const (
-	probing     changeStep = iota // an added node: the leader asks its address who is there
-	reaching                      // a joiner: the leader connects to its address
+	probing     changeStep = iota // the leader checks which node is at the added address
+	reaching                      // the leader connects to a joining node's address
 	handingOver                   // the leader itself is to be dismissed, and hands leadership over
-	deciding                      // the change waits for its turn, and until the rules allow it
+	deciding                      // the change waits for earlier changes, and until the rules allow it
 	committing                    // the new configuration is in the log, and not committed yet
 )
 
@@ -85,7 +88,7 @@ func (c *change) advance(h *Host) {
 	}
 }
 
-// probe asks the address in an operator's request who is there.
+// probe connects to the address in an operator's request, to find out which node is there.
 func (c *change) probe(h *Host) {
 	c.step = probing
 	address, timeoutMs := c.request.Peer, min((c.until-h.now)/2, dialTimeoutMs)
@@ -127,7 +130,7 @@ func (c *change) onProbed(h *Host, found Probe) (refusal *members.Refusal) {
 		"node is started with --join and without --cluster; a node with both joins by itself", q.Peer)
 }
 
-// isMember reports whether the node with a hello is a member.
+// isMember reports whether the node that sent this hello is a member.
 func (h *Host) isMember(peer wire.Hello) bool {
 	current := h.replica.Status().Members
 	held, _ := members.RosterOf(current).Holder(peer.Node)
@@ -150,7 +153,7 @@ func (c *change) reach(h *Host) {
 	})
 }
 
-// unreachable refuses a new member to which the leader cannot connect.
+// unreachable returns the refusal for a new member to which the leader cannot connect.
 func (c *change) unreachable(h *Host) *members.Refusal {
 	who := fmt.Sprintf("node %d", c.request.Node)
 	if c.request.Node == 0 {
@@ -161,9 +164,10 @@ func (c *change) unreachable(h *Host) *members.Refusal {
 		"(--advertise-peer)", h.replica.Status().ID, who, c.request.Peer)
 }
 
-// handOver leaves the change to the next leader. If no voter campaigns, this node dismisses
-// itself. If the successor loses its election to this node, the other voters may not reach each
-// other, so only a transfer that succeeds lets this node go.
+// handOver continues the leadership transfer that precedes the dismissal of this leader. If the
+// transfer succeeds, the change is left to the next leader. If no voter campaigns, this node
+// dismisses itself. But if the successor loses its election to this node, the other voters may not
+// reach each other. This node then stays a member until a transfer succeeds.
 func (c *change) handOver(h *Host) {
 	done, refusal := h.stepTransfer(c.transfer, h.now)
 	s := h.replica.Status()
@@ -185,7 +189,8 @@ func (c *change) handOver(h *Host) {
 }
 
 // decide proposes the new configuration once no other change is being committed (§6). A change that
-// waits for a transient refusal to end holds up no other: it may be waiting for a non-voter.
+// waits for a transient refusal to end does not block other changes, because it may be waiting for
+// a non-voter.
 func (c *change) decide(h *Host) {
 	if h.changing == nil {
 		c.propose(h)
@@ -227,7 +232,7 @@ func (c *change) propose(h *Host) {
 		c.reach(h)
 		return
 	case members.HandsOverFirst(c.request, s) && c.waitsBesideAnother(h):
-		return // the other goes first, because the next leader would carry out both as new requests
+		return // the other dismissal goes first, because the next leader would treat both as new
 	case c.leftTerm != 0 && c.transfer == nil && h.now+2*h.config.Clock.Election >= c.waitUntil:
 		c.end(c.obstacle.Reply()) // there is no time to repeat the transfer
 		return
@@ -237,7 +242,7 @@ func (c *change) propose(h *Host) {
 		c.transfer = h.newTransfer(0, c.until)
 		return
 	}
-	// After any other error, such as a transfer in progress, the next turn tries again.
+	// After any other error, such as a transfer in progress, the next loop turn tries again.
 	switch err := h.replica.Engine().Reconfigure(*next); {
 	case err == nil:
 		h.changing = c
@@ -252,9 +257,10 @@ func (c *change) propose(h *Host) {
 	}
 }
 
-// overtake makes the dismissals that have met an obstacle count as waiting, if this change concerns
-// a voter that is silent, behind or full. The cluster is then not healthy, however new its leader
-// is, and this change may be their correction.
+// overtake is called when this change has been proposed. If the change concerns a voter that is
+// silent, behind or full, overtake sets waitsSince in each dismissal that has met a transient
+// refusal, so that members.CheckOvertaken applies to it. The cluster is then not healthy, however
+// new its leader is, and this change may be the operator's correction of those dismissals.
 func (c *change) overtake(h *Host, before *raft.Status) {
 	hasFailed := func(p raft.Progress) bool {
 		a, isVoter := h.voters.current[p.ID]
@@ -273,7 +279,7 @@ func (c *change) overtake(h *Host, before *raft.Status) {
 	}
 }
 
-// waitsBesideAnother reports whether this dismissal and that of another node are both waiting.
+// waitsBesideAnother reports whether this dismissal and the dismissal of another node both wait.
 func (c *change) waitsBesideAnother(h *Host) bool {
 	return c.waitsSince != nil && slices.ContainsFunc(h.calls.tasks, func(t task) bool {
 		other, isChange := t.(*change)
@@ -316,8 +322,9 @@ func (c *change) expire(h *Host) {
 	}
 }
 
-// finish replies that the change is done as of a log index. If the change has only dismissed a
-// joiner's predecessor, it begins again, to admit the joiner.
+// finish replies that the change is done as of a log index. A join may so far only have dismissed
+// the incarnation that the joiner supersedes. It then returns to the step deciding, to admit the
+// joiner.
 func (c *change) finish(h *Host, index raft.Index) {
 	q := &c.request
 	e, listed := members.RosterOf(h.replica.Status().Members).FindIncarnation(q.Incarnation)
@@ -336,7 +343,7 @@ func (c *change) finish(h *Host, index raft.Index) {
 	c.end(reply)
 }
 
-// facts returns what this leader knows for a change of the members.
+// facts collects this leader's inputs for members.Decide.
 func (h *Host) facts() *members.Facts {
 	f := &members.Facts{
 		Raft:       h.replica.Status(),

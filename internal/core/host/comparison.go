@@ -25,7 +25,7 @@ const (
 	// compareAttempts is how many times per interval a node tries, until a comparison has a result.
 	compareAttempts = 10
 
-	// keptHashes is how many entries a node can be behind the others, and still be compared.
+	// keptHashes is by how many entries a node can be behind the others, and still be compared.
 	keptHashes = 8192
 )
 
@@ -47,17 +47,18 @@ type hashReply struct {
 
 // comparison is a node's part in the comparison of states.
 type comparison struct {
-	hashes []uint64 // of the state after each of the last entries
-	last   uint64   // the index of the last of these
+	hashes []uint64 // the state hash after each recent entry, oldest first
+	last   uint64   // the log index of the last hash
 
 	next     uint64                 // when the next attempt begins, in ms; 0 before the first tick
-	id       uint64                 // of the calls of the current attempt; 0: there is none
-	index    uint64                 // that it asks about
+	id       uint64                 // the call ID of the current attempt; 0: there is no attempt
+	index    uint64                 // the log index whose hashes the attempt compares
 	reported map[raft.NodeID]uint64 // the answers so far, and this node's own hash
 	split    bool                   // in the last comparison, no majority had the same hash
 }
 
-// record adds the hash of the state at an index, unless it is 0: such states are not compared.
+// record adds the hash of the state at an index. It ignores a hash of 0, because such states are
+// not compared.
 func (c *comparison) record(index, hash uint64) {
 	if hash == 0 {
 		return
@@ -133,7 +134,7 @@ func (t *hashTask) advance(h *Host) {
 	}
 }
 
-// takeHash takes a peer's reply to the current comparison.
+// takeHash records a peer's reply to the current comparison.
 func (h *Host) takeHash(from raft.NodeID, r hashReply) {
 	if c := &h.comparison; r.Code == "" && r.Index == c.index {
 		c.reported[from] = r.Hash
@@ -141,8 +142,8 @@ func (h *Host) takeHash(from raft.NodeID, r hashReply) {
 	}
 }
 
-// judgeHashes ends the current comparison if a majority has reported the same hash, or all voters
-// have reported and there is none.
+// judgeHashes ends the current comparison if a majority has reported the same hash, or if all
+// voters have reported and no majority agrees.
 func (h *Host) judgeHashes() {
 	c, m := &h.comparison, h.inForce.Members
 	own := c.reported[h.replica.Status().ID]

@@ -22,7 +22,7 @@ type readCall struct {
 	MaxReply  uint64        `json:"max_reply,omitempty"` // from api.MaxReplySince on
 }
 
-// callStatus begins the reply to a readCall or a hashCall. Code is empty after a success.
+// callStatus is the first part of the reply to a readCall or a hashCall. Code is empty on success.
 type callStatus struct {
 	Code    api.Code    `json:"code,omitempty"`
 	Detail  string      `json:"detail,omitempty"`
@@ -97,7 +97,7 @@ func (r *readRelay) decodeReply(h *Host, _ raft.NodeID, body []byte) func() {
 	return decode(body, func(reply readReply) { r.takeReply(h, reply) })
 }
 
-// takeReply takes a node's reply. If that node is not the leader, the relay goes on.
+// takeReply ends the relay with a node's reply. If that node is not the leader, the relay goes on.
 func (r *readRelay) takeReply(h *Host, reply readReply) {
 	r.onReply(h)
 	if reply.Code != api.CodeNoLeader {
@@ -137,8 +137,8 @@ type readTask struct{ promise[readReply] }
 
 // executeRead begins a forwarded read.
 //
-// Every such read is timed, and the call has no field for that: the caller may be too far behind to
-// know that the cluster version allows one.
+// Every forwarded read sets api.ReadOptions.Timed. The call has no field for that option, because
+// the caller may be too far behind to know that the cluster version allows such a field.
 func (h *Host) executeRead(call readCall, reply func(readReply)) {
 	t := &readTask{promise[readReply]{until: h.now + min(call.TimeoutMs, maxCallMs), deliver: reply}}
 	h.calls.tasks = append(h.calls.tasks, t)

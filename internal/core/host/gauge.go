@@ -8,9 +8,9 @@ import "github.com/drystone-store/drystone/internal/core/health"
 type Gauge struct {
 	Bytes uint64 // as last measured
 
-	known     bool // Bytes is of the state at op
+	known     bool // Bytes was measured for the state at op
 	op        uint64
-	logBytes  int64 // of the entries applied before the last measurement
+	logBytes  int64 // the size of the entries applied before the last measurement
 	measuring bool
 	began     uint64 // ms
 	ended     uint64 // ms
@@ -23,14 +23,16 @@ type Gauge struct {
 const (
 	gaugePauseMs, gaugePauseFactor = 1000, 20
 	nearPauseMs, nearPauseFactor   = 20, 10
-	longPauseMs, longPauseFactor   = 3000, 5 // the longest that a quota allows
+	longPauseMs, longPauseFactor   = 3000, 5 // the maximum pause if there is a quota
 
-	// A measurement that stops the writes for long is rare, unless the data is half of its quota.
+	// If measurements stop the writes for longStallMs or more, the pause is at least stallPauseFactor
+	// times that stall, unless the data has reached half of its quota.
 	longStallMs, stallPauseFactor = 50, 200
 )
 
-// Begin reports whether to measure the state now; if so, the caller must call End. Otherwise it
-// returns after how many ms to ask again, or 0 if only a change of the state or End can matter.
+// Begin reports whether to measure the state now; if so, the caller must call End. Otherwise waitMs
+// is the time after which to call Begin again, or 0 if that is pointless until the state changes or
+// End is called.
 func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool, waitMs uint64) {
 	if g.measuring || g.known && op == g.op {
 		return false, 0
@@ -47,8 +49,8 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	if quota > 0 {
 		pause = min(pause, max(longPauseMs, longPauseFactor*took))
 	}
-	// Only a stall that repeats is the cost of the state. A single stall may be a pause of the whole
-	// process, and would suspend the measurements of a small state for minutes.
+	// Use the shorter of the last two stalls. A single long stall may be a pause of the whole process,
+	// and would suspend the measurements of a small state for minutes.
 	stallMs := min(g.stallsMs[0], g.stallsMs[1])
 	if g.known && stallMs >= longStallMs && (quota == 0 || estimate < quota/2) {
 		pause = max(pause, stallPauseFactor*stallMs)
@@ -60,13 +62,13 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	return true, 0
 }
 
-// Frozen says that the measurement has its copy of the state, and that writes go on.
+// Frozen records that the measurement has its copy of the state, so that writes no longer wait.
 func (g *Gauge) Frozen(now uint64) { g.stallsMs = [2]uint64{g.stallsMs[1], now - g.began} }
 
 // Measuring reports whether a measurement has begun and not ended.
 func (g *Gauge) Measuring() bool { return g.measuring }
 
-// End takes the result of a measurement.
+// End records the result of a measurement.
 func (g *Gauge) End(now, bytes uint64) { g.Bytes, g.measuring, g.ended = bytes, false, now }
 
 // Estimate sets the size without a measurement. The next Begin measures the state at once.

@@ -9,16 +9,15 @@ import (
 // resend their writes. So before a planned transfer, each member with a Redis port finishes its
 // writes in flight, and holds back new ones (Config.PrepareClients).
 //
-// The leader asks the members again and again, and each answers at once whether it is ready. So a
-// lost call needs no retry of its own, and a member keeps no state but the hold, which ends by
-// itself.
+// The leader polls the members, and each answers at once whether it is ready. So a lost call needs
+// no retry of its own. A member's only state is that it holds back writes, and that ends by itself.
 
 const (
 	// handoverCallMs is the minimum time between two calls to a member.
 	handoverCallMs = 20
-	// maxHandoverMs is how long the leader waits for a voter, which gives its own clients 2 s.
+	// maxHandoverMs is how long the leader waits for a voter. A voter waits 2 s for its own clients.
 	maxHandoverMs = 2500
-	// maxLearnerHandoverMs is how long it waits for any other member, which may be far away.
+	// maxLearnerHandoverMs is how long the leader waits for any other member, which may be far away.
 	maxLearnerHandoverMs = 500
 )
 
@@ -28,7 +27,7 @@ const opHandover = "handover"
 // api.HandoversSince on.
 type handoverCall struct {
 	Op   string    `json:"op"`
-	Term raft.Term `json:"term"` // of the leader
+	Term raft.Term `json:"term"` // the leader's term
 }
 
 // handoverReply is the body of the reply to a handoverCall.
@@ -38,7 +37,7 @@ type handoverReply struct {
 
 // preparation is a leader's wait for the members, before one transfer.
 type preparation struct {
-	callID uint64 // of all its calls
+	callID uint64 // shared by all calls of this preparation
 	term   raft.Term
 	began  uint64               // ms
 	called uint64               // ms; when the last calls were sent
@@ -56,7 +55,8 @@ func (h *Host) prepareClients() bool {
 	return h.config.PrepareClients == nil || h.config.PrepareClients()
 }
 
-// prepareMembers is PrepareTransfer for the other members. It does not wait for a silent one.
+// prepareMembers asks the other members to prepare their clients, and reports whether the wait for
+// them is over. It does not wait for a silent member.
 func (h *Host) prepareMembers() bool {
 	if h.replica.Version() < api.HandoversSince {
 		return true
@@ -77,8 +77,9 @@ func (h *Host) prepareMembers() bool {
 	return p.isComplete(asked, s.Members, h.now)
 }
 
-// callMembers sends the calls that are due, and returns their preparation. It begins a new one if
-// the last has not been continued, because the members may have resumed their writes by now.
+// callMembers sends the calls that are due, and returns the preparation that they belong to. It
+// begins a new preparation in a new term, or if the last calls are more than an election timeout
+// old, because the members may have resumed their writes by now.
 func (h *Host) callMembers(asked []raft.NodeID, term raft.Term) *preparation {
 	p := &h.preparation
 	if p.term != term || h.now-p.called > h.config.Clock.Election {
@@ -116,7 +117,8 @@ func (p *preparation) isComplete(asked []raft.NodeID, m raft.Members, now uint64
 	return true
 }
 
-// executeHandover answers the leader's call. A late call of a former leader holds no writes.
+// executeHandover answers the leader's call. A late call from a former leader does not make this
+// node hold back writes.
 func (h *Host) executeHandover(call handoverCall, reply func(handoverReply)) {
 	isCurrent := call.Term == h.replica.Status().Hard.CurrentTerm
 	reply(handoverReply{Ready: isCurrent && h.prepareClients()})

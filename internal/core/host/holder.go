@@ -8,29 +8,34 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// A replacement means the incarnation that holds the ID when the request arrives. The request may
-// be executed late or twice, and by then another incarnation may have joined. So it names the
-// holder.
+// The holder of a node ID is the newest incarnation under that ID. A request to replace a member is
+// meant for the holder at the time when the request arrives. The request may be executed late or
+// twice, and by then another incarnation may have joined. So the node that receives the request
+// writes the holder into it (it pins the holder).
 //
-// The node that receives the request may have missed a replacement, so it first gets the leader's
-// list of members. If the holder there is not the one that it knew, that holder may also have
-// joined while the request waited. The request then means it only if the leader has known it for
-// longer than that wait, and does not hear from it. A node that knew no holder has no such
-// comparison, so its request spares only a holder that responds, and is newer than the wait. A
-// silent one may be a lost member: after a restart, the leader has known every holder for only a
-// moment.
+// That node may have missed a replacement, so it first gets the leader's list of members. The
+// holder in that list may also have joined while the request waited, and must then be spared:
+//
+// If the node knew a different holder, the request goes ahead only if the leader has known the
+// listed holder for longer than the request has waited, and gets no replies from it.
+//
+// If the node knew no holder, it has nothing to compare. The request then spares the listed holder
+// only if it responds, and the leader has known it for less than that wait. A silent holder may be
+// a lost member, however new it seems: after a restart, the leader has known every holder for only
+// a moment.
 
-// holderSearch is the search for the holder that a replacement means.
+// holderSearch is the state of the search for the holder that a replacement is meant for.
 type holderSearch struct {
 	arrivedAt uint64 // ms
 	known     string // the holder that this node knew at that time, or ""
 
-	index  uint64 // of the leader's list; never until that has come
+	index  uint64 // the log index of the leader's list; the constant never until the list arrives
 	isLost bool   // the holder in that list is silent, and older than the request
 	isNew  bool   // that holder responds, and is newer than the request
 }
 
-// pinHolder begins the search. The request times out if there is no list.
+// pinHolder begins the search by asking the leader for its list of members. If no list arrives, the
+// replacement times out.
 func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 	node := r.request.Node
 	held, _ := h.applied.Roster.Holder(node)
@@ -49,9 +54,9 @@ func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 	})
 }
 
-// finishPinning looks up the holder once the node is up to date. If the ID has none, the
-// request changes nothing, and is not sent: a leader of an older release would remove a later
-// joiner.
+// finishPinning writes the holder into the request, once the node is up to date. If the ID has no
+// holder, the request would change nothing, so it is answered here and not sent: a leader of an
+// older release would remove a node that joins later.
 func (r *adminRelay) finishPinning(h *Host, s *raft.Status) {
 	node, p := r.request.Node, r.pin
 	held, hasHolder := h.applied.Roster.Holder(node)
@@ -85,7 +90,8 @@ func (h *Host) noteHolders() {
 	h.holderSince = since
 }
 
-// heldMs returns api.AdminReply.HeldMs for a leader's list of members.
+// heldMs returns, for each member, how long ago this node applied its admission. The result is
+// api.AdminReply.HeldMs in a leader's list of members.
 func (h *Host) heldMs(m raft.Members) map[uint64]uint64 {
 	ages, roster := map[uint64]uint64{}, members.RosterOf(m)
 	for _, id := range m.All() {
@@ -97,8 +103,8 @@ func (h *Host) heldMs(m raft.Members) map[uint64]uint64 {
 	return ages
 }
 
-// addIncarnations adds each member's incarnation to a reply that this node has applied. With that,
-// a client can name the holder that it wants replaced.
+// addIncarnations adds each member's incarnation to a reply, from the roster that this node has
+// applied. With the incarnation, a client can name the holder that it wants replaced.
 func (h *Host) addIncarnations(reply *api.AdminReply) {
 	for i := range reply.Members {
 		held, _ := h.applied.Roster.Holder(reply.Members[i].ID)

@@ -1,8 +1,9 @@
 package host
 
-// IdleTicks returns how many of the next ticks have no effect, if they come before until, in
-// monotonic ms. The node may sleep through them, and report them in Events.SkippedTicks. Call it
-// after Ready has returned false. The result holds until the next event or change of Membership.
+// IdleTicks returns how many of the next ticks have no effect, provided that they come before the
+// time until, in monotonic ms. The node may sleep through them, and report them in
+// Events.SkippedTicks. Call it after Ready has returned false. The result holds until the next
+// event or change of Membership.
 //
 // Each timer of the host must be covered here. The simulator checks that.
 func (h *Host) IdleTicks() (ticks int, until uint64) {

@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// NonVoterProblems returns the problems as of the last tick. The caller may keep the result.
+// NonVoterProblems returns the non-voters that did not keep up, as of the last tick. The caller may
+// keep the result.
 func (h *Host) NonVoterProblems() health.NonVoterProblems { return h.nonVoters }
 
 func (h *Host) checkNonVoters(s *raft.Status) {
@@ -28,7 +29,8 @@ func (h *Host) checkNonVoters(s *raft.Status) {
 }
 
 // isStuckNonVoter reports whether a follower is a non-voter that is silent, full or slow. The
-// leader retains no log for it. A healthy one needs that log to catch up while writes go on.
+// leader retains no log for such a follower. It does for a healthy non-voter, which needs that log
+// to catch up while writes go on.
 func (h *Host) isStuckNonVoter(p raft.Progress) bool {
 	return h.inForce.Roster.IsNonVoter(p.ID) && (p.QuietTicks > h.config.Clock.Quiet ||
 		slices.Contains(h.nonVoters.Full, p.ID) || slices.Contains(h.nonVoters.Slow, p.ID))

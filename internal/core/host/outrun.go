@@ -5,25 +5,25 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// The writes outrun a snapshot if the leader compacts entries that the follower needs after it,
-// before that follower has caught up (catchup.go has the bounds). The follower then needs another
-// snapshot, which may go on for as long as the writes do. This file only detects that, for a
-// warning.
+// A snapshot is outrun if the leader compacts the entries that follow it before the receiving
+// follower has caught up (catchup.go has the bounds). The follower then needs another snapshot, and
+// this may repeat for as long as the writes go on. This file only detects that, for a warning.
 const (
-	// minOutrunSnapshots is how many snapshots in a row must be outrun. A burst explains the first.
+	// minOutrunSnapshots is how many snapshots in a row must be outrun before there is a warning. A
+	// single one may be due to a burst of writes.
 	minOutrunSnapshots = 2
 
-	// outageElections is for how many election timeouts a follower must be silent to count as down.
-	// A busy follower's replies may be late by a few.
+	// outageElections is the number of election timeouts for which a follower must be silent to count
+	// as down. A busy follower's replies may be a few election timeouts late.
 	outageElections = 10
 )
 
 // catchUp is the progress of a follower that has received a whole snapshot, and has neither caught
 // up nor been down since.
 type catchUp struct {
-	snapshot raft.Index // of the last one that it has received
-	isOutrun bool       // that snapshot is counted in outrun
-	outrun   int        // snapshots in a row
+	snapshot raft.Index // the index of the last snapshot that the follower has received
+	isOutrun bool       // that snapshot was outrun, and is already counted
+	outrun   int        // how many snapshots in a row were outrun
 
 	installedAt uint64     // ms; when it had acknowledged the snapshot; 0: it has not
 	goal        raft.Index // the commit index when it had loaded the snapshot; 0: it has not
@@ -33,7 +33,7 @@ type catchUp struct {
 // tick. The caller may keep the result.
 func (h *Host) OutrunFollowers() []raft.NodeID { return h.outrunFollowers }
 
-// recordTransfer takes the end of a snapshot transfer, when the log begins at first.
+// recordTransfer records the end of a snapshot transfer. first is the first index of the log.
 func (h *Host) recordTransfer(x Shipped, first raft.Index) {
 	if !x.OK {
 		return
@@ -51,8 +51,8 @@ func (h *Host) recordTransfer(x Shipped, first raft.Index) {
 	h.catchUps[x.To] = catchUp{snapshot: x.Meta.LastIncludedIndex, outrun: c.outrun}
 }
 
-// countIfOutrun counts the snapshot once, if the log, which begins at first, has a gap after it.
-// Call it only for a follower that needs a snapshot.
+// countIfOutrun counts the snapshot as outrun, once, if there is a gap between it and first, the
+// first index of the log. Call it only for a follower that needs a snapshot.
 func (c *catchUp) countIfOutrun(first raft.Index) {
 	if !c.isOutrun && c.snapshot+1 < first {
 		c.isOutrun = true
@@ -84,9 +84,10 @@ func (h *Host) checkOutrun(s *raft.Status) {
 	h.catchUps = remaining
 }
 
-// advance takes a follower's progress and the time of its last report, and reports whether it has
-// caught up. Its match index alone does not show that, because it accepts entries while it loads
-// the snapshot. It sends no reports until that is done.
+// advance updates c from the follower's progress p and the time of its last report (api.ReadAsk),
+// and returns whether the follower has caught up. The match index alone does not show that, because
+// a follower accepts entries while it loads the snapshot. It sends no reports until it has loaded
+// it.
 func (c *catchUp) advance(now uint64, s *raft.Status, p raft.Progress, reportedAt uint64) bool {
 	if p.State == raft.ProgressSnapshot {
 		c.countIfOutrun(s.FirstIndex)

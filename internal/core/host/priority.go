@@ -16,7 +16,7 @@ import (
 type priority uint8
 
 const (
-	nonVoterPriority priority = iota // also of a node that is no longer a member
+	nonVoterPriority priority = iota // also for a node that is no longer a member
 	learnerPriority                  // it will vote once it has caught up
 	voterPriority
 )
@@ -31,8 +31,8 @@ func (s *Shipper) priority(peer raft.NodeID) priority {
 	return nonVoterPriority
 }
 
-// due returns the waiting transfers that may begin now, given a slot. They are sorted by priority,
-// highest first, and then by the time of their request.
+// due returns the waiting transfers that may begin now, if fewer than shipsMax are under way. They
+// are sorted by priority, highest first, and then by the time of their request.
 func (s *Shipper) due(now uint64) (due []raft.SnapshotSend) {
 	for _, x := range s.waiting {
 		if !s.isSending(x.To) && now >= s.failed[x.To].until && !s.mustLeaveSpace(x.To) {
@@ -46,16 +46,16 @@ func (s *Shipper) due(now uint64) (due []raft.SnapshotSend) {
 }
 
 // Preempt returns the peers whose transfers give way now. The caller must cancel these transfers,
-// call End for each as usual, and call Next. Their slots are free at once, because a canceled
-// transfer may be blocked in the disk or in a program's encoder.
+// call End for each as usual, and call Next. They stop counting against shipsMax at once, because a
+// canceled transfer may be blocked in the disk or in a program's encoder.
 func (s *Shipper) Preempt(now uint64) (peers []raft.NodeID) {
 	for _, peer := range s.underWay {
 		if s.mustLeaveSpace(peer) {
 			peers = append(peers, peer)
 		}
 	}
-	// The newest transfer of the lowest priority goes first. It is always the same one, so a voter
-	// whose transfers keep failing does not interrupt the other.
+	// Among the transfers of the lowest priority, the newest gives way first. That is always the same
+	// transfer, so a voter whose transfers keep failing does not also interrupt the older transfer.
 	candidates := slices.DeleteFunc(slices.Clone(s.underWay), s.mustLeaveSpace)
 	slices.Reverse(candidates)
 	slices.SortStableFunc(candidates, func(a, b raft.NodeID) int {

@@ -7,16 +7,17 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Followers send nothing to each other, so they may not know that the link between them is cut.
-// Before a leader stops, it therefore polls them again and again. At each poll a follower calls the
-// other voters, and replies with those that have answered its earlier calls.
+// Followers send nothing to each other, so they may not notice that the link between them is cut.
+// Before a leader stops, it therefore polls them repeatedly. At each poll a follower calls the
+// other voters, and replies with the voters that have answered its earlier calls.
 
 const opReach = "reach"
 
 // reachMs is for how long the reply to a reachCall counts.
 const reachMs = 2000
 
-// reachCall is the body of such a call, from api.ReachCallsSince on.
+// reachCall is the body of a leader's poll, or of a follower's call to another voter. It exists
+// from api.ReachCallsSince on.
 type reachCall struct {
 	Op    string `json:"op"`
 	Polls bool   `json:"polls,omitempty"` // the receiver is to call the other voters
@@ -29,7 +30,7 @@ type reachReply struct {
 
 // reachWatch has the last replies to this node's reachCalls.
 type reachWatch struct {
-	callID  uint64 // of all these calls; 0: there was none
+	callID  uint64 // shared by all reachCalls of this node; 0: it has sent none
 	replies map[raft.NodeID]timedReach
 }
 
@@ -76,13 +77,13 @@ func (h *Host) executeReach(call reachCall, reply func(reachReply)) {
 	reply(r)
 }
 
-// lastReach returns a voter's last reply, and whether that still counts.
+// lastReach returns a voter's last reply, and whether there is one that is at most reachMs old.
 func (h *Host) lastReach(id raft.NodeID) (reachReply, bool) {
 	last, hasAnswered := h.reach.replies[id]
 	return last.reachReply, hasAnswered && h.now-last.at <= reachMs
 }
 
-// reaches reports whether one voter has told this leader that it reaches another.
+// reaches reports whether voter from has recently reported to this leader that it reaches voter to.
 func (h *Host) reaches(from, to raft.NodeID) bool {
 	reply, counts := h.lastReach(from)
 	return counts && slices.Contains(reply.Reached, to)

@@ -40,7 +40,7 @@ func Replay(id storage.Identity, src storage.Source, state *statemachine.State) 
 	return a.Freeze()
 }
 
-// ApplySource gives a new state the snapshot of a source, and applies the source's entries.
+// ApplySource loads the snapshot of src into a new state, and applies the entries of src.
 func ApplySource(src storage.Source, state *statemachine.State) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -65,7 +65,8 @@ func ApplySource(src storage.Source, state *statemachine.State) (err error) {
 	return nil
 }
 
-// load gives the state the snapshot of restored data, or else its first configuration.
+// load restores the state from the snapshot of src. If src has no snapshot, load only sets the
+// state's first configuration.
 func (a *Applier) load(src storage.Source) error {
 	if src.Content == nil {
 		a.State.SetFirstConfig(raft.EncodeMembers(nil, src.Snapshot.Members))
@@ -84,8 +85,9 @@ func (a *Applier) load(src storage.Source) error {
 	return err
 }
 
-// scan shows the state what it must know of later entries. Data with neither a snapshot nor the
-// name of its application can be told from another's only by its commands.
+// scan passes the commands of src to State.Foresee, so that the machine can look ahead before they
+// are applied. If src has neither a snapshot nor the name of its service, only its commands show
+// which service it belongs to. scan then returns an error if most of the first ones are foreign.
 func (a *Applier) scan(src storage.Source) error {
 	const enough = 1000 // commands
 	own, foreign := 0, 0

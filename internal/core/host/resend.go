@@ -5,20 +5,22 @@ import (
 	"github.com/drystone-store/drystone/internal/core/members"
 )
 
-// A leader refuses a waiting dismissal once another one has been committed. But after an election
-// or a broken connection the relay sends the request again, and the leader takes it for a new one.
-// So the relay first gets the leader's list of members, and applies the same rule.
+// A dismissal is the removal or replacement of a member. A leader refuses a waiting dismissal once
+// another dismissal has been committed (members.CheckOvertaken). But after an election or a broken
+// connection the relay resends the request, and the leader treats it as a new request. So before it
+// resends, the relay gets the leader's list of members, and applies the same rule.
 
-// waitedMs is the age from which a relayed dismissal counts as waiting. A younger one may only have
-// met a handover, as when a script removes the leader and a follower together.
+// waitedMs is the age from which a relayed dismissal counts as waiting. A younger dismissal may
+// only have been delayed by a leadership transfer, as when a script removes the leader and a
+// follower together.
 const waitedMs = 1000
 
-// resendCheck is the state of that check.
+// resendCheck is the state of the check that a relay makes before it resends a dismissal.
 type resendCheck struct {
-	before  *members.Configuration // applied when the request was first sent; nil: it was not
+	before  *members.Configuration // the applied configuration at the first send; nil before it
 	firstAt uint64                 // ms
 
-	// Since the request was last sent.
+	// Whether a check has begun, and has passed, since the request was last sent.
 	hasBegun  bool
 	hasPassed bool
 }
@@ -38,7 +40,8 @@ func (r *adminRelay) needsResendCheck(h *Host) bool {
 		!c.hasPassed
 }
 
-// checkResend begins the check, unless it is in progress. The request times out without a list.
+// checkResend begins the check, unless it is in progress. If no list of members arrives, the
+// request times out.
 func (r *adminRelay) checkResend(h *Host) {
 	c := &r.resend
 	if c.hasBegun {

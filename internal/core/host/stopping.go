@@ -9,18 +9,22 @@ import (
 )
 
 // A voter that is asked to stop may first wait until a majority is available without it (serve
-// --stop-wait). It repeats a stop call to the leader, which answers by health.Stop.Judge, and
-// counts a voter as unavailable from the moment that it lets it go. So waiting voters leave one at
-// a time. A voter that has decided to stop keeps calling, for the sake of the next leader.
+// --stop-wait). It repeats a stop call to the leader, which decides with health.Stop.Judge. As soon
+// as the leader allows a voter to stop, it counts that voter as unavailable. So waiting voters
+// leave one at a time. A voter that has decided to stop keeps calling, so that a new leader learns
+// of it.
 //
-// Each wait has a health.Tracker of its own. So the other voters must also have all that was
-// committed when the wait began: after a burst, a slow one may need much longer than a few seconds.
+// Each wait has a health.Tracker of its own. So the other voters must also have all entries that
+// were committed when the wait began. After a burst of writes, a slow voter may need much longer
+// than a few seconds for that.
 //
-// A leader also asks its followers whom they reach (reach.go), from cluster version 9 on.
+// From cluster version 9 on, a leader that is to stop also asks its followers which voters they
+// reach (reach.go).
 //
-// Before cluster version 8 there is no such call. A voter then decides by itself, from the leader's
-// list of members, and does not learn who else is waiting or stopping. A follower then also misses
-// a voter with a full disk, or one that the leader cannot reach while nothing is written.
+// Before cluster version 8 there are no stop calls. A voter then decides by itself, from the
+// leader's list of members, and does not learn which other voters are waiting or stopping. A
+// follower then also fails to notice a voter with a full disk, or a voter that the leader cannot
+// reach while nothing is written.
 
 const (
 	opStop = "stop"
@@ -28,8 +32,8 @@ const (
 	stopCallMs = 100 // between two stop calls
 	// noticeMs is how long a leader remembers a stop call.
 	noticeMs = 2000
-	// stopGraceMs is how long a new leader lets nobody go, because it has yet to get the stop calls.
-	// A wait that is no longer than this has no warning.
+	// stopGraceMs is how long a new leader allows no voter to stop, because it has yet to receive the
+	// stop calls. A wait that is no longer than this causes no warning.
 	stopGraceMs = 500
 	// cutOffStopMs is added to two election timeouts. A voter that has not reached a majority for
 	// that long does not wait.
@@ -44,17 +48,17 @@ const (
 	stopDecided
 )
 
-// stopState is this node's own way to its stop.
+// stopState is the progress of this node's own stop.
 type stopState struct {
 	step       stopStep
 	onDecided  func()
 	askedAt    uint64 // ms
-	majorityAt uint64 // ms; when this node last reached a majority, and had three voters in sight
+	majorityAt uint64 // ms; when this node last reached a majority, with 3 voters (see waitingHelps)
 	verdict    health.StopVerdict
 	tracker    health.Tracker // used if this node leads, or before cluster version 8
 
-	leader raft.NodeID // that gets the calls
-	callID uint64      // of all calls to that leader, because a reply may take several stopCallMs
+	leader raft.NodeID // the receiver of the stop calls
+	callID uint64      // shared by all calls to leader, as a reply may take several stopCallMs
 	nextAt uint64      // ms
 
 	isListing bool // before cluster version 8: a list of members is on its way
@@ -65,7 +69,7 @@ type stopCall struct {
 	Decided bool   `json:"decided,omitempty"` // the caller stops, and needs no reply
 }
 
-// stopNotice is a peer's last stop call, or the permission that it was given.
+// stopNotice records a peer's last stop call, and whether the peer is waiting or about to stop.
 type stopNotice struct {
 	step    stopStep
 	at      uint64 // ms
@@ -91,8 +95,8 @@ func (h *Host) EndStopWait() {
 	}
 }
 
-// StopWait returns the last verdict on which this node is waiting to stop, or nil if it is not
-// waiting. The caller may keep the result.
+// StopWait returns the last verdict that keeps this node waiting to stop. It returns nil if the
+// node is not waiting, or has waited no longer than stopGraceMs. The caller may keep the result.
 func (h *Host) StopWait() *health.StopVerdict {
 	if h.stop.step != stopWaiting || h.now-h.stop.askedAt <= stopGraceMs {
 		return nil
@@ -134,8 +138,8 @@ func (h *Host) advanceStop(s *raft.Status) {
 	}
 }
 
-// waitingHelps reports whether this node is one of at least three voters, and reaches a majority. A
-// learner that runs, and is due to vote, counts as one of the three.
+// waitingHelps reports whether this node is one of at least three voters, and has recently reached
+// a majority. A running learner that is due to be promoted counts as one of the three.
 func (h *Host) waitingHelps(s *raft.Status) bool {
 	listed, running := 0, 0
 	for _, id := range s.Members.All() {
@@ -171,7 +175,8 @@ func (h *Host) takeStopVerdict(v health.StopVerdict) {
 	}
 }
 
-// onListedForStop decides from a list of members, before cluster version 8.
+// onListedForStop decides from the leader's list of members whether this node may stop. It is used
+// before cluster version 8.
 func (h *Host) onListedForStop(r api.AdminReply) {
 	own := &h.stop
 	own.isListing = false
@@ -195,7 +200,7 @@ func (h *Host) onStopCall(from raft.NodeID, call stopCall, reply func(health.Sto
 		notice.step = stopDecided
 	}
 	if s := h.replica.Status(); !call.Decided && s.Role == raft.Leader {
-		verdict := health.StopVerdict{MayStop: true} // an earlier such reply may have been lost
+		verdict := health.StopVerdict{MayStop: true} // an earlier permission may have been lost
 		if notice.step == stopWaiting {
 			verdict = h.judgeStop(&s, from, &notice.tracker)
 		}
@@ -227,7 +232,7 @@ func (h *Host) judgeStop(s *raft.Status, voter raft.NodeID, t *health.Tracker) h
 	return stop.Judge()
 }
 
-// noticeOf returns how far a peer is on its way to a stop.
+// noticeOf returns the stopStep of a peer, or serving if it has sent no stop call within noticeMs.
 func (h *Host) noticeOf(id raft.NodeID) stopStep {
 	notice := h.voters.notices[id]
 	if h.now-notice.at > noticeMs {
