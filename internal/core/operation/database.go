@@ -1,8 +1,8 @@
 package operation
 
-// Some operations can run in any of the store's numbered databases. For a
-// database other than 0, two bytes precede its encoding: databaseMark and the number. This package
-// skips them when it finds or decodes an operation, so no declaration needs to know of databases.
+// Some operations can run in any of the store's numbered databases. For a database other than 0,
+// two bytes precede the operation's encoding: databaseMark and the database's number. This package
+// skips them when it finds or decodes an operation, so no declaration needs to handle databases.
 
 const (
 	// Databases is the number of databases, which count from 0.

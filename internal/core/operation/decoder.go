@@ -37,8 +37,8 @@ func (d *Decoder[S, R]) Release() {
 	}
 }
 
-// slot returns the operation's index in Decoder.arguments. Each kind has two slots, because a read
-// and a write may have the same kind number.
+// slot returns the operation's index in Decoder.arguments. Each kind has two indexes, because a
+// read and a write may have the same kind number.
 func (o *Operation[S, R]) slot() int {
 	if o.Read {
 		return 2*int(o.Kind) + 1

@@ -19,8 +19,8 @@ type Description struct {
 	Frees      bool // it adds no data, so it is accepted at the quota, and with a full disk or heap
 	// FreesIf replaces Frees for a write that frees space only with some commands. It may be nil.
 	FreesIf func(command []byte) bool
-	// Judged is true if the write enters the log even at the quota, because the state machine judges
-	// it: by its effect, or by its kind before api.JudgedSince.
+	// Judged is true if the write enters the log even at the quota, because the state machine decides
+	// whether to refuse it. It decides by the write's effect, or before api.JudgedSince by its kind.
 	Judged bool
 	// ReturnsValues marks a write whose reply may be large, such as a pop. If the reply would exceed
 	// api.Request.MaxReply, the state machine refuses the write and changes nothing.
@@ -66,14 +66,14 @@ type Description struct {
 	// its reply as the result. If ready reports that the reply shows a value after all, the gateway
 	// runs the operation instead.
 	Probe func(names []string) (query []byte, ready func(reply []byte) bool)
-	// Empty replaces Probe for a read whose blocking is optional. It reports whether a reply has found
-	// nothing.
+	// Empty replaces Probe for a read whose blocking is optional. It reports whether a reply shows
+	// that the read found nothing.
 	Empty func(reply []byte) bool
 	// WaitClass is the api.Wait.Class of an operation with Probe or Empty.
 	WaitClass uint8
 	Pausable  bool // see api.Wait.Pausable
-	// WaitGroup returns the api.Wait.Group of a command. It may be nil. Otherwise Probe gets its
-	// result after the names.
+	// WaitGroup returns the api.Wait.Group of a command, such as its consumer group. It may be nil. If
+	// it is set, its result is appended to the names that are passed to Probe.
 	WaitGroup func(command []byte) string
 
 	// MinVersion is the lowest cluster version at which the operation may be called, because all
@@ -106,8 +106,8 @@ type Description struct {
 	// is nil, Reply is used.
 	LookupReply []string
 
-	RawIfAsked  bool // a caller that accepts application/octet-stream gets the bare value, not JSON
-	AlwaysRaw   bool // every caller gets the bare value, not JSON, except within a transaction
+	RawIfAsked  bool // a caller that accepts application/octet-stream gets the raw value, not JSON
+	AlwaysRaw   bool // every caller gets the raw value, not JSON, except within a transaction
 	AutoCreates bool // the operation creates the named object if it does not exist
 }
 

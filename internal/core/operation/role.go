@@ -3,7 +3,7 @@ package operation
 // Role is a level of permission. Compare roles with Includes.
 type Role uint8
 
-// The roles. Their numbers are in the log, with each script.
+// The roles. Their numbers are a stored format: the log has the caller's role with each script.
 const (
 	Anyone      Role = 1 + iota // health checks and documentation
 	Monitor                     // status, members and settings
