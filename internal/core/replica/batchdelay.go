@@ -1,13 +1,13 @@
 package replica
 
 // A client in a closed loop sends its next request right after a commit. If the next entry left at
-// once, such clients would split into groups that take turns, and each group would pay for an
-// entry. So after a commit, the next entry waits until as many requests have arrived as were in
+// once, such clients would split into sets that alternate, and each set would need an entry of its
+// own. So after a commit, the next entry waits until as many requests have arrived as were in
 // progress. That is the batching delay; pipeline.go has an example. The next round of linearizable
 // reads waits likewise, on any node.
 //
-// During that time, a busy leader also defers its commit index, so that the next entry carries it
-// to the followers. They learn of an isolated write at once.
+// During the delay, a busy leader also holds back its new commit index, so that the next entry
+// carries it to the followers. The commit of an isolated write is sent to them at once.
 
 const (
 	maxBatchDelayMs = 2
@@ -26,7 +26,7 @@ func newBatchDelay(now uint64, expected int) batchDelay {
 	return batchDelay{until: now + maxBatchDelayMs, expected: expected}
 }
 
-// missing returns how many more requests to wait for, if so many have arrived.
+// missing returns how many more requests to wait for, given the number that have arrived.
 func (d batchDelay) missing(now uint64, arrived int) int {
 	if now >= d.until || d.expected < minDelayedBatch {
 		return 0
@@ -34,7 +34,8 @@ func (d batchDelay) missing(now uint64, arrived int) int {
 	return max(0, min(d.expected, maxHeld)-arrived)
 }
 
-// endBatchDelay is called when an entry has been proposed.
+// endBatchDelay ends the delay, and records whether the leader is busy. It is called when an entry
+// has been proposed.
 func (r *Replica) endBatchDelay() {
 	l := r.lead
 	followsCommit := l.delay.until != 0 && r.now < l.delay.until+maxBatchDelayMs
@@ -67,8 +68,9 @@ func (r *Replica) missingReads() int {
 	return r.reads.delay.missing(r.now, len(r.reads.waiting))
 }
 
-// defersCommit reports whether the followers can wait for the commit index. A follower with
-// clients of its own cannot.
+// defersCommit reports whether this leader holds back its commit index for the next entry. It does
+// not if a follower has sent a write or a ReadIndex request within the last tick, because that
+// follower's own clients wait for the commit index.
 func (r *Replica) defersCommit() bool {
 	return r.hasJustCommitted() && r.lead.isBusy && r.now >= r.lead.peerAskedAt+r.config.TickMs
 }

@@ -15,8 +15,8 @@ func (r *Replica) handOver() {
 	if l == nil {
 		return
 	}
-	// The new leader must have more space than needed, and the transfers a pause between them, because
-	// each stops proposals for up to an election timeout.
+	// The new leader's api.Space must be below needed (a higher value is a fuller disk). Transfers
+	// need a backoff between them, because each stops proposals for up to an election timeout.
 	needed, backoffMs := api.SpaceLow, 2*r.config.RetryMs
 	if r.lagsAsLeader() {
 		needed, backoffMs = api.SpaceNone, max(backoffMs, r.config.ApplyTimeoutMs/5)
@@ -38,7 +38,8 @@ func (r *Replica) handOver() {
 	if len(able) == 0 || !r.prepareTransfer() {
 		return
 	}
-	// The voters take turns, because one may refuse: it reports no lag before api.LagSince.
+	// Prefer the voter that was offered the leadership longest ago. A voter may refuse because it is
+	// behind, and before api.LagSince it does not report its lag.
 	best := slices.MaxFunc(able, func(a, b raft.Progress) int {
 		return cmp.Or(cmp.Compare(l.peers[b.ID].offeredAt, l.peers[a.ID].offeredAt),
 			cmp.Compare(a.Match, b.Match))
@@ -46,7 +47,7 @@ func (r *Replica) handOver() {
 	peer := l.peers[best.ID]
 	r.handedAt, peer.offeredAt = r.now, r.now
 	l.peers[best.ID] = peer
-	_ = r.Engine().Transfer(best.ID) // it fails if this node leads no more, or hands over already
+	_ = r.Engine().Transfer(best.ID) // it fails if this node no longer leads, or already hands over
 }
 
 // prepareTransfer reports whether a planned transfer of the leadership may begin; see

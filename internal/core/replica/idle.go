@@ -2,10 +2,12 @@ package replica
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// IdleTicks returns how many of the next ticks have no effect, if they come before until, in
-// monotonic ms, and there is no other input. Call it after Ready has returned false.
+// IdleTicks returns how many of the next ticks have no effect, provided that they come before the
+// time until, in monotonic ms, and that there is no other input. Call it after Ready has returned
+// false.
 //
-// Each timer of the replica must be covered here: by its time, or by the work for which it runs.
+// Each timer of the replica must be covered here: either its time bounds until, or the work that it
+// runs for makes the result 0.
 func (r *Replica) IdleTicks() (ticks int, until uint64) {
 	if !r.Idle() || r.Sleep() != (Sleep{}) || r.applied < uint64(r.Status().LastIndex) ||
 		r.lag.step.index != 0 || max(r.space.own, r.space.cluster) != api.SpaceEnough {

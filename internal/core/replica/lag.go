@@ -17,21 +17,25 @@ import (
 //	T      is lagging: it hands over any leadership, and is not healthy
 //
 // A leader hands over only to a voter that is not behind, so equally slow nodes keep their leader.
-// A long request delays all nodes, and the first to finish it is no better a leader: see keptPace.
-// All of this only drops messages and begins transfers, and so cannot harm Raft's safety.
+// A long request delays all nodes, and the first node to finish it would not be a better leader:
+// see keptPace. All of this only drops messages and begins transfers, and so cannot harm Raft's
+// safety.
 
-// deferElections is for how many times Config.RetryMs without a leader a node that is behind does
-// not campaign. It must in the end, because it may be the only one with the whole log.
+// deferElections limits how long a node that is behind refrains from campaigning while there is no
+// leader, in multiples of Config.RetryMs. The node must campaign in the end, because it may be the
+// only one with the whole log.
 const deferElections = 4
 
-// maxReportMs is the longest interval between a member's reports. The leader waits for the next one
-// after a snapshot, and its election timeout may be much shorter than the member's.
+// maxReportMs is the longest interval between a member's reports (api.ReadAsk). After a snapshot
+// the leader waits for the member's next report, and the leader's election timeout may be much
+// shorter than the member's.
 const maxReportMs = 1000
 
-// lag measures in ticks, so that a process that was paused does not find itself lagging.
+// lag tracks how long the applier's work has been waiting. It counts ticks, and not ms, so that a
+// process that was paused does not find itself lagging.
 type lag struct {
 	ticks      uint64
-	marks      []lagMark // of the entries that could be applied, but are not; oldest first
+	marks      []lagMark // for entries that could be applied, but are not yet; oldest first
 	step       lagMark   // the applier's step in progress, if its index is not 0
 	leaderless uint64    // ticks since a leader was known
 }
@@ -39,7 +43,7 @@ type lag struct {
 // lagMark records when an entry, or a step of the applier, began to wait.
 type lagMark struct{ index, tick uint64 }
 
-// tick notes up to which index the log can be applied now.
+// tick counts a tick, and records that the log can now be applied up to the index applicable.
 func (l *lag) tick(applicable, applied uint64) {
 	l.ticks++
 	last := lagMark{index: applied}
@@ -87,7 +91,7 @@ func (r *Replica) tickLag() {
 // LagMs returns how long the oldest work of the applier has been waiting.
 func (r *Replica) LagMs() uint64 { return r.lag.waited() * r.config.TickMs }
 
-// exceeds reports whether a lag is above so many fifths of the apply timeout.
+// exceeds reports whether lagMs is above fifths/5 of Config.ApplyTimeoutMs.
 func (r *Replica) exceeds(lagMs, fifths uint64) bool {
 	return r.config.ApplyTimeoutMs != 0 && 5*lagMs > fifths*r.config.ApplyTimeoutMs
 }
@@ -103,7 +107,8 @@ func (r *Replica) lagsAsLeader() bool {
 	return r.Lagging() || !r.leads() && r.exceeds(r.LagMs(), 2)
 }
 
-// sharedLag returns peer.sharedLagMs after a report.
+// sharedLag returns the new p.sharedLagMs after a report from p: the highest lag that the peer and
+// this leader have had at the same time since the leader fell behind.
 func (r *Replica) sharedLag(p peer) uint64 {
 	if !r.Behind() {
 		return 0
@@ -113,14 +118,16 @@ func (r *Replica) sharedLag(p peer) uint64 {
 	return max(p.sharedLagMs, min(p.lagMs, r.LagMs()))
 }
 
-// keptPace reports whether work that has also delayed a peer explains this leader's lag. The leader
-// may take twice as long as the peer plus T, but at most 6T longer.
+// keptPace reports whether work that has also delayed the peer p explains this leader's lag. With T
+// for Config.ApplyTimeoutMs, the leader's lag may be twice the shared lag (see sharedLag) plus T,
+// but at most 6T more than the shared lag.
 func (r *Replica) keptPace(p peer) bool {
 	shared, timeout := p.sharedLagMs, r.config.ApplyTimeoutMs
 	return r.leads() && shared > 0 && r.LagMs() <= shared+min(shared, 5*timeout)+timeout
 }
 
-// reportedLag returns the lag for the leader, or 0 if it may not know that field.
+// reportedLag returns the lag to report to the leader. It returns 0 before api.LagSince, because
+// the leader may not support that field.
 func (r *Replica) reportedLag() uint64 {
 	if r.version < api.LagSince {
 		return 0
@@ -160,8 +167,9 @@ func (r *Replica) withholdsReports() bool {
 	return isNewLearner || r.lead == nil && r.IsReplaying()
 }
 
-// ReportedAt returns when a member last sent this leader an api.ReadAsk, in ms; or 0 if it has not,
-// or was behind. Each member does so every Config.RetryMs, except as withholdsReports describes.
+// ReportedAt returns when a member last sent this leader a report (api.ReadAsk), in ms. It returns
+// 0 if the member has sent none, or has reported that it is behind. Each member sends a report
+// every Config.RetryMs or maxReportMs, whichever is shorter, except as withholdsReports describes.
 func (r *Replica) ReportedAt(id raft.NodeID) uint64 {
 	if r.observe(); r.lead == nil || r.exceeds(r.lead.peers[id].lagMs, 1) {
 		return 0

@@ -1,8 +1,8 @@
 package replica
 
 const (
-	// periodRetries is the length of a period of samples, in RetryMs. Each node measures at least one
-	// round trip in RetryMs.
+	// periodRetries is the length of a sampling period, in multiples of Config.RetryMs. Each node
+	// measures at least one round trip per RetryMs.
 	periodRetries = 8
 	// typicalSamples is about the number of samples that the moving average covers.
 	typicalSamples = 16
@@ -11,8 +11,8 @@ const (
 // latency summarizes the recent durations of a round trip or of a commit, in ms. The clock counts
 // whole ms, so a true duration may be up to 1 ms above its sample.
 type latency struct {
-	// The shortest samples of this period and of the one before. So their minimum falls at once, and
-	// rises only after a whole period of longer samples.
+	// current and previous are the shortest samples of this period and of the period before. So their
+	// minimum falls at once, and rises only after a whole period of longer samples.
 	current, previous uint64
 	periodEnds        uint64 // monotonic ms; 0: there is no sample yet
 
@@ -44,8 +44,8 @@ func (r *Replica) sample(l *latency, beganAt uint64) {
 	}
 }
 
-// shortest returns the shortest recent duration. That one has waited for the network and the disks,
-// but hardly for a CPU.
+// shortest returns the shortest recent duration. It includes the wait for the network and the
+// disks, but hardly any wait for a CPU.
 func (l *latency) shortest() uint64 { return min(l.current, l.previous) }
 
 // isQueueing reports whether the moving average is over one and a half times the shortest duration.

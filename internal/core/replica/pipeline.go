@@ -13,9 +13,9 @@ package replica
 //	the same, in a backoff   one for each 4 ms of a round trip    none
 //	CPU-bound or disk-bound  one for each 4 ms of a round trip    up to 2 ms
 //
-// One entry may always be in flight, and at most 8. They leave at even intervals: the commit or the
-// round trip of that row, divided by the window. Sent in a burst, they would leave later requests
-// waiting as long as before.
+// One entry may always be in flight, and at most 8. The entries leave at even intervals: the
+// duration that the table's row names (a commit or a round trip), divided by the window. If they
+// left in a burst, later requests would wait as long as without pipelining.
 //
 // The first row applies only once the leader's own disk has the previous entry, because another
 // entry would only queue there, and only if no entry is overdue. Until then the second row applies.
@@ -37,21 +37,21 @@ const (
 	// minSpacingMs is the shortest time between two entries in flight, unless the commits are
 	// network-bound. With less, another entry costs more than it saves.
 	minSpacingMs = 4
-	// maxWindow bounds the window. With it, a request waits for a sixteenth of a round trip on
-	// average.
+	// maxWindow bounds the window. With a window of this size, a request waits for a sixteenth of a
+	// round trip on average.
 	maxWindow = 8
 )
 
-// pace holds a node's measurements of its route to the leader, or the leader's of its majority.
+// pace holds the latencies that a follower measures to its leader, or a leader to a majority.
 type pace struct {
 	roundTrip latency // of a ReadIndex request, which waits for no disk
 	commit    latency // from a leader's entry to its commit, or from a follower's batch to its result
 }
 
 // isNetworkBound reports whether the commits are I/O-bound, and take at most two round trips. With
-// slower disks, an early entry saves little. And a request that follows a commit, such as a
-// worker's reserve of the job that was just pushed, would miss that entry and wait for another
-// sync.
+// slower disks, sending an entry early saves little. It can also harm: a request that follows a
+// commit, such as a worker's reserve of the job that was just pushed, would miss the early entry
+// and wait for another sync.
 func (p *pace) isNetworkBound() bool {
 	return p.commit.isIOBound() && p.commit.shortest() <= 2*(p.roundTrip.shortest()+1)
 }
@@ -60,15 +60,16 @@ func (p *pace) isNetworkBound() bool {
 // CPU time, so without a backoff it would resume at once, and keep the CPUs at their limit.
 func (p *pace) isInBackoff() bool { return p.commit.backoffUntil != 0 }
 
-// isOverdue reports whether an entry or batch has been in flight for twice the shortest commit. The
-// majority may be lost then. A request that stays unsent can still be reported as not applied.
+// isOverdue reports whether an entry or batch has been in flight for over twice the shortest
+// commit. The majority may then be lost, so further requests are better held back: a request that
+// stays unsent can still be reported as not applied.
 func (r *Replica) isOverdue(sentAt uint64) bool {
 	return r.now-sentAt > 2*(r.pace.commit.shortest()+1)
 }
 
-// nextAt returns when another entry or batch may leave, if so many are in flight and the last one
-// left at lastAt. It returns never if the window is full. keepsUp is false if one of them is
-// overdue, or is not yet on the leader's disk.
+// nextAt returns when another entry or batch may leave, given that inFlight of them are in flight
+// and the last one left at lastAt. It returns never if the window is full. keepsUp is false if one
+// of them is overdue, or is not yet on the leader's disk.
 func (p *pace) nextAt(inFlight int, lastAt uint64, keepsUp bool) uint64 {
 	spanMs := p.roundTrip.shortest()
 	window := spanMs / minSpacingMs

@@ -7,28 +7,30 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// The leader's side of linearizable reads. It answers each node's question with its commit index,
-// once a majority has confirmed that it still leads (thesis §6.4). reads.go has the asker's side.
+// The leader's side of linearizable reads. The leader answers each node's ReadIndex request
+// (api.ReadAsk) with its commit index, once a majority has confirmed that it still leads (thesis
+// §6.4). reads.go has the requesting node's side.
 
-// ask is a node's question for a read index.
+// ask is a node's ReadIndex request.
 type ask struct {
 	from raft.NodeID
-	id   uint64 // theirs
+	id   uint64 // chosen by the requesting node
 }
 
-// readRound is a question under way in a leader's engine, for everybody who had asked.
+// readRound is one confirmation of the leadership that is in progress in the engine. It serves all
+// ReadIndex requests that were waiting when it began.
 type readRound struct {
-	id         uint64 // ours, of its first attempt; 0: none
+	id         uint64 // this node's ID for the first attempt; 0: no round is in progress
 	asks       []ask
-	askedAt    uint64 // of its newest attempt
+	askedAt    uint64 // the time of the newest attempt
 	isRepeated bool
-	flight     raft.Index // of the newest entry in flight when it began; 0: none
+	flight     raft.Index // the newest entry in flight when the round began; 0: there was none
 }
 
 // servesReads reports whether this node leads, and knows the commit index and the cluster's time.
 func (r *Replica) servesReads() bool { return r.leads() && !r.awaitsClocks() }
 
-// beginReadRound asks the engine to confirm the leadership, for all questions that wait.
+// beginReadRound asks the engine to confirm the leadership, for all waiting ReadIndex requests.
 func (r *Replica) beginReadRound() {
 	l := r.lead
 	if !r.servesReads() || l.round.id != 0 || len(l.asks) == 0 {
@@ -42,18 +44,18 @@ func (r *Replica) beginReadRound() {
 	}
 }
 
-// repeatReadRound asks the engine again, for the same questions. The grant of any attempt ends the
-// round, because the majority may only be far away.
+// repeatReadRound retries the current round in the engine. The grant of any attempt ends the round,
+// because an earlier attempt may not be lost: the majority may just be far away.
 func (r *Replica) repeatReadRound() {
 	round := &r.lead.round
 	round.askedAt = r.now
 	round.isRepeated = true
 	r.touched = true
-	_ = r.engine.Read(r.nextReadID()) // it fails only with the leadership, which ends the round
+	_ = r.engine.Read(r.nextReadID()) // it fails only if leadership is lost, which ends the round
 }
 
-// onReadAsk answers a question at once, or adds it to the next round of this leader. Of one node
-// only the latest question counts.
+// onReadAsk answers a ReadIndex request at once, or adds it to this leader's next round. The round
+// keeps only the latest request of each node.
 func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 	r.observe()
 	id, l := m.ID, r.lead
@@ -86,8 +88,9 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 	}
 }
 
-// isConfirmedByAsker reports whether a question itself shows that no later leader was elected
-// before the asker's reads began. It shows nothing about the reads of any other node.
+// isConfirmedByAsker reports whether a ReadIndex request itself shows that no later leader was
+// elected before the asker's reads began. It does if the request has this leader's term, and the
+// two nodes are a majority. It shows nothing about the reads of any other node.
 //
 // DIFFERS(13): thesis §6.4 confirms every read with a round of heartbeats.
 func (r *Replica) isConfirmedByAsker(asker raft.NodeID, term raft.Term) bool {
@@ -95,14 +98,15 @@ func (r *Replica) isConfirmedByAsker(asker raft.NodeID, term raft.Term) bool {
 	return term == r.lead.term && r.servesReads() && r.status.Members.Quorum(isOfTheTwo)
 }
 
-// onReadGrants answers everybody whose round is confirmed.
+// onReadGrants answers the ReadIndex requests of the current round, if the engine has confirmed it.
 func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 	for _, g := range grants {
 		l := r.lead
 		if l == nil || l.round.id == 0 || g.ID < l.round.id {
-			continue // of a past leadership, or of an earlier round
+			continue // the grant is for a past leadership, or for an earlier round
 		}
-		// An entry may have been committed since the round began, and be in neither index.
+		// An entry that was in flight when the round began may have been committed since. Neither g.Index
+		// nor the current flightIndex would cover it, so the round's flight counts too.
 		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex())
 		if !l.round.isRepeated {
 			r.sample(&r.pace.roundTrip, l.round.askedAt)

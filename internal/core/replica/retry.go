@@ -13,9 +13,10 @@ import (
 // retryMaxFactor is the longest backoff between two retries, as a multiple of RetryMs.
 const retryMaxFactor = 16
 
-// batchAsks are the questions about a batch since it was last sent.
+// batchAsks tracks the api.BatchAsk messages about the oldest batch in flight, since that batch was
+// last sent.
 type batchAsks struct {
-	firstID   uint64 // 0: there was none
+	firstID   uint64 // the ID of the first api.BatchAsk; 0: none was sent
 	isMissing bool   // the leader has answered that it does not hold the batch
 	commit    uint64 // the leader's commit index at that time
 }
@@ -73,7 +74,8 @@ func (r *Replica) sendBatchAsk() {
 	r.send(r.route.leader, ask)
 }
 
-// onBatchAsk answers a follower whose batch this node does not hold.
+// onBatchAsk answers a follower's api.BatchAsk if this node does not lead, or does not hold the
+// batch. Otherwise it sends nothing.
 func (r *Replica) onBatchAsk(from raft.NodeID, m api.BatchAsk) {
 	r.observe()
 	id := batchID{node: uint64(from), boot: m.Boot, number: m.Number}
@@ -85,8 +87,8 @@ func (r *Replica) onBatchAsk(from raft.NodeID, m api.BatchAsk) {
 	}
 }
 
-// onBatchMissing takes the leader's answer. It ignores the answer to a question about an earlier
-// batch, or about an earlier copy.
+// onBatchMissing records the leader's answer that it lacks a batch. It ignores an answer that
+// concerns an earlier batch, or an earlier copy of this batch.
 func (r *Replica) onBatchMissing(m api.BatchMissing) {
 	asks := &r.origin.batchAsks
 	if asks.firstID != 0 && m.ID >= asks.firstID && !asks.isMissing {
@@ -96,7 +98,7 @@ func (r *Replica) onBatchMissing(m api.BatchMissing) {
 }
 
 // delaysLargeRetry reports whether resending must wait because the batches in flight are large. It
-// takes the place of the question before cluster version 9. Each resent copy would take memory at
+// takes the place of api.BatchAsk before cluster version 9. Each resent copy would take memory at
 // all nodes, and the first copy may only be waiting behind a long request.
 func (r *Replica) delaysLargeRetry() bool {
 	const bytesPerRetry = 4 << 20

@@ -25,8 +25,8 @@ func (r *Replica) SkipTime(ms uint64) Skip {
 	return Skip{logTime: r.clock.read(r.now), lastIndex: uint64(r.Status().LastIndex)}
 }
 
-// HasFollowed reports whether the applied state has no deadline left that a skip has passed. Expiry
-// is spread over entries, so that can take many of them.
+// HasFollowed reports whether the applied state has handled every deadline that the skip s has
+// passed. Expiry is spread over entries, so that can take many entries.
 func (r *Replica) HasFollowed(s Skip) bool {
 	return r.applied >= s.lastIndex && (r.due == 0 || r.due > s.logTime+skipMarginMs)
 }

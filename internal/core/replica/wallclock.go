@@ -10,38 +10,40 @@ import (
 )
 
 // The log's wall clock advances with log time, and leaders correct it (api.Entry.Calendar). From
-// api.MajorityClockSince on they correct it to the majority's time: the latest that the clocks of a
-// quorum have reached. A leader polls the members, and gets a lower and an upper bound of that
-// time. Between the two it leaves the log's clock alone. See docs/adr/0033-wall-clock.md.
+// api.MajorityClockSince on they correct it to the majority's time: the latest time that the clocks
+// of a quorum have reached. A leader polls the members, and gets a lower and an upper bound of that
+// time. It does not correct a log's clock that is between the bounds. See
+// docs/adr/0033-wall-clock.md.
 //
-// A wall clock is held as its zero: the Unix time in ms that it had at this node's monotonic 0.
+// A wall clock is stored as its "zero": the Unix time in ms that it showed when this node's
+// monotonic clock was 0.
 
 const (
 	calendarMs    = 1000 // by how much the log's wall clock may be off
-	ownClockMs    = 500  // a leader so near the majority's time uses its own clock, which is exact
+	ownClockMs    = 500  // within this of the majority's time, a leader uses its own, exact clock
 	skewWarningMs = 2000
 	clockPollMs   = 500
 	clockSampleMs = 3000 // for how long an answer counts
 )
 
-// calendar is this node's wall clock, and the log's.
+// calendar holds this node's wall clock, and the log's wall clock.
 type calendar struct {
-	start uint64 // of log time, as of the entry applied last, in ms since 1970; 0: not known
-	zero  int64  // of this node's clock
+	start uint64 // the Unix ms of log time 0, as of the last applied entry; 0: not known
+	zero  int64  // the zero of this node's wall clock
 	skip  int64  // ms that SkipTime has added to this node's clock
 	known bool
-	dated bool          // things may be due by it: see statemachine.Expiry.UsesWallClock
+	dated bool          // deadlines may depend on it: see statemachine.Expiry.UsesWallClock
 	skew  api.ClockSkew // as the current leader has measured it
 }
 
-// clockBounds bounds the zero of a clock.
+// clockBounds is a lower and an upper bound of a wall clock's zero.
 type clockBounds struct{ low, high int64 }
 
 var unknownClock = clockBounds{math.MinInt64 / 4, math.MaxInt64 / 4}
 
 func (b clockBounds) isNarrow() bool { return b.high-b.low <= calendarMs }
 
-// clockSample is a member's latest answer.
+// clockSample is a member's latest answer to a poll of its wall clock.
 type clockSample struct {
 	clockBounds
 	node                raft.NodeID
@@ -50,14 +52,14 @@ type clockSample struct {
 
 // clockPoll is a leader's knowledge of the members' wall clocks.
 type clockPoll struct {
-	samples  []clockSample // including its own
+	samples  []clockSample // including the leader's own
 	majority clockBounds
 	current  bool       // majority was computed from these samples
-	members  raft.Index // and for the configuration of this entry
+	members  raft.Index // the index of the configuration for which majority was computed
 
 	began, nextAt uint64 // monotonic ms; nextAt is 0 before the first poll
 	ready         bool   // enough members have answered once
-	skewed        bool   // at the previous poll
+	skewed        bool   // a clock was too far off at the previous poll
 }
 
 // record stores a sample, unless the member has answered a later poll.
@@ -80,7 +82,8 @@ func (p *clockPoll) boundsOf(id raft.NodeID) clockBounds {
 	return unknownClock
 }
 
-// computeMajority bounds the majority's time. A member without a sample may have any time.
+// computeMajority computes the bounds of the majority's time. A member without a sample may have
+// any time.
 func (p *clockPoll) computeMajority(m raft.Members) {
 	b := unknownClock
 	for _, s := range p.samples {
@@ -160,8 +163,8 @@ func (r *Replica) onClockAsk(from raft.NodeID, m api.ClockAsk) {
 	}
 }
 
-// onClockAnswer records a clock that was read between the poll and now. So a delayed answer only
-// has wider bounds.
+// onClockAnswer records a member's clock, which was read at some time between the poll and now. So
+// a delayed answer only gives wider bounds.
 func (r *Replica) onClockAnswer(from raft.NodeID, m api.ClockAnswer) {
 	if r.observe(); r.lead != nil && r.lead.term == raft.Term(m.Term) {
 		b := clockBounds{m.UnixMs - int64(r.now), m.UnixMs - int64(m.AskedAt)}
@@ -169,8 +172,9 @@ func (r *Replica) onClockAnswer(from raft.NodeID, m api.ClockAnswer) {
 	}
 }
 
-// updateSkew finds the clock that is furthest from the cluster's. It takes two polls to report one,
-// because the samples are outdated when all clocks have just been set together.
+// updateSkew finds the clock that is furthest from the cluster's. It reports a skew only if two
+// polls in a row find one, because the samples are outdated when all clocks have just been set
+// together.
 func (r *Replica) updateSkew() {
 	p, worst := &r.lead.clocks, api.ClockSkew{}
 	cluster := min(max(r.logZero(r.clock.read(r.now)), p.majority.low), p.majority.high)
@@ -186,7 +190,7 @@ func (r *Replica) updateSkew() {
 	p.skewed, r.calendar.skew = skewed, worst
 }
 
-// logZero returns the zero of the log's wall clock, given the log time now.
+// logZero returns the zero of the log's wall clock. stamp is the current log time.
 func (r *Replica) logZero(stamp uint64) int64 {
 	return int64(cmp.Or(r.lead.calendar, r.calendar.start)+stamp) - int64(r.now)
 }
@@ -205,8 +209,9 @@ func (r *Replica) trustedClock() clockBounds {
 	return b
 }
 
-// correction returns api.Entry.Calendar for an entry with a stamp. That is 0 if the log's clock is
-// at most lagMs behind, and at most calendarMs ahead.
+// correction returns the api.Entry.Calendar for an entry with the log time stamp. It returns 0, for
+// no correction, if the log's wall clock is at most lagMs behind the bounds of trustedClock, and at
+// most calendarMs ahead of them.
 func (r *Replica) correction(stamp uint64, lagMs int64) uint64 {
 	b, zero := r.trustedClock(), r.logZero(stamp)
 	switch ahead := zero > b.high+calendarMs; {
@@ -224,7 +229,8 @@ func (r *Replica) correction(stamp uint64, lagMs int64) uint64 {
 	return start
 }
 
-// pendingCorrection returns api.ReadAnswer.Calendar.
+// pendingCorrection returns the correction of the wall clock that the applied log lacks, or 0. It
+// is sent as api.ReadAnswer.Calendar.
 func (r *Replica) pendingCorrection(stamp uint64) uint64 {
 	start := cmp.Or(r.correction(stamp, calendarMs), r.lead.calendar)
 	if r.version < api.MajorityClockSince || start == r.calendar.start {
