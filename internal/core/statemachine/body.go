@@ -4,8 +4,8 @@ import "github.com/drystone-store/drystone/internal/core/api"
 
 // Every replica holds every reply: in the session of the node that took the request, and in the
 // deduplication table. A small command can have a very long reply, so the long replies of a metered
-// machine are held as ropes, which share equal content. Hashes, snapshots and the bytes that a
-// reply counts do not depend on the form in which it is held.
+// machine are held as ropes, which share equal content. Hashes, snapshots and the size that is
+// counted for a reply do not depend on the form in which it is held.
 
 const (
 	// longReply is the length above which a reply of a metered machine is held as a rope.
@@ -39,7 +39,7 @@ func (b body) hash(seed uint64) uint64 {
 	return HashBytes(seed, b.flat)
 }
 
-// identity returns a map key that is equal for bodies that share their memory. b is not empty.
+// identity returns a map key that is equal for bodies that share their memory. b must not be empty.
 func (b body) identity() any {
 	if b.rope != nil {
 		return b.rope
@@ -47,8 +47,8 @@ func (b body) identity() any {
 	return &b.flat[0]
 }
 
-// outlasting returns the body in a form that may be stored for long: a small one is copied out of
-// the chunk that it shares with other replies.
+// outlasting returns the body in a form that may be kept for a long time. A small body is copied
+// out of the chunk of memory that it shares with other replies.
 func (b body) outlasting() body {
 	if b.len() > smallReply {
 		return b
@@ -73,7 +73,7 @@ func (s *State) copyReply(outcome *Outcome) body {
 // delivery turns stored results into the results that callers get, which have no ropes. Duplicates
 // of one request share one copy of its reply.
 type delivery struct {
-	withheld func(first byte) []byte // see Traits
+	withheld func(first byte) []byte // see Metering.WithheldReply
 	copies   map[*api.Rope][]byte
 }
 
@@ -97,7 +97,8 @@ func (d *delivery) result(r api.Result) api.Result {
 	return r
 }
 
-// results returns stored itself unless one of its results has a rope.
+// results converts stored results for their callers. It returns the slice stored itself if none of
+// them has a rope.
 func (d *delivery) results(stored []api.Result) []api.Result {
 	for i := range stored {
 		if stored[i].Rope != nil {

@@ -5,9 +5,10 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // A node that is out of space keeps writes out of the log, which is where duplicates are detected.
 // An api.DuplicateQuery detects them without the log, so that a retry still gets its stored reply.
 
-// EncodeDuplicateQuery returns the api.DuplicateQuery for a request: a batch that holds the
-// request, with a fingerprint in place of its command, and its shortPrint in place of its serial.
-// ignoredBits is explained at Deduplication.
+// EncodeDuplicateQuery returns the api.DuplicateQuery for a request. The query is a batch that
+// holds the request, with a fingerprint in place of its command. If the request's key is a
+// node-assigned ID, its shortPrint also replaces its serial. ignoredBits is explained at
+// Deduplication.
 func EncodeDuplicateQuery(r api.Request, ignoredBits byte) []byte {
 	var print fingerprint
 	if r.Identity.Key != "" || r.Identity.Session != 0 {

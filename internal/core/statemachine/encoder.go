@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 )
 
-// EncoderError means that a program's own encoder has failed to write its state, although the
-// destination took every byte. The state and the log are intact, so the node can go on.
+// EncoderError means that a program's own encoder has failed to write its state, although no write
+// to the destination failed. The state and the log are intact, so the node can go on.
 //
 // It does not wrap the encoder's error, which may concern the program's own files and must not be
 // taken for a failure of the node's disk.
@@ -29,8 +29,9 @@ func EncoderPanic(value any) *EncoderError {
 // restored or closed.
 var ErrAbandoned = errors.New("the snapshot is no longer needed")
 
-// Encode runs a program's encoder. If a write to the destination has failed, it returns that error,
-// whatever the encoder has made of it. It returns any other error or a panic as an *EncoderError.
+// Encode runs a program's encoder. If a write to the destination has failed, Encode returns that
+// error, regardless of what the encoder returned. It returns any other error or a panic as an
+// *EncoderError.
 func Encode(to io.Writer, encoder func(io.Writer) error) (written int64, err error) {
 	w := &checkedWriter{to: to}
 	defer func() {

@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// evictionMark records that kept results of a boot were evicted before their retention ended. A
-// retry of one of them must not be taken for a new request, which would execute the write twice.
+// evictionMark records that results of one boot's requests were evicted from the kept table
+// (kept.go) before their retention ended. A retry of such a request must not be taken for a new
+// request, which would execute the write twice.
 type evictionMark struct {
 	node, boot uint64
-	serial     uint64 // the highest that was evicted
-	storedAt   uint64 // log time of the newest evicted result; the mark expires when that would have
+	serial     uint64 // the highest serial that was evicted
+	storedAt   uint64 // log time of the newest evicted result; the mark's retention starts then
 }
 
 func (m evictionMark) hash() uint64 {
@@ -35,7 +36,7 @@ func (t evictionMarks) covers(id nodeRequest) bool {
 	return found && id.serial <= t[at].serial
 }
 
-// add marks a row that is being evicted. Rows are evicted oldest first.
+// add records that a row is being evicted. Rows are evicted oldest first.
 func (t *evictionMarks) add(row *keptRow) {
 	at, found := t.search(row.id)
 	if !found {

@@ -12,10 +12,10 @@ import (
 type External interface {
 	// Flush makes the commands so far durable, and visible to queries.
 	Flush()
-	// Reference returns what a snapshot has in place of the data.
+	// Reference returns the reference that a local snapshot holds in place of the data.
 	Reference() io.WriterTo
-	// RestoreAt takes the place of Restore. op is that of the snapshot. The error wraps
-	// ErrExternalState if the files do not have the data that a reference refers to.
+	// RestoreAt takes the place of Restore. op is the snapshot's op. The error wraps ErrExternalState
+	// if the files do not have the data that a reference refers to.
 	RestoreAt(op uint64, r io.Reader, isReference bool) error
 	// Ahead reports whether the data includes commands after an op, as it may after a restart.
 	// Snapshot would then not show the state at that op.
@@ -31,25 +31,27 @@ type External interface {
 	Release()
 }
 
-// ErrExternalState says that a snapshot is a reference which cannot be followed.
+// ErrExternalState means that a snapshot is a reference to data that the machine's files lack.
 var ErrExternalState = errors.New(
 	"the program's own files lack the state that this snapshot refers to")
 
 // ErrNotRestored means that a program has left a snapshot unread, so its state is incomplete.
 var ErrNotRestored = errors.New("the loop over Log.Committed did not restore its state")
 
-// referenceBit is set in the version of a snapshot whose machine's part is a reference.
+// referenceBit is set in a snapshot's version byte if the snapshot holds a reference in place of
+// the machine's data.
 const referenceBit = 0x80
 
-// Flush must be called after entries were applied, before their results are used.
+// Flush makes the applied commands of an External machine durable. It must be called after entries
+// were applied, before their results are used.
 func (s *State) Flush() {
 	if s.traits.External != nil {
 		s.traits.External.Flush()
 	}
 }
 
-// LocalSnapshot is like SnapshotOnce, for this node's own disk. Of an External machine it has only
-// a reference.
+// LocalSnapshot is like SnapshotOnce, for this node's own disk. For an External machine, the
+// snapshot holds only a reference to the data.
 func (s *State) LocalSnapshot() io.WriterTo {
 	if s.traits.External == nil {
 		return s.SnapshotOnce()

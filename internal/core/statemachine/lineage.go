@@ -6,20 +6,21 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// A restored cluster continues the state of an older one, which may have gone on after the backup.
-// Its first entry (api.Entry.Lineage) makes sure that nothing that the old cluster gave out, an op,
-// a session or a request ID, means anything in the new one.
+// A restored cluster continues the state of an older cluster, which may have gone on after the
+// backup. Its first entry (api.Entry.Lineage) makes sure that the new cluster does not reuse any
+// op, session or request ID that the old cluster gave out.
 
-// opJump raises an op that the clock cannot raise. As a time, it is 72 minutes in microseconds.
+// opJump is added to a restored cluster's op if the clock cannot raise it; see RestoredOp. Read as
+// microseconds, it is 72 minutes.
 const opJump = 1 << 32
 
 // RestoredOp returns the op with which a restored cluster continues after op. now is the leader's
 // time in microseconds since 1970 (api.Entry.MinOp).
 //
-// A cluster executes fewer than one op per microsecond, so its ops stay behind the clock, and now
-// is above all ops that any earlier cluster gave out. A jump beyond the clock breaks that for the
-// next restore, so it is only the last resort. Older cluster versions jumped whenever the source
-// was itself restored in the last 72 minutes.
+// A cluster executes fewer than one op per microsecond, so its ops stay behind the clock, and the
+// value of now is above all ops that any earlier cluster gave out. Adding opJump can put the op
+// ahead of the clock, which breaks that rule for the next restore, so it is only the last resort.
+// Older cluster versions added it whenever the source was itself restored in the last 72 minutes.
 func (r Rules) RestoredOp(op, now uint64) uint64 {
 	if r.ClockOps && now > op {
 		return now
@@ -27,7 +28,7 @@ func (r Rules) RestoredOp(op, now uint64) uint64 {
 	return max(op+opJump, now)
 }
 
-// succeed applies the first entry of a restored cluster. Replies under idempotency keys and in
+// succeed applies the first entry of a restored cluster. Replies under idempotency keys and in key
 // slots stay, because a retry must still find them. From api.RetryByIDSince on, so do the replies
 // and fences of node-assigned IDs.
 func (s *State) succeed(entry *api.Entry) {
@@ -41,7 +42,7 @@ func (s *State) succeed(entry *api.Entry) {
 	if !s.rules.RetriesByID {
 		s.fences = nodeFences{}
 	}
-	s.hasScopedIDs = true // as every state is whose snapshot has a lineage
+	s.hasScopedIDs = true // Restore also sets this for every snapshot that has a lineage
 	if s.traits.Succeed != nil {
 		defer s.wrapMachinePanic()
 		s.inMachine = true
@@ -51,8 +52,9 @@ func (s *State) succeed(entry *api.Entry) {
 	}
 }
 
-// keepOnlyOriginals leaves in the kept table the old cluster's results that a retry may ask for,
-// including those in node sessions.
+// keepOnlyOriginals rebuilds the kept table (kept.go) with only the old cluster's results that a
+// retry may ask for: the results of originals (retries.go). It takes them from the old table and
+// from the node sessions.
 func (s *State) keepOnlyOriginals() {
 	old := s.kept
 	s.kept = newKeptTable()
@@ -80,13 +82,13 @@ func (s *State) SetFirstConfig(config []byte) {
 	s.configure(clone(config))
 }
 
-// Recognize counts the machine's commands in an entry of kind Command that it takes for its own,
-// and those that it does not.
+// Recognize counts the machine commands in an entry of kind Command: own is the number that
+// Traits.Recognizes accepts, and foreign is the number that it rejects.
 func (s *State) Recognize(data []byte) (own, foreign int) {
 	if s.traits.Recognizes == nil {
 		return 0, 0
 	}
-	entry, _ := api.DecodeEntry(data) // Apply reports what is wrong
+	entry, _ := api.DecodeEntry(data) // Apply reports a malformed entry
 	for _, encoded := range entry.Batches {
 		b, _ := api.DecodeBatch(encoded)
 		for i := range b.Requests {

@@ -7,19 +7,20 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// A request ID that a node assigns is easy to guess, and reveals the request's reply. So from
-// cluster version api.OwnersSince on, a node session records the scope that owns each of its recent
-// serials. It stores only the changes of scope, which costs nothing in a cluster without tokens.
+// A request ID that a node assigns (node.boot.serial) is easy to guess, and reveals the request's
+// reply. So from cluster version api.OwnersSince on, a node session records the scope that owns
+// each of its recent serials. It stores only the changes of scope, which costs nothing in a cluster
+// without tokens.
 
 // ownerRun is a range of serials with one scope. It ends where the next run begins.
 type ownerRun struct {
-	first uint64 // serial
+	first uint64 // the first serial of the run
 	batch uint64 // the number of the batch that holds first
 	scope string
 }
 
 // maxOwnerRuns is how many runs a node session keeps, unless it needs more to cover the results
-// that it still holds. A change needs a new cluster version.
+// that it still holds. Changing this constant needs a new cluster version.
 const maxOwnerRuns = 1024
 
 func (r ownerRun) hash() uint64 { return HashString(Mix(Mix(mixC, r.first), r.batch), r.scope) }
@@ -58,8 +59,8 @@ func (n *nodeSession) addOwner(r ownerRun) {
 	n.sum += r.hash()
 }
 
-// owner returns the scope of a serial that the session has passed. It returns false if the serial
-// is older than all runs.
+// owner returns the scope of a serial that the session has already applied. It returns false if the
+// serial is older than all runs.
 func (n *nodeSession) owner(serial uint64) (scope string, known bool) {
 	next := sort.Search(deque.Len(&n.owners), func(i int) bool {
 		return deque.At(&n.owners, i).first > serial
@@ -85,8 +86,9 @@ func (s *State) isForeign(id nodeRequest) bool {
 	return known && owner != id.scope
 }
 
-// recallUnscoped returns the reply to a write without a token that had r's key and command. A
-// client that is given a token between two attempts must not have its write executed twice.
+// recallUnscoped returns the stored reply to a write that had r's key and command, but was made
+// without a token. A client that is given a token between two attempts must not have its write
+// executed twice.
 func (s *State) recallUnscoped(r *api.Request, print fingerprint) (api.Result, bool) {
 	if s.ownerOf(r) == "" {
 		return api.Result{}, false

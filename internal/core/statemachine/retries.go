@@ -7,17 +7,18 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // node.boot.serial, works as its idempotency key. Such a write is the "original", and a request
 // with that key is a "retry". They may reach the log in either order:
 //
-//   - A retry looks for the original's result in the node session, and in the kept table, where
-//     the node puts it if the caller did not get it. If the original was refused, or has not
-//     arrived, the retry is an ordinary request with a new key.
+//   - A retry looks for the original's result in the node session, and in the kept table (kept.go),
+//     where the node puts a result that its caller did not get. If the original was refused, or has
+//     not arrived, the retry is an ordinary request with a new key.
 //   - The original looks for a row under its key, and is not executed if there is one.
 //
-// A result that is gone was delivered, was freed or has expired, so its key is an ordinary one.
-// The exception is a kept result that was evicted early; see evictionMarks.
+// If the original's result is no longer stored, it was delivered, was freed or has expired. Its ID
+// is then an ordinary key. The exception is a kept result that was evicted early; see
+// evictionMarks.
 
 // shortPrint is the fingerprint of a write without a key or session. Every such write needs one, so
-// it is not a cryptographic hash. It is 0 for all other requests, for those that were refused, and
-// before api.RetryByIDSince.
+// it is a cheap hash, and not a cryptographic one. It is 0 for all other requests, for refused
+// writes, and before api.RetryByIDSince.
 type shortPrint uint64
 
 func shortPrintOf(kind api.RequestKind, command []byte, ignoredBits byte) shortPrint {
@@ -48,7 +49,7 @@ func (s *State) isOriginal(r *api.Request) bool {
 	return s.rules.RetriesByID && r.Identity.Key == "" && r.Identity.Session == 0 && r.Serial != 0
 }
 
-// originalOf returns the node-assigned ID that a key spells, if it does.
+// originalOf parses a key as a node-assigned ID, and reports whether it is one.
 func (s *State) originalOf(key keyID) (id nodeRequest, found bool) {
 	if !s.rules.RetriesByID {
 		return id, false
@@ -63,7 +64,8 @@ func (id nodeRequest) key() keyID {
 	return keyID{id.scope, api.RequestID{Node: id.node, Boot: id.boot, Serial: id.serial}.String()}
 }
 
-// recordOriginal notes the fingerprint of the batch's request at a position, which has a reply.
+// recordOriginal records the fingerprint of the request at this position in the current batch. The
+// request is an original that has just been applied.
 func (s *State) recordOriginal(position int) {
 	b := s.batch
 	r := &b.Requests[position]
@@ -76,15 +78,17 @@ func (s *State) recordOriginal(position int) {
 	}
 }
 
-// settledOriginal is State.settled for the retries of a request.
+// settledOriginal calls reportResolved with the key of a request's retries, so that the node wakes
+// any retry that is blocked.
 func (s *State) settledOriginal(id nodeRequest) {
 	if s.reportsWakeUps {
 		s.reportResolved(api.RequestID{Scope: id.scope, Key: id.key().key})
 	}
 }
 
-// fateOfOriginal returns the status of a key that has no row and spells id. It is applied, with the
-// fingerprint if there is one, fenced, forgotten, or absent if a retry would be executed.
+// fateOfOriginal returns the status of the original id, for a retry whose key has no row in the
+// deduplication table. The status is applied, fenced or forgotten, or absent if the retry would be
+// executed. With the status applied, it also returns the original's fingerprint, if there is one.
 func (s *State) fateOfOriginal(id nodeRequest) (api.Fate, shortPrint) {
 	if s.isForeign(id) {
 		return api.Fate{State: api.FateAbsent}, 0
@@ -101,7 +105,8 @@ func (s *State) fateOfOriginal(id nodeRequest) (api.Fate, shortPrint) {
 	return api.Fate{State: api.FateAbsent}, 0
 }
 
-// recallOriginal decides about a retry whose key has no row, if its original is enough for that.
+// recallOriginal returns the result for the retry r, whose key has no row, from the status of its
+// original id: the stored reply, or a refusal. found is false if the retry is a new request.
 func (s *State) recallOriginal(r *api.Request, id nodeRequest, print shortPrint) (
 	settled api.Result, found bool,
 ) {
@@ -123,9 +128,10 @@ func (s *State) recallOriginal(r *api.Request, id nodeRequest, print shortPrint)
 	return s.repeat(r, fate, stored == print), true
 }
 
-// recallRetry decides about an original by the row under its key, if there is one. It gets the
-// reply of a retry with its command. Any other row fences it: if its caller is still waiting, the
-// row was not meant for it, and its node proposes it again under a new ID.
+// recallRetry returns the result for the original r if a row exists under its ID as a key. If the
+// row is from an applied retry with the same command, r gets that reply. Any other row makes r fail
+// as fenced. If r's caller is still waiting, that row was not meant for r, and its node proposes r
+// again under a new ID.
 func (s *State) recallRetry(r *api.Request, b *api.Batch) (settled api.Result, found bool) {
 	keyed := *r
 	keyed.Identity.Key = nodeRequest{node: b.Node, boot: b.Boot, serial: r.Serial}.key().key
@@ -136,7 +142,7 @@ func (s *State) recallRetry(r *api.Request, b *api.Batch) (settled api.Result, f
 	return settled, found
 }
 
-// fateWithRetries returns the status of a node-assigned ID, which includes that of its retries.
+// fateWithRetries returns the status of a node-assigned ID, taking its retries into account.
 func (s *State) fateWithRetries(id nodeRequest) api.Fate {
 	fate := s.fateAtNode(id)
 	if !s.rules.RetriesByID || fate.State == api.FateApplied || fate.State == api.FateForeign {
@@ -149,10 +155,10 @@ func (s *State) fateWithRetries(id nodeRequest) api.Fate {
 	return fate
 }
 
-// retryFilter spares nearly all originals the lookup of their key. It summarizes the keys of a
-// table that spell a node-assigned ID. Retries have lower serials than the new requests of their
-// boot, so these skip the lookup even while there are retries in the table. The filter is not
-// replicated: it may differ between replicas, but never misses a key.
+// retryFilter lets nearly all originals skip the lookup of their key. It summarizes those keys of a
+// table that are node-assigned IDs, by their highest serial. Retries have lower serials than the
+// new requests of the same boot, so new requests skip the lookup even while there are retries in
+// the table. The filter is not replicated: it may differ between replicas, but never misses a key.
 type retryFilter [64]retryBucket
 
 type retryBucket struct{ keys, maxSerial uint64 }

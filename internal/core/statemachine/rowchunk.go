@@ -14,11 +14,12 @@ const chunkRows = 64
 // struct can be changed while a snapshot reads the original.
 type rowChunk struct {
 	number uint64 // its key in keyRows.chunks
-	epoch  uint64 // of the table that may change it
+	epoch  uint64 // keyTable.epoch of its owner; a table of a later epoch must copy it first
 
-	// Bit i stands for the row with the order number*chunkRows + i.
+	// In these masks, bit i stands for the table's row with the order (sequence number)
+	// number*chunkRows + i.
 	packed uint64 // the rows in the slices below
-	live   uint64 // those that have not been removed
+	live   uint64 // the packed rows that have not been removed
 
 	rows    []packedRow
 	data    []byte // the scope, the key and a small reply of each row
@@ -30,7 +31,7 @@ type rowChunk struct {
 type packedRow struct {
 	rowFields
 	idHash                           uint64
-	start                            int // in data
+	start                            int // the row's offset in rowChunk.data
 	scopeBytes, keyBytes, replyBytes uint32
 	large                            uint8 // 1 + the index in rowChunk.large; 0: the reply is in data
 	place                            uint8 // the row's bit in the masks
@@ -57,7 +58,7 @@ func (c *rowChunk) row(place int) storedRow {
 	return storedRow{&c.rows[bits.OnesCount64(c.packed&(1<<place-1))], c}
 }
 
-// add appends a row, whose place is above all others.
+// add appends a row. place is its bit in the masks, and must be above the places of all other rows.
 func (c *rowChunk) add(place int, id keyID, idHash uint64, fields rowFields, reply body) storedRow {
 	p := packedRow{
 		rowFields: fields, idHash: idHash, start: len(c.data), place: uint8(place),
@@ -129,7 +130,7 @@ func (r storedRow) reply() body {
 	return body{flat: r.data()[r.scopeBytes:][r.keyBytes:]}
 }
 
-// bytes returns what the row counts against Settings.MaxRequestsBytes.
+// bytes returns the size with which the row counts against Settings.MaxRequestsBytes.
 func (r storedRow) bytes() uint64 {
 	return uint64(r.scopeBytes) + uint64(r.keyBytes) + uint64(r.reply().len()) + rowBytes
 }

@@ -11,8 +11,8 @@ type Rules struct {
 	ScopedRequestIDs bool // a request ID belongs to the token that made the request; see owners.go
 	RetriesByID      bool // a request ID works as an idempotency key; see retries.go
 	IgnoresGuards    bool // a retry's guard may differ; see Deduplication.WithoutGuard
-	// KeyOverheadBytes is the fixed size that each stored reply counts, besides its idempotency key
-	// and its content.
+	// KeyOverheadBytes is the fixed size that is counted for each stored reply, in addition to its
+	// idempotency key and its content.
 	KeyOverheadBytes uint64
 
 	// Time.

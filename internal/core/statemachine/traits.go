@@ -71,8 +71,8 @@ type Traits struct {
 	// its memory as it goes.
 	SnapshotOnce func() io.WriterTo
 	// SavedNothing reports whether the last Snapshot or Quota.Measure got no bytes from a program that
-	// has applied commands. Its state may be empty, or the program has failed to write it, so the node
-	// postpones that snapshot. Any goroutine may call SavedNothing.
+	// has applied commands. Either the program's state is empty, or the program has failed to write
+	// it, so the node postpones that snapshot. Any goroutine may call SavedNothing.
 	SavedNothing func() bool
 	// Discard drops the data. Restore is called next.
 	Discard func()
