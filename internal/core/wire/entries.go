@@ -6,8 +6,9 @@ import (
 )
 
 // A node has two connections to each peer. The entry connection carries the messages that may be
-// large, and the control connection all others, so that these never wait for a narrow link
-// (docs/adr/0038). This file has the rules that package transport and the simulator share.
+// large. The control connection carries all others, so that they never wait behind a large message
+// on a slow link (docs/adr/0038). This file has the rules that package transport and the simulator
+// share.
 
 // maxControlBytes is the largest frame on a control connection.
 const maxControlBytes = 2 << 10
@@ -48,7 +49,7 @@ type EntryWatch struct {
 	silentSince    uint64
 }
 
-// OnTally takes the sender's count of its messages on the entry connection.
+// OnTally records how many messages the sender reports to have sent on the entry connection.
 func (w *EntryWatch) OnTally(now, sent uint64) {
 	if w.sent <= w.received {
 		w.silentSince = now
@@ -56,14 +57,15 @@ func (w *EntryWatch) OnTally(now, sent uint64) {
 	w.sent = max(w.sent, sent)
 }
 
-// OnBytes takes the news that some bytes have arrived on the entry connection.
+// OnBytes records that some bytes have arrived on the entry connection.
 func (w *EntryWatch) OnBytes(now uint64) { w.silentSince = now }
 
-// OnMessages takes the news that so many further messages have arrived whole.
+// OnMessages records that count more messages have arrived completely on the entry connection.
 func (w *EntryWatch) OnMessages(count int) { w.received += uint64(count) }
 
-// IsStalled reports whether messages are due, and no byte has arrived for half an election timeout.
-// A stall ends with the next byte. It costs an election only if it outlasts the election timeout.
+// IsStalled reports whether sent messages are outstanding, and no byte has arrived for half an
+// election timeout. A stall ends with the next byte. It causes an election only if it outlasts the
+// election timeout.
 func (w *EntryWatch) IsStalled(now uint64) bool {
 	return w.sent > w.received && now > w.silentSince+w.ElectionMs/2
 }
@@ -76,7 +78,8 @@ func AppendTallyFrame(dst []byte, sent uint64) []byte {
 	return seal(appendU64(dst, sent), start)
 }
 
-// DecodeTally reads the body of such a frame. It returns false for any other body.
+// DecodeTally decodes the body of a frame from AppendTallyFrame. It returns false for any other
+// body.
 func DecodeTally(body []byte) (sent uint64, isTally bool) {
 	if len(body) < minBodyBytes || body[0] != Version || body[1] != kindTally {
 		return 0, false
