@@ -9,7 +9,7 @@ import (
 )
 
 // The plain-text routes, request by request.
-func TestLegacyRoutes(t *testing.T) {
+func TestPlainTextRoutes(t *testing.T) {
 	f := apitest.Start(t)
 	const (
 		badPush  = "bad_request: the body must be a stack name, a comma and a value, such as 1,10\n"
@@ -100,7 +100,7 @@ func TestLegacyRoutes(t *testing.T) {
 		Want(t, 200, "{\"value\":\"40\",\"empty\":false,\"size\":1}\n")
 }
 
-func TestLegacyRoutesMethods(t *testing.T) {
+func TestPlainTextRoutesMethods(t *testing.T) {
 	f := apitest.Start(t)
 	for _, call := range []string{"/sCreate", "/sId", "/sPush", "/sPop", "/sTop", "/sSize"} {
 		for _, method := range []string{"GET", "PUT", "DELETE", "PATCH", "OPTIONS"} {
