@@ -15,12 +15,15 @@ var (
 
 func formatID(member string) string { return string(redis.StreamIDOf(member).Text()) }
 
-// writeStream writes the groups after the entries. In the other order, a worker that claims during
-// the import would drop the pending entries as deleted.
+// writeStream writes a stream's entries, and then its consumer groups. In the opposite order, a
+// worker that claims pending entries during the import would find them missing from the stream, and
+// would drop them as deleted.
 func (x *exporter) writeStream(o *keyspace.Object) {
 	d := x.data.Dict(o.Type, o.Name)
 	x.head.extra = fmt.Sprintf(`,"last_id":"%s"`, formatID(d.Head))
-	if x.details || d.GroupCount() > 0 { // release 0.4 can import all other streams
+	// Without details, a stream that has no consumer groups omits these fields, so that release 0.4
+	// can import it.
+	if x.details || d.GroupCount() > 0 {
 		if d.Added > uint64(d.Len()) {
 			x.head.extra += fmt.Sprintf(`,"entries_added":%d`, min(d.Added, maxNumber))
 		}

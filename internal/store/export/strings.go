@@ -10,7 +10,8 @@ import (
 // maxEscapedBytes keeps a line below 40 MiB. The largest value takes 32 MiB in base64.
 const maxEscapedBytes = 36 << 20
 
-// needsBase64 reports whether the strings of a line are not all UTF-8, or too long with escapes.
+// needsBase64 reports whether one of the strings is not valid UTF-8, or whether all together could
+// exceed maxEscapedBytes once they are escaped.
 func needsBase64(all ...string) bool {
 	const longestEscape = len(`\u0000`)
 	size := 0
@@ -41,7 +42,7 @@ func needsEscape(r rune) bool {
 		unicode.Is(unicode.Bidi_Control, r)
 }
 
-// writeString writes a JSON string in the line's encoding, piece by piece.
+// writeString writes s as a JSON string, in base64 if the current line uses it.
 func (w *lineWriter) writeString(s string) {
 	w.out.WriteByte('"')
 	if w.inBase64 {

@@ -5,25 +5,27 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// uniqueName is the name of a job, or a kept name. It is valid UTF-8, and never in base64.
+// uniqueName is the unique name of a job, or a keyspace.KeptName, which stays taken for a time
+// regardless of its job. It is valid UTF-8, and never in base64.
 type uniqueName struct {
 	name  string
-	keeps bool // of a job
-	done  bool // of a kept name
+	keeps bool // for a job: it holds the name while it is reserved
+	done  bool // for a kept name: its job was acknowledged
 }
 
 var keptNames = &list{"kept", (*lineWriter).writeKept}
 
 func (e element) isUnique() bool { return e.unique.name != "" }
 
-// StackCounts counts details of stacks that an export has only with Filter.Details.
+// StackCounts counts details of stacks that are exported only if Filter.Details is set.
 type StackCounts struct {
 	UniqueNames int // unique jobs and kept names
 	Limits      int // stacks that have a limit
 }
 
-// CountInStacks counts the details of the stacks that a filter selects. It visits each stack once,
-// and none of its items, so a response can have the counts in its header.
+// CountInStacks counts the unique names and the limits of the stacks that f selects. It visits each
+// stack once, and none of its items, so it is cheap enough to run before the export, for the header
+// of an HTTP response.
 func (m Moment) CountInStacks(f Filter) (counts StackCounts) {
 	if f.Type != "" && f.Type != "stack" {
 		return counts
@@ -52,7 +54,7 @@ func (m Moment) CountInStacks(f Filter) (counts StackCounts) {
 	return counts
 }
 
-// nameOf returns the name of a job, if the export has names.
+// nameOf returns the unique name of j, or the zero value if Filter.Details is not set.
 func (x *exporter) nameOf(j keyspace.Job) uniqueName {
 	if !x.details {
 		return uniqueName{}
