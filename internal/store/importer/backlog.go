@@ -11,26 +11,33 @@ import (
 	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
-// XREADGROUP never delivers an entry that is added at or below a group's position, and moving the
-// position back would run later jobs again. So the import makes such an entry pending, unless the
-// input's group had finished it. Only the batch that adds an entry can tell it from one that the
-// existing group has acknowledged, and the input's groups arrive later. A part with entries
-// therefore carries a backlog for each of them: one bit for each entry, set if it is unfinished.
+// XREADGROUP never delivers an entry that is added at or below a consumer group's position, and
+// moving the position back would run later jobs again. So the import makes such an entry pending,
+// unless the group in the input had already finished it.
+//
+// This must be decided by the batch that adds the entry: afterwards, the entry looks like one that
+// the existing group has acknowledged. But the input's groups arrive in later parts. A part with
+// entries therefore carries a backlog for each of the input's groups: a bitmap with one bit for
+// each entry, which is set if the group had not finished the entry.
 
 const (
-	// maxBacklogBits bounds the backlogs of a batch, and so the pending entries that it creates.
+	// maxBacklogBits bounds the total bits in the backlogs of a batch, and thereby the number of
+	// pending entries that the batch creates.
 	maxBacklogBits = 1 << 16
-	// maxGroupVisits bounds how often a batch examines a group only to report on it.
+	// maxGroupVisits bounds how often a batch examines a consumer group for which it has no backlog.
+	// Such a visit serves only the Report.
 	maxGroupVisits = 1 << 14
 	groupVisitCost = 256
 
-	// importConsumer owns the entries that the input's group had not delivered.
+	// importConsumer is the consumer that owns the entries that a backlog makes pending. An entry that
+	// was also pending in the input later returns to its consumer (see storeGroup).
 	importConsumer = "drystone-import"
-	// restoredIdleMs is a year, which is above the minimum idle time of any worker's claim.
+	// restoredIdleMs is the idle time that those entries start with. It is a year, which exceeds the
+	// minimum idle time of any worker's claim.
 	restoredIdleMs = 365 * 24 * 3_600_000
 )
 
-// backlogs yields the name and the bits of each group in a part with backlogMark.
+// backlogs yields the name and the bitmap of each consumer group in a part that has backlogMark.
 func (p *part) backlogs(yield func(group, bits []byte) bool) {
 	h, _ := p.streamHead()
 	for d := codec.NewDecoder(h.backlogs); d.Len() > 0 && yield(d.Bytes(), d.Bytes()); {
@@ -51,13 +58,13 @@ func (p *part) measureBacklogs() (count uint64, valid bool) {
 	return count, d.End() == nil
 }
 
-// newEntry is an entry of a part that its stream lacks.
+// newEntry is an entry of a part that the existing stream does not have yet.
 type newEntry struct {
 	id    string
-	index int // in the part
+	index int // the entry's index among the part's elements
 }
 
-// newEntries returns the entries that a stream lacks, sorted by ID.
+// newEntries returns the part's entries that the stream d does not have yet, sorted by ID.
 func (p *part) newEntries(d *keyspace.Dict) (entries []newEntry) {
 	index := 0
 	for id := range p.elements {
@@ -70,19 +77,21 @@ func (p *part) newEntries(d *keyspace.Dict) (entries []newEntry) {
 	return slices.CompactFunc(entries, func(a, b newEntry) bool { return a.id == b.id })
 }
 
-// passedBy returns those of the sorted entries that are at or below a group's position.
+// passedBy returns the entries at or below the position of consumer group g. entries must be sorted
+// by ID.
 func passedBy(g *keyspace.Group, entries []newEntry) []newEntry {
 	return entries[:sort.Search(len(entries), func(i int) bool { return entries[i].id > g.LastID })]
 }
 
-// groupBacklog has the new entries that must become pending in a group.
+// groupBacklog has the IDs of the new entries that must become pending in one consumer group.
 type groupBacklog struct {
 	group string
 	ids   []string
 }
 
-// checkGroups records the entries that a part is about to add at or below the position of existing
-// groups. The caller must store the part, and then pass the result to storeBacklogs.
+// checkGroups counts in the report the entries that p is about to add at or below the position of
+// an existing consumer group, and returns the entries that must become pending. To apply them,
+// store the part, and then pass the result to storeBacklogs.
 func (t *Report) checkGroups(x *execution.Execution, p *part) (backlogs []groupBacklog) {
 	if p.of != keyspace.Stream || p.mark == groupMark {
 		return nil
@@ -131,7 +140,8 @@ func (t *Report) checkGroups(x *execution.Execution, p *part) (backlogs []groupB
 	return backlogs
 }
 
-// storeBacklogs makes entries of a stream pending, unless they are pending already.
+// storeBacklogs makes the entries in backlogs pending for importConsumer, unless they are pending
+// already.
 func storeBacklogs(x *execution.Execution, stream string, backlogs []groupBacklog) {
 	if len(backlogs) == 0 {
 		return
@@ -156,7 +166,8 @@ func storeBacklogs(x *execution.Execution, stream string, backlogs []groupBacklo
 	d.Save()
 }
 
-// isUnclaimed reports whether a pending entry is as storeBacklogs has left it.
+// isUnclaimed reports whether storeBacklogs made the entry pending, and no worker has claimed it
+// since.
 func isUnclaimed(p keyspace.Pending, r *rules.Rules) bool {
 	return r.ImportBacklogs && p.Consumer == importConsumer && p.Deliveries == 0
 }

@@ -7,11 +7,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// Kind is the kind of both the write and the read.
+// Kind is the first byte of the encoding of both operations, Write and Check.
 const Kind execution.Kind = 120
 
-// The operations. Reply.Values of both has an encoded Result, and may then have a Forecast
-// (or an empty value) and a Report. Neither can be a step of a transaction.
+// The operations of an import. In the replies of both, Reply.Values begins with an encoded Result.
+// A Forecast (or an empty value in its place) and a Report may follow. Neither operation can be a
+// step of a transaction.
 var (
 	Write = operation.Write(byte(Kind), write, Batch{}, operation.Description{
 		Name: "import", Route: "POST /v1/import",
@@ -29,7 +30,7 @@ var (
 	Operations = operation.NewSet(Write, Check)
 )
 
-// Mode is what an import does with a name that exists.
+// Mode selects how an import treats a name that already exists in the store.
 type Mode uint8
 
 // The modes.
@@ -40,32 +41,34 @@ const (
 	Merge
 )
 
-// Action is what a batch does with the record of progress.
+// Action selects how a batch changes the import's stored progress.
 type Action uint8
 
 // The actions. A write ignores its parts unless its action is Advance.
 const (
 	Advance Action = iota
-	Finish         // removes the progress, if it has reached Batch.From; a check estimates sizes
-	Restart        // removes the progress, unless it has changed after Batch.Since
+	// Finish marks the import as finished and removes its progress, if that has reached Batch.From. In
+	// a check, it requests the size estimates of the Forecast.
+	Finish
+	Restart // removes the progress, unless it has changed after Batch.Since
 )
 
 // IDBytes is the length of a Batch.ID.
 const IDBytes = 32
 
-// Batch is some consecutive parts of an input.
+// Batch holds consecutive parts of an input. It is the argument of both Write and Check.
 type Batch struct {
 	ID     string // identifies the input
 	Mode   Mode
 	Action Action
-	From   uint64 // how many parts precede these
-	// Since is a Result.Op that this run has received. If an import of the same input has finished
-	// after it, the batch has no effect.
+	From   uint64 // how many parts of the input precede this batch
+	// Since is a Result.Op that the client has received in its current run. If an import of the same
+	// input has finished after that op, the batch has no effect.
 	Since uint64
-	Parts []byte // see readPart
+	Parts []byte // the encoded parts; see readPart
 }
 
-// Record is its encoding.
+// Record encodes or decodes the batch.
 func (b *Batch) Record(r *codec.Record) {
 	r.String(&b.ID)
 	r.Byte((*byte)(&b.Mode))
@@ -101,7 +104,7 @@ func hasNoParts(command []byte) bool {
 	return codec.Decode(command[1:], &b) == nil && len(b.Parts) == 0
 }
 
-// Outcome is what an import has done with one object.
+// Outcome is the result of importing one object.
 type Outcome uint8
 
 // The outcomes.
@@ -109,23 +112,25 @@ const (
 	Created Outcome = iota
 	Replaced
 	Merged
-	Skipped     // the existing object stays, as the mode asks
-	Conflicting // it stays because it has another type, or is a decision with another value
+	Skipped // the existing object stays, as the mode asks
+	// Conflicting means that the existing object stays because it has another type, or is a decision
+	// with another value, or because the mode is Refuse.
+	Conflicting
 	outcomes
 )
 
 // Progress is the stored state of an unfinished import.
 type Progress struct {
 	Position uint64 // how many parts are applied
-	Mode     Mode   // of the last batch
+	Mode     Mode   // the mode of the last applied batch
 	Counts   [outcomes]uint64
 
-	// These describe the last object, which the next part may continue.
+	// These are the outcome and the deadline of the last object, which the next part may continue.
 	last    Outcome
 	expires uint64
 }
 
-// Record is its encoding.
+// Record encodes or decodes the progress.
 func (p *Progress) Record(r *codec.Record) {
 	r.Uvarint(&p.Position)
 	r.Byte((*byte)(&p.Mode))
@@ -141,18 +146,18 @@ type Result struct {
 	Progress
 	Finished bool // an import of the input has finished after Batch.Since
 	Op       uint64
-	// Conflict numbers the batch's first Conflicting part, from 1, or is 0. With the mode Refuse that
-	// is the first whose name exists, and the batch has stopped there.
+	// Conflict is the number of the batch's first Conflicting part, counted from 1, or 0 if there is
+	// none. In the mode Refuse, that is the first part whose name exists, and a write stops there.
 	Conflict      uint64
-	MaxValueBytes uint64 // the setting
-	// Changed numbers the first parts that would be Replaced or Merged, and is filled up with 0. Only
-	// Check sets it.
+	MaxValueBytes uint64 // the cluster's limit on the size of a value
+	// Changed has the numbers of the first parts that would be Replaced or Merged, counted like
+	// Conflict and padded with zeros. Only Check sets it.
 	Changed [10]uint64
 
-	report Report // a value of its own in the reply
+	report Report // encoded separately, as the third of Reply.Values
 }
 
-// Record is its encoding.
+// Record encodes or decodes the result, without its report.
 func (t *Result) Record(r *codec.Record) {
 	t.Progress.Record(r)
 	r.Bool(&t.Finished)

@@ -71,22 +71,27 @@
 //
 // Cluster version 7 adds these encodings:
 //
-//   - backlogs: a part with entries may have the mark 4. Its head has the counts, and then a
-//     `bytes` with a name and a bitmap (bytes each) for each group of the input: one bit for each
-//     entry, the lowest first, and at most 65,536 in a batch. A new entry whose bit is set becomes
-//     pending if that group has passed it. The digest has no such marks.
-//   - an import's report: the third value of a write's reply, and of a check's at any version.
-//     Unless it is empty, it also follows the stored progress, after a zero byte. It has a list of
-//     database (1), stream, group (bytes each) and three counts (v each); the three counts of other
-//     groups; whether it is incomplete (bool); a list of database and stack; and the count of other
-//     stacks.
+//   - backlogs: a part with stream entries may have the mark 4. Its head has the count of added
+//     entries and the highest deleted ID, and then a `bytes` with a name and a bitmap (bytes each)
+//     for each consumer group of the input. A bitmap has one bit for each entry, the lowest bit
+//     first, and a batch has at most 65,536 such bits. A new entry whose bit is set becomes pending
+//     if the existing group's position has already passed it. The digest is computed without these
+//     marks.
+//   - an import's Report: the third value in the reply to a write. The reply to a check has it at
+//     any version. Unless the report is empty, it is also stored after the progress, following a
+//     zero byte. It holds a list of rows, each with a database (1), a stream and a consumer group
+//     (bytes each) and three counts (v each); the three counts of the groups that are not listed;
+//     whether it is incomplete (bool); a list of unpaused stacks, each with its database and name;
+//     and the count of unpaused stacks that are not listed.
 //
-// Cluster version 10 adds these to the member of a stack's element. Each uses up one op:
+// Cluster version 10 adds two forms of the member of a stack's element. Each such element uses up
+// one op:
 //
-//   - a unique job: the end has the bit 0x40. After the failure and before the Unix time follow the
-//     name (bytes), and whether the job holds it while reserved (bool).
-//   - a kept name: the same with the end 0x60, no failure and an empty value. The bool is whether
-//     its job is done. The delay and the Unix time give its expiry. An existing name stays.
+//   - a unique job: the end has the bit 0x40. The unique name (bytes), and whether the job holds it
+//     while reserved (bool), come after the failure and before the Unix time.
+//   - a kept name, which stays taken for a time regardless of its job: like a unique job, but with
+//     the end 0x60, no failure and an empty value. The bool is whether its job is done. The delay
+//     and the Unix time give its expiry. The import does not replace an existing kept name.
 //
 // Cluster version 12 adds these encodings:
 //
@@ -95,8 +100,8 @@
 //   - the report: a codec.Record.Extension has a list of the replaced stacks whose limit has ended,
 //     and the count of other such stacks.
 //
-// Cluster version 14 adds the group of a job to the member of a stack's element in database 0. The
-// end has the bit 0x10. After the unique name and before the Unix time follow the group (bytes),
-// its concurrency (v), whether the job is a retry, and whether it is parked (bool each). A parked
-// job has no delay. Each job with a group uses up one op.
+// Cluster version 14 adds the job group to the member of a stack's element in database 0. The end
+// then has the bit 0x10. These fields come after the unique name and before the Unix time: the
+// group's name (bytes), its concurrency (v), whether the job is a retry, and whether it is parked
+// (bool each). A parked job has no delay. Each job with a group uses up one op.
 package importer

@@ -9,18 +9,20 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Forecast compares all parts of a batch with the data, whatever the import's progress. A check
-// returns one, and from api.ImportDiffsSince on so does the write of a merge.
+// Forecast is the result of comparing all parts of a batch with the existing data, including the
+// parts that are already applied. A check returns a Forecast. From api.ImportDiffsSince on, so does
+// a write in the mode Merge.
 type Forecast struct {
-	Version uint64 // of the cluster
-	// Differs has a byte for each part, with the mode Merge: 1 if the import would keep a value other
-	// than the part's, and otherwise 0.
+	Version uint64 // the cluster version
+	// Differs is set in the mode Merge, and has one byte for each part: 1 if the import would keep an
+	// existing value that differs from the part's, and otherwise 0.
 	Differs []byte
-	// The estimated change of the size that the quota limits, with the action Finish.
+	// AddedBytes and FreedBytes estimate how the batch changes the size that counts towards the quota.
+	// They are set only with the action Finish.
 	AddedBytes, FreedBytes uint64
 }
 
-// Record is its encoding.
+// Record encodes or decodes the forecast.
 func (f *Forecast) Record(r *codec.Record) {
 	r.Uvarint(&f.Version)
 	r.Bytes(&f.Differs)
@@ -42,8 +44,8 @@ func (b *Batch) forecast(x *execution.Execution, ctx *statemachine.Context) *For
 	return f
 }
 
-// differs reports whether the part's name, its limit, or one of its members exists with another
-// value.
+// differs reports whether the existing object of the part's name disagrees with the part: in its
+// type, its value, its limit, a consumer group, or the value of a member.
 func (p *part) differs(x *execution.Execution) bool {
 	x.Select(int(p.database))
 	switch o := x.Find(string(p.name)); {
@@ -67,7 +69,8 @@ func (p *part) differs(x *execution.Execution) bool {
 	return false
 }
 
-// estimate writes the new elements of a batch into an empty keyspace, which counts their size.
+// estimate returns how many bytes the batch would add and free. To measure the added bytes, it
+// writes the batch's new elements into an empty keyspace.
 func (b *Batch) estimate(x *execution.Execution, version uint64) (added, freed uint64) {
 	scratch, ctx := &execution.Execution{}, &statemachine.Context{Op: 1, Version: version}
 	scratch.Replace(keyspace.New(), false)
@@ -91,7 +94,7 @@ func (b *Batch) estimate(x *execution.Execution, version uint64) (added, freed u
 	return scratch.BytesAt(version), freed
 }
 
-// dropExisting removes the members that an object has from the part.
+// dropExisting removes from the part the elements that the existing object d already has.
 func (p *part) dropExisting(d keyspace.Dict) {
 	has := func(member, _ []byte) bool { return d.Has(string(member)) }
 	if h, _ := p.streamHead(); p.mark == groupMark {

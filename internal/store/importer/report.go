@@ -5,21 +5,22 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// The lists of a Report are bounded, because the records of imports do not count towards the quota.
-// A row counts its names and reportRowBytes.
+// The lists of a Report are bounded in bytes, because the stored records of imports do not count
+// towards the quota. The size of a row is the length of its names plus reportRowBytes.
 const maxGroupRowsBytes, maxStackRowsBytes, reportRowBytes = 2048, 1024, 12
 
-// Report has the effects of an import on workers that an operator would not expect. A check reports
-// on its own batch. From api.UndoSince on, a write reports on all batches so far: the report is
-// stored with the progress, so that it outlasts a lost reply and an interrupted run.
+// Report lists the effects of an import on workers that an operator might not expect. The report of
+// a check covers only its own batch. From api.UndoSince on, the report of a write covers all
+// batches so far. It is stored with the progress, so that it survives a lost reply or an
+// interrupted run.
 type Report struct {
 	Groups      []GroupRow  `json:"groups,omitempty"`
-	OtherGroups EntryCounts `json:"other_groups"` // the sums of the groups that did not fit
-	// Incomplete is set if a batch had more than maxGroupVisits groups to examine.
+	OtherGroups EntryCounts `json:"other_groups"` // sums of the groups that do not fit in Groups
+	// Incomplete is set if a batch had more than maxGroupVisits consumer groups to examine.
 	Incomplete bool `json:"incomplete"`
 
-	// Unpaused has the stacks that end up without a pause, although the input or the replaced stack
-	// had one.
+	// Unpaused lists the stacks that are not paused after the import, although they were paused in the
+	// input or before they were replaced.
 	Unpaused      []ObjectName `json:"unpaused,omitempty"`
 	OtherUnpaused uint64       `json:"other_unpaused"`
 
@@ -27,10 +28,10 @@ type Report struct {
 	Unlimited      []ObjectName `json:"unlimited,omitempty"`
 	OtherUnlimited uint64       `json:"other_unlimited,omitempty"`
 
-	visits int // of groups, in this batch
+	visits int // the visits to consumer groups in this batch; see maxGroupVisits
 }
 
-// Record is its encoding.
+// Record encodes or decodes the report.
 func (t *Report) Record(r *codec.Record) {
 	codec.List(r, &t.Groups)
 	t.OtherGroups.Record(r)
@@ -53,20 +54,21 @@ type ObjectName struct {
 	Name     []byte `json:"name"`
 }
 
-// Record is its encoding.
+// Record encodes or decodes the name.
 func (o *ObjectName) Record(r *codec.Record) {
 	r.Byte(&o.Database)
 	r.Bytes(&o.Name)
 }
 
-// EntryCounts counts the entries that an import has added at or below the position of a group.
+// EntryCounts counts the entries that an import has added at or below the position of an existing
+// consumer group, where XREADGROUP does not deliver them as new.
 type EntryCounts struct {
-	Pending  uint64 `json:"pending"`  // they can be claimed
+	Pending  uint64 `json:"pending"`  // made pending, so workers can claim them
 	Finished uint64 `json:"finished"` // the input's group had acknowledged them
-	Hidden   uint64 `json:"hidden"`   // the batch has no backlog for the group
+	Hidden   uint64 `json:"hidden"`   // not made pending: the batch has no backlog for the group
 }
 
-// Record is its encoding.
+// Record encodes or decodes the counts.
 func (c *EntryCounts) Record(r *codec.Record) {
 	r.Uvarint(&c.Pending)
 	r.Uvarint(&c.Finished)
@@ -86,14 +88,15 @@ type GroupRow struct {
 	EntryCounts
 }
 
-// Record is its encoding.
+// Record encodes or decodes the row.
 func (g *GroupRow) Record(r *codec.Record) {
 	g.ObjectName.Record(r)
 	r.Bytes(&g.Group)
 	g.EntryCounts.Record(r)
 }
 
-// addEntries adds to the counts of a group of the part's stream.
+// addEntries adds counts to the row of a consumer group of p's stream. It creates a missing row, or
+// adds the counts to OtherGroups if the list is full.
 func (t *Report) addEntries(p *part, group string, counts EntryCounts) {
 	if counts == (EntryCounts{}) {
 		return
@@ -114,7 +117,8 @@ func (t *Report) addEntries(p *part, group string, counts EntryCounts) {
 	t.Groups = append(t.Groups, GroupRow{ObjectName{p.database, p.name}, []byte(group), counts})
 }
 
-// checkStack records the stack of a first part if the import leaves it without its pause or limit.
+// checkStack adds p's stack to Unpaused or Unlimited, if the import leaves the stack without a
+// pause or a limit that it might be expected to have. It looks only at the first part of an object.
 func (t *Report) checkStack(p *part, o *keyspace.Object, outcome Outcome) {
 	if p.continues || p.of != keyspace.Stack || o.Type != keyspace.Stack {
 		return
@@ -142,10 +146,11 @@ func addStackRow(list *[]ObjectName, others *uint64, p *part) {
 	*list = append(*list, ObjectName{p.database, p.name})
 }
 
-// storedProgress is a Result as keyspace.ImportRecord.Progress has it.
+// storedProgress encodes the parts of a Result that are stored in keyspace.ImportRecord.Progress:
+// the Progress and the Report.
 type storedProgress struct{ *Result }
 
-// Record is its encoding.
+// Record encodes or decodes the progress, and the report unless that is empty.
 func (s storedProgress) Record(r *codec.Record) {
 	s.Progress.Record(r)
 	r.Optional(s.report.isSet, func() { s.report.Record(r) })

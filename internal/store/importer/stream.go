@@ -8,13 +8,15 @@ import (
 	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
-// streamHead is what a part has of its stream besides the elements. An empty ID is 0-0. All but
-// lastID is of cluster version api.GroupsSince.
+// streamHead is the decoded head of a stream's part: the metadata of the stream. An empty ID means
+// 0-0. All fields but lastID need at least cluster version api.GroupsSince.
 type streamHead struct {
 	lastID, maxDeleted string
 	added              uint64
 
-	// With groupMark, the elements are the consumers and pending entries of this group.
+	// In a part with groupMark, these describe a consumer group: its name, its last delivered ID, and
+	// one more than its count of read entries. The part's elements are the group's consumers and
+	// pending entries.
 	group, delivered string
 	readPlusOne      uint64 // 0 if the count is unknown
 
@@ -38,8 +40,8 @@ func (p *part) streamHead() (h streamHead, valid bool) {
 		h.readPlusOne <= maxNumber+1 && len(h.group) <= keyspace.MaxNameBytes
 }
 
-// delivery is the value of a group's element. Its member is the ID of a pending entry, or empty for
-// the consumer itself.
+// delivery is the decoded value of an element in a consumer group's part. The element's member is
+// the ID of a pending entry, or is empty if the element describes the consumer itself.
 type delivery struct {
 	consumer      string
 	idleMs, count uint64
@@ -55,7 +57,8 @@ func isEntryID(member []byte) bool {
 	return len(member) == streamIDBytes && redis.StreamIDOf(member) != redis.StreamID{}
 }
 
-// storeStream adds the entries, or the group and its elements, that a stream lacks.
+// storeStream adds the part's entries to the named stream, or, with groupMark, its consumer group
+// with the consumers and pending entries. It skips the elements that the stream already has.
 func (p *part) storeStream(x *execution.Execution, name string) {
 	d := x.Dict(p.of, name)
 	defer d.Save()
@@ -88,7 +91,9 @@ func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64, r *rules.R
 		v, _ := readDelivery(value)
 		kept, _ := g.Pending(string(id))
 		switch at := now - int64(v.idleMs); {
-		case isUnclaimed(kept, r): // it returns to its consumer, and can still be claimed at once
+		// Give the entry back to its consumer in the input. It keeps its long idle time, so it can still
+		// be claimed at once.
+		case isUnclaimed(kept, r):
 			if _, found := g.Consumer(v.consumer); !found {
 				g.SetConsumer(v.consumer, at)
 			}
@@ -106,7 +111,8 @@ func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64, r *rules.R
 	g.Save()
 }
 
-// groupHas reports whether a group has the consumer or the pending entry of an element.
+// groupHas reports whether consumer group g already has the consumer or the pending entry that an
+// element describes.
 func groupHas(g *keyspace.Group, id, value []byte) (found bool) {
 	if len(id) > 0 {
 		_, found = g.Pending(string(id))
@@ -117,8 +123,8 @@ func groupHas(g *keyspace.Group, id, value []byte) (found bool) {
 	return found
 }
 
-// groupDiffers reports whether a stream has the part's group at another position, or one of its
-// pending entries with another consumer.
+// groupDiffers reports whether the part's consumer group exists in stream d at another position, or
+// has one of the part's pending entries assigned to another consumer.
 func (p *part) groupDiffers(d keyspace.Dict, r *rules.Rules) bool {
 	h, _ := p.streamHead()
 	g, found := d.Group(h.group)
