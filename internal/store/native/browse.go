@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// page returns a reply with the first rows. It ends early rather than pass MaxReplyBytes.
+// page returns a reply with the first rows, up to limit. The page ends early if it would otherwise
+// exceed MaxReplyBytes.
 func page(x *Execution, rows iter.Seq[execution.Row], limit uint64) Reply {
 	p := &execution.Page{LogTime: x.Now}
 	next := list(x, rows, limit, func(row execution.Row, others int) bool {
@@ -25,33 +26,33 @@ func page(x *Execution, rows iter.Seq[execution.Row], limit uint64) Reply {
 	return Reply{Page: p, Next: next}
 }
 
-// ListDecisions lists decisions with their values, as ListStacks does stacks.
+// ListDecisions lists decisions with their values. It takes the same inputs as ListStacks.
 type ListDecisions struct{ ListStacks }
 
 func listDecisions(x *Execution, _ *statemachine.Context, q ListDecisions) Reply {
 	return page(x, objects(x, keyspace.Decision, q.ListStacks), q.Limit)
 }
 
-// Browse lists the names of one type with all that an operator's table shows, and counts the names
-// of each type.
+// Browse lists the objects of one type, with the previews and counts that a table for operators
+// shows. It also counts the names of each type.
 type Browse struct {
 	ListStacks
-	Of uint8 // the Type, less 1
+	Of uint8 // the keyspace.Type to list, minus 1
 }
 
 // Bounds of Browse.
 const (
-	PreviewBytes = 256    // of each value
-	MaxCounted   = 10_000 // names of each type with a prefix
+	PreviewBytes = 256    // the maximum length of a value's preview
+	MaxCounted   = 10_000 // with a prefix, the count of each type's names stops here
 )
 
-// Record is its encoding.
+// Record encodes or decodes the query.
 func (q *Browse) Record(r *codec.Record) {
 	q.ListStacks.Record(r)
 	r.Byte(&q.Of)
 }
 
-// Fields are what callers say.
+// Fields returns the inputs that callers set.
 func (q *Browse) Fields() []operation.Field {
 	types := operation.Choice{At: &q.Of, Of: []string{"stack", "key", "decision"}, Schema: "Type"}
 	return slices.Insert(q.ListStacks.Fields(), 0, operation.Field{
@@ -75,7 +76,8 @@ func browse(x *Execution, _ *statemachine.Context, q Browse) Reply {
 	return r
 }
 
-// preview cuts the value of a row, or adds a stack's top value and counts.
+// preview shortens the value of a key or a decision to PreviewBytes. For a stack, it adds a preview
+// of the top value, and the counts of delayed, reserved and dead items.
 func preview(x *Execution, of keyspace.Type, row execution.Row) execution.Row {
 	if of != keyspace.Stack {
 		row.Size, row.Value = uint64(len(row.Value)), CutPreview(row.Value, PreviewBytes)
@@ -95,7 +97,8 @@ func preview(x *Execution, of keyspace.Type, row execution.Row) execution.Row {
 	return row
 }
 
-// CutPreview returns at most maxBytes of a value, and does not split a character of UTF-8.
+// CutPreview returns the beginning of value, at most maxBytes long. It does not split a UTF-8
+// character.
 func CutPreview(value []byte, maxBytes int) []byte {
 	end := min(len(value), maxBytes)
 	for end < len(value) && end > maxBytes-utf8.UTFMax && !utf8.RuneStart(value[end]) {
@@ -104,8 +107,8 @@ func CutPreview(value []byte, maxBytes int) []byte {
 	return value[:end]
 }
 
-// countRows counts the names of a type, up to MaxCounted if there is a prefix. It includes those
-// that have expired and await their removal.
+// countRows counts the names of a type. With a prefix, it counts only the matching names, up to
+// MaxCounted. The count includes names that have expired but are not yet removed.
 func countRows(x *Execution, of keyspace.Type, prefix string) (count uint64) {
 	if prefix == "" {
 		return uint64(x.Len(of))

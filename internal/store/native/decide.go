@@ -16,18 +16,19 @@ type Decide struct {
 
 func (Decide) command() {}
 
-// Record is its encoding.
+// Record encodes or decodes the command.
 func (c *Decide) Record(r *codec.Record) {
 	r.String(&c.Name)
 	r.Bytes(&c.Value)
 }
 
-// Fields are what callers say.
+// Fields returns the inputs that callers set.
 func (c *Decide) Fields() []operation.Field {
 	return []operation.Field{NameField(&c.Name), {Name: "value", Value: &c.Value}}
 }
 
-// Propose executes a Decide. Both protocols have the same rules for it.
+// Propose executes a Decide. The HTTP API and the Redis protocol share it, so both follow the same
+// rules.
 func Propose(x *Execution, ctx *statemachine.Context, c Decide) Reply {
 	r := getDecision(x, ctx, GetDecision{c.Name})
 	switch {
@@ -40,15 +41,15 @@ func Propose(x *Execution, ctx *statemachine.Context, c Decide) Reply {
 	return Reply{Created: true, Index: ctx.Index, Values: [][]byte{c.Value}}
 }
 
-// GetDecision asks for what was decided.
+// GetDecision reads the value of a decision.
 type GetDecision struct{ Name string }
 
 func (GetDecision) query() {}
 
-// Record is its encoding.
+// Record encodes or decodes the query.
 func (q *GetDecision) Record(r *codec.Record) { r.String(&q.Name) }
 
-// Fields are what callers say.
+// Fields returns the inputs that callers set.
 func (q *GetDecision) Fields() []operation.Field { return []operation.Field{NameField(&q.Name)} }
 
 func getDecision(x *Execution, _ *statemachine.Context, q GetDecision) Reply {

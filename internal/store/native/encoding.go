@@ -5,7 +5,7 @@ import "fmt"
 // EncodeCommand appends the encoding of c to dst. Equal commands have equal encodings.
 func EncodeCommand(dst []byte, c Command) []byte { return Operations.Encode(dst, c) }
 
-// DecodeCommand decodes what EncodeCommand made. Values alias the input.
+// DecodeCommand decodes the output of EncodeCommand. The command's values alias the input.
 func DecodeCommand(encoded []byte) (Command, error) {
 	o := Operations.Write(encoded)
 	a, err := o.Decode(encoded)

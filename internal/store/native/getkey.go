@@ -8,16 +8,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// GetKey asks for a key's value (Reply.Values) and revision. If the key expires, the reply also has
-// an Object, except in a transaction, whose reply is stored and hashed.
+// GetKey reads a key's value (Reply.Values) and revision. If the key has an expiry, Reply.Object
+// reports it. A GetKey in a transaction omits the Object, because a transaction's reply is stored
+// and hashed.
 type GetKey struct{ Key string }
 
 func (GetKey) query() {}
 
-// Record is its encoding.
+// Record encodes or decodes the query.
 func (q *GetKey) Record(r *codec.Record) { r.String(&q.Key) }
 
-// Fields are what callers say.
+// Fields returns the inputs that callers set.
 func (q *GetKey) Fields() []operation.Field { return []operation.Field{NameField(&q.Key)} }
 
 func getKey(x *Execution, _ *statemachine.Context, q GetKey) Reply {
@@ -33,7 +34,9 @@ func getKey(x *Execution, _ *statemachine.Context, q GetKey) Reply {
 	return r
 }
 
-// find looks up a name that should stand for a type. The code is nothing if it stands for nothing.
+// find looks up a name whose object should have the type of. It returns the code in the parameter
+// nothing if the name does not exist, WrongType if the object has another type, and BadRequest if
+// the name is invalid.
 func find(
 	x *Execution, name string, of keyspace.Type, nothing execution.Code,
 ) (keyspace.Object, execution.Code) {

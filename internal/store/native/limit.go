@@ -8,8 +8,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// SetLimit replaces the limit of a stack. It creates a missing stack, unless it removes the limit.
-// The stack then stays when Redis commands empty it.
+// SetLimit replaces the concurrency and rate limit of a stack. It creates a missing stack, unless
+// Limit is zero, which removes the limit. A stack with a limit is not deleted when Redis commands
+// empty it.
 type SetLimit struct {
 	Stack string
 	Limit keyspace.Limit
@@ -17,7 +18,7 @@ type SetLimit struct {
 
 func (SetLimit) command() {}
 
-// Record is its encoding.
+// Record encodes or decodes the command.
 func (c *SetLimit) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	c.Limit.Record(r)

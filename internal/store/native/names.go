@@ -6,7 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// Most operations touch the one name in their path. These are the exceptions: see operation.Names.
+// Most operations touch only the name in their URL path. The operations in this file are
+// exceptions, so they report their names themselves: see operation.Names.
 
 // Names returns the prefix of the stacks that are listed.
 func (q *ListStacks) Names() []string { return []string{q.Prefix} }
@@ -31,7 +32,7 @@ func (q *ListStacks) Narrow(prefix string) { q.Prefix = operation.Narrow(q.Prefi
 // Narrow limits the list to the keys with a prefix.
 func (q *ListKeys) Narrow(prefix string) { (*ListStacks)(q).Narrow(prefix) }
 
-// Narrow limits the steps that are lists, in both branches, to the names with a prefix.
+// Narrow limits every listing step, in both branches, to the names that have the prefix.
 func (c *Txn) Narrow(prefix string) {
 	for _, steps := range [][]Step{c.Then, c.Else} {
 		for i, step := range steps {

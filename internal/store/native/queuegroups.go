@@ -13,10 +13,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// minTimeID tells the IDs of a stream that are Unix times in ms from those that count.
+// minTimeID is the lowest stream ID that is taken to be a Unix time in ms. Lower IDs are taken to
+// be counters.
 const minTimeID = 1e12
 
-// queuePlace is a position in the list of queues: a name, or one group of a stream.
+// queuePlace is a position in the result of ListQueues: the name of an object, or one consumer
+// group of a stream.
 type queuePlace struct {
 	database    int
 	name, group string
@@ -30,7 +32,7 @@ func (p queuePlace) cursor() string {
 	return QueueCursor(p.database, p.name)
 }
 
-// place reverses queuePlace.cursor.
+// place parses q.After. It is the inverse of queuePlace.cursor.
 func (q *ListQueues) place() queuePlace {
 	length, rest, _ := strings.Cut(q.After, "/")
 	database, names := (&ListQueues{ListStacks{After: rest}}).Cursor()
@@ -41,8 +43,9 @@ func (q *ListQueues) place() queuePlace {
 	return queuePlace{database: database, name: name}
 }
 
-// queuePlaces yields the stacks and groups of the selected database in order, after a place. It
-// does not visit streams without groups. An expired stream is yielded as a name.
+// queuePlaces yields, in order, the stacks and consumer groups of the selected database that have
+// the prefix and come after the place after. It does not visit streams without groups. For an
+// expired stream, it yields only the stream's name.
 func queuePlaces(x *Execution, prefix string, after queuePlace) iter.Seq[queuePlace] {
 	return func(yield func(queuePlace) bool) {
 		stream := firstStream(x, prefix, after.name)
@@ -67,7 +70,8 @@ func queuePlaces(x *Execution, prefix string, after queuePlace) iter.Seq[queuePl
 	}
 }
 
-// firstStream returns the first stream with groups and a prefix, from a name on, or "".
+// firstStream returns the name of the first stream that has consumer groups, begins with prefix,
+// and does not sort before from. It returns "" if there is none.
 func firstStream(x *Execution, prefix, from string) (first string) {
 	x.StreamsWithGroups(max(prefix, from))(func(name string) bool {
 		if strings.HasPrefix(name, prefix) {
@@ -93,7 +97,8 @@ func yieldGroups(x *Execution, stream string, after queuePlace, yield func(queue
 	return true
 }
 
-// groupRow takes the age from the ID of the next entry, because an entry stores no log time.
+// groupRow returns the ListQueues row of a consumer group. It derives the age of the oldest
+// undelivered entry from that entry's ID, because an entry stores no log time.
 func groupRow(x *Execution, ctx *statemachine.Context, at queuePlace) execution.Row {
 	d := x.Dict(keyspace.Stream, at.name)
 	g, _ := d.Group(at.group)

@@ -7,10 +7,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// A node sends the sample query to its own state, for the history of its queues. The query is not
-// among the Operations, because it has no route, and must not become a step of transactions.
+// A node runs the sample query on its own state, to record its queue history. The query is not
+// among the Operations, because it has no route, and must not be available as a step of a
+// transaction.
 
-// SampledCandidates bounds each of the two searches in which SampleQueues finds further queues.
+// SampledCandidates bounds each of the two searches that SampleQueues makes for queues that its
+// caller did not name.
 const SampledCandidates = 1000
 
 // QueueName identifies a stack among all databases.
@@ -22,9 +24,11 @@ type QueueName struct {
 // QueueSample has the counts of a queue, as ListQueues computes them.
 type QueueSample struct {
 	QueueName
-	Exists                bool // the stack or its dead-letter stack; otherwise all counts are 0
-	ShowsTotals           bool // ListQueues has a row with Done and Failed
-	Held                  bool // a pause, or the rate alone, holds the jobs back
+	Exists      bool // the stack or its dead-letter stack exists; else all counts are 0
+	ShowsTotals bool // the queue's row in ListQueues shows Done and Failed
+	// Held is set if the queue is paused, or if it waits for its rate limit while it is below its
+	// concurrency limit.
+	Held                  bool
 	Waiting, Done, Failed uint64
 }
 
@@ -54,9 +58,10 @@ func DecodeSampleQuery(query []byte) (names []QueueName, ok bool) {
 	return names, d.Err() == nil
 }
 
-// SampleQueues returns one sample for each distinct name, in order. After these come the samples of
-// other queues: the first stacks that workers have used, and then the first stacks of any kind. So
-// its cost does not depend on the number of stacks.
+// SampleQueues returns one sample for each distinct name in names, in order. It appends the samples
+// of other queues, which it finds in two searches: among the first stacks on which a lease has
+// ended, and then among the first stacks of any kind. Each search stops after SampledCandidates
+// stacks, so the cost does not depend on the number of stacks.
 func SampleQueues(x *Execution, ctx *statemachine.Context, names []QueueName) []QueueSample {
 	x.Begin(ctx)
 	defer x.End()

@@ -9,12 +9,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// results collects the replies to the steps of a transaction. Before cluster version 4 they have no
-// bound, and the state hash covers all of them. So once they are too long to be delivered, they are
-// encoded into a rope, which holds equal content once.
+// results collects the replies to the steps of a transaction. Before cluster version 4, their total
+// size is unbounded, and the state hash covers all of them. So once they are too long to be
+// delivered, they are encoded into an api.Rope, which stores repeated content only once.
 type results struct {
 	execution.TxnReply
-	count, bytes int // of all steps, and of the replies in Steps
+	count, bytes int // the number of steps, and the total size of their replies so far
 	rope         *api.RopeBuilder
 }
 
@@ -25,7 +25,8 @@ func (t *results) add(do string, r Reply) {
 		return
 	}
 	if t.rope == nil {
-		// A reply without steps ends with their count, which is one byte.
+		// The encoding of a reply without steps ends with the step count, a single zero byte. Replace
+		// that byte with the real count.
 		head := execution.EncodeReply(nil, Reply{Kind: KindTxn, Txn: &execution.TxnReply{Held: t.Held}})
 		t.rope = &api.RopeBuilder{}
 		t.rope.Append(binary.AppendUvarint(head[:len(head)-1], uint64(t.count)))

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// CutWorker returns as much of a worker's label as a lease stores.
+// CutWorker shortens a worker's label to the length that a lease stores.
 func CutWorker(label string) string {
 	if len(label) <= keyspace.MaxWorkerBytes {
 		return label
@@ -16,10 +16,11 @@ func CutWorker(label string) string {
 	return string(CutPreview([]byte(label), keyspace.MaxWorkerBytes))
 }
 
-// WithoutWorker returns a command without the labels of workers, or nil if it has none. A retry may
-// have another label: its worker has restarted, or the cluster version has risen meanwhile.
+// WithoutWorker returns the encoded command without its worker labels, or nil if it has none.
+// Deduplication compares commands in this form, because a retry may carry another label than the
+// original: the worker may have restarted, or the cluster version may have risen meanwhile.
 func WithoutWorker(command []byte) []byte {
-	if !mayHaveWorker(command) { // every node calls this for nearly every write
+	if !mayHaveWorker(command) { // a fast path, because every node gets here for nearly every write
 		return nil
 	}
 	if kindOf(command) == KindTxn {
@@ -78,7 +79,8 @@ func dropWorkers(steps []Step) (dropped int) {
 	return dropped
 }
 
-// WithoutWorker refers to Operations, so naming it there would be an initialization cycle.
+// init sets WithoutGuard for the commands that can carry a worker label. Setting it in their
+// declarations would be an initialization cycle, because WithoutWorker refers to Operations.
 func init() {
 	for _, c := range []Command{Reserve{}, ReserveMany{}, Txn{}} {
 		Operations.Of(c).WithoutGuard = WithoutWorker
