@@ -14,7 +14,7 @@ func readBitOffset(c *checked.Call, argument []byte) int64 {
 	return offset
 }
 
-// bitAt returns a bit of a value, which counts as followed by zeros.
+// bitAt returns the bit of value at offset, or 0 if the offset lies beyond the end.
 func bitAt(value []byte, offset int64) int64 {
 	if offset/8 >= int64(len(value)) {
 		return 0
@@ -43,7 +43,8 @@ func setBit(c *checked.Call, a [][]byte) {
 	c.ReplyInt64(old)
 }
 
-// readBitsPerIndex reads an optional BYTE or BIT.
+// readBitsPerIndex reads the optional argument BYTE or BIT, and returns how many bits one index of
+// a range covers: 8 or 1.
 func readBitsPerIndex(c *checked.Call, a [][]byte) int64 {
 	if len(a) > 0 && redis.Is(a[0], "bit") {
 		return 1
@@ -52,15 +53,16 @@ func readBitsPerIndex(c *checked.Call, a [][]byte) int64 {
 	return 8
 }
 
-// bitRange returns the bits of a value from one index to another. to is not among them.
+// bitRange converts the inclusive indexes start and end, which may be negative, to the range of bit
+// offsets [from, to) in value.
 func bitRange(value []byte, start, end, bitsPerIndex int64) (from, to int64) {
 	size := 8 * int64(len(value)) / bitsPerIndex
 	offset, count := redis.SpanOf(size, start, max(end, -size))
 	return int64(offset) * bitsPerIndex, int64(offset+count) * bitsPerIndex
 }
 
-// wordAt returns the next bits of a range that is not empty, and their number. They are the highest
-// of the word, whose other bits are 0.
+// wordAt returns the first bits of the non-empty range [from, to) of value, as the highest bits of
+// word. width is the number of those bits. The other bits of word are 0.
 func wordAt(value []byte, from, to int64) (word uint64, width int64) {
 	if from%8 == 0 && to-from >= 64 {
 		return binary.BigEndian.Uint64(value[from/8:]), 64
@@ -116,7 +118,8 @@ func bitPos(c *checked.Call, a [][]byte) {
 	c.ReplyInt64(at)
 }
 
-// findBit returns the first position of a bit within a range, or the end of that.
+// findBit returns the first offset in [from, to) at which value has the given bit. It returns to if
+// there is none.
 func findBit(value []byte, bit, from, to int64) int64 {
 	for from < to {
 		word, width := wordAt(value, from, to)
@@ -167,7 +170,8 @@ func bitOp(c *checked.Call, a [][]byte) {
 	c.ReplyInteger(longest)
 }
 
-// combineBits changes as many bytes of a result as the operand has.
+// combineBits applies operator to result and operand, and stores the outcome in result. It changes
+// only the first len(operand) bytes.
 func combineBits(result, operand []byte, operator func(a, b uint64) uint64) {
 	for order := binary.LittleEndian; len(operand) >= 8; result, operand = result[8:], operand[8:] {
 		order.PutUint64(result, operator(order.Uint64(result), order.Uint64(operand)))

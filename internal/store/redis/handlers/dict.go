@@ -9,8 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// randomMembers runs a command like HRANDFIELD key [count [option]]. The option adds the values. A
-// negative count allows duplicates.
+// randomMembers returns the handler of a command like HRANDFIELD key [count [option]]. option is
+// the keyword, such as WITHVALUES, that adds the values to the reply. A negative count allows
+// duplicates.
 func randomMembers(of keyspace.Type, option string) checked.Handler {
 	return func(c *checked.Call, a [][]byte) {
 		if len(a) == 1 {

@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// groupRows has the commands of consumer groups. Reads and claims have the flag Frees, like a
-// reserve, so that a full store can drain.
+// groupRows has the commands of consumer groups. XREADGROUP and the claim commands have the flag
+// Frees, as a reserve does, so that workers can drain a store that is full.
 var groupRows = []*row{
 	onStream("xgroup|create", -5, redis.Writes, xgroupCreate),
 	onStream("xgroup|setid", -5, redis.Writes|redis.Frees, xgroupSetID),
@@ -35,14 +35,15 @@ var groupRows = []*row{
 	onStream("xsetid", -3, redis.Writes, xsetid),
 }
 
-// onStream returns the row of a command whose key follows its name.
+// onStream returns the row of a stream command whose only key directly follows the name of the
+// command or subcommand.
 func onStream(name string, arity int, f redis.Flags, h checked.Handler) *row {
 	at := int64(1 + strings.Count(name, "|"))
 	return handled(api.GroupsSince, name, arity, f, redis.KeyPositions{First: at, Last: at, Step: 1},
 		h)
 }
 
-// usage returns the row of a command's HELP.
+// usage returns the row of the HELP subcommand of the named command.
 func usage(name string, subcommands ...string) *row {
 	return handled(api.GroupsSince, name+"|help", 2, redis.Reads, redis.NoKeys,
 		func(c *checked.Call, _ [][]byte) {
@@ -54,7 +55,7 @@ func usage(name string, subcommands ...string) *row {
 		})
 }
 
-// Clients match these texts.
+// Clients match the text of these errors.
 const (
 	errBusyGroup redis.ReplyError = "BUSYGROUP Consumer Group name already exists"
 	errNoStream  redis.ReplyError = "ERR The XGROUP subcommand requires the key to exist. " +
@@ -67,7 +68,8 @@ func noKeyOrGroup(key, name []byte) redis.ReplyError {
 		redis.Excerpt(name) + "'")
 }
 
-// existingGroup returns the group that the first two arguments name.
+// existingGroup returns the consumer group that a[0] (the stream) and a[1] (the group) name. It
+// rejects the command if the group does not exist.
 func existingGroup(c *checked.Call, a [][]byte) checked.Group {
 	g := c.Group(a[0], string(a[1]))
 	if !g.Exists {
@@ -76,7 +78,8 @@ func existingGroup(c *checked.Call, a [][]byte) checked.Group {
 	return g
 }
 
-// groupOfStream is like existingGroup, with a separate error for an absent stream.
+// groupOfStream is like existingGroup, but rejects the command with the error noStream if the
+// stream itself is missing.
 func groupOfStream(c *checked.Call, a [][]byte, noStream redis.ReplyError) checked.Group {
 	g := c.Group(a[0], string(a[1]))
 	c.RejectIf(!g.Stream.Exists(), noStream)
@@ -94,7 +97,8 @@ func rejectSubcommandIf(c *checked.Call, condition bool) {
 	}
 }
 
-// storedName returns the name of a group or a consumer that may be created.
+// storedName returns the name of a consumer group or a consumer as a string. The command may store
+// the name, so storedName rejects one that is too long.
 func storedName(c *checked.Call, name []byte) string {
 	c.Require(len(name) <= keyspace.MaxNameBytes, execution.BadRequest)
 	return string(name)

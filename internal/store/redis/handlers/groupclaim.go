@@ -12,7 +12,8 @@ import (
 
 type pendingEntries = iter.Seq2[string, keyspace.Pending]
 
-// firstPending returns the first entry, or "". Unlike a loop, it lets its caller change the group.
+// firstPending returns the first of the entries, or the ID "" if there is none. Callers use it
+// instead of a range loop, so that they can change the consumer group between entries.
 func firstPending(entries pendingEntries) (id string, p keyspace.Pending) {
 	for id, p = range entries {
 		break
@@ -20,11 +21,11 @@ func firstPending(entries pendingEntries) (id string, p keyspace.Pending) {
 	return id, p
 }
 
-// claim is a run of XCLAIM or XAUTOCLAIM.
+// claim holds the state of one XCLAIM or XAUTOCLAIM.
 type claim struct {
 	delivery
 	minIdle, idle int64
-	deliveries    int64 // to be set, unless it is negative
+	deliveries    int64 // the delivery count to set (RETRYCOUNT), or negative for none
 	force, justID bool
 }
 
@@ -34,7 +35,9 @@ func newClaim(c *checked.Call, a [][]byte, invalidIdle redis.ReplyError) claim {
 	return claim{delivery: d, minIdle: minIdle, deliveries: -1}
 }
 
-// try claims an entry if it is idle. It drops a pending entry that the stream no longer has.
+// try claims the entry id for the consumer, if the entry is pending and has been idle for at least
+// minIdle. With FORCE, it also claims an entry that is not pending. If the entry is pending but no
+// longer in the stream, try removes it from the pending entries, and returns true.
 func (k *claim) try(id string) (dropped bool) {
 	k.c.PaySteps(checked.PendingSteps)
 	p, pending := k.g.Pending(id)
@@ -67,7 +70,7 @@ func (k *claim) try(id string) (dropped bool) {
 	return false
 }
 
-// readOptions reads those of XCLAIM.
+// readOptions reads the options of XCLAIM.
 func (k *claim) readOptions(a [][]byte) {
 	c := k.c
 	now := k.c.UnixMsAt(k.c.LogTime())
@@ -142,7 +145,7 @@ func xautoclaim(c *checked.Call, a [][]byte) {
 	k.hasCount = true
 	k.begin(existingGroup(c, a))
 	c.ReplyArray(3)
-	c.ReplyID("") // the cursor, which is set below
+	c.ReplyID("") // a placeholder for the cursor, which is set below
 	setEntries := c.ReplyHeader(c.ReplyArray)
 	var dropped []string
 	maxDropped := c.Rules().MaxDroppedIDs

@@ -9,13 +9,14 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// streamCounters has what Redis derives a group's count of read entries from. Clients see when that
-// count is unknown, so these are Redis's rules. In Redis 7.0 a known count is wrong after a trim
-// past the group. With the rule ExactGroupLag, the next read corrects the count.
+// streamCounters holds the values from which Redis derives a consumer group's count of read entries
+// (entries-read in XINFO). Clients can see when that count is unknown, so its methods follow
+// Redis's rules. In Redis 7.0, a known count becomes wrong when a trim removes entries that the
+// group has not read. With the rule ExactGroupLag, the group's next read corrects the count.
 type streamCounters struct {
 	added, length int64
 	first, last   string
-	gap           string // the highest ID that was deleted between entries that exist, or ""
+	gap           string // the highest deleted ID, or "" if it is below the first entry
 }
 
 func countersOf(d *keyspace.Dict) streamCounters {
@@ -28,12 +29,14 @@ func countersOf(d *keyspace.Dict) streamCounters {
 	return s
 }
 
-// staysValid reports whether a count of read entries is known, and no deletion lies ahead of an ID.
+// staysValid reports whether read, a consumer group's count of read entries, is still usable at the
+// position id: the count is known, and the stream has no gap at or after id.
 func (s *streamCounters) staysValid(read int64, id string) bool {
 	return read != keyspace.UnknownRead && s.gap < id
 }
 
-// addedUpTo returns how many entries the stream has had up to an ID, or keyspace.UnknownRead.
+// addedUpTo returns how many entries were ever added to the stream up to and including id. It
+// returns keyspace.UnknownRead if the counters do not determine that number.
 func (s *streamCounters) addedUpTo(id string) int64 {
 	switch {
 	case s.added == 0, id == s.last, id < s.last && s.length == 0:
@@ -46,7 +49,8 @@ func (s *streamCounters) addedUpTo(id string) int64 {
 	return s.added - s.length
 }
 
-// replyField begins a pair of a map, whose value the caller adds.
+// replyField adds the key of a map entry to the reply. It returns c, so that the caller can add the
+// value.
 func replyField(c *checked.Call, name string) *checked.Call {
 	c.ReplyString(name)
 	return c
@@ -64,7 +68,9 @@ func replyPosition(c *checked.Call, g *keyspace.Group, s *streamCounters) {
 	if s.added == 0 || !s.staysValid(read, g.LastID) {
 		read = s.addedUpTo(g.LastID)
 	}
-	// Between the two ends, the lag follows the counters, which XSETID and ENTRIESREAD may have set.
+	// While the group's position is inside the stream, the lag is computed from the counters, which
+	// XSETID and ENTRIESREAD may have set. At either end, ExactGroupLag uses the real number of unread
+	// entries instead.
 	isAtAnEnd := s.length == 0 || g.LastID < s.first || g.LastID >= s.last
 	replyField(c, "lag")
 	if read == keyspace.UnknownRead {
@@ -125,7 +131,7 @@ func xinfoStream(c *checked.Call, a [][]byte) {
 	} else {
 		c.ReplyMap(10)
 	}
-	// clients require the fields of Redis's tree
+	// Clients require the fields that describe Redis's radix tree, so derive them from the length.
 	blocks := (d.Len() + redis.BlockEntries - 1) / redis.BlockEntries
 	replyField(c, "length").ReplyInteger(d.Len())
 	replyField(c, "radix-tree-keys").ReplyInteger(blocks)
@@ -178,7 +184,8 @@ func replyStreamContent(c *checked.Call, d *keyspace.Dict, counters *streamCount
 	}
 }
 
-// replyPending replies with the first count entries, whose times it converts.
+// replyPending replies with the first count pending entries, and includes their consumers if owners
+// is set. convert turns the log time of an entry's last delivery into the number to report.
 func replyPending(
 	c *checked.Call, all pendingEntries, count int, owners bool, convert func(int64) int64,
 ) {

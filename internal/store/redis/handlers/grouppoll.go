@@ -15,9 +15,10 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// Workers poll with XREADGROUP and XAUTOCLAIM. So a connection runs these in up to three requests:
-// a Poll, which is a read; the Words, if they would change anything; and an AwaitGroup, if the
-// command blocks and has found no entry.
+// Workers poll with XREADGROUP and XAUTOCLAIM, and a poll that changes nothing need not enter the
+// log. So a connection runs these commands in up to three requests. It begins with a Poll, which is
+// a read. If the command would change anything, it then sends the command as a write (Words). If
+// the command blocks and has found no entry, it ends with an AwaitGroup.
 
 const (
 	kindPoll        execution.Kind = 84
@@ -31,11 +32,12 @@ var (
 	probeOperation      = redis.DeclareRead(kindProbeGroups, "probeGroups", probeGroups)
 )
 
-// GroupOperations has the operations with which the consumers of a group poll and block.
+// GroupOperations has the operations with which the consumers of a consumer group poll and block.
 var GroupOperations = redis.SinceVersion(api.GroupsSince,
 	pollOperation, awaitGroupOperation, probeOperation)
 
-// Poll runs a polled command as a read. If the command must write, Reply.Values is empty.
+// Poll tries to run XREADGROUP or XAUTOCLAIM as a read. If the command needs to write, or exceeds a
+// limit, Reply.Values is empty, and the connection sends the command again as a write.
 type Poll struct{ Words }
 
 func declarePoll() *execution.Operation {
@@ -58,7 +60,7 @@ func poll(x *Execution, ctx *statemachine.Context, q Poll) Reply {
 // AwaitGroup is an XREADGROUP that can block.
 type AwaitGroup struct {
 	Words
-	Polled bool // its groups have existed, without new entries
+	Polled bool // an earlier request found the consumer groups, but no new entries
 }
 
 // Record encodes or decodes the argument.
@@ -111,14 +113,14 @@ func awaitGroup(x *Execution, ctx *statemachine.Context, c AwaitGroup) Reply {
 			return Reply{Values: x.Values.OnlyCopy(text)}
 		}
 	}
-	// the client's comes later
+	// Prepend a default COUNT. If the client has given a COUNT, that comes later and overrides it.
 	count := [][]byte{[]byte("count"), []byte(strconv.Itoa(redis.WokenCount))}
 	c.Arguments = append(count, c.Arguments...)
 	return applyWords(x, ctx, c.Words)
 }
 
-// ProbeGroups asks whether one of some streams lacks a group, or has new entries for it. Reply.Size
-// is then 1.
+// ProbeGroups checks whether a blocked XREADGROUP can stop waiting. Reply.Size is 1 if one of the
+// streams in Keys has new entries for the consumer group, or does not have the group.
 type ProbeGroups struct {
 	redis.NoFields
 	Group string
@@ -145,12 +147,13 @@ func probeGroups(x *Execution, _ *statemachine.Context, q ProbeGroups) Reply {
 	return Reply{}
 }
 
-// poller plans the requests of a polled command.
+// poller plans the successive requests of one XREADGROUP or XAUTOCLAIM, as described at the top of
+// this file.
 type poller struct {
 	write  *execution.Operation
 	words  Words
 	waitMs int64
-	next   func(*redis.Plan) // nil once the reply is written
+	next   func(*redis.Plan) // plans the next request; nil once the reply is written
 }
 
 func newPoller(write *execution.Operation, words Words, waitMs int64) *poller {

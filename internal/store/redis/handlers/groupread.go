@@ -10,10 +10,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// groupRead is XREADGROUP GROUP group consumer [COUNT count] [BLOCK ms] [NOACK] STREAMS key… id…
+// groupRead holds the parsed arguments of XREADGROUP GROUP group consumer [COUNT count] [BLOCK ms]
+// [NOACK] STREAMS key… id…
 type groupRead struct {
 	group, consumer []byte
-	count           uint64 // 0: all
+	count           uint64 // 0 means no limit
 	waitMs          int64
 	noAck           bool
 	keys, ids       [][]byte // empty after an error
@@ -60,8 +61,8 @@ func groupReadWait(p *redis.Plan, a [][]byte) (ms int64) {
 	return ms
 }
 
-// readAfter returns the ID after which a consumer reads its history, or MaxStreamID if it reads new
-// entries.
+// readAfter parses an ID argument of XREADGROUP. It returns the ID after which the consumer rereads
+// its own pending entries, or MaxStreamID for ">", which requests new entries.
 func readAfter(p *redis.Parser, id []byte) redis.StreamID {
 	if redis.Is(id, ">") {
 		return redis.MaxStreamID
@@ -109,16 +110,18 @@ func xreadgroup(c *checked.Call, a [][]byte) {
 	}
 }
 
-// refreshMs is how long a consumer may look idle although it polls.
+// refreshMs is the idle time at which a poll refreshes its consumer, even if it delivers nothing.
+// So a consumer that polls may appear idle for this long.
 const refreshMs = 5000
 
-// delivery gives the entries of one group after another to a consumer.
+// delivery holds the state of one command that delivers entries to a consumer. It works on one
+// consumer group at a time, between calls of begin and end.
 type delivery struct {
 	c        *checked.Call
 	consumer string
 	hasCount bool // the command has a COUNT, so it may take fewer entries
-	entries  int  // so far
-	full     bool // a limit allows no more
+	entries  int  // the number of entries delivered so far
+	full     bool // a limit is reached, so no further entry is delivered
 
 	g       checked.Group
 	changed bool // the group must be saved
@@ -132,7 +135,8 @@ func (d *delivery) begin(g checked.Group) {
 	d.seen = found && d.c.IdleSince(consumer.SeenAt) >= refreshMs
 }
 
-// admit pays for one more entry, and reports whether the command may go on.
+// admit charges for delivering one more entry, and counts it. It returns false if a limit is
+// reached, and the caller must then not deliver the entry.
 func (d *delivery) admit(entry string) bool {
 	if d.full = !d.c.ChargeDelivery(d.consumer, entry, d.entries, d.hasCount); !d.full {
 		d.entries, d.changed = d.entries+1, true
@@ -174,7 +178,7 @@ func (d *delivery) readNew(count uint64, noAck bool) {
 		return true
 	})
 	if d.changed && g.Read != keyspace.UnknownRead && d.c.Rules().ExactGroupLag {
-		g.Read = counters.added - int64(g.Waiting()) // with the entries that were trimmed unread
+		g.Read = counters.added - int64(g.Waiting()) // also counts entries that were trimmed unread
 	}
 }
 

@@ -35,7 +35,8 @@ func randomKey(c *checked.Call, _ [][]byte) {
 	}
 }
 
-// objectRefCount runs OBJECT REFCOUNT key. No two names share an object.
+// objectRefCount runs OBJECT REFCOUNT key. The count is always 1, because no two names share an
+// object.
 func objectRefCount(c *checked.Call, a [][]byte) {
 	if c.TypeOf(a[0]) != 0 {
 		c.ReplyInteger(1)
@@ -44,7 +45,8 @@ func objectRefCount(c *checked.Call, a [][]byte) {
 	}
 }
 
-// objectEncoding runs OBJECT ENCODING key. It replies with the nearest encoding of Redis 7.0.
+// objectEncoding runs OBJECT ENCODING key. It replies with the name of the Redis 7.0 encoding that
+// best matches the object.
 func objectEncoding(c *checked.Call, a [][]byte) {
 	switch of := c.TypeOf(a[0]); of {
 	case 0:
@@ -60,7 +62,8 @@ func objectEncoding(c *checked.Call, a [][]byte) {
 	}
 }
 
-// The longest string, and the longest member or value, in the compact encodings of Redis.
+// The size limits of Redis's compact encodings: for a string (embstr), and for a member or a value
+// (listpack).
 const maxEmbeddedBytes, maxListpackBytes = 44, 64
 
 func stringEncoding(value []byte) string {

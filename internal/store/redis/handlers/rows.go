@@ -59,22 +59,25 @@ var (
 	rowOperations = declareRows(allRows)
 )
 
-// Commands has the commands with a handler, for the table of a connection or a script.
+// Commands has all commands with a handler. The command tables of connections and of scripts
+// include them.
 var Commands = commandsOf(allRows)
 
-// row declares a command or a subcommand with a handler. Its plan and its operation follow from it.
+// row declares a command or a subcommand with a handler. The command's plan and its operation are
+// derived from the row.
 type row struct {
-	redis.Command // without a plan
+	redis.Command // its Plan is nil; commandsOf sets it in a copy
 	handler       checked.Handler
 
 	storesValue bool // the handler stores the argument at valueIndex
 	valueIndex  int
 	isPolled    bool // a connection tries the command as a read first
-	// returns how long a polled command blocks; may be nil
+	// waitMs returns how long a polled command blocks. It is nil if the command never blocks.
 	waitMs func(*redis.Plan, [][]byte) int64
 }
 
-// handled returns the row of a command that exists from a cluster version on.
+// handled returns the row of a command with the handler h. version is the first cluster version
+// that has the command.
 func handled(
 	version uint64, name string, arity int, f redis.Flags, keys redis.KeyPositions, h checked.Handler,
 ) *row {
@@ -84,7 +87,8 @@ func handled(
 	return &row{Command: cmd, handler: h}
 }
 
-// WithKeys gives a row more keys than those at its positions.
+// withKeys sets a function that finds further keys in the arguments, beyond those at the row's
+// fixed KeyPositions.
 func (r *row) withKeys(find redis.KeyFinder) *row {
 	r.Command.WithKeys(find)
 	return r
@@ -123,7 +127,8 @@ func declareRows(rows []*row) map[string]*execution.Operation {
 	return operations
 }
 
-// declare returns the operation of Words or ReadWords, with the row's name, version and flags.
+// declare returns the row's operation: a copy of the shared operation for Words or ReadWords, with
+// the row's name, version and flags.
 func (r *row) declare() *execution.Operation {
 	o := *wordsOperation
 	if r.isRead() {
@@ -136,7 +141,8 @@ func (r *row) declare() *execution.Operation {
 	return redis.DeclareGuard(&o)
 }
 
-// commandsOf returns the commands of some rows. The subcommands of one parent must be adjacent.
+// commandsOf converts rows to commands with plans, and puts subcommands under their parent. The
+// subcommands of one parent must be adjacent in rows.
 func commandsOf(rows []*row) (commands []*redis.Command) {
 	var container *redis.Command
 	for _, r := range rows {

@@ -5,8 +5,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// getRange runs GETRANGE key start end. Unlike in LRANGE, an end before the first byte stands for
-// that byte.
+// getRange runs GETRANGE key start end. Unlike in LRANGE, an end index that lies before the first
+// byte is treated as 0.
 func getRange(c *checked.Call, a [][]byte) {
 	start, end := c.Integer(a[1]), c.Integer(a[2])
 	value := c.Text(a[0])

@@ -16,7 +16,8 @@ type (
 	Reply     = execution.Reply
 )
 
-// A command with a handler enters the log as its words. All such commands share two kinds.
+// A command with a handler enters the log unparsed, as its name and its arguments. All such
+// commands share two operation kinds: one for writes, and one for reads.
 
 const (
 	kindWords     execution.Kind = 121
@@ -31,8 +32,8 @@ var (
 // WordsOperations has the two operations that all commands with a handler share.
 var WordsOperations = redis.SinceVersion(api.HandlersSince, wordsOperation, readWordsOperation)
 
-// Words is a command with a handler that writes. Reply.Values has the elements of its reply: see
-// elementWriters.
+// Words is an unparsed command that has a handler and may write. Reply.Values has the elements of
+// its reply, each of which begins with a byte for its type: see elementWriters.
 type Words struct {
 	redis.NoFields
 	Prefix    string   // the prefix of the caller's token
@@ -60,11 +61,13 @@ func (w *Words) Names() []string {
 	return nil
 }
 
-// DropGuard removes the prefix, because a retry may use another token.
+// DropGuard removes the prefix before a retry is compared with its original, because the retry may
+// use another token.
 func (w *Words) DropGuard() { w.Prefix = "" }
 
-// RowWriteOf returns the operation of the row that encoded Words name, given the operation o of
-// their kind. For any other encoded write it returns o.
+// RowWriteOf returns the specific operation of an encoded write, where o is the operation of the
+// write's kind. If the write is a Words that names a writing row, the result is that row's
+// operation, which has the command's own name, version and flags. Otherwise the result is o.
 func RowWriteOf(o *execution.Operation, command []byte) *execution.Operation {
 	if o != wordsOperation {
 		return o
