@@ -10,8 +10,10 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// failIf replaces the plan's ReplyError by a read. Redis checks some arguments only once it has
-// found the name, so the error is the reply only if that has the wanted type.
+// failIf defers an argument error until the type of name is known, because Redis checks some
+// arguments only after it has found the key. If the plan has failed with a ReplyError, failIf
+// clears it and adds a read of name. The reply is then the original error if the object has the
+// wanted type, WRONGTYPE if it has another type, and the output of absent if it does not exist.
 func failIf(p *redis.Plan, name []byte, wanted keyspace.Type, absent func(redis.ReplyWriter)) {
 	invalid, ok := p.Err.(redis.ReplyError)
 	if !ok || redis.LimitOfError(invalid) != "" && (p.Script == nil || p.Script.AbortsAtLimits()) {
@@ -31,8 +33,8 @@ func failIf(p *redis.Plan, name []byte, wanted keyspace.Type, absent func(redis.
 	})
 }
 
-// checkTypesFirst is like failIf for an error that is the reply unless one of some names exists
-// with an unwanted type.
+// checkTypesFirst is like failIf for several names. The reply is WRONGTYPE if one of the names
+// exists with a type that is not in wanted, and otherwise the plan's original error.
 func checkTypesFirst(p *redis.Plan, names [][]byte, wanted ...keyspace.Type) {
 	invalid, ok := p.Err.(redis.ReplyError)
 	if !ok || len(names) > redis.MaxMembers {
@@ -71,7 +73,7 @@ func readTimeout(p *redis.Plan, argument []byte) {
 	p.Blocks = true
 }
 
-// timeUnit is how a command or an option gives a time.
+// timeUnit describes a time argument: whether it is relative or absolute, and its unit in ms.
 type timeUnit struct {
 	mode redis.ExpiryMode
 	ms   int64
@@ -84,7 +86,8 @@ var (
 	atMillisecond  = timeUnit{redis.At, 1}
 )
 
-// readExpiry reads a time. It fails if that is below minimum, or overflows as a Unix time in ms.
+// readExpiry parses a time argument in the given unit. It fails the plan if the number is below
+// minimum, or if it overflows when converted to a Unix time in ms.
 func readExpiry(p *redis.Plan, unit timeUnit, argument []byte, minimum int64) redis.Expiry {
 	n, maximum := p.Integer(argument), int64(math.MaxInt64)
 	if unit.mode == redis.After {

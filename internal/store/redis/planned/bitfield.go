@@ -33,8 +33,8 @@ func planBitField(mayWrite bool) redis.PlanFunc {
 	}
 }
 
-// readBitFields reads any number of GET type offset, SET or INCRBY type offset n, and OVERFLOW
-// mode.
+// readBitFields parses any number of the subcommands of BITFIELD: "GET type offset", "SET type
+// offset n", "INCRBY type offset n" and "OVERFLOW mode".
 func readBitFields(p *redis.Plan, a [][]byte) (fields []redis.BitField) {
 	for overflow := redis.WrapBits; len(a) > 0 && p.Err == nil; {
 		switch set := redis.Is(a[0], "set"); {
@@ -60,7 +60,8 @@ func readBitFields(p *redis.Plan, a [][]byte) (fields []redis.BitField) {
 	return fields
 }
 
-// readBitField reads a type such as i16 or u8, and an offset: in bits, or after a # in such fields.
+// readBitField parses a field's type, such as i16 or u8, and its offset. The offset is in bits, or
+// in multiples of the field's width if it begins with #.
 func readBitField(p *redis.Plan, kind, offset []byte) redis.BitField {
 	bits, ok := redis.ParseInteger(kind[min(1, len(kind)):])
 	f := redis.BitField{Bits: uint8(bits), Signed: ok && kind[0] == 'i'}

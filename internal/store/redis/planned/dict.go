@@ -33,7 +33,8 @@ func planGetMembers(of keyspace.Type, withValues bool, f redis.Format) redis.Pla
 	}
 }
 
-// orNull returns a function that writes the value in an element of GetMembers, or null.
+// orNull adapts write to the elements of a GetMembers reply. An empty element means a missing
+// member, and is written as null. In any other element, the value follows the first byte.
 func orNull(write func(redis.ReplyWriter, []byte)) func(redis.ReplyWriter, []byte) {
 	return func(w redis.ReplyWriter, element []byte) {
 		if len(element) == 0 {
@@ -54,7 +55,8 @@ func formatArray(write func(redis.ReplyWriter, []byte)) redis.Format {
 }
 
 // planScanMembers plans a command like HSCAN key cursor [MATCH pattern] [COUNT count]. writeValue
-// writes every second element.
+// writes every second element of the page, which is the value or the score in a hash or a sorted
+// set.
 func planScanMembers(of keyspace.Type, writeValue func(redis.ReplyWriter, []byte)) redis.PlanFunc {
 	format := func(f *redis.Formatter) {
 		if r := f.Next(); !f.Failed(r) {

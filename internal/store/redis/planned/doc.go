@@ -2,6 +2,6 @@
 // function, which turns its arguments into operations of package redis, and a format, which writes
 // their replies. Neither can reach the data.
 //
-// Logs hold these operations, and logged scripts replay through these plans, so they must stay. Add
-// a new command to package handlers instead.
+// Existing logs contain these operations, and replaying a logged script runs these plans, so
+// neither may be removed. Add a new command to package handlers instead.
 package planned

@@ -37,7 +37,8 @@ var hashCommands = []*redis.Command{
 
 var writeFound = orNull(redis.ReplyWriter.Bulk)
 
-// writeExists writes an element of GetMembers without values as 0 or 1.
+// writeExists writes 1 if a member exists, and otherwise 0. element comes from a GetMembers without
+// values, so its length is that number.
 func writeExists(w redis.ReplyWriter, element []byte) { w.Integer(int64(len(element))) }
 
 func formatMap(f *redis.Formatter) {

@@ -84,13 +84,13 @@ func planBlockingPop(end keyspace.End) redis.PlanFunc {
 			redis.AddStep(p, redis.PopAny{Stacks: names, End: end, Count: 1}, formatNamed("", false))
 			return
 		}
-		name := string(names[0]) // encoded like a pop over HTTP
+		name := string(names[0]) // a single list uses the same operation as a pop over HTTP
 		redis.AddStep(p, native.Pop{Stack: name, End: end, Count: 1}, formatNamed(name, false))
 	}
 }
 
-// formatNamed writes the name of a list, and its popped value or an array of them. If name is "",
-// the reply has it.
+// formatNamed returns a format that writes the name of a list, followed by the popped value, or by
+// an array of values if several is set. If name is "", it uses Reply.Name.
 func formatNamed(name string, several bool) redis.Format {
 	return func(f *redis.Formatter) {
 		r := f.Next()
@@ -115,7 +115,8 @@ func planLMPop(p *redis.Plan, a [][]byte) {
 	redis.AddStep(p, addPopAny(p, a[1:]), formatNamed("", true))
 }
 
-// planBLMPop plans the same with a timeout in front, which Redis checks last.
+// planBLMPop plans BLMPOP, which is LMPOP with a timeout as its first argument. Like Redis, it
+// checks the timeout last.
 func planBLMPop(p *redis.Plan, a [][]byte) {
 	c := addPopAny(p, a[2:])
 	readTimeout(p, a[1])
@@ -231,7 +232,8 @@ func planLRem(p *redis.Plan, a [][]byte) {
 		formatSize)
 }
 
-// fromEitherEnd splits a number that counts from the bottom if it is negative.
+// fromEitherEnd splits n into an end of the list and an absolute count. A negative n counts from
+// the bottom, and any other from the top.
 func fromEitherEnd(n int64) (keyspace.End, uint64) {
 	if n < 0 {
 		return keyspace.Bottom, -uint64(n)

@@ -39,7 +39,7 @@ var nameCommands = []*redis.Command{
 }
 
 func planDel(p *redis.Plan, a [][]byte) {
-	if len(a) == 2 { // encoded like the deletion of a key over HTTP
+	if len(a) == 2 { // a single key uses the same operation as a deletion over HTTP
 		redis.AddStep(p, native.DeleteKey{Key: p.StringOf(a[1])}, formatDone)
 	} else {
 		redis.AddStep(p, redis.Delete{Keys: a[1:]}, formatSize)
@@ -66,7 +66,8 @@ func formatExisting(f *redis.Formatter) {
 	f.Integer(count)
 }
 
-// planDescribe plans a command that writes something about the name in its first argument.
+// planDescribe plans a command, such as TYPE or TTL, that reads the metadata of the key in its
+// first argument. write formats the reply from that metadata.
 func planDescribe(write func(*redis.Formatter, *execution.ObjectInfo)) redis.PlanFunc {
 	f := func(f *redis.Formatter) {
 		if r := f.Next(); !f.Failed(r) {
@@ -82,7 +83,8 @@ func writeType(f *redis.Formatter, o *execution.ObjectInfo) {
 	f.Status(cmp.Or(o.Type.Class(), "none"))
 }
 
-// writeDeadline is the reply of TTL, PTTL, EXPIRETIME or PEXPIRETIME.
+// writeDeadline returns a function that writes the reply of TTL, PTTL, EXPIRETIME or PEXPIRETIME,
+// depending on unit.
 func writeDeadline(unit timeUnit) func(*redis.Formatter, *execution.ObjectInfo) {
 	return func(f *redis.Formatter, o *execution.ObjectInfo) {
 		logTime, unix := f.Now(o)
@@ -252,7 +254,7 @@ func formatScan(f *redis.Formatter) {
 	}
 }
 
-// planTime plans TIME. It is the cluster's, by which EXPIREAT goes.
+// planTime plans TIME. It reports the cluster's clock, which is also the clock that EXPIREAT uses.
 func planTime(p *redis.Plan, _ [][]byte) {
 	redis.AddStep(p, redis.Clock{}, func(f *redis.Formatter) {
 		if r := f.Next(); !f.Failed(r) {

@@ -82,7 +82,7 @@ func planZAdd(implied redis.AddOptions) redis.PlanFunc {
 			c.Scores = c.Scores.With(p.Score(a[i], "ERR value is not a valid float"))
 			p.StoredValue(a[i+1])
 			if i == 0 {
-				c.Members = a[1:2:2] // a single member needs no list of its own
+				c.Members = a[1:2:2] // a single member reuses a, without an allocation
 			} else {
 				c.Members = append(c.Members, a[i+1])
 			}
@@ -108,7 +108,8 @@ func writeScoreText(w redis.ReplyWriter, score []byte) {
 	w.Bulk(redis.AppendScore(w.Scratch(), redis.DecodeScore(score)))
 }
 
-// formatScored writes an array of members with their scores, which RESP3 has in pairs.
+// formatScored writes an array of members with their scores. The array is flat in RESP2, and
+// consists of pairs in RESP3.
 func formatScored(f *redis.Formatter) {
 	if !f.IsRESP3() {
 		formatFlatScored(f)
@@ -127,7 +128,8 @@ func formatFlatScored(f *redis.Formatter) {
 	}
 }
 
-// writeEachScored writes the elements of the last reply, which are members and scores in turn.
+// writeEachScored writes the elements of the last reply, which alternate between a member and its
+// score.
 func writeEachScored(f *redis.Formatter, inPairs bool) {
 	if f.Elements == 0 {
 		return
@@ -190,7 +192,8 @@ func planZMPop(p *redis.Plan, a [][]byte) {
 	redis.AddStep(p, addPopScored(p, a[1:]), formatNamedScored)
 }
 
-// planBZMPop plans the same with a timeout in front, which Redis checks last.
+// planBZMPop plans BZMPOP, which is ZMPOP with a timeout as its first argument. Like Redis, it
+// checks the timeout last.
 func planBZMPop(p *redis.Plan, a [][]byte) {
 	c := addPopScored(p, a[2:])
 	readTimeout(p, a[1])

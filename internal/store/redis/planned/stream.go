@@ -27,7 +27,8 @@ type trimOptions struct {
 	hasLimit bool
 }
 
-// read reads the option with which the arguments begin, and returns how many it takes, or 0.
+// read parses the trim option at the start of a. It returns the number of arguments that it has
+// consumed, or 0 if a does not begin with such an option.
 func (o *trimOptions) read(p *redis.Plan, a [][]byte) (taken int) {
 	switch {
 	case len(a) < 2:
@@ -60,7 +61,8 @@ func readUnsigned(p *redis.Plan, option string, argument []byte) uint64 {
 	return uint64(n)
 }
 
-// check returns the options, if they go together.
+// check fails the plan if the options conflict, or if required is set and they have neither MAXLEN
+// nor MINID. It returns the resulting Retention.
 func (o *trimOptions) check(p *redis.Plan, required bool) redis.Retention {
 	switch {
 	case o.Keep == redis.KeepAll && o.Limit > 0:

@@ -63,8 +63,9 @@ func readPosition(p *redis.Plan, name, id []byte) redis.Position {
 	return redis.Position{Name: string(name), After: p.StreamID(id, 0)}
 }
 
-// awaitEntries plans a blocking XREAD. Its first read does not wait: it checks the types, and finds
-// the IDs that $ stands for. If it finds no entry, a second read waits for one after those IDs.
+// awaitEntries plans a blocking XREAD. Its first read does not wait: it checks the types of the
+// keys, and resolves each $ to an ID. If that read finds no entry, a second read waits for an entry
+// after those IDs.
 func awaitEntries(p *redis.Plan, q redis.ReadStreams, waitMs int64) {
 	redis.AddStep(p, q, func(f *redis.Formatter) {
 		r := f.Next()
@@ -93,7 +94,8 @@ func awaitEntries(p *redis.Plan, q redis.ReadStreams, waitMs int64) {
 
 func formatStreams(f *redis.Formatter) { writeStreams(f, f.Next()) }
 
-// writeStreams writes the reply to ReadStreams, which must be the last one.
+// writeStreams writes r, the reply to a ReadStreams. r must be the last reply, because f.Each
+// yields the elements of that reply.
 func writeStreams(f *redis.Formatter, r *execution.Reply) {
 	switch {
 	case f.Failed(r):
@@ -108,7 +110,7 @@ func writeStreams(f *redis.Formatter, r *execution.Reply) {
 	} else {
 		f.Array(int(r.Size))
 	}
-	left := int64(0) // entries of the current stream
+	left := int64(0) // the entries of the current stream that are still to be written
 	f.Each(func(w redis.ReplyWriter, element []byte) {
 		if left > 0 {
 			left--
@@ -124,7 +126,8 @@ func writeStreams(f *redis.Formatter, r *execution.Reply) {
 	})
 }
 
-// keysAfterStreams finds the keys of XREAD, which are the first half of what follows STREAMS.
+// keysAfterStreams returns the keys of XREAD, which are the first half of the arguments after
+// STREAMS.
 func keysAfterStreams(a [][]byte) [][]byte {
 	for i, argument := range a {
 		if rest := a[i+1:]; redis.Is(argument, "streams") {

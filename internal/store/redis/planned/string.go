@@ -82,13 +82,15 @@ var expiryOptions = []struct {
 
 // timeOptions collects the option of SET or GETEX that gives the deadline.
 type timeOptions struct {
-	chosen string // the option; it may be repeated, but not combined with another
+	chosen string // the option's name; it may be repeated, but not combined with another
 	unit   timeUnit
 	time   []byte // nil if the option has no argument
 }
 
-// take reads the option at the start of a, and returns how many arguments it has: 0 if it is none,
-// or contradicts an earlier one. bare is the command's option without an argument.
+// take parses the expiry option at the start of a, and returns the number of arguments that it has
+// consumed. It returns 0 if a does not begin with such an option, or if the option conflicts with
+// an earlier one. bare names the command's expiry option that takes no argument: KEEPTTL or
+// PERSIST.
 func (t *timeOptions) take(a [][]byte, bare string) (taken int) {
 	if redis.Is(a[0], bare) && (t.chosen == "" || t.chosen == bare) {
 		t.chosen = bare
@@ -105,7 +107,8 @@ func (t *timeOptions) take(a [][]byte, bare string) (taken int) {
 	return 0
 }
 
-// expiry returns the deadline: given by the options, for the bare option, or without any.
+// expiry returns the Expiry that the options specify. If the chosen option takes no argument, its
+// mode is the parameter bare. If no option was given, its mode is the parameter without.
 func (t *timeOptions) expiry(p *redis.Plan, bare, without redis.ExpiryMode) redis.Expiry {
 	switch {
 	case t.unit.ms > 0:
@@ -144,7 +147,8 @@ func planSet(p *redis.Plan, a [][]byte) {
 	}
 }
 
-// addPut adds a SetKey without Get. If HTTP could make the same write, it is encoded as there.
+// addPut adds a step for c, which must not have Get set. If the HTTP API can express the same
+// write, addPut uses that API's operation, native.PutKey.
 func addPut(p *redis.Plan, c redis.SetKey, f redis.Format) {
 	if c.Expiry.Mode != redis.Never && c.Expiry.Mode != redis.After {
 		redis.AddStep(p, c, f)
@@ -225,7 +229,7 @@ func planAppend(p *redis.Plan, a [][]byte) {
 	redis.AddStep(p, redis.Append{Key: p.StringOf(a[1]), Value: p.StoredValue(a[2])}, formatSize)
 }
 
-// planIncr plans INCR and INCRBY, or with the sign -1 DECR and DECRBY.
+// planIncr plans INCR and INCRBY if sign is 1, and DECR and DECRBY if sign is -1.
 func planIncr(sign int64) redis.PlanFunc {
 	return func(p *redis.Plan, a [][]byte) {
 		by := int64(1)
