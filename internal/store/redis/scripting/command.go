@@ -34,7 +34,8 @@ type scriptCommand struct {
 	database        int  // the argument of SELECT
 }
 
-// maxKeptArguments bounds the buffers that the next command reuses. Longer buffers are freed.
+// maxKeptArguments bounds the number of arguments and replies whose buffers are kept for the next
+// command. Longer buffers are freed.
 const maxKeptArguments = 256
 
 // execute plans and executes the command in the arguments of redis.call, and formats its reply into
@@ -144,7 +145,7 @@ func (c *scriptCommand) release() {
 	if c.row != nil {
 		c.row.cache.Release()
 	}
-	if len(c.steps) == 1 { // the usual case, for which clear is slow
+	if len(c.steps) == 1 { // the usual case, in which an assignment is faster than clear
 		c.steps[0] = nil
 	} else {
 		clear(c.steps)
@@ -204,8 +205,8 @@ func (c *scriptCommand) AddScriptStep(step *redis.ScriptStep) error {
 	return nil
 }
 
-// executeStep executes one operation, sets its reply, and charges the script for the work. Earlier
-// operations of the command have used replyBytes of its reply.
+// executeStep executes one operation, stores its result in reply, and charges the script for the
+// work. replyBytes is how much of the command's reply limit its earlier operations have used.
 func (c *scriptCommand) executeStep(step *redis.ScriptStep, replyBytes int, reply *Reply) {
 	x := c.x
 	s := c.state
@@ -242,9 +243,9 @@ func (c *scriptCommand) executeStep(step *redis.ScriptStep, replyBytes int, repl
 }
 
 // limitOperation sets the limits of the next operation just above the script's remaining budget. So
-// if these limits cut a pop short, the script has also exceeded its own budget, and ends.
-// limitOperation returns the size limit of the operation's reply, and whether the script's
-// remaining steps have lowered that limit.
+// an operation that stops early at these limits, such as a pop of many items, has also exceeded the
+// script's budget, and the script ends. limitOperation returns the size limit of the operation's
+// reply, and whether the script's remaining steps have lowered that limit.
 func (c *scriptCommand) limitOperation(
 	step *redis.ScriptStep, replyBytes int,
 ) (replyLimit int, limitedBySteps bool) {

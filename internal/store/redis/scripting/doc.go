@@ -37,10 +37,11 @@
 //
 // The first attempt is a trial with few steps, which the gateway marks by setting a reply limit
 // (internal/gateway/execute.go: newAttempt). If the steps run out, the store rolls the script back.
-// A node submits one long request at a time, so the gateway waits for that client's turn, and then
-// submits the script with the full limits (internal/gateway/escalation.go: escalate,
+// A node submits one long request at a time, so the gateway waits for that client's long-request
+// turn, and then submits the script with the full limits (internal/gateway/escalation.go: escalate,
 // docs/adr/0029-scripts.md). A pipeline ends before such a script, and the connection sends the
-// remaining commands again. A script that finds its entry out of steps is resubmitted too.
+// remaining commands again. A script is also resubmitted if earlier requests have used up the steps
+// of its log entry.
 //
 // A step of a plan is one operation. The steps that a script is charged, with lua.State.Step, are
 // unrelated: they are the unit of work that the setting max_script_steps limits.

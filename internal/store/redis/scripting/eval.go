@@ -79,7 +79,8 @@ func (c *Eval) Names() []string {
 	return slices.DeleteFunc(redis.NamesOf(c.Keys), func(name string) bool { return name == "" })
 }
 
-// DropGuard removes the text, because a retry may send only the digest.
+// DropGuard removes the script's text before a retry is compared with its original, because the
+// retry may send only the digest.
 func (c *Eval) DropGuard() {
 	c.HasText = false
 	c.Text = nil
@@ -125,7 +126,8 @@ func evaluate(x *Execution, ctx *statemachine.Context, c *Eval, readOnly bool) R
 	return r
 }
 
-// newScript compiles a text at the expense of the request. If it returns nil, failure is the reply.
+// newScript compiles text, and charges the request for the work. If that fails, it returns nil and
+// the reply to send.
 func newScript(x *Execution, ctx *statemachine.Context, text []byte) (
 	_ *keyspace.Script, failure Reply,
 ) {
@@ -177,8 +179,8 @@ func loadScript(x *Execution, ctx *statemachine.Context, c LoadScript) (r Reply)
 	return encodedReply(x, w.Bytes())
 }
 
-// FindScripts asks which scripts are stored. Reply.Values has "1" or "0" for each digest, and
-// Reply.Size is the number of all scripts.
+// FindScripts checks which scripts are stored. Reply.Values has "1" or "0" for each digest, and
+// Reply.Size is the total number of stored scripts.
 type FindScripts struct {
 	noNames
 	Digests [][]byte // in upper or lower case
@@ -215,7 +217,8 @@ func flushScripts(x *Execution, _ *statemachine.Context, _ FlushScripts) Reply {
 	return Reply{}
 }
 
-// noNames is embedded in the arguments that touch no object, so any prefix allows them.
+// noNames is embedded in the arguments of operations that touch no object, so that a token with any
+// prefix may use them.
 type noNames struct{ redis.NoFields }
 
 // Names returns nothing.

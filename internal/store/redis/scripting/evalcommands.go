@@ -82,7 +82,8 @@ func planEval(hasText, readOnly bool) redis.PlanFunc {
 	}
 }
 
-// usesCache reports whether the caller's scripts belong in the ScriptCache.
+// usesCache reports whether the caller's scripts go into the node's ScriptCache. That applies to a
+// read-only token, which cannot store scripts through the log.
 func usesCache(p *redis.Plan) bool {
 	return p.Cache != nil && p.Caller.Access().Role == operation.Reader
 }

@@ -23,10 +23,12 @@ type interpreter struct {
 
 // scriptRun is the state of one run.
 type scriptRun struct {
-	ctx           *statemachine.Context
-	access        redis.Access
-	readOnly      bool
-	undoesRequest bool // a limit undoes the whole request, and the script cannot catch its error
+	ctx      *statemachine.Context
+	access   redis.Access
+	readOnly bool
+	// undoesRequest is set if reaching a limit undoes the whole request. The script then cannot catch
+	// the limit's error.
+	undoesRequest bool
 
 	limits         lua.Cost
 	maxReplyBytes  int // the size limit of the reply to one command, in bytes
@@ -111,7 +113,8 @@ func (in *interpreter) begin(ctx *statemachine.Context, access redis.Access, rea
 }
 
 // interpretAndCharge calls interpret, and charges the request for the script's steps. Those steps
-// include the script's commands, so the request's other counters are restored afterwards.
+// already include the work of the script's commands, so it then restores the request's other
+// counters, to avoid charging that work twice.
 func (in *interpreter) interpretAndCharge(p *program, c *Eval) (limit error) {
 	x := in.x
 	requestCost := x.Cost

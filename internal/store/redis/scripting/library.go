@@ -12,7 +12,7 @@ import (
 // globals has the global variables that every script starts with. It is read-only.
 var globals = newGlobals()
 
-// The highest log level, and all flags of redis.set_repl.
+// The highest level of redis.log, and the union of all flags of redis.set_repl.
 const logWarning, replicateAll = 3, 3
 
 func newGlobals() *lua.Globals {
@@ -58,7 +58,8 @@ func luaProtectedCall(s *lua.State) {
 	s.Push(reply)
 }
 
-// luaCheckCommand returns whether the caller's token allows a command.
+// luaCheckCommand implements redis.acl_check_cmd, which reports whether the caller's token allows a
+// command.
 func luaCheckCommand(s *lua.State) {
 	c := &s.Host.(*interpreter).command
 	if err := c.readArguments(); err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// These limits and counts decide what an entry does: changing one needs a cluster version.
-// internal/store/redis/prices.go has the prices of the commands.
+// These limits and prices affect the result of applying an entry, so changing one needs a new
+// cluster version. internal/store/redis/prices.go has the prices of the commands.
 const (
 	// In a trial, a script may take trialSteps, and no further script starts once the request has
 	// used trialRequestSteps.
@@ -22,9 +22,9 @@ const (
 	ownSteps      = 20_000
 	requestFactor = 4
 
-	// minWrittenBytes is the number of bytes that the scripts of a request may always write. The
-	// limit is half of the setting max_script_bytes if that is more: half, because the keyspace and
-	// the watchers each keep a copy.
+	// The scripts of a request may together write minWrittenBytes, or half of the setting
+	// max_script_bytes if that is more. It is half because the keyspace and the watchers each keep a
+	// copy of the written data.
 	minWrittenBytes = 32 << 20
 
 	runSteps        = 200  // for starting a script; charged to the request, not to the script

@@ -2,7 +2,8 @@ package scripting
 
 import "github.com/drystone-store/drystone/internal/store/redis"
 
-// scriptRow is a row of scriptTable, with the memory that one interpreter keeps for it.
+// scriptRow is one interpreter's cached copy of a row of scriptTable, with the memory that the
+// command's first step reuses.
 type scriptRow struct {
 	spelling string        // the command's name, as a script has spelled it
 	command  redis.Command // a copy, so that a lookup touches less memory
@@ -12,10 +13,11 @@ type scriptRow struct {
 // rowCache holds the rows that the scripts of one interpreter have used.
 type rowCache struct {
 	bySpelling map[string]*scriptRow
-	recent     [128]*scriptRow // by a hash of the first three bytes and the length
+	recent     [128]*scriptRow // indexed by a hash of the name's first three bytes and length
 }
 
-// maxKeptRows bounds rowCache.bySpelling, because a name can be in any mix of upper and lower case.
+// maxKeptRows bounds rowCache.bySpelling, which could otherwise grow large, because a script can
+// spell a name in any mix of upper and lower case.
 const maxKeptRows = 128
 
 // find returns the row of a command, or nil if scriptTable has none.

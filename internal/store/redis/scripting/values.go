@@ -39,8 +39,8 @@ func appendDouble(s *lua.State, dst []byte, n float64) []byte {
 	return redis.AppendScore(dst, n)
 }
 
-// reserveResult charges for more bytes of the script's result, and ends the script if the
-// result becomes too large.
+// reserveResult charges for adding the given number of bytes to the script's result, and ends the
+// script if the result would become too large.
 func (in *interpreter) reserveResult(bytes int) {
 	in.state.Alloc(bytes)
 	if len(in.result.Bytes())+bytes > in.maxResultBytes {
@@ -147,7 +147,8 @@ func (in *interpreter) toLine(text, trailing string) string {
 	return lineBreakReplacer.Replace(strings.TrimRight(cutAtNUL(text), trailing))
 }
 
-// cutAtNUL returns the part of a string before its first NUL byte, as C code in Redis reads it.
+// cutAtNUL returns the part of text before its first NUL byte. Redis handles such text as a C
+// string, which ends there.
 func cutAtNUL(text string) string {
 	text, _, _ = strings.Cut(text, "\x00")
 	return text
