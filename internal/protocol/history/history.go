@@ -1,8 +1,9 @@
-// Package history keeps the last hour of each queue's counts in the memory of one node.
+// Package history keeps the queue history, which is the last hour of each queue's counts, in the
+// memory of one node.
 //
 // A round samples all tracked queues with one read of the local state, so it causes neither a peer
-// message nor a log entry. A node that is not up to date skips the round. That leaves a gap, where
-// a sample would show the node's catching up as a peak of work.
+// message nor a log entry. A node that is not up to date skips the round. That leaves a gap, which
+// is better than a sample that shows the node's catching up as a peak of work.
 //
 // # Goroutines
 //
@@ -40,13 +41,15 @@ type Sample struct {
 	Done, Failed uint64
 }
 
-// Table has the histories of a node. The zero value is empty. It is safe for concurrent use.
+// Table holds the queue histories of a node. The zero value is empty. It is safe for concurrent
+// use.
 type Table struct {
 	mu     sync.Mutex
 	rounds []time.Time // oldest first
 	queues map[native.QueueName]*series
-	// requested has the untracked names that were looked at since the last round. They get a series
-	// only if they exist, so that mistyped names displace no history.
+	// requested maps each untracked name that was passed to Look since the last round to the value of
+	// lookups at that call. A name gets a series only if its queue exists, so that a mistyped name
+	// does not displace another queue's history.
 	requested map[native.QueueName]uint64
 	lookups   uint64 // the number of calls of Look, which orders them
 }
@@ -57,20 +60,23 @@ type series struct {
 	points []point
 
 	lastLookup uint64 // the value of Table.lookups at its last Look, or 0
-	missing    int    // the number of consecutive rounds, up to the last, in which it did not exist
+	// missing counts the consecutive rounds, up to the last one, in which the queue did not exist.
+	missing    int
 	hasWorkers bool
 }
 
 // point is a sample without its time.
 type point struct{ waiting, done, failed uint64 }
 
-// The flags of a sample are inside its counts, because fields would add a third to the memory.
+// A point stores the flags Held and HasTotals inside its counts, because separate fields would add
+// a third to its size.
 const (
 	heldBit  = 1 << 63        // in point.waiting
 	noTotals = math.MaxUint64 // in point.done
 )
 
-// Look returns the history of a queue, oldest first, and prefers the queue from now on.
+// Look returns the history of a queue, oldest first, or nil if the queue is not tracked. It also
+// gives the queue priority when more than MaxQueues queues compete for the table.
 func (t *Table) Look(name native.QueueName, now time.Time) []Sample {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -110,7 +116,8 @@ func (t *Table) request(name native.QueueName) {
 	}
 }
 
-// cloneName detaches a name from the URL or the command that it is a part of.
+// cloneName copies a name, so that the table does not share memory with the URL or the command that
+// the name came from.
 func cloneName(name native.QueueName) native.QueueName {
 	return native.QueueName{Database: name.Database, Name: strings.Clone(name.Name)}
 }
@@ -206,7 +213,8 @@ func (t *Table) track(name native.QueueName, s *series) {
 	t.queues[cloneName(name)] = s
 }
 
-// add appends a sample. If a total has fallen, the stack is a new one, so the history begins again.
+// add appends a sample. If the Done or Failed total has fallen, the queue's stack has been created
+// anew, so add first drops the earlier points.
 func (s *series) add(sample *native.QueueSample) {
 	if n := len(s.points); n > 0 {
 		last := s.points[n-1]

@@ -41,9 +41,10 @@ func (t *Table) sample(node Node) {
 	}
 	result := node.QueryLocal(ctx, maxTimeError, native.EncodeSampleQuery(t.names()))
 	samples, ok := result.View.([]native.QueueSample)
-	// A node stays ready for two election timeouts without a leader's message, which may be long.
+	// CheckReady is not enough: a node stays ready for two election timeouts after the leader's last
+	// message, which may be longer than maxTimeError.
 	isStale := result.StaleMs > uint64(maxTimeError.Milliseconds())
-	// The process may also have been paused since the check.
+	// The duration is checked too, because the process may have been paused since CheckReady.
 	if !ok || isStale || time.Since(start) > maxTimeError {
 		return
 	}
