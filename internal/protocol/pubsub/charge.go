@@ -2,7 +2,7 @@ package pubsub
 
 import "github.com/drystone-store/drystone/internal/gateway/budget"
 
-// pieces is into how many claims a charge would split the whole budget.
+// pieces sets the size of each claim of a charge, which is the whole budget divided by pieces.
 const pieces = 1024
 
 // charge is the hub's part of the byte budget. It consists of small claims, because a large claim
@@ -12,7 +12,8 @@ type charge struct {
 	claims []*budget.Claim
 }
 
-// set makes the charge so many bytes, rounded down to whole claims.
+// set grows or shrinks the charge to bytes, rounded down to whole claims. The charge takes at most
+// three quarters of the budget.
 func (c *charge) set(bytes int64) {
 	each := max(1, c.budget.Size()/pieces)
 	want := int(min(bytes/each, pieces*3/4)) // a burst must not stop all other requests

@@ -5,8 +5,9 @@
 // queues share one copy of a message.
 //
 // A subscriber gets every message from its subscription on, or it is ended: there are no gaps.
-// Subscriptions may take a quarter of the node's byte budget, and queued messages half of it. Past
-// that, a subscription is refused, and the subscriber with the largest backlog is ended.
+// Subscriptions may take a quarter of the node's byte budget, past which a new subscription is
+// refused. Queued messages may take half of the budget, past which the subscriber with the largest
+// backlog is ended.
 //
 // # Goroutines
 //
@@ -31,16 +32,17 @@ var (
 	ErrSkipped = errors.New("this node has skipped messages, to catch up with the cluster")
 )
 
-// About the memory of each thing, besides its names and payload.
+// The approximate memory that each object takes, in addition to its names and payload.
 const (
 	messageBytes      = 96
 	deliveryBytes     = 32
-	queuedBytes       = 16 // of a delivery in one queue
+	queuedBytes       = 16 // for each queue that holds a delivery
 	topicBytes        = 512
 	subscriptionBytes = 64
 )
 
-// workPerTurn is after how many deliveries and steps of matching a dispatch releases the lock.
+// workPerTurn is the amount of work after which CatchUp releases the hub's lock. Each delivery and
+// each step of pattern matching counts as one.
 const workPerTurn = 1 << 16
 
 // Hub is the store.Listener of one node. Its methods may be called from any goroutine.
@@ -102,14 +104,14 @@ func (h *Hub) CatchUp() {
 	}
 }
 
-// unlock charges the budget for what the hub holds, and releases mu.
+// unlock charges the budget for the hub's subscriptions and messages, and releases mu.
 func (h *Hub) unlock() {
 	h.charge.set(h.index.bytes + h.backlog + h.inbox.bytes.Load())
 	h.active.Store(len(h.subscribers) > 0)
 	h.mu.Unlock()
 }
 
-// message is a published message that is in some queues.
+// message is a published message that is in the queue of at least one subscriber.
 type message struct {
 	keyspace.Message
 	bytes  int64
@@ -171,9 +173,10 @@ func (h *Hub) endAll(cause error) {
 // HasSubscribers reports whether any subscriber has not ended.
 func (h *Hub) HasSubscribers() bool { return h.active.Load() }
 
-// Receivers returns how many subscriptions have got the message of an op on a channel, or how many
-// match the channel now if that was long ago. It waits until the message has been dispatched, so
-// the publishers of this node cannot outrun the hub.
+// Receivers returns how many subscriptions have received the message that op published on channel.
+// If that count is no longer stored, it returns how many subscriptions match the channel now. It
+// waits until the message has been dispatched, so the publishers of this node cannot outrun the
+// hub.
 func (h *Hub) Receivers(op uint64, channel string) (count int) {
 	h.CatchUp()
 	h.mu.Lock()
@@ -185,7 +188,8 @@ func (h *Hub) Receivers(op uint64, channel string) (count int) {
 	return count
 }
 
-// Subscribers returns the number of subscribers of a channel, without those of patterns.
+// Subscribers returns the number of subscribers of a channel. Subscriptions to patterns do not
+// count.
 func (h *Hub) Subscribers(channel string) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -7,17 +7,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// inbox holds the messages that have been applied, and not dispatched. Each message and each gap
-// has a position, counted from 1.
+// inbox holds the messages that have been applied, but not dispatched yet. A gap marks a place
+// where messages were lost. Each message and each gap has a position, counted from 1.
 type inbox struct {
 	maxBytes  int64
 	bytes     atomic.Int64
-	end, done atomic.Uint64 // the last position that was put, and that was dispatched
+	end, done atomic.Uint64 // the positions of the last put and of the last dispatch
 
 	mu       sync.Mutex
 	messages []keyspace.Message
-	gap      bool // messages before these were lost
-	busy     bool // a goroutine dispatches until rest returns true
+	gap      bool // a gap precedes messages
+	busy     bool // a dispatching goroutine is running; rest clears this when the inbox is empty
 }
 
 // put adds messages. If the inbox is full, a gap replaces its content. put reports whether the
@@ -37,7 +37,8 @@ func (b *inbox) put(messages []keyspace.Message) (start bool) {
 	return start
 }
 
-// putGap is like put for a gap, which replaces the content.
+// putGap replaces the inbox's content with a gap. Like put, it reports whether the caller must
+// start a goroutine that dispatches.
 func (b *inbox) putGap() (start bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -5,9 +5,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// MaxWildcardBytes bounds the different patterns of a node, each counted from its first wildcard.
-// With the bound on a channel's name, it bounds the time to match a message. A pattern whose only
-// wildcard is a final * counts nothing.
+// MaxWildcardBytes bounds the total length of a node's distinct patterns, each counted from its
+// first wildcard on. Together with the limit on the length of a channel's name, it bounds the time
+// to match a message. A pattern whose only wildcard is a final * does not count.
 const MaxWildcardBytes = 64 << 10
 
 // Topic is a channel or a pattern.
@@ -17,8 +17,8 @@ type Topic struct {
 	Prefix    string // a pattern matches only channels that begin with it
 }
 
-// Pattern returns the topic of a pattern, narrowed to the channels with a prefix if it can match
-// any of them.
+// Pattern returns the topic of a pattern. If the pattern can match channels that begin with prefix,
+// the topic is restricted to those channels.
 func Pattern(pattern []byte, prefix string) Topic {
 	return Topic{string(pattern), true, operation.Narrow(redis.ChannelPrefix(pattern), prefix)}
 }
@@ -43,13 +43,14 @@ func (t *topic) matches(channel string) bool {
 	return redis.MatchGlob(t.wildcards, channel[t.literal:])
 }
 
-// index finds the topics of a channel. It tries only the patterns whose Prefix the channel has.
+// index finds the topics that match a channel. It tries only the patterns whose Prefix is a prefix
+// of the channel's name.
 type index struct {
 	topics   map[Topic]*topic
 	patterns map[string]map[*topic]struct{} // by Prefix
 	ofLength [redis.MaxChannelBytes + 1]int // how many patterns have a Prefix of each length
 
-	bytes         int64 // of topics and subscriptions
+	bytes         int64 // the memory of all topics and subscriptions
 	wildcardBytes int
 }
 
@@ -102,7 +103,7 @@ func (x *index) remove(s *Subscriber, key Topic) bool {
 	return true
 }
 
-// count counts a topic that comes (1) or goes (-1).
+// count updates the index's totals for a topic that is added (by is 1) or removed (by is -1).
 func (x *index) count(t *topic, by int) {
 	x.bytes += int64(by * (topicBytes + len(t.Name) + len(t.Prefix) + len(t.wildcards)))
 	if string(t.wildcards) != "*" {
@@ -113,7 +114,8 @@ func (x *index) count(t *topic, by int) {
 	}
 }
 
-// match visits the topics of a channel, its patterns last. It returns a bound on its steps.
+// match calls visit for each topic that matches a channel: first the channel itself, then the
+// patterns. It returns an upper bound on the steps of matching that this took.
 func (x *index) match(channel string, visit func(*topic)) (steps int) {
 	if t := x.topics[Topic{Name: channel}]; t != nil {
 		visit(t)

@@ -5,11 +5,13 @@ import (
 	"hash/maphash"
 )
 
-// maxReceipts is the size of a generation of receipts, which then takes about a MiB.
+// maxReceipts is the number of entries at which receipts.newer becomes receipts.older. A full map
+// takes about a MiB.
 const maxReceipts = 1 << 14
 
-// receipts has the numbers of receivers of the last messages that had any, for the replies to their
-// publishers. A later count would miss a subscriber that leaves as soon as it has its message.
+// receipts stores the number of receivers of each recent message that had any, for the reply to its
+// publisher. Counting only at the time of the reply would miss a subscriber that leaves as soon as
+// it has its message.
 type receipts struct {
 	newer, older map[receipt]int
 	olderTo      uint64 // the last op in older

@@ -22,15 +22,15 @@ type Client interface {
 	Abort()
 }
 
-// Subscriber is the subscriptions of one client, and its queue of messages. Any goroutine may call
-// End, and one at a time the other methods.
+// Subscriber holds the subscriptions of one client, and its queue of messages. Any goroutine may
+// call End. The other methods must be called by one goroutine at a time.
 type Subscriber struct {
 	hub    *Hub
 	client Client
 
 	// Guarded by hub.mu.
 	topics  map[*topic]struct{}
-	removed int // topics since that map was made
+	removed int // calls of remove since the map topics was last rebuilt
 	queue   []*delivery
 	backlog int64 // the bytes of the messages in queue
 	writing bool  // Deliver uses the front of queue
@@ -39,7 +39,7 @@ type Subscriber struct {
 
 // NewSubscriber returns a subscriber without subscriptions. The caller must End it.
 func (h *Hub) NewSubscriber(c Client) *Subscriber {
-	h.CatchUp() // an earlier gap does not concern it
+	h.CatchUp() // so that an earlier gap does not end the new subscriber
 	h.mu.Lock()
 	defer h.unlock()
 	s := &Subscriber{hub: h, client: c, topics: map[*topic]struct{}{}}
@@ -47,8 +47,9 @@ func (h *Hub) NewSubscriber(c Client) *Subscriber {
 	return s
 }
 
-// Add subscribes to all topics or to none, and reports for each whether it is new. They get no
-// message that the node has applied before. After End it returns the cause.
+// Add subscribes to all topics or to none, and reports for each whether it is new. The new
+// subscriptions do not get messages that the node applied before the call. If the subscriber has
+// ended, Add returns the cause.
 func (s *Subscriber) Add(topics []Topic) (added []bool, err error) {
 	h := s.hub
 	h.CatchUp()
@@ -84,7 +85,7 @@ func (s *Subscriber) Remove(t Topic) bool {
 }
 
 func (s *Subscriber) remove(t Topic) bool {
-	if s.removed++; s.removed > len(s.topics) { // a map never shrinks
+	if s.removed++; s.removed > len(s.topics) { // rebuild the map, because it never shrinks
 		s.topics, s.removed = maps.Collect(maps.All(s.topics)), 0
 	}
 	return s.hub.index.remove(s, t)
@@ -109,7 +110,8 @@ func (s *Subscriber) push(d *delivery) {
 	}
 }
 
-// bytesPerTurn is after how many bytes Deliver frees the messages that it has written.
+// bytesPerTurn is how many bytes Deliver writes before it takes the hub's lock again, and frees the
+// written messages.
 const bytesPerTurn = 64 << 10
 
 // Deliver passes the messages that are queued now to write, in order. write may block. If the
