@@ -1,11 +1,13 @@
 // Package watch delivers the changes of keys to the watchers of one node.
 //
-// A Hub keeps the last changes in one history that all watchers share, and finds the watchers of a
-// key by its prefixes. So a change costs only the watchers that it concerns, and a slow watcher is
-// a position in the history, not a copy of it. A change that leaves the history before a watcher
-// has sent it is held for that watcher, at the cost of the node's byte budget.
+// A Hub keeps the latest changes in the watch history, which all watchers share. It finds the
+// watchers of a key by the key's prefixes, so a change causes work only for the watchers that it
+// concerns. A slow watcher has a position in the history, not a copy of it. If a change leaves the
+// history before a watcher has sent it, the hub holds the change for that watcher, and charges it
+// to the node's byte budget.
 //
-// The waiters for a lock are not watchers. They form a queue, which a deletion wakes one at a time.
+// The waiters for a lock are not watchers. They form a queue, and a deletion of the key wakes only
+// the first waiter (queue.go).
 //
 // The history is not replicated: a node has the changes that it has applied itself since it started
 // or restored a snapshot.
@@ -26,7 +28,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// HistoryBytes bounds the history. A change counts its key, its value and 64 bytes.
+// HistoryBytes bounds the size of the watch history. The size of a change is that of its key and
+// value, plus 64 bytes.
 const HistoryBytes = 16 << 20
 
 func bytesOf(c *keyspace.Change) int64 { return int64(len(c.Key) + len(c.Value) + 64) }
@@ -37,24 +40,25 @@ var ErrCompacted = errors.New("the requested changes were compacted out of the w
 // Hub is the keyspace.Observer of one node. Its methods may be called from any goroutine.
 type Hub struct {
 	budget   *budget.Budget
-	maxBytes int64 // of the history
+	maxBytes int64 // the size limit of the watch history
 
 	mu       sync.Mutex
 	history  deque.Deque[keyspace.Change] // the newest is the top
 	bytes    int64
 	since    Position // the history has all changes after it
-	lastOp   uint64   // of the last change
+	lastOp   uint64   // the op of the last change
 	byPrefix map[string]map[*Watcher]struct{}
-	lengths  []int // of the prefixes, ascending, each length once
+	lengths  []int // the distinct lengths of the prefixes in byPrefix, ascending
 	ofLength map[int]int
 	watchers int
-	added    int64 // bytes since the last turnover
+	added    int64 // bytes added to the history since turnover was last closed
 	turnover chan struct{}
 	queues   map[string]*queue // by key
 }
 
-// NewHub returns a hub that charges the backlogs of slow watchers to b. Its history takes at most
-// its share of the node's memory, unless that is given as 0.
+// NewHub returns a hub that charges the backlogs of slow watchers to b. The watch history takes at
+// most HistoryBytes, and at most its share of memoryBytes, the node's memory. If memoryBytes is 0,
+// only the first limit applies.
 func NewHub(b *budget.Budget, memoryBytes int64) *Hub {
 	return &Hub{
 		maxBytes: min(HistoryBytes, cmp.Or(shares.WatchHistory.Of(memoryBytes), HistoryBytes)),
@@ -92,8 +96,10 @@ func (h *Hub) Changed(changes []keyspace.Change) {
 	}
 }
 
-// Restored drops the history if the snapshot has changes that the hub has not seen, and ends the
-// watchers that may have missed them. It wakes all waiters, whose keys may be gone.
+// Restored handles changes that are not known one by one, as after a snapshot or a flush. lastOp is
+// the op of the last change. Unless the hub has already seen that change, Restored drops the watch
+// history, ends the watchers that may have missed changes, and wakes all waiters, whose keys may be
+// gone.
 func (h *Hub) Restored(lastOp uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -114,8 +120,9 @@ func (h *Hub) Restored(lastOp uint64) {
 	}
 }
 
-// Turnover returns a channel that is closed when half of the history has been replaced. A watcher
-// should then tell its client how far it is, or the client could not resume after a failure.
+// Turnover returns a channel that is closed when half of the watch history has been replaced. A
+// watcher should then send its current position to its client. Otherwise the client's last position
+// would leave the history, and the client could not resume after a failure.
 func (h *Hub) Turnover() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -129,9 +136,10 @@ func (h *Hub) Watchers() int {
 	return h.watchers
 }
 
-// Watch returns a watcher of the changes after a position to keys with a prefix, or ErrCompacted.
-// The hub calls ended, which must not block, if the watcher loses a change. The caller must Close
-// the watcher.
+// Watch returns a watcher for the keys that begin with prefix, which receives the changes that
+// follow the position after. It returns ErrCompacted if the watch history no longer has all of
+// those changes. The hub calls ended, which must not block, if the watcher loses a change. The
+// caller must Close the watcher.
 func (h *Hub) Watch(prefix string, after Position, ended func()) (*Watcher, error) {
 	return h.watch(prefix, false, after, ended)
 }
@@ -159,7 +167,8 @@ func (h *Hub) watch(prefix string, exact bool, after Position, ended func()) (*W
 	return w, nil
 }
 
-// count counts a watcher that comes (1) or goes (-1), whose prefix has a length.
+// count updates the totals for a watcher that is added (by is 1) or removed (by is -1). length is
+// the length of the watcher's prefix.
 func (h *Hub) count(length, by int) {
 	h.watchers += by
 	h.ofLength[length] += by
@@ -171,8 +180,9 @@ func (h *Hub) count(length, by int) {
 	}
 }
 
-// eachWatcher calls visit for the watchers that have yet to send a change. It takes one lookup for
-// each length that a prefix has. visit gets a copy, or every c would escape to the heap.
+// eachWatcher calls visit for each watcher that matches the key of c, and has not sent c yet. It
+// makes one map lookup for each distinct prefix length. visit gets a copy of the change, because
+// otherwise every c would escape to the heap.
 func (h *Hub) eachWatcher(c *keyspace.Change, visit func(*Watcher, keyspace.Change)) {
 	for _, length := range h.lengths {
 		if length > len(c.Key) {

@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// turnTimeout is how long woken waiters have to create the key. Then twice as many are woken, so n
-// waiters that hang delay the others by log n timeouts.
+// turnTimeout is how long woken waiters have to create the key. After it, the hub wakes twice as
+// many waiters as before, so n waiters that hang delay the others by only log n timeouts.
 const turnTimeout = 250 * time.Millisecond
 
 // queue holds this node's waiters for one key, in order of arrival. It is never empty. A wake-up
@@ -17,10 +17,10 @@ type queue struct {
 	key      string
 	waiters  list.List   // of *Waiter
 	observed bool        // the key has changed since the queue began
-	nextTurn *time.Timer // nil unless the key is missing
+	nextTurn *time.Timer // wakes the next waiters; nil unless the key is missing
 }
 
-// Waiter is a client that waits for its turn to create a key, such as a lock.
+// Waiter is a client that waits to be woken, so that it can try to create a key, such as a lock.
 type Waiter struct {
 	hub   *Hub
 	queue *queue
@@ -44,8 +44,9 @@ func (h *Hub) Enqueue(key string) *Waiter {
 // Turn returns a channel that is closed when the waiter should try to create the key.
 func (w *Waiter) Turn() <-chan struct{} { return w.turn }
 
-// FoundMissing starts the wake-ups, unless the queue has seen a change, which may be newer than the
-// caller's read.
+// FoundMissing reports that the caller's read did not find the key, and starts waking the waiters.
+// It does nothing if the queue has seen a change of the key, because that change may be newer than
+// the read.
 func (w *Waiter) FoundMissing() {
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()
@@ -90,7 +91,8 @@ func (h *Hub) updateQueue(c *keyspace.Change) {
 	}
 }
 
-// wake gives the first n waiters their turn, and schedules the next turn.
+// wake wakes the first n waiters, and removes them from the queue. If waiters remain, it schedules
+// a wake-up for 2n more after turnTimeout.
 func (h *Hub) wake(q *queue, n int) {
 	for range min(n, q.waiters.Len()) {
 		w := q.waiters.Front().Value.(*Waiter)

@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Position is a place in the order of all changes: after one part of an op.
+// Position is a place in the order of all changes: just after the change that has this Op and Part.
+// Part orders the changes of one op.
 type Position struct{ Op, Part uint64 }
 
 // After returns the position after all changes of an op.
@@ -21,14 +22,16 @@ func positionOf(c *keyspace.Change) Position { return Position{c.Op, c.Part} }
 func (p Position) before(q Position) bool { return p.Op < q.Op || p.Op == q.Op && p.Part < q.Part }
 
 const (
-	// batchChanges is the size at which a batch ends with the op that it has reached.
+	// batchChanges is the target size of a batch. A batch of that size ends at the end of the current
+	// op, so an op is never split.
 	batchChanges = 64
-	// freeBytes is how much a watcher may hold without the budget, so that slow watchers of other
-	// keys do not end it.
+	// freeBytes is how much a watcher may hold without a claim on the budget. So a watcher with a
+	// small backlog is not ended when slow watchers of other keys have used up the budget.
 	freeBytes = 32 << 10
 )
 
-// Watcher is one client's place in the changes of keys with a prefix. One goroutine uses it.
+// Watcher tracks one client's position in the changes of the keys with a prefix. Only one goroutine
+// may use it.
 type Watcher struct {
 	hub    *Hub
 	prefix string
@@ -38,11 +41,11 @@ type Watcher struct {
 	taken  Position // the end of the batch that Next returned last
 
 	// Guarded by hub.mu.
-	sent      Position          // the client has been sent all up to here
+	sent      Position          // all changes up to here have been sent to the client
 	idle      bool              // no change after sent has the prefix
 	woken     bool              // a change has come since Next last read the history
 	ended     bool              // it has lost a change, or was closed
-	held      []keyspace.Change // after sent, and no longer in the history
+	held      []keyspace.Change // changes after sent that have left the history
 	heldBytes int64
 	claim     budget.Claim
 }
@@ -54,15 +57,16 @@ func (w *Watcher) matches(key string) bool {
 // Ready returns a channel that receives when Next may have changes.
 func (w *Watcher) Ready() <-chan struct{} { return w.ready }
 
-// Next returns the next changes, in order and never a part of an op, or none if there are none yet.
-// The call confirms that the previous batch has been sent. It returns ErrCompacted if the watcher
-// has lost a change.
+// Next returns the next batch of changes, in order, or nil if there are none yet. A batch never
+// ends in the middle of an op. The call confirms that the previous batch has been sent. It returns
+// ErrCompacted if the watcher has lost a change.
 func (w *Watcher) Next() ([]keyspace.Change, error) {
 	h := w.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for w.confirm(); !w.ended && !w.idle; w.confirm() {
-		// After a fork only the new side may be changed, so the hub goes on with it.
+		// Fork the history, to scan it without the lock. After a fork only the new deque may be modified,
+		// so the hub continues with the new deque, and the scan reads the old one.
 		history, held, after := h.history, w.held, w.sent
 		h.history, w.woken = deque.Fork(&history), false
 		h.mu.Unlock() // a scan may be long, and the applier must not wait for it
@@ -79,7 +83,9 @@ func (w *Watcher) Next() ([]keyspace.Change, error) {
 	return nil, nil
 }
 
-// scan returns a batch of the held changes and of those in the history after a position.
+// scan returns the next batch of matching changes: first from held, and then from the part of the
+// watch history that follows the position after. It advances w.taken past every change that it has
+// examined.
 func (w *Watcher) scan(
 	held []keyspace.Change, history *deque.Deque[keyspace.Change], after Position,
 ) (batch []keyspace.Change) {
@@ -88,7 +94,7 @@ func (w *Watcher) scan(
 			return false
 		}
 		if w.taken = positionOf(&c); w.matches(c.Key) {
-			batch = append(batch, c.Detached()) // a slow client keeps it for long
+			batch = append(batch, c.Detached()) // a slow client may keep it for a long time
 		}
 		return true
 	}
@@ -107,7 +113,8 @@ func (w *Watcher) scan(
 	return batch
 }
 
-// confirm moves past the batch that was taken, and releases what was held of it.
+// confirm advances w.sent to the end of the batch that Next returned last, and releases the held
+// changes up to there.
 func (w *Watcher) confirm() {
 	if w.sent.before(w.taken) {
 		w.sent = w.taken
@@ -122,7 +129,8 @@ func (w *Watcher) confirm() {
 	w.claim.Set(max(0, w.heldBytes-freeBytes))
 }
 
-// wake signals a new change. An idle watcher skips all that came before it.
+// wake signals the new change c. An idle watcher has no matching change before c, so its position
+// moves to just before c.
 func (w *Watcher) wake(c keyspace.Change) {
 	if w.idle {
 		w.sent, w.idle = Position{c.Op, c.Part - 1}, false
@@ -134,7 +142,8 @@ func (w *Watcher) wake(c keyspace.Change) {
 	}
 }
 
-// hold keeps a change that leaves the history, or ends the watcher if it is too far behind.
+// hold keeps a change that leaves the watch history before the watcher has sent it. It ends the
+// watcher instead if its backlog exceeds HistoryBytes or the budget.
 func (w *Watcher) hold(c keyspace.Change) {
 	w.heldBytes += bytesOf(&c)
 	if w.heldBytes > HistoryBytes+bytesOf(&c) || !w.claim.Try(w.heldBytes-freeBytes) {
